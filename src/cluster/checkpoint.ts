@@ -5,56 +5,51 @@
 // A "step" is the state machine's handling of one event or request. A step changes the state and returns
 // effects, such as messages to send.
 import type { ClusterNode } from "./node.ts";
-import { shareSlots } from "./slot-table.ts";
-import type { ClusterState } from "./state.ts";
+import { SlotMap, SlotSet } from "./bus/slot-map.ts";
+import { shareSlots, SlotTable } from "./slot-table.ts";
+import { type ClusterState, PersistedState } from "./state.ts";
+
+type Restore = () => void;
+
+const PERSISTED_FIELDS = Object.keys(new PersistedState());
 
 /**
- * Takes a checkpoint of the state.
+ * Takes a checkpoint of every field of `PersistedState`.
  * @returns a function that restores the checkpoint. Call the function only right after the step that took the
  * checkpoint, before that step's effects are executed.
  */
-export function takeCheckpoint(state: ClusterState): () => void {
-  const { currentEpoch, lastVoteEpoch, ok, isCurrent, size, solo, unsettledSinceMs, election, manual } =
-    state;
-  const { transferEpoch, replacedTicks, askedSiblingsAtMs, fence, recovery, peersDueAtMs } = state;
-  const plain: Partial<ClusterState> = {
-    currentEpoch,
-    lastVoteEpoch,
-    transferEpoch,
-    replacedTicks,
-    askedSiblingsAtMs,
-    fence,
-    recovery,
-    peersDueAtMs,
-    ok,
-    isCurrent,
-    size,
-    solo,
-    unsettledSinceMs,
-    election,
-    manual,
-    shardChange: state.shardChange,
-  };
-  const { links, blacklist, sent, claimedForKeys, lostSlots, reservations } = state;
-  const restoreMaps = [
-    checkpointMap(links),
-    checkpointMap(blacklist),
-    checkpointMap(sent),
-    checkpointMap(claimedForKeys),
-    checkpointMap(lostSlots),
-    checkpointMap(reservations),
-  ];
-  const nodes = [...state.nodes.values()].map(checkpointNode);
-  const restoreSlots = state.slots.checkpoint();
+export function takeCheckpoint(state: ClusterState): Restore {
+  return restoreAll([checkpointFields(state, PERSISTED_FIELDS), ...state.nodes.all.map(checkpointNode)]);
+}
+
+function checkpointFields(owner: object, names: readonly string[]): Restore {
+  const values = Object.fromEntries(names.map((name): [string, unknown] => [name, Reflect.get(owner, name)]));
+  return restoreAll([() => Object.assign(owner, values), ...Object.values(values).map(checkpointContents)]);
+}
+
+/** Collections are restored in place, because other modules keep references to them. */
+function checkpointContents(value: unknown): Restore | undefined {
+  if (value instanceof SlotTable) return checkpointFields(value, Object.keys(value));
+  if (value instanceof Map || value instanceof SlotMap) return checkpointMap(value);
+  if (value instanceof Set || value instanceof SlotSet) {
+    const members = [...value];
+    return () => {
+      value.clear();
+      for (const member of members) value.add(member);
+    };
+  }
+  if (value instanceof Uint8Array || value instanceof Uint16Array) {
+    const copy = value.slice();
+    return () => value.set(copy);
+  }
+  if (!Array.isArray(value)) return undefined;
+  const items = [...value];
+  return () => value.splice(0, Infinity, ...items);
+}
+
+function restoreAll(parts: readonly (Restore | undefined)[]): Restore {
   return () => {
-    Object.assign(state, plain);
-    for (const restore of restoreMaps) restore();
-    state.nodes.clear();
-    for (const restore of nodes) {
-      const node = restore();
-      state.nodes.set(node.id, node);
-    }
-    restoreSlots();
+    for (const restore of parts) restore?.();
   };
 }
 
@@ -63,7 +58,7 @@ export function takeCheckpoint(state: ClusterState): () => void {
  * epoch or role. Thousands of slots may change in a row, and a full checkpoint would cost more than the
  * change itself.
  */
-export function takeSlotCheckpoint(state: ClusterState, slot: number): () => void {
+export function takeSlotCheckpoint(state: ClusterState, slot: number): Restore {
   const { slots, ok, size } = state;
   const owner = slots.owner(slot);
   const isDisowned = slots.isDisowned(slot);
@@ -91,7 +86,9 @@ function restoreEntry<K, V>(map: Map<K, V>, key: K, value: V | undefined): void 
   else map.set(key, value);
 }
 
-function checkpointMap<K, V>(map: Map<K, V>): () => void {
+function checkpointMap<K, V>(
+  map: Iterable<readonly [K, V]> & { clear(): void; set(key: K, value: V): void },
+): Restore {
   const entries = [...map];
   return () => {
     map.clear();
@@ -103,7 +100,7 @@ function checkpointMap<K, V>(map: Map<K, V>): () => void {
  * Takes a checkpoint of one node. The node's failure reports are not copied, because they remain valid
  * whether or not nodes.conf is saved.
  */
-function checkpointNode(node: ClusterNode): () => ClusterNode {
+function checkpointNode(node: ClusterNode): Restore {
   shareSlots(node);
   const copy: ClusterNode = { ...node, pendingNews: node.pendingNews && new Set(node.pendingNews) };
   return () => Object.assign(node, copy);

@@ -53,18 +53,19 @@ export function adoptSlots(node: ClusterNode, same: SlotBitmap): void {
   node.areSlotsShared = true;
 }
 
+/** A checkpoint (checkpoint.ts) covers every field except those named with `#`. */
 export class SlotTable {
-  readonly #owners = new Uint16Array(SLOT_COUNT);
-  readonly #byOrdinal: (ClusterNode | undefined)[] = [];
-  readonly #free: number[] = [];
-  #assigned = 0;
+  private readonly owners = new Uint16Array(SLOT_COUNT);
+  private readonly byOrdinal: (ClusterNode | undefined)[] = [];
+  private readonly free: number[] = [];
+  private assignedCount = 0;
   /**
    * Source of each node's `slotsVersion`. Incremented on every change of ownership. A checkpoint does not
    * restore it, so a version number is never used twice.
    */
   #version = 0;
   /** Slots whose known owner no longer claims them. */
-  readonly #disowned = emptyBitmap();
+  readonly disowned = emptyBitmap();
   /** Slots in the MIGRATING state, each with its target. */
   readonly migrating = new Map<number, NodeId>();
   /** Slots in the IMPORTING state, each with its source. */
@@ -100,45 +101,45 @@ export class SlotTable {
 
   /** Number of slots that have an owner. */
   get assigned(): number {
-    return this.#assigned;
+    return this.assignedCount;
   }
 
   /** Returns a free ordinal for a new node. Call `register` once the node exists. */
   takeOrdinal(): number {
-    return this.#free.pop() ?? Math.max(1, this.#byOrdinal.length);
+    return this.free.pop() ?? Math.max(1, this.byOrdinal.length);
   }
 
   register(node: ClusterNode): void {
-    this.#byOrdinal[node.ordinal] = node;
+    this.byOrdinal[node.ordinal] = node;
   }
 
   /** Unassigns all slots of a node and frees its ordinal. */
   unregister(node: ClusterNode): void {
     this.clear(node);
-    this.#byOrdinal[node.ordinal] = undefined;
-    this.#free.push(node.ordinal);
+    this.byOrdinal[node.ordinal] = undefined;
+    this.free.push(node.ordinal);
   }
 
   owner(slot: number): ClusterNode | undefined {
-    const ordinal = this.#owners[slot] ?? UNOWNED;
-    return ordinal === UNOWNED ? undefined : this.#byOrdinal[ordinal];
+    const ordinal = this.owners[slot] ?? UNOWNED;
+    return ordinal === UNOWNED ? undefined : this.byOrdinal[ordinal];
   }
 
   /** Assigns a slot to a node, replacing any previous owner. */
   assign(slot: number, node: ClusterNode): void {
-    if (this.#owners[slot] === node.ordinal) return;
+    if (this.owners[slot] === node.ordinal) return;
     this.unassign(slot);
-    this.#owners[slot] = node.ordinal;
+    this.owners[slot] = node.ordinal;
     if ((node.flags & FLAG_MYSELF) !== 0) this.unmarkDeparted(slot);
     addSlot(writableSlots(node), slot);
     node.slotCount++;
     node.slotsVersion = ++this.#version;
-    this.#assigned++;
+    this.assignedCount++;
   }
 
   /** Assigns a range of slots. Optimized for loading nodes.conf, when almost all slots are unassigned. */
   assignRun({ start, end }: SlotRange, node: ClusterNode): void {
-    const owners = this.#owners;
+    const owners = this.owners;
     const slots = writableSlots(node);
     let added = 0;
     for (let slot = start; slot <= end; slot++) {
@@ -152,18 +153,18 @@ export class SlotTable {
     }
     node.slotCount += added;
     node.slotsVersion = ++this.#version;
-    this.#assigned += added;
+    this.assignedCount += added;
   }
 
   unassign(slot: number): void {
     this.confirm(slot);
     const owner = this.owner(slot);
     if (owner === undefined) return;
-    this.#owners[slot] = UNOWNED;
+    this.owners[slot] = UNOWNED;
     removeSlot(writableSlots(owner), slot);
     owner.slotCount--;
     owner.slotsVersion = ++this.#version;
-    this.#assigned--;
+    this.assignedCount--;
   }
 
   /**
@@ -175,32 +176,28 @@ export class SlotTable {
    * redirection, whereas an unassigned slot would take the cluster down.
    */
   disown(slot: number): void {
-    addSlot(this.#disowned, slot);
-  }
-
-  get disowned(): SlotBitmap {
-    return this.#disowned;
+    addSlot(this.disowned, slot);
   }
 
   isDisowned(slot: number): boolean {
-    return hasSlot(this.#disowned, slot);
+    return hasSlot(this.disowned, slot);
   }
 
   /** Returns a new bitmap with the node's slots, excluding disowned slots. */
   claimedBy(node: ClusterNode): SlotBitmap {
     const claimed = emptyBitmap();
-    forEachSlotNotIn(node.slots, this.#disowned, (slot) => addSlot(claimed, slot));
+    forEachSlotNotIn(node.slots, this.disowned, (slot) => addSlot(claimed, slot));
     return claimed;
   }
 
   /** Clears the slot's disowned mark. */
   confirm(slot: number): void {
-    removeSlot(this.#disowned, slot);
+    removeSlot(this.disowned, slot);
   }
 
   /** Clears the disowned mark of every slot that is both assigned to `owner` and included in `claimed`. */
   confirmAll(owner: ClusterNode, claimed: SlotBitmap): void {
-    removeShared(this.#disowned, owner.slots, claimed);
+    removeShared(this.disowned, owner.slots, claimed);
   }
 
   /**
@@ -234,39 +231,5 @@ export class SlotTable {
     const count = node.slotCount;
     if (count > 0) forEachSlot(node.slots, (slot) => this.unassign(slot));
     return count;
-  }
-
-  /**
-   * Returns a function that restores the table to its current state. The caller must restore the nodes' own
-   * bitmaps.
-   */
-  checkpoint(): () => void {
-    const owners = this.#owners.slice();
-    const byOrdinal = [...this.#byOrdinal];
-    const free = [...this.#free];
-    const assigned = this.#assigned;
-    const disowned = this.#disowned.slice();
-    const departed = [...this.departed];
-    const unverified = [...this.unverified];
-    const replicatedImports = [...this.replicatedImports];
-    const open = [this.migrating, this.importing, this.leaving].map((slots) => ({
-      slots,
-      entries: [...slots],
-    }));
-    return () => {
-      this.#owners.set(owners);
-      this.#byOrdinal.splice(0, Infinity, ...byOrdinal);
-      this.#free.splice(0, Infinity, ...free);
-      this.#assigned = assigned;
-      this.#disowned.set(disowned);
-      this.clearHistory();
-      for (const slot of departed) this.departed.add(slot);
-      for (const [slot, offset] of unverified) this.unverified.set(slot, offset);
-      for (const slot of replicatedImports) this.replicatedImports.add(slot);
-      for (const { slots, entries } of open) {
-        slots.clear();
-        for (const [slot, id] of entries) slots.set(slot, id);
-      }
-    };
   }
 }

@@ -7,8 +7,6 @@
 //   is an action that a step asks the server to perform.
 // - A node's "claim" is the set of slots that it announces as its own. If two nodes claim a slot, the greater
 //   configEpoch wins.
-// - A "candidate" is a replica that tries to replace its master. Its "siblings" are that master's other
-//   replicas.
 // - With cluster-write-acks, a master confirms a write to the client only after enough replicas have
 //   acknowledged the write.
 // - An "atomic slot migration" copies the keys of some slots to a target master, and then transfers
@@ -102,7 +100,12 @@ export interface AckedWrites {
 
 export type MessageCounts = Map<BodyType, number>;
 
-export class ClusterState {
+/**
+ * The part of the state that is rolled back as a whole if nodes.conf cannot be saved: the file's contents,
+ * and everything that must stay consistent with them. checkpoint.ts finds these fields by itself. It copies
+ * collections and nodes; any other object must be replaced, not modified, after a checkpoint.
+ */
+export class PersistedState {
   readonly nodes = new NodeMap();
   readonly slots = new SlotTable();
   readonly links = new Map<LinkId, Link>();
@@ -114,30 +117,11 @@ export class ClusterState {
    */
   readonly expectedPeers = new Set<string>();
   /**
-   * Maps each node that this node has marked FAIL to the time at which the delayed FAIL broadcast is due (see
-   * gossip/fail-broadcast.ts).
-   */
-  readonly delayedFails = new Map<NodeId, number>();
-  /** The nodes that replied most recently, oldest first (see gossip/heartbeats.ts). */
-  readonly recentResponders: NodeId[] = [];
-  /**
    * Ticks skip the per-peer checks until this time (see tick.ts). Code that adds a node, removes a link,
    * queues gossip for a peer or changes the node timeout must reset this field to 0.
    */
   peersDueAtMs = 0;
-  /**
-   * Masters that own slots and have no working replica, with the time this was first seen (see
-   * failover/replica-migration.ts).
-   */
-  orphanedAtMs = new Map<NodeId, number>();
   readonly sent: MessageCounts = new Map();
-  readonly received: MessageCounts = new Map();
-  malformed = 0;
-  /**
-   * The error from the last attempt to save nodes.conf; undefined if it succeeded. While set, this node does
-   * not vote or take a new epoch.
-   */
-  saveError: string | undefined;
   currentEpoch = 0;
   lastVoteEpoch = 0;
   /** cluster_state: false = fail. */
@@ -152,20 +136,10 @@ export class ClusterState {
   /** True in solo mode, in which a node without peers serves every key (see solo.ts). */
   solo = false;
   /**
-   * True while the data set is loading. The node replies to peers and votes, but ignores role and slot
-   * changes because it cannot act on them. Later heartbeats report these changes again.
-   */
-  isLoading = false;
-  /**
-   * When this process last resumed after being suspended or blocked for longer than the node timeout, or when
-   * it finished a long load of its data.
-   */
-  resumedAtMs = -Infinity;
-  /**
    * Time at which solo mode ended. Reset to undefined once this node has dealt with the keys that it stored in solo
    * mode, by claiming their slots or setting those slots to importing (see solo.ts).
    */
-  unsettledSinceMs: number | undefined;
+  unsettledSinceMs: number | undefined = undefined;
   /**
    * Slots that this node claimed because they contained keys. The value is the time until which those keys
    * are kept even if another node wins the slot (see solo.ts).
@@ -187,7 +161,7 @@ export class ClusterState {
    */
   replacedTicks = 0;
   /** Set while this node knows that its shard's master is being replaced (see failover/successor.ts). */
-  shardChange: ShardChange | undefined;
+  shardChange: ShardChange | undefined = undefined;
   /**
    * The epochs that this node has requested for atomic slot migrations. A target uses such an epoch to take
    * slots. A source uses one to take slots back from a failed target (see requests/reservations.ts).
@@ -198,6 +172,48 @@ export class ClusterState {
    * requests/ownership-transfer.ts).
    */
   transferEpoch = Infinity;
+  election: Election = { phase: "idle" };
+  manual: ManualFailover = { phase: "idle" };
+  askedSiblingsAtMs = 0;
+  fence: Fence | undefined = undefined;
+  /**
+   * Set while a restarted master collects its replicas' statuses before it serves (see
+   * failover/write-acks/recovery.ts).
+   */
+  recovery: ReplicaStatuses | undefined = undefined;
+}
+
+/** Adds the volatile part, which a rollback leaves alone: observations, counters and timers. */
+export class ClusterState extends PersistedState {
+  /**
+   * Maps each node that this node has marked FAIL to the time at which the delayed FAIL broadcast is due (see
+   * gossip/fail-broadcast.ts).
+   */
+  readonly delayedFails = new Map<NodeId, number>();
+  /** The nodes that replied most recently, oldest first (see gossip/heartbeats.ts). */
+  readonly recentResponders: NodeId[] = [];
+  /**
+   * Masters that own slots and have no working replica, with the time this was first seen (see
+   * failover/replica-migration.ts).
+   */
+  orphanedAtMs = new Map<NodeId, number>();
+  readonly received: MessageCounts = new Map();
+  malformed = 0;
+  /**
+   * The error from the last attempt to save nodes.conf; undefined if it succeeded. While set, this node does
+   * not vote or take a new epoch.
+   */
+  saveError: string | undefined;
+  /**
+   * True while the data set is loading. The node replies to peers and votes, but ignores role and slot
+   * changes because it cannot act on them. Later heartbeats report these changes again.
+   */
+  isLoading = false;
+  /**
+   * When this process last resumed after being suspended or blocked for longer than the node timeout, or when
+   * it finished a long load of its data.
+   */
+  resumedAtMs = -Infinity;
   /**
    * Local Pub/Sub subscriptions are numbered in sequence. `lastSubscription` is the number of the latest one.
    * `knownSubscription` is the number of the latest one that all publishing peers know about.
@@ -209,22 +225,13 @@ export class ClusterState {
    * list (see bus/pubsub.ts).
    */
   advertisedTicksLeft = 0;
-  election: Election = { phase: "idle" };
-  manual: ManualFailover = { phase: "idle" };
   /**
    * The replication status reported by each sibling replica, and when siblings were last asked; 0 = not asked
    * (see failover/write-acks/eligibility.ts).
    */
   readonly siblingStatuses: ReplicaStatuses = new Map();
-  askedSiblingsAtMs = 0;
   /** Replies to status requests sent before this time are ignored. */
   siblingStatusesSinceMs = 0;
-  fence: Fence | undefined;
-  /**
-   * Set while a restarted master collects its replicas' statuses before it serves (see
-   * failover/write-acks/recovery.ts).
-   */
-  recovery: ReplicaStatuses | undefined;
   replication = NOTHING_REPLICATED;
   myself: ClusterNode;
 
@@ -234,6 +241,7 @@ export class ClusterState {
     readonly random: Random,
     nowMs: number,
   ) {
+    super();
     this.myself = this.addNode(myId, FLAG_MYSELF | FLAG_MASTER, nowMs);
   }
 
