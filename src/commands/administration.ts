@@ -270,3 +270,33 @@ export interface Administration {
   readonly debugging: Debugging;
   warn(text: string): void;
 }
+
+/** The metrics, in reply order. */
+export const SLOT_METRICS = [
+  "key-count",
+  "memory-bytes",
+  "cpu-usec",
+  "network-bytes-in",
+  "network-bytes-out",
+] as const;
+
+export type SlotMetric = (typeof SLOT_METRICS)[number];
+
+/** The node's per-slot statistics. */
+export interface SlotStats {
+  /** Returns true if the metric is enabled. `key-count` is always enabled. */
+  has(metric: SlotMetric): boolean;
+  value(metric: Exclude<SlotMetric, "memory-bytes">, slot: number): number;
+  /**
+   * Measures the memory usage of each slot, then calls `answer` to write the reply. If there are many keys,
+   * `answer` is called asynchronously.
+   * @param answer receives the number of bytes per slot
+   */
+  measureMemory(
+    client: Client,
+    slots: readonly number[],
+    answer: (reply: Reply, bytes: SlotBytes) => void,
+  ): void;
+}
+
+export type SlotBytes = ReadonlyMap<number, number>;

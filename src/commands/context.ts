@@ -4,6 +4,7 @@
 import type { LinkId } from "../cluster/bus/message.ts";
 import type { Answer, ClusterRequest } from "../cluster/requests/request.ts";
 import type { ClusterState } from "../cluster/state.ts";
+import type { Args } from "../engine/args.ts";
 import type { EngineCommand } from "../engine/exports.ts";
 import type { Word } from "../engine/inner.ts";
 import type { Keys } from "../engine/keys.ts";
@@ -11,19 +12,14 @@ import type { Rdb } from "../engine/rdb.ts";
 import type { PsyncRequest } from "../replication/psync.ts";
 import type { LinkState } from "../replication/replica.ts";
 import type { Reply, Slice } from "../resp/reply.ts";
-import type { Administration } from "./administration.ts";
 import type { Blocking } from "./blocking.ts";
-import type { SlotMigrations } from "./cluster/slot-migrations.ts";
-import type { SlotStats } from "./cluster/slot-stats.ts";
+import type { Migration, Restores, SlotMigrations } from "./migration.ts";
+import type { Administration, SlotStats } from "./administration.ts";
 import type { Databases } from "./databases.ts";
-import type { Restores } from "./generic/dump.ts";
-import type { Migration } from "./generic/migrate.ts";
-import type { Functions } from "./scripting/functions.ts";
-import type { Scripting } from "./scripting/scripting.ts";
+import type { Scripting, Functions } from "./scripts.ts";
 import type { CommandTable } from "./table.ts";
 import type { PubSub, Subscriptions } from "./subscriptions.ts";
 import type { TrackingState, Tracking } from "./tracking.ts";
-import type { Transactions } from "./transactions/transactions.ts";
 
 export interface Context {
   /** Unix time in milliseconds. It does not advance while a request runs. */
@@ -311,4 +307,16 @@ export interface Replication {
      */
     waitForAof(client: Client, local: boolean, count: number, timeoutMs: number, reply: Reply): void;
   };
+}
+
+/** Transaction state of clients: queued commands and watched keys. */
+export interface Transactions {
+  /** Starts a transaction. The client's following commands are queued until EXEC. */
+  begin(client: Client): void;
+  /** Drops the queued commands and unwatches all keys. */
+  discard(client: Client): void;
+  /** Watches the key at argument `index`. EXEC fails if the key changes first. */
+  watch(client: Client, args: Args, index: number): void;
+  /** Unwatches all keys and clears the client's dirty flag. */
+  unwatch(client: Client): void;
 }

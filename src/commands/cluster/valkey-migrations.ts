@@ -7,13 +7,8 @@ import type { Reply } from "../../resp/reply.ts";
 import { textsFrom } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { clusterOf } from "./info.ts";
-import {
-  type PhaseNames,
-  type SlotMigrationJob,
-  migratingSlots,
-  slotsText,
-  writeFields,
-} from "./slot-migrations.ts";
+import { type PhaseNames, migratingSlots, slotsText, writeFields } from "./slot-migrations.ts";
+import type { SlotMigrationJob } from "../migration.ts";
 
 export function migrateSlots(ctx: Context, args: Args): void {
   const { state } = clusterOf(ctx);

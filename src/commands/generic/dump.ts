@@ -4,7 +4,6 @@ import { EVENT_DEL, EVENT_RESTORE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
 import { LOOKUP_READ, type Keys } from "../../engine/keys.ts";
-import type { SteppedRestore } from "../../engine/stepped-restore.ts";
 import {
   BUSY_KEY,
   INVALID_FREQUENCY,
@@ -24,17 +23,6 @@ const MAX_FREQUENCY = 255n;
 
 /** A step size large enough to decode a whole payload at once. */
 const WHOLE = 2 ** 30;
-
-/**
- * Provides RESTORE payloads that the server has already decoded. The server decodes a large payload
- * incrementally before the command runs, so that the decoding does not stall other clients.
- */
-export interface Restores {
-  /**
-   * Returns the payload already decoded for the current request, or undefined if the handler must decode it.
-   */
-  take(): SteppedRestore | undefined;
-}
 
 interface Options {
   readonly replace: boolean;

@@ -1,11 +1,10 @@
 // MIGRATE, which transfers keys to another server and deletes them here unless COPY is given. This file
 // parses the request. The transfer is in server/migration/, and the client waits until it finishes.
 import type { Args } from "../../engine/args.ts";
-import type { MovingKeys } from "../../engine/moving-keys.ts";
 import { MIGRATE_KEY_NOT_EMPTY, SYNTAX, cannotBlockInExec } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
-import type { Client, Context } from "../context.ts";
+import type { Context } from "../context.ts";
 import type { KeyFinder, Words } from "../getkeys.ts";
 import type { KeyFlag } from "../row.ts";
 
@@ -24,37 +23,6 @@ const OPTIONS = 6;
 
 /** Used if the timeout argument is zero or negative. */
 const DEFAULT_TIMEOUT_MS = 1000;
-
-/**
- * A parsed MIGRATE request. It owns copies of its byte arrays, because the transfer outlives the request
- * buffer.
- */
-export interface MigrateRequest {
-  readonly host: string;
-  /** Parsed like C's `atoi`. */
-  readonly port: number;
-  /**
-   * A handle to the requested keys that exist on this node. `Migration.begin` is responsible for closing the
-   * handle.
-   */
-  readonly keys: MovingKeys;
-  /** The database number on the target. It is not validated here. */
-  readonly database: bigint;
-  /** Maximum time without progress from the target. */
-  readonly timeoutMs: number;
-  readonly copy: boolean;
-  readonly replace: boolean;
-  /** The arguments for AUTH: a password, or a user name and a password. */
-  readonly auth: readonly Uint8Array[] | undefined;
-}
-
-/** The source side of key-by-key migration. */
-export interface Migration {
-  /** Starts the transfer. The client, and any writes to the keys, wait until the target has replied. */
-  begin(client: Client, request: MigrateRequest): void;
-  /** The number of cached connections to targets. */
-  readonly cachedLinkCount: number;
-}
 
 export function migrate(ctx: Context, args: Args, reply: Reply): void {
   const options = readOptions(ctx, args);

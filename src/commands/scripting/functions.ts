@@ -15,54 +15,17 @@ import {
   subcommandSyntaxError,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { Catalogue } from "../../scripting/functions/catalogue.ts";
-import type { Library, LibraryFunction } from "../../scripting/functions/library.ts";
+import type { Library } from "../../scripting/functions/library.ts";
 import { FLAGS } from "../../scripting/shebang.ts";
 import type { Context } from "../context.ts";
 import { Glob } from "../glob.ts";
 import { writeHelp } from "../help.ts";
 import { readLibraries, writeLibraries } from "./function-payload.ts";
+import type { RestorePolicy, RunningFunction } from "../scripts.ts";
 
 const ENGINE = "LUA";
 
-/** How FUNCTION RESTORE treats the existing libraries. */
-export type RestorePolicy = "flush" | "append" | "replace";
 const POLICIES = ["flush", "append", "replace"] as const satisfies readonly RestorePolicy[];
-
-/** A long-running function, as reported by FUNCTION STATS. */
-export interface RunningFunction {
-  readonly name: string;
-  /** The arguments of the request that called the function. */
-  readonly words: readonly Uint8Array[];
-  readonly durationMs: number;
-}
-
-/** The server's function libraries. */
-export interface Functions {
-  readonly catalogue: Catalogue;
-  /**
-   * Loads a library and returns its name. Throws a ReplyError on failure.
-   * @param isLimited true to fail if the library's top-level code runs for too long
-   */
-  load(code: Uint8Array, replaces: boolean, isLimited: boolean): string;
-  /** Loads all the libraries, or throws a ReplyError and loads none. `isLimited` is as for `load`. */
-  restore(codes: Iterable<Uint8Array>, policy: RestorePolicy, isLimited: boolean): void;
-  /** Deletes a library. Returns false if it does not exist. */
-  delete(name: string): boolean;
-  clear(): void;
-  /**
-   * Runs a function for the current request and writes its reply.
-   * @param keyCount the number of keys, which start at argument 3 and are followed by the other arguments
-   */
-  run(ctx: Context, called: LibraryFunction, isReadOnly: boolean, keyCount: number): void;
-  /**
-   * The running function, or undefined if there is none. Reading this throws a ReplyError while an EVAL
-   * script is running.
-   */
-  readonly running: RunningFunction | undefined;
-  /** Stops the running function. Throws a ReplyError if none is running or it cannot be killed. */
-  kill(): void;
-}
 
 const runAs =
   (isReadOnly: boolean) =>

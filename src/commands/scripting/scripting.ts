@@ -14,33 +14,9 @@ import {
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
+import type { ScriptForm } from "../scripts.ts";
 
 const DIGEST_LENGTH = 40;
-
-/** The properties that distinguish EVAL, EVALSHA, EVAL_RO and EVALSHA_RO. */
-export interface ScriptForm {
-  /** True if the script is identified by its SHA-1 digest. */
-  readonly byDigest: boolean;
-  /** True if the script must not write. */
-  readonly isReadOnly: boolean;
-}
-
-/** The server's Lua interpreter and script cache. */
-export interface Scripting {
-  /** True if scripts may also call commands flagged `noscript` (DEBUG SET-DISABLE-DENY-SCRIPTS). */
-  allowsAll: boolean;
-  /**
-   * Runs the script of the current request and writes its reply.
-   * @param keyCount the number of KEYS, which start at argument 3 and are followed by ARGV
-   */
-  run(ctx: Context, form: ScriptForm, keyCount: number): void;
-  /** Compiles and caches a script, and returns its digest. Throws a ReplyError if it does not compile. */
-  load(code: Uint8Array): string;
-  has(digest: Uint8Array): boolean;
-  flush(): void;
-  /** Stops the running script. Throws a ReplyError if none is running or it cannot be killed. */
-  kill(): void;
-}
 
 const runAs =
   (form: ScriptForm) =>

@@ -10,18 +10,6 @@ import {
 import type { Reply } from "../../resp/reply.ts";
 import type { Client, Context } from "../context.ts";
 
-/** Transaction state of clients: queued commands and watched keys. */
-export interface Transactions {
-  /** Starts a transaction. The client's following commands are queued until EXEC. */
-  begin(client: Client): void;
-  /** Drops the queued commands and unwatches all keys. */
-  discard(client: Client): void;
-  /** Watches the key at argument `index`. EXEC fails if the key changes first. */
-  watch(client: Client, args: Args, index: number): void;
-  /** Unwatches all keys and clears the client's dirty flag. */
-  unwatch(client: Client): void;
-}
-
 const isInMulti = (client: Client): boolean => client.queuedCount >= 0;
 
 export function multi({ client, server }: Context, _args: Args, reply: Reply): void {

@@ -1,6 +1,6 @@
 // Measures the memory of slots on demand, because a running count would slow every write. With many keys, the
 // measurement runs as a background task while the client is blocked.
-import type { SlotBytes, SlotStats } from "../../commands/cluster/slot-stats.ts";
+import type { SlotBytes, SlotStats } from "../../commands/administration.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { connectionOf, type ClientConnection } from "../connections/client.ts";

@@ -2,7 +2,7 @@
 // requests and shard messages. The counters of a slot are reset when its owner changes.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
-import type { SlotMetric, SlotStats } from "../../commands/cluster/slot-stats.ts";
+import type { SlotMetric, SlotStats } from "../../commands/administration.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { SlotCount } from "../../config/lists.ts";
 import type { ClusterState } from "../../cluster/state.ts";

@@ -5,7 +5,8 @@
 //   request, which nothing refuses yet -> its client is blocked, the request put aside where it lies
 //     -> a step of one of them between two looks at the sockets: where changes are logged, it is copied for that first
 //     -> the request runs once more; if it has to wait now (a pause), it will be read anew
-import { expiryBeforeDecoding, type Restores } from "../../commands/generic/dump.ts";
+import { expiryBeforeDecoding } from "../../commands/generic/dump.ts";
+import type { Restores } from "../../commands/migration.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";

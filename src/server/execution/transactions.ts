@@ -1,7 +1,6 @@
 // Transactions of a node's clients: what is queued after MULTI and what is refused then, and whether EXEC may run it.
-import type { Client } from "../../commands/context.ts";
 import { flagBit } from "../../commands/flags.ts";
-import type { Transactions } from "../../commands/transactions/transactions.ts";
+import type { Client, Transactions } from "../../commands/context.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";

@@ -1,6 +1,6 @@
 // Functions of this node: the libraries it has, with the node around them.
 import type { Context } from "../../../commands/context.ts";
-import type { Functions, RestorePolicy, RunningFunction } from "../../../commands/scripting/functions.ts";
+import type { Functions, RestorePolicy, RunningFunction } from "../../../commands/scripts.ts";
 import type { Rdb } from "../../../engine/rdb.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { RdbError } from "../../../rdb/reader.ts";

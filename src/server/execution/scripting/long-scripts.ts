@@ -6,7 +6,7 @@
 // - After its first write, a change of the cluster's state does not affect its commands (`ScriptCalls.pinRoutes`).
 //
 // What cannot be suspended, a script within EXEC for one, is ended by an error instead after twice the time, unless it has written.
-import type { RunningFunction } from "../../../commands/scripting/functions.ts";
+import type { RunningFunction } from "../../../commands/scripts.ts";
 import type { Config } from "../../../config/config.ts";
 import type { Memory } from "../../../engine/memory.ts";
 import { nowMs, soon } from "../../../io/clock.ts";

@@ -23,11 +23,7 @@ import {
 import { outcomeOf, checkCanExport, checkCanImport } from "../../../cluster/requests/ownership-transfer.ts";
 import { parseInteger, parseSlot } from "../../../cluster/requests/request.ts";
 import type { SlotMove } from "../../../cluster/requests/atomic-migration.ts";
-import type {
-  SlotMigrationJob,
-  SlotMigrationPhase,
-  SlotMigrations,
-} from "../../../commands/cluster/slot-migrations.ts";
+import type { SlotMigrationJob, SlotMigrationPhase, SlotMigrations } from "../../../commands/migration.ts";
 import type { Client } from "../../../commands/context.ts";
 import { after, every, soon, type Timer } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";

@@ -1,7 +1,7 @@
 // The source side of MIGRATE. It blocks only its own client and writes to its keys (keys-in-flight.ts). When
 // the target has replied, the acknowledged keys are deleted together, as by DEL.
 import type { Client } from "../../../commands/context.ts";
-import type { MigrateRequest, Migration } from "../../../commands/generic/migrate.ts";
+import type { MigrateRequest, Migration } from "../../../commands/migration.ts";
 import type { MovingKeys } from "../../../engine/moving-keys.ts";
 import { RequestWriter } from "../../../resp/request-writer.ts";
 import type { Changes } from "../../writes/changes.ts";

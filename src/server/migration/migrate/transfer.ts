@@ -1,6 +1,6 @@
 // The network exchange of one MIGRATE: connect, encode, send, read the replies. If the connection breaks
 // before any key is acknowledged, it retries once on a new connection.
-import type { MigrateRequest } from "../../../commands/generic/migrate.ts";
+import type { MigrateRequest } from "../../../commands/migration.ts";
 import { nowMs, soon } from "../../../io/clock.ts";
 import { contained } from "../../../io/fault-domain.ts";
 import { connect, isRefused, type Connection } from "../../../io/sockets.ts";

@@ -1,7 +1,7 @@
 // Tests the CLUSTER subcommands for atomic slot migration against a mock that records the calls. Replies and
 // error texts follow Valkey 9 and Redis 8.4.
 import { describe, expect, test } from "bun:test";
-import type { SlotMigrationJob, SlotMigrations } from "../../../../src/commands/cluster/slot-migrations.ts";
+import type { SlotMigrationJob, SlotMigrations } from "../../../../src/commands/migration.ts";
 import type { Context } from "../../../../src/commands/context.ts";
 import { commandTable } from "../../../../src/commands/families.ts";
 import { wrongArity } from "../../../../src/commands/refusal.ts";

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { Buffer } from "node:buffer";
 import { Deadlines } from "../../../../src/io/deadlines.ts";
 import type { Connection, ConnectionHandler } from "../../../../src/io/sockets.ts";
-import type { MigrateRequest } from "../../../../src/commands/generic/migrate.ts";
+import type { MigrateRequest } from "../../../../src/commands/migration.ts";
 import type { RestoreEncoder } from "../../../../src/server/migration/migrate/restore-encoder.ts";
 import type { TargetLink, TargetLinks } from "../../../../src/server/migration/migrate/target-links.ts";
 import {
