@@ -1,7 +1,7 @@
 // Copies function libraries (FUNCTION LOAD) to a master that joins a cluster. Masters do not propagate
 // functions to each other.
 import type { Part } from "../resp/encode.ts";
-import type { ReplyValue } from "../resp/reply-reader.ts";
+import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
 
 interface NodeClient {
   ask(...request: readonly Part[]): Promise<ReplyValue>;
@@ -14,10 +14,10 @@ interface Library {
 
 async function librariesOf(node: NodeClient): Promise<readonly Library[]> {
   const libraries = (await node.ask("FUNCTION", "LIST", "WITHCODE")) as readonly (readonly ReplyValue[])[];
-  return libraries.map((library) => {
-    const field = (name: string): string => String(library[library.indexOf(name) + 1]);
-    return { name: field("library_name"), code: field("library_code") };
-  });
+  return libraries.map(fieldsOf).map((fields) => ({
+    name: String(fields.get("library_name")),
+    code: String(fields.get("library_code")),
+  }));
 }
 
 /**

@@ -37,17 +37,15 @@ function failureOf(error: unknown, { host, port }: Target, request: string): Ope
 }
 
 export class LiveNode {
-  #initialView: NodeView | undefined;
+  /** The node's view of the cluster when the connection was opened. */
+  initialView!: NodeView;
 
   private constructor(
     private readonly link: CommandLink,
     readonly replyTimeoutMs: number,
   ) {}
 
-  /**
-   * Connects to a node and reads its view. Rejects with an OperatorError if the node is unreachable or does
-   * not support CLUSTER NODES.
-   */
+  /** Connects and reads the node's view. Rejects with an OperatorError if either step fails. */
   static async open(target: Target, replyTimeoutMs = REPLY_TIMEOUT_MS): Promise<LiveNode> {
     const connectTimeoutMs = Math.min(CONNECT_TIMEOUT_MS, replyTimeoutMs);
     const link = await CommandLink.open(target, connectTimeoutMs, replyTimeoutMs).catch((error: unknown) => {
@@ -55,17 +53,12 @@ export class LiveNode {
     });
     const node = new LiveNode(link, replyTimeoutMs);
     try {
-      node.#initialView = await viewOf(node);
+      node.initialView = await viewOf(node);
       return node;
     } catch (error) {
       link.close();
       throw error;
     }
-  }
-
-  /** The node's view of the cluster when the connection was opened. */
-  get initialView(): NodeView {
-    return this.#initialView!;
   }
 
   get id(): string {
@@ -84,10 +77,7 @@ export class LiveNode {
     return `${this.target.host}:${this.target.port}`;
   }
 
-  /**
-   * Sends a request. Rejects with a NodeReplyError on an error reply, or with another OperatorError on a
-   * timeout or a closed connection.
-   */
+  /** Rejects with a NodeReplyError on an error reply, or with an OperatorError if the connection fails. */
   async ask(...request: readonly Part[]): Promise<ReplyValue> {
     try {
       return await this.link.ask(...request);
@@ -133,15 +123,11 @@ export class LiveCluster {
     for (const node of this.#nodes.values()) node.close();
   }
 
-  /** Registers an open connection to a node. */
   add(node: LiveNode): void {
     this.#nodes.set(node.id, node);
   }
 
-  /**
-   * True if the entry node has never been part of a cluster. Such a node serves every slot without owning
-   * any.
-   */
+  /** True if the entry node has never been in a cluster. It then serves every slot without owning any. */
   get isAlone(): boolean {
     return this.entry.initialView.nodes.length === 1 && this.entry.initialView.myself.slots.length === 0;
   }
@@ -236,15 +222,11 @@ export class LiveCluster {
 const liveSignatureOf = ({ myself, nodes }: NodeView): string =>
   signatureOf({ myself, nodes: nodes.filter(isAlive) });
 
-/** Returns true unless the node has the `fail`, `noaddr` or `handshake` flag. */
 export function isAlive({ flags }: NodeLine): boolean {
   return !["fail", "noaddr", "handshake"].some((flag) => flags.has(flag));
 }
 
-/**
- * Returns a function that maps a node ID to a display name: the port, or `host:port` if the cluster spans
- * several hosts.
- */
+/** Maps node IDs to display names: the port, or `host:port` if the cluster spans several hosts. */
 export function namesOf(nodes: readonly NodeLine[]): (id: string) => string {
   const isOneHost = new Set(nodes.map(({ ip }) => ip)).size === 1;
   const names = new Map(

@@ -6,6 +6,8 @@ import type { CommandLink } from "../client/command-link.ts";
 import { printableLine } from "../resp/printable.ts";
 import { OperatorError } from "./operator-error.ts";
 
+export const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
+
 /** One line of CLUSTER NODES. */
 export interface NodeLine {
   readonly id: string;
@@ -19,7 +21,6 @@ export interface NodeLine {
   readonly masterId: string | undefined;
   readonly configEpoch: number;
   readonly connected: boolean;
-  /** The slots that the node owns. */
   readonly slots: readonly SlotRange[];
   /** Slots in the MIGRATING or IMPORTING state. CLUSTER NODES shows them only on the `myself` line. */
   readonly openSlots: readonly number[];
@@ -89,16 +90,12 @@ export function isBlank({ myself, nodes }: NodeView): boolean {
   return nodes.length === 1 && myself.slots.length === 0 && myself.configEpoch === 0;
 }
 
-/** Flags that mark a node as not healthy. */
 const UNHEALTHY_FLAGS = ["fail", "fail?", "handshake", "noaddr"];
 
 const unhealthyFlagOf = (node: NodeLine): string | undefined =>
   UNHEALTHY_FLAGS.find((name) => node.flags.has(name));
 
-/**
- * Returns true if the node that produced the view has no cluster bus link to `node`, or flags `node` as not
- * healthy.
- */
+/** Returns true if the viewing node has no bus link to `node`, or flags it as unhealthy. */
 export const isUnreachable = (node: NodeLine): boolean =>
   !node.connected || unhealthyFlagOf(node) !== undefined;
 

@@ -1,4 +1,2 @@
-/**
- * An expected failure of a command-line operation. The message is printed to the user without a stack trace.
- */
+/** An expected failure of an operation. Its message is shown to the user without a stack trace. */
 export class OperatorError extends Error {}

@@ -2,8 +2,11 @@
 // masters and replicas.
 import { nowMs, pause } from "../io/clock.ts";
 import type { CommandLink } from "../client/command-link.ts";
+import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
 
 const POLL_MS = 20;
+
+type Instance = ReadonlyMap<string, ReplyValue>;
 
 /** The ports of a master and its replicas. */
 export interface ReplicationGroup {
@@ -47,7 +50,7 @@ async function checkSentinel(
   replicas: number,
   others: number,
 ): Promise<string | undefined> {
-  const master = await instance(link, "MASTER", name);
+  const master = await masterOf(link, name);
   const healthy = (await replicasOf(link, name)).filter(
     (replica) => replica.get("flags") === "slave" && replica.get("master-link-status") === "ok",
   ).length;
@@ -59,25 +62,16 @@ async function checkSentinel(
   return undefined;
 }
 
-async function instance(
-  link: CommandLink,
-  ...request: readonly string[]
-): Promise<ReadonlyMap<string, string>> {
-  return pairsOf(await link.ask("SENTINEL", ...request));
-}
+const masterOf = async (link: CommandLink, name: string): Promise<Instance> =>
+  fieldsOf(await link.ask("SENTINEL", "MASTER", name));
 
-function pairsOf(reply: unknown): ReadonlyMap<string, string> {
-  const flat = Array.isArray(reply) ? reply.map(String) : [];
-  return new Map(flat.flatMap((name, i) => (i % 2 === 0 ? [[name, flat[i + 1] ?? ""] as const] : [])));
-}
-
-async function replicasOf(link: CommandLink, name: string): Promise<readonly ReadonlyMap<string, string>[]> {
+async function replicasOf(link: CommandLink, name: string): Promise<readonly Instance[]> {
   const replicas = await link.ask("SENTINEL", "REPLICAS", name);
-  return Array.isArray(replicas) ? replicas.map(pairsOf) : [];
+  return Array.isArray(replicas) ? replicas.map(fieldsOf) : [];
 }
 
 export async function replicationGroupOf(link: CommandLink, name: string): Promise<ReplicationGroup> {
-  const master = await instance(link, "MASTER", name);
+  const master = await masterOf(link, name);
   const ports = (await replicasOf(link, name)).map((replica) => Number(replica.get("port")));
   return { master: Number(master.get("port")), replicas: ports.toSorted((a, b) => a - b) };
 }

@@ -1,13 +1,9 @@
 // Collects the data that `slotmesh status` shows: the topology from one node's CLUSTER NODES, and each node's
 // statistics from its INFO. This also works with a cluster of redis-server nodes.
-import { SLOT_COUNT } from "../../assembly/abi.ts";
-import type { SlotRange } from "../cluster/bus/slot-bitmap.ts";
 import { reasonOf } from "../io/reason.ts";
 import { infoFields } from "../resp/info-fields.ts";
-import { isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
+import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
 import type { LiveCluster, LiveNode } from "./live-cluster.ts";
-
-const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
 
 /** Statistics that a node reports about itself. */
 export interface NodeStats {

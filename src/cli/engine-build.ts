@@ -1,6 +1,5 @@
-// Runs src/tooling/setup.ts, the script that installs the packages and compiles the engine (the WebAssembly module)
-// in a source checkout. This module runs the script only if the packages or the engine are missing. It does
-// not detect an outdated engine: run the script again to rebuild the engine.
+// Runs src/tooling/setup.ts, which installs the packages and compiles the engine in a source checkout, if
+// either is missing. An outdated engine is not detected: run the script again to rebuild it.
 import { type EngineBuild, MODULE_NAMES } from "../engine/binary.ts";
 import { checkout, moduleFile } from "../engine/wasm-files.ts";
 import { runInForeground, runToEnd } from "../io/children.ts";

@@ -52,10 +52,7 @@ export async function runCommand(args: readonly string[]): Promise<void> {
   return asksForHelp ? print(helpOf(command)) : await RUN[command](rest);
 }
 
-/**
- * Drops the word `cluster` before a command that acts on a running cluster: `slotmesh cluster drain` means
- * `slotmesh drain`.
- */
+/** Treats `slotmesh cluster drain` as `slotmesh drain`, for every command that acts on a running cluster. */
 function withoutClusterPrefix(args: readonly string[]): readonly string[] {
   const [first, second] = args;
   return first === "cluster" && RUNNING_CLUSTER_COMMANDS.some((name) => name === second)

@@ -3,7 +3,7 @@ import type { Address } from "../config/proxy-settings.ts";
 import { formatAddress } from "../io/serving/addresses.ts";
 import { connect, connectAt, type Connection } from "../io/sockets.ts";
 
-/** Without TCP keepalive, a subscriber or a blocked client would not notice that the server's host rebooted. */
+/** Without TCP keepalive, a subscriber or blocked client would miss a reboot of the server's host. */
 const KEEP_ALIVE_S = 60;
 
 export async function connectTo({ host, port, path }: Address, timeoutMs: number): Promise<Connection> {

@@ -1,5 +1,4 @@
-// A pool of buffers in which the proxy assembles requests and replies. Allocating a new buffer would cost
-// more than filling it.
+// Reusable buffers for assembling requests and replies. Allocating a buffer costs more than filling it.
 import { GrowingBytes } from "../resp/growing-bytes.ts";
 
 const pool: GrowingBytes[] = [];
@@ -10,10 +9,7 @@ export function acquireBuffer(): GrowingBytes {
   return pool.pop() ?? new GrowingBytes(BUFFER_BYTES);
 }
 
-/**
- * Returns a buffer to the pool. A buffer that has grown is discarded, because large buffers are rarely
- * needed.
- */
+/** Returns a buffer to the pool, unless it has grown: large buffers are rarely needed. */
 export function releaseBuffer(buffer: GrowingBytes): void {
   buffer.end = 0;
   if (buffer.bytes.length === BUFFER_BYTES && pool.length < MAX_POOLED_BUFFERS) pool.push(buffer);

@@ -1,4 +1,4 @@
-// CLIENT: the connections to this process of the proxy.
+// Implements the CLIENT subcommands, for the clients of one pool in this process.
 import { type FilterableClients, killClients, listedClients } from "../commands/connection/client-filters.ts";
 import { libraryFields, setClientName, setLibraryInfo } from "../commands/connection/clients.ts";
 import type { Args } from "../engine/args.ts";
@@ -42,28 +42,21 @@ const clientsOf = ({ clients }: Pool): FilterableClients<ProxyClient> => ({
   get: (id) => [...clients].find((client) => client.id === id),
 });
 
-export function setName(client: ProxyClient, args: Args, reply: Reply): void {
-  setClientName(client, args.bytes(2));
-  reply.ok();
-}
+export type Writer = (client: ProxyClient, args: Args, reply: Reply) => void;
 
-export function setInfo(client: ProxyClient, args: Args, reply: Reply): void {
-  setLibraryInfo(client, args);
-  reply.ok();
-}
-
-export function getName({ name }: ProxyClient, _args: Args, reply: Reply): void {
-  if (name === "") reply.null();
-  else reply.bulk(name);
-}
-
-export const clientId = ({ id }: ProxyClient, _args: Args, reply: Reply): void => reply.integer(id);
-
-export const clientInfo = (client: ProxyClient, _args: Args, reply: Reply): void =>
-  reply.verbatim("txt", describe(client));
-
-export const list = ({ pool }: ProxyClient, args: Args, reply: Reply): void =>
-  reply.verbatim("txt", listedClients(args, clientsOf(pool)).map(describe).join(""));
-
-export const kill = (client: ProxyClient, args: Args, reply: Reply): void =>
-  killClients(args, clientsOf(client.pool), client, reply);
+export const CLIENT_SUBCOMMANDS: Readonly<Record<string, Writer>> = {
+  id: ({ id }, _args, reply) => reply.integer(id),
+  getname: ({ name }, _args, reply) => (name === "" ? reply.null() : reply.bulk(name)),
+  setname(client, args, reply) {
+    setClientName(client, args.bytes(2));
+    reply.ok();
+  },
+  setinfo(client, args, reply) {
+    setLibraryInfo(client, args);
+    reply.ok();
+  },
+  info: (client, _args, reply) => reply.verbatim("txt", describe(client)),
+  list: ({ pool }, args, reply) =>
+    reply.verbatim("txt", listedClients(args, clientsOf(pool)).map(describe).join("")),
+  kill: (client, args, reply) => killClients(args, clientsOf(client.pool), client, reply),
+};

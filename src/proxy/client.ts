@@ -1,4 +1,4 @@
-// A client of the proxy: its requests are decoded, sent to the shards their keys belong to, and answered in order.
+// A client connection of the proxy. Routes each request by its keys, and sends the replies in request order.
 import { flagBit } from "../commands/flags.ts";
 import type { ClientKind } from "../commands/context.ts";
 import { findKeys } from "../commands/getkeys.ts";
@@ -11,6 +11,7 @@ import { encodeRequest } from "../resp/encode.ts";
 import { NO_AUTH, ReplyError, subscribedModeError, TOO_MANY_CLIENTS } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import { formatClientAddress, formatServerAddress } from "../io/serving/addresses.ts";
+import { Backpressure, BACKPRESSURE_BYTES } from "./backpressure.ts";
 import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
 import { sendIfAllowed, split } from "./fan-out.ts";
 import { ProxyInput } from "./input.ts";
@@ -19,23 +20,16 @@ import { Fifo } from "./shards/fifo.ts";
 import { type ReplyReceiver, type ConnectionProfile, type Link, deliverReply } from "./shards/link.ts";
 import { Outbox } from "./shards/outbox.ts";
 import { RedirectingRequest } from "./shards/redirecting-request.ts";
-import type { Links, Redirects, ShardSet } from "./shards/shard-set.ts";
+import type { Links, ShardSet } from "./shards/shard-set.ts";
 import type { Shard } from "./shards/shard.ts";
 import { errorBytes } from "./shards/reply-collector.ts";
 import { noSubscriptions } from "./shards/subscriber-link.ts";
 import { unsubscribeAll } from "./subscribing.ts";
 import { Transaction } from "./transaction.ts";
 
-/** Requests that may be without an answer at a time, at most and at least: as many as give `BACKPRESSURE_BYTES` of answers. */
-const MAX_PENDING_REPLIES = 10_000;
-const MIN_PENDING_REPLIES = 64;
-/** Answers that were not read, or requests that a shard has not taken: with more of them no more requests are taken. */
-const BACKPRESSURE_BYTES = 16_777_216;
-/** What answers are taken for before there were any, bytes. */
-const INITIAL_REPLY_ESTIMATE_BYTES = 65_536;
-/** Bytes that may wait to be decoded meanwhile, beyond the request at hand. */
+/** While input is suspended, reading from the socket pauses at this many undecoded bytes. */
 const MAX_INPUT_BYTES = 1_048_576;
-/** A subscriber that leaves so much unread is sent away, as redis-server does with its usual limits. */
+/** The default of redis-server's hard `client-output-buffer-limit` for subscribers. */
 const PUBSUB_OUTPUT_LIMIT_BYTES = 33_554_432;
 
 export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
@@ -51,35 +45,29 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   readonly #input: ProxyInput;
   #pendingReplies = new Fifo<PendingReply>();
   bufferedReplyBytes = 0;
-  /** What is sent next must not overtake this answer. */
+  /** Input is suspended until this reply is complete. */
   #awaited: PendingReply | undefined;
-  /** It was asked on a connection of the client's own, and may take long. */
-  #isBlocked = false;
-  /** The next request is one that must not overtake any other: it is taken when all before it are answered. */
+  /** True while `#awaited` belongs to a blocking command. */
+  isBlocking = false;
+  /** True while the next request waits for all pending replies, because it must not overtake them. */
   #isDraining = false;
-  /** The answer expected last, and how many there were. */
   #latest: PendingReply | undefined;
-  #expectedCount = 0;
-  #sentBytes = 0;
-  /** A shard that does not take requests as fast as they come. */
-  #slowLink: Link | undefined;
+  readonly #backpressure = new Backpressure();
   readonly #outbox: Outbox;
   #isBackpressured = false;
   #isEnding = false;
-  /** The client sends nothing more: what it has sent is still taken. */
+  /** True after EOF from the client. Requests that were already received still run. */
   #hasInputEnded = false;
-  /** It sent what is no request. */
   #hasProtocolError = false;
-  /** Messages that came while an answer was going out, or before it was told what it is subscribed to. */
+  /** Pub/Sub messages that wait for a partly sent reply or for a subscription's confirmation. */
   #pushes: Uint8Array[] = [];
   isSubscribing = false;
   #isRunning = false;
-  /** The shards it talks to. */
   #set: ShardSet;
   #revision = 0;
-  /** Connections that clients share. */
+  /** The shard connections that this client shares with other clients. */
   links: Links;
-  /** Connections of its own. */
+  /** Shard connections of this client alone, for blocking commands and WATCH. */
   readonly #dedicatedLinks = new Map<Shard, Link>();
 
   constructor(
@@ -100,8 +88,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     this.#input.receive(chunk);
     if (!this.#isInputSuspended) this.#run();
     if (!this.#isInputSuspended || this.#input.bufferedBytes <= MAX_INPUT_BYTES) return;
-    // One that waits must be heard when it leaves, or it would be given the next element of a list.
-    if (!this.#isBlocked) this.connection.pauseInput();
+    // Keep reading from a blocked client: if its disconnect went unnoticed, a popped element would be lost.
+    if (!this.isBlocking) this.connection.pauseInput();
     else if (this.#input.bufferedBytes > BACKPRESSURE_BYTES) this.connection.close();
   }
 
@@ -111,7 +99,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
 
   closed(): void {
     this.pool.onClientClosed(this, (this.#hasInputEnded || this.#isEnding) && !this.#hasProtocolError);
-    this.#pendingReplies = new Fifo(); // a shard may take long over the first, and others are kept until then
+    this.#pendingReplies = new Fifo(); // frees the replies that are buffered behind a slow one
     unsubscribeAll(this);
     this.#closeDedicatedLinks();
   }
@@ -120,7 +108,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     return this.#awaited !== undefined || this.#isDraining || this.#isBackpressured || this.#isEnding;
   }
 
-  /** It has said the password, or none is asked for: longer requests are taken from it. */
+  /** The decoder stores this flag, because it accepts larger requests from authenticated clients. */
   get isAuthenticated(): boolean {
     return this.decoder.trusted;
   }
@@ -140,7 +128,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
       if (found === REQUEST) {
         requests.count = decoder.argc;
         this.#handle(decoder.argc);
-        this.#isBackpressured = this.#needsBackpressure();
+        this.#isBackpressured = this.#backpressure.isNeeded(this.#pendingReplies.count, this.connection);
         continue;
       }
       if (found === MALFORMED) {
@@ -156,35 +144,21 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (this.#isEnding && this.#pendingReplies.count === 0) this.#end();
   }
 
-  #needsBackpressure(): boolean {
-    // Without an answer to come nobody would look again: others may keep the shard busy for ever.
-    if (this.#pendingReplies.count === 0 || (this.#slowLink?.queuedBytes ?? 0) <= BACKPRESSURE_BYTES)
-      this.#slowLink = undefined;
-    if (this.#slowLink !== undefined || this.connection.queuedBytes > BACKPRESSURE_BYTES) return true;
-    const { count } = this.#pendingReplies;
-    if (count < MIN_PENDING_REPLIES) return false;
-    const answered = this.#expectedCount - count;
-    const average = (INITIAL_REPLY_ESTIMATE_BYTES + this.#sentBytes) / (answered + 1);
-    return (
-      count >= Math.max(MIN_PENDING_REPLIES, Math.min(MAX_PENDING_REPLIES, BACKPRESSURE_BYTES / average))
-    );
-  }
-
-  /** Takes requests again that had to wait. */
   #resume(): void {
-    this.#isBackpressured = this.#isBackpressured && this.#needsBackpressure();
+    this.#isBackpressured =
+      this.#isBackpressured && this.#backpressure.isNeeded(this.#pendingReplies.count, this.connection);
     if (this.#isInputSuspended || this.#isRunning || this.connection.isClosed) return;
     this.#run();
     if (!this.#isInputSuspended || this.#input.bufferedBytes <= MAX_INPUT_BYTES)
       this.connection.resumeInput();
   }
 
-  /** The request at hand is taken again once all before it have been answered. */
+  /** Runs the current request again once all earlier requests have their replies. */
   #postpone(): void {
     const { decoder } = this;
     this.#isDraining = true;
     if (decoder.multibulk) decoder.at = decoder.start;
-    else this.#input.putBack(this.request()); // its words were unescaped where they lay
+    else this.#input.putBack(this.request()); // an inline request was unescaped in place
   }
 
   #handle(count: number): void {
@@ -198,14 +172,12 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     }
     const { table, routes } = pool.commands;
     const id = table.resolve(requests.bytes, requests.u32, requests.argv, count);
-    const rejection =
-      id === UNKNOWN
-        ? notFound(table, args)
-        : table.acceptsCount(id, count)
-          ? undefined
-          : wrongArity(table, id);
-    if (id === UNKNOWN && (args.is(0, "POST") || args.is(0, "HOST:"))) return this.#dropCrossProtocolClient();
-    if (rejection !== undefined) return this.transaction.reject(rejection, id);
+    if (id === UNKNOWN && (args.is(0, "POST") || args.is(0, "HOST:"))) {
+      this.connection.abort(); // HTTP, possibly a cross-protocol attack from a web page: send nothing more
+      return this.closed();
+    }
+    if (id === UNKNOWN) return this.transaction.reject(notFound(table, args), id);
+    if (!table.acceptsCount(id, count)) return this.transaction.reject(wrongArity(table, id), id);
     const flags = table.flags[id]!;
     if (!this.isAuthenticated && (flags & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);
     if (this.isInSubscribedMode && table.rows[id]!.command.whileSubscribed !== true)
@@ -230,12 +202,6 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     }
   }
 
-  /** A browser was led here by somebody else's page: it is told nothing, not even what it was told so far. */
-  #dropCrossProtocolClient(): void {
-    this.connection.abort();
-    this.closed();
-  }
-
   #route(id: number, isBlocking: boolean): void {
     const route = this.pool.commands.routes.of[id]!;
     switch (route.type) {
@@ -257,22 +223,21 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     }
   }
 
-  /** Where a word of the request at hand belongs, as a key. */
   partitionOfArg(index: number): number {
     const { bytes, u32, argv } = this.pool.requests;
     const at = u32[argv + index * 2]!;
     return this.#set.partitionOf(bytes, at, at + u32[argv + index * 2 + 1]!);
   }
 
-  /** Where all keys of the request at hand belong; the first place when it has none. Throws a ReplyError. */
+  /** Returns the common partition of the request's keys, or 0 without keys. Throws a CROSSSLOT ReplyError. */
   partitionOfKeys(id: number): number {
-    const { args, commands, places } = this.pool;
-    // Of what cannot be read as it should be, a shard says what is wrong.
-    if (!findKeys(commands.table, id, args, places) || places.count === 0) return 0;
-    const partition = this.partitionOfArg(places.position(0));
-    for (let n = 1; n < places.count; n++) {
-      if (this.partitionOfArg(places.position(n)) === partition) continue;
-      const [first, other] = [places.position(0), places.position(n)].map((index) =>
+    const { args, commands, keyPositions } = this.pool;
+    // A malformed request is forwarded, so that a shard replies with the error.
+    if (!findKeys(commands.table, id, args, keyPositions) || keyPositions.count === 0) return 0;
+    const partition = this.partitionOfArg(keyPositions.position(0));
+    for (let n = 1; n < keyPositions.count; n++) {
+      if (this.partitionOfArg(keyPositions.position(n)) === partition) continue;
+      const [first, other] = [keyPositions.position(0), keyPositions.position(n)].map((index) =>
         args.latin1(index).slice(0, 128),
       );
       throw new ReplyError(`CROSSSLOT the keys '${first}' and '${other}' belong to different shards`);
@@ -292,11 +257,6 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     return formatServerAddress(this.connection);
   }
 
-  /** For a command that takes as long as it likes. */
-  get isBlocking(): boolean {
-    return this.#isBlocked;
-  }
-
   close(): void {
     this.connection.close();
   }
@@ -305,11 +265,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     return this.#set;
   }
 
-  get redirects(): Redirects | undefined {
-    return this.#set.redirects;
-  }
-
-  /** The request at hand as a shard understands it. */
+  /** Returns a copy of the current request in multibulk format. */
   request(): Uint8Array {
     const { args, requests } = this.pool;
     const { decoder } = this;
@@ -317,7 +273,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     return encodeRequest(Array.from({ length: args.count }, (_, i) => args.view(i)));
   }
 
-  /** Sends the request at hand to a shard, on a connection that others use too. */
+  /** Sends the current request on a shared connection. */
   forward(partition: number, receiver: ReplyReceiver, flags = 0): void {
     const { decoder } = this;
     const links = this.linksFor(flags);
@@ -326,15 +282,16 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     this.sendOn(links, partition, receiver, this.request());
   }
 
-  /** @param flags of the command's row */
+  /** @param flags the command's flags */
   linksFor(flags: number): readonly Link[] {
-    // Scripts are loaded at masters. What is read under a watch decides what is written: a replica may not know it yet.
+    // Scripts are loaded only on masters. Reads under WATCH decide what is written, so they must not be
+    // stale.
     const isForMaster =
       (flags & (flagBit.readonly | flagBit.noscript)) !== flagBit.readonly || this.transaction.isActive;
     return isForMaster ? this.links.writes : this.links.reads;
   }
 
-  /** Sends the request in [from, to) on one of the client's `links`; the bytes may be used again when this returns. */
+  /** Sends the request in [from, to) and follows cluster redirects. The caller may reuse the bytes. */
   sendOn(
     links: readonly Link[],
     index: number,
@@ -353,23 +310,25 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
       const retryContext = { redirects, linkTo, claimRetry: this.createRetryGuard(), master };
       new RedirectingRequest(bytes.slice(from, to), receiver, retryContext, link).send();
     }
-    if (link.queuedBytes > BACKPRESSURE_BYTES) this.#slowLink = link;
+    if (link.queuedBytes > BACKPRESSURE_BYTES) this.#backpressure.slowLink = link;
   }
 
-  /** @returns tells whether nothing was asked since now; nothing more is, then, until all has been answered */
+  /**
+   * Returns a function that permits a retry of the latest request only if no further request has been sent,
+   * which preserves the order. Permitting the retry suspends input until the reply arrives.
+   */
   createRetryGuard(): () => boolean {
-    const count = this.#expectedCount;
+    const count = this.#backpressure.requestCount;
     return () => {
-      if (this.#expectedCount !== count) return false;
+      if (this.#backpressure.requestCount !== count) return false;
       if (this.#latest !== undefined) this.waitForReply(this.#latest);
       return true;
     };
   }
 
   /**
-   * Sends the request at hand on a connection of this client alone, where it could overtake others: none is without an answer,
-   * and those behind it wait for its own.
-   * @param isBlocking it may take as long as it likes
+   * Sends the current request on a dedicated connection. To preserve the order, no reply may be pending, and
+   * input is suspended until this request's reply arrives.
    */
   forwardDedicated(partition: number, isBlocking: boolean): void {
     if (isBlocking && this.#hasInputEnded) return this.finish();
@@ -388,15 +347,15 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     new RedirectingRequest(bytes, pendingReply, retryContext, link).send();
   }
 
-  /** The place of an answer that comes on a connection of its own. */
+  /** Reserves a reply that arrives on a dedicated connection, and suspends input until then. */
   reserveDedicatedReply(isBlocking = false): PendingReply {
     const pendingReply = this.reserveReply();
     this.#awaited = pendingReply;
-    this.#isBlocked = isBlocking;
+    this.isBlocking = isBlocking;
     return pendingReply;
   }
 
-  /** Throws a ReplyError when there are no more connections to be had. */
+  /** Throws a ReplyError if a new connection would exceed the socket limit. */
   dedicatedLink(partition: number): Link {
     const shard = this.#set.shardAt(partition);
     if (openSockets.isAtLimit && !this.#dedicatedLinks.has(shard)) throw TOO_MANY_CLIENTS;
@@ -410,7 +369,6 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     return link;
   }
 
-  /** Other connections are used from here on. */
   changeProfile(profile: ConnectionProfile): void {
     this.profile = profile;
     this.#refreshLinks();
@@ -427,42 +385,41 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     this.#dedicatedLinks.clear();
   }
 
-  /** What is to come waits until this has been answered. */
+  /** Suspends input until the reply is complete. */
   waitForReply(pendingReply: PendingReply): void {
     if (!pendingReply.isComplete) this.#awaited = pendingReply;
   }
 
-  /** The place of the next answer. */
+  /** Reserves the next position in the reply order. */
   reserveReply(): PendingReply {
     const pendingReply = new PendingReply(this);
     this.#pendingReplies.push(pendingReply);
     this.#latest = pendingReply;
-    this.#expectedCount++;
+    this.#backpressure.requestCount++;
     return pendingReply;
   }
 
-  /** Answers the request at hand here. */
+  /** Replies to the current request without asking a shard. */
   reply(write: (reply: Reply) => void): void {
     const bytes = this.pool.encodeReply(this.profile.protocol, write);
     deliverReply(this.reserveReply(), bytes);
   }
 
   replyError(error: ReplyError): void {
-    const bytes = errorBytes(error);
-    deliverReply(this.reserveReply(), bytes);
+    deliverReply(this.reserveReply(), errorBytes(error));
   }
 
   /**
-   * The client sends nothing more, and may still read: it gets its answers, but nothing that it would have to wait for. Whoever
-   * is gone looks the same, and must not be given the next element of a list.
+   * Handles EOF. A half-closed client still receives its pending replies. A blocked client is closed, because
+   * it may have disconnected, and a popped element would then be lost.
    */
   ended(): void {
     this.#hasInputEnded = true;
-    if (this.#isBlocked) this.connection.close();
+    if (this.isBlocking) this.connection.close();
     else if (!this.#isInputSuspended) this.finish();
   }
 
-  /** Ends the connection once all that was asked has been answered. */
+  /** Closes the connection after all pending replies. */
   finish(): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
@@ -478,7 +435,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     return this.connection.isClosed;
   }
 
-  /** What was asked cannot be called back: whoever asks for much and reads nothing must not fill the memory. */
+  /** Enforces the output limit. Backpressure alone cannot, because forwarded requests cannot be recalled. */
   onReplyStarted(): void {
     const unread = this.bufferedReplyBytes + this.connection.queuedBytes;
     if (unread > 0 && unread > this.pool.settings.outputLimitBytes)
@@ -490,7 +447,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   send(bytes: Uint8Array, from: number, to: number): void {
-    this.#sentBytes += to - from;
+    this.#backpressure.replyBytes += to - from;
     this.#outbox.put(bytes, from, to);
   }
 
@@ -500,12 +457,12 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
       pendingReplies.shift();
       pendingReplies.first?.flushBuffered();
     }
-    if (this.#pushes.length > 0) this.releasePushes();
+    if (this.#pushes.length > 0) this.#releasePushes();
     if (this.#isEnding && pendingReplies.count === 0 && !this.#isRunning) return this.#end();
     let wasSuspended = this.#isBackpressured;
     if (this.#awaited === pendingReply) {
       this.#awaited = undefined;
-      this.#isBlocked = false;
+      this.isBlocking = false;
       wasSuspended = true;
     }
     if (this.#isDraining && pendingReplies.count === 0) {
@@ -515,20 +472,19 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (wasSuspended && !this.#isRunning) this.#resume();
   }
 
-  /** A client of RESP2 that is subscribed to anything takes what comes for messages. */
   get isInSubscribedMode(): boolean {
     return this.subscriptionCount > 0 && this.profile.protocol === 2;
   }
 
-  /** A message that was not asked for: between two answers, never within one. */
+  /** Sends a Pub/Sub message between two replies, never inside one. */
   push(message: Uint8Array): void {
     const { queuedBytes } = this.connection;
     if (queuedBytes > PUBSUB_OUTPUT_LIMIT_BYTES) return this.pool.closeForOutputLimit(this, queuedBytes);
     this.#pushes.push(message);
-    this.releasePushes();
+    this.#releasePushes();
   }
 
-  releasePushes(): void {
+  #releasePushes(): void {
     if (this.isSubscribing || this.#pendingReplies.first?.isPartial === true) return;
     for (const message of this.#pushes.splice(0)) this.#outbox.put(message, 0, message.length);
   }

@@ -1,4 +1,5 @@
-// What the proxy knows of commands: their table, where their requests go, and those it answers by itself.
+// The proxy's command table: the route or the local handler of each command. Arrays are indexed by command
+// ID.
 import { commandTable, families } from "../commands/families.ts";
 import { family } from "../commands/family.ts";
 import type { Command } from "../commands/row.ts";
@@ -9,25 +10,23 @@ import { readReply } from "../resp/reply-reader.ts";
 import { BARRIER_COMMANDS, type LocalHandler, localHandler } from "./local-commands.ts";
 
 interface Routes {
-  /** By row id. */
   readonly of: readonly Route[];
-  /** By row id: the argument that is its one key; 0 = it may have several, or none. */
+  /** The position of the command's only key, or 0 if the command may have several keys or none. */
   readonly onlyKey: Uint8Array;
 }
 
 export interface ProxyCommands {
   readonly table: CommandTable;
   readonly routes: Routes;
-  /** By row id: 1 = it changes what those before or behind it mean, or comes on a connection of its own. */
+  /** 1 for the commands in `BARRIER_COMMANDS`. */
   readonly isBarrier: Uint8Array;
-  /** By row id: what the proxy answers itself. */
   readonly localHandlers: readonly (LocalHandler | undefined)[];
 }
 
 function commandsOf(table: CommandTable): ProxyCommands {
   const of = table.rows.map(({ id, command }): Route => {
     const route = routeOf(command);
-    // Only a run of keys up to the end can be split.
+    // A command can be split only if its keys extend to the last argument.
     const canBeSplit = table.hasPlainKeys[id] === 1 && table.lastKey[id] === -1;
     return route.type === "split" && !canBeSplit ? { type: "whole" } : route;
   });
@@ -41,10 +40,10 @@ function commandsOf(table: CommandTable): ProxyCommands {
   };
 }
 
-/** What can be passed on before a shard has told what it knows. */
+/** The built-in commands, used until a shard has replied to COMMAND. */
 export const knownCommands = commandsOf(commandTable);
 
-/** Those and what else a shard knows. @param reply to COMMAND. Throws an Error when that says something else */
+/** Returns the built-in commands plus those in a shard's COMMAND reply. Throws if the reply is invalid. */
 export function commandsWith(reply: Uint8Array): ProxyCommands {
   const learned = learnedRows(readReply(reply));
   const known = families.map(({ group, rows }) =>
@@ -57,13 +56,11 @@ export function commandsWith(reply: Uint8Array): ProxyCommands {
   return commandsOf(new CommandTable([...known, family("generic", others)]));
 }
 
-/** The row with the subcommands that only the shard has. */
+/** Adds the subcommands that only the shard knows. */
 function withLearnedSubcommands(row: Command, learned: readonly Command[]): Command {
   const { subcommands } = row;
   if (subcommands === undefined) return row;
   const learnedSubcommands = learned.find(({ name }) => name === row.name)?.subcommands ?? [];
-  const extra = learnedSubcommands.filter(
-    ({ name }) => !subcommands.some((localHandlers) => localHandlers.name === name),
-  );
+  const extra = learnedSubcommands.filter(({ name }) => !subcommands.some((known) => known.name === name));
   return { ...row, subcommands: [...subcommands, ...extra] };
 }

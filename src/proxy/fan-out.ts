@@ -1,4 +1,4 @@
-// Requests that several shards answer together: a part for each, and one reply from theirs.
+// Sends a request to several shards, split by key or whole, and merges their replies.
 import { wrongArity } from "../commands/refusal.ts";
 import { joinBytes } from "../resp/copies.ts";
 import { type Merge, Merger } from "./routing/merge.ts";
@@ -10,19 +10,19 @@ import type { ProxyClient } from "./client.ts";
 import type { ReplyReceiver } from "./shards/link.ts";
 import { errorBytes } from "./shards/reply-collector.ts";
 
-/** Of what every shard is asked whole. */
+/** The `Parts` of a request that is not split. */
 const NO_KEYS: Parts = { ofKey: [], keyCounts: [] };
 
-/** Sends each shard the part of the request at hand that concerns its keys. */
+/** Splits the current multi-key request by partition, and sends each part to its shard. */
 export function split(client: ProxyClient, id: number, merge: Merge): void {
   const { args, commands, requests } = client.pool;
   const { table } = commands;
   const flags = table.flags[id]!;
   const run = { first: table.firstKey[id]!, step: table.keyStep[id]! };
   const count = (args.count - run.first) / run.step;
-  // A key whose value is missing: nothing of it may happen.
+  // If a key has no value, no part of the request may run.
   if (!Number.isInteger(count)) throw wrongArity(table, id);
-  /** The part of each place, and the place of each part. */
+  /** The part number by partition, and the partition by part number. */
   const partAt: (number | undefined)[] = [];
   const partitions: number[] = [];
   const ofKey: number[] = [];
@@ -48,7 +48,7 @@ export function split(client: ProxyClient, id: number, merge: Merge): void {
   }
 }
 
-/** Sends the request at hand to every shard, if the configuration allows it; throws a ReplyError otherwise. */
+/** Like `sendToAllShards`, but throws a ReplyError unless `fan_out` is enabled. */
 export function sendIfAllowed(client: ProxyClient, merge: Merge): void {
   if (!client.pool.settings.fansOut)
     throw new ReplyError(
@@ -57,10 +57,7 @@ export function sendIfAllowed(client: ProxyClient, merge: Merge): void {
   sendToAllShards(client, merge);
 }
 
-/**
- * Sends the request at hand to every shard.
- * @param skipsUnreachable those that cannot be reached are left out, as long as there is another; not for merges that heed the order
- */
+/** @param skipsUnreachable ignore failed shards unless all fail; only for merges that ignore the order */
 export function sendToAllShards(client: ProxyClient, merge: Merge, skipsUnreachable = false): void {
   const bytes = client.request();
   const { all } = client.links;
@@ -68,7 +65,7 @@ export function sendToAllShards(client: ProxyClient, merge: Merge, skipsUnreacha
   for (const part of all.keys()) client.sendOn(all, part, fanOut.part(part), bytes);
 }
 
-/** Answers once all parts are there. */
+/** Merges the shards' replies once all have arrived. */
 class FanOutReply {
   readonly #merger = new Merger();
 
@@ -80,7 +77,6 @@ class FanOutReply {
     private readonly skipsUnreachable = false,
   ) {}
 
-  /** Who waits for the part of this number. */
   part(part: number): ReplyReceiver {
     return new PartReceiver(this, part);
   }
@@ -91,7 +87,6 @@ class FanOutReply {
     if (merger.count === this.count) this.#merge();
   }
 
-  /** There is no reply from a shard. */
   failPart(error: ReplyError, part: number): void {
     if (!this.skipsUnreachable || this.count === 1) {
       const bytes = errorBytes(error);
@@ -114,7 +109,7 @@ class FanOutReply {
 }
 
 class PartReceiver implements ReplyReceiver {
-  /** Of a reply that comes in pieces. */
+  /** Used only if the reply spans several chunks. */
   #pieces: Uint8Array[] | undefined;
 
   constructor(

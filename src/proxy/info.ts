@@ -1,4 +1,4 @@
-// INFO of a proxy: what a client may want to know before it asks anything else, and where the shards are.
+// Implements INFO: the fields that client libraries check on connecting, and the shards' addresses.
 import { lowerAscii } from "../commands/ascii.ts";
 import type { Args } from "../engine/args.ts";
 import { nowMs } from "../io/clock.ts";

@@ -1,18 +1,17 @@
-// What a client has sent and that was not decoded yet. A chunk that ends with a whole request, as nearly all do, is read where
-// it is and leaves nothing behind.
+// A client's undecoded input. Nearly all chunks end with a complete request, and are decoded without copying.
 import { joinBytes } from "../resp/copies.ts";
 import type { Decoder } from "../resp/decoder.ts";
 import type { RequestTable } from "./request-table.ts";
 
 const EMPTY = new Uint8Array(0);
-/** Memory may be so many times what is kept in it. */
+/** The buffer shrinks when its capacity exceeds the buffered bytes by this factor. */
 const MAX_CAPACITY_RATIO = 4;
 
 export class ProxyInput {
-  /** Address after the last byte received. */
+  /** Offset after the last received byte. */
   end = 0;
   #bytes: Uint8Array = EMPTY;
-  /** What is kept lies in [#from, end) of `#bytes`, which then belong to this client. */
+  /** The undecoded input is in [#from, end) of `#bytes`. */
   #from = 0;
 
   constructor(
@@ -36,13 +35,13 @@ export class ProxyInput {
     }
   }
 
-  /** Points the decoder at what is to be decoded. */
+  /** Points the pool's shared request table at this client's input. */
   open(): void {
     this.table.bytes = this.#bytes;
     this.decoder.resume(this.#from);
   }
 
-  /** Keeps what was not decoded, if anything, before another client is at hand. */
+  /** Keeps the undecoded input. Must be called before another client uses the request table. */
   close(): void {
     const from = this.decoder.keepFrom;
     this.decoder.suspend(this.table);
@@ -54,7 +53,7 @@ export class ProxyInput {
     this.end = this.#bytes.length;
   }
 
-  /** Puts the request that was decoded last before what is still to be decoded. */
+  /** Inserts the request that was just decoded before the undecoded input. */
   putBack(request: Uint8Array): void {
     const { decoder } = this;
     this.#bytes = joinBytes([request, this.#bytes.subarray(decoder.at, this.end)]);
@@ -65,7 +64,7 @@ export class ProxyInput {
   #grow(bufferedLength: number, length: number): void {
     const needed = bufferedLength + length;
     const { wanted } = this.decoder;
-    // Twice what has come, but no more than the awaited bulk needs: a length that was only claimed costs nothing.
+    // Double the received size, up to the declared bulk length. The declared length alone allocates nothing.
     const larger = new Uint8Array(wanted > needed ? Math.min(needed * 2, wanted) : needed * 2);
     larger.set(this.#bytes.subarray(this.#from, this.end));
     this.#bytes = larger;

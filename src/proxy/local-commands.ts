@@ -1,4 +1,4 @@
-// What the proxy answers by itself: all that is about the connection.
+// The commands that the proxy handles itself instead of routing them by key, such as connection commands.
 import { setClientName } from "../commands/connection/clients.ts";
 import { constantTimeEquals } from "../commands/connection/session.ts";
 import type { Args } from "../engine/args.ts";
@@ -16,7 +16,7 @@ import {
   wrongArgumentCount,
 } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
-import { getName, kill, list, setInfo, setName, clientInfo, clientId } from "./client-commands.ts";
+import { CLIENT_SUBCOMMANDS, type Writer } from "./client-commands.ts";
 import { sendToAllShards } from "./fan-out.ts";
 import type { ProxyClient } from "./client.ts";
 import { info } from "./info.ts";
@@ -25,20 +25,19 @@ import { scan } from "./scanning.ts";
 import { select } from "./selecting.ts";
 import { unsubscribeAll, pubSubHandlers } from "./subscribing.ts";
 
-/** Answers the request at hand; throws a ReplyError. */
+/** Handles the current request. May throw a ReplyError. */
 export type LocalHandler = (client: ProxyClient, args: Args) => void;
 
-type Writer = (client: ProxyClient, args: Args, reply: Reply) => void;
-
-/** It does nothing that a transaction could hold. */
+/** Rejects the command inside MULTI. */
 const outsideTransaction =
-  (write: Writer): LocalHandler =>
-  (client, args) => {
-    if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
-    client.reply((reply) => write(client, args, reply));
-  };
+  (handle: LocalHandler): LocalHandler =>
+  (client, args) =>
+    client.transaction.isOpen ? client.transaction.abortWith(NOT_IN_TRANSACTION) : handle(client, args);
 
-/** A transaction takes it along. */
+const replying = (write: Writer): LocalHandler =>
+  outsideTransaction((client, args) => client.reply((reply) => write(client, args, reply)));
+
+/** Inside MULTI, queues the command for the shard instead. */
 const queued =
   (write: Writer): LocalHandler =>
   (client, args) => {
@@ -49,7 +48,7 @@ const queued =
 function ping(client: ProxyClient, args: Args, reply: Reply): void {
   if (args.count > 2) throw wrongArgumentCount("ping");
   if (client.isInSubscribedMode) {
-    // In the shape of a message, which is all such a client reads.
+    // A RESP2 subscriber expects the format of a message.
     reply.array(2);
     reply.bulk("pong");
     return reply.bulk(args.count === 2 ? args.bytes(1) : "");
@@ -108,17 +107,12 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
 }
 
 /**
- * Every shard is to know the script, since its keys may be anywhere: that is cheap, and needs no leave of the configuration. One that
- * cannot be reached will say NOSCRIPT when it is back, as one that was restarted does.
+ * For script commands: a script's keys may be on any shard. This is cheap, so it does not require `fan_out`.
+ * An unreachable shard is skipped, and later replies NOSCRIPT like a restarted one.
  */
-const onAllShards =
-  (merge: Merge): LocalHandler =>
-  (client) => {
-    if (client.transaction.isOpen) client.transaction.abortWith(NOT_IN_TRANSACTION);
-    else sendToAllShards(client, merge, true);
-  };
+const onAllShards = (merge: Merge): LocalHandler =>
+  outsideTransaction((client) => sendToAllShards(client, merge, true));
 
-/** Any shard can tell. */
 const forwardToFirstShard: LocalHandler = (client) => {
   if (client.transaction.isOpen) client.transaction.add(undefined);
   else client.forward(0, client.reserveReply());
@@ -141,7 +135,7 @@ function reset(client: ProxyClient): void {
 
 const idOf = (client: ProxyClient, name: string): number => client.pool.commands.table.named(name)!.id;
 
-/** They change what other requests mean, or come on a connection of the client's own: nothing may overtake them. */
+/** Commands that wait for all earlier replies: they change connection state or use a dedicated connection. */
 export const BARRIER_COMMANDS: ReadonlySet<string> = new Set([
   "hello",
   "select",
@@ -154,32 +148,23 @@ export const BARRIER_COMMANDS: ReadonlySet<string> = new Set([
 const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalHandler>([
   ["ping", queued(ping)],
   ["echo", queued((_client, args, reply) => reply.bulk(args.bytes(1)))],
-  ["auth", outsideTransaction(auth)],
-  ["hello", outsideTransaction(hello)],
-  ["select", select],
+  ["auth", replying(auth)],
+  ["hello", replying(hello)],
+  ["select", outsideTransaction(select)],
   ["quit", quit],
   ["reset", reset],
-  ["info", outsideTransaction(info)],
+  ["info", replying(info)],
   ["scan", scan],
-  ["client|id", outsideTransaction(clientId)],
-  ["client|getname", outsideTransaction(getName)],
-  ["client|setinfo", outsideTransaction(setInfo)],
-  ["client|setname", outsideTransaction(setName)],
-  ["client|info", outsideTransaction(clientInfo)],
-  ["client|list", outsideTransaction(list)],
-  ["client|kill", outsideTransaction(kill)],
+  ...Object.entries(CLIENT_SUBCOMMANDS).map(([name, write]) => [`client|${name}`, replying(write)] as const),
   ["script|load", onAllShards("any")],
   ["script|exists", onAllShards("every")],
-  ["randomkey", randomKey],
+  ["randomkey", outsideTransaction(randomKey)],
   ["time", forwardToFirstShard],
   ["command", forwardToFirstShard],
-  ["command|count", forwardToFirstShard],
-  ["command|docs", forwardToFirstShard],
-  ["command|getkeys", forwardToFirstShard],
-  ["command|getkeysandflags", forwardToFirstShard],
-  ["command|info", forwardToFirstShard],
-  ["command|list", forwardToFirstShard],
-  ...pubSubHandlers,
+  ...["count", "docs", "getkeys", "getkeysandflags", "info", "list"].map(
+    (name) => [`command|${name}`, forwardToFirstShard] as const,
+  ),
+  ...pubSubHandlers.map(([name, handle]) => [name, outsideTransaction(handle)] as const),
   ["multi", (client) => client.transaction.begin()],
   ["exec", (client) => client.transaction.execute()],
   ["discard", (client) => client.transaction.discard()],
@@ -193,6 +178,5 @@ const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalH
   ],
 ]);
 
-/** @returns undefined = the proxy does not answer it by itself */
 export const localHandler = (fullName: string): LocalHandler | undefined =>
   LOCAL_HANDLERS.get(fullName) ?? (fullName.endsWith("|help") ? forwardToFirstShard : undefined);

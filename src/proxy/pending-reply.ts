@@ -1,23 +1,19 @@
-// What one request of a client gets. Answers go out in the order of the requests, whichever shard is quicker: one whose turn
-// has come passes bytes on as they arrive, others keep them.
+// The reply to one client request. Replies go out in request order, whichever shard replies first: the oldest
+// pending reply is streamed to the client, and later replies are buffered.
 import type { ReplyError } from "../resp/errors.ts";
 import { type ReplyReceiver, deliverReply } from "./shards/link.ts";
 import { errorBytes } from "./shards/reply-collector.ts";
 
-/** Whose answers they are. */
 export interface ReplyQueueOwner {
-  /** It will read nothing more. */
   readonly isDisconnected: boolean;
-  /** Bytes of answers that wait for those before them. */
+  /** Total size of the replies that wait for earlier replies. */
   bufferedReplyBytes: number;
-  /** An answer begins. */
   onReplyStarted(): void;
-  /** Whether all answers before this one have gone out. */
+  /** Returns true if all earlier replies have been sent. */
   isNext(pendingReply: PendingReply): boolean;
   send(bytes: Uint8Array, from: number, to: number): void;
-  /** The answer is whole: those behind it may go out too. */
   onReplyComplete(pendingReply: PendingReply): void;
-  /** Part of an answer has gone out, and the rest will never come. */
+  /** Called if a reply fails after part of it has been sent. */
   abortReply(): void;
 }
 
@@ -28,7 +24,6 @@ export class PendingReply implements ReplyReceiver {
 
   constructor(private readonly client: ReplyQueueOwner) {}
 
-  /** Some of it is there, and more is to come. */
   get isPartial(): boolean {
     return this.#hasBegun && !this.isComplete;
   }
@@ -49,12 +44,11 @@ export class PendingReply implements ReplyReceiver {
 
   fail(error: ReplyError): void {
     if (this.#hasBegun && this.client.isNext(this)) return this.client.abortReply();
-    this.#clearBuffer(); // nothing of it has gone out
-    const bytes = errorBytes(error);
-    deliverReply(this, bytes);
+    this.#clearBuffer(); // no part of the reply has been sent
+    deliverReply(this, errorBytes(error));
   }
 
-  /** Its turn has come: what was kept goes out. */
+  /** Called when this reply becomes the oldest pending reply. */
   flushBuffered(): void {
     for (const bytes of this.#buffered ?? []) this.client.send(bytes, 0, bytes.length);
     this.#clearBuffer();

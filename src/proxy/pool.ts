@@ -1,4 +1,4 @@
-// A pool: one port for clients, and the shards behind it.
+// A pool is one listening address, its clients, and the shards behind it.
 import { KeyPositions } from "../commands/getkeys.ts";
 import { Args } from "../engine/args.ts";
 import { isTetheredChild } from "../io/children.ts";
@@ -23,15 +23,15 @@ import type { ShardSet } from "./shards/shard-set.ts";
 import { errorBytes, ReplyCollector } from "./shards/reply-collector.ts";
 import { StatsServer } from "./stats.ts";
 
-/** So long clients wait for a shard to tell which commands it knows: reading that holds up the event loop for some 50 ms. */
+/** How long startup waits for a COMMAND reply. Parsing it later would stall clients for about 50 ms. */
 const COMMAND_DISCOVERY_WAIT_MS = 500;
-/** A shard that does not tell is asked again after so long, while clients wait and later. */
+/** Retry intervals of COMMAND, during that wait and afterwards. */
 const STARTUP_DISCOVERY_RETRY_MS = 20;
 const DISCOVERY_RETRY_MS = 1000;
-/** How long clients wait until it is known where the shards are. */
+/** How long to wait for the shards' addresses from Sentinel or the cluster. */
 const LOCATE_TIMEOUT_MS = 5000;
 const POLL_INTERVAL_MS = 5;
-/** After so many seconds of silence the system asks whether a client is still there: as redis-server has it. */
+/** TCP keepalive for clients, as redis-server's default. */
 const KEEP_ALIVE_S = 300;
 const COMMAND = encodeRequest(["COMMAND"]);
 
@@ -42,8 +42,8 @@ export class Pool {
   readonly hub: PubSubHub;
   readonly requests = new RequestTable();
   readonly args = new Args(this.requests);
-  readonly places = new KeyPositions();
-  /** Those that the shards were found to have. */
+  readonly keyPositions = new KeyPositions();
+  /** The databases that all shards are known to have. */
   readonly databases = new Set<number>();
   readonly clients = new Set<ProxyClient>();
   readonly #stats: StatsServer;
@@ -52,9 +52,9 @@ export class Pool {
   #listeners: readonly Listener[] = [];
   #hasStopped = false;
   acceptedCount = 0;
-  /** Parts of requests that several shards have answered. */
+  /** Number of parts that multi-key requests were split into. */
   fragmentCount = 0;
-  /** Connections that clients have ended, and those that ended otherwise. */
+  /** Numbers of client connections that closed cleanly, and that closed with an error. */
   #endedCount = 0;
   #failedCount = 0;
 
@@ -76,7 +76,7 @@ export class Pool {
     return this.#listeners[0]?.port ?? this.settings.listen.port;
   }
 
-  /** Rejects with a StartError when it cannot listen. */
+  /** Rejects with a StartError if listening fails. */
   async start(): Promise<void> {
     const { listen, statsPort } = this.settings;
     this.#listeners = await listenTo(listen);
@@ -89,7 +89,7 @@ export class Pool {
     this.#serve();
   }
 
-  /** Clients come by these from now on; those that are here stay. */
+  /** Existing clients stay connected. */
   replaceListeners(listeners: readonly Listener[]): void {
     for (const listener of this.#listeners) listener.stop();
     this.#listeners = listeners;
@@ -100,11 +100,11 @@ export class Pool {
     for (const listener of this.#listeners) listener.serve((connection) => this.#accept(connection));
   }
 
-  /** All clients stay; what they ask goes to the new shards once it is known where those are. */
+  /** Switches to new shards once their addresses are known. Clients stay connected. */
   async reconfigure(settings: PoolSettings): Promise<void> {
     const before = this.set;
     const next = this.#createShardSet(settings);
-    // The sentinels may be away just now: masters are where they were until somebody says otherwise.
+    // The sentinels may be unreachable, so keep the known master addresses until they report others.
     if (JSON.stringify(settings.sentinels) === JSON.stringify(before.settings.sentinels))
       for (const shard of next.shards)
         shard.address ??= before.shards.find(({ name }) => name === shard.name)?.address;
@@ -130,7 +130,6 @@ export class Pool {
     this.set.stop();
   }
 
-  /** @param unread bytes it was sent and has not read */
   closeForOutputLimit({ id, connection }: ProxyClient, unread: number): void {
     if (connection.isClosed) return;
     const address = formatAddress(connection.remoteAddress, connection.remotePort);
@@ -140,14 +139,13 @@ export class Pool {
     connection.close();
   }
 
-  /** @param isCleanClose it was the client's will */
   onClientClosed(client: ProxyClient, isCleanClose: boolean): void {
     if (!this.clients.delete(client)) return;
     if (isCleanClose) this.#endedCount++;
     else this.#failedCount++;
   }
 
-  /** What this process knows of the pool, as Twemproxy names it. */
+  /** Returns this process's counters for the pool, with Twemproxy's names. */
   counters(): StatsTree {
     const { nodes, refusedCount } = this.set;
     return {
@@ -165,7 +163,7 @@ export class Pool {
     };
   }
 
-  /** What `write` writes, as bytes that are used again for the next. A ReplyError it throws is what is written. */
+  /** Encodes a reply, or the ReplyError that `write` throws. The next call overwrites the returned bytes. */
   encodeReply(protocol: 2 | 3, write: (reply: Reply) => void): Uint8Array {
     const buffer = this.#buffer;
     const reply = this.#reply;
@@ -181,7 +179,7 @@ export class Pool {
     return buffer.bytes.subarray(0, buffer.end);
   }
 
-  /** Asks shards, one after the other, which commands they know. */
+  /** Sends COMMAND to one shard after another until a shard replies with its command table. */
   #discoverCommands(onDiscovered: () => void, index = 0): void {
     if (this.#hasStopped) return;
     const { shards, settings } = this.set;
@@ -221,7 +219,7 @@ export async function listenTo(listen: ListenSettings): Promise<readonly Listene
     : [await listenOnPath(path, path, mode, listen)];
 }
 
-/** Waits until it is known where the shards are, though not for ever: there may be none. */
+/** Waits for the shards' addresses, but with a timeout, because discovery may never succeed. */
 async function waitUntilLocated(set: ShardSet): Promise<void> {
   for (const endMs = monotonicMs() + LOCATE_TIMEOUT_MS; !set.isLocated && monotonicMs() < endMs;)
     await pause(POLL_INTERVAL_MS);

@@ -1,4 +1,4 @@
-// The pools of a configuration file. When the file changes, they change with it, and no client is sent away that need not be.
+// Manages the pools of a configuration file. A reload keeps a pool and its clients wherever possible.
 import { Sequence } from "../io/clock.ts";
 import type { Listener } from "../io/sockets.ts";
 import type { StatsTree } from "./stats-tree.ts";
@@ -10,19 +10,18 @@ export class Proxy {
   pools: readonly Pool[] = [];
   readonly #changes = new Sequence();
 
-  /** @param workerCounters what other processes know of the pool of this name */
+  /** @param workerCounters returns a pool's counters from the other worker processes */
   constructor(
     private readonly log: Log,
     private readonly workerCounters: (pool: string) => Promise<readonly StatsTree[]> = () =>
       Promise.resolve([]),
   ) {}
 
-  /** What this process knows, by pool. */
   counters(): Readonly<Record<string, StatsTree>> {
     return Object.fromEntries(this.pools.map((pool) => [pool.settings.name, pool.counters()]));
   }
 
-  /** Rejects with a StartError when a pool cannot listen, and then all is as it was. One change comes after the other. */
+  /** Calls run one at a time. If listening fails, rejects with a StartError and changes nothing. */
   apply(all: readonly PoolSettings[]): Promise<void> {
     return this.#changes.run(() => this.#apply(all));
   }

@@ -1,12 +1,13 @@
-// Messages between clients of the proxy. A channel belongs to a shard as a key does: there it is published to, and there it is
-// subscribed to, once for all who want it. A pattern may fit channels of any shard.
+// Pub/Sub for a pool. A channel is routed to a shard like a key, and the proxy subscribes there once for all
+// its clients. A pattern may match channels on any shard. A topic is a channel, pattern or shard channel; a
+// feed is the subscriber connection to one shard.
 import { after } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
 import { SubscriberLink, type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
-import { bulksOf, errorText } from "./shards/reply-collector.ts";
+import { bulksOf, errorText, isError } from "./shards/reply-collector.ts";
 import type { Shard } from "./shards/shard.ts";
 
 interface Topic {
@@ -14,15 +15,15 @@ interface Topic {
   readonly name: string;
   readonly clients: Set<ProxyClient>;
   feeds: readonly SubscriberLink[];
-  /** Those that have not confirmed yet. */
+  /** The feeds that have not confirmed the subscription yet. */
   readonly unconfirmed: Set<SubscriberLink>;
-  /** How often in a row a node has said that the slot of a sharded channel is another's. */
+  /** Number of consecutive redirects of a shard channel. */
   redirections: number;
-  /** Told once all have, or why one cannot. */
+  /** Called when all feeds have confirmed, or with an error when a feed fails. */
   waiting: ((error: ReplyError | undefined) => void)[];
 }
 
-/** A sharded channel is asked for again so long after a redirection, whoever serves its slot by then; and so often. */
+/** After a redirect, SSUBSCRIBE is repeated with this delay, up to `MAX_REDIRECTIONS` times. */
 const RESUBSCRIBE_DELAY_MS = 200;
 const MAX_REDIRECTIONS = 25;
 
@@ -37,10 +38,9 @@ const CONFIRMATIONS: ReadonlyMap<string, TopicKind> = new Map(
 const TOO_MANY_REDIRECTIONS = new ReplyError(
   "ERR too many redirections: the cluster nodes disagree about the owner of this channel's slot",
 );
-/** A master says so, unasked, when the slot of a channel leaves it. */
+/** A master sends this message unrequested when a shard channel's slot moves away. */
 const SUNSUBSCRIBE = VERBS.shard[1];
 const PUSH = ">".charCodeAt(0);
-const MINUS = "-".charCodeAt(0);
 
 export class PubSubHub {
   readonly #feeds = new Map<Shard, SubscriberLink>();
@@ -48,7 +48,7 @@ export class PubSubHub {
 
   constructor(private set: ShardSet) {}
 
-  /** Channels may belong to other shards now: those are subscribed to there, and then no more where they were. */
+  /** Moves subscriptions after a topology change. Subscribes on the new shard before leaving the old one. */
   reroute(set: ShardSet): void {
     this.set = set;
     for (const topic of this.#topics.values()) {
@@ -64,7 +64,7 @@ export class PubSubHub {
     }
   }
 
-  /** @param done told once the client gets all that is published from now on, or why it does not */
+  /** @param done called once the subscription is active, or with an error */
   subscribe(
     client: ProxyClient,
     kind: TopicKind,
@@ -123,7 +123,7 @@ export class PubSubHub {
 
   #feedsOf({ kind, name }: Topic): readonly SubscriberLink[] {
     const { set } = this;
-    // Any node of a cluster hears what others publish: the one that was asked before is as good as any.
+    // A cluster broadcasts messages to all nodes, so an existing feed can be reused.
     const known = [...this.#feeds.keys()].find((shard) => set.shards.includes(shard));
     if (set.broadcastsMessages && kind !== "shard") return [this.#feedOf(known ?? set.shards[0]!)];
     if (kind === "pattern") return set.shards.map((shard) => this.#feedOf(shard));
@@ -143,7 +143,7 @@ export class PubSubHub {
   }
 
   #onMessage(feed: SubscriberLink, message: Uint8Array): void {
-    if (message[0] === MINUS) {
+    if (isError(message)) {
       const error = errorText(message);
       if (this.set.redirects?.followRedirect(error) !== undefined)
         return void after(RESUBSCRIBE_DELAY_MS, () => this.#resubscribe(feed));
@@ -161,8 +161,8 @@ export class PubSubHub {
   }
 
   /**
-   * A node has said that a slot is another's. Where its new master is known by now, that has been asked. Otherwise the nodes do not agree
-   * yet, and may come to say that it was this one's all along.
+   * Retries after a redirect. If the slot's new owner is known, `reroute` has already subscribed there.
+   * Otherwise the nodes still disagree, and this node may turn out to be the owner.
    */
   #resubscribe(feed: SubscriberLink): void {
     for (const topic of this.#topics.values()) {
@@ -187,7 +187,6 @@ export class PubSubHub {
   }
 }
 
-/** Tells all who wait for its confirmation. @param error why there is none */
 function resolveWaiting(topic: Topic, error: ReplyError | undefined): void {
   topic.redirections = 0;
   for (const done of topic.waiting.splice(0)) done(error);

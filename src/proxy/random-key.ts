@@ -1,8 +1,7 @@
-// RANDOMKEY: all keys behind the proxy are as likely, however they are spread.
-import type { Args } from "../engine/args.ts";
+// Implements RANDOMKEY. A shard is chosen in proportion to its key count, so all keys are equally likely.
 import { randomFraction } from "../io/random.ts";
 import { encodeRequest } from "../resp/encode.ts";
-import { NOT_IN_TRANSACTION, ReplyError } from "../resp/errors.ts";
+import { ReplyError } from "../resp/errors.ts";
 import { readReply } from "../resp/reply-reader.ts";
 import type { ProxyClient } from "./client.ts";
 import type { Link } from "./shards/link.ts";
@@ -10,9 +9,7 @@ import { sendRequest } from "./shards/reply-collector.ts";
 
 const DBSIZE = encodeRequest(["DBSIZE"]);
 
-/** A shard is chosen by the number of its keys, and then tells one of them. */
-export function randomKey(client: ProxyClient, _args: Args): void {
-  if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
+export function randomKey(client: ProxyClient): void {
   const { all } = client.links;
   const request = client.request();
   const pendingReply = client.reserveReply();

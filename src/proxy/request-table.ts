@@ -1,12 +1,12 @@
-// Where the requests of all clients are decoded, one after the other: the bytes are those of the client at hand, and the
-// argv table has the shape of the engine's, so that whatever reads arguments reads these too.
+// The current request, shared by all clients of a pool. The argv table has the engine's layout, so `Args` and
+// the command table can read it.
 import { STATE_ARGC, STATE_ARGV } from "../../assembly/abi.ts";
 import type { ArgsMemory } from "../engine/args.ts";
 import type { RequestMemory } from "../resp/decoder.ts";
 
 const ARGC = STATE_ARGC >>> 2;
 const ARGV = STATE_ARGV >>> 2;
-/** Words before the argv table. */
+/** Number of 32-bit words before the argv table. */
 const HEADER_WORDS = 64;
 const FIRST_CAPACITY = 1024;
 

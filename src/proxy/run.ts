@@ -1,4 +1,4 @@
-// The process of a proxy, from its command line to its end.
+// Runs `slotmesh proxy`: command line, signals, configuration reloads and worker processes.
 import { onParentExit, isTetheredChild } from "../io/children.ts";
 import { every, nowMs } from "../io/clock.ts";
 import { DiskError, refuseSpecialFile, versionOf } from "../io/disk.ts";
@@ -15,15 +15,14 @@ import { Proxy } from "./proxy.ts";
 import { serveCounters, Workers } from "./workers.ts";
 
 const USAGE_ERROR = "expected one configuration file and an optional --port: see slotmesh proxy --help";
-/** Operators of Twemproxy change its log with them. */
+/** Ignored, because Twemproxy's operators send these signals to control its log. */
 const TWEMPROXY_SIGNALS = ["SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU"] as const;
-/** How often the file is looked at. */
 const CONFIG_POLL_INTERVAL_MS = 500;
-/** Open files a proxy can use, and those of them that clients leave to the connections to shards and sentinels. */
+/** The requested open-file limit, and the part of it that is reserved for shard and sentinel connections. */
 const MAX_OPEN_FILES = 65_536;
 const RESERVED_FILES = 128;
 
-/** @param args the words after `proxy` on the command line */
+/** @param args the arguments after `proxy` */
 export async function runProxy(args: readonly string[]): Promise<void> {
   const log = new Log(undefined, nowMs);
   const isWorker = isTetheredChild();
@@ -45,7 +44,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
     const reload = (): void => {
       loadedVersion = versionOf(file);
       void reloadConfig(proxy, log, () => {
-        refuseSpecialFile(file); // reading a pipe would wait for somebody to write into it
+        refuseSpecialFile(file); // reading a pipe would block
         return poolsOf(file, port);
       });
     };
@@ -67,13 +66,12 @@ export async function runProxy(args: readonly string[]): Promise<void> {
   }
 }
 
-/** A proxy without open files could neither follow a failover nor turn anybody away: clients are refused before that. */
+/** Rejects clients before file descriptors run out, which would prevent reconnecting after a failover. */
 function limitClients(): void {
   const files = allowOpenFiles(MAX_OPEN_FILES);
   if (files !== undefined) openSockets.limit = Math.max(files.now - RESERVED_FILES, files.now >> 1);
 }
 
-/** A file that cannot be read or is wrong changes nothing. */
 async function reloadConfig(proxy: Proxy, log: Log, read: () => readonly PoolSettings[]): Promise<void> {
   try {
     await proxy.apply(read());
@@ -120,7 +118,7 @@ function parseArguments(args: readonly string[]): {
   return { file, port };
 }
 
-/** The pools of the file; a port of the command line is for the only one. Throws StartError and DiskError. */
+/** Reads the pools. `port` overrides the port of the only pool. Throws a StartError or a DiskError. */
 function poolsOf(file: string, port: number | undefined): readonly PoolSettings[] {
   const pools = readSettingsFile(file);
   if (port === undefined) return pools;

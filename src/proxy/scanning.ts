@@ -1,5 +1,5 @@
-// SCAN as a client of the proxy sees it: one cursor for the keys of all shards. proxy/routing/shard-scan.ts and proxy/routing/slot-scan.ts say what
-// it holds, and why no key is passed over.
+// Implements SCAN with one cursor for all shards. routing/shard-scan.ts and routing/slot-scan.ts describe the
+// cursor formats, and why no key is missed.
 import { cursorAt, readOptions } from "../commands/generic/scan.ts";
 import type { Args } from "../engine/args.ts";
 import { monotonicMs, nowMs, pause } from "../io/clock.ts";
@@ -22,21 +22,20 @@ import { ReplyError } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import { readReply } from "../resp/reply-reader.ts";
 import type { ProxyClient } from "./client.ts";
-import { deliverReply, type ConnectionProfile, type Link } from "./shards/link.ts";
+import { deliverReply, DEFAULT_PROFILE, type Link } from "./shards/link.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 import type { Shard } from "./shards/shard.ts";
 import { bulksOf, errorText, isError, sendRequest, ReplyCollector } from "./shards/reply-collector.ts";
 import { addressText } from "../client/address.ts";
 
 const CURSOR_LIMIT = 2n ** 64n;
-/** Slots that are listed in one step, at most, and those asked for together. */
+/** Maximum number of slots listed per SCAN call, and the number of slots queried concurrently. */
 const MAX_SLOTS_PER_STEP = 1024;
 const SLOT_BATCH_SIZE = 16;
 const ALL_KEYS = 1_000_000_000;
-/** How long a slot that has gone is looked for, and how often. */
+/** How long to wait for the new owner of a slot that no known master claims. */
 const TOPOLOGY_WAIT_MS = 1000;
 const POLL_INTERVAL_MS = 20;
-const DEFAULT_PROFILE: ConnectionProfile = { protocol: 2, database: 0 };
 
 export function scan(client: ProxyClient, args: Args): void {
   if (client.transaction.isOpen)
@@ -64,7 +63,10 @@ export function scan(client: ProxyClient, args: Args): void {
   );
 }
 
-/** One step of a shard's own SCAN. @param after the client's cursor, from the one the shard has told */
+/**
+ * Runs one SCAN call on a shard.
+ * @param after converts the shard's next cursor to the client's cursor
+ */
 function step(
   client: ProxyClient,
   args: Args,
@@ -76,7 +78,7 @@ function step(
   words[1] = bytesOf(String(local));
   const pendingReply = client.reserveReply();
   const receiver = new ReplyCollector((reply) => {
-    // `*2`, the cursor as a bulk, and the keys.
+    // The reply is an array of the cursor and the keys. Only the cursor is rewritten.
     const head = /^\*2\r\n\$\d+\r\n(\d+)\r\n/.exec(byteText(reply, 0, Math.min(reply.length, 64)));
     if (head === null) return deliverReply(pendingReply, reply);
     const cursor = after(BigInt(head[1]!));
@@ -117,13 +119,13 @@ function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, s
 
 interface Moved {
   readonly keys: readonly string[];
-  /** The client's cursor. */
+  /** The client's next cursor. */
   readonly next: bigint;
 }
 
 /**
- * Masters are asked what they have right now: ours may be the news of some seconds ago, and the keys of a slot that is just moving
- * are at two of them.
+ * Asks each master for its current slots. The proxy's slot map may be a few seconds old, and a migrating slot
+ * has keys on two masters.
  */
 async function movedKeys(
   { shardSet }: ProxyClient,
@@ -137,7 +139,7 @@ async function movedKeys(
   for (const master of masters) for (const slot of master.local.served) owners[slot] = master;
   const isLost = (_: unknown, slot: number): boolean =>
     slot >= stop.slot && owners[slot] === undefined && slots.masterOf(slot) !== undefined;
-  // What nobody has may have gone to a master that is not known yet: the next step will know it.
+  // An unclaimed slot may have moved to a master that is still unknown. The next SCAN call will know it.
   if (owners.some(isLost) && (await waitForTopologyChange(shardSet)))
     return { keys: [], next: cursorOf(stop) };
   const keys: string[] = [];
@@ -160,7 +162,7 @@ async function movedKeys(
   return { keys, next: slot === SLOT_COUNT ? 0n : cursorOf({ ...stop, slot }) };
 }
 
-/** Looks for changed masters, though not for ever: slots may be without any. */
+/** Returns true if the slot map changes in time. It may never change, because a slot can be unassigned. */
 async function waitForTopologyChange(set: ShardSet): Promise<boolean> {
   const { revision } = set;
   set.redirects?.refreshTopology();
@@ -178,7 +180,7 @@ async function fetchMasterSlots(shard: Shard): Promise<MasterSlots> {
   return { shard, local: readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES")))) };
 }
 
-/** @param shards first the one that keys leave, then the one where they arrive: none can slip through between */
+/** @param shards the migration's source, then its target; in this order, a moving key cannot be missed */
 async function keysOf(slot: number, shards: readonly (Shard | undefined)[]): Promise<readonly string[]> {
   const keys: string[] = [];
   for (const shard of shards)
@@ -210,7 +212,7 @@ async function filterByType(
   return keys.filter((_, i) => types[i] === type);
 }
 
-/** Rejects with a ReplyError when that is the reply. */
+/** Rejects with a ReplyError on an error reply. */
 async function query(shard: Shard, ...request: readonly Part[]): Promise<Uint8Array> {
   const reply = await sendRequest(shard.link(DEFAULT_PROFILE, 0), encodeRequest(request));
   if (isError(reply)) throw new ReplyError(errorText(reply));

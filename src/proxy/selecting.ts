@@ -1,10 +1,10 @@
-// SELECT: a client has a database when all shards have it.
+// Implements SELECT. Before the first use of a database, checks that every reachable shard has it.
 import { intAt } from "../commands/arguments.ts";
 import type { Args } from "../engine/args.ts";
 import { pause } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { encodeRequest } from "../resp/encode.ts";
-import { DATABASE_OUT_OF_RANGE, NOT_IN_TRANSACTION, ReplyError, SELECT_IN_CLUSTER } from "../resp/errors.ts";
+import { DATABASE_OUT_OF_RANGE, ReplyError, SELECT_IN_CLUSTER } from "../resp/errors.ts";
 import type { PendingReply } from "./pending-reply.ts";
 import type { ProxyClient } from "./client.ts";
 import { deliverReply } from "./shards/link.ts";
@@ -13,15 +13,14 @@ import { errorText, isError, sendRequest } from "./shards/reply-collector.ts";
 
 const PING = encodeRequest(["PING"]);
 const OK = bytesOf("+OK\r\n");
-/** What a shard that cannot be asked says of a database, and how long it may take to say anything. */
+/** The probe result for a shard that fails or does not reply within `PROBE_TIMEOUT_MS`. */
 const UNREACHABLE = "unreached";
 const PROBE_TIMEOUT_MS = 500;
 
 export function select(client: ProxyClient, args: Args): void {
-  if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
   const database = intAt(args, 1);
   if (database < 0) throw DATABASE_OUT_OF_RANGE;
-  if (client.redirects !== undefined && database !== 0) throw SELECT_IN_CLUSTER;
+  if (client.shardSet.redirects !== undefined && database !== 0) throw SELECT_IN_CLUSTER;
   const { databases, set } = client.pool;
   const pendingReply = client.reserveReply();
   if (database === 0 || databases.has(database)) return switchDatabase(client, database, pendingReply);
@@ -36,7 +35,7 @@ export function select(client: ProxyClient, args: Args): void {
   });
 }
 
-/** Why the shard refuses the database; undefined = it has it. One that hangs must not keep clients from the others. */
+/** Returns the shard's error, or undefined if it has the database. A stalled shard must not block SELECT. */
 async function probeDatabase(shard: Shard, database: number): Promise<string | undefined> {
   const link = shard.openDedicatedLink({ protocol: 2, database });
   const reply = await Promise.race([sendRequest(link, PING), pause(PROBE_TIMEOUT_MS)]);

@@ -1,5 +1,5 @@
-// `stats_port`: how a pool is doing. `GET /health` is for whoever moves an address between two proxies; anything else, and a
-// connection that asks for nothing, gets the numbers Twemproxy's port of this name gives.
+// Serves a pool's `stats_port`. `GET /health` is a health check for failover between proxies. Any other
+// request, or a connection that sends nothing, receives the statistics in Twemproxy's format.
 import { after, nowMs, pause } from "../io/clock.ts";
 import { machineName } from "../io/process.ts";
 import type { Connection, ConnectionHandler, Listener } from "../io/sockets.ts";
@@ -16,24 +16,23 @@ import { listenOnAll } from "../io/serving/listen.ts";
 import { VERSION } from "../config/version.ts";
 import type { Pool } from "./pool.ts";
 import type { Shard } from "./shards/shard.ts";
-import { ReplyCollector } from "./shards/reply-collector.ts";
+import { sendRequest } from "./shards/reply-collector.ts";
 
-/** Whoever sends nothing for so long wants the numbers as they are. */
+/** A client that sends nothing for this long receives the statistics without HTTP headers. */
 const REQUEST_WAIT_MS = 100;
-/** A shard that does not answer PING within this is not counted. */
 const PING_TIMEOUT_MS = 500;
 const PING = encodeRequest(["PING"]);
 
 export class StatsServer {
   #listeners: readonly Listener[] = [];
 
-  /** @param workerCounters what other processes know of the same pool */
+  /** @param workerCounters returns the pool's counters from the other worker processes */
   constructor(
     private readonly pool: Pool,
     private readonly workerCounters: () => Promise<readonly StatsTree[]>,
   ) {}
 
-  /** Rejects with a StartError when it cannot listen. */
+  /** Rejects with a StartError if listening fails. */
   async start(port: number): Promise<void> {
     const { host, path } = this.pool.settings.listen;
     this.#listeners = await listenOnAll([path === undefined ? host : "127.0.0.1"], port);
@@ -46,7 +45,6 @@ export class StatsServer {
 
   #accept(connection: Connection): ConnectionHandler {
     let isAnswered = false;
-    /** @param request undefined = the client sent nothing, and gets the counters without HTTP */
     const respond = (request?: HttpRequest): void => {
       if (isAnswered) return;
       isAnswered = true;
@@ -62,7 +60,7 @@ export class StatsServer {
     };
   }
 
-  /** It is well as long as any shard is reached: without any, the other proxy may be better placed. */
+  /** Healthy means that any shard replies to PING. Otherwise another proxy may have better connectivity. */
   async #sendHealth(connection: Connection, request: HttpRequest): Promise<void> {
     const { shards } = this.pool.set;
     const reachable = await Promise.all(
@@ -79,12 +77,9 @@ export class StatsServer {
     );
   }
 
-  #ping(shard: Shard): Promise<boolean> {
-    const { database } = this.pool.settings;
-    return new Promise((resolve) => {
-      const receiver = new ReplyCollector((reply) => resolve(reply[0] === "+".charCodeAt(0)));
-      shard.link({ protocol: 2, database }, 0).send(receiver, PING);
-    });
+  async #ping(shard: Shard): Promise<boolean> {
+    const link = shard.link({ protocol: 2, database: this.pool.settings.database }, 0);
+    return (await sendRequest(link, PING))[0] === "+".charCodeAt(0);
   }
 
   async #sendCounters(connection: Connection, request: HttpRequest | undefined): Promise<void> {

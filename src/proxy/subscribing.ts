@@ -1,12 +1,11 @@
-// SUBSCRIBE, PUBLISH and their kin as a client of the proxy sees them.
+// Implements PUBLISH, SUBSCRIBE, UNSUBSCRIBE and their pattern and shard variants for a proxy client.
 import type { Args } from "../engine/args.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import type { ReplyError } from "../resp/errors.ts";
-import { NOT_IN_TRANSACTION } from "../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
 import { type Subscriptions, type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
 
-/** As confirmations count: sharded channels by themselves. */
+/** Returns the count for a confirmation. As in Redis, shard channels are counted separately. */
 const countOf = ({ channel, pattern, shard }: Subscriptions, kind: TopicKind): number =>
   kind === "shard" ? shard.size : channel.size + pattern.size;
 
@@ -30,7 +29,6 @@ function confirmation(
 const subscribe =
   (kind: TopicKind) =>
   (client: ProxyClient, args: Args): void => {
-    if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
     const names = Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1));
     const { subscriptions } = client;
     const confirmations = names.map((name) => {
@@ -66,7 +64,6 @@ function removeSubscription(client: ProxyClient, kind: TopicKind, name: string):
 const unsubscribe =
   (kind: TopicKind) =>
   (client: ProxyClient, args: Args): void => {
-    if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
     const { subscriptions } = client;
     const requested = Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1));
     const names = requested.length > 0 ? requested : [...subscriptions[kind]];
@@ -79,15 +76,13 @@ const unsubscribe =
       pendingReply.take(bytes, 0, bytes.length, i === confirmations.length - 1);
   };
 
-/** It is subscribed to nothing any more. */
 export function unsubscribeAll(client: ProxyClient): void {
   for (const kind of TOPIC_KINDS)
     for (const name of client.subscriptions[kind]) removeSubscription(client, kind, name);
 }
 
-/** To the shard the channel belongs to: whoever is subscribed behind the proxy is so there. */
+/** Routes by channel name, to the shard where the proxy subscribes to that channel. */
 function publish(client: ProxyClient): void {
-  if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
   client.forward(client.partitionOfArg(1), client.reserveReply());
 }
 

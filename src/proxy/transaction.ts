@@ -1,5 +1,6 @@
-// MULTI, EXEC and WATCH of a client. All keys of a transaction belong to one shard, which gets it as a whole at EXEC: what
-// others send it on the same connection cannot come in between. Keys are watched on a connection of the client's own.
+// Implements MULTI, EXEC and WATCH. All keys of a transaction must be in one partition. The proxy queues the
+// commands and sends them together at EXEC, so they cannot interleave with other clients' requests on a
+// shared connection. WATCH uses a dedicated connection.
 import { flagBit } from "../commands/flags.ts";
 import { after } from "../io/clock.ts";
 import { encodeRequest } from "../resp/encode.ts";
@@ -26,32 +27,32 @@ const UNWATCH = encodeRequest(["UNWATCH"]);
 interface Watch {
   readonly partition: number;
   readonly link: Link;
-  /** Which of the link's connections has watched: with it the watch is gone. */
+  /** The number of the link's connection that ran WATCH. A reconnect loses the watch. */
   readonly connection: number;
 }
 
 export class Transaction {
   isOpen = false;
   #requests: Uint8Array[] = [];
-  /** A request was refused: nothing of it happens. */
+  /** True if a command was rejected, so EXEC must fail. */
   #isAborted = false;
-  /** Undefined = no key has told yet. */
+  /** Undefined until a command has determined the partition. */
   #partition: number | undefined;
   #watch: Watch | undefined;
 
   constructor(private readonly client: ProxyClient) {}
 
-  /** Requests that wait for EXEC; -1 = there was no MULTI. */
+  /** Number of queued commands, or -1 outside MULTI. */
   get queuedCount(): number {
     return this.isOpen ? this.#requests.length : -1;
   }
 
-  /** It goes out with others' requests: it need not wait for those before it. */
+  /** True if EXEC will use a shared connection, and therefore need not wait for earlier replies. */
   get usesSharedLink(): boolean {
     return this.isOpen && this.#watch === undefined;
   }
 
-  /** Keys are watched, or requests wait for EXEC: their shards must stay the same. */
+  /** While true, the client must keep its current shard set. */
   get isActive(): boolean {
     return this.isOpen || this.#watch !== undefined;
   }
@@ -62,20 +63,23 @@ export class Transaction {
     this.client.reply((reply) => reply.ok());
   }
 
-  /** A request is refused; one of a transaction ends that. */
+  /** Replies with an error. Inside MULTI, also makes EXEC fail. */
   abortWith(error: ReplyError): void {
     if (this.isOpen) this.#isAborted = true;
     this.client.replyError(error);
   }
 
-  /** A request is none that could run: whatever is wrong with EXEC ends the transaction. @param id UNKNOWN = of no row */
+  /** Rejects an unknown command or a wrong argument count. A rejected EXEC also discards the transaction. */
   reject(error: ReplyError, id: number): void {
     if (this.client.pool.commands.table.rows[id]?.fullName !== "exec") return this.abortWith(error);
     this.reset();
     this.client.replyError(abortedBy(error));
   }
 
-  /** The request at hand waits for EXEC. @param id its row; undefined = it has no keys */
+  /**
+   * Queues the current request.
+   * @param id the command's ID, or undefined if the command has no keys
+   */
   add(id: number | undefined): void {
     try {
       if (id !== undefined) this.#checkPartition(id);
@@ -87,7 +91,7 @@ export class Transaction {
     this.client.reply((reply) => reply.simple("QUEUED"));
   }
 
-  /** The request's keys belong where those before do. Throws a ReplyError. */
+  /** Throws a ReplyError unless the request can run in the same partition as the queued commands. */
   #checkPartition(id: number): void {
     const { table, routes } = this.client.pool.commands;
     if ((table.flags[id]! & flagBit.no_multi) !== 0) throw NOT_IN_TRANSACTION;
@@ -127,7 +131,7 @@ export class Transaction {
         "CROSSSLOT the keys of the transaction and the watched keys belong to different shards",
       );
     }
-    // What has changed since the connection was lost nobody knows: as good as a change.
+    // The connection was lost, so the watched keys may have changed.
     if (watch.connection !== watch.link.nextConnection) return client.reply((reply) => reply.nullArray());
     new TransactionAttempt(client, requests, client.reserveDedicatedReply(), () => true, true).send(
       watch.link,
@@ -158,7 +162,6 @@ export class Transaction {
     this.#watch = undefined;
   }
 
-  /** Forgets all of it. */
   reset(): void {
     this.#close();
     this.unwatch();
@@ -172,16 +175,13 @@ export class Transaction {
   }
 }
 
-/**
- * A whole transaction on its way. In a cluster its slot may be elsewhere by now, or be moving: nothing of it has happened then, and
- * it is sent again.
- */
+/** Sends a transaction. After a cluster redirect none of its commands has run, so it is sent again. */
 class TransactionAttempt {
-  /** What a shard said first of keys that are elsewhere. */
+  /** The first MOVED, ASK or TRYAGAIN error of this attempt. */
   #redirect: string | undefined;
   #tries = 0;
 
-  /** @param claimRetry whether it overtakes nothing when it is sent again later */
+  /** @param claimRetry returns true if a delayed retry keeps the order of the client's requests */
   constructor(
     private readonly client: ProxyClient,
     private readonly requests: readonly Uint8Array[],
@@ -191,7 +191,7 @@ class TransactionAttempt {
   ) {}
 
   send(link: Link): void {
-    const { redirects } = this.client;
+    const { redirects } = this.client.shardSet;
     this.#redirect = undefined;
     link.send(ignoreReply, MULTI);
     for (const bytes of this.requests)
@@ -222,7 +222,7 @@ class TransactionAttempt {
     }
     const found = redirects.followRedirect(redirect);
     if (found === undefined) return deliverReply(this.receiver, reply);
-    // The keys were watched where they are no more: as good as a change.
+    // The watched keys have moved to another node, so they may have changed.
     if (this.isWatching) {
       const none = this.client.pool.encodeReply(this.client.profile.protocol, (to) => to.nullArray());
       return deliverReply(this.receiver, none);

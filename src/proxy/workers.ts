@@ -1,25 +1,24 @@
-// More processes of the same proxy, so that it can use more than one processor: all listen on the same port, and the system
-// gives each connection to one of them. The first process starts the others, and tells the statistics of all.
+// Worker processes let the proxy use several CPU cores. All processes listen on the same port, and the kernel
+// distributes the connections. The first process starts the workers and aggregates their statistics.
 import { type Child, onParentMessage, startChild, sendToParent } from "../io/children.ts";
 import { after, pause } from "../io/clock.ts";
 import type { StatsTree } from "./stats-tree.ts";
 import type { Log } from "../io/serving/log.ts";
 
 const RESTART_MS = 1000;
-/** A worker that has not told its numbers by then has only just been started, or hangs: the sums are without it. */
+/** A worker that does not report in time is starting or stalled, and is left out of the statistics. */
 const REPLY_TIMEOUT_MS = 500;
 
-/** What a worker knows, by pool. */
 type CountersByPool = Readonly<Record<string, StatsTree | undefined>>;
 
-/** In a worker. @param counters what it knows by now */
+/** In a worker, answers the parent's requests for statistics. */
 export function serveCounters(counters: () => CountersByPool): void {
   onParentMessage(() => sendToParent(counters()));
 }
 
 interface Worker {
   readonly child: Child;
-  /** Who waits for its numbers: it is asked once for all of them. */
+  /** The callers that wait for the worker's statistics. They share one request. */
   waiting: ((report: CountersByPool) => void)[];
 }
 
@@ -27,7 +26,7 @@ export class Workers {
   readonly #workers = new Set<Worker>();
   #isStopping = false;
 
-  /** @param command what starts one */
+  /** @param command the command line of a worker */
   constructor(
     private readonly command: readonly string[],
     private readonly log: Log,
@@ -42,15 +41,11 @@ export class Workers {
     for (const { child } of this.#workers) child.signal("SIGTERM");
   }
 
-  /** What each worker knows of a pool. */
   async counters(pool: string): Promise<readonly StatsTree[]> {
     const all = await Promise.all(
       [...this.#workers].map((worker) => Promise.race([requestCounters(worker), pause(REPLY_TIMEOUT_MS)])),
     );
-    return all.flatMap((report) => {
-      const counters = report?.[pool];
-      return counters === undefined ? [] : [counters];
-    });
+    return all.map((report) => report?.[pool]).filter((counters) => counters !== undefined);
   }
 
   #startOne(): void {

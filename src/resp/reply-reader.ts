@@ -1,6 +1,6 @@
-// Parses a server's replies, for code in which slotmesh acts as a client. Decoding is designed for a few short
-// replies, not for speed: an incomplete reply is parsed again from its start when more bytes arrive. If the
-// input ended inside a bulk string, the next attempt waits until that whole string has arrived.
+// Parses a server's replies, for code in which slotmesh acts as a client. Decoding is designed for a few
+// short replies, not for speed: an incomplete reply is parsed again from its start when more bytes arrive. If
+// the input ended inside a bulk string, the next attempt waits until that whole string has arrived.
 import { byteText } from "./byte-text.ts";
 import { ReplyError } from "./errors.ts";
 import { ReplyScanner } from "./reply-scanner.ts";
@@ -138,4 +138,10 @@ export function readReply(reply: Uint8Array): ReplyValue {
   const reader = new ReplyReader();
   reader.feed(reply);
   return reader.next() ?? null;
+}
+
+/** Converts a RESP2 map (a flat array of names and values) to a Map. Any other reply gives an empty Map. */
+export function fieldsOf(reply: ReplyValue | undefined): ReadonlyMap<string, ReplyValue> {
+  const flat: readonly ReplyValue[] = Array.isArray(reply) ? reply : [];
+  return new Map(flat.flatMap((name, i) => (i % 2 === 0 ? [[String(name), flat[i + 1] ?? null]] : [])));
 }

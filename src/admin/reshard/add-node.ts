@@ -75,10 +75,7 @@ async function requireEmpty(node: LiveNode): Promise<void> {
     );
 }
 
-/**
- * Returns the survey (the cluster's nodes and slot statistics, see survey.ts) as it will be once the new node
- * has joined.
- */
+/** Returns the survey as it will be once the new node has joined. */
 async function surveyWithNode(survey: Survey, node: LiveNode): Promise<Survey> {
   const { host } = node.target;
   const line: NodeLine = { ...node.initialView.myself, ip: (await resolveHost(host)) ?? host };

@@ -3,7 +3,7 @@
 // long as it runs, it can therefore still redirect clients that have outdated slot maps.
 import type { NodeLine, NodeView } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
-import { fieldsOf } from "./jobs.ts";
+import { fieldsOf } from "../../resp/reply-reader.ts";
 import { findNode, isAlive, type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster.ts";
 import type { Dialogue, Options } from "./operation.ts";
 import { mastersOf } from "./rebalance.ts";
@@ -75,9 +75,7 @@ async function disableReplicaMigration(nodes: readonly LiveNode[]): Promise<() =
   return async () => void (await Promise.all(changed.map(set("yes"))));
 }
 
-/**
- * Assigns the drained node's replicas to other masters, and makes all other nodes forget the drained node.
- */
+/** Assigns the drained node's replicas to other masters, and makes all other nodes forget it. */
 async function removeNode(
   cluster: LiveCluster,
   id: string,
@@ -102,10 +100,7 @@ async function removeNode(
   });
 }
 
-/**
- * Throws if another node is down. That node would miss CLUSTER FORGET, and later gossip the drained node back
- * into the cluster.
- */
+/** Throws if another node is down: it would miss CLUSTER FORGET, and later gossip the drained node back. */
 function requireAllAlive(others: readonly NodeLine[], { nameOf }: Survey, name: string): void {
   const absent = others.find((each) => !isAlive(each));
   if (absent === undefined) return;

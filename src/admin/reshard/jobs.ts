@@ -1,7 +1,7 @@
 // Parses the reply to CLUSTER GETSLOTMIGRATIONS (Valkey 9's format), which lists a node's atomic slot
 // migration jobs.
 import { printableLine } from "../../resp/printable.ts";
-import type { ReplyValue } from "../../resp/reply-reader.ts";
+import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 
 export interface Job {
   readonly name: string;
@@ -34,10 +34,4 @@ export function exportsIn(reply: ReplyValue): Job[] {
       keysSent: typeof sent === "number" ? sent : undefined,
     };
   });
-}
-
-/** Converts a RESP2 map reply (a flat array of alternating names and values) to a Map. */
-export function fieldsOf(reply: ReplyValue): ReadonlyMap<ReplyValue, ReplyValue> {
-  const flat: readonly ReplyValue[] = Array.isArray(reply) ? reply : [];
-  return new Map(flat.flatMap((name, i) => (i % 2 === 0 ? [[name, flat[i + 1] ?? null] as const] : [])));
 }

@@ -7,10 +7,7 @@ import { SlotMoves } from "./slot-moves.ts";
 import type { Master } from "./slot-plan.ts";
 import { type Survey, surveyCluster } from "./survey.ts";
 
-/**
- * Allowed deviation from a master's target load, as a fraction. Key counts fluctuate, so an exact match is
- * not required.
- */
+/** Allowed deviation from a master's target load, as a fraction, because key counts fluctuate. */
 export const TOLERANCE = 0.01;
 
 export async function rebalance(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {

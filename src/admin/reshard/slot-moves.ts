@@ -13,10 +13,7 @@ import { splitIntoBatches, type Master, planMoves, type SlotMove, sumOf } from "
 import { exportsOf, type Survey } from "./survey.ts";
 import { count, countOf, duration, moveText, planText, progressText, rangesText } from "./texts.ts";
 
-/**
- * Maximum number of keys per batch. A batch takes a few seconds, which bounds the work that is repeated after
- * a failure.
- */
+/** A batch of this size takes a few seconds, which bounds the work that is repeated after a failure. */
 export const MAX_KEYS_PER_BATCH = 100_000;
 const FIRST_POLL_MS = 5;
 const MAX_POLL_MS = 200;

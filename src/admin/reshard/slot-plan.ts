@@ -12,10 +12,7 @@ import { countSlots } from "../node-view.ts";
 export interface Master {
   readonly id: string;
   readonly slots: readonly SlotRange[];
-  /**
-   * A master's share of the load is proportional to its weight. With weight 0, the master gives up all its
-   * slots.
-   */
+  /** The master's share of the load is proportional to its weight. With 0, it gives up all its slots. */
   readonly weight: number;
   readonly role: "give" | "take" | "both";
 }

@@ -2,16 +2,16 @@
 // of each slot. Load is the quantity to balance (slots, keys or memory).
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
+import { fieldsOf } from "../../resp/reply-reader.ts";
 import { pause } from "../../io/clock.ts";
-import { countSlots, type NodeLine, type NodeView, viewOf } from "../node-view.ts";
+import { ALL_SLOTS, countSlots, type NodeLine, type NodeView, viewOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
-import { exportsIn, fieldsOf, type Job } from "./jobs.ts";
+import { exportsIn, type Job } from "./jobs.ts";
 import { isAlive, type LiveCluster, type LiveNode, namesOf, NodeReplyError } from "../live-cluster.ts";
 import type { Dialogue, Measure } from "./operation.ts";
 import { loadOf } from "./slot-plan.ts";
 
 const POLL_INTERVAL_MS = 100;
-const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
 
 export interface Survey {
   readonly nodes: readonly NodeLine[];
@@ -24,10 +24,7 @@ export interface Survey {
   readonly nameOf: (id: string) => string;
 }
 
-/**
- * Waits for running migrations to finish, then queries all masters. Rejects with an OperatorError if the
- * cluster needs repair first.
- */
+/** Waits for running migrations, then queries all masters. Rejects if the cluster needs repair first. */
 export async function surveyCluster(cluster: LiveCluster, by: Measure, dialogue: Dialogue): Promise<Survey> {
   const view = await untilNoMigrations(cluster, dialogue);
   const nodes = view.nodes.length === 1 ? [onlyNode(cluster, view)] : view.nodes;
@@ -149,7 +146,7 @@ async function memoryOfSlots(node: LiveNode): Promise<Map<number, number>> {
     const reply = await node.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, SLOT_COUNT - 1);
     for (const each of Array.isArray(reply) ? reply : []) {
       const [slot, fields] = Array.isArray(each) ? each : [];
-      const bytes = fieldsOf(fields ?? null).get("memory-bytes");
+      const bytes = fieldsOf(fields).get("memory-bytes");
       if (typeof slot === "number" && typeof bytes === "number") found.set(slot, bytes);
     }
   } catch (error) {
@@ -158,7 +155,6 @@ async function memoryOfSlots(node: LiveNode): Promise<Map<number, number>> {
   return found;
 }
 
-/** Returns the average size in bytes of a key on this node. */
 async function averageKeyBytes(
   node: LiveNode,
   slots: readonly SlotRange[],

@@ -88,10 +88,7 @@ export async function runningClusterPorts(): Promise<readonly number[]> {
   return ports.filter((_, i) => areServed[i]);
 }
 
-/**
- * Sends a request to a cluster's supervisor and returns the reply. Rejects with an Error on an error reply or
- * a closed connection.
- */
+/** Sends a request to a cluster's supervisor. Rejects on an error reply or a closed connection. */
 export function askSupervisor(port: number, words: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     const target = { host: "", port, path: addressOf(port) };

@@ -29,15 +29,9 @@ export interface Supervised {
   connectTo(node: RunningNode): Promise<CommandLink>;
   /** Starts a node that has exited. Resolves when the node responds or exits again. */
   start(node: RunningNode): Promise<void>;
-  /**
-   * Waits until a node that has exited can safely be restarted. If the node was a master with replicas, one
-   * of the replicas must be promoted first. Returns undefined if the node may be restarted, or otherwise the
-   * reason why it must not be.
-   */
+  /** See `Formation.untilReplaced`. */
   untilReplaced(port: number): Promise<string | undefined>;
-  /**
-   * Waits until the cluster is healthy. On timeout, rejects with an Error that describes the unmet condition.
-   */
+  /** On timeout, rejects with an Error that describes the unmet condition. */
   untilHealthy(): Promise<void>;
 }
 
@@ -61,10 +55,7 @@ export class Faults {
     this.network = new NetworkFaults(cluster.nodes);
   }
 
-  /**
-   * Executes a control request and returns a one-line result. Rejects with an Error if the request is invalid
-   * or fails.
-   */
+  /** Returns a one-line result. Rejects with an Error if the request is invalid or fails. */
   execute(words: readonly string[]): Promise<string> {
     return this.#requests.run(() => this.#execute(words));
   }
@@ -169,8 +160,7 @@ export class Faults {
   }
 
   /**
-   * Restarts a node after saving a snapshot, even if persistence is off. If the save fails, the node keeps
-   * running.
+   * Saves a snapshot, even if persistence is off, and restarts. If the save fails, the node keeps running.
    */
   async #restartWithData(node: RunningNode): Promise<string> {
     if (node.state === "paused") this.#resume(node);
@@ -218,10 +208,7 @@ export class Faults {
     return "was promoted to master";
   }
 
-  /**
-   * Rejects if the node cannot start a manual failover. Where possible, the error suggests a command to run
-   * instead.
-   */
+  /** Rejects if the node cannot start a manual failover, where possible with a command to run instead. */
   async #requireReplica({ port }: RunningNode, link: CommandLink): Promise<void> {
     if (!/^cluster_enabled:1/m.test(await link.text("INFO", "cluster")))
       throw new Error(

@@ -21,10 +21,7 @@ import { StartError } from "../../io/serving/start-error.ts";
 const SENTINEL_OFFSET = 20_000;
 
 export interface ClusterPlan {
-  /**
-   * Ports of the sentinels; empty in cluster mode. If there are sentinels, the masters and replicas run with
-   * cluster mode disabled.
-   */
+  /** Empty in cluster mode. With sentinels, the masters and replicas run with cluster mode disabled. */
   readonly sentinelPorts: readonly number[];
   readonly masters: number;
   /** Number of replicas per master. */

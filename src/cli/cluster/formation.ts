@@ -38,8 +38,7 @@ export interface Formation {
   /** The ports that must be free, each with a description for error messages. */
   readonly ports: readonly { readonly port: number; readonly what: string }[];
   /**
-   * Creates any missing directories and files, and returns the processes to start. Throws a StartError or a
-   * DiskError.
+   * Creates missing directories and files. Returns the processes to start. Throws a StartError or DiskError.
    */
   prepare(dir: string): readonly Member[];
   /**

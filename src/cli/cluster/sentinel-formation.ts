@@ -141,8 +141,7 @@ export class SentinelFormation implements Formation {
   }
 
   /**
-   * Asks a sentinel for the master and replicas of the group that contains `port`. Returns undefined if the
-   * sentinel does not respond or does not know the port.
+   * Returns the group that contains `port`, or undefined if the sentinel is down or does not know the port.
    */
   async #groupContaining(target: Target, port: number): Promise<ReplicationGroup | undefined> {
     const groups = await tryQuery(target, (link) =>

@@ -45,15 +45,9 @@ import type { RunningNode } from "./running-node.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 
-/**
- * Base timeout for the nodes to respond. The same timeout then applies again for the nodes to agree about the
- * topology.
- */
+/** Base timeout for the nodes to respond, and then again for them to agree about the topology. */
 const READY_TIMEOUT_MS = 30_000;
-/**
- * The slowest expected loading speed on a busy machine, in bytes per millisecond. Used to extend
- * READY_TIMEOUT_MS for large snapshots.
- */
+/** The slowest expected loading speed on a busy machine. Extends READY_TIMEOUT_MS for large snapshots. */
 const LOAD_BYTES_PER_MS = 5000;
 /**
  * Time allowed for a node to exit. After this time, a node in a temporary directory is killed. A node whose
@@ -67,9 +61,7 @@ const SHOWN_LINES = 8;
 /** A crashed node is restarted at most this many times within `RESTARTS_WITHIN_MS`. */
 const MAX_RESTARTS = 3;
 const RESTARTS_WITHIN_MS = 10_000;
-/**
- * How long and how often to retry a failed restart. Another socket may be using the node's port for a moment.
- */
+/** How long and how often to retry a failed restart. Another socket may briefly use the node's port. */
 const RETRY_MS = 60_000;
 const RETRY_EVERY_MS = 1000;
 
@@ -219,9 +211,7 @@ class Supervisor implements Supervised {
     printError(`its log: ${node.logPath}\n`);
   }
 
-  /**
-   * Returns a sentence about the remaining nodes after one has exited. If none remains, also ends the run.
-   */
+  /** Describes the remaining nodes after one has exited. If none remains, also ends the run. */
   #reportRemaining(): string {
     if (this.nodes.some(({ state }) => state !== "ended")) return "The other nodes keep running.";
     this.#end();
@@ -242,10 +232,6 @@ class Supervisor implements Supervised {
     await this.start(node);
   }
 
-  /**
-   * Waits until a node that has exited is replaced by one of its replicas, if it has any. Returns undefined
-   * if the node may be restarted, or otherwise the reason why it must not be.
-   */
   untilReplaced(port: number): Promise<string | undefined> {
     const { host } = this.plan;
     const others = (): Target[] =>
@@ -257,10 +243,7 @@ class Supervisor implements Supervised {
     return this.#formation.untilReplaced(port, others);
   }
 
-  /**
-   * Restarts a node that has exited, and prints a message once the node responds. Resolves when the node
-   * responds or exits again.
-   */
+  /** Restarts a node that has exited. Resolves when the node responds or exits again. */
   async start(node: RunningNode): Promise<void> {
     if (this.#isStopping) return;
     const { port, logPath } = node;
@@ -290,10 +273,7 @@ class Supervisor implements Supervised {
     await withLinks(openings, (links) => this.#formation.untilHealthy(links, this.#readyTimeoutMs()));
   }
 
-  /**
-   * Waits until all nodes are ready. Returns undefined if a stop is requested first. Throws a StartError if a
-   * node exits first.
-   */
+  /** Returns undefined if a stop is requested first. Throws a StartError if a node exits first. */
   async #untilReady(): Promise<Ready | undefined> {
     const failure = Promise.race(this.nodes.map(async (node) => ({ node, ending: await node.child.ended })));
     const ready = this.#connect().then((links) => this.#formation.untilReady(links, this.#readyTimeoutMs()));

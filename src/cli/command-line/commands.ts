@@ -227,9 +227,7 @@ export type Shell = keyof typeof COMMANDS.completion.words;
 const OPERATIONS = ["rebalance", "add-node", "drain"] as const satisfies readonly CommandName[];
 export type Operation = (typeof OPERATIONS)[number];
 
-/**
- * Subcommands that act on a running cluster. They also accept a `cluster` prefix: `slotmesh cluster drain`.
- */
+/** Subcommands that act on a running cluster. They also accept a prefix: `slotmesh cluster drain`. */
 export const RUNNING_CLUSTER_COMMANDS = [
   "status",
   "chaos",

@@ -32,11 +32,7 @@ export class TerminalDialogue implements Dialogue {
     void this.cleanUp().then(() => exit(INTERRUPTED));
   }
 
-  /**
-   * Prints the plan and asks for confirmation. Rejects with an OperatorError if the user does not confirm, so
-   * that a script does not continue as if the plan had been carried out.
-   * @returns true to carry out the plan; false for a dry run
-   */
+  /** A refusal rejects, so that a script does not continue as if the plan had been carried out. */
   async confirm(plan: string, question: string): Promise<boolean> {
     this.printLine(plan);
     if (this.options.isDryRun) return false;
@@ -55,10 +51,7 @@ export class TerminalDialogue implements Dialogue {
     this.#hasBar = false;
   }
 
-  /**
-   * Shows a progress line. On a terminal, the line overwrites the previous progress line. Otherwise a line is
-   * printed at most every `PROGRESS_INTERVAL_MS`.
-   */
+  /** On a terminal, overwrites the previous line. Otherwise prints at most every `PROGRESS_INTERVAL_MS`. */
   showBar(text: string): void {
     const width = terminalWidth();
     if (width !== undefined) {

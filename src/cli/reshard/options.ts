@@ -42,10 +42,7 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
   };
 }
 
-/**
- * Returns the address and credentials of the node to connect to first. Throws an OperatorError if the port is
- * invalid.
- */
+/** Returns the first node's address and credentials. Throws an OperatorError if the port is invalid. */
 export function readEntry(flags: Flags): Target {
   const host = toUnicode(flags.value("host") ?? "127.0.0.1");
   const password = flags.value("pass") ?? fromUnicode(environment("REDISCLI_AUTH"));

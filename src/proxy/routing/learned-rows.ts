@@ -2,7 +2,7 @@
 // entries, the proxy can route commands that the shards support and slotmesh itself does not.
 import { type Flag, printedFlags } from "../../commands/flags.ts";
 import type { Command, KeyFlag, KeySpec } from "../../commands/row.ts";
-import type { ReplyValue } from "../../resp/reply-reader.ts";
+import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 
 /** Parses the RESP2 reply to COMMAND. Throws an Error if the reply is malformed. */
 export function learnedRows(reply: ReplyValue): readonly Command[] {
@@ -37,11 +37,11 @@ function rangeKeys(first: number, last: number, step: number): readonly KeySpec[
 }
 
 function keySpecOf(value: ReplyValue): KeySpec {
-  const fields = fieldsOf(value);
-  const begin = fieldsOf(fields.get("begin_search"));
-  const find = fieldsOf(fields.get("find_keys"));
-  const from = fieldsOf(begin.get("spec"));
-  const to = fieldsOf(find.get("spec"));
+  const fields = mapOf(value);
+  const begin = mapOf(fields.get("begin_search"));
+  const find = mapOf(fields.get("find_keys"));
+  const from = mapOf(begin.get("spec"));
+  const to = mapOf(find.get("spec"));
   const number = (name: string): number => Number(to.get(name));
   return {
     flags: textsOf(fields.get("flags")) as KeyFlag[],
@@ -65,8 +65,4 @@ function listOf(value: ReplyValue | undefined): readonly ReplyValue[] {
 
 const textsOf = (value: ReplyValue | undefined): readonly string[] => listOf(value).map(String);
 
-/** Converts a RESP2 map reply (a flat array of alternating names and values) to a Map. */
-function fieldsOf(value: ReplyValue | undefined): ReadonlyMap<string, ReplyValue> {
-  const flat = listOf(value);
-  return new Map(flat.flatMap((name, i) => (i % 2 === 0 ? [[String(name), flat[i + 1]!] as const] : [])));
-}
+const mapOf = (value: ReplyValue | undefined): ReadonlyMap<string, ReplyValue> => fieldsOf(listOf(value));

@@ -1,30 +1,27 @@
-// The masters of a cluster and the slots they serve, as its nodes tell: clients behind the proxy need not know that it is one.
+// The shards of a Redis Cluster, discovered with CLUSTER SLOTS. The proxy's clients need no cluster support.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { after, monotonicMs, nowMs } from "../../io/clock.ts";
 import { readSlots, type SlotOwners, slotOf } from "../routing/slots.ts";
 import type { SlotHistory } from "../routing/slot-scan.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { readReply } from "../../resp/reply-reader.ts";
-import { formatAddress } from "../../io/serving/addresses.ts";
+import { addressText } from "../../client/address.ts";
 import type { Address, PoolSettings } from "../../config/proxy-settings.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { RETIRED_MS } from "./fixed-shards.ts";
-import type { ConnectionProfile, Link } from "./link.ts";
+import { type ConnectionProfile, DEFAULT_PROFILE, type Link } from "./link.ts";
 import type { Links, Redirects, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
 import { Shard } from "./shard.ts";
 import { ReplyCollector } from "./reply-collector.ts";
 
-/** The slots are asked for so often, and at once when something does not fit; not more often than this, though. */
+/** The slot map is refreshed periodically and after a redirect or failure, but at a limited rate. */
 const REFRESH_INTERVAL_MS = 5000;
 const MIN_REFRESH_INTERVAL_MS = 100;
-/** A node that is silent for so long is not waited for, and may soon be replaced: the slots are asked for more often. */
+/** A node that is silent for this long may be about to fail over, so the map is refreshed more often. */
 const REPLY_TIMEOUT_MS = 1000;
 const FAST_REFRESH_INTERVAL_MS = 500;
 const CLUSTER_SLOTS = encodeRequest(["CLUSTER", "SLOTS"]);
-const DEFAULT_PROFILE: ConnectionProfile = { protocol: 2, database: 0 };
-
-const nameOf = ({ host, port }: Address): string => formatAddress(host, port);
 
 export class ClusterShards implements ShardSet, Redirects {
   shards: readonly Shard[] = [];
@@ -40,9 +37,9 @@ export class ClusterShards implements ShardSet, Redirects {
   };
   /** All nodes, by address. */
   readonly #nodes = new Map<string, Shard>();
-  /** Who serves a slot: its master, then its replicas. */
+  /** By slot: the master, then its replicas. */
   #owners: readonly (readonly Shard[])[];
-  /** Stands for the master of slots that nobody serves. */
+  /** A placeholder for the master of unassigned slots. */
   readonly #unassigned: Shard;
   readonly #links = new Map<string, Links>();
   readonly #clock = new ShardClock(() => this.#tick());
@@ -50,10 +47,10 @@ export class ClusterShards implements ShardSet, Redirects {
   #isRefreshing = false;
   #hasStopped = false;
   #next = 0;
-  /** Nodes in a row that have said they are alone. */
+  /** Number of consecutive CLUSTER SLOTS replies in which a node listed only itself. */
   #isolatedReplyCount = 0;
 
-  /** @param changed told when slots or nodes are others than before */
+  /** @param changed called when the slot map changes */
   constructor(
     readonly settings: PoolSettings,
     private readonly log: Log,
@@ -62,7 +59,7 @@ export class ClusterShards implements ShardSet, Redirects {
     this.#unassigned = this.#create("for this slot", undefined);
     this.#owners = Array.from({ length: SLOT_COUNT }, () => [this.#unassigned]);
     this.shards = settings.cluster.map((address) => this.#node(address));
-    this.#refresh();
+    this.refreshTopology();
   }
 
   get nodes(): readonly Shard[] {
@@ -106,12 +103,8 @@ export class ClusterShards implements ShardSet, Redirects {
     const [, kind, slot, host, port] = /^(MOVED|ASK) (\d+) (.*):(\d+)$/.exec(error) ?? [];
     if (kind === undefined || Number(slot) >= SLOT_COUNT) return undefined;
     const shard = this.#node({ host: host || (this.shards[0]?.address?.host ?? ""), port: Number(port) });
-    if (kind === "MOVED") this.#refresh();
+    if (kind === "MOVED") this.refreshTopology();
     return { shard, isAsking: kind === "ASK" };
-  }
-
-  refreshTopology(): void {
-    this.#refresh();
   }
 
   retire(): void {
@@ -133,7 +126,7 @@ export class ClusterShards implements ShardSet, Redirects {
       monotonicMs() - this.#refreshedAtMs >=
       (isAnyUnresponsive ? FAST_REFRESH_INTERVAL_MS : REFRESH_INTERVAL_MS)
     )
-      this.#refresh();
+      this.refreshTopology();
   }
 
   #chooseReadNode(nodes: readonly Shard[], n: number): Shard {
@@ -143,7 +136,7 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   #node(address: Address): Shard {
-    const name = nameOf(address);
+    const name = addressText(address);
     let node = this.#nodes.get(name);
     if (node === undefined) {
       node = this.#create(name, address);
@@ -154,11 +147,11 @@ export class ClusterShards implements ShardSet, Redirects {
 
   #create(name: string, address: Address | undefined): Shard {
     const now = (): number => this.#clock.nowMs;
-    return new Shard({ name, weight: 1, address }, this.settings, now, () => this.#refresh());
+    return new Shard({ name, weight: 1, address }, this.settings, now, () => this.refreshTopology());
   }
 
-  /** Asks a node for the slots, each time another one, and none that owes others an answer if there is a choice. */
-  #refresh(): void {
+  /** Requests the slot map. Rotates through the nodes, and prefers responsive ones. */
+  refreshTopology(): void {
     if (this.#isRefreshing) return;
     this.#isRefreshing = true;
     const waitMs = Math.max(0, this.#refreshedAtMs + MIN_REFRESH_INTERVAL_MS - monotonicMs());
@@ -173,7 +166,7 @@ export class ClusterShards implements ShardSet, Redirects {
       const timeout = after(REPLY_TIMEOUT_MS, () => {
         hasTimedOut = true;
         this.#isRefreshing = false;
-        this.#refresh();
+        this.refreshTopology();
       });
       const receiver = new ReplyCollector((reply) => {
         if (hasTimedOut) return;
@@ -183,7 +176,7 @@ export class ClusterShards implements ShardSet, Redirects {
           this.#handleSlots(readSlots(readReply(reply), node.address?.host ?? ""), node);
         } catch (error) {
           this.log.write("verbose", `CLUSTER SLOTS failed on node ${node.name}: ${String(error)}`);
-          this.#refresh();
+          this.refreshTopology();
         }
       });
       node.link(DEFAULT_PROFILE, 0).send(receiver, CLUSTER_SLOTS);
@@ -191,22 +184,22 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   /**
-   * A node that was taken out of its cluster, or has lost its files, says that all slots are its own. It is believed when nobody
-   * else says anything else.
+   * A node that was removed from the cluster or has lost its files claims all slots. Such a reply is accepted
+   * only if no other node contradicts it.
    */
   #handleSlots(ranges: readonly SlotOwners[], sender: Shard): void {
     const listsOtherNodes = ranges.some(({ nodes }) =>
-      nodes.some((address) => nameOf(address) !== sender.name),
+      nodes.some((address) => addressText(address) !== sender.name),
     );
     const isSuspect = !listsOtherNodes && this.revision > 0 && this.shards.some((shard) => shard !== sender);
     this.#isolatedReplyCount = isSuspect ? this.#isolatedReplyCount + 1 : 0;
     if (this.#isolatedReplyCount > this.#nodes.size) this.#isolatedReplyCount = 0;
-    if (this.#isolatedReplyCount > 0) return this.#refresh();
+    if (this.#isolatedReplyCount > 0) return this.refreshTopology();
     this.#applySlots(ranges);
     this.#removeUnusedNodes();
   }
 
-  /** Nodes that serve no slot any more are asked nothing, unless the configuration names them. */
+  /** Removes the nodes that serve no slot, except the configured seed nodes. */
   #removeUnusedNodes(): void {
     const used = new Set(this.#owners.flat());
     for (const address of this.settings.cluster) used.add(this.#node(address));

@@ -1,4 +1,4 @@
-/** A queue that costs the same however long it is. Each item may have a size, of which it knows the sum. */
+/** A ring-buffer queue with constant-time `push` and `shift`. Each item may have a size. */
 export class Fifo<T extends object> {
   count = 0;
   #items: (T | undefined)[] = Array.from({ length: 16 });
@@ -9,7 +9,7 @@ export class Fifo<T extends object> {
     return this.#items[this.#first];
   }
 
-  /** Of all items; reckoned when it is asked for, which is seldom. */
+  /** The total size of the items. Computed on demand, because it is rarely needed. */
   get size(): number {
     let sum = 0;
     for (let n = 0; n < this.count; n++) sum += this.#sizes[(this.#first + n) & (this.#sizes.length - 1)]!;

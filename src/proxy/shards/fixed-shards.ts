@@ -1,4 +1,4 @@
-// Shards that the configuration names. They are independent of each other; sentinels may tell where their masters are.
+// Independent shards that the configuration lists, by address or by their master name in Sentinel.
 import { after, nowMs, type Timer } from "../../io/clock.ts";
 import { md5 } from "../../io/hash.ts";
 import { randomFraction } from "../../io/random.ts";
@@ -11,7 +11,7 @@ import type { Links, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
 import { Shard } from "./shard.ts";
 
-/** Who uses a set that was replaced has so long to finish. */
+/** How long clients may keep using a shard set that has been replaced. */
 export const RETIRED_MS = 60_000;
 
 export class FixedShards implements ShardSet {
@@ -21,14 +21,14 @@ export class FixedShards implements ShardSet {
   readonly redirects = undefined;
   readonly slots = undefined;
   readonly #distribution: Distribution;
-  /** By shard: when one that was ejected is tried again. */
+  /** By shard: the timer that readmits an ejected shard. */
   readonly #retries: (Timer | undefined)[];
   readonly #discovery: SentinelDiscovery | undefined;
   readonly #clock = new ShardClock(() => {
     for (const shard of this.shards) shard.checkTimeout();
   });
 
-  /** @param changed told when keys and channels belong to other shards than before */
+  /** @param changed called when the mapping of keys to shards changes */
   constructor(
     readonly settings: PoolSettings,
     private readonly log: Log,
@@ -39,7 +39,7 @@ export class FixedShards implements ShardSet {
     this.#retries = shards.map(() => undefined);
     const now = (): number => this.#clock.nowMs;
     this.shards = shards.map((shard, i) => new Shard(shard, settings, now, () => this.#eject(i)));
-    for (const [i, shard] of this.shards.entries()) shard.masterChangeListeners.add(() => this.#readmit(i)); // another server may do better
+    for (const [i, shard] of this.shards.entries()) shard.masterChangeListeners.add(() => this.#readmit(i)); // the new master may be healthy
     this.#discovery = sentinels.length === 0 ? undefined : new SentinelDiscovery(settings, this.shards, log);
     if (preconnects) for (const shard of this.shards) shard.link({ protocol: 2, database }, 0).open();
   }
@@ -82,7 +82,7 @@ export class FixedShards implements ShardSet {
     for (const shard of this.shards) shard.close();
   }
 
-  /** A shard has failed too often: its keys go to others for a while. */
+  /** Temporarily routes the keys of a failing shard to the other shards. */
   #eject(index: number): void {
     const { ejectsShards, retryAfterMs } = this.settings;
     if (!ejectsShards || this.#retries[index] !== undefined) return;

@@ -1,6 +1,6 @@
-// A connection to a shard. Many clients share one: their requests go out one behind the other, and replies come in the same
-// order. It is made when it is first needed, and again after it was lost; what was under way then is not sent again, since
-// it may have happened.
+// A data connection to a shard, which pipelines the requests of many clients. The link connects on demand,
+// also after a disconnection. Requests in flight are never resent, because they may have been executed.
+// Unlike RespClient, a link streams replies to their receivers without buffering or copying them.
 import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Connection } from "../../io/sockets.ts";
@@ -13,13 +13,12 @@ import { addressText, connectTo } from "../../client/address.ts";
 import { isNoPasswordError } from "../../client/resp-client.ts";
 import { Fifo } from "./fifo.ts";
 import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";
-import { errorText, ReplyCollector } from "./reply-collector.ts";
+import { errorText, isError, ReplyCollector } from "./reply-collector.ts";
 
-/** Who waits for a reply. */
 export interface ReplyReceiver {
-  /** A piece of the reply lies in [from, to); the bytes may be used again when this returns. */
+  /** Receives the next part of the reply in [from, to). The bytes are valid only during the call. */
   take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void;
-  /** There will be no reply, or no more of it. */
+  /** Called instead of the reply, or of its remaining parts. */
   fail(error: ReplyError): void;
 }
 
@@ -27,23 +26,25 @@ export function deliverReply(receiver: ReplyReceiver, reply: Uint8Array): void {
   receiver.take(reply, 0, reply.length, true);
 }
 
-/** What the connections of a client are like: clients of the same kind share them. */
+/** The state of a connection. Only clients with the same profile can share connections. */
 export interface ConnectionProfile {
   readonly protocol: 2 | 3;
   readonly database: number;
-  /** Replicas of a cluster are to answer too. */
+  /** Send READONLY, so that cluster replicas serve reads. */
   readonly readsReplicas?: true;
 }
 
-/** What went to a shard and came from it since the start. */
+export const DEFAULT_PROFILE: ConnectionProfile = { protocol: 2, database: 0 };
+
+/** A shard's statistics. */
 export interface Counts {
   connections: number;
-  /** Ended by the shard. */
+  /** Connections that the shard closed. */
   lost: number;
-  /** That could not be made, broke, or brought what is no reply. */
+  /** Connection attempts that failed, and connections that broke or sent an invalid reply. */
   failed: number;
   timedOut: number;
-  /** Requests that were refused at once, since the shard could not be reached a moment ago. */
+  /** Requests that were rejected unsent, because the shard was unreachable. */
   refused: number;
   requests: number;
   requestBytes: number;
@@ -51,21 +52,19 @@ export interface Counts {
   responseBytes: number;
 }
 
-/** Where a link leads, and who is to know how it goes. */
+/** The shard, as a link sees it. */
 export interface Destination {
   readonly name: string;
-  /** Undefined = it is not known yet where that is. */
+  /** Undefined until Sentinel has reported the address. */
   readonly address: Address | undefined;
   readonly password: string;
-  /** How long it may take to accept a connection. */
   readonly connectTimeoutMs: number;
   readonly counts: Counts;
   onSuccess(): void;
   onFailure(): void;
 }
 
-const MINUS = "-".charCodeAt(0);
-/** After a failure the next try comes no sooner. */
+/** Minimum delay between a failed connection attempt and the next attempt. */
 const RETRY_MS = 20;
 
 interface QueuedRequest {
@@ -74,14 +73,14 @@ interface QueuedRequest {
 }
 
 export class Link {
-  /** Connections made so far: what a server knows of one it has forgotten on the next. */
+  /** Number of connections established so far. A change means that state such as WATCH was lost. */
   connectionCount = 0;
-  /** What is asked on it may take as long as it likes. */
+  /** True while a blocking command runs, which disables the timeout. */
   isBlocking = false;
   #connection: Connection | undefined;
-  /** Undefined until the server has agreed to all that is to be so on the connection. */
+  /** Undefined until the handshake has succeeded. */
   #outbox: Outbox | undefined;
-  /** Requests that wait for that; undefined = none is being made. */
+  /** The requests that wait for the handshake. Undefined unless the link is connecting. */
   #queued: QueuedRequest[] | undefined;
   #unsentBytes = 0;
   readonly #inFlight = new Fifo<ReplyReceiver>();
@@ -89,7 +88,7 @@ export class Link {
   #failure: { readonly error: ReplyError; readonly untilMs: number } | undefined;
   #isRetired = false;
   #hasEnded = false;
-  /** When a reply came last, or the first of those awaited was asked for. */
+  /** Time of the last input, or of the first request after the link was idle. */
   #progressAtMs = 0;
   readonly #counts: Counts;
 
@@ -101,17 +100,15 @@ export class Link {
     this.#counts = destination.counts;
   }
 
-  /** Requests without a reply. */
   get pendingCount(): number {
     return this.#inFlight.count + this.unsentCount;
   }
 
-  /** Requests that have gone out and have no reply yet, and their bytes. */
+  /** Number and total size of the requests in flight. */
   get sent(): { readonly count: number; readonly size: number } {
     return this.#inFlight;
   }
 
-  /** Requests that wait for the connection. */
   get unsentCount(): number {
     return this.#queued?.length ?? 0;
   }
@@ -120,17 +117,17 @@ export class Link {
     return this.#unsentBytes;
   }
 
-  /** Bytes of requests that the shard has not taken yet. */
+  /** Request bytes that the socket has not accepted yet. */
   get queuedBytes(): number {
     return this.#unsentBytes + (this.#connection?.queuedBytes ?? 0);
   }
 
-  /** Number of the connection that what is sent now goes out on. */
+  /** The `connectionCount` of the connection that would carry a request sent now. */
   get nextConnection(): number {
     return this.connectionCount + (this.#outbox === undefined ? 1 : 0);
   }
 
-  /** Sends the request in [from, to); the bytes may be used again when this returns. */
+  /** Sends the request in [from, to). The caller may reuse the bytes. */
   send(receiver: ReplyReceiver, bytes: Uint8Array, from = 0, to = bytes.length): void {
     if (this.#outbox !== undefined) return this.#write(this.#outbox, bytes, from, to, receiver);
     const failure = this.#queued === undefined ? this.#connect() : undefined;
@@ -150,12 +147,12 @@ export class Link {
     outbox.put(bytes, from, to);
   }
 
-  /** Makes the connection before it is needed. */
+  /** Connects before the first request. */
   open(): void {
     if (this.#connection === undefined && this.#queued === undefined) this.#connect();
   }
 
-  /** Whoever waits longer than this for a reply is told so, and all others with it: what comes later would be taken for theirs. */
+  /** A timeout fails all pending requests and closes, because a late reply would match the wrong request. */
   checkTimeout(limitMs: number): void {
     if (!this.isUnresponsive(limitMs)) return;
     this.#counts.timedOut++;
@@ -163,23 +160,22 @@ export class Link {
     this.close(`no reply within ${limitMs} ms; the command may have been executed`);
   }
 
-  /** Whether nobody who waits for a reply, and not for an element of a list, has got one for so long. */
   isUnresponsive(forMs: number): boolean {
     return !this.isBlocking && this.#inFlight.count > 0 && this.nowMs() - this.#progressAtMs > forMs;
   }
 
-  /** Gives up what was asked by then, unless a reply has come since. */
+  /** Closes if requests are in flight and there has been no progress after `sinceMs`. */
   closeIfStalled(sinceMs: number, reason: string): void {
     if (this.#inFlight.count > 0 && this.#progressAtMs <= sinceMs) this.close(reason);
   }
 
-  /** Closes as soon as nobody waits for a reply any more. */
+  /** Closes once no request is pending. */
   retire(): void {
     this.#isRetired = true;
     if (this.pendingCount === 0) this.close();
   }
 
-  /** Closes for good: whoever had it is gone. */
+  /** Closes permanently. After `close`, in contrast, the next request reconnects. */
   end(): void {
     this.#hasEnded = true;
     this.close();
@@ -199,7 +195,7 @@ export class Link {
     connection.close();
   }
 
-  /** @returns why there is no use in trying now */
+  /** Starts connecting, or returns the reason why no attempt is possible now. */
   #connect(): ReplyError | undefined {
     const { address } = this.destination;
     if (this.#hasEnded) return this.#error("the connection was closed");
@@ -260,13 +256,13 @@ export class Link {
     ];
   }
 
-  /** All of it must be agreed to before anything else is asked: a write in another database would be lost. */
+  /** Client requests wait for the whole handshake: after a failed SELECT, writes would go to database 0. */
   #handshake(outbox: Outbox, [request, ...more]: readonly (readonly Part[])[]): void {
     if (request === undefined) return this.#begin(outbox);
     const bytes = encodeRequest(request);
     const receiver = new ReplyCollector((reply) => {
-      if (this.#connection === undefined) return; // it was lost
-      if (reply[0] !== MINUS) return this.#handshake(outbox, more);
+      if (this.#connection === undefined) return; // the connection was lost
+      if (!isError(reply)) return this.#handshake(outbox, more);
       const reason = errorText(reply);
       if (request[0] === "AUTH" && isNoPasswordError(reason)) return this.#handshake(outbox, more);
       this.#failConnect(request[0] === "SELECT" ? new ReplyError(reason) : this.#error(reason));

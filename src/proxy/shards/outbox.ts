@@ -1,19 +1,19 @@
-// What goes out on one connection during one turn of the event loop, written at its end: requests of many clients to a shard
-// share a write, and so do the answers of several shards to a client. The turn of io/write-batch.ts keeps what is sent in order and
-// writes whenever the receiver changes, which between shards it does all the time.
+// Collects a connection's output and writes it at the end of the event-loop iteration, so that many requests
+// or replies share one write. io/write-batch.ts is unsuitable: it flushes whenever the destination changes,
+// which in a proxy happens constantly.
 import { soon } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { copyBytes } from "../../resp/copies.ts";
 
 const FIRST_BYTES = 512;
-/** From here on a run that nothing else goes with is not copied first. */
+/** Larger data is written without copying, if no other data would share the write. */
 const DIRECT_WRITE_BYTES = 2048;
-/** Longer runs are written by themselves. */
+/** Larger data is always written without copying. */
 const LONG_BYTES = 16_384;
-/** What goes to a shard in a turn, from all clients, should fit. */
+/** Large enough for all clients' requests to one shard in one iteration. */
 export const SHARD_BUFFER_BYTES = 65_536;
 
-/** So many turns what goes out may wait for more that is on its way: a pipeline is answered by several shards. */
+/** Output may wait this many iterations for more, because several shards reply to one pipeline. */
 const MAX_DELAY_ITERATIONS = 4;
 
 let scheduled: Outbox[] = [];
@@ -31,8 +31,8 @@ export class Outbox {
   #iterations = 0;
 
   /**
-   * @param expectsMore whether more will soon follow what is there
-   * @param maxBytes what may be gathered, `LONG_BYTES` at least
+   * @param expectsMore returns true if more output will follow soon
+   * @param maxBytes the maximum buffer size, at least `LONG_BYTES`
    */
   constructor(
     private readonly connection: Connection,
@@ -40,7 +40,7 @@ export class Outbox {
     private readonly maxBytes = LONG_BYTES,
   ) {}
 
-  /** Takes the bytes in [from, to); they may be used again when this returns. */
+  /** Sends the bytes in [from, to). The caller may reuse them. */
   put(bytes: Uint8Array, from: number, to: number): void {
     const length = to - from;
     if (length > LONG_BYTES || (length > DIRECT_WRITE_BYTES && this.#end === 0 && !this.expectsMore())) {

@@ -1,4 +1,4 @@
-// A request to a cluster whose key may be elsewhere by now: it is sent on until somebody has it.
+// A request to a cluster that follows MOVED and ASK redirects, and retries after TRYAGAIN.
 import { after } from "../../io/clock.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest } from "../../resp/encode.ts";
@@ -9,24 +9,23 @@ import type { Shard } from "./shard.ts";
 import { errorText, ignoreReply } from "./reply-collector.ts";
 
 export const MAX_REDIRECTS = 16;
-/** Keys of one request may be on both sides of a slot that moves: that is soon over. */
+/** TRYAGAIN means that a migration has moved only some of the request's keys, which does not last long. */
 export const TRY_AGAIN_MS = 10;
 export const ASKING = encodeRequest(["ASKING"]);
 const MINUS = "-".charCodeAt(0);
 
-/** Where a request goes next. */
 export interface RetryContext {
   readonly redirects: Redirects;
-  /** A connection to a shard that was not the one first asked. */
+  /** Returns the connection to the target of a redirect. */
   linkTo(shard: Shard): Link;
-  /** Whether it overtakes nothing when it is sent again later. */
+  /** Returns true if a delayed retry keeps the order of the client's requests. */
   claimRetry(): boolean;
-  /** Of what changes nothing: answers when the replica asked for it cannot. */
+  /** For a read from a replica: the fallback if the replica fails. */
   readonly master?: Link | undefined;
 }
 
 export class RedirectingRequest implements ReplyReceiver {
-  /** Undefined = what comes is no error, and passed on as it comes. */
+  /** The chunks of an error reply. Undefined once the reply is known to be no error; it is then streamed. */
   #error: Uint8Array[] | undefined = [];
   #redirects = 0;
 
@@ -54,7 +53,7 @@ export class RedirectingRequest implements ReplyReceiver {
     if (this.#error === undefined || !this.#retryOnMaster()) this.receiver.fail(error);
   }
 
-  /** @returns whether that is of use, and was not done before */
+  /** Returns false if there is no fallback, or if it has already been tried. */
   #retryOnMaster(): boolean {
     const { master } = this.retryContext;
     if (master === undefined || master === this.link) return false;
@@ -64,7 +63,7 @@ export class RedirectingRequest implements ReplyReceiver {
     return true;
   }
 
-  /** @returns whether it was sent again */
+  /** Returns true if the request is sent again. */
   #follow(error: string): boolean {
     if (++this.#redirects > MAX_REDIRECTS) return false;
     if (/^(LOADING|MASTERDOWN) /.test(error)) return this.#retryOnMaster();

@@ -1,4 +1,4 @@
-// Those who wait for a reply to a question of the proxy's own.
+// Helpers for the replies that the proxy reads itself instead of streaming them to a client.
 import { joinBytes } from "../../resp/copies.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { ReplyError } from "../../resp/errors.ts";
@@ -9,12 +9,12 @@ const LF = 10;
 
 export const errorBytes = (error: ReplyError): Uint8Array => bytesOf(errorLine(error.message));
 
-/** What an error reply says. */
+/** Returns the text of an error or status reply, as a byte string. */
 export const errorText = (reply: Uint8Array): string => byteText(reply, 1, reply.length - 2);
 
 export const isError = (reply: Uint8Array): boolean => reply[0] === "-".charCodeAt(0);
 
-/** The bulks that an array begins with, as text that stands for bytes. */
+/** Returns the leading bulk strings of an array reply, as byte strings. */
 export function bulksOf(reply: Uint8Array, maxCount = Number.POSITIVE_INFINITY): readonly string[] {
   const words: string[] = [];
   let at = reply.indexOf(LF) + 1;
@@ -27,7 +27,7 @@ export function bulksOf(reply: Uint8Array, maxCount = Number.POSITIVE_INFINITY):
   return words;
 }
 
-/** Waits for a whole reply, an error included. */
+/** Collects a complete reply. A connection failure is delivered as an error reply. */
 export class ReplyCollector implements ReplyReceiver {
   readonly #pieces: Uint8Array[] = [];
 
@@ -43,9 +43,8 @@ export class ReplyCollector implements ReplyReceiver {
   }
 }
 
-/** Asks a server something; the reply is whole, and may be an error. */
+/** Resolves with the complete reply, which may be an error reply. */
 export const sendRequest = (link: Link, request: Uint8Array): Promise<Uint8Array> =>
   new Promise((resolve) => link.send(new ReplyCollector(resolve), request));
 
-/** Passes over a reply that says nothing new. */
 export const ignoreReply: ReplyReceiver = { take: () => {}, fail: () => {} };

@@ -1,5 +1,5 @@
-// Finds the master of each shard through Sentinel: polls every sentinel, and subscribes to `+switch-master` to
-// learn of a failover immediately.
+// Finds the master of each shard through Sentinel: polls every sentinel, and subscribes to `+switch-master`
+// to learn of a failover immediately.
 import { addressText } from "../../client/address.ts";
 import { type ClientOptions, RespClient, type Target } from "../../client/resp-client.ts";
 import { type Address, isSameAddress, type PoolSettings } from "../../config/proxy-settings.ts";

@@ -1,12 +1,11 @@
-// What shards are timed by. It goes on with the ticks of this process, and so stands still while that does: a proxy that was held
-// up, by a long request or a paused machine, finds in its sockets what it missed. It must not take its shards for silent before it
-// has read that.
+// The clock for shard timeouts. It advances by timer ticks, so it stops while this process is stalled. After
+// a stall, the proxy therefore reads the waiting replies instead of timing out its shards.
 import { every, type Timer } from "../../io/clock.ts";
 
 const TICK_MS = 50;
 
 export class ShardClock {
-  /** Only differences mean something; near enough for time-outs. */
+  /** Only differences are meaningful. */
   nowMs = 0;
   readonly #timer: Timer;
 

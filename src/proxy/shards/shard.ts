@@ -1,15 +1,15 @@
-// A master that has a share of the keys, and the connections to it.
+// One backend server of a pool: its address, connections and statistics.
 import { after } from "../../io/clock.ts";
 import type { StatsTree } from "../stats-tree.ts";
 import type { Address, PoolSettings, ShardSettings } from "../../config/proxy-settings.ts";
 import type { Counts, Destination, ConnectionProfile } from "./link.ts";
 import { Link } from "./link.ts";
 
-/** Without a `timeout` of the pool. */
+/** Used if the pool has no `timeout`. */
 const CONNECT_TIMEOUT_MS = 2000;
 const NO_LONGER_MASTER = "this node is no longer the master; the command may have been executed";
 const MASTER_CHANGED = "the master changed; the previous master may have executed the command";
-/** A master that was replaced, and lives, tells those who wait within this time that it is none any more. */
+/** A demoted master that is still alive redirects its pending requests within this time. */
 const DEMOTION_GRACE_MS = 1000;
 
 export class Shard implements Destination {
@@ -26,18 +26,17 @@ export class Shard implements Destination {
     responses: 0,
     responseBytes: 0,
   };
-  /** How often its keys went to others for a while, and when they did last: unix milliseconds. */
+  /** Number of ejections, and the Unix time of the last one. */
   ejectionCount = 0;
   ejectedAtMs = 0;
-  /** Since it answered last. */
+  /** Number of failures since the last reply. */
   #failures = 0;
-  /** Told when another server is the master. */
   readonly masterChangeListeners = new Set<() => void>();
-  /** Shared by clients. */
+  /** By connection profile. */
   readonly #sharedLinks = new Map<string, readonly Link[]>();
   readonly #dedicatedLinks = new Set<Link>();
 
-  /** @param onFailureLimit told when it has failed as often as the pool bears */
+  /** @param onFailureLimit called when the consecutive failures reach the pool's limit */
   constructor(
     settings: ShardSettings,
     readonly pool: PoolSettings,
@@ -56,7 +55,10 @@ export class Shard implements Destination {
     return this.pool.timeoutMs || CONNECT_TIMEOUT_MS;
   }
 
-  /** @param n which of the connections that clients of the lane share; any number will do */
+  /**
+   * Returns a shared link.
+   * @param n selects one of the links; any non-negative integer
+   */
   link(profile: ConnectionProfile, n: number): Link {
     const key = `${profile.protocol} ${profile.database} ${profile.readsReplicas}`;
     let links = this.#sharedLinks.get(key);
@@ -67,7 +69,7 @@ export class Shard implements Destination {
     return links[n % links.length]!;
   }
 
-  /** A connection for one client alone, which is to end it by `closeDedicatedLink`. */
+  /** Returns a link for a single client, which must release it with `closeDedicatedLink`. */
   openDedicatedLink(profile: ConnectionProfile): Link {
     const link = new Link(this, profile, this.nowMs);
     this.#dedicatedLinks.add(link);
@@ -79,7 +81,6 @@ export class Shard implements Destination {
     link.end();
   }
 
-  /** Another server is the master now. */
   switchMaster(address: Address): void {
     this.address = address;
     this.#failures = 0;
@@ -91,7 +92,7 @@ export class Shard implements Destination {
     for (const listener of this.masterChangeListeners) listener();
   }
 
-  /** A cluster has given all its slots to others. Should it hang, those who wait for it would wait in vain. */
+  /** Called when a cluster node has lost its slots. If the node is stalled, fails its pending requests. */
   onDemoted(): void {
     const atMs = this.nowMs();
     after(DEMOTION_GRACE_MS, () => {
@@ -99,7 +100,6 @@ export class Shard implements Destination {
     });
   }
 
-  /** Whether somebody has waited for a reply for so long. */
   isUnresponsive(forMs: number): boolean {
     return [...this.#all()].some((link) => link.isUnresponsive(forMs));
   }
@@ -117,7 +117,7 @@ export class Shard implements Destination {
     if (this.#failures >= this.pool.failureLimit) this.#failures = 0;
   }
 
-  /** It is no shard of the pool any more: what was asked of it is still answered. */
+  /** Called when the shard leaves the pool. Pending requests still complete. */
   retire(): void {
     for (const link of this.#shared()) link.retire();
   }
@@ -126,7 +126,7 @@ export class Shard implements Destination {
     for (const link of this.#all()) link.close();
   }
 
-  /** As Twemproxy names them. */
+  /** Returns the counters with Twemproxy's names. */
   counters(): StatsTree {
     const { counts } = this;
     const links = [...this.#all()];

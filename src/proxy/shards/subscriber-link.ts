@@ -1,5 +1,5 @@
-// The Pub/Sub connection to one shard, shared by all subscribers of a pool. After a disconnection it reconnects
-// and subscribes again. Messages published in the meantime are lost.
+// The Pub/Sub connection to one shard, shared by all subscribers of a pool. After a disconnection it
+// reconnects and subscribes again. Messages published in the meantime are lost.
 import { type Failure, RespClient } from "../../client/resp-client.ts";
 import { after, type Timer } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
