@@ -2,7 +2,8 @@
 import { EXPIRED_ALIVE, STATE_KEEP_EXPIRED } from "../../assembly/abi.ts";
 import type { Administration } from "../commands/administration.ts";
 import { commandTable } from "../commands/families.ts";
-import type { CommandTable } from "../commands/table.ts";
+import type { Config } from "../config/config.ts";
+import { renameCommands } from "../config/renamed-commands.ts";
 import { ReplyArena } from "../engine/arena.ts";
 import { Args } from "../engine/args.ts";
 import { Keys } from "../engine/keys.ts";
@@ -12,112 +13,109 @@ import { RequestArena } from "../engine/request-memory.ts";
 import { nowMs } from "../io/clock.ts";
 import type { FaultDomain } from "../io/fault-domain.ts";
 import { randomFraction, randomWords } from "../io/random.ts";
+import type { Log } from "../io/serving/log.ts";
 import { MutationLog } from "../log/mutation-log.ts";
 import { Backlog } from "../replication/backlog.ts";
 import { Reply } from "../resp/reply.ts";
+import { Conditions } from "./base/conditions.ts";
+import { Cron } from "./base/cron.ts";
+import { Emitter } from "./base/emitter.ts";
+import { Gates } from "./base/gates.ts";
+import { LatencyMonitor } from "./base/latency-monitor.ts";
+import { NodeRole } from "./base/role.ts";
+import { Stats } from "./base/stats.ts";
+import { NodeStatus } from "./base/status.ts";
+import { checkClients } from "./connections/client-checks.ts";
+import type { ClientConnection } from "./connections/client.ts";
+import { Clients } from "./connections/clients.ts";
+import { limitClients } from "./connections/limit.ts";
+import { Ports } from "./connections/ports.ts";
+import { ReplyBarrier } from "./connections/reply-barrier.ts";
+import { ReplyOutput } from "./connections/reply-output.ts";
+import { ActiveExpiry } from "./writes/active-expiry.ts";
+import { Changes } from "./writes/changes.ts";
+import { Defrag } from "./writes/defrag.ts";
+import { watchEncodingLimits } from "./writes/encoding-limits.ts";
+import { Eviction } from "./writes/eviction.ts";
+import { ExecutionFrame } from "./writes/frame.ts";
+import { IdleMemory, lazyFree } from "./writes/idle-memory.ts";
+import { KeyFeed } from "./writes/key-feed.ts";
+import { Pauses } from "./writes/pauses.ts";
+import { ReplicaExpiries } from "./writes/replica-expiries.ts";
+import { SlotKeyInvalidator } from "./writes/slot-key-invalidator.ts";
+import { BlockedClients } from "./pubsub/blocked-clients.ts";
+import { BlockedKeys } from "./pubsub/blocked-keys.ts";
+import { keyEventRouter } from "./pubsub/key-events.ts";
+import { Notifications } from "./pubsub/notifications.ts";
+import { NodePubSub } from "./pubsub/pubsub.ts";
+import { Pushes } from "./pubsub/pushes.ts";
+import { KeyTracking } from "./pubsub/tracking.ts";
+import { Admission } from "./execution/admission.ts";
+import { CallTimer } from "./execution/call-timer.ts";
+import { CommandRunner } from "./execution/command-runner.ts";
+import { Dispatcher } from "./execution/dispatch.ts";
+import { Exec } from "./execution/exec.ts";
+import { RequestFaults } from "./execution/faults.ts";
+import { CommandObserver } from "./execution/observer.ts";
+import { RequestContext } from "./execution/request-context.ts";
+import { RequestErrors } from "./execution/request-errors.ts";
+import { RequestProcessor } from "./execution/request-processor.ts";
+import { Router } from "./execution/router.ts";
+import { ScriptCalls } from "./execution/script-calls.ts";
+import { DeclaredFlags } from "./execution/scripting/declared-flags.ts";
+import { NodeFunctions } from "./execution/scripting/functions.ts";
+import { LongScripts } from "./execution/scripting/long-scripts.ts";
+import { NodeScripting } from "./execution/scripting/scripting.ts";
+import { SlotTimer } from "./execution/slot-timer.ts";
+import { Slowlog } from "./execution/slowlog.ts";
+import { SteppedRestores } from "./execution/stepped-restores.ts";
+import { NodeTransactions } from "./execution/transactions.ts";
+import { NodeAof } from "./persistence/aof/aof.ts";
+import { DataDirectory } from "./persistence/data-directory.ts";
+import { NodeDatabases } from "./persistence/databases.ts";
+import { NodePersistence } from "./persistence/persistence.ts";
+import { Snapshots } from "./persistence/snapshots.ts";
+import { AckWaiters } from "./replication/ack-waiters.ts";
+import { CoordinatedFailover } from "./replication/coordinated-failover.ts";
+import { FullSyncScheduler } from "./replication/full-sync-scheduler.ts";
+import { MasterStream } from "./replication/master-stream.ts";
+import { ReplicationMaster } from "./replication/master.ts";
+import { ReplicationReplica } from "./replication/replica.ts";
+import { NodeReplication } from "./replication/replication.ts";
+import { RoleTransitions } from "./replication/role-transitions.ts";
+import { ReplicationState } from "./replication/state.ts";
+import { ExportTracker } from "./migration/atomic/export-tracker.ts";
+import { ImportInvalidations } from "./migration/atomic/import-invalidations.ts";
+import { ImportStaging } from "./migration/atomic/import-staging.ts";
+import type { SlotDeletions } from "./migration/atomic/slot-deletions.ts";
+import { NodeSlotMigrations } from "./migration/atomic/slot-migrations.ts";
+import { NodeMigration } from "./migration/migrate/migration.ts";
+import { Cluster } from "./cluster/cluster.ts";
+import { ClusterEffects } from "./cluster/effects.ts";
+import { SlotEffects } from "./cluster/slot-effects.ts";
+import { NodeSlotStats } from "./cluster/slot-stats.ts";
+import type * as SentinelRole from "./sentinel/role.ts";
+import type { Sentinel } from "./sentinel/sentinel.ts";
 import { configAdmin } from "./introspection/configure.ts";
 import { controlAdmin } from "./introspection/control.ts";
 import { NodeDebugging } from "./introspection/debugging.ts";
 import { Info } from "./introspection/info.ts";
 import { memoryAdmin } from "./introspection/memory.ts";
+import { collectSamples } from "./introspection/metrics/metric-samples.ts";
+import { MetricsPort } from "./introspection/metrics/port.ts";
 import { memoryFields } from "./introspection/sections/memory.ts";
 import { peerSections } from "./introspection/sections/peers.ts";
 import { persistenceFields } from "./introspection/sections/persistence.ts";
 import { processSections } from "./introspection/sections/process.ts";
 import { latencyOf, seriesSections } from "./introspection/sections/series.ts";
 import { resetStatistics, statsFields } from "./introspection/sections/stats.ts";
-import { ImportInvalidations } from "./migration/atomic/import-invalidations.ts";
-import { BlockedKeys } from "./pubsub/blocked-keys.ts";
-import { Changes } from "./writes/changes.ts";
-import { ReplyBarrier } from "./connections/reply-barrier.ts";
-import { limitClients } from "./connections/limit.ts";
-import type { ClientConnection } from "./connections/client.ts";
-import { Clients } from "./connections/clients.ts";
-import { ClusterEffects } from "./cluster/effects.ts";
-import { SlotEffects } from "./cluster/slot-effects.ts";
-import { Cluster } from "./cluster/cluster.ts";
-import { SlotKeyInvalidator } from "./writes/slot-key-invalidator.ts";
-import type { SlotDeletions } from "./migration/atomic/slot-deletions.ts";
-import { NodeSlotStats } from "./cluster/slot-stats.ts";
-import type { Config } from "../config/config.ts";
-import { renameCommands } from "../config/renamed-commands.ts";
 import { logCrash } from "./lifecycle/crash-log.ts";
-import { Cron } from "./base/cron.ts";
-import { NodeStatus } from "./base/status.ts";
-import { checkClients } from "./connections/client-checks.ts";
-import { ActiveExpiry } from "./writes/active-expiry.ts";
-import { Defrag } from "./writes/defrag.ts";
-import { IdleMemory, lazyFree } from "./writes/idle-memory.ts";
-import { ReplyOutput } from "./connections/reply-output.ts";
-import { CommandRunner } from "./execution/command-runner.ts";
-import { Exec } from "./execution/exec.ts";
-import { RequestErrors } from "./execution/request-errors.ts";
-import { RequestProcessor } from "./execution/request-processor.ts";
-import { ScriptCalls } from "./execution/script-calls.ts";
-import { LongScripts } from "./execution/scripting/long-scripts.ts";
-import { Slowlog } from "./execution/slowlog.ts";
-import { CallTimer } from "./execution/call-timer.ts";
-import { Dispatcher } from "./execution/dispatch.ts";
-import { watchEncodingLimits } from "./writes/encoding-limits.ts";
-import { collectSamples } from "./introspection/metrics/metric-samples.ts";
-import { Shutdown } from "./lifecycle/shutdown.ts";
-import { DataDirectory } from "./persistence/data-directory.ts";
-import { NodeDatabases } from "./persistence/databases.ts";
-import { ExecutionFrame } from "./writes/frame.ts";
-import { Eviction } from "./writes/eviction.ts";
-import { Admission } from "./execution/admission.ts";
-import { Conditions } from "./base/conditions.ts";
-import { RequestFaults } from "./execution/faults.ts";
-import { Emitter } from "./base/emitter.ts";
-import { Gates } from "./base/gates.ts";
-import { Ports } from "./connections/ports.ts";
-import type { Log } from "../io/serving/log.ts";
-import { LatencyMonitor } from "./base/latency-monitor.ts";
-import { Pauses } from "./writes/pauses.ts";
-import { MetricsPort } from "./introspection/metrics/port.ts";
-import { NodeAof } from "./persistence/aof/aof.ts";
-import { NodePersistence } from "./persistence/persistence.ts";
-import { AckWaiters } from "./replication/ack-waiters.ts";
-import { CoordinatedFailover } from "./replication/coordinated-failover.ts";
-import { FullSyncScheduler } from "./replication/full-sync-scheduler.ts";
-import { ReplicationMaster } from "./replication/master.ts";
-import { MasterStream } from "./replication/master-stream.ts";
-import { ReplicationReplica } from "./replication/replica.ts";
-import { RoleTransitions } from "./replication/role-transitions.ts";
-import { ReplicationState } from "./replication/state.ts";
-import { NodeReplication } from "./replication/replication.ts";
-import { ImportStaging } from "./migration/atomic/import-staging.ts";
-import { ExportTracker } from "./migration/atomic/export-tracker.ts";
-import { NodeMigration } from "./migration/migrate/migration.ts";
-import { NodeSlotMigrations } from "./migration/atomic/slot-migrations.ts";
-import { Notifications } from "./pubsub/notifications.ts";
-import { CommandObserver } from "./execution/observer.ts";
-import { NodePubSub } from "./pubsub/pubsub.ts";
-import { Pushes } from "./pubsub/pushes.ts";
-import { RequestContext } from "./execution/request-context.ts";
-import { Router } from "./execution/router.ts";
-import { SlotTimer } from "./execution/slot-timer.ts";
-import { Snapshots } from "./persistence/snapshots.ts";
-import { KeyFeed } from "./writes/key-feed.ts";
-import { KeyTracking } from "./pubsub/tracking.ts";
-import { NodeTransactions } from "./execution/transactions.ts";
-import type * as SentinelRole from "./sentinel/role.ts";
-import type { Sentinel } from "./sentinel/sentinel.ts";
-import { DeclaredFlags } from "./execution/scripting/declared-flags.ts";
-import { NodeFunctions } from "./execution/scripting/functions.ts";
-import { NodeScripting } from "./execution/scripting/scripting.ts";
 import { recoverStep } from "./lifecycle/recovery.ts";
 import { openDirectory, openLog } from "./lifecycle/setup.ts";
-import { startUp } from "./lifecycle/startup.ts";
-import { keyEventRouter } from "./pubsub/key-events.ts";
-import { NodeRole } from "./base/role.ts";
-import { Stats } from "./base/stats.ts";
-import { ReplicaExpiries } from "./writes/replica-expiries.ts";
-import { SteppedRestores } from "./execution/stepped-restores.ts";
-import { BlockedClients } from "./pubsub/blocked-clients.ts";
+import { Shutdown } from "./lifecycle/shutdown.ts";
+import { startUp, type StartupParts } from "./lifecycle/startup.ts";
 
 export class Node {
-  readonly table: CommandTable;
   readonly memory = new Memory({ seed: randomWords() });
   readonly requests = new RequestArena(this.memory);
   readonly replies = new ReplyArena(this.memory);
@@ -137,7 +135,6 @@ export class Node {
   readonly ports: Ports;
   readonly status: NodeStatus;
   readonly cron: Cron;
-  readonly expiry: ActiveExpiry;
   readonly defrag: Defrag;
   readonly idleMemory: IdleMemory;
   readonly eviction: Eviction;
@@ -148,7 +145,6 @@ export class Node {
   readonly slowlog = new Slowlog();
   readonly pauses: Pauses;
   readonly feed: KeyFeed;
-  readonly replicaExpiries: ReplicaExpiries;
   readonly latencyMonitor = new LatencyMonitor();
   readonly metrics: MetricsPort;
   readonly frame: ExecutionFrame;
@@ -156,14 +152,12 @@ export class Node {
   readonly slotDeletions: SlotDeletions;
   readonly disownedKeys: SlotKeyInvalidator;
   readonly importInvalidations: ImportInvalidations;
-  readonly slotStats: NodeSlotStats;
-  readonly tracking: KeyTracking;
   readonly scripting: NodeScripting;
   readonly functions: NodeFunctions;
   readonly pubsub: NodePubSub;
-  readonly notifications: Notifications;
   readonly blockedClients: BlockedClients;
   readonly blocking: BlockedKeys;
+  readonly slotStats: NodeSlotStats;
   readonly snapshots: Snapshots;
   readonly persistence: NodePersistence;
   readonly aof: NodeAof;
@@ -180,10 +174,10 @@ export class Node {
   readonly directory: string;
   /** Does not change with CONFIG SET port, because peers know this port. */
   readonly busPort: number;
-
   readonly dispatcher: Dispatcher;
   readonly admin: Administration & { readonly debugging: NodeDebugging };
   readonly shutdown: Shutdown;
+  readonly #startup: StartupParts;
   /** Runs all of the node's timer and socket callbacks. */
   readonly domain: FaultDomain;
   /** Called after a crash. The node is already closed. */
@@ -196,59 +190,55 @@ export class Node {
     readonly config: Config,
     /** False if the directory is temporary, so that its files need not survive a crash. */
     readonly isDurable = true,
-    /**
-     * Required for a sentinel's configuration. It is a parameter so that a server does not load the module.
-     */
+    /** Required for a sentinel. It is a parameter so that a server does not load the module. */
     sentinelRole?: typeof SentinelRole,
   ) {
     const commands = sentinelRole?.sentinelTable(() => this.#requireSentinel()) ?? commandTable;
-    const table = (this.table = renameCommands(commands, config.renames));
-    this.stats = new Stats(this.table.rows.length);
+    const table = renameCommands(commands, config.renames);
+    const { args, backlog, changes, keys, latencyMonitor, memory, pushes, rdb, replies, reply } = this;
+    const { replyBarrier, requests, role, slowlog } = this;
     this.busPort = config.busPort;
-    this.directory = openDirectory(config);
-    this.log = openLog(config, this.directory);
-    this.memory.nowMs = nowMs();
-    this.mutations.add(this.backlog);
-    limitClients(config, this.log);
-
-    const { backlog, changes, keys, latencyMonitor, log, memory, pushes, stats } = this;
+    const directory = (this.directory = openDirectory(config));
+    const log = (this.log = openLog(config, directory));
+    memory.nowMs = nowMs();
+    this.mutations.add(backlog);
+    limitClients(config, log);
 
     // base
+    const stats = (this.stats = new Stats(table.rows.length));
     const status = (this.status = new NodeStatus(log));
-    this.domain = status.domain;
-    status.crashed.on((cause) => this.onCrash(cause));
+    const domain = (this.domain = status.domain);
     const frame = (this.frame = new ExecutionFrame(memory, changes, backlog));
     const cron = (this.cron = new Cron({ config, table, memory, stats, frame }));
-    this.conditions = new Conditions(config, this.role);
-    this.gates = new Gates(this.table, this.conditions);
+    const conditions = (this.conditions = new Conditions(config, role));
+    const gates = (this.gates = new Gates(table, conditions));
+    status.crashed.on((cause) => this.onCrash(cause));
 
     // connections
-    const { directory, domain, replyBarrier, requests } = this;
-    this.clients = new Clients({ config, log, replyBarrier, requests, stats });
-    this.ports = new Ports({ config, directory, domain, log });
+    const clients = (this.clients = new Clients({ config, log, replyBarrier, requests, stats }));
+    const ports = (this.ports = new Ports({ config, directory, domain, log }));
 
     // writes
-    const { clients, conditions, gates, role } = this;
     const feed = (this.feed = new KeyFeed(memory));
     const pauses = (this.pauses = new Pauses({ gates, clients, memory, role, conditions }));
     const deletions = { config, keys, changes, latencyMonitor, pauses };
-    this.eviction = new Eviction({ ...deletions, memory, role, conditions, cron });
-    this.replicaExpiries = new ReplicaExpiries({ clients, config, feed, keys, memory, role });
-    this.expiry = new ActiveExpiry({ ...deletions, stats, replicaExpiries: this.replicaExpiries });
-    this.defrag = new Defrag({ config, memory, keys });
-    this.idleMemory = new IdleMemory(memory, config);
+    const eviction = (this.eviction = new Eviction({ ...deletions, memory, role, conditions, cron }));
+    const replicaExpiries = new ReplicaExpiries({ clients, config, feed, keys, memory, role });
+    const expiry = new ActiveExpiry({ ...deletions, stats, replicaExpiries });
+    const defrag = (this.defrag = new Defrag({ config, memory, keys }));
+    const idleMemory = (this.idleMemory = new IdleMemory(memory, config));
+    watchEncodingLimits(config, memory);
+    config.watch("rdbcompression", (on) => (rdb.compression = on));
 
     // pubsub
-    const { args, replies, reply } = this;
     const pubsub = (this.pubsub = new NodePubSub({ pushes, keys, replyBarrier }));
-    this.notifications = new Notifications(memory, pubsub, pushes, config);
-    const tracking = (this.tracking = new KeyTracking({ table, args, config, pushes, clients, feed, gates }));
+    const notifications = new Notifications(memory, pubsub, pushes, config);
+    const tracking = new KeyTracking({ table, args, config, pushes, clients, feed, gates });
     const blockedClients = (this.blockedClients = new BlockedClients({ replies, reply, pushes, stats }));
     const blocking = (this.blocking = new BlockedKeys({ memory, keys, table, blockedClients }));
-    changes.listener = keyEventRouter(blocking, feed, this.notifications);
+    changes.listener = keyEventRouter(blocking, feed, notifications);
 
     // execution
-    const { eviction, notifications, rdb, slowlog } = this;
     const request = { table, requests, args, replies, reply };
     const logs = { backlog, aof: { loggedTo: 0 } }; // `aof` is attached below
     const longScripts = new LongScripts({ config, log, memory, role, status, frame, pauses, blockedClients });
@@ -287,7 +277,14 @@ export class Node {
     // persistence
     const snapshots = (this.snapshots = new Snapshots({ keys, rdb, gates, router, frame, blocking }));
     const clusterEnabled = config.flag("cluster-enabled");
-    const keyspace = { memory, keys, rdb, clusterEnabled, loadedDatabases: this.loadedDatabases };
+    const databaseCount = config.number("databases");
+    const keyspace = {
+      memory,
+      keys,
+      rdb,
+      clusterEnabled,
+      loadedDatabases: clusterEnabled ? 1 : databaseCount,
+    };
     const dataDirectory = new DataDirectory(config, conditions, directory, isDurable);
     const snapshotFile = { config, stats, keyspace, changes, functions, snapshots, isDurable };
     const controlRecord = new Emitter<[ClientConnection, string]>();
@@ -296,77 +293,58 @@ export class Node {
     const aof = (this.aof = new NodeAof({ ...saving, status, latencyMonitor, replyBarrier, pauses, replay }));
     const persistence = (this.persistence = new NodePersistence({ ...saving, aof }));
     const keyUsers = { blocking, snapshots, tracking, transactions };
-    this.databases = new NodeDatabases({ ...keyUsers, log, keys, frame, functions, aof, persistence });
+    const databases = new NodeDatabases({ ...keyUsers, log, keys, frame, functions, aof, persistence });
+    this.databases = databases;
     admission.snapshots = snapshots;
     logs.aof = aof;
 
     // replication
     const state = new ReplicationState();
     const shared = { backlog, changes, conditions, config, log, role, state };
-    const fullSyncs = new FullSyncScheduler({
-      ...shared,
-      directory,
-      functions,
-      memory,
-      rdb,
-      scripting,
-      snapshots,
-    });
+    const rdbSource = { directory, functions, memory, rdb, scripting, snapshots };
+    const fullSyncs = new FullSyncScheduler({ ...shared, ...rdbSource });
     const master = new ReplicationMaster({ ...shared, clients, fullSyncs, pauses, replyBarrier, stats });
     const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, config, master });
     const stream = new MasterStream({ backlog, clients, dispatcher, log, memory, role, state });
-    const { databases } = this;
     const replicating = { ...shared, aof, master, persistence, stats };
-    const replica = new ReplicationReplica(
-      { ...replicating, stream },
-      { ...replicating, databases, frame, functions, keyspace },
-    );
+    const loading = { ...replicating, databases, frame, functions, keyspace };
+    const replica = new ReplicationReplica({ ...replicating, stream }, loading);
     const sides = { ...shared, master, replica };
     const transitions = new RoleTransitions({ ...sides, blockedClients, databases, memory, scripting });
     const failover = new CoordinatedFailover({ ...sides, pauses, transitions, waiters });
-    const replication = new NodeReplication(
-      { ...shared, aof, cron },
-      state,
-      master,
-      replica,
-      waiters,
-      transitions,
-      failover,
-    );
+    const host = { ...shared, aof, cron };
+    const replication = new NodeReplication(host, state, master, replica, waiters, transitions, failover);
     this.replication = replication;
     persistence.currentHistory = () => replication.currentHistory();
     frame.hooks = { pushes, tracking, blocking, scripting, replicas: master };
     longScripts.suspended.on(() => replica.pauseInput());
     longScripts.finished.on(() => replica.resumeInput());
-    frame.stalled.on(() => this.cluster?.reportReplication());
 
     // migration
     const deleting = { keyspace, changes, feed, pauses, frame, snapshots };
-    this.migration = new NodeMigration({ ...deleting, gates, blockedClients, blocking, logs });
-    admission.keysInFlight = this.migration.inFlight;
+    const migration = new NodeMigration({ ...deleting, gates, blockedClients, blocking, logs });
+    this.migration = migration;
+    const keysInFlight = (admission.keysInFlight = migration.inFlight);
     const exportTracker = (this.exportTracker = new ExportTracker(deleting));
-    this.slotDeletions = exportTracker.deletions;
-    const importInvalidations = (this.importInvalidations = new ImportInvalidations({
-      memory,
-      keys,
-      tracking,
-    }));
+    const slotDeletions = (this.slotDeletions = exportTracker.deletions);
+    const importInvalidations = new ImportInvalidations({ memory, keys, tracking });
+    this.importInvalidations = importInvalidations;
     const importing = { cron, eviction, blocking, dispatcher, exportTracker, importInvalidations };
     const importStaging = (this.importStaging = new ImportStaging({ ...deleting, ...importing }));
     const source = { config, keys, changes, pauses, scripting, snapshots, exportTracker };
     const target = { clients, pauses, waiters, importStaging };
-    this.slotMigrations = new NodeSlotMigrations({ config, log, blockedClients, source, target });
+    const slotMigrations = new NodeSlotMigrations({ config, log, blockedClients, source, target });
+    this.slotMigrations = slotMigrations;
+    eviction.reclaimers.push(slotDeletions, importStaging);
     for (const event of [controlRecord, state.controlRecordReceived])
       event.on((client, text) => importStaging.onControlRecord(client, text));
     state.exports = exportTracker;
-    transitions.demoting.on(() => this.slotMigrations.cancelDeletions());
-    role.changed.on((isReplica) => isReplica && this.migration.abort());
-    transitions.promoted.on(() => this.slotMigrations.recover());
-    this.databases.flushingDatabaseZero.on(() => this.slotMigrations.beforeFlush());
-    this.migration.settledWhilePaused.on(() => this.cluster?.reportReplication());
+    transitions.demoting.on(() => slotMigrations.cancelDeletions());
+    role.changed.on((isReplica) => isReplica && migration.abort());
+    transitions.promoted.on(() => slotMigrations.recover());
+    databases.flushingDatabaseZero.on(() => slotMigrations.beforeFlush());
 
     // cluster
-    const { migration, slotDeletions, slotMigrations } = this;
     const disownedKeys = (this.disownedKeys = new SlotKeyInvalidator({ memory, keys }, feed));
     const slotStats = (this.slotStats = new NodeSlotStats({ blockedClients, cron, keys, reply }));
     const notified = { cron, frame, pubsub, scripting, slotMigrations };
@@ -379,29 +357,33 @@ export class Node {
       ? domain.within(() => new Cluster({ ...clusterParts, slotEffects, effects: clusterEffects }))
       : undefined;
     this.cluster = pubsub.cluster = slotStats.cluster = state.cluster = cluster;
-    state.changed.on(() => cluster?.reportReplication());
-    pubsub.slotStats = blockedClients.slotStats = this.slotStats;
-    router.authority = this.cluster?.routing;
+    for (const event of [frame.stalled, state.changed, migration.settledWhilePaused])
+      event.on(() => cluster?.reportReplication());
+    pubsub.slotStats = blockedClients.slotStats = slotStats;
+    router.authority = cluster?.routing;
     const slotTiming = { memory, backlog, changes, stats, observer, blockedClients, master, slotStats };
-    config.watch("cluster-slot-stats-enabled", (metrics) => {
-      if (!slotStats.enable(metrics)) return;
+    config.watch("cluster-slot-stats-enabled", (enabled) => {
+      if (!slotStats.enable(enabled)) return;
       const { counters } = slotStats;
       dispatcher.setTimer(counters ? new SlotTimer(slotTiming, counters) : new CallTimer(stats, observer));
     });
-    clients.bus = aof.bus = this.cluster?.bus;
-    if (this.cluster !== undefined) this.slotMigrations.attach(this.cluster);
+    clients.bus = aof.bus = cluster?.bus;
+    if (cluster !== undefined) slotMigrations.attach(cluster);
     this.sentinel = sentinelRole && new sentinelRole.Sentinel({ config, isDurable, log, pubsub, status });
 
     // lifecycle; SHUTDOWN and INFO use it
-    const keysInFlight = this.migration.inFlight;
     const finalSave = { conditions, keys, changes, frame, scripting, persistence, aof, slotDeletions };
     this.shutdown = new Shutdown({ ...finalSave, config, log, pauses, replication, cluster, keysInFlight });
     this.shutdown.finished.on(() => this.onShutdown());
     status.failed.on((cause) => logCrash({ config, log, memory, table, clients }, cause));
-    this.#scheduleTasks();
+    // Tasks run in the order of registration.
+    cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.nowMs) }, tracking);
+    cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag);
+    cron.addBackground(lazyFree(keys), expiry, eviction, slotDeletions, disownedKeys);
+    cron.addBackground(importInvalidations, importStaging, slotStats, defrag, idleMemory);
 
     // introspection
-    const { defrag, expiry, idleMemory, ports, sentinel, shutdown } = this;
+    const { sentinel, shutdown } = this;
     const buffers = { backlog, clients, scripting, functions, aof, master, cluster };
     const memoryUsage = memoryAdmin({ ...buffers, config, memory, keys, stats, defrag, idleMemory });
     const counters = { stats, keys, changes, eviction, defrag, tracking, pubsub, migration };
@@ -415,28 +397,19 @@ export class Node {
       Stats: () => statsFields(counters),
     });
     const sampled = { ...series, info, master, cluster };
-    this.metrics = new MetricsPort({ config, directory, domain, log }, () => collectSamples(sampled));
+    const metrics = new MetricsPort({ config, directory, domain, log }, () => collectSamples(sampled));
+    this.metrics = metrics;
     const switches = { memory, rdb, cron, clients, expiry, scripting, aof, cluster };
-    const actions = {
-      log,
-      status,
-      conditions,
-      role,
-      backlog,
-      blockedClients,
-      snapshots,
-      databases,
-      replication,
-    };
+    const actions = { log, status, conditions, role, backlog, blockedClients, snapshots, databases };
     this.admin = {
       ...memoryUsage,
-      ...configAdmin({ config, log, reply, clients, ports, metrics: this.metrics, blockedClients }),
+      ...configAdmin({ config, log, reply, clients, ports, metrics, blockedClients }),
       ...controlAdmin({ log, clients, pauses, blockedClients, scripting, shutdown }),
       slowlog,
       latencyMonitor,
       persistence,
       appendOnly: aof,
-      debugging: new NodeDebugging({ ...switches, ...actions }),
+      debugging: new NodeDebugging({ ...switches, ...actions, replication }),
       get isReplica() {
         return role.isReplica;
       },
@@ -446,53 +419,38 @@ export class Node {
     };
     config.watch("latency-tracking", (isOn) => (stats.tracksLatency = isOn));
 
+    // What command handlers see as `ctx.server`.
     const modules = { pubsub, tracking, blocking, transactions, scripting, functions, restores, slotStats };
+    const higher = { databases, replication, migration, slotMigrations, cluster, admin: this.admin };
     context.server = {
+      ...modules,
+      ...higher,
       table,
       clusterEnabled,
-      databaseCount: this.databaseCount,
+      databaseCount,
       get requiresSameSlot() {
         return router.bindsKeys;
       },
       get keepsExpired() {
         return role.isReplica || memory.getU32(STATE_KEEP_EXPIRED) === EXPIRED_ALIVE;
       },
-      ...modules,
-      replication,
-      cluster,
-      databases: this.databases,
-      migration: this.migration,
-      slotMigrations: this.slotMigrations,
-      admin: this.admin,
     };
 
     clients.clientClosed.on((client) => {
       master.onClientClosed(client);
-      this.tracking.onClientClosed(client);
+      tracking.onClientClosed(client);
       transactions.onClientClosed(client);
-      this.pubsub.unsubscribeAll(client);
-      this.blockedClients.onClientClosed(client);
+      pubsub.unsubscribeAll(client);
+      blockedClients.onClientClosed(client);
       restores.onClientClosed(client);
     });
-    this.#watchConfig();
     blocking.hooks = { context, observer, keysInFlight, snapshots, cluster, backlog, aof };
-  }
 
-  /** Registers the periodic and background tasks, in the order in which they run. */
-  #scheduleTasks(): void {
-    const { clients, config, cron, defrag, eviction, expiry, idleMemory, memory, tracking } = this;
-    const { disownedKeys, importInvalidations, importStaging, slotDeletions, slotStats } = this;
-    cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.nowMs) }, tracking);
-    cron.addPeriodic(expiry, this.persistence, this.aof, idleMemory, defrag);
-    cron.addBackground(lazyFree(this.keys), expiry, eviction, slotDeletions, disownedKeys);
-    cron.addBackground(importInvalidations, importStaging, slotStats, defrag, idleMemory);
-    eviction.reclaimers.push(slotDeletions, importStaging);
-  }
-
-  #watchConfig(): void {
-    const { config, memory, rdb } = this;
-    watchEncodingLimits(config, memory);
-    config.watch("rdbcompression", (on) => (rdb.compression = on));
+    // startup
+    const recovery = { config, frame, persistence, aof, replication, slotDeletions, cluster };
+    const loadStep = (us?: number): boolean => recoverStep({ ...recovery, admin: this.admin }, us);
+    const services = { cron, clients, ports, metrics, replication, cluster, sentinel };
+    this.#startup = { ...services, config, status, conditions, stats, loadStep };
   }
 
   #requireSentinel(): Sentinel {
@@ -514,15 +472,7 @@ export class Node {
    * @param onServing called when clients are accepted; a small data set is loaded by then
    */
   start(onServing: () => void = () => {}): Promise<void> {
-    const { admin, aof, clients, cluster, conditions, config, cron, frame, metrics, persistence, ports } =
-      this;
-    const { replication, sentinel, slotDeletions, stats, status } = this;
-    const recovery = { config, frame, persistence, aof, replication, slotDeletions, cluster, admin };
-    const loadStep = (budgetUs?: number): boolean => recoverStep(recovery, budgetUs);
-    const services = { cron, clients, ports, metrics, replication, cluster, sentinel };
-    return startUp({ ...services, config, status, conditions, stats, loadStep }, onServing, () =>
-      this.stop(),
-    );
+    return startUp(this.#startup, onServing, () => this.stop());
   }
 
   /** Closes everything immediately, without saving. For an orderly shutdown, see `shutdown`. */
@@ -546,22 +496,5 @@ export class Node {
 
   simulateCrash(): void {
     this.status.simulateCrash();
-  }
-
-  exitOnDiskError(reason: string): void {
-    this.status.exitOnDiskError(reason);
-  }
-
-  get databaseCount(): number {
-    return this.config.number("databases");
-  }
-
-  /** Number of databases that loaded data may use. */
-  get loadedDatabases(): number {
-    return this.config.flag("cluster-enabled") ? 1 : this.databaseCount;
-  }
-
-  get isLoading(): boolean {
-    return this.conditions.isLoading;
   }
 }

@@ -17,7 +17,7 @@ import type { NodeReplication } from "../replication/replication.ts";
 /** Time limit of the first load step, which runs before any client is accepted. */
 const FIRST_LOAD_US = 50_000;
 
-interface StartupParts {
+export interface StartupParts {
   readonly config: Config;
   readonly status: NodeStatus;
   readonly conditions: Conditions;

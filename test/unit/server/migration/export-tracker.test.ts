@@ -56,7 +56,8 @@ test("a full sync replaces the replica's list of leaving slots with the master's
   const reader = fullSync.bytes.open("test", 0)!;
   fullSync.snapshot.complete();
   const { state } = replica.replication;
-  const parts = { ...replica, keyspace: replica, master: replica.replication.master, state };
+  const keyspace = { ...replica, loadedDatabases: 16 };
+  const parts = { ...replica, keyspace, master: replica.replication.master, state };
   const loader = new ReplicaLoader(
     parts,
     { replId, offset: 0, size: undefined },

@@ -82,7 +82,10 @@ class SimulatedFullSync {
     const rdb = Buffer.concat(this.#pieces);
     expectNoDuplicateKeys(node, rdb);
     const copy = bareNode(scope);
-    const reader = new RdbReader(new KeyspaceSink(copy, { aux: none }), codecOf(copy.rdb));
+    const reader = new RdbReader(
+      new KeyspaceSink({ ...copy, loadedDatabases: 16 }, { aux: none }),
+      codecOf(copy.rdb),
+    );
     reader.feed(rdb);
     reader.finish();
     const stream = streamTo(copy);
@@ -99,15 +102,18 @@ class SimulatedFullSync {
 /** Checks that no key occurs twice in the RDB data. redis-server exits if it loads a duplicate key. */
 function expectNoDuplicateKeys(node: Node, rdb: Uint8Array): void {
   const seen = new Set<string>();
-  const checker = new KeyspaceSink(node, {
-    aux: none,
-    shouldKeep: ({ key }) => {
-      const text = Buffer.from(key).toString();
-      if (seen.has(text)) throw new Error(`${text} occurs twice in the RDB data`);
-      seen.add(text);
-      return false;
+  const checker = new KeyspaceSink(
+    { ...node, loadedDatabases: 16 },
+    {
+      aux: none,
+      shouldKeep: ({ key }) => {
+        const text = Buffer.from(key).toString();
+        if (seen.has(text)) throw new Error(`${text} occurs twice in the RDB data`);
+        seen.add(text);
+        return false;
+      },
     },
-  });
+  );
   new RdbReader(checker, codecOf(node.rdb)).feed(rdb);
 }
 

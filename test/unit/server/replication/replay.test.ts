@@ -87,7 +87,6 @@ function mirror(node: Node): { copy: Node; update: () => void } {
   }
   copy.memory.setU32(STATE_KEEP_EXPIRED, IGNORE);
   copy.backlog.isReplicating = true;
-  Object.defineProperty(copy, "keepsExpired", { get: () => true });
   node.backlog.window = 1 << 24;
   const reader = node.backlog.open("mirror");
   if (reader === undefined) throw new Error("cannot open a backlog reader");
