@@ -2,12 +2,13 @@
 // partial data is truncated, so that the file ends at an append boundary. Small appends can be made durable
 // by copying them to a journal: a companion file that is faster to sync (see sync-journal.ts).
 import { truncateSync } from "node:fs";
-import { asDiskError, attempt, DiskError, NO_FILE, refusePipe, remove } from "../disk.ts";
+import { asDiskError, attempt, DiskError, NO_FILE, problemOf, refusePipe, remove } from "../disk.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
 import { syncData, syncDataInBackground } from "../files/fsync.ts";
 import { journalOf } from "../journal.ts";
 import { startTimeout } from "../time/real-time.ts";
 import { beginSync } from "./limited-sync.ts";
+import { rewriteInPlace } from "./repair.ts";
 import { SyncJournal } from "./sync-journal.ts";
 import { fs } from "../files/file-system.ts";
 
@@ -25,6 +26,8 @@ export class AppendFile implements Resource {
   #file: number;
   /** Number of fsyncs in progress on other threads. The file must stay open until they finish. */
   #syncCount = 0;
+  /** Number of failed fsyncs of this file itself. */
+  #failureCount = 0;
   #isClosed = false;
   /** Created by the first `syncWithin`; null if no journal can be used. */
   #journal: SyncJournal | null | undefined;
@@ -79,8 +82,13 @@ export class AppendFile implements Resource {
 
   /** Blocks until all data is on disk. Throws DiskError. */
   syncNow(): void {
-    if (this.isDurable && this.#mainSyncedBytes < this.sizeBytes)
-      attempt(this.path, () => syncData(this.#file));
+    if (this.isDurable && this.#mainSyncedBytes < this.sizeBytes) {
+      const problem = problemOf(() => attempt(this.path, () => syncData(this.#file)));
+      if (problem !== undefined) {
+        this.#onSyncFailed(this.#mainSyncedBytes);
+        throw problem;
+      }
+    }
     this.syncedBytes = this.#mainSyncedBytes = this.sizeBytes;
   }
 
@@ -160,12 +168,14 @@ export class AppendFile implements Resource {
     isMainFile: boolean,
     done: (problem: DiskError | undefined) => void,
   ): (error: Error | null) => void {
-    const size = this.sizeBytes;
+    const [from, size, failureCount] = [this.#mainSyncedBytes, this.sizeBytes, this.#failureCount];
     this.#syncCount++;
     const notify = contained((error: Error | null) => done(asDiskError(this.path, error)));
     return (error) => {
       this.#syncCount--;
-      if (error === null) {
+      if (error !== null && isMainFile) this.#onSyncFailed(from);
+      // The kernel reports an error to only one of several concurrent fsyncs, so the others prove nothing.
+      if (error === null && failureCount === this.#failureCount) {
         this.syncedBytes = Math.max(this.syncedBytes, size);
         if (isMainFile) this.#mainSyncedBytes = Math.max(this.#mainSyncedBytes, size);
       }
@@ -192,6 +202,13 @@ export class AppendFile implements Resource {
     this.#journal?.close();
     this.#journal = null;
     if (!this.isSyncing) fs.closeSync(this.#takeFile());
+  }
+
+  /** Makes sure that the next fsync covers everything from offset `from` on again. */
+  #onSyncFailed(from: number): void {
+    this.#failureCount++;
+    this.#mainSyncedBytes = Math.min(this.#mainSyncedBytes, from);
+    rewriteInPlace(this.path, from);
   }
 
   #closeLater(): void {

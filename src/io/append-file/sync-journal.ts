@@ -19,6 +19,7 @@ import { journalOf } from "../journal.ts";
 import { crc32a } from "../../proxy/routing/hashes.ts";
 import { builtin } from "../runtime.ts";
 import { fs } from "../files/file-system.ts";
+import { rewriteInPlace } from "./repair.ts";
 
 /**
  * Journal size in bytes. When the journal is full, clients must wait for a sync of the main file. A larger
@@ -181,15 +182,28 @@ function checksumOfRuntime(): Checksum {
  */
 export function recoverFromJournal(path: string): void {
   const journal = journalOf(path);
-  // Even without a journal, sync the file: a killed process may have left data only in the page cache. Errors
-  // are ignored here, because they are reported when the file is loaded.
-  if (!exists(journal)) return void problemOf(() => isFile(path) && attempt(path, () => restore(path, [])));
+  if (!exists(journal)) {
+    // Sync the file anyway: a killed process may have left data only in the page cache. A file that cannot be
+    // opened is reported when it is loaded.
+    if (isWritableFile(path)) attempt(path, () => restore(path, []));
+    return;
+  }
   refuseSpecialFile(journal);
   const bytes = attempt(journal, () => fs.readFileSync(journal));
   const records = isEdited(path, bytes) ? [] : readRecords(bytes);
   attempt(path, () => restore(path, records));
   // The file is complete now, so a journal that cannot be removed is harmless.
   problemOf(() => attempt(journal, () => syncDirectory(journal, () => fs.rmSync(journal))));
+}
+
+function isWritableFile(path: string): boolean {
+  try {
+    if (!isFile(path)) return false;
+    fs.closeSync(fs.openSync(path, "r+"));
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /**
@@ -262,6 +276,9 @@ function restore(path: string, records: readonly JournalRecord[]): void {
       for (let at = 0; at < bytes.length;) at += fs.writeSync(file, bytes, at, bytes.length - at, from + at);
     }
     syncData(file);
+  } catch (error) {
+    rewriteInPlace(path, 0); // the next start must not take unwritten data for synced
+    throw error;
   } finally {
     fs.closeSync(file);
   }

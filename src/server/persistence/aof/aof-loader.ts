@@ -1,5 +1,6 @@
-// Loads the AOF's files in order. Only the last non-empty file may end inside a command, as after a crash,
-// and is then truncated. Any other error stops the startup, because continuing would lose data.
+// Loads the AOF's files in order. Only the last non-empty file may end inside a command or in zeros, as
+// after a crash, and is then truncated. Any other error stops the startup: continuing would lose data.
+import { sizeWithoutZeroTail } from "../../../io/append-file/repair.ts";
 import { nowMs } from "../../../io/clock.ts";
 import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
@@ -32,12 +33,17 @@ export class AofLoad implements DataLoad {
     });
     const opened: InputFile[] = [];
     try {
-      for (const { path } of this.#files) opened.push(new InputFile(path));
+      for (const [i, file] of this.#files.entries()) {
+        opened.push(new InputFile(file.path));
+        // Commands never end in a zero byte, but a base in RDB format may.
+        file.dataBytes =
+          listed[i] === files.manifest.base ? opened[i]!.sizeBytes : sizeWithoutZeroTail(file.path);
+      }
     } catch (error) {
       for (const file of opened) file.close();
       throw error instanceof DiskError ? toStartError(error.path, error) : error;
     }
-    const last = opened.findLastIndex(({ sizeBytes }) => sizeBytes > 0);
+    const last = this.#files.findLastIndex(({ dataBytes }) => dataBytes > 0);
     const firstTruncatable = Math.min(1, listed.length - 1); // a base with increments was complete
     for (const file of this.#files.slice(Math.max(last, firstTruncatable))) file.isLast = true;
     this.#load = new SteppedLoad(opened.map((source, i) => ({ source, reader: this.#files[i]! })));
@@ -74,6 +80,9 @@ export class AofLoad implements DataLoad {
 class FileReader extends AofReplay {
   /** All later files are empty. */
   isLast = false;
+  /** The size without a zero-filled tail. */
+  dataBytes = 0;
+  #readBytes = 0;
   #startedAtMs: number | undefined;
 
   constructor(
@@ -86,11 +95,16 @@ class FileReader extends AofReplay {
 
   override feed(bytes: Uint8Array): void {
     this.#startedAtMs ??= nowMs();
-    this.#attempt(() => super.feed(bytes));
+    const data = bytes.subarray(0, Math.max(0, this.dataBytes - this.#readBytes));
+    this.#readBytes += bytes.length;
+    this.#attempt(() => super.feed(data));
   }
 
   override finish(): void {
-    this.#attempt(() => super.finish());
+    this.#attempt(() => {
+      super.finish();
+      if (this.#readBytes > this.dataBytes) this.onTruncated(this.dataBytes);
+    });
     const seconds = secondsSince(this.#startedAtMs ?? nowMs());
     this.parts.log.notice(`DB loaded from ${this.label}: ${seconds} seconds`);
   }
@@ -107,6 +121,7 @@ class FileReader extends AofReplay {
     log.warn(`!!! Warning: short read while loading the AOF file ${this.path}!!!`);
     log.warn(`!!! Truncating the AOF ${this.path} at offset ${validBytes} !!!`);
     truncate(this.path, validBytes);
+    this.#readBytes = validBytes;
   }
 
   #attempt(run: () => void): void {

@@ -47,7 +47,7 @@ export class Volume {
   /**
    * If true, a power failure may leave zeros in place of the data that was appended to a file's last block.
    */
-  canZeroTail = false;
+  canZeroTail = true;
   readonly tree: Tree;
   readonly handles = new Set<Handle>();
   #killCount = 0;
