@@ -65,7 +65,7 @@ test("always: a failed fsync at startup does not drop what a killed process left
     });
 });
 
-test("everysec: the data of a failed fsync is durable after the disk recovers, even without a rewrite", () => {
+test("everysec: after a failed fsync, writes resume and no data is missing, even during the rewrite", () => {
   for (const seed of SEEDS)
     simulate(seed, async (sim) => {
       const server = await started(sim, "everysec");

@@ -71,7 +71,7 @@ export class AofWriter {
   #delayedAtMs: number | undefined;
   #syncedAtMs: number;
   #errorLoggedAtMs = -Infinity;
-  /** The last error came from an fsync, so only a successful fsync clears it. */
+  /** The last error came from an fsync, so it lasts until everything written is durable. */
   #isSyncError = false;
   readonly #replies: ReplyQueue;
 
@@ -196,6 +196,8 @@ export class AofWriter {
   tick(): void {
     const file = this.#file;
     if (file === undefined) return;
+    // After a rewrite has switched files, no fsync of the current file may be left to clear the error.
+    if (this.#isSyncError && unsyncedBytes(file) === 0 && this.#previousFiles.size === 0) this.#clearError();
     if (this.host.writeError.value !== undefined) this.#tryToWrite(file);
     else if (this.#policy !== "always") this.write();
     if (this.#policy === "everysec") this.#syncEachSecond(file);

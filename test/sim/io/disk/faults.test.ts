@@ -33,6 +33,7 @@ function describeFiles({ volume }: ManualDisk): string {
 /** Returns the distinct states that a power failure leaves after `run`, over many seeds, sorted. */
 function outcomesOf(run: (disk: ManualDisk) => void): string[] {
   const outcome = (disk: ManualDisk): string => {
+    disk.volume.canZeroTail = false; // tested separately
     run(disk);
     disk.volume.losePower();
     return describeFiles(disk);
