@@ -49,7 +49,7 @@ export interface SnapshotGuard {
 
 /** The keys that MIGRATE has sent and not yet deleted. */
 export interface InFlightGuard {
-  /** A script waits until no key is in flight. New MIGRATE requests wait too, so that they cannot starve it. */
+  /** A script is waiting for all keys in flight. New MIGRATE requests wait too, or they could starve it. */
   isDraining: boolean;
   has(key: Slice): boolean;
   postpone(client: ClientConnection): void;

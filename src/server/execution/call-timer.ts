@@ -1,5 +1,5 @@
-// How long commands take. Many an engine command takes less time than reading the clock does, so calls of one row in
-// a row share two readings.
+// Measures command durations. Many engine commands are faster than reading the clock, so consecutive calls of
+// the same command share one measurement.
 import { UNKNOWN } from "../../commands/table.ts";
 import { monotonicUs } from "../../io/clock.ts";
 import type { ClientConnection } from "../connections/client.ts";
@@ -8,11 +8,11 @@ import type { CommandObserver } from "./observer.ts";
 import type { Stats } from "../base/stats.ts";
 
 export class CallTimer {
-  /** Since when calls are timed: the end of the last that were. Microseconds, monotonic. */
+  /** Monotonic time at which the current measurement started. */
   sinceUs = 0;
-  /** What the clock said a moment ago, for the next `stop`: reading it costs as much as a short command. 0 = it is to be read. */
+  /** A recent clock reading that the next `stop` reuses; 0 if there is none. */
   cachedNowUs = 0;
-  /** The row whose calls are being timed together, and how many there were. */
+  /** The command being measured, and its number of calls. */
   #id = UNKNOWN;
   #calls = 0;
 
@@ -21,29 +21,29 @@ export class CallTimer {
     private readonly observer: CommandObserver,
   ) {}
 
-  /** What went before was no call; those that follow are this client's. */
+  /** Starts timing the calls of `_client`, and discards the time since the last call. */
   restart(_client: ClientConnection): void {
     this.sinceUs = monotonicUs();
     this.cachedNowUs = 0;
   }
 
-  /** A call begins that may share its readings of the clock with those before and behind it. */
+  /** Starts a call that may share its measurement with adjacent calls. */
   join(id: number): void {
     if (id === this.#id) this.#calls++;
     else this.#begin(id);
   }
 
-  /** The call that has joined turns out to be none. */
+  /** Undoes `join`. */
   leave(): void {
     this.#calls--;
   }
 
-  /** A call begins that shares none with those before it. */
+  /** Starts a call with a new measurement. */
   start(id: number): void {
     this.#begin(id);
   }
 
-  /** EXEC begins: its requests are calls by themselves. */
+  /** The commands of a transaction are timed as separate calls. */
   beginExec(_transaction: Transaction): void {
     this.stop();
   }
@@ -54,7 +54,7 @@ export class CallTimer {
     this.#calls = 1;
   }
 
-  /** @param client who sent the request timed last, when that still lies in the argv table */
+  /** @param client the sender of the last request, if that request is still in the argv table */
   stop(client?: ClientConnection): void {
     const now = this.cachedNowUs > 0 ? this.cachedNowUs : monotonicUs();
     this.cachedNowUs = 0;

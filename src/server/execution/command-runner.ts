@@ -1,5 +1,5 @@
-// Runs one admitted request, in the engine or by its TypeScript handler, and tells monitors, notifications, client tracking
-// and the log about it. For a request served by an engine command nothing here makes an object, a string or a closure.
+// Runs one admitted request, in the engine or in its TypeScript handler. Then propagates it and notifies
+// monitors, keyspace subscribers and tracking clients. An engine command allocates nothing here.
 import {
   LARGEST_STRING,
   LEFT_TO_HANDLER,
@@ -68,9 +68,9 @@ export interface RunnerParts {
 }
 
 export class CommandRunner {
-  /** Where the engine's table of functions has that of row 0. */
+  /** Index of command 0 in the engine's function table. */
   readonly #firstCommand: number;
-  /** The number of arguments the engine runs a row for; 0 = any, -1 = none. */
+  /** By command id, the argument count that the engine handles: 0 means any, -1 means none. */
   readonly #engineArgc: Int32Array;
   readonly #handlers: (Handler | undefined)[];
 
@@ -98,8 +98,8 @@ export class CommandRunner {
   }
 
   /**
-   * Readies the state block for the request in the argv table, and finds its row. Our master may call a command by its own
-   * name.
+   * Sets up the engine's state block for the request in the argv table, and returns its command id. The
+   * master's stream may use the original name of a renamed command.
    */
   prepareRequest(client: ClientConnection, argc: number): number {
     const { requests, table } = this.parts;
@@ -113,10 +113,7 @@ export class CommandRunner {
     return id === UNKNOWN && client.isMaster ? table.resolveAny(bytes, u32, requests.argv, argc) : id;
   }
 
-  /**
-   * Runs the request in the argv table, whose row is `id`; whatever can refuse it has been asked.
-   * @param source tells where its bytes lie
-   */
+  /** Runs the admitted request in the argv table. `source` has the position of its bytes. */
   run(client: ClientConnection, id: number, source: Decoder): void {
     const { requests } = this.parts;
     const { u32, wasm } = requests.memory;
@@ -134,7 +131,7 @@ export class CommandRunner {
       if (client.isMaster && (status === REFUSED_STRING_TOO_LONG || status === REFUSED_BIT_OFFSET))
         status = this.#runUnlimited(command);
       if (status === REFUSED_OUT_OF_MEMORY && replyAt > 0) {
-        // Earlier replies may be what takes the room.
+        // Earlier replies may be using the memory.
         client.sendReplies(this.parts.replies);
         replyAt = 0;
         status = wasm.runCommand(command);
@@ -152,7 +149,7 @@ export class CommandRunner {
     if (observer.isTimingEachCall) this.timer.stop(client);
   }
 
-  /** What a master has done is done here too, whatever proto-max-bulk-len is here. */
+  /** Applies a write from the master regardless of the local `proto-max-bulk-len`. */
   #runUnlimited(command: number): number {
     const { memory } = this.parts.requests;
     const limit = memory.u32[STRING_MAX]!;
@@ -162,7 +159,7 @@ export class CommandRunner {
     return status;
   }
 
-  /** An engine command has run, and somebody is to be told of it or of what it did. */
+  /** The slow path after an engine command: there are key events, key listeners or monitors. */
   #propagateAndNotify(
     client: ClientConnection,
     id: number,
@@ -174,7 +171,7 @@ export class CommandRunner {
     if (feed.isActive) feed.currentClient = client;
     if (!client.isExecuting) pushes.begin(client, replyAt);
     const hasEvents = requests.memory.u32[EVENT_COUNT] !== 0;
-    // A key that had expired and what came in its place are told together.
+    // Propagate the expiry of a key and the write that replaces it as one unit.
     const isUnit = hasEvents && !client.isExecuting;
     if (isUnit) changes.beginUnit();
     if (hasEvents) this.#handleEvents(id);
@@ -183,24 +180,23 @@ export class CommandRunner {
     this.afterCommand(client, id, true);
   }
 
-  /** Logs what an engine command did, by what it returned. */
+  /** Propagates an engine command according to its return value. */
   #propagate(client: ClientConnection, { start, at, multibulk }: Decoder, status: number): void {
     const { changes } = this.parts;
     if (status >= RECORDED) changes.propagateRewritten(status - RECORDED, client.database);
     else if (status > 0) changes.propagateVerbatim(status, client.database, multibulk ? start : at, at);
   }
 
-  /** Events of an engine command: its reply stands, so where it would have stood when they were told is looked up. */
+  /** The reply is already written, so the row decides whether notifications go before or after it. */
   #handleEvents(id: number): void {
     const { table, changes, notifications } = this.parts;
     const { repliesFirst, shortcut } = table.rows[id]!.command;
-    // A shortcut serves the plain form of a command, which reads nothing.
+    // A shortcut handles only the plain form of a command, which reads nothing.
     notifications.position = repliesFirst === true && shortcut === undefined ? "after" : "before";
     changes.handleEvents();
     notifications.position = "here";
   }
 
-  /** A command that TypeScript runs. */
   #runHandler(client: ClientConnection, id: number, source: Decoder, replyAt: number): void {
     const { args, reply, context, changes, feed, observer, pushes } = this.parts;
     const { database } = client;
@@ -228,13 +224,12 @@ export class CommandRunner {
     this.afterCommand(client, id, false);
   }
 
-  /** A request has run: monitors and those who cache keys are told. */
   afterCommand(client: ClientConnection, id: number, isEngine: boolean): void {
     const { observer, feed, tracking, pushes } = this.parts;
     if (observer.isTimingEachCall) this.timer.stop(client);
     if (observer.hasMonitors) observer.feedMonitors(client, id, isEngine);
     if (tracking.isActive) tracking.afterCommand(client, id);
-    if (client.isExecuting) return; // whoever waits for the end of EXEC
+    if (client.isExecuting) return; // push messages wait for the end of EXEC
     feed.currentClient = undefined;
     pushes.end();
   }

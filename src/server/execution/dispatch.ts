@@ -1,5 +1,5 @@
-// The request loop. Each chunk from a socket is one batch: the chunk is decoded in place, each request runs as
-// soon as it is complete, and the replies collect in the arena and go out in one write. A request that an
+// The request loop. Each chunk from a socket is one batch: the chunk is decoded in place, each request runs
+// as soon as it is complete, and the replies collect in the arena and go out in one write. A request that an
 // engine command serves allocates no object, string or closure.
 import { STATE_DB } from "../../../assembly/abi.ts";
 import type { ReplyArena } from "../../engine/arena.ts";

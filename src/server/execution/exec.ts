@@ -1,4 +1,4 @@
-// EXEC: runs the requests queued after MULTI with nothing between them, and answers with one array of their replies.
+// EXEC: runs the queued requests atomically, and replies with an array of their replies.
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import type { Decoder } from "../../resp/decoder.ts";
@@ -37,7 +37,6 @@ export interface ExecParts {
 export class Exec {
   constructor(private readonly parts: ExecParts) {}
 
-  /** EXEC: what was queued runs, and its replies are the elements of one. */
   run(runner: CommandRunner, client: ClientConnection, transaction: Transaction, id: number): void {
     const { pushes, replies, requests, stats, transactions } = this.parts;
     const isReplySuppressed = client.replyMode !== "on";
@@ -55,7 +54,7 @@ export class Exec {
     stats.recordCall(id, runner.timer.sinceUs - sinceUs, 1);
     transactions.discard(client);
     if (isReplySuppressed) this.parts.output.suppressReply(client, replyAt);
-    else if (client.replyMode === "skip") client.consumeReplySuppression(); // CLIENT REPLY SKIP was about the next request
+    else if (client.replyMode === "skip") client.consumeReplySuppression(); // SKIP is for the next request
     runner.afterCommand(client, id, true);
   }
 
@@ -76,10 +75,9 @@ export class Exec {
     transaction.queue.each((decoder) => this.#runQueued(runner, client, decoder, isReplySuppressed));
     notifications.isInTransaction = false;
     changes.endUnit();
-    if (client.writtenBytes !== writtenBytes) pushes.onReplyPartlySent(); // part of the reply has gone out: nothing can stand before it
+    if (client.writtenBytes !== writtenBytes) pushes.onReplyPartlySent(); // no push can precede it now
   }
 
-  /** One request of a transaction that EXEC runs. */
   #runQueued(
     runner: CommandRunner,
     client: ClientConnection,
@@ -93,7 +91,7 @@ export class Exec {
     if ((closedGates & PRE_RUN_GATES) !== 0) this.parts.admission.beforeRun(closedGates, id, client);
     const replyAt = replies.length;
     runner.run(client, id, decoder);
-    // CLIENT REPLY OFF among them silences what follows, itself included.
+    // A queued CLIENT REPLY OFF suppresses its own reply and all later ones.
     if (isReplySuppressed || client.replyMode === "off") replies.truncate(Math.min(replyAt, replies.length));
     if (!client.isFinishing) this.parts.output.ensureCapacity(client);
   }

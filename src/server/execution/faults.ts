@@ -1,5 +1,4 @@
-// Answers that a test wants of a node in place of the right ones: an error, or the reply later. While it wants none, a gate is open and
-// requests pass as ever.
+// Fault injection for tests: makes matching requests fail or wait. Without faults, the gate is open.
 import type { CommandTable } from "../../commands/table.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { after, type Timer } from "../../io/clock.ts";
@@ -10,13 +9,13 @@ import type { ClientConnection } from "../connections/client.ts";
 import { type Gates, POSTPONE, NEEDS_NO_FAULT } from "../base/gates.ts";
 
 export interface RequestFault {
-  /** By its full name. */
+  /** The command's full name. */
   readonly command: string;
-  /** One of its keys; undefined = any request of the command. */
+  /** Must match one of the request's keys. If undefined, every request of the command matches. */
   readonly key: RegExp | string | undefined;
-  /** So many requests meet it. */
+  /** Number of requests to affect. */
   readonly times: number;
-  /** An error, or the milliseconds a request waits before it runs. */
+  /** An error reply, or a delay in milliseconds. */
   readonly answer: ReplyError | number;
 }
 
@@ -29,12 +28,12 @@ export interface FaultParts {
 
 export class RequestFaults {
   #faults: { readonly ids: readonly number[]; readonly fault: RequestFault; remaining: number }[] = [];
-  /** By client whose request waits: until when; undefined = its time has come, and it runs as soon as nothing else holds it. */
+  /** The timer of each delayed client. Undefined once the delay is over and the request may run. */
   readonly #postponed = new Map<ClientConnection, Timer | undefined>();
 
   constructor(private readonly parts: FaultParts) {}
 
-  /** Throws an Error when there is no such command. */
+  /** Throws an Error if the command is unknown. */
   add(fault: RequestFault): void {
     const row = this.parts.table.named(fault.command);
     if (row === undefined) throw new Error(`unknown command '${fault.command}'`);
@@ -43,7 +42,7 @@ export class RequestFaults {
     this.#setGate();
   }
 
-  /** Answers as ever from now on; requests that wait run. To be called in the node's domain, outside of any request. */
+  /** Removes all faults and runs delayed requests. Call it in the fault domain, outside any request. */
   clear(): void {
     this.#faults = [];
     this.#setGate();
@@ -58,9 +57,9 @@ export class RequestFaults {
     this.parts.gates.set(NEEDS_NO_FAULT, this.#faults.length + this.#postponed.size > 0);
   }
 
-  /** What becomes of the request at hand; undefined = it runs. */
+  /** Returns the verdict for the current request, or undefined if it may run. */
   inject(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
-    if (this.#postponed.get(client) !== undefined) return POSTPONE; // others let go of it too early
+    if (this.#postponed.get(client) !== undefined) return POSTPONE; // another module retried it too early
     if (this.#postponed.delete(client)) {
       this.#setGate();
       return undefined;
@@ -93,7 +92,7 @@ export class RequestFaults {
     this.#postponed.get(client)?.stop();
     this.#postponed.set(client, undefined);
     client.processBufferedInput();
-    if (!client.isSuspended) this.#postponed.delete(client); // it was refused, or the client has left
+    if (!client.isSuspended) this.#postponed.delete(client); // rejected or disconnected
     this.#setGate();
   }
 }

@@ -1,4 +1,4 @@
-// Who watches requests go by: the slow log, and clients that said MONITOR. The hot path asks one flag of each.
+// Feeds requests to the slow log, the latency monitor and MONITOR clients.
 import { DATABASE_COUNT } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
@@ -12,13 +12,10 @@ import type { Pushes } from "../pubsub/pushes.ts";
 import type { RequestContext } from "./request-context.ts";
 import { truncateArgs, type SlowlogArgs, type Slowlog } from "./slowlog.ts";
 
-/**
- * Below this a slow log threshold is about single quick calls: each is timed by itself, though that costs. So it is while
- * latency is watched.
- */
+/** With a lower slow log threshold, or with the latency monitor on, each call is timed separately. */
 const PER_CALL_TIMING_BELOW_US = 1000;
 
-/** Who a script is to the slow log. */
+/** The address and client name that the slow log shows for a script's commands. */
 const SCRIPT_CALLER = ["?:0", ""] as const;
 
 export interface ObserverParts {
@@ -33,7 +30,7 @@ export interface ObserverParts {
 }
 
 export class CommandObserver implements SlowlogArgs {
-  /** Whether calls in a row that would be timed together must be timed one by one. */
+  /** True if consecutive calls must not share a measurement. */
   isTimingEachCall = false;
 
   constructor(private readonly parts: ObserverParts) {
@@ -54,7 +51,7 @@ export class CommandObserver implements SlowlogArgs {
     return this.parts.clients.monitorCount > 0;
   }
 
-  /** A call took so many microseconds; its arguments still lie in the argv table. */
+  /** Records the duration of the call whose arguments are in the argv table. */
   recordDuration(client: ClientConnection, id: number, us: number): void {
     const { latencyMonitor, slowlog, table } = this.parts;
     const flags = table.flags[id]!;
@@ -69,7 +66,7 @@ export class CommandObserver implements SlowlogArgs {
     slowlog.add(this, us, nowMs(), address, name);
   }
 
-  /** A client has got what it waited for, which took so many microseconds more; of the time it waited nothing counts. */
+  /** Records a blocking command once it is served. The time spent blocked does not count. */
   recordUnblocked(client: ClientConnection, extraUs: number): void {
     const { slowlog } = this.parts;
     const { args, us } = client.pendingSlowlogEntry ?? { args: [], us: 0 };
@@ -78,20 +75,20 @@ export class CommandObserver implements SlowlogArgs {
       slowlog.addTruncated(args, us + extraUs, nowMs(), client.address, client.name);
   }
 
-  /** A request is about to run: one that calls others is shown to monitors before them. */
+  /** Monitors see a command that calls other commands before they see those. */
   feedMonitorsBeforeRun(client: ClientConnection, id: number): void {
     if ((this.parts.table.flags[id]! & flagBit.skip_monitor) !== 0) this.#sendToMonitors(client);
   }
 
-  /** Shows the request that has just run to every monitor. Administration is not shown. */
+  /** Sends the request that has just run to all monitors, unless it is an admin command. */
   feedMonitors(client: ClientConnection, id: number, isEngine: boolean): void {
     if ((this.parts.table.flags[id]! & (flagBit.admin | flagBit.skip_monitor)) !== 0) return;
-    if (isEngine) this.parts.context.begin(client); // forgets what an earlier handler kept secret
+    if (isEngine) this.parts.context.begin(client); // clears the previous handler's redactions
     this.#sendToMonitors(client);
   }
 
   #sendToMonitors(client: ClientConnection): void {
-    if (client.database >= DATABASE_COUNT) return; // of slots on their way here, or that have left
+    if (client.database >= DATABASE_COUNT) return; // a staging database of slot migration
     const us = nowUs();
     const at = `${Math.floor(us / 1e6)}.${String(Math.floor(us % 1e6)).padStart(6, "0")}`;
     const { path } = client.connection;
@@ -130,7 +127,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
   "\b": "\\b",
 };
 
-/** Text of one character per byte, quoted, so that only printable ASCII is left. */
+/** Quotes a string of one character per byte, and escapes everything but printable ASCII. */
 function quote(text: string): string {
   const body = text.replace(/[^ !#-[\]-~]/g, (char) => {
     return ESCAPES[char] ?? `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`;

@@ -1,4 +1,4 @@
-// The Context a handler sees: one per node, pointed at each request in turn.
+// The Context of command handlers. A node has one instance and reuses it for every request.
 import { RECORDED } from "../../../assembly/abi.ts";
 import type { Context, Server } from "../../commands/context.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
@@ -28,7 +28,7 @@ export class RequestContext implements Context {
   readonly keys: Keys;
   readonly rdb: Rdb;
   #client: ClientConnection | undefined;
-  /** Arguments not to be shown; empty for nearly every request. */
+  /** Indexes of the arguments that the slow log and MONITOR must not show. */
   readonly #redacted = new Set<number>();
   readonly #inner: InnerRequests;
 
@@ -38,7 +38,6 @@ export class RequestContext implements Context {
     this.#inner = new InnerRequests(parts.requests);
   }
 
-  /** A handler is about to run for this client. */
   begin(client: ClientConnection): void {
     this.parts.changes.begin();
     this.#client = client;
@@ -46,9 +45,8 @@ export class RequestContext implements Context {
   }
 
   /**
-   * The handler has run: what it changed is logged.
-   * @param database the one it ran in
-   * @param from where its request lies, to `to`; equal = it is logged as its arguments
+   * Propagates the handler's changes in `database`. The request's bytes are at `from` up to `to`. If that
+   * range is empty, the record is encoded from the arguments.
    */
   end(database: number, from: number, to: number): void {
     const { changes } = this.parts;

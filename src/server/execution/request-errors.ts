@@ -1,5 +1,5 @@
-// Requests that end in an error: malformed and unknown ones, those refused before they run, and those whose command fails.
-// The client gets the error; statistics, the transaction and client tracking are told.
+// Replies to malformed, unknown, rejected and failed requests, and updates the statistics, the transaction
+// and client tracking.
 import { notFound } from "../../commands/refusal.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
@@ -26,10 +26,9 @@ export interface RequestErrorsParts {
 export class RequestErrors {
   constructor(private readonly parts: RequestErrorsParts) {}
 
-  /** No row has the name of the request at hand. */
   rejectUnknown(client: ClientConnection): void {
     const { table, args, replies, stats, tracking } = this.parts;
-    // What a browser sends: no client of ours, and maybe one that was tricked into talking to us.
+    // An HTTP request: a web page may have tricked a browser into connecting.
     if (args.is(0, "POST") || args.is(0, "HOST:"))
       return client.close(
         "Possible SECURITY ATTACK detected: received POST or Host:, which suggests Cross Protocol Scripting",
@@ -46,14 +45,14 @@ export class RequestErrors {
     if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
   }
 
-  /** Refused before it ran, and with it the transaction it was to be part of. */
+  /** Rejects a request before it runs, and aborts the client's transaction. */
   reject(client: ClientConnection, id: number, refusal: ReplyError): void {
     const { transactions, observer } = this.parts;
     this.replyRejection(client, id, transactions.onRejected(client, id, refusal));
     if (observer.hasMonitors && transactions.isExec(id)) observer.feedMonitors(client, id, true);
   }
 
-  /** Refused before it ran. */
+  /** Like `reject`, but leaves the transaction unchanged. */
   replyRejection(client: ClientConnection, id: number, refusal: ReplyError): void {
     const { table, replies, stats, tracking } = this.parts;
     const replyAt = replies.length;
@@ -66,7 +65,7 @@ export class RequestErrors {
     if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
   }
 
-  /** Ran, and ended in an error: that is its whole reply, which begins at `replyAt`. */
+  /** Replaces the reply of a failed command, which starts at `replyAt`, with the error. */
   fail(client: ClientConnection, id: number, replyAt: number, error: ReplyError): void {
     const { replies, stats } = this.parts;
     client.onError?.(error.message);
@@ -75,7 +74,7 @@ export class RequestErrors {
     stats.recordFailure(id, error.message);
   }
 
-  /** What the client sends is no request: nothing behind it can be read. */
+  /** Closes the connection, because the input after a protocol error cannot be parsed. */
   rejectMalformed(client: ClientConnection): void {
     const text = `ERR ${client.decoder.error}`;
     this.parts.stats.recordErrorReply(text);

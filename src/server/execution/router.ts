@@ -1,6 +1,5 @@
-// Where a request's keys live: its slot goes into the state block for the engine, and in cluster mode it decides whether
-// the request is served here. Slots that are served without more ado are ones in an array the cluster machine keeps;
-// everything else is the machine's `route` to decide.
+// Computes a request's slot and stores it in the engine's state block. In cluster mode, also decides whether
+// this node serves the request: one array lookup in the common case, the SlotAuthority otherwise.
 import { STATE_ARGC, STATE_SLOT } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
@@ -17,37 +16,35 @@ import type { DeclaredFlags } from "./scripting/declared-flags.ts";
 const ARGC = STATE_ARGC >> 2;
 const SLOT = STATE_SLOT >> 2;
 
-/** Why a request does not run here and now: it is refused, or its slot changes hands and it waits to be routed anew. */
+/** An error, or POSTPONE if the request must be routed again after its slot's ownership transfer. */
 export type RouteRejection = ReplyError | typeof POSTPONE;
 
-/** What decides about slots that are not simply served here; undefined = the node is not part of a cluster. */
+/** The cluster's routing decisions. */
 export interface SlotAuthority {
-  /** The node knows of no cluster yet: it serves every slot, and requests may name keys of several. */
+  /** The node has not joined a cluster. It serves every slot and allows cross-slot requests. */
   readonly isAlone: boolean;
-  /** By slot: 1 = any client is served here. */
+  /** By slot: 1 if this node serves every client. */
   readonly serveHere: Uint8Array;
-  /** Whether a request of one key of the slot is served after ASKING; false = not for that alone. */
+  /** True if ASKING is enough for a single-key request to be served. */
   servesAsking(slot: number): boolean;
-  /** Decides for all else. */
+  /** Decides all other cases. */
   refusal(request: SlotRequest, client: ClientConnection): RouteRejection | undefined;
   /** Returns an authority that keeps deciding as this one does now. */
   pinned(): SlotAuthority;
 }
 
-/** What a request, or a whole transaction, wants of the slot of its first key. */
+/** A request or a whole transaction. `slot` is the slot of its first key. */
 export interface SlotRequest {
   readonly slot: number;
   readonly isCrossSlot: boolean;
-  /** Row of the command; of a transaction, EXEC's. */
+  /** The command id; that of EXEC for a transaction. */
   readonly id: number;
-  /** Bits of flags.ts: the row's, or those of any request of a transaction. */
+  /** The command's flag bits. For a transaction, those of all its commands. */
   readonly flags: number;
-  /** Visits each of its keys. */
   eachKey(visit: (key: Slice) => void): void;
 }
 
 export class Router {
-  /** See CommandTable. */
   readonly hasKeys: Uint8Array;
   readonly #onlyKey: Uint8Array;
   readonly #keyPositions = new KeyPositions();
@@ -69,7 +66,7 @@ export class Router {
     return new Router(this.table, this.requests, this.args, this.declared, this.authority?.pinned());
   }
 
-  /** Finds the slot of the request in the argv table. @returns why it is not served here now, if it is not */
+  /** Routes the request in the argv table. Returns undefined if this node serves it now. */
   route(id: number, argc: number, client: ClientConnection): RouteRejection | undefined {
     const { memory } = this.requests;
     const only = this.#onlyKey[id]!;
@@ -90,7 +87,7 @@ export class Router {
     return this.authority?.isAlone === false;
   }
 
-  /** Finds the slot of a request that is served here whatever it is. */
+  /** Stores the slot of a request that is already admitted. */
   locate(id: number): void {
     const { memory } = this.requests;
     const { table, args } = this;
@@ -101,18 +98,17 @@ export class Router {
     if (first > 0 && first < args.count) memory.u32[SLOT] = this.#slotAt(first);
   }
 
-  /** The request just placed is queued: its slots are the transaction's. */
+  /** Adds the slots of the request that was just routed to its transaction. */
   addSlotsTo(id: number, transaction: Transaction): void {
     const positions = this.#keyPositions;
     if (this.hasKeys[id] === 0 || !findKeys(this.table, id, this.args, positions) || positions.count === 0)
       return;
     transaction.addSlot(this.requests.memory.u32[SLOT]!);
-    // It may name keys of several if the node is alone, which it may not be any more when EXEC comes.
+    // A lone node allows cross-slot requests, but it may join a cluster before EXEC.
     if (positions.count === 1 || this.authority?.isAlone !== true) return;
     for (let n = 0; n < positions.count; n++) transaction.addSlot(this.#slotAt(positions.position(n)));
   }
 
-  /** As `route` for all requests of a transaction. */
   routeTransaction(
     transaction: Transaction,
     id: number,
@@ -128,9 +124,8 @@ export class Router {
   }
 
   /**
-   * Visits each key that the request at hand may write, or any request of a transaction; undefined = one that names no keys
-   * and may write any, such as FLUSHALL.
-   * @param transaction what EXEC is about to run; undefined = the request at hand alone
+   * Visits each key that the current request, or else `transaction`, may write. Visits undefined for a write
+   * without key arguments, such as FLUSHALL.
    */
   eachWrittenKey(
     id: number,
@@ -147,10 +142,7 @@ export class Router {
     if (mayWrite && !this.eachKey(id, visit)) visit(undefined);
   }
 
-  /**
-   * Visits the row of each request that is about to run; its words are those of the argv table then.
-   * @param transaction what EXEC is about to run; undefined = the request at hand alone
-   */
+  /** Visits the current request, or else loads each request of `transaction` into the argv table in turn. */
   eachRequest(id: number, transaction: Transaction | undefined, visit: (id: number) => void): void {
     if (transaction === undefined) return visit(id);
     this.requests.within(() =>
@@ -162,7 +154,7 @@ export class Router {
     );
   }
 
-  /** Visits each key of the request at hand. @returns whether it names any */
+  /** Visits each key of the current request. Returns false if it has none. */
   eachKey(id: number, visit: (key: Slice) => void): boolean {
     const { args, table } = this;
     if (this.hasKeys[id] === 0 || !findKeys(table, id, args, this.#keyPositions)) return false;
@@ -178,7 +170,7 @@ export class Router {
     const { earliest } = positions;
     const first = positions.position(0);
     const slot = this.#slotAt(first);
-    // What is served here may still have keys of several slots, outside of a cluster.
+    // Outside a cluster, the keys may be in several slots.
     memory.u32[SLOT] = earliest === first ? slot : this.#slotAt(earliest);
     if (authority === undefined || authority.isAlone || client.isMaster) return undefined;
     let isCrossSlot = false;

@@ -1,9 +1,6 @@
-// The commands that a script calls. Each runs as a request of the client that sent the script: with its database and its
-// rights, routed like any other, and told to whoever watches. What differs is told here: nothing may wait, and a script that has
-// written something is not stopped by the state of the server any more.
-//
-// A script runs within the request that sent it. That request's words make room for those of the calls, and are back when
-// the script has ended.
+// Runs the commands that a script calls. Each is routed, run and observed like a request of the script's
+// client. However, it cannot wait, and the server's state does not reject it once the script has written. The
+// commands overwrite the argv table of the request that runs the script, and `end` restores it.
 import {
   STATE_ARGC,
   STATE_DB,
@@ -62,34 +59,34 @@ export interface ScriptCallParts extends PermissionParts {
 }
 
 export class ScriptCalls {
-  /** Where the reply of the last call begins, in bytes from the start of the arena. */
+  /** Offset of the last command's reply in the reply arena. */
   replyAt = 0;
-  /** The script has changed something, or tried to. */
+  /** The script has run a write command, successfully or not. */
   hasWritten = false;
   #client: ClientConnection | undefined;
   #permissions!: ScriptPermissions;
-  /** There was no room below maxmemory when the script began. */
+  /** Memory usage exceeded `maxmemory` when the script began. */
   #lacksMemory = false;
-  /** Slot of its keys; NO_SLOT = it has named none yet. */
+  /** The slot of the script's keys; NO_SLOT before the first key. */
   #slot = NO_SLOT;
-  /** Of the request that sent the script: its words, the state it runs in, and what the client was set to. */
+  /** The arguments, engine state and client settings of the request that runs the script. */
   #savedArgv = new Uint32Array(64);
   readonly #savedState = new Uint32Array(STATE.length);
   #savedDatabase = 0;
-  /** What the script has selected. */
+  /** The database that the script has selected. */
   #scriptDatabase = 0;
-  /** ASKING was said before the script: it holds for all that it calls. */
+  /** ASKING before the script applies to all of its commands. */
   #wasAsking = false;
   #savedAsking = false;
   #savedReplyMode: ClientConnection["replyMode"] = "on";
-  /** Its bytes are no RESP: what is logged is put together from the words. */
+  /** Stays empty: the commands have no RESP form, so their records are encoded from the arguments. */
   readonly #source = new Decoder();
   /** Routes by the cluster's state at an earlier time; see `pinRoutes`. */
   #pinnedRouter: Router | undefined;
 
   constructor(
     private readonly parts: ScriptCallParts,
-    /** Has a timer of its own: the commands are timed separately from the script, which counts as one call. */
+    /** Has its own timer, because the script counts as one call in addition to its commands. */
     private readonly runner: CommandRunner,
   ) {}
 
@@ -118,22 +115,22 @@ export class ScriptCalls {
     this.#enter(client, client.database);
   }
 
-  /** The script of this client goes on after `end`: it had not ended. */
+  /** Continues a suspended script after `end`. */
   resume(client: ClientConnection): void {
-    this.#savedState.fill(0); // what sent it is no more
+    this.#savedState.fill(0); // the original request is gone
     this.#enter(client, this.#scriptDatabase);
     this.runner.timer.restart(client);
   }
 
   /**
-   * Called when the script is suspended. If it has written, its remaining commands are routed by the cluster's state of this
-   * moment. Otherwise a failure elsewhere in the cluster would abort it between two writes.
+   * Called when the script is suspended. If it has written, its remaining commands are routed by the current
+   * cluster state. Otherwise a failure elsewhere in the cluster could abort it between two writes.
    */
   pinRoutes(): void {
     if (this.hasWritten) this.#pinnedRouter ??= this.parts.router.pinned();
   }
 
-  /** What went before was the script's own time: no command that it calls is said to have taken it. */
+  /** Keeps the time spent in Lua out of the next command's duration. */
   excludeScriptTime(): void {
     this.runner.timer.stop();
   }
@@ -171,14 +168,11 @@ export class ScriptCalls {
     const { argv } = requests;
     const length = memory.u32[ARGC]! * 2;
     for (let i = 0; i < length; i++) memory.u32[argv + i] = this.#savedArgv[i]!;
-    changes.begin(); // each call has been logged: the script itself is not
+    changes.begin(); // the commands were propagated, so the script itself is not
     reply.protocol = client.protocol;
   }
 
-  /**
-   * Runs the request in the argv table.
-   * @returns why not, one character per byte; undefined = its reply is the end of the arena, from `replyAt` on
-   */
+  /** Runs the command in the argv table. If it is rejected, returns the error, one character per byte. */
   call(): string | undefined {
     const { gates, replies, requests, router, stats } = this.parts;
     const client = this.#client!;
@@ -205,7 +199,7 @@ export class ScriptCalls {
     const { writtenBytes } = client;
     const replyAt = replies.length;
     this.runner.run(client, id, this.#source);
-    this.replyAt = client.writtenBytes === writtenBytes ? replyAt : 0; // it may have had to make room
+    this.replyAt = client.writtenBytes === writtenBytes ? replyAt : 0; // earlier replies may be sent
     return undefined;
   }
 
@@ -231,14 +225,13 @@ export class ScriptCalls {
     return undefined;
   }
 
-  /** Whether an XREAD or XREADGROUP says BLOCK. */
+  /** True for XREAD or XREADGROUP with the BLOCK option. */
   #hasBlockOption(): boolean {
     const { args } = this.parts;
     for (let i = 1; i < args.count && !args.is(i, "STREAMS"); i++) if (args.is(i, "BLOCK")) return true;
     return false;
   }
 
-  /** Why the keys of the request cannot be used here. */
   #routingError(client: ClientConnection, id: number, argc: number): string | undefined {
     const { requests } = this.parts;
     const router = this.#pinnedRouter ?? this.parts.router;

@@ -1,7 +1,6 @@
-// Times calls as call-timer.ts does, and counts by slot what they cost. It takes the usual timer's place only while
-// CLUSTER SLOT-STATS is to tell of it, so that otherwise no request pays for it. While it counts, a request pays for a
-// note. A thousand of them are added up together: the counters of a slot are seldom in the processor's cache, and so it
-// waits for those of many at once.
+// A CallTimer that also counts costs per slot. It is installed only while CLUSTER SLOT-STATS needs it. Each
+// request appends a sample, and the samples are added to the counters in bulk: a slot's counters are seldom
+// in the CPU cache, and this way the cache misses overlap.
 import { STATE_REPLY, STATE_REPLY_END, STATE_SLOT } from "../../../assembly/abi.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Backlog } from "../../replication/backlog.ts";
@@ -18,11 +17,10 @@ const ARENA = STATE_REPLY >> 2;
 const ARENA_END = STATE_REPLY_END >> 2;
 const SLOT = STATE_SLOT >> 2;
 
-/** Calls noted at most before they are added up. */
 const MAX_SAMPLES = 1024;
 /**
- * Words of a note, as a power of two: the call's slot, the bytes of its request, and where its reply begins; once it has run,
- * the bytes sent for it.
+ * log2 of the words per sample. A sample has the slot, the request's size and the reply's offset. After the
+ * call, the number of bytes sent replaces the offset.
  */
 const SAMPLE_SHIFT = 2;
 const REQUEST_BYTES = 1;
@@ -43,16 +41,16 @@ export interface SlotTimerParts {
 }
 
 export class SlotTimer extends CallTimer {
-  /** One more than there are calls: it says where the last reply ends. */
+  /** Has an extra sample for the end offset of the last reply. */
   readonly #samples = new Int32Array((MAX_SAMPLES + 1) << SAMPLE_SHIFT);
   readonly #us = new Float64Array(MAX_SAMPLES);
   #count = 0;
-  /** Of the notes, those whose calls have been timed. */
+  /** Number of samples whose calls have completed. */
   #timedCount = 0;
-  /** Where the log ended before each call; only while replicas follow. */
+  /** The log offset before each call. Recorded only while there are replicas. */
   readonly #logOffsets = new Float64Array(MAX_SAMPLES + 1);
   #replicaCount = 0;
-  /** Whose calls they are, and what it had been sent before the first of its batch. */
+  /** The client of the current batch, and the bytes written to it before the batch. */
   #client!: ClientConnection;
   #writtenBefore = 0;
 
@@ -102,13 +100,13 @@ export class SlotTimer extends CallTimer {
     if (this.#count === MAX_SAMPLES) this.#aggregate();
   }
 
-  /** Of the request at hand; EXEC is counted for those of its transaction. */
+  /** Zero inside a transaction, whose bytes EXEC counts. */
   get #requestBytes(): number {
     const { decoder, transaction } = this.#client;
     return transaction === undefined ? decoder.at - decoder.start : 0;
   }
 
-  /** Where the next reply begins, from the beginning of the batch. */
+  /** Offset of the next reply from the start of the batch. */
   get #replyAt(): number {
     const { u32 } = this.parts.memory;
     return this.#client.writtenBytes - this.#writtenBefore + u32[ARENA_END]! - u32[ARENA]!;
@@ -124,7 +122,7 @@ export class SlotTimer extends CallTimer {
     this.#count++;
   }
 
-  /** The calls noted last have run. @param us what they took together */
+  /** Completes the pending samples, whose calls took `us` in total. */
   #complete(us: number): void {
     const [from, to] = [this.#timedCount, this.#count];
     if (this.#client.isSuspended && this.parts.blockedClients.has(this.#client))
@@ -141,7 +139,7 @@ export class SlotTimer extends CallTimer {
     if (this.#replicaCount > 0) this.#addLogged(from, to);
   }
 
-  /** Every replica is sent what the calls have changed. */
+  /** Adds the bytes that are propagated to each replica. */
   #addLogged(from: number, to: number): void {
     const logOffsets = this.#logOffsets;
     logOffsets[to] = this.parts.changes.loggedBytes;
@@ -150,14 +148,14 @@ export class SlotTimer extends CallTimer {
         (logOffsets[i + 1]! - logOffsets[i]!) * this.#replicaCount;
   }
 
-  /** The call noted last waits for its answer, and is counted when that comes. */
+  /** The last call has blocked. It is counted when it gets its reply. */
   #deferBlockedCall(us: number): void {
     const at = --this.#count << SAMPLE_SHIFT;
     const [slot, bytesIn] = [this.#samples[at]!, this.#samples[at + REQUEST_BYTES]!];
     this.parts.slotStats.postponed(this.#client, { slot, us, bytesIn });
   }
 
-  /** Adds up the calls that have been timed; what is asked for may be those of the call that runs. */
+  /** Adds the completed samples to the counters. A running call may trigger this by reading them. */
   #aggregate(): void {
     const [timedCount, samples, us] = [this.#timedCount, this.#samples, this.#us];
     if (timedCount === 0) return;

@@ -1,23 +1,20 @@
-// The slow log: the last requests that took longer than `slowlog-log-slower-than`, newest first.
+// The slow log: the latest requests that took longer than `slowlog-log-slower-than`, newest first.
 
 import type { SlowEntries, SlowEntry } from "../../commands/administration.ts";
 
-/** Arguments kept of one request, the last of them a note on how many more there were. */
+/** Includes the final note on the number of omitted arguments. */
 const MAX_ARGUMENTS = 32;
-/** Bytes kept of one argument. */
 const MAX_ARGUMENT_BYTES = 128;
 
-/** The arguments of a request as they can be copied. */
 export interface SlowlogArgs {
   readonly count: number;
-  /** In place: one may be hundreds of megabytes long, and little of it is kept. */
+  /** Must not copy: an argument may have hundreds of megabytes, and little of it is kept. */
   view(index: number): Uint8Array;
-  /** Secrets are not kept. */
   isRedacted(index: number): boolean;
 }
 
 export class Slowlog implements SlowEntries {
-  /** Microseconds; -1 = nothing is logged, 0 = everything. */
+  /** -1 logs nothing, 0 logs everything. */
   thresholdUs = 10_000;
   #limit = 128;
   #entries: SlowEntry[] = [];
@@ -27,13 +24,11 @@ export class Slowlog implements SlowEntries {
     return this.#entries.length;
   }
 
-  /** How many are kept. */
   set limit(count: number) {
     this.#limit = count;
     this.#entries.length = Math.min(this.#entries.length, count);
   }
 
-  /** Whether a request of this duration is to be added: the one check the hot path makes. */
   isSlow(us: number): boolean {
     return this.thresholdUs >= 0 && us >= this.thresholdUs;
   }
@@ -42,7 +37,7 @@ export class Slowlog implements SlowEntries {
     this.addTruncated(truncateArgs(args), us, nowMs, address, clientName);
   }
 
-  /** @param args what `truncateArgs` made of them */
+  /** @param args the result of `truncateArgs` */
   addTruncated(
     args: readonly Uint8Array[],
     us: number,
@@ -75,7 +70,6 @@ export class Slowlog implements SlowEntries {
 const encoder = new TextEncoder();
 const REDACTED = encoder.encode("(redacted)");
 
-/** What is kept of arguments. */
 export function truncateArgs(args: SlowlogArgs): readonly Uint8Array[] {
   const shown = args.count > MAX_ARGUMENTS ? MAX_ARGUMENTS - 1 : args.count;
   const kept = Array.from({ length: shown }, (_, i) =>

@@ -1,10 +1,9 @@
-// RESTOREs of big values, read in steps while other clients are served. Nobody sees such a value until it is whole; then
-// the request runs as if it had just come in, and finds its value read: so all that can refuse a write is asked at that
-// moment, and what follows from it (replicas, notifications, tracking, blocked clients) is as for any other.
-//
-//   request, which nothing refuses yet -> its client is blocked, the request put aside where it lies
-//     -> a step of one of them between two looks at the sockets: where changes are logged, it is copied for that first
-//     -> the request runs once more; if it has to wait now (a pause), it will be read anew
+// Decodes large RESTORE payloads incrementally while other clients are served.
+// - After admission, the client is blocked and its request is detached from the input buffer.
+// - One step runs per event-loop iteration. If writes are propagated, the payload is first copied for the
+//   log.
+// - The value stays invisible until the request runs again, so admission, propagation and notifications work
+//   as for any write. If the request is postponed at that point, decoding starts over.
 import { expiryBeforeDecoding } from "../../commands/generic/dump.ts";
 import type { Restores } from "../../commands/migration.ts";
 import type { Args } from "../../engine/args.ts";
@@ -20,9 +19,9 @@ import type { Changes, CopiedArgument } from "../writes/changes.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { RequestBlock } from "../connections/input.ts";
 
-/** Payloads up to this size are read at once, some milliseconds, bytes. */
+/** Payloads up to this size are decoded at once, which takes a few milliseconds. */
 const MAX_IMMEDIATE_BYTES = 262_144;
-/** Bytes looked at between two looks at the clock, and what a step may take, microseconds. */
+/** Bytes decoded between two clock readings. */
 const CHUNK_BYTES = 16_384;
 const STEP_US = 1000;
 
@@ -41,7 +40,7 @@ interface Pending {
   readonly payload: PayloadCopy;
 }
 
-/** The payload as the log will have it, copied in steps. */
+/** An incremental copy of the payload for the mutation log. */
 class PayloadCopy implements CopiedArgument {
   readonly blocks: Uint8Array[] = [];
   #copiedBytes = 0;
@@ -66,26 +65,26 @@ class PayloadCopy implements CopiedArgument {
 export class SteppedRestores implements Restores {
   /** Attached later, because the dispatcher depends on this class. */
   dispatcher!: { run(client: ClientConnection): void };
-  /** In the order in which their turn comes. */
+  /** A round-robin queue. */
   readonly #pending: Pending[] = [];
-  /** Whose request runs. */
+  /** The restore whose request is running again. */
   #running: Pending | undefined;
   #isScheduled = false;
 
   constructor(private readonly parts: SteppedRestoresParts) {}
 
-  /** Whether the RESTORE at hand is read in steps first: its client is blocked then. */
+  /** Blocks the client and returns true if the current RESTORE is to be decoded incrementally. */
   begin(client: ClientConnection): boolean {
     const { args, keys, rdb, memory, changes } = this.parts;
     if (client.transaction !== undefined || this.#running?.client === client) return false;
     if (args.length(3) <= MAX_IMMEDIATE_BYTES || !client.decoder.multibulk) return false;
     const expireAtMs = expiryBeforeDecoding(args, keys, memory.nowMs);
-    changes.handleEvents(); // the key may have been met, and had expired
+    changes.handleEvents(); // the lookup may have expired the key
     if (expireAtMs === undefined) return false;
     const from = client.decoder.start;
     const detached = client.detachRequest();
     if (detached === undefined) return false;
-    // A request from the arena lies elsewhere now.
+    // Detaching may have moved the request out of the shared arena.
     const relocate = ({ ptr, length }: Slice): Slice => ({ ptr: ptr - from + detached.from, length });
     const payload = relocate(args.at(3));
     const restore = rdb.beginRestore(relocate(args.at(1)), payload, expireAtMs);
@@ -99,7 +98,6 @@ export class SteppedRestores implements Restores {
     return this.#running?.restore;
   }
 
-  /** A client is gone. */
   onClientClosed(client: ClientConnection): void {
     const at = this.#pending.findIndex((pending) => pending.client === client);
     if (at < 0) return;
@@ -118,10 +116,9 @@ export class SteppedRestores implements Restores {
     });
   }
 
-  /** Reads on for one of them. */
   #step(): void {
     const pending = this.#pending.shift();
-    if (pending === undefined) return; // its client has gone
+    if (pending === undefined) return; // the client has disconnected
     const { restore, payload } = pending;
     const endUs = monotonicUs() + STEP_US;
     do {

@@ -1,6 +1,5 @@
-// A client whose requests were carried out before: by our master, whose stream they are, or by this server, when it reads
-// its append-only file. Nothing of them is refused and nobody is answered; but what cannot be run here at all ends them,
-// since the data would be others from there on.
+// The internal client that replays the master's stream or the AOF. It skips admission and gets no replies. A
+// command that cannot run on this server stops the replay, because the data would diverge.
 import { withClusterModeHint } from "../../commands/cluster-mode.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
@@ -9,11 +8,11 @@ import type { ClientConnection } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
 import { NEEDS_NORMAL_CLIENT } from "../base/gates.ts";
 
-/** What may be among them that leaves our keys alone whether we know it or not. */
+/** Commands that change no keys, and so may be skipped if they are unknown. */
 const IGNORABLE_COMMANDS = new Set(["PUBLISH", "SPUBLISH", "SCRIPT"]);
 
 const NO_DATABASE = "keys for a database that this server does not have";
-/** Errors after which nothing that follows can be right, as what the requests hold. */
+/** Errors that stop the replay, each with a description of what the stream contains. */
 const FATAL_ERRORS: ReadonlyMap<string, string> = new Map([
   [OUT_OF_MEMORY.message, "more data than fits in this server's memory"],
   [DATABASE_OUT_OF_RANGE.message, NO_DATABASE],
@@ -26,9 +25,9 @@ const FATAL_ERRORS: ReadonlyMap<string, string> = new Map([
 ]);
 
 export interface StreamListener {
-  /** A request ended in an error. */
+  /** Called with each error reply. */
   failed(text: string): void;
-  /** Nothing more runs. @param cause the requests hold that cannot be run here */
+  /** Called when the replay stops. `cause` describes what the stream contains that cannot run here. */
   stopped(cause: string): void;
 }
 

@@ -1,4 +1,4 @@
-// Transactions of a node's clients: what is queued after MULTI and what is refused then, and whether EXEC may run it.
+// MULTI and WATCH: queues or rejects requests after MULTI, and decides whether EXEC may run them.
 import { flagBit } from "../../commands/flags.ts";
 import type { Client, Transactions } from "../../commands/context.ts";
 import type { CommandTable } from "../../commands/table.ts";
@@ -14,7 +14,7 @@ import type { RouteRejection, Router } from "./router.ts";
 import { Transaction } from "../connections/transaction.ts";
 import { Watches } from "./watches.ts";
 
-/** What a request is to a transaction that was begun. */
+/** How a command is treated after MULTI. */
 const QUEUED = 0;
 const REFUSED = 1;
 const ENDS = 2;
@@ -35,7 +35,7 @@ export interface TransactionParts {
 
 export class NodeTransactions implements Transactions {
   readonly #watches: Watches;
-  /** By row id: one of the constants above. */
+  /** By command id: one of the constants above. */
   readonly #roles: Uint8Array;
 
   constructor(private readonly parts: TransactionParts) {
@@ -80,34 +80,32 @@ export class NodeTransactions implements Transactions {
     this.#watches.beforeSwap(a, b);
   }
 
-  /** The data is replaced by another server's. */
+  /** Called before a full sync replaces the data. */
   beforeReplace(): void {
     this.#watches.beforeReplace();
   }
 
-  /** A client is gone; one whose requests run goes when they have. */
+  /** If the client's batch is still running, the dispatcher calls this again after the batch. */
   onClientClosed(client: ClientConnection): void {
     if (!client.isRunning) this.discard(client);
   }
 
-  /** Whether the row runs a transaction that was begun. */
   isExec(id: number): boolean {
     return this.#roles[id] === EXECUTES;
   }
 
-  /** Whether the request waits for EXEC. */
   isQueued(id: number): boolean {
     return this.#roles[id] === QUEUED;
   }
 
-  /** Gates a request needs open beyond its own because a transaction was begun. */
+  /** Returns the additional gates that a request needs after MULTI. */
   needs(transaction: Transaction, id: number): number {
     const role = this.#roles[id];
     if (role === EXECUTES) return transaction.needs;
-    return role === ENDS ? 0 : NEEDS_MEMORY; // what waits takes memory, whatever it will do
+    return role === ENDS ? 0 : NEEDS_MEMORY; // queuing any command uses memory
   }
 
-  /** Why a request cannot be part of a transaction, or the transaction cannot run here. */
+  /** Rejects a command that is not allowed in a transaction, and routes the transaction on EXEC. */
   refusal(client: ClientConnection, id: number): RouteRejection | undefined {
     if ((this.parts.table.flags[id]! & flagBit.no_multi) !== 0)
       return this.onRejected(client, id, NOT_IN_TRANSACTION);
@@ -118,7 +116,7 @@ export class NodeTransactions implements Transactions {
     return refusal;
   }
 
-  /** A request was refused before it ran: what the client is told, and what that does to its transaction. */
+  /** Aborts the client's transaction because a request was rejected. Returns the error to reply with. */
   onRejected(client: ClientConnection, id: number, refusal: ReplyError): ReplyError {
     if (this.#roles[id] === EXECUTES) {
       this.discard(client);
@@ -128,7 +126,7 @@ export class NodeTransactions implements Transactions {
     return refusal;
   }
 
-  /** Queues the request at hand, unless EXEC will run nothing anyway; false = there is no memory for it. */
+  /** Queues the current request, unless EXEC is bound to fail. Returns false if memory runs out. */
   queue(client: ClientConnection, transaction: Transaction, id: number): boolean {
     const { gates, args, declared, router } = this.parts;
     const { decoder } = client;
@@ -141,10 +139,7 @@ export class NodeTransactions implements Transactions {
     return true;
   }
 
-  /**
-   * EXEC was said: whether what waits may run. If so the keys watched are forgotten.
-   * Throws when a request was refused before.
-   */
+  /** Unwatches all keys and returns false if one changed. Throws if a queued request was rejected. */
   mayRun(client: ClientConnection, transaction: Transaction): boolean {
     this.#watches.recheck(client);
     const { isDirty } = client;

@@ -1,5 +1,5 @@
-// Keys that clients WATCH. A change of one, by anybody, makes the EXEC of whoever watches it a failure; what only looks
-// like a change does not: a key that had expired before it was watched may be deleted.
+// Watched keys. Any change to such a key makes the watching client's EXEC fail. Deleting a key that had
+// already expired before WATCH is not a change.
 import { LOOKUP_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { byteText } from "../../resp/byte-text.ts";
@@ -12,21 +12,18 @@ interface Watch {
   readonly database: number;
   readonly key: Uint8Array;
   readonly qualifiedKey: string;
-  /** The key was there when it was watched. */
   readonly existed: boolean;
-  /** It was stored then, but its time had come: its deletion is no change. */
+  /** The key was still stored at WATCH, but had expired. */
   readonly hadExpired: boolean;
 }
 
 const qualifyKey = (database: number, key: string): string => `${database} ${key}`;
 
 export class Watches implements KeyListener {
-  /** By database and key. */
   readonly #byKey = new Map<string, Watch[]>();
   /** By client id. */
   readonly #byClient = new Map<number, Watch[]>();
 
-  /** @param onActiveChanged called when the first key is watched, and when none is any more */
   constructor(
     private readonly memory: Memory,
     private readonly keys: Keys,
@@ -42,7 +39,7 @@ export class Watches implements KeyListener {
   }
 
   add(client: ClientConnection, key: Slice): void {
-    if (client.isDirty) return; // its EXEC fails whatever happens
+    if (client.isDirty) return; // EXEC will fail anyway
     const bytes = this.memory.copy(key);
     const { database } = client;
     const qualifiedKey = qualifyKey(database, byteText(bytes));
@@ -59,7 +56,6 @@ export class Watches implements KeyListener {
     if (this.#byClient.size === 1 && clientWatches.length === 1) this.onActiveChanged();
   }
 
-  /** Forgets what a client watches. */
   drop(client: ClientConnection): void {
     const clientWatches = this.#byClient.get(client.id);
     if (clientWatches === undefined) return;
@@ -80,15 +76,14 @@ export class Watches implements KeyListener {
   }
 
   /**
-   * Some changes are told nobody: a key has expired and nobody has looked for it since, or one that was not there has come with its
-   * slot, among millions.
+   * Detects changes without an event: a key expired but is still stored, or arrived with an imported slot.
    */
   recheck(client: ClientConnection): void {
     const clientWatches = this.#byClient.get(client.id) ?? [];
     if (clientWatches.some((watch) => watch.existed !== this.#exists(watch))) this.#markDirty(client);
   }
 
-  /** A database, or each, is about to lose its keys. */
+  /** @param database undefined for FLUSHALL */
   beforeFlush(database?: number): void {
     for (const watches of Array.from(this.#byKey.values())) {
       const isAffected = database === undefined || watches[0]?.database === database;
@@ -96,7 +91,6 @@ export class Watches implements KeyListener {
     }
   }
 
-  /** Two databases are about to change places. */
   beforeSwap(a: number, b: number): void {
     for (const watches of Array.from(this.#byKey.values())) {
       const { database } = watches[0]!;
@@ -109,7 +103,6 @@ export class Watches implements KeyListener {
     }
   }
 
-  /** The data is replaced by another server's. */
   beforeReplace(): void {
     for (const watches of Array.from(this.#byKey.values())) this.#markDirtyIf(watches, () => true);
   }
@@ -118,7 +111,7 @@ export class Watches implements KeyListener {
     return this.keys.hasIn(database, key, LOOKUP_PEEK);
   }
 
-  /** @param hasChanged whether what happened made a difference to a key that was not there */
+  /** @param hasChanged decides for a key that did not exist at WATCH */
   #markDirtyIf(watches: readonly Watch[], hasChanged: (watch: Watch) => boolean): void {
     for (const watch of Array.from(watches)) {
       if (!watch.existed && !hasChanged(watch)) continue;

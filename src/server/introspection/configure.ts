@@ -1,5 +1,5 @@
-// CONFIG SET. Most directives are set at once. Ports and addresses are set when they have been opened, and until then the
-// client waits: a runtime opens ports in its own time.
+// CONFIG SET and CONFIG REWRITE. Most directives take effect at once. A port or bind address is set only
+// after the new listener is open. That is asynchronous, so the client blocks meanwhile.
 import type { Administration, ConfigPairs, ConfigSetError } from "../../commands/administration.ts";
 import type { Client } from "../../commands/context.ts";
 import { contained } from "../../io/fault-domain.ts";
@@ -30,14 +30,13 @@ export interface ConfigParts {
 
 type Answer = Parameters<Administration["configure"]>[2];
 
-/** What is said when nobody could connect there. */
+/** The error for each directive whose listener cannot be opened. */
 const LISTEN_ERRORS: Readonly<Record<string, string>> = {
   port: "Unable to listen on this port. Check server logs.",
   "metrics-port": "Unable to listen on this port. Check server logs.",
   bind: "Failed to bind to specified addresses.",
 };
 
-/** Where a node listens. */
 interface ListenAddresses {
   readonly hosts: readonly string[];
   readonly port: number;
@@ -73,7 +72,7 @@ function rewrite({ config, log }: ConfigParts, includesDefaults: boolean): strin
   }
 }
 
-/** Sets all pairs or none, and has `answer` write the reply, now or later. */
+/** Sets all pairs or none. `answer` writes the reply, now or later. */
 function configure(parts: ConfigParts, client: Client, pairs: ConfigPairs, answer: Answer): void {
   const { config, log, blockedClients } = parts;
   const before: ListenAddresses = {
@@ -109,14 +108,14 @@ function configure(parts: ConfigParts, client: Client, pairs: ConfigPairs, answe
   const onRebound = contained(() => {
     const refused = set();
     if (refused === undefined) return respond();
-    // Another of the directives cannot be set: the ports move back.
+    // Another directive is invalid, so restore the listeners.
     const onReverted = contained(() => respond(refused));
     rebind(parts, next, before).then(onReverted, failed(refused));
   });
   rebind(parts, before, next).then(onRebound, failed({ argument, reason: LISTEN_ERRORS[argument] }));
 }
 
-/** Listens in other places, or goes on where it did and rejects. */
+/** Moves the listeners. On failure, keeps the old ones and rejects. */
 async function rebind(
   { metrics, ports }: ConfigParts,
   from: ListenAddresses,

@@ -1,6 +1,5 @@
-// What the log says when a fault of our own ends a node: a trap in the engine, or an exception nobody expected. Whoever
-// mends it needs to know what ran, in which build, and where. The bytes of arguments and keys are data and secrets of
-// others: only their sizes are told.
+// The report that is logged after an engine trap or an unexpected exception. It has the request, the build
+// and the stack. Arguments and keys may be secret, so it shows only their sizes.
 import { STATE_ARGV } from "../../../assembly/abi.ts";
 import { type CommandTable, UNKNOWN } from "../../commands/table.ts";
 import { Args } from "../../engine/args.ts";
@@ -14,12 +13,10 @@ import { framesOf } from "../../io/stack.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import { VERSION } from "../../config/version.ts";
 
-/** Status of a process that a fault of its own has ended: EX_SOFTWARE of sysexits.h. */
+/** Exit code after an internal error: EX_SOFTWARE of sysexits.h. */
 export const CRASH_EXIT_CODE = 70;
 
-/** Arguments whose sizes are told one by one. */
 const MAX_ARGUMENT_SIZES = 32;
-/** Lines of a stack that are shown, and causes within causes. */
 const MAX_STACK_LINES = 40;
 const MAX_CAUSES = 4;
 
@@ -29,9 +26,9 @@ export interface CrashedNode {
   readonly clients: { all(): Iterable<ClientConnection> };
 }
 
-/** Lines for the log. Reads what is there and changes nothing; a keyspace that is damaged does not keep it. */
+/** Returns the lines to log. Changes nothing, and tolerates a corrupt keyspace. */
 export function crashReport(node: CrashedNode, cause: unknown): readonly string[] {
-  const stack = stackLines(cause); // first: see stack.ts
+  const stack = stackLines(cause); // must come first: see io/stack.ts
   return [
     "=== SLOTMESH BUG REPORT START: the node crashed; include every line up to the end marker ===",
     errorLine(cause),
@@ -43,12 +40,11 @@ export function crashReport(node: CrashedNode, cause: unknown): readonly string[
   ];
 }
 
-/** Whether the engine itself failed, by a trap. */
 function isTrap(cause: unknown): boolean {
   return causesOf(cause).some((each) => each instanceof WebAssembly.RuntimeError);
 }
 
-/** What is left of the report where `crash-log-enabled` is no. */
+/** The only line that is logged with `crash-log-enabled no`. */
 export function errorLine(cause: unknown): string {
   const kind = isTrap(cause) ? "engine trap" : "exception";
   return `Error: ${kind}, ${causesOf(cause).map(String).join("; caused by ")}`;
@@ -73,7 +69,7 @@ function stackLines(cause: unknown): string[] {
   return lines;
 }
 
-/** What the lines cannot be made of is no reason not to tell the rest. */
+/** A failure in one section must not suppress the rest of the report. */
 function safeSection(title: string, lines: () => readonly string[]): readonly string[] {
   try {
     return lines();
@@ -82,7 +78,7 @@ function safeSection(title: string, lines: () => readonly string[]): readonly st
   }
 }
 
-/** The request that ran: its words lie in the argv table still. */
+/** Describes the running request, which is still in the argv table. */
 function requestLines({ memory, table, clients }: CrashedNode): readonly string[] {
   const client = [...clients.all()].find(({ isRunning }) => isRunning);
   if (client === undefined) return ["Request: none, no client command was running"];
@@ -104,7 +100,7 @@ function requestLines({ memory, table, clients }: CrashedNode): readonly string[
   ];
 }
 
-/** What the first key holds. */
+/** Describes the value of the first key. */
 function keyLine(memory: Memory, args: Args, index: number): readonly string[] {
   if (index <= 0 || index >= args.count) return [];
   const key = args.at(index);

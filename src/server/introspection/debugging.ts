@@ -1,4 +1,4 @@
-// What DEBUG does to a node beyond its keyspace.
+// The DEBUG subcommands that affect the node instead of a key.
 import { STATE_LIST_PACKED_THRESHOLD } from "../../../assembly/abi.ts";
 import type { Debugging } from "../../commands/administration.ts";
 import type { Client } from "../../commands/context.ts";
@@ -45,7 +45,7 @@ export interface DebugParts {
   readonly cluster: Cluster | undefined;
 }
 
-/** Elements cannot be longer. */
+/** The maximum size of a list element. */
 const MAX_PACKED_THRESHOLD_BYTES = 2n ** 32n - 2n ** 20n;
 
 export class NodeDebugging implements Debugging {
@@ -113,7 +113,7 @@ export class NodeDebugging implements Debugging {
     if (!this.parts.role.isReplica && this.parts.backlog.wanted) master.propagateControl(parts);
   }
 
-  /** Not within the request: those of the file share its place in memory. */
+  /** Loads after the request has ended, because the replayed commands reuse its buffers. */
   reloadAppendOnly(client: Client): void {
     const { blockedClients, databases, log, status } = this.parts;
     const connection = connectionOf(client);

@@ -1,5 +1,5 @@
-// What a request is that runs a script: whether it writes, takes memory or may be given old data is the script's to declare, in its
-// first line or for each function. One that declares nothing is what its row says.
+// The effective command flags of a request. A script's shebang or a function's flags declare whether it
+// writes, allocates or accepts stale data. Without a declaration, the command's own flags apply.
 import { flagBit } from "../../../commands/flags.ts";
 import type { Command } from "../../../commands/row.ts";
 import type { CommandTable } from "../../../commands/table.ts";
@@ -9,7 +9,6 @@ import type { Catalogue } from "../../../scripting/functions/catalogue.ts";
 import type { Script } from "../../../scripting/scripts.ts";
 import { readShebang, type ScriptFlag } from "../../../scripting/shebang.ts";
 
-/** Of a row, those that a script declares in its place. */
 const DECLARABLE_FLAGS = flagBit.stale | flagBit.denyoom | flagBit.write | flagBit.may_replicate;
 
 export interface DeclaredFlagsParts {
@@ -22,7 +21,7 @@ export interface DeclaredFlagsParts {
 export class DeclaredFlags {
   constructor(private readonly parts: DeclaredFlagsParts) {}
 
-  /** Flags of the request at hand, as bits. */
+  /** Returns the flag bits of the current request. */
   of(id: number): number {
     const { table } = this.parts;
     const flags = table.flags[id]!;
@@ -45,7 +44,7 @@ export class DeclaredFlags {
     try {
       return readShebang(args.view(1)).flags;
     } catch (error) {
-      if (error instanceof ReplyError) return undefined; // it is told when the script is to run
+      if (error instanceof ReplyError) return undefined; // reported when the script runs
       throw error;
     }
   }

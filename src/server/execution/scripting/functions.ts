@@ -1,4 +1,4 @@
-// Functions of this node: the libraries it has, with the node around them.
+// The node's function libraries.
 import type { Context } from "../../../commands/context.ts";
 import type { Functions, RestorePolicy, RunningFunction } from "../../../commands/scripts.ts";
 import type { Rdb } from "../../../engine/rdb.ts";
@@ -10,7 +10,7 @@ import { FunctionEngine } from "../../../scripting/functions/engine.ts";
 import type { LibraryFunction } from "../../../scripting/functions/library.ts";
 import type { NodeScripting } from "./scripting.ts";
 
-/** A library that a client sends may take so long to register its functions. */
+/** Time limit for a library from a client to register its functions. */
 const LOAD_LIMIT_MS = 500;
 /** The same for all libraries of a FUNCTION RESTORE together. */
 const RESTORE_LIMIT_MS = 5000;
@@ -33,7 +33,7 @@ export class NodeFunctions implements Functions {
     return this.#engine.memoryBytes;
   }
 
-  /** The texts of all libraries as files and copies hold them. */
+  /** The source code of all libraries, as RDB strings. */
   get serializedLibraries(): readonly Uint8Array[] {
     return Array.from(this.catalogue.libraries, ({ code }) => this.rdb.text(code));
   }
@@ -42,15 +42,12 @@ export class NodeFunctions implements Functions {
     return this.#engine.load(code, replaces, isLimited ? deadlineIn(LOAD_LIMIT_MS) : undefined);
   }
 
-  /** Takes a library out of a file or a copy. Throws an RdbError. */
+  /** Loads a library from an RDB file or a full sync. Throws an RdbError. */
   loadFromRdb(code: Uint8Array, replaces = false): void {
     withRdbErrors(() => this.#engine.load(code, replaces));
   }
 
-  /**
-   * Finds out whether a library could be taken, before others make room for it. Throws an RdbError.
-   * @param keepsExisting those that are here stay
-   */
+  /** Throws an RdbError if the library could not be loaded. Called before existing libraries are dropped. */
   check(code: Uint8Array, keepsExisting = false): void {
     withRdbErrors(() => this.#engine.check(code, keepsExisting));
   }
@@ -86,7 +83,7 @@ function deadlineIn(ms: number): () => boolean {
   return () => monotonicMs() > endAtMs;
 }
 
-/** What is wrong with a library is wrong with the file or copy that holds it. */
+/** Reports an invalid library as an error in the RDB data that contains it. */
 function withRdbErrors(run: () => void): void {
   try {
     run();

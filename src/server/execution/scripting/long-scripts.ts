@@ -1,11 +1,12 @@
-// Scripts that run longer than `busy-reply-threshold`. Such a script runs in slices. Between them the node serves the cluster bus
-// and replies -BUSY to clients. The script stays atomic:
+// Scripts that run longer than `busy-reply-threshold`. Such a script runs in slices. Between them the node
+// serves the cluster bus and replies -BUSY to clients. The script stays atomic:
 // - Its records enter the mutation log as one unit when it ends.
-// - Nothing else changes keys: clients, expiry, eviction, the master's stream and the deletion of lost slots wait.
+// - Clients, expiry, eviction, the master's stream and the deletion of lost slots all wait.
 // - No snapshot starts after its first write (`hasPartialWrites`).
-// - After its first write, a change of the cluster's state does not affect its commands (`ScriptCalls.pinRoutes`).
+// - After its first write, cluster state changes do not affect its commands (`ScriptCalls.pinRoutes`).
 //
-// What cannot be suspended, a script within EXEC for one, is ended by an error instead after twice the time, unless it has written.
+// A script that cannot be suspended (inside EXEC, for example) fails after twice the threshold instead,
+// unless it has written.
 import type { RunningFunction } from "../../../commands/scripts.ts";
 import type { Config } from "../../../config/config.ts";
 import type { Memory } from "../../../engine/memory.ts";
@@ -27,12 +28,11 @@ import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 
-/** How long it runs between two suspensions. */
 const SLICE_MS = 10;
-/** A slice may overrun at least this long where the script cannot be suspended, so that a brief stall does not end it. */
+/** Minimum grace period for a slice that cannot be suspended, so that a brief stall does not abort it. */
 const MIN_OVERRUN_MS = 1000;
 
-/** Functions are told the same. */
+/** Functions get the same text. */
 const KILLED: Verdict = { error: "ERR Script killed by user with SCRIPT KILL..." };
 const TOO_LONG: Verdict = { error: "ERR Script timed out at a point where it cannot be suspended" };
 
@@ -53,14 +53,14 @@ export class LongScripts {
   /** Emitted when a script is first suspended, and when it ends. The master's stream must wait in between. */
   readonly suspended = new Emitter();
   readonly finished = new Emitter();
-  /** What requests are told meanwhile; undefined = no script was suspended. */
+  /** The error for other requests while a script is suspended. */
   busy: ReplyError | undefined;
   #client: ClientConnection | undefined;
   #running: Omit<RunningFunction, "durationMs"> | undefined;
   #kind: ScriptKind = "SCRIPT";
   #calls = { hasWritten: false };
   #isKilled = false;
-  /** When it began, by the clock that stands still for it, and when it is to be suspended next. */
+  /** The script's start time. Its commands see this time throughout. */
   #startMs = 0;
   #sliceEndMs = Infinity;
   #thresholdMs = 0;
@@ -93,11 +93,7 @@ export class LongScripts {
     return now > deadlineAtMs && !this.#calls.hasWritten ? TOO_LONG : "continue";
   }
 
-  /**
-   * The script of the request at hand was suspended: its client is answered when it has ended.
-   * @param running as FUNCTION STATS tells it
-   * @param runSlice runs a slice of it; true = that was the last
-   */
+  /** Suspends the current script and blocks its client. `runSlice` returns true after the last slice. */
   suspend(running: Omit<RunningFunction, "durationMs">, runSlice: () => boolean): void {
     this.#running = running;
     const { log, pauses, role, blockedClients } = this.parts;
@@ -135,7 +131,7 @@ export class LongScripts {
     if (!isFinished) soon(() => this.#slice(runSlice));
   }
 
-  /** The script was suspended, and has changed something: that is half of what it is to change. */
+  /** A suspended script has written, so the keyspace shows an incomplete atomic unit. */
   get hasPartialWrites(): boolean {
     return this.busy !== undefined && this.#calls.hasWritten;
   }
@@ -151,14 +147,14 @@ export class LongScripts {
     else this.#postponed.push(work);
   }
 
-  /** Undefined = nothing runs. Throws a ReplyError when a script does. */
+  /** For FUNCTION STATS. Undefined if nothing is running. Throws a ReplyError if an EVAL script is. */
   get runningFunction(): RunningFunction | undefined {
     if (this.busy === undefined) return undefined;
     if (this.#kind === "SCRIPT") throw this.busy;
     return { ...this.#running!, durationMs: nowMs() - this.#startMs };
   }
 
-  /** Throws a ReplyError when no script runs, or it must not end. */
+  /** Throws a ReplyError if no script is running, or if it cannot be killed. */
   kill(kind: ScriptKind): void {
     if (this.busy === undefined) throw NOT_BUSY;
     if (this.#client?.isMaster === true) throw UNKILLABLE_OF_MASTER;

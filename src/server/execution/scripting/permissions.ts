@@ -1,5 +1,5 @@
-// Whether a script may begin, and what it may do, by what its first line says of it. One that says nothing may begin, and each
-// command it calls is looked at by itself.
+// Decides from a script's shebang flags whether it may start and what it may do. Without a shebang, each of
+// its commands is checked separately.
 import {
   aofMisconfForScript,
   MASTER_DOWN,
@@ -33,11 +33,7 @@ export interface ScriptPermissions {
 const UNRESTRICTED: ScriptPermissions = { isReadOnly: false, allowsOom: false, allowsCrossSlot: true };
 const READ_ONLY: ScriptPermissions = { ...UNRESTRICTED, isReadOnly: true };
 
-/**
- * Throws a ReplyError when the script may not begin.
- * @param flags of its first line; undefined = there is none
- * @param isReadOnly EVAL_RO or EVALSHA_RO was said
- */
+/** Throws a ReplyError if the script may not start. `isReadOnly` is true for the _RO commands. */
 export function permissionsOf(
   { conditions, admission, router }: PermissionParts,
   client: ClientConnection,
@@ -62,7 +58,7 @@ export function permissionsOf(
   };
 }
 
-/** The script says that it writes. */
+/** The checks for a script that does not declare `no-writes`. */
 function checkCanWrite(conditions: Conditions, { isMaster }: ClientConnection, isReadOnly: boolean): void {
   if (!isMaster) {
     if (conditions.isReadOnlyReplica) throw READ_ONLY_FOR_SCRIPT;

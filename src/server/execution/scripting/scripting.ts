@@ -1,4 +1,4 @@
-// Scripts of this node's clients: the interpreter with the node around it.
+// Connects the Lua interpreter to the node: runs scripts and functions, and implements the host interface.
 import type { LogLevel } from "../../../cluster/events.ts";
 import type { ScriptStats } from "../../../commands/administration.ts";
 import { copyArguments } from "../../../commands/blocking.ts";
@@ -30,22 +30,21 @@ import type { ScriptCalls } from "../script-calls.ts";
 import type { LongScripts, ScriptKind } from "./long-scripts.ts";
 
 const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
-/** Where the keys of a script or function begin in its request, behind their number. */
+/** Index of the first key in EVAL and FCALL. */
 const KEYS_AT = 3;
 
-/** What runs scripts or functions. */
+/** The interpreter for scripts, or the one for functions. */
 interface Engine<Code> {
-  /** @param keyAt argument that is the first of `keyCount` keys; those behind them are the others */
+  /** @param keyAt index of the first key; the script's other arguments follow the keys */
   run(code: Code, keyAt: number, keyCount: number): ScriptStop | undefined;
   resume(): ScriptStop | undefined;
   reply(): ScriptFailure | undefined;
 }
 
-/** A script or a function that is to run. */
 interface Executable {
-  /** As error texts call it. */
+  /** The name in error messages. */
   readonly name: string;
-  /** Undefined = it says nothing of itself. */
+  /** Undefined for a script without a shebang. */
   readonly flags: ReadonlySet<ScriptFlag> | undefined;
 }
 
@@ -65,7 +64,7 @@ export interface ScriptingParts extends Pick<RuntimeParts, "requests" | "replies
 let lua: LuaModules | undefined;
 
 export class NodeScripting implements Scripting, ScriptHost {
-  /** What interpreters on this node need. */
+  /** Shared with the function interpreter. */
   readonly runtime: RuntimeParts;
   /** Attached later: its router reads the flags of the scripts that this class stores. */
   calls!: ScriptCalls;
@@ -94,7 +93,6 @@ export class NodeScripting implements Scripting, ScriptHost {
     this.#engine = new ScriptEngine(this.runtime);
   }
 
-  /** What INFO tells. */
   get facts(): ScriptStats {
     const { memoryBytes, scripts } = this.#engine;
     return { count: scripts.count, codeBytes: scripts.codeBytes, memoryBytes };
@@ -120,22 +118,19 @@ export class NodeScripting implements Scripting, ScriptHost {
     this.parts.longScripts.kill(kind);
   }
 
-  /** Undefined = nothing runs. Throws a ReplyError when a script does. */
   get runningFunction(): RunningFunction | undefined {
     return this.parts.longScripts.runningFunction;
   }
 
-  /** What requests are told while a script runs that was suspended for them; undefined = none is. */
+  /** See LongScripts for this member and the next two. */
   get busy(): ReplyError | undefined {
     return this.parts.longScripts.busy;
   }
 
-  /** See LongScripts. */
   get hasPartialWrites(): boolean {
     return this.parts.longScripts.hasPartialWrites;
   }
 
-  /** See LongScripts. */
   whenIdle(work: () => void): void {
     this.parts.longScripts.whenIdle(work);
   }
@@ -154,11 +149,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     this.execute(ctx, "SCRIPT", this.#engine, script, form, keyCount);
   }
 
-  /**
-   * Runs something for the request at hand and writes its reply.
-   * @param kind what ends it: SCRIPT KILL or FUNCTION KILL
-   * @param form of the command; a function is there already, as a script is that is named by its digest
-   */
+  /** Runs a script or a function and writes its reply. `byDigest` is true if the code is already loaded. */
   execute<Code extends Executable>(
     ctx: Context,
     kind: ScriptKind,
@@ -180,7 +171,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     calls.begin(client);
     changes.deferUnit();
     this.parts.longScripts.begin(client, kind, calls);
-    if (!byDigest) calls.excludeScriptTime(); // it may have been compiled
+    if (!byDigest) calls.excludeScriptTime(); // excludes compilation
     const stop = engine.run(code, KEYS_AT, keyCount);
     this.#endSlice(stop);
     if (stop === SUSPENDED) {
@@ -210,7 +201,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     } else if (this.#excludedReaders.length > 0) this.#excludedReaders = [];
   }
 
-  /** The request at hand has failed by an error that was counted when it arose. */
+  /** Counts the current request as failed. Its error reply has already been counted. */
   #countFailure(): void {
     const { args, requests, stats, table } = this.parts;
     const { bytes, u32 } = requests.memory;
@@ -218,7 +209,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     if (args.count > 0 && id !== UNKNOWN) stats.failed[id]!++;
   }
 
-  /** A slice of a script that was suspended; the last one answers its client. */
+  /** Runs a slice of a suspended script. After the last slice, replies to the client and returns true. */
   #resumeSlice(client: ClientConnection, engine: Engine<never>, name: string): boolean {
     const { changes, frame, blockedClients } = this.parts;
     const { calls, protocol } = this;

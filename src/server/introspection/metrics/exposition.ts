@@ -1,4 +1,4 @@
-// Samples in the text format of Prometheus.
+// Renders samples in the Prometheus text format.
 import type { Registry } from "prom-client";
 import { helpText } from "./names.ts";
 
@@ -12,7 +12,7 @@ export interface Sample {
   readonly isCounter: boolean;
 }
 
-/** Counters with the same name and labels are added up. @returns the text, and its content type */
+/** Returns the text and its content type. Counters with the same name and labels are summed. */
 export async function expose(
   samples: readonly Sample[],
 ): Promise<{ readonly text: string; readonly type: string }> {

@@ -1,6 +1,7 @@
-// What Prometheus calls the fields of INFO and CLUSTER INFO: as redis_exporter does, so that dashboards and alerts made for that work here.
+// Metric names for the fields of INFO and CLUSTER INFO. They match redis_exporter's, so that its dashboards
+// and alerts work.
 
-/** Those that go up and down; `field` alone keeps its name, `field name` has another. */
+/** Gauges. Each line is `field`, or `field name` if the metric has a different name. */
 const GAUGES = `
 uptime_in_seconds
 process_id
@@ -96,7 +97,7 @@ cluster_my_epoch
 cluster_stats_messages_sent cluster_messages_sent_total
 cluster_stats_messages_received cluster_messages_received_total`;
 
-/** Those that only go up, until CONFIG RESETSTAT or a restart. */
+/** Counters. CONFIG RESETSTAT or a restart resets them. */
 const COUNTERS = `
 total_connections_received connections_received_total
 total_commands_processed commands_processed_total
@@ -126,7 +127,7 @@ export interface MetricName {
   readonly isCounter: boolean;
 }
 
-/** By the field of INFO. */
+/** Indexed by INFO field. */
 export const METRIC_NAMES: ReadonlyMap<string, MetricName> = new Map([
   ...parseNames(GAUGES, false),
   ...parseNames(COUNTERS, true),

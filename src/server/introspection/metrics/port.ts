@@ -13,9 +13,8 @@ import {
 import { Ports, type PortsParts } from "../../connections/ports.ts";
 import { expose, type Sample } from "./exposition.ts";
 
-/** Whoever asks for nothing for so long is sent away. */
+/** A connection that sends no request within this time is closed. */
 const REQUEST_TIMEOUT_MS = 5000;
-/** The first line of a request is no longer than this. */
 const MAX_REQUEST_LINE_BYTES = 8192;
 
 export class MetricsPort {
@@ -29,7 +28,7 @@ export class MetricsPort {
     this.#ports.serve((connection) => this.#accept(connection));
   }
 
-  /** Listens there from now on, and nowhere else; port 0 = nowhere. Rejects with a StartError, and then listens where it did. */
+  /** Moves the listener; port 0 closes it. On failure, keeps the old one and rejects with a StartError. */
   move(hosts: readonly string[], port: number): Promise<void> {
     return this.#ports.rebind(hosts, port);
   }
@@ -60,7 +59,7 @@ export class MetricsPort {
     };
   }
 
-  /** Never rejects. Collecting only reads, so an exception leaves the node intact and fails just the scrape. */
+  /** Never rejects. Collecting changes nothing, so an exception fails only the scrape. */
   async #respond(request: HttpRequest): Promise<string> {
     if (!["GET", "HEAD"].includes(request.method) || request.path !== "/metrics")
       return formatHttpResponse(request, "404 Not Found", "GET /metrics\n", "text/plain");
