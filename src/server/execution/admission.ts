@@ -1,11 +1,9 @@
 // The admission checks for a request that needs a closed gate (base/gates.ts), in Redis's order.
 import { flagBit } from "../../commands/flags.ts";
-import type { CommandTable } from "../../commands/table.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import * as errors from "../../resp/errors.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
-import type { Conditions } from "../base/conditions.ts";
 import {
   NEEDS_ACKS,
   NEEDS_AUTH,
@@ -28,13 +26,11 @@ import {
   POSTPONE,
 } from "../base/gates.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import type { Clients } from "../connections/clients.ts";
-import type { KeyTracking } from "../pubsub/tracking.ts";
-import type { Eviction } from "../writes/eviction.ts";
 import type { RequestFaults } from "./faults.ts";
 import type { RouteRejection, Router } from "./router.ts";
 import type { SteppedRestores } from "./stepped-restores.ts";
 import type { NodeTransactions } from "./transactions.ts";
+import type { Parts } from "./parts.ts";
 
 /** The verdict that the request is being prepared incrementally and will run afterwards. */
 export const PREPARING = Symbol("preparing");
@@ -55,12 +51,7 @@ export interface InFlightGuard {
   postpone(client: ClientConnection): void;
 }
 
-export interface AdmissionParts {
-  readonly table: CommandTable;
-  readonly conditions: Conditions;
-  readonly clients: Clients;
-  readonly eviction: Eviction;
-  readonly tracking: KeyTracking;
+interface AdmissionParts extends Parts<"table" | "conditions" | "clients" | "eviction" | "tracking"> {
   readonly scripting: { readonly busy: ReplyError | undefined };
   readonly router: Router;
   readonly transactions: NodeTransactions;

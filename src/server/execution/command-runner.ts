@@ -20,25 +20,16 @@ import {
 } from "../../../assembly/abi.ts";
 import { engineRefusal, wrongArity } from "../../commands/refusal.ts";
 import type { Handler } from "../../commands/row.ts";
-import { type CommandTable, UNKNOWN } from "../../commands/table.ts";
-import type { ReplyArena } from "../../engine/arena.ts";
-import type { Args } from "../../engine/args.ts";
+import { UNKNOWN } from "../../commands/table.ts";
 import { registerCommands } from "../../engine/exports.ts";
-import type { RequestArena } from "../../engine/request-memory.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { Reply } from "../../resp/reply.ts";
-import type { ReplyOutput } from "../connections/reply-output.ts";
 import type { CallTimer } from "./call-timer.ts";
-import type { Changes } from "../writes/changes.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import type { KeyFeed } from "../writes/key-feed.ts";
-import type { Notifications } from "../pubsub/notifications.ts";
 import type { CommandObserver } from "./observer.ts";
-import type { Pushes } from "../pubsub/pushes.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { RequestContext } from "./request-context.ts";
-import type { KeyTracking } from "../pubsub/tracking.ts";
+import type { Parts } from "./parts.ts";
 
 const ARGC = STATE_ARGC >> 2;
 const DB = STATE_DB >> 2;
@@ -50,21 +41,22 @@ const REPLY = STATE_REPLY >> 2;
 const SLOT = STATE_SLOT >> 2;
 const REPLY_END = STATE_REPLY_END >> 2;
 
-export interface RunnerParts {
-  readonly requests: RequestArena;
-  readonly replies: ReplyArena;
-  readonly args: Args;
-  readonly reply: Reply;
-  readonly table: CommandTable;
-  readonly output: ReplyOutput;
+interface RunnerParts extends Parts<
+  | "requests"
+  | "replies"
+  | "args"
+  | "reply"
+  | "table"
+  | "output"
+  | "changes"
+  | "feed"
+  | "tracking"
+  | "pushes"
+  | "notifications"
+> {
   readonly errors: RequestErrors;
   readonly context: RequestContext;
-  readonly changes: Changes;
   readonly observer: CommandObserver;
-  readonly feed: KeyFeed;
-  readonly tracking: KeyTracking;
-  readonly pushes: Pushes;
-  readonly notifications: Notifications;
 }
 
 export class CommandRunner {

@@ -2,37 +2,25 @@
 // as soon as it is complete, and the replies collect in the arena and go out in one write. A request that an
 // engine command serves allocates no object, string or closure.
 import { STATE_DB } from "../../../assembly/abi.ts";
-import type { ReplyArena } from "../../engine/arena.ts";
-import type { RequestArena } from "../../engine/request-memory.ts";
 import { INCOMPLETE, MALFORMED } from "../../resp/decoder.ts";
-import type { Stats } from "../base/stats.ts";
 import { READY } from "../connections/client-state.ts";
-import type { ClientConnection, Logs } from "../connections/client.ts";
-import type { ReplyOutput } from "../connections/reply-output.ts";
-import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
-import type { KeyTracking } from "../pubsub/tracking.ts";
-import type { ExecutionFrame } from "../writes/frame.ts";
+import type { ClientConnection } from "../connections/client.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { RequestProcessor } from "./request-processor.ts";
 import type { NodeTransactions } from "./transactions.ts";
+import type { Parts } from "./parts.ts";
 
 /** With more undecoded input than this, prefetching the keys of the following requests pays off. */
 const PIPELINE_BYTES = 128;
 
 const DB = STATE_DB >> 2;
 
-export interface DispatchParts {
-  readonly requests: RequestArena;
-  readonly replies: ReplyArena;
-  readonly output: ReplyOutput;
+interface DispatchParts extends Parts<
+  "requests" | "replies" | "output" | "stats" | "logs" | "frame" | "blocking" | "tracking"
+> {
   readonly errors: RequestErrors;
-  readonly stats: Stats;
-  readonly logs: Logs;
-  readonly frame: ExecutionFrame;
-  readonly blocking: BlockedKeys;
-  readonly tracking: KeyTracking;
   readonly transactions: NodeTransactions;
   readonly processor: RequestProcessor;
 }

@@ -1,37 +1,23 @@
 // EXEC: runs the queued requests atomically, and replies with an array of their replies.
-import type { ReplyArena } from "../../engine/arena.ts";
-import type { RequestArena } from "../../engine/request-memory.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { Reply } from "../../resp/reply.ts";
-import type { ReplyOutput } from "../connections/reply-output.ts";
 import type { Admission } from "./admission.ts";
-import type { Changes } from "../writes/changes.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { CommandRunner } from "./command-runner.ts";
-import { PRE_RUN_GATES, type Gates } from "../base/gates.ts";
-import type { Notifications } from "../pubsub/notifications.ts";
-import type { Pushes } from "../pubsub/pushes.ts";
+import { PRE_RUN_GATES } from "../base/gates.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { Router } from "./router.ts";
-import type { Stats } from "../base/stats.ts";
 import type { Transaction } from "../connections/transaction.ts";
 import type { NodeTransactions } from "./transactions.ts";
+import type { Parts } from "./parts.ts";
 
-export interface ExecParts {
-  readonly requests: RequestArena;
-  readonly replies: ReplyArena;
-  readonly reply: Reply;
-  readonly output: ReplyOutput;
+interface ExecParts extends Parts<
+  "requests" | "replies" | "reply" | "output" | "changes" | "gates" | "stats" | "pushes" | "notifications"
+> {
   readonly errors: RequestErrors;
-  readonly changes: Changes;
-  readonly gates: Gates;
   readonly admission: Admission;
   readonly router: Router;
-  readonly stats: Stats;
-  readonly pushes: Pushes;
   readonly transactions: NodeTransactions;
-  readonly notifications: Notifications;
 }
 
 export class Exec {

@@ -1,12 +1,11 @@
 // Fault injection for tests: makes matching requests fail or wait. Without faults, the gate is open.
-import type { CommandTable } from "../../commands/table.ts";
-import type { Memory } from "../../engine/memory.ts";
 import { after, type Timer } from "../../io/clock.ts";
 import { byteText, toUnicode } from "../../resp/byte-text.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import type { Router } from "./router.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import { type Gates, POSTPONE, NEEDS_NO_FAULT } from "../base/gates.ts";
+import { POSTPONE, NEEDS_NO_FAULT } from "../base/gates.ts";
+import type { Parts } from "./parts.ts";
 
 export interface RequestFault {
   /** The command's full name. */
@@ -19,11 +18,8 @@ export interface RequestFault {
   readonly answer: ReplyError | number;
 }
 
-export interface FaultParts {
-  readonly gates: Gates;
-  readonly memory: Memory;
+interface FaultParts extends Parts<"gates" | "memory" | "table"> {
   readonly router: Router;
-  readonly table: CommandTable;
 }
 
 export class RequestFaults {

@@ -1,16 +1,11 @@
 // Feeds requests to the slow log, the latency monitor and MONITOR clients.
 import { DATABASE_COUNT } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
-import type { CommandTable } from "../../commands/table.ts";
-import type { Args } from "../../engine/args.ts";
 import { nowMs, nowUs } from "../../io/clock.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import type { Clients } from "../connections/clients.ts";
-import type { Config } from "../../config/config.ts";
-import type { LatencyMonitor } from "../base/latency-monitor.ts";
-import type { Pushes } from "../pubsub/pushes.ts";
 import type { RequestContext } from "./request-context.ts";
 import { truncateArgs, type SlowlogArgs, type Slowlog } from "./slowlog.ts";
+import type { Parts } from "./parts.ts";
 
 /** With a lower slow log threshold, or with the latency monitor on, each call is timed separately. */
 const PER_CALL_TIMING_BELOW_US = 1000;
@@ -18,15 +13,9 @@ const PER_CALL_TIMING_BELOW_US = 1000;
 /** The address and client name that the slow log shows for a script's commands. */
 const SCRIPT_CALLER = ["?:0", ""] as const;
 
-export interface ObserverParts {
+interface ObserverParts extends Parts<"config" | "latencyMonitor" | "clients" | "table" | "args" | "pushes"> {
   readonly slowlog: Slowlog;
-  readonly config: Config;
-  readonly latencyMonitor: LatencyMonitor;
-  readonly clients: Clients;
-  readonly table: CommandTable;
-  readonly args: Args;
   readonly context: RequestContext;
-  readonly pushes: Pushes;
 }
 
 export class CommandObserver implements SlowlogArgs {

@@ -1,26 +1,16 @@
 // The Context of command handlers. A node has one instance and reuses it for every request.
 import { RECORDED } from "../../../assembly/abi.ts";
 import type { Context, Server } from "../../commands/context.ts";
-import type { ReplyArena } from "../../engine/arena.ts";
 import type { EngineCommand } from "../../engine/exports.ts";
 import { InnerRequests, type Word } from "../../engine/inner.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Rdb } from "../../engine/rdb.ts";
-import type { Memory } from "../../engine/memory.ts";
-import type { RequestArena } from "../../engine/request-memory.ts";
 import { refusal } from "../../engine/refused.ts";
 import type { Slice } from "../../resp/reply.ts";
-import type { Changes } from "../writes/changes.ts";
 import type { ClientConnection } from "../connections/client.ts";
+import type { Parts } from "./parts.ts";
 
-export interface ContextParts {
-  readonly memory: Memory;
-  readonly requests: RequestArena;
-  readonly replies: ReplyArena;
-  readonly changes: Changes;
-  readonly keys: Keys;
-  readonly rdb: Rdb;
-}
+type ContextParts = Parts<"memory" | "requests" | "replies" | "changes" | "keys" | "rdb">;
 
 export class RequestContext implements Context {
   /** Attached once all modules exist. */

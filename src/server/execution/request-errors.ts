@@ -1,25 +1,14 @@
 // Replies to malformed, unknown, rejected and failed requests, and updates the statistics, the transaction
 // and client tracking.
 import { notFound } from "../../commands/refusal.ts";
-import type { CommandTable } from "../../commands/table.ts";
-import type { ReplyArena } from "../../engine/arena.ts";
-import type { Args } from "../../engine/args.ts";
 import type { ReplyError } from "../../resp/errors.ts";
-import type { ReplyOutput } from "../connections/reply-output.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { CommandObserver } from "./observer.ts";
-import type { Stats } from "../base/stats.ts";
-import type { KeyTracking } from "../pubsub/tracking.ts";
 import type { NodeTransactions } from "./transactions.ts";
+import type { Parts } from "./parts.ts";
 
-export interface RequestErrorsParts {
-  readonly table: CommandTable;
-  readonly args: Args;
-  readonly replies: ReplyArena;
-  readonly output: ReplyOutput;
-  readonly stats: Stats;
+interface RequestErrorsParts extends Parts<"table" | "args" | "replies" | "output" | "stats" | "tracking"> {
   readonly observer: CommandObserver;
-  readonly tracking: KeyTracking;
   readonly transactions: NodeTransactions;
 }
 

@@ -1,12 +1,8 @@
 // Takes one decoded request through command lookup, admission and routing, and then runs or queues it.
 import { wrongArity } from "../../commands/refusal.ts";
-import { type CommandTable, UNKNOWN } from "../../commands/table.ts";
-import type { ReplyArena } from "../../engine/arena.ts";
-import type { Args } from "../../engine/args.ts";
+import { UNKNOWN } from "../../commands/table.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
-import type { Reply } from "../../resp/reply.ts";
 import {
-  type Gates,
   NEEDS_AUTH,
   NEEDS_NORMAL_CLIENT,
   NEEDS_PERMISSION,
@@ -16,7 +12,6 @@ import {
   PRE_RUN_GATES,
 } from "../base/gates.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import type { ReplyOutput } from "../connections/reply-output.ts";
 import type { Transaction } from "../connections/transaction.ts";
 import { type Admission, PREPARING } from "./admission.ts";
 import type { CommandRunner } from "./command-runner.ts";
@@ -25,18 +20,13 @@ import type { RequestErrors } from "./request-errors.ts";
 import type { Router } from "./router.ts";
 import type { DeclaredFlags } from "./scripting/declared-flags.ts";
 import type { NodeTransactions } from "./transactions.ts";
+import type { Parts } from "./parts.ts";
 
 const QUEUED = new TextEncoder().encode("+QUEUED\r\n");
 const PRE_ROUTING_GATES = NEEDS_AUTH | NEEDS_PERMISSION | NEEDS_NORMAL_CLIENT | NEEDS_SCRIPT_FLAGS;
 
-export interface ProcessorParts {
-  readonly table: CommandTable;
-  readonly args: Args;
-  readonly replies: ReplyArena;
-  readonly reply: Reply;
-  readonly output: ReplyOutput;
+interface ProcessorParts extends Parts<"table" | "args" | "replies" | "reply" | "output" | "gates"> {
   readonly errors: RequestErrors;
-  readonly gates: Gates;
   readonly admission: Admission;
   readonly router: Router;
   readonly declared: DeclaredFlags;

@@ -10,23 +10,17 @@ import {
   NO_SLOT,
 } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
-import { type CommandTable, UNKNOWN } from "../../commands/table.ts";
-import type { ReplyArena } from "../../engine/arena.ts";
-import type { Args } from "../../engine/args.ts";
-import type { RequestArena } from "../../engine/request-memory.ts";
+import { UNKNOWN } from "../../commands/table.ts";
 import { Decoder } from "../../resp/decoder.ts";
 import { STALE_FOR_SCRIPT } from "../../resp/errors.ts";
-import type { Reply } from "../../resp/reply.ts";
 import type { ScriptFlag } from "../../scripting/shebang.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import { type Gates, POSTPONE, PRE_RUN_GATES } from "../base/gates.ts";
-import type { Stats } from "../base/stats.ts";
-import type { Notifications } from "../pubsub/notifications.ts";
-import type { Changes } from "../writes/changes.ts";
+import { POSTPONE, PRE_RUN_GATES } from "../base/gates.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
 import type { RouteRejection, Router } from "./router.ts";
 import { type PermissionParts, permissionsOf, type ScriptPermissions } from "./scripting/permissions.ts";
+import type { Parts } from "./parts.ts";
 
 const STATE = [STATE_ARGC, STATE_DB, STATE_NO_TOUCH, STATE_PROTOCOL, STATE_SLOT].map((at) => at >> 2);
 const ARGC = STATE_ARGC >> 2;
@@ -43,19 +37,15 @@ const DOWN = "ERR Script attempted to execute a command while the cluster is dow
 const DOWN_FOR_WRITES =
   "ERR Script attempted to execute a write command while the cluster is down and readonly";
 
-export interface ScriptCallParts extends PermissionParts {
-  readonly args: Args;
-  readonly changes: Changes;
-  readonly gates: Gates;
-  readonly notifications: Notifications;
-  readonly replies: ReplyArena;
-  readonly reply: Reply;
-  readonly requests: RequestArena;
+interface ScriptCallParts
+  extends
+    PermissionParts,
+    Parts<
+      "args" | "changes" | "gates" | "notifications" | "replies" | "reply" | "requests" | "stats" | "table"
+    > {
   /** Its timer times the request that runs the script. */
   readonly dispatcher: { readonly timer: CallTimer };
   readonly scripting: { readonly allowsAll: boolean };
-  readonly stats: Stats;
-  readonly table: CommandTable;
 }
 
 export class ScriptCalls {

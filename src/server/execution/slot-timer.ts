@@ -2,16 +2,12 @@
 // request appends a sample, and the samples are added to the counters in bulk: a slot's counters are seldom
 // in the CPU cache, and this way the cache misses overlap.
 import { STATE_REPLY, STATE_REPLY_END, STATE_SLOT } from "../../../assembly/abi.ts";
-import type { Memory } from "../../engine/memory.ts";
-import type { Backlog } from "../../replication/backlog.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Transaction } from "../connections/transaction.ts";
 import { BYTES_IN, BYTES_OUT, CPU_US, SLOT_SHIFT, type SlotCounters } from "../base/slot-counters.ts";
-import type { Stats } from "../base/stats.ts";
-import type { BlockedClients } from "../pubsub/blocked-clients.ts";
-import type { Changes } from "../writes/changes.ts";
 import { CallTimer } from "./call-timer.ts";
 import type { CommandObserver } from "./observer.ts";
+import type { Parts } from "./parts.ts";
 
 const ARENA = STATE_REPLY >> 2;
 const ARENA_END = STATE_REPLY_END >> 2;
@@ -27,17 +23,12 @@ const REQUEST_BYTES = 1;
 const REPLY = 2;
 const NEXT_REPLY = REPLY + (1 << SAMPLE_SHIFT);
 
-export interface SlotTimerParts {
-  readonly backlog: Backlog;
-  readonly changes: Changes;
-  readonly memory: Memory;
+interface SlotTimerParts extends Parts<"backlog" | "changes" | "memory" | "stats" | "blockedClients"> {
   readonly observer: CommandObserver;
   readonly master: { readonly replicas: readonly unknown[] };
   readonly slotStats: {
     postponed(client: ClientConnection, cost: { slot: number; us: number; bytesIn: number }): void;
   };
-  readonly stats: Stats;
-  readonly blockedClients: BlockedClients;
 }
 
 export class SlotTimer extends CallTimer {

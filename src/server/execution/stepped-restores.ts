@@ -6,18 +6,16 @@
 //   as for any write. If the request is postponed at that point, decoding starts over.
 import { expiryBeforeDecoding } from "../../commands/generic/dump.ts";
 import type { Restores } from "../../commands/migration.ts";
-import type { Args } from "../../engine/args.ts";
-import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
-import type { Rdb } from "../../engine/rdb.ts";
 import type { SteppedRestore } from "../../engine/stepped-restore.ts";
 import { monotonicUs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/write-batch.ts";
 import { BLOCK_SIZE } from "../../log/shared-bytes.ts";
 import type { Slice } from "../../resp/reply.ts";
-import type { Changes, CopiedArgument } from "../writes/changes.ts";
+import type { CopiedArgument } from "../writes/changes.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { RequestBlock } from "../connections/input.ts";
+import type { Parts } from "./parts.ts";
 
 /** Payloads up to this size are decoded at once, which takes a few milliseconds. */
 const MAX_IMMEDIATE_BYTES = 262_144;
@@ -25,13 +23,7 @@ const MAX_IMMEDIATE_BYTES = 262_144;
 const CHUNK_BYTES = 16_384;
 const STEP_US = 1000;
 
-export interface SteppedRestoresParts {
-  readonly memory: Memory;
-  readonly args: Args;
-  readonly keys: Keys;
-  readonly rdb: Rdb;
-  readonly changes: Changes;
-}
+type SteppedRestoresParts = Parts<"memory" | "args" | "keys" | "rdb" | "changes">;
 
 interface Pending {
   readonly client: ClientConnection;

@@ -1,18 +1,15 @@
 // MULTI and WATCH: queues or rejects requests after MULTI, and decides whether EXEC may run them.
 import { flagBit } from "../../commands/flags.ts";
 import type { Client, Transactions } from "../../commands/context.ts";
-import type { CommandTable } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
-import type { Keys } from "../../engine/keys.ts";
-import type { RequestArena } from "../../engine/request-memory.ts";
 import { abortedBy, NOT_IN_TRANSACTION, ReplyError, TRANSACTION_ABORTED } from "../../resp/errors.ts";
-import { type ClientConnection, connectionOf, type Logs } from "../connections/client.ts";
-import { POSTPONE, NEEDS_MEMORY, NEEDS_TRACKING, type Gates } from "../base/gates.ts";
-import type { KeyFeed } from "../writes/key-feed.ts";
+import { type ClientConnection, connectionOf } from "../connections/client.ts";
+import { POSTPONE, NEEDS_MEMORY, NEEDS_TRACKING } from "../base/gates.ts";
 import type { DeclaredFlags } from "./scripting/declared-flags.ts";
 import type { RouteRejection, Router } from "./router.ts";
 import { Transaction } from "../connections/transaction.ts";
 import { Watches } from "./watches.ts";
+import type { Parts } from "./parts.ts";
 
 /** How a command is treated after MULTI. */
 const QUEUED = 0;
@@ -21,14 +18,7 @@ const ENDS = 2;
 const EXECUTES = 3;
 const ROLES = { refused: REFUSED, ends: ENDS, executes: EXECUTES } as const;
 
-export interface TransactionParts {
-  readonly logs: Logs;
-  readonly table: CommandTable;
-  readonly requests: RequestArena;
-  readonly args: Args;
-  readonly keys: Keys;
-  readonly gates: Gates;
-  readonly feed: KeyFeed;
+interface TransactionParts extends Parts<"logs" | "table" | "requests" | "args" | "keys" | "gates" | "feed"> {
   readonly router: Router;
   readonly declared: DeclaredFlags;
 }

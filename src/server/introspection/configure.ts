@@ -10,22 +10,11 @@ import { rewriteConfiguration } from "../../config/rewrite.ts";
 import { DiskError, readBeforeRewrite } from "../../io/disk.ts";
 import { rewriteFile } from "../../io/files/rewrite-file.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import type { Config } from "../../config/config.ts";
-import type { Log } from "../../io/serving/log.ts";
-import type { Reply } from "../../resp/reply.ts";
-import type { Clients } from "../connections/clients.ts";
-import type { Ports } from "../connections/ports.ts";
-import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 import type { MetricsPort } from "./metrics/port.ts";
+import type { Parts } from "./parts.ts";
 
-export interface ConfigParts {
-  readonly config: Config;
-  readonly log: Log;
-  readonly reply: Reply;
-  readonly clients: Clients;
-  readonly ports: Ports;
+interface ConfigParts extends Parts<"config" | "log" | "reply" | "clients" | "ports" | "blockedClients"> {
   readonly metrics: MetricsPort;
-  readonly blockedClients: BlockedClients;
 }
 
 type Answer = Parameters<Administration["configure"]>[2];

@@ -6,18 +6,9 @@ import { resolveHost } from "../../io/dns.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { connectionOf } from "../connections/client.ts";
-import type { Log } from "../../io/serving/log.ts";
-import type { Clients } from "../connections/clients.ts";
-import type { NodeScripting } from "../execution/scripting/scripting.ts";
-import type { BlockedClients } from "../pubsub/blocked-clients.ts";
-import type { Pauses } from "../writes/pauses.ts";
+import type { Parts } from "./parts.ts";
 
-export interface ControlParts {
-  readonly log: Log;
-  readonly clients: Clients;
-  readonly pauses: Pauses;
-  readonly blockedClients: BlockedClients;
-  readonly scripting: NodeScripting;
+interface ControlParts extends Parts<"log" | "clients" | "pauses" | "blockedClients" | "scripting"> {
   readonly shutdown: {
     request(request: ShutdownRequest, callback: (error: string | undefined) => void): void;
     abort(): boolean;

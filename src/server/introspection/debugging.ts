@@ -3,47 +3,32 @@ import { STATE_LIST_PACKED_THRESHOLD } from "../../../assembly/abi.ts";
 import type { Debugging } from "../../commands/administration.ts";
 import type { Client } from "../../commands/context.ts";
 import { blockMs, soon } from "../../io/clock.ts";
-import { type Memory, MEMORY_CEILING } from "../../engine/memory.ts";
+import { MEMORY_CEILING } from "../../engine/memory.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { connectionOf } from "../connections/client.ts";
 import { parseMemory } from "../../config/kinds.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import type { Rdb } from "../../engine/rdb.ts";
-import type { Log } from "../../io/serving/log.ts";
-import type { Backlog } from "../../replication/backlog.ts";
-import type { Conditions } from "../base/conditions.ts";
-import type { Cron } from "../base/cron.ts";
-import type { NodeRole } from "../base/role.ts";
-import type { NodeStatus } from "../base/status.ts";
-import type { Cluster } from "../cluster/cluster.ts";
-import type { Clients } from "../connections/clients.ts";
-import type { NodeScripting } from "../execution/scripting/scripting.ts";
-import type { NodeAof } from "../persistence/aof/aof.ts";
-import type { NodeDatabases } from "../persistence/databases.ts";
-import type { Snapshots } from "../persistence/snapshots.ts";
-import type { BlockedClients } from "../pubsub/blocked-clients.ts";
-import type { NodeReplication } from "../replication/replication.ts";
-import type { ActiveExpiry } from "../writes/active-expiry.ts";
+import type { Parts } from "./parts.ts";
 
-export interface DebugParts {
-  readonly log: Log;
-  readonly memory: Memory;
-  readonly rdb: Rdb;
-  readonly status: NodeStatus;
-  readonly conditions: Conditions;
-  readonly cron: Cron;
-  readonly clients: Clients;
-  readonly expiry: ActiveExpiry;
-  readonly blockedClients: BlockedClients;
-  readonly scripting: NodeScripting;
-  readonly snapshots: Snapshots;
-  readonly aof: NodeAof;
-  readonly databases: NodeDatabases;
-  readonly backlog: Backlog;
-  readonly role: NodeRole;
-  readonly replication: NodeReplication;
-  readonly cluster: Cluster | undefined;
-}
+type DebugParts = Parts<
+  | "log"
+  | "memory"
+  | "rdb"
+  | "status"
+  | "conditions"
+  | "cron"
+  | "clients"
+  | "expiry"
+  | "blockedClients"
+  | "scripting"
+  | "snapshots"
+  | "aof"
+  | "databases"
+  | "backlog"
+  | "role"
+  | "replication"
+  | "cluster"
+>;
 
 /** The maximum size of a list element. */
 const MAX_PACKED_THRESHOLD_BYTES = 2n ** 32n - 2n ** 20n;

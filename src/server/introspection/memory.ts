@@ -2,33 +2,23 @@
 import type { Administration, MemoryStats } from "../../commands/administration.ts";
 import { heapShape } from "../../engine/shapes.ts";
 import { jsHeapUsage, machineBytes, residentBytes } from "../../io/process.ts";
-import type { Config } from "../../config/config.ts";
-import type { Keys } from "../../engine/keys.ts";
-import type { Memory } from "../../engine/memory.ts";
-import type { Backlog } from "../../replication/backlog.ts";
-import type { Stats } from "../base/stats.ts";
-import type { Cluster } from "../cluster/cluster.ts";
-import type { Clients } from "../connections/clients.ts";
-import type { NodeFunctions } from "../execution/scripting/functions.ts";
-import type { NodeScripting } from "../execution/scripting/scripting.ts";
-import type { NodeAof } from "../persistence/aof/aof.ts";
-import type { Defrag } from "../writes/defrag.ts";
-import type { IdleMemory } from "../writes/idle-memory.ts";
+import type { Parts } from "./parts.ts";
 
-export interface MemoryParts {
-  readonly config: Config;
-  readonly memory: Memory;
-  readonly keys: Keys;
-  readonly stats: Stats;
-  readonly backlog: Backlog;
-  readonly clients: Clients;
-  readonly defrag: Defrag;
-  readonly idleMemory: IdleMemory;
-  readonly scripting: NodeScripting;
-  readonly functions: NodeFunctions;
-  readonly aof: NodeAof;
+interface MemoryParts extends Parts<
+  | "config"
+  | "memory"
+  | "keys"
+  | "stats"
+  | "backlog"
+  | "clients"
+  | "defrag"
+  | "idleMemory"
+  | "scripting"
+  | "functions"
+  | "aof"
+  | "cluster"
+> {
   readonly master: { readonly fullSyncBytes: number };
-  readonly cluster: Cluster | undefined;
 }
 
 export function memoryAdmin(

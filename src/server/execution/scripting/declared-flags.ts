@@ -2,20 +2,17 @@
 // writes, allocates or accepts stale data. Without a declaration, the command's own flags apply.
 import { flagBit } from "../../../commands/flags.ts";
 import type { Command } from "../../../commands/row.ts";
-import type { CommandTable } from "../../../commands/table.ts";
-import type { Args } from "../../../engine/args.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { Catalogue } from "../../../scripting/functions/catalogue.ts";
 import type { Script } from "../../../scripting/scripts.ts";
 import { readShebang, type ScriptFlag } from "../../../scripting/shebang.ts";
+import type { Parts } from "../parts.ts";
 
 const DECLARABLE_FLAGS = flagBit.stale | flagBit.denyoom | flagBit.write | flagBit.may_replicate;
 
-export interface DeclaredFlagsParts {
-  readonly args: Args;
+interface DeclaredFlagsParts extends Parts<"args" | "table"> {
   readonly functions: { readonly catalogue: Catalogue };
   readonly scripting: { find(sha: Uint8Array): Script | undefined };
-  readonly table: CommandTable;
 }
 
 export class DeclaredFlags {

@@ -8,10 +8,7 @@
 // A script that cannot be suspended (inside EXEC, for example) fails after twice the threshold instead,
 // unless it has written.
 import type { RunningFunction } from "../../../commands/scripts.ts";
-import type { Config } from "../../../config/config.ts";
-import type { Memory } from "../../../engine/memory.ts";
 import { nowMs, soon } from "../../../io/clock.ts";
-import type { Log } from "../../../io/serving/log.ts";
 import {
   busyWith,
   NOT_BUSY,
@@ -21,12 +18,8 @@ import {
 } from "../../../resp/errors.ts";
 import type { Verdict } from "../../../scripting/sandbox/long-runs.ts";
 import { Emitter } from "../../base/emitter.ts";
-import type { NodeRole } from "../../base/role.ts";
-import type { NodeStatus } from "../../base/status.ts";
 import type { ClientConnection } from "../../connections/client.ts";
-import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
-import type { ExecutionFrame } from "../../writes/frame.ts";
-import type { Pauses } from "../../writes/pauses.ts";
+import type { Parts } from "../parts.ts";
 
 const SLICE_MS = 10;
 /** Minimum grace period for a slice that cannot be suspended, so that a brief stall does not abort it. */
@@ -38,16 +31,9 @@ const TOO_LONG: Verdict = { error: "ERR Script timed out at a point where it can
 
 export type ScriptKind = "SCRIPT" | "FUNCTION";
 
-export interface LongScriptsParts {
-  readonly config: Config;
-  readonly log: Log;
-  readonly memory: Memory;
-  readonly role: NodeRole;
-  readonly status: NodeStatus;
-  readonly frame: ExecutionFrame;
-  readonly pauses: Pauses;
-  readonly blockedClients: BlockedClients;
-}
+type LongScriptsParts = Parts<
+  "config" | "log" | "memory" | "role" | "status" | "frame" | "pauses" | "blockedClients"
+>;
 
 export class LongScripts {
   /** Emitted when a script is first suspended, and when it ends. The master's stream must wait in between. */

@@ -16,9 +16,9 @@ import type { Conditions } from "../../base/conditions.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Admission } from "../admission.ts";
 import type { Router } from "../router.ts";
+import type { Parts } from "../parts.ts";
 
-export interface PermissionParts {
-  readonly conditions: Conditions;
+export interface PermissionParts extends Parts<"conditions"> {
   readonly admission: Admission;
   readonly router: Router;
 }

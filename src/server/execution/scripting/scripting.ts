@@ -4,11 +4,9 @@ import type { ScriptStats } from "../../../commands/administration.ts";
 import { copyArguments } from "../../../commands/blocking.ts";
 import type { Context } from "../../../commands/context.ts";
 import type { ScriptForm, Scripting, RunningFunction } from "../../../commands/scripts.ts";
-import { type CommandTable, UNKNOWN } from "../../../commands/table.ts";
-import type { Config } from "../../../config/config.ts";
+import { UNKNOWN } from "../../../commands/table.ts";
 import { readModule } from "../../../engine/wasm-files.ts";
 import { digest } from "../../../io/hash.ts";
-import type { Log } from "../../../io/serving/log.ts";
 import type { PropagationTarget } from "../../../log/mutation-log.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import { REDIS_VERSION } from "../../../resp/compatibility.ts";
@@ -21,13 +19,10 @@ import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../../../scripti
 import { REPLICATE_AOF, REPLICATE_REPLICAS, type ScriptHost } from "../../../scripting/script-host.ts";
 import type { ScriptFlag } from "../../../scripting/shebang.ts";
 import type { RuntimeParts } from "../../../scripting/runtime.ts";
-import type { Stats } from "../../base/stats.ts";
-import { type ClientConnection, connectionOf, type Logs } from "../../connections/client.ts";
-import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
-import type { Changes } from "../../writes/changes.ts";
-import type { ExecutionFrame } from "../../writes/frame.ts";
+import { type ClientConnection, connectionOf } from "../../connections/client.ts";
 import type { ScriptCalls } from "../script-calls.ts";
 import type { LongScripts, ScriptKind } from "./long-scripts.ts";
+import type { Parts } from "../parts.ts";
 
 const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
 /** Index of the first key in EVAL and FCALL. */
@@ -48,15 +43,20 @@ interface Executable {
   readonly flags: ReadonlySet<ScriptFlag> | undefined;
 }
 
-export interface ScriptingParts extends Pick<RuntimeParts, "requests" | "replies" | "args" | "reply"> {
-  readonly table: CommandTable;
-  readonly config: Config;
-  readonly log: Log;
-  readonly stats: Stats;
-  readonly logs: Logs;
-  readonly changes: Changes;
-  readonly frame: ExecutionFrame;
-  readonly blockedClients: BlockedClients;
+interface ScriptingParts extends Parts<
+  | "requests"
+  | "replies"
+  | "args"
+  | "reply"
+  | "table"
+  | "config"
+  | "log"
+  | "stats"
+  | "logs"
+  | "changes"
+  | "frame"
+  | "blockedClients"
+> {
   readonly longScripts: LongScripts;
 }
 

@@ -5,15 +5,12 @@ import { type Field, safeFieldName, safeFieldValue } from "../../../resp/info-fi
 import type { Labels, Sample } from "./exposition.ts";
 import { METRIC_NAMES } from "./names.ts";
 import { type ReplicaStatus, replicaStatus } from "../../replication/replica-status.ts";
-import type { Cluster } from "../../cluster/cluster.ts";
-import type { ReplicationMaster } from "../../replication/master.ts";
 import type { Info } from "../info.ts";
 import { commandCounters, commandLatencies, databaseSizes, type SeriesParts } from "../sections/series.ts";
+import type { Parts } from "../parts.ts";
 
-export interface SampleParts extends SeriesParts {
+interface SampleParts extends SeriesParts, Parts<"master" | "cluster"> {
   readonly info: Info;
-  readonly master: ReplicationMaster;
-  readonly cluster: Cluster | undefined;
 }
 
 type FieldValues = ReadonlyMap<string, Field[1]>;

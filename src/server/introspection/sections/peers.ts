@@ -2,24 +2,12 @@
 import { nowMs } from "../../../io/clock.ts";
 import type { Field } from "../../../resp/info-fields.ts";
 import { sentinelFields } from "../../../sentinel/commands/fields.ts";
-import type { Config } from "../../../config/config.ts";
-import type { Cluster } from "../../cluster/cluster.ts";
-import type { Clients } from "../../connections/clients.ts";
-import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
-import type { KeyTracking } from "../../pubsub/tracking.ts";
-import type { NodeReplication } from "../../replication/replication.ts";
-import type { Sentinel } from "../../sentinel/sentinel.ts";
 import type { Sections } from "../info.ts";
+import type { Parts } from "../parts.ts";
 
-export interface PeerParts {
-  readonly config: Config;
-  readonly clients: Clients;
-  readonly blockedClients: BlockedClients;
-  readonly tracking: KeyTracking;
-  readonly replication: NodeReplication;
-  readonly cluster: Cluster | undefined;
-  readonly sentinel: Sentinel | undefined;
-}
+type PeerParts = Parts<
+  "config" | "clients" | "blockedClients" | "tracking" | "replication" | "cluster" | "sentinel"
+>;
 
 export function peerSections(parts: PeerParts): Sections<"Clients" | "Replication" | "Cluster" | "Sentinel"> {
   const { cluster, replication, sentinel } = parts;

@@ -1,20 +1,11 @@
 // The Persistence section of INFO.
 import { nowUs } from "../../../io/clock.ts";
 import type { Field } from "../../../resp/info-fields.ts";
-import type { Conditions } from "../../base/conditions.ts";
 import type { NodeAof } from "../../persistence/aof/aof.ts";
-import type { NodePersistence } from "../../persistence/persistence.ts";
-import type { ReplicationReplica } from "../../replication/replica.ts";
-import type { Changes } from "../../writes/changes.ts";
 import type { LoadProgress } from "../../persistence/stepped-load.ts";
+import type { Parts } from "../parts.ts";
 
-export interface PersistenceParts {
-  readonly conditions: Conditions;
-  readonly changes: Changes;
-  readonly persistence: NodePersistence;
-  readonly aof: NodeAof;
-  readonly replica: ReplicationReplica;
-}
+type PersistenceParts = Parts<"conditions" | "changes" | "persistence" | "aof" | "replica">;
 
 export function persistenceFields(parts: PersistenceParts): readonly Field[] {
   const { aof, changes, conditions, persistence, replica } = parts;

@@ -1,17 +1,10 @@
 // The INFO sections with one line per command, error code or database. The metrics read the same data.
 import type { Administration } from "../../../commands/administration.ts";
-import type { Config } from "../../../config/config.ts";
-import type { CommandTable } from "../../../commands/table.ts";
-import type { Keys } from "../../../engine/keys.ts";
 import type { Stats } from "../../base/stats.ts";
 import { ratio, type Sections } from "../info.ts";
+import type { Parts } from "../parts.ts";
 
-export interface SeriesParts {
-  readonly config: Config;
-  readonly table: CommandTable;
-  readonly stats: Stats;
-  readonly keys: Keys;
-}
+export type SeriesParts = Parts<"config" | "table" | "stats" | "keys">;
 
 interface CommandCounters {
   readonly name: string;

@@ -1,30 +1,16 @@
 // The Stats section of INFO, and CONFIG RESETSTAT.
 import type { Field } from "../../../resp/info-fields.ts";
-import type { Keys } from "../../../engine/keys.ts";
-import type { Memory } from "../../../engine/memory.ts";
 import type { Stats } from "../../base/stats.ts";
-import type { NodeAof } from "../../persistence/aof/aof.ts";
-import type { NodePubSub } from "../../pubsub/pubsub.ts";
-import type { KeyTracking } from "../../pubsub/tracking.ts";
-import type { Changes } from "../../writes/changes.ts";
-import type { Defrag } from "../../writes/defrag.ts";
-import type { Eviction } from "../../writes/eviction.ts";
+import type { Parts } from "../parts.ts";
 
-export interface StatsParts {
-  readonly stats: Stats;
-  readonly keys: Keys;
-  readonly changes: Changes;
-  readonly eviction: Eviction;
-  readonly defrag: Defrag;
-  readonly tracking: KeyTracking;
-  readonly pubsub: NodePubSub;
+interface StatsParts extends Parts<
+  "stats" | "keys" | "changes" | "eviction" | "defrag" | "tracking" | "pubsub"
+> {
   readonly migration: { readonly cachedLinkCount: number };
 }
 
-interface ResetParts extends StatsParts {
-  readonly aof: NodeAof;
+interface ResetParts extends StatsParts, Parts<"aof" | "memory"> {
   readonly slotStats: { reset(): void };
-  readonly memory: Memory;
 }
 
 export function resetStatistics(parts: ResetParts): void {
