@@ -1,6 +1,7 @@
 // Twemproxy's key hash functions, reproduced bit for bit so that every key maps to the same shard. Several of
 // them deviate from the algorithm that they are named after, or treat bytes from 0x80 up as negative, like
 // C's `char` on x86. These quirks are preserved on purpose.
+import { crc32a } from "../../io/crc32.ts";
 
 /** Hashes `bytes[from, to)` to an unsigned 32-bit integer. */
 export type Hash = (bytes: Uint8Array, from: number, to: number) => number;
@@ -27,12 +28,6 @@ const CRC16 = Uint32Array.from({ length: 256 }, (_, byte) => {
   return crc & 0xffff;
 });
 
-const CRC32 = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ ((crc & 1) === 0 ? 0 : 0xedb88320);
-  return crc;
-});
-
 const oneAtATime: Hash = (bytes, from, to) => {
   let hash = 0;
   for (let i = from; i < to; i++) {
@@ -53,13 +48,6 @@ export const crc16: Hash = (bytes, from, to) => {
   let crc = 0;
   for (let i = from; i < to; i++) crc = (crc << 8) ^ CRC16[((crc >>> 8) ^ bytes[i]!) & 0xff]!;
   return crc >>> 0;
-};
-
-/** Standard CRC-32. */
-export const crc32a: Hash = (bytes, from, to) => {
-  let crc = -1;
-  for (let i = from; i < to; i++) crc = (crc >>> 8) ^ CRC32[(crc ^ bytes[i]!) & 0xff]!;
-  return ~crc >>> 0;
 };
 
 /** Bits 16 to 30 of the standard CRC-32. */
