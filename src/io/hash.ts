@@ -1,4 +1,4 @@
-// Cryptographic hash functions, HMAC and constant-time comparison, backed by node:crypto.
+// Hash functions, HMAC and constant-time comparison. All except CRC-32 are backed by node:crypto.
 import { plainBytes } from "../resp/copies.ts";
 import { builtin } from "./runtime.ts";
 
@@ -23,3 +23,16 @@ export function hmac(key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Arr
 export function isSameSecret(a: Uint8Array, b: Uint8Array): boolean {
   return builtin("node:crypto").timingSafeEqual(a, b);
 }
+
+const CRC32 = Uint32Array.from({ length: 256 }, (_, byte) => {
+  let crc = byte;
+  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ ((crc & 1) === 0 ? 0 : 0xedb88320);
+  return crc;
+});
+
+/** Returns the standard CRC-32 of `bytes[from, to)`. */
+export const crc32a = (bytes: Uint8Array, from: number, to: number): number => {
+  let crc = -1;
+  for (let i = from; i < to; i++) crc = (crc >>> 8) ^ CRC32[(crc ^ bytes[i]!) & 0xff]!;
+  return ~crc >>> 0;
+};

@@ -16,7 +16,7 @@ import { Buffer } from "node:buffer";
 import { attempt, directoryOf, exists, isFile, problemOf, refuseSpecialFile, remove } from "../disk.ts";
 import { syncData, syncDirectory } from "../files/fsync.ts";
 import { journalOf } from "../journal.ts";
-import { crc32a } from "../crc32.ts";
+import { crc32a } from "../hash.ts";
 import { builtin } from "../runtime.ts";
 import { fs } from "../files/file-system.ts";
 import { rewriteInPlace } from "./repair.ts";

@@ -1,7 +1,7 @@
 // Twemproxy's key hash functions, reproduced bit for bit so that every key maps to the same shard. Several of
 // them deviate from the algorithm that they are named after, or treat bytes from 0x80 up as negative, like
 // C's `char` on x86. These quirks are preserved on purpose.
-import { crc32a } from "../../io/crc32.ts";
+import { crc32a } from "../../io/hash.ts";
 
 /** Hashes `bytes[from, to)` to an unsigned 32-bit integer. */
 export type Hash = (bytes: Uint8Array, from: number, to: number) => number;
