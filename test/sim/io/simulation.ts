@@ -18,6 +18,16 @@ const MAX_DURATION_MS = 600_000;
 /** Number of log lines that a failure message includes. */
 const SHOWN_LINES = 60;
 
+/** Virtual time does not pass while Lua code runs, so a script asks for CPU time with this log line. */
+const COMPUTING = /^computing for (\d+) ms$/;
+
+/**
+ * Returns Lua code that takes `ms` of virtual time. Its loop then reaches the interpreter's hook, at which
+ * the node can suspend the script.
+ */
+export const luaComputingFor = (ms: number): string =>
+  `redis.log(redis.LOG_NOTICE, 'computing for ${ms} ms') for _ = 1, 100000 do end`;
+
 /** Returns the directory at which a machine's disk is mounted. */
 export const rootOf = (host: string): string => `/simulated/${host}`;
 
@@ -32,12 +42,16 @@ export class Simulation {
   readonly processes = new Map<string, Process>();
   /** How far each machine's wall clock is ahead, by address. */
   readonly clockOffsetsMs = new Map<string, number>();
+  /** The short names of cluster nodes, by node ID. */
+  readonly names = new Map<string, string>();
   /** The log lines of all nodes and the notes of the scenario, in order. */
   readonly lines: string[] = [];
   /** A hash of every line and of every byte on the network, with their times. */
   digest = 0;
   /** Runs when the scenario has ended, while the simulated I/O is still installed. */
   readonly cleanups: (() => void)[] = [];
+  /** Called in a node's process with each line that the node logs. */
+  onLog: (host: string, text: string) => void = () => {};
   #outcome: { readonly error: unknown } | "passed" | undefined;
 
   constructor(readonly seed: number) {
@@ -65,9 +79,14 @@ export class Simulation {
 
   /** Adds a line to the transcript. */
   note(text: string): void {
-    const line = `${this.nowMs.toFixed(1).padStart(9)} ${text}`;
+    const line = `${this.nowMs.toFixed(1).padStart(9)} ${this.withNames(text)}`;
     this.lines.push(line);
     this.#hash(line);
+  }
+
+  /** Replaces the node IDs in a text by the short names of the nodes. */
+  withNames(text: string): string {
+    return text.replaceAll(/\b[0-9a-f]{40}\b/g, (id) => this.names.get(id) ?? id);
   }
 
   #hash(data: Uint8Array | string): void {
@@ -157,7 +176,11 @@ export class Simulation {
     const realBatch = writeBatch;
     const realWrite = Log.prototype.write;
     Log.prototype.write = (level, text) => {
-      if (level !== "debug") this.note(`${nameOf(scheduler.current!.host)} ${text}`);
+      const process = scheduler.current!;
+      if (level === "debug") return;
+      this.note(`${nameOf(process.host)} ${text}`);
+      this.onLog(process.host, text);
+      process.localMs += Number(COMPUTING.exec(text)?.[1] ?? 0);
     };
     return () => {
       Log.prototype.write = realWrite;

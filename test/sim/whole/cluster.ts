@@ -90,6 +90,7 @@ export class Cluster {
   async startServer(): Promise<Server> {
     const server = new Server(this.sim, ++this.#lastNumber, this.directives).start();
     server.id = String(await this.retry(server, "CLUSTER", "MYID"));
+    this.sim.names.set(server.id, server.name);
     return server;
   }
 
@@ -185,5 +186,5 @@ export async function untilSolved(
 ): Promise<void> {
   let problem: string | undefined;
   if (!(await sim.poll(async () => (problem = await findProblem()) === undefined, timeoutMs, 100)))
-    throw new Error(`after ${timeoutMs} ms, ${problem}`);
+    throw new Error(`after ${timeoutMs} ms, ${sim.withNames(problem!)}`);
 }

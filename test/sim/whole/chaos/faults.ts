@@ -11,6 +11,9 @@ import type { SyncMonitor } from "./sync-monitor.ts";
 /** The wall clock of a machine is never further than this from the true time. */
 export const MAX_CLOCK_OFFSET_MS = 2000;
 
+/** Log lines at which a node is in the middle of something. */
+const CRITICAL_MOMENT = /^computing|election|resync|sync:|rewrit|migration/i;
+
 type Choice = readonly [weight: number, inject: () => Promise<void>];
 
 export class Faults {
@@ -36,6 +39,11 @@ export class Faults {
     this.#endAtMs = sim.nowMs + durationMs;
     // Each run leaves out some kinds, so that the remaining ones meet more often.
     const choices = this.#choices().filter((_, index) => index === 0 || random.chance(0.7));
+    sim.onLog = (host, text) => {
+      const server = this.cluster.servers.find((one) => one.host === host);
+      if (server !== undefined && CRITICAL_MOMENT.test(text) && random.chance(0.15))
+        sim.driver.post(() => this.strikeSoon(server));
+    };
     while (sim.nowMs < this.#endAtMs) {
       this.#begin(random.weighted(choices));
       await sim.sleep(this.#someTimeUpTo(1200));
@@ -44,7 +52,7 @@ export class Faults {
     sim.clockOffsetsMs.clear();
   }
 
-  /** Strikes a server shortly after a step of the operator, when a fault is most likely to matter. */
+  /** Strikes a server shortly after an operator's action or a critical log line, when a fault is most likely to matter. */
   strikeSoon(server: Server): void {
     if (this.#sim.nowMs >= this.#endAtMs || !this.#random.chance(0.5)) return;
     const strike = async (): Promise<void> => {

@@ -91,7 +91,7 @@ export function profileOf(seed: number, random: Random): Profile {
   const [name, create] = Object.entries(VARIANTS)[index >> 1]!;
   const variant = create(random);
   const tuning: Directives = {
-    "busy-reply-threshold": 2,
+    "busy-reply-threshold": 50,
     "cluster-fast-fail": variant.crashes !== "none" && random.chance(0.3) ? "yes" : "no",
     "cluster-node-timeout": variant.crashes === "none" ? 5000 : random.pick([500, 800]),
     "cluster-require-full-coverage": random.pick(["yes", "no"]),

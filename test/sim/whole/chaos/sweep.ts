@@ -1,6 +1,6 @@
 // Runs consecutive seeds of the whole-node simulator and prints the failures and a summary.
 //
-//   bun test/sim/whole/chaos/sweep.ts [count] [first seed]
+//   bun run simulate [count] [first seed]
 //
 // With a count of 1, it also prints the whole log. Without a first seed, it picks a fresh one.
 import { chooseEngine } from "../../../../src/engine/binary.ts";
@@ -10,24 +10,25 @@ import { type Counts, runChaos } from "./run.ts";
 
 const [count = 100, first = pickSeed()] = process.argv.slice(2).map(Number);
 const counts: Counts = {};
-let [failed, virtualMs] = [0, 0];
+let [failed, virtualMs, digest] = [0, 0, 0];
 chooseEngine("debug");
 for (let seed = first; seed < first + count; seed++) {
   const sim = new Simulation(seed);
+  let failure: string | undefined;
   try {
     sim.run(() => runChaos(sim, counts));
   } catch (error) {
     failed++;
-    const { message } = (error as Error).cause as Error;
-    console.log(`seed ${seed} failed: ${count === 1 ? message : message.split("\n")[0]}`);
+    failure = ((error as Error).cause as Error).message;
   }
   if (count === 1) console.log(sim.lines.join("\n"));
+  if (failure !== undefined) console.log(`seed ${seed} failed: ${count === 1 ? failure : failure.split("\n")[0]}`);
   virtualMs += sim.nowMs;
+  ({ digest } = sim);
 }
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 console.log(JSON.stringify(counts));
-console.log(
-  `seeds ${first} to ${first + count - 1}: ${seconds(virtualMs)} simulated in ${seconds(performance.now())}`,
-);
+console.log(`seeds ${first} to ${first + count - 1}: ${seconds(virtualMs)} simulated in ${seconds(performance.now())}`);
+console.log(`digest of the last run: ${digest.toString(16)}`);
 console.log(`${count - failed} passed, ${failed} failed`);
-process.exit(failed === 0 ? 0 : 1);
+process.exitCode = failed === 0 ? 0 : 1;

@@ -1,5 +1,6 @@
 // The clients: they send random requests and record every outcome in the histories.
 import type { Argument, Plain } from "../../../support/resp.ts";
+import { luaComputingFor } from "../../io/simulation.ts";
 import type { Cluster } from "../cluster.ts";
 import { isError, NO_REPLY } from "../connection.ts";
 import { Router } from "../router.ts";
@@ -14,14 +15,12 @@ const LONG_TTL_MS = 3_600_000;
 const REJECTIONS =
   /^-(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|NOREPLICAS|MISCONF|READONLY|BUSY|UNBLOCKED|MASTERDOWN)\b/;
 
-/** Transfers 1 between two accounts, and spins for ARGV[2] iterations in the middle. */
+/** Transfers 1 between two accounts, and computes for ARGV[2] times 80 ms in the middle. */
 const TRANSFER = `
 redis.call('DECR', KEYS[1])
-for i = 1, tonumber(ARGV[2]) do end
+for _ = 1, tonumber(ARGV[2]) do ${luaComputingFor(80)} end
 redis.call('INCR', KEYS[2])
 return redis.call('RPUSH', KEYS[3], ARGV[1])`;
-/** On a slow CPU, this many iterations exceed `busy-reply-threshold`, and the script is suspended. */
-const LONG_SPIN = 1_000_000;
 
 const numbersOf = (reply: Plain): number[] => (reply as Plain[]).map(Number);
 
@@ -71,7 +70,7 @@ export class Workload {
       return this.#run(router, history, entry, requestsOf(entry.id));
     };
     const [from, to, ledger] = [history.key("from"), history.key("to"), history.key("ledger")];
-    const spin = random.chance(0.15) ? LONG_SPIN : 0;
+    const spin = random.chance(0.04) ? random.between(1, 4) : 0;
     return random.weighted<Promise<unknown>>([
       [4, () => write(history.appends, (id) => [["RPUSH", history.key("list"), id]])],
       [1, () => this.#readList(router, history)],
