@@ -84,6 +84,7 @@ export class Cluster {
     for (const [master, ...replicas] of shards)
       for (const replica of replicas) await this.retry(replica, "CLUSTER", "REPLICATE", master!.id);
     await this.untilHealthy();
+    for (const server of servers) await server.must("CLUSTER", "SAVECONFIG");
   }
 
   /** Starts a server on a new machine. The server is not part of the cluster yet. */

@@ -56,6 +56,11 @@ export class Server {
     return this.node?.role.isReplica === false;
   }
 
+  /** True if this replica has been announced as in sync by its master (`cluster-write-acks`). */
+  get isAnnounced(): boolean {
+    return this.node?.cluster?.state.replication.acked?.isInSync === true;
+  }
+
   /** Starts the node on the files that the machine has. Does nothing if the node is running. */
   start(): this {
     if (this.isRunning) return this;

@@ -143,19 +143,28 @@ export class Operator {
     const knows = async (a: Server, b: Server): Promise<boolean> =>
       (await viewOf(a)).some(({ id }) => id === b.id);
     if (this.#random.chance(0.5)) server.process!.lagMs = this.#random.between(100, 500);
-    // A MEET is lost if the handshake times out on both sides. Once either side knows the other, it must complete.
-    const hasMet = async (): Promise<boolean> => (await knows(entry, server)) || knows(server, entry);
-    do await cluster.retry(entry, "CLUSTER", "MEET", server.host, PORT);
-    while (!(await this.#sim.poll(hasMet, 3000, 200)));
-    server.process!.lagMs = 0;
+    // MEET is repeated only if neither side knows the other, or if a restart may have lost the new node. In
+    // all other cases, the nodes must complete the join by themselves.
+    let startsAtMeet = -1;
+    const hasJoined = async (): Promise<boolean> => {
+      const { starts } = entry;
+      if (await knows(entry, server))
+        return (await entry.call("CLUSTER", "SAVECONFIG")) === "OK" && entry.starts === starts;
+      if (starts === startsAtMeet && (await knows(server, entry))) return false;
+      if ((await entry.call("CLUSTER", "MEET", server.host, PORT)) === "OK") startsAtMeet = starts;
+      return false;
+    };
+    const recovery = this.#sim.sleep(3000).then(() => (server.process!.lagMs = 0));
+    await this.#sim.until(`${entry.name} knows ${server.name}`, hasJoined, 60_000, 1500);
+    await recovery;
     const shard = this.profile.replicas === 0 ? [] : this.#random.pick(cluster.shards);
     const joinShard = async (): Promise<boolean> => {
       const master = shard.find(({ isMaster }) => isMaster);
       return master !== undefined && (await server.call("CLUSTER", "REPLICATE", master.id)) === "OK";
     };
-    await this.#sim.until(`${entry.name} knows ${server.name}`, () => knows(entry, server), 60_000, 100);
     if (shard.length === 0) cluster.shards.push(shard);
     else await this.#sim.until(`${server.name} is a replica`, joinShard, 60_000, 100);
+    await server.must("CLUSTER", "SAVECONFIG");
     shard.push(server);
   }
 

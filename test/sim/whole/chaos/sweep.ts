@@ -22,13 +22,16 @@ for (let seed = first; seed < first + count; seed++) {
     failure = ((error as Error).cause as Error).message;
   }
   if (count === 1) console.log(sim.lines.join("\n"));
-  if (failure !== undefined) console.log(`seed ${seed} failed: ${count === 1 ? failure : failure.split("\n")[0]}`);
+  if (failure !== undefined)
+    console.log(`seed ${seed} failed: ${count === 1 ? failure : failure.split("\n")[0]}`);
   virtualMs += sim.nowMs;
   ({ digest } = sim);
 }
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 console.log(JSON.stringify(counts));
-console.log(`seeds ${first} to ${first + count - 1}: ${seconds(virtualMs)} simulated in ${seconds(performance.now())}`);
+console.log(
+  `seeds ${first} to ${first + count - 1}: ${seconds(virtualMs)} simulated in ${seconds(performance.now())}`,
+);
 console.log(`digest of the last run: ${digest.toString(16)}`);
 console.log(`${count - failed} passed, ${failed} failed`);
 process.exitCode = failed === 0 ? 0 : 1;

@@ -1,5 +1,6 @@
 // Tracks which shards are in sync. `cluster-write-acks 1` covers the loss of one process per shard, and a
-// failover counts as such a loss. A shard can afford the next loss once all its nodes have caught up.
+// failover counts as such a loss. A shard can afford the next loss once all its replicas have caught up
+// and its master has announced them.
 import type { Cluster, Shard } from "../cluster.ts";
 
 const CHECK_INTERVAL_MS = 150;
@@ -27,6 +28,12 @@ export class SyncMonitor {
         if (this.isInSync(shard)) continue;
         this.#syncedStates.delete(shard);
         if (shard.some(({ isRunning, process }) => !isRunning || process!.isPaused)) continue;
+        if (
+          shard.some(
+            (server) => !server.isMaster && server.directives["cluster-write-acks"] && !server.isAnnounced,
+          )
+        )
+          continue;
         if ((await cluster.replicationProblem(shard)) === undefined) this.#syncedStates.set(shard, state);
       }
       await cluster.sim.sleep(CHECK_INTERVAL_MS);
