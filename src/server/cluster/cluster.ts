@@ -6,7 +6,6 @@ import { FLAG_MYSELF, type LinkId, type NodeId } from "../../cluster/bus/message
 import { isBarredFromFailover, isMaster } from "../../cluster/node.ts";
 import { formatNodesConf, NodesConfError, parseNodesConf, type NodesConf } from "../../cluster/nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView } from "../../cluster/options.ts";
-import { dryRun } from "../../cluster/requests/dry-run.ts";
 import { saveFailedError, type Answer, type ClusterRequest } from "../../cluster/requests/request.ts";
 import { refusalText, routeBlocked, type BlockedRequest } from "../../cluster/route.ts";
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
@@ -209,9 +208,8 @@ export class Cluster implements ClusterApi {
     return error === undefined ? answer : saveFailedError(error);
   }
 
-  /** Warms up the code and the journal for requests that clients will have to wait for. */
-  rehearse(requests: readonly ClusterRequest[]): void {
-    dryRun(this.state, requests, nowMs());
+  /** Opens the journal of nodes.conf in advance, because clients wait during an ownership transfer. */
+  prepareSave(): void {
     try {
       this.#file.prepare();
     } catch (error) {

@@ -6,9 +6,8 @@
 //
 // Most frames are heartbeats (PING, PONG or MEET) in which nothing about the sender has changed except
 // perhaps its replication offset. These *brief* heartbeats contain no array. They consist of one byte below
-// 0x80 (the message type and header bits), the offset if it changed (7 bytes), and the gossip section. Brief
-// heartbeats are encoded and decoded by hand, because that is several times faster than the MessagePack
-// library.
+// 0x80 (the message type and header bits), the offset if it changed (7 bytes), and the gossip section. Every
+// release that offers compact frames sends brief heartbeats, so a node must always accept them.
 //
 // The library, msgpackr, can also decode maps, errors, regular expressions and its own "record" type, and it
 // generates code to decode records. A peer must not be able to trigger these features, so `isFlatArray`

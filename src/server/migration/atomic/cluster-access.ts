@@ -7,7 +7,7 @@ export interface ClusterAccess {
   readonly state: Readonly<ClusterState>;
   readonly isMaster: boolean;
   ask(request: ClusterRequest): Answer;
-  rehearse(requests: readonly ClusterRequest[]): void;
+  prepareSave(): void;
   ownershipOf(slot: number): SlotOwnership;
   noteImport(slot: number): void;
 }

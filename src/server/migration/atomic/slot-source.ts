@@ -173,7 +173,7 @@ export class SlotSource {
           if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
           this.parts.exportTracker.markLeaving(slots, target);
           this.#isAnnounced = true;
-          this.#dryRunTransfer();
+          this.cluster.prepareSave();
           break;
         case "hold":
           this.#pauseSlots(effect.epoch);
@@ -246,15 +246,6 @@ export class SlotSource {
       onWriteWaiting: () => this.#schedule(),
     });
     this.#schedule();
-  }
-
-  #dryRunTransfer(): void {
-    const { slots, target: node } = this.spec;
-    const epoch = this.cluster.state.currentEpoch + 1;
-    this.cluster.rehearse([
-      { type: "freezeSlots", slots, node, epoch },
-      { type: "giveSlots", slots, node, epoch },
-    ]);
   }
 
   #pauseSlots(epoch: number): void {

@@ -112,9 +112,7 @@ export class SlotTarget {
   #run(bytes: Uint8Array): void {
     if (this.machine.phase === "snapshot") {
       this.handleEvent({ type: "copied" });
-      const { slots, source } = this.spec;
-      const epoch = this.cluster.state.currentEpoch + 1;
-      this.cluster.rehearse([{ type: "takeSlots", slots, source, epoch }]);
+      this.cluster.prepareSave();
     }
     this.parts.importStaging.apply(this.client, bytes);
     // A real source never sends SELECT.
