@@ -61,7 +61,7 @@ export async function checkConfig(args: readonly string[]): Promise<CheckResult>
 async function checkProxy([name = "", ...rest]: readonly string[]): Promise<CheckResult> {
   if (rest.length > 0)
     return { report: "Flags are not allowed when checking a proxy configuration file.\n", isValid: false };
-  const { readSettingsFile } = await import("../config/proxy-file.ts");
+  const { readSettingsFile } = await import("../proxy/config/file.ts");
   try {
     const pools = readSettingsFile(toUnicode(name)).map((pool) => pool.name);
     return { report: `Pools: ${pools.join(", ")}\nThe proxy configuration is valid.\n`, isValid: true };

@@ -1,7 +1,13 @@
 // Opens the socket of an outbound client connection, over TCP or a Unix socket.
-import type { Address } from "../config/proxy-settings.ts";
 import { formatAddress } from "../io/serving/addresses.ts";
 import { connect, connectAt, type Connection } from "../io/sockets.ts";
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+  /** Path of a Unix socket. `host` and `port` are then unused. */
+  readonly path?: string;
+}
 
 /** Without TCP keepalive, a subscriber or blocked client would miss a reboot of the server's host. */
 const KEEP_ALIVE_S = 60;
@@ -14,3 +20,6 @@ export async function connectTo({ host, port, path }: Address, timeoutMs: number
 }
 
 export const addressText = ({ host, port, path }: Address): string => path ?? formatAddress(host, port);
+
+export const isSameAddress = (a: Address | undefined, b: Address): boolean =>
+  a?.host === b.host && a.port === b.port && a.path === b.path;

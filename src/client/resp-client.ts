@@ -1,7 +1,7 @@
 // The outbound RESP client: one connection to one server, with AUTH, timeouts and pipelining. Callbacks run
 // synchronously from socket events, in the fault domain that created the client. To reconnect, create a new
 // client. See command-link.ts for a promise interface.
-import type { Address } from "../config/proxy-settings.ts";
+import { connectTo, type Address } from "./address.ts";
 import { after, type Timer } from "../io/clock.ts";
 import { contained } from "../io/fault-domain.ts";
 import { reasonOf } from "../io/reason.ts";
@@ -9,7 +9,6 @@ import type { Connection } from "../io/sockets.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { NO_PASSWORD, ReplyError } from "../resp/errors.ts";
 import { ReplyReader } from "../resp/reply-reader.ts";
-import { connectTo } from "./address.ts";
 
 export interface Target extends Address {
   readonly username?: Part | undefined;

@@ -10,7 +10,7 @@ import { ReplyError, TOO_MANY_CLIENTS } from "../resp/errors.ts";
 import { Reply } from "../resp/reply.ts";
 import { formatAddress } from "../io/serving/addresses.ts";
 import { listenOnAll, listenOnPath } from "../io/serving/listen.ts";
-import type { ListenSettings, PoolSettings } from "../config/proxy-settings.ts";
+import type { ListenSettings, PoolSettings } from "./config/settings.ts";
 import type { Log } from "../io/serving/log.ts";
 import { ProxyClient } from "./client.ts";
 import { commandsWith, knownCommands, type ProxyCommands } from "./commands.ts";

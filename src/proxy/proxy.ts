@@ -2,7 +2,8 @@
 import { Sequence } from "../io/clock.ts";
 import type { Listener } from "../io/sockets.ts";
 import type { StatsTree } from "./stats-tree.ts";
-import { isSameAddress, type PoolSettings } from "../config/proxy-settings.ts";
+import type { PoolSettings } from "./config/settings.ts";
+import { isSameAddress } from "../client/address.ts";
 import type { Log } from "../io/serving/log.ts";
 import { listenTo, Pool } from "./pool.ts";
 

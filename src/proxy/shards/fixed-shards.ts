@@ -3,7 +3,7 @@ import { after, nowMs, type Timer } from "../../io/clock.ts";
 import { md5 } from "../../io/hash.ts";
 import { randomFraction } from "../../io/random.ts";
 import { Distribution } from "../routing/distribution.ts";
-import type { PoolSettings } from "../../config/proxy-settings.ts";
+import type { PoolSettings } from "../config/settings.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { ConnectionProfile } from "./link.ts";
 import { SentinelDiscovery } from "./sentinel-discovery.ts";

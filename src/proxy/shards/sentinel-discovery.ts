@@ -1,8 +1,8 @@
 // Finds the master of each shard through Sentinel: polls every sentinel, and subscribes to `+switch-master`
 // to learn of a failover immediately.
-import { addressText } from "../../client/address.ts";
 import { type ClientOptions, RespClient, type Target } from "../../client/resp-client.ts";
-import { type Address, isSameAddress, type PoolSettings } from "../../config/proxy-settings.ts";
+import type { PoolSettings } from "../config/settings.ts";
+import { addressText, type Address, isSameAddress } from "../../client/address.ts";
 import { every, monotonicMs, type Timer } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";

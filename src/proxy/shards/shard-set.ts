@@ -1,7 +1,7 @@
 // The shards of a pool and the mapping of keys to them. A key maps to a partition: a slot in a cluster,
 // otherwise a shard's index. A reload creates a new set, which each client adopts between transactions.
 import type { SlotHistory } from "../routing/slot-scan.ts";
-import type { PoolSettings } from "../../config/proxy-settings.ts";
+import type { PoolSettings } from "../config/settings.ts";
 import type { ConnectionProfile, Link } from "./link.ts";
 import type { Shard } from "./shard.ts";
 

@@ -1,7 +1,8 @@
 // One backend server of a pool: its address, connections and statistics.
 import { after } from "../../io/clock.ts";
 import type { StatsTree } from "../stats-tree.ts";
-import type { Address, PoolSettings, ShardSettings } from "../../config/proxy-settings.ts";
+import type { PoolSettings, ShardSettings } from "../config/settings.ts";
+import type { Address } from "../../client/address.ts";
 import type { Counts, Destination, ConnectionProfile } from "./link.ts";
 import { Link } from "./link.ts";
 

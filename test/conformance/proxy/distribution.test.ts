@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { Distribution, DISTRIBUTIONS } from "../../../src/proxy/routing/distribution.ts";
 import { HASH_NAMES } from "../../../src/proxy/routing/hashes.ts";
-import { readSettings } from "../../../src/config/proxy-settings.ts";
+import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { hasNutcracker, poolText, startNutcracker } from "../../support/nutcracker.ts";
 import { shardsOf, startShard } from "../../support/numbered-shards.ts";

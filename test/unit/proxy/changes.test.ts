@@ -1,7 +1,7 @@
 // Tests that configuration reloads and shard changes disturb the proxy's clients as little as possible.
 import type { Socket } from "bun";
 import { expect, test } from "bun:test";
-import { readSettings } from "../../../src/config/proxy-settings.ts";
+import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { Proxy } from "../../../src/proxy/proxy.ts";
 import { FixedShards } from "../../../src/proxy/shards/fixed-shards.ts";

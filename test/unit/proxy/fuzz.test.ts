@@ -2,7 +2,7 @@
 // a well-behaved client.
 import { expect, test } from "bun:test";
 import { Proxy } from "../../../src/proxy/proxy.ts";
-import { readSettings } from "../../../src/config/proxy-settings.ts";
+import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";

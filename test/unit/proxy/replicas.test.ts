@@ -1,6 +1,6 @@
 // Tests `read_from: replica`: the proxy falls back to the master if the replica cannot serve a read.
 import { expect, test } from "bun:test";
-import { readSettings } from "../../../src/config/proxy-settings.ts";
+import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { Proxy } from "../../../src/proxy/proxy.ts";
 import { fileScope } from "../../support/cleanup.ts";

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { blockMs } from "../../../src/io/clock.ts";
 import { encodeRequest } from "../../../src/resp/encode.ts";
-import { readSettings } from "../../../src/config/proxy-settings.ts";
+import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { FixedShards } from "../../../src/proxy/shards/fixed-shards.ts";
 import { fileScope } from "../../support/cleanup.ts";

@@ -1,6 +1,6 @@
 // Tests that a proxy in front of a cluster serves requests only once it has the slot map.
 import { expect, test } from "bun:test";
-import { readSettings } from "../../../src/config/proxy-settings.ts";
+import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { Proxy } from "../../../src/proxy/proxy.ts";
 import { fileScope } from "../../support/cleanup.ts";

@@ -1,6 +1,6 @@
 // Tests that a stopped pool closes its outbound connections and opens no new ones.
 import { expect, test } from "bun:test";
-import { readSettings } from "../../../src/config/proxy-settings.ts";
+import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { advance, restoreWallClock } from "../../../src/io/clock.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { Pool } from "../../../src/proxy/pool.ts";

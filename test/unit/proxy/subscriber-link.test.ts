@@ -1,6 +1,6 @@
 // Tests SubscriberLink, the proxy's Pub/Sub connection to a shard, when the shard's master changes.
 import { expect, test } from "bun:test";
-import { readSettings } from "../../../src/config/proxy-settings.ts";
+import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { SubscriberLink } from "../../../src/proxy/shards/subscriber-link.ts";
 import { Shard } from "../../../src/proxy/shards/shard.ts";
 import { fileScope } from "../../support/cleanup.ts";

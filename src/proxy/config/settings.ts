@@ -1,25 +1,19 @@
 // The proxy's configuration file: that of Twemproxy, and settings of our own. What is mistyped or missing stops the start, with
 // its line.
 import { isMap, isScalar, isSeq, LineCounter, type Pair, parseDocument, type Scalar } from "yaml";
-import { runtimeName } from "../io/runtime.ts";
+import { runtimeName } from "../../io/runtime.ts";
 import {
   DISTRIBUTIONS,
   MAX_TOTAL_WEIGHT,
   type WeightedShard,
   type DistributionOptions,
-} from "../proxy/routing/distribution.ts";
-import { HASH_NAMES } from "../proxy/routing/hashes.ts";
-import { fromUnicode } from "../resp/byte-text.ts";
-import { parseMemory } from "./kinds.ts";
-import { nearest } from "./nearest.ts";
-import { StartError } from "../io/serving/start-error.ts";
-
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-  /** Of a unix socket, which has no host and no port. */
-  readonly path?: string;
-}
+} from "../routing/distribution.ts";
+import { HASH_NAMES } from "../routing/hashes.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+import { parseMemory } from "../../config/kinds.ts";
+import { nearest } from "../../config/nearest.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { type Address, isSameAddress } from "../../client/address.ts";
 
 export interface ListenSettings extends Address {
   /** Permissions of the unix socket's file; 0 = those the system gives it. */
@@ -151,9 +145,6 @@ export function readSettings(text: string, file: string): readonly PoolSettings[
   }
   return pools;
 }
-
-export const isSameAddress = (a: Address | undefined, b: Address): boolean =>
-  a?.host === b.host && a.port === b.port && a.path === b.path;
 
 type Fail = (node: unknown, reason: string) => never;
 

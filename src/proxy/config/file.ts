@@ -1,10 +1,10 @@
 // Reads the proxy's YAML file from disk, with the same tolerance for encodings and line ends as redis.conf.
-import { readByteText } from "../io/disk.ts";
-import { toUnicode } from "../resp/byte-text.ts";
-import { decodeFile } from "./file-text.ts";
-import { describeInvisibleMargin, describeLookalike } from "./lookalikes.ts";
-import { type PoolSettings, readSettings } from "./proxy-settings.ts";
-import { StartError } from "../io/serving/start-error.ts";
+import { readByteText } from "../../io/disk.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
+import { decodeFile } from "../../config/file-text.ts";
+import { describeInvisibleMargin, describeLookalike } from "../../config/lookalikes.ts";
+import { type PoolSettings, readSettings } from "./settings.ts";
+import { StartError } from "../../io/serving/start-error.ts";
 
 const TRAILING_COMMENT = /(?:^|[ \t])#.*/s;
 

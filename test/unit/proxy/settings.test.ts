@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type PoolSettings, readSettings } from "../../../src/config/proxy-settings.ts";
+import { type PoolSettings, readSettings } from "../../../src/proxy/config/settings.ts";
 import { ROOT } from "../../support/servers.ts";
 
 const read = (text: string): readonly PoolSettings[] => readSettings(text, "proxy.yml");
