@@ -162,10 +162,9 @@ export class Operator {
       const master = shard.find(({ isMaster }) => isMaster);
       return master !== undefined && (await server.call("CLUSTER", "REPLICATE", master.id)) === "OK";
     };
-    if (shard.length === 0) cluster.shards.push(shard);
-    else await this.#sim.until(`${server.name} is a replica`, joinShard, 60_000, 100);
+    if (shard.length > 0) await this.#sim.until(`${server.name} is a replica`, joinShard, 60_000, 100);
     await server.must("CLUSTER", "SAVECONFIG");
-    shard.push(server);
+    if (shard.push(server) === 1) cluster.shards.push(shard);
   }
 
   /** Removes a replica, unless it is the last one of its shard. */
