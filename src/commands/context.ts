@@ -217,17 +217,17 @@ export interface ClusterApi {
    * is importing.
    */
   noteImport(slot: number): void;
-  /** Returns the number of bytes queued for sending on a cluster bus link. */
-  queuedBytes(link: LinkId): number;
-  /** Closes a cluster bus link, for DEBUG CLUSTERLINK. */
-  closeLink(link: LinkId): void;
+  readonly bus: {
+    queuedBytes(link: LinkId): number;
+    closeLink(link: LinkId): void;
+    /** The number of links that were closed because their send queue exceeded the limit. */
+    readonly linksOverLimit: number;
+  };
   /**
    * Drops all cluster bus messages of this type (Redis's numeric message type) from now on. An unknown type,
    * such as -1, turns the filter off.
    */
   dropMessages(type: number): void;
-  /** The number of links that were closed because their send queue exceeded the limit. */
-  readonly linksOverLimit: number;
 }
 
 /** The data for the ROLE reply. */

@@ -27,8 +27,8 @@ export function clusterOf(ctx: Context): ClusterApi {
 }
 
 export function info(ctx: Context, _args: Args, reply: Reply): void {
-  const { state, linksOverLimit } = clusterOf(ctx);
-  reply.verbatim("txt", describeInfo(state, linksOverLimit));
+  const { state, bus } = clusterOf(ctx);
+  reply.verbatim("txt", describeInfo(state, bus.linksOverLimit));
 }
 
 export function nodes(ctx: Context, _args: Args, reply: Reply): void {
@@ -166,7 +166,7 @@ export function links(ctx: Context, _args: Args, reply: Reply): void {
   const found = listLinks(cluster.state);
   reply.array(found.length);
   for (const { link, direction, node, createdAtMs } of found) {
-    const queued = cluster.queuedBytes(link);
+    const queued = cluster.bus.queuedBytes(link);
     reply.map(6);
     field("direction", direction, reply);
     field("node", node, reply);

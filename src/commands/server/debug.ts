@@ -110,7 +110,7 @@ function killLinks(ctx: Context, args: Args, reply: Reply): void {
   if (!["to", "from", "all"].includes(direction))
     throw new ReplyError(`ERR Unknown direction ${args.latin1(3)}`);
   for (const link of listLinks(cluster.state))
-    if (link.node === id && [link.direction, "all"].includes(direction)) cluster.closeLink(link.link);
+    if (link.node === id && [link.direction, "all"].includes(direction)) cluster.bus.closeLink(link.link);
   reply.ok();
 }
 

@@ -2,7 +2,7 @@
 import { createMachine, type ClusterMachine } from "../../cluster/machine.ts";
 import type { SubscriptionKey } from "../../cluster/bus/interest.ts";
 import { TYPES } from "../../cluster/bus/layout.ts";
-import { FLAG_MYSELF, type LinkId, type NodeId } from "../../cluster/bus/message.ts";
+import { FLAG_MYSELF, type NodeId } from "../../cluster/bus/message.ts";
 import { isBarredFromFailover, isMaster } from "../../cluster/node.ts";
 import { formatNodesConf, NodesConfError, parseNodesConf, type NodesConf } from "../../cluster/nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView } from "../../cluster/options.ts";
@@ -114,7 +114,9 @@ export class Cluster implements ClusterApi {
     const transport = new SignedTransport(sockets, signer);
     this.bus = new ClusterBus(this.#machine, transport, {
       save: (when) =>
-        when === "soon" ? this.#saveSoon() : this.#save(when === "briefly" && !this.#syncsEveryWrite),
+        when === "soon"
+          ? void (this.#isSaveDue = true)
+          : this.#save(when === "briefly" && !this.#syncsEveryWrite),
       execute: (effect) => parts.effects.execute(effect, this),
     });
     this.#busPort = new BusPort(this.bus, transport);
@@ -241,20 +243,8 @@ export class Cluster implements ClusterApi {
     this.bus.feed({ type: "imported", slots, facts: this.parts.effects.replicationFacts() });
   }
 
-  queuedBytes(link: LinkId): number {
-    return this.bus.queuedBytes(link);
-  }
-
-  closeLink(link: LinkId): void {
-    this.bus.closeLink(link);
-  }
-
   dropMessages(type: number): void {
     this.bus.droppedType = TYPES[type];
-  }
-
-  get linksOverLimit(): number {
-    return this.bus.linksOverLimit;
   }
 
   /** Called for the first local subscription to a channel or pattern. */
@@ -305,19 +295,13 @@ export class Cluster implements ClusterApi {
     return this.#isSaveDue ? this.#save(true) : undefined;
   }
 
-  /** With `appendfsync always`, a slot's state must survive a power failure like the keys that are written to it next. */
+  /** With `appendfsync always`, a slot's state must survive a power failure like its keys. */
   get #syncsEveryWrite(): boolean {
     const { config } = this.parts;
     return config.flag("appendonly") && config.value("appendfsync") === "always";
   }
 
-  #saveSoon(): undefined {
-    this.#isSaveDue = true;
-  }
-
-  /**
-   * Returns the reason if the save fails. The previous content then remains valid, and the save is retried.
-   */
+  /** Returns the reason for a failure. The previous content then stays valid, and the save is retried. */
   #save(isJournalOnly = false): string | undefined {
     this.#triedAtMs = monotonicMs();
     try {

@@ -57,7 +57,7 @@ export class SlotEffects {
     this.parts.pubsub.routesChanged();
   }
 
-  /** Hides the keys of lost slots, after a later effect has redirected the clients that wait for the slots. */
+  /** Hides the keys of lost slots, after a later effect has redirected the waiting clients. */
   onSlotsLost(slots: readonly number[], cluster: ClusterView): void {
     const hide = (): void => {
       if (!cluster.isMaster) return;

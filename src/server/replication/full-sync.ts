@@ -115,8 +115,7 @@ export class FullSync {
   }
 
   close(): void {
-    if (this.#startPin !== undefined) this.bytes.close(this.#startPin);
-    this.#startPin = undefined;
+    this.#releaseStart();
     this.#spool?.close();
     this.#spool = undefined;
   }
@@ -151,10 +150,7 @@ export class FullSync {
 
   /** Writes new data to the spool file, and releases the start of the RDB once the window has filled. */
   spoolProduced(): void {
-    if (this.#startPin !== undefined && this.bytes.end >= FULL_SYNC_WINDOW_BYTES) {
-      this.bytes.close(this.#startPin);
-      this.#startPin = undefined;
-    }
+    if (this.bytes.end >= FULL_SYNC_WINDOW_BYTES) this.#releaseStart();
     const { bytes } = this;
     if (this.#spool === undefined || this.#spooled === undefined) return;
     for (;;) {
@@ -163,6 +159,11 @@ export class FullSync {
       this.#spool.write(run);
       bytes.advance(this.#spooled, run.length);
     }
+  }
+
+  #releaseStart(): void {
+    if (this.#startPin !== undefined) this.bytes.close(this.#startPin);
+    this.#startPin = undefined;
   }
 
   #openEofMarkReader(): EofMarkReader {

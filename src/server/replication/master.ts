@@ -207,7 +207,6 @@ export class ReplicationMaster {
     this.progressed.emit();
   }
 
-  /** Sends pending RDB and backlog data to the replicas. */
   flush(): void {
     if (this.#isBudgetExhausted) return;
     for (const link of this.#links.values()) if (!this.#pump(link)) return;
@@ -276,7 +275,7 @@ export class ReplicationMaster {
     if (role.isReplica) return;
     this.acks.refresh();
     const hasReplicas = this.replicas.length > 0;
-    if (!hasReplicas) this.#pingedAtMs = now; // the first PING follows a whole period after a replica attaches
+    if (!hasReplicas) this.#pingedAtMs = now; // the first PING comes a whole period after an attach
     const pingEveryMs = config.number("repl-ping-replica-period") * 1000;
     if (hasReplicas && !pauses.areWritesPaused && now - this.#pingedAtMs >= pingEveryMs) {
       this.#pingedAtMs = now;
@@ -284,12 +283,8 @@ export class ReplicationMaster {
       this.flush();
     }
     const backlogTtlMs = config.number("repl-backlog-ttl") * 1000;
-    if (
-      !hasReplicas &&
-      backlog.window > 0 &&
-      backlogTtlMs > 0 &&
-      now - this.#lastReplicaAtMs > backlogTtlMs
-    ) {
+    const hasExpired = backlogTtlMs > 0 && now - this.#lastReplicaAtMs > backlogTtlMs;
+    if (!hasReplicas && backlog.window > 0 && hasExpired) {
       // Later writes are not in any backlog, so a returning replica must not resync partially.
       backlog.window = 0;
       state.renewHistory();
@@ -339,34 +334,30 @@ export class ReplicationMaster {
   /** Closes a replica that has timed out or exceeded its output buffer limit. */
   #check(link: ReplicaLink, now: number): void {
     const { config, backlog } = this.parts;
+    const timeoutMs = config.number("repl-timeout") * 1000;
     // A replica that is loading its RDB sends newlines instead of ACKs.
     const lastActivityAtMs = Math.max(link.ackAtMs, link.client.lastActiveAtMs);
     const expectsAcks = link.phase === "online" || (link.phase === "awaitingAck" && !link.rdbOnly);
-    if (expectsAcks && now - lastActivityAtMs > config.number("repl-timeout") * 1000) {
+    if (expectsAcks && now - lastActivityAtMs > timeoutMs) {
       return link.client.close(
         "Disconnecting timedout replica (streaming sync): nothing received within repl-timeout",
       );
     }
     const progressAtMs = link.checkProgress(now);
-    if (link.phase === "transferring" && now - progressAtMs > config.number("repl-timeout") * 1000) {
+    if (link.phase === "transferring" && now - progressAtMs > timeoutMs) {
       return link.client.close(
         "Disconnecting timedout replica (full sync): the RDB transfer made no progress within repl-timeout",
       );
     }
     const limit = config.value("client-output-buffer-limit").replica;
-    const waiting = link.lagBytes(backlog);
-    if (limit.hardBytes > 0 && waiting > limit.hardBytes)
-      return link.client.close(
-        "overcoming of output buffer limits (hard limit for replicas in client-output-buffer-limit)",
-      );
-    if (limit.softBytes === 0 || waiting <= limit.softBytes) {
-      link.overSoftSinceMs = 0;
-    } else if (link.overSoftSinceMs === 0) {
-      link.overSoftSinceMs = now;
-    } else if (now - link.overSoftSinceMs > limit.softSeconds * 1000) {
+    const close = (kind: string): void =>
       link.client.close(
-        "overcoming of output buffer limits (soft limit for replicas in client-output-buffer-limit)",
+        `overcoming of output buffer limits (${kind} limit for replicas in client-output-buffer-limit)`,
       );
-    }
+    const waiting = link.lagBytes(backlog);
+    if (limit.hardBytes > 0 && waiting > limit.hardBytes) return close("hard");
+    if (limit.softBytes === 0 || waiting <= limit.softBytes) link.overSoftSinceMs = 0;
+    else if (link.overSoftSinceMs === 0) link.overSoftSinceMs = now;
+    else if (now - link.overSoftSinceMs > limit.softSeconds * 1000) close("soft");
   }
 }

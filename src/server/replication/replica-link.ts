@@ -135,12 +135,8 @@ export class ReplicaLink implements ConnectedReplica {
     this.isStuck = nowMs - this.#progressAtMs > STUCK_MS;
     this.#sampleRate(nowMs, hasQueuedOutput);
     const waits = this.phase === "waiting" || this.#fullSync?.isWaiting === true;
-    if (
-      waits &&
-      !hasQueuedOutput &&
-      this.#buffered === undefined &&
-      nowMs - this.#keepaliveAtMs >= KEEPALIVE_INTERVAL_MS
-    ) {
+    const isDue = waits && nowMs - this.#keepaliveAtMs >= KEEPALIVE_INTERVAL_MS;
+    if (isDue && !hasQueuedOutput && this.#buffered === undefined) {
       this.#keepaliveAtMs = nowMs;
       this.send(LINE_BREAK);
     }

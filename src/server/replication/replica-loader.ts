@@ -122,7 +122,11 @@ export class ReplicaLoader {
     const spool = this.#spool;
     this.#aofBase?.write(bytes);
     this.#attempt(() => {
-      if (this.#buffered !== undefined) return this.#buffer(this.#buffered, bytes);
+      if (this.#buffered !== undefined) {
+        this.#buffered.push(bytes);
+        if ((this.#bufferedBytes += bytes.length) > MAX_BUFFERED_BYTES) this.#loadBuffered();
+        return;
+      }
       if (spool === undefined) return this.#feed(bytes);
       this.#checker.feed(bytes);
       spool.write(bytes);
@@ -177,12 +181,6 @@ export class ReplicaLoader {
     state.forgetHistory(true);
     master.dropReplicas("this node is loading a full sync from its own master");
     state.changed.emit();
-  }
-
-  #buffer(buffered: Uint8Array[], bytes: Uint8Array): void {
-    buffered.push(bytes);
-    this.#bufferedBytes += bytes.length;
-    if (this.#bufferedBytes > MAX_BUFFERED_BYTES) this.#loadBuffered();
   }
 
   #loadBuffered(): void {

@@ -140,7 +140,7 @@ export class ReplicationReplica {
     return role.isReplica && (!state.hasHistory || persistence.isLoading) ? 0 : backlog.end;
   }
 
-  /** Reads nothing from the master until `resumeInput`. Nothing is applied, loaded or acknowledged meanwhile. */
+  /** Until `resumeInput`, nothing from the master is read, applied, loaded or acknowledged. */
   pauseInput(): void {
     this.#isInputPaused = true;
     this.#connection?.pauseInput();

@@ -128,7 +128,7 @@ export class NodeReplication implements Replication {
     return { name: "master", offset: this.offset, replicas };
   }
 
-  /** Called when the data was deleted without a log record. This node's replicas then need a full sync too. */
+  /** Called when the data was deleted without a log record. The replicas then need a full sync too. */
   onDataDiscarded(): void {
     this.state.forgetHistory(this.parts.role.isReplica);
     this.master.dropReplicas("this node's data was flushed");
@@ -144,7 +144,6 @@ export class NodeReplication implements Replication {
     return isLinkDown ? "NOMASTERLINK Can't SYNC while not connected with my master" : undefined;
   }
 
-  /** The replication section of INFO. */
   fields(): readonly Field[] {
     const { backlog, config } = this.parts;
     return replicationFields(this.state, this.master, this.replica.machine, backlog, config);

@@ -82,7 +82,8 @@ const LABELLED_SECTIONS: Readonly<Record<string, (parts: SampleParts) => readonl
 
 export function collectSamples(parts: SampleParts): readonly Sample[] {
   const { cluster, info, master } = parts;
-  const clusterFields = cluster === undefined ? [] : clusterInfoFields(cluster.state, cluster.linksOverLimit);
+  const clusterFields =
+    cluster === undefined ? [] : clusterInfoFields(cluster.state, cluster.bus.linksOverLimit);
   const sections = info.read((name) => !(name in LABELLED_SECTIONS));
   const values: FieldValues = new Map([...sections.flatMap(([, fields]) => fields), ...clusterFields]);
   return [

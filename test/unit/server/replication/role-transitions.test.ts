@@ -1,0 +1,32 @@
+// Tests the order of the events of a role change, and the slot migration recovery that a promotion triggers.
+import { expect, test } from "bun:test";
+import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { startFakeMaster } from "../../../support/fakemaster.ts";
+import { bareNode, Peer } from "../../../support/node.ts";
+
+const scope = fileScope();
+
+test("each role change emits its events once and in order", async () => {
+  const { port } = await startFakeMaster(scope, () => {});
+  const node = bareNode(scope);
+  const { transitions } = node.replication;
+  const events: string[] = [];
+  transitions.demoting.on(() => events.push(`demoting ${node.log.role}`));
+  node.role.changed.on((isReplica) => events.push(`${isReplica ? "replica" : "master"} ${node.log.role}`));
+  transitions.promoted.on(() => events.push(`promoted ${node.log.role}`));
+  const peer = new Peer(node);
+  for (let i = 0; i < 2; i++) expect(peer.ask("REPLICAOF", "127.0.0.1", port)).toStartWith("+OK");
+  for (let i = 0; i < 2; i++) expect(peer.ask("REPLICAOF", "NO", "ONE")).toBe("+OK\r\n");
+  expect(events).toEqual(["demoting M", "replica S", "master M", "promoted M"]);
+});
+
+test("a node that is promoted without having had a master link deletes the keys of exported slots", () => {
+  const node = bareNode(scope);
+  new Peer(node).ask("SET", "key", "value");
+  node.exportTracker.onLeftRecord([node.keys.slotOf(Buffer.from("key"))]);
+  expect(node.keys.size(EXPORTED_DATABASE)).toBe(1);
+  node.replication.transitions.becomeMaster();
+  node.frame.run(() => node.slotDeletions.finish());
+  expect(node.keys.size(EXPORTED_DATABASE)).toBe(0);
+});
