@@ -164,8 +164,9 @@ export class Cluster implements ClusterApi {
     return this.isPossibleCandidate(id) && !isBarredFromFailover(this.state.nodes.get(id)!);
   }
 
-  get isOnDisk(): boolean {
-    return !this.#isSaveDue && this.#saveError === undefined;
+  syncToDisk(): boolean {
+    if (this.#saveError !== undefined) return false; // the tick retries
+    return (!this.#isSaveDue && !this.#file.isBehind) || this.#save() === undefined;
   }
 
   isPossibleCandidate(id: NodeId): boolean {

@@ -10,8 +10,8 @@ import { Emitter } from "../base/emitter.ts";
 export interface ClusterMembership {
   readonly id: NodeId;
   readonly state: Readonly<ClusterState>;
-  /** True if nodes.conf contains the current state. */
-  readonly isOnDisk: boolean;
+  /** Makes the current state survive a power failure. Returns false if nodes.conf cannot be saved. */
+  syncToDisk(): boolean;
   /** See ClusterState. */
   isPossibleCandidate(id: NodeId): boolean;
   /** Returns true if the node is a possible candidate and is not barred from failover. */

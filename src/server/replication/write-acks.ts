@@ -143,8 +143,9 @@ export class WriteAcks implements ReplyCondition {
     const replicas = this.master.eligibleReplicas;
     const inSyncReplicas = this.#writes.nextSet(this.#requiredAcks, replicas);
     const mayAnnounce = replicas.length > 0 && !pauses.areWritesPaused && !changes.isInsideUnit;
-    // Announce the in-sync replicas only after nodes.conf is saved: a restarted master needs the list.
-    if (inSyncReplicas !== undefined && mayAnnounce && state.cluster?.isOnDisk === true) {
+    // Announce the in-sync replicas only after nodes.conf is fsynced: a restarted master asks the replicas
+    // that it finds there.
+    if (inSyncReplicas !== undefined && mayAnnounce && state.cluster?.syncToDisk() === true) {
       this.master.propagateControl(["ECHO", formatInSyncReplicas(inSyncReplicas)]);
       this.#writes.onAnnounced(inSyncReplicas, replicas, backlog.end);
       this.master.flush();
