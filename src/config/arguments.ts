@@ -1,4 +1,4 @@
-// The command line as lines of configuration: `--port 8001` reads as `port "8001"` does in a file, after the file.
+// Converts command-line arguments to configuration lines: `--port 8001` means `port "8001"`.
 import { ENGINE_BUILDS, type EngineBuild } from "../engine/binary.ts";
 import { FatalConfigError, readLines, type Line } from "./lines.ts";
 import { quote, quoteIfNeeded, splitWords } from "../resp/words.ts";
@@ -6,16 +6,16 @@ import { quote, quoteIfNeeded, splitWords } from "../resp/words.ts";
 export interface Arguments {
   /** The configuration file to read first. */
   readonly file: string | undefined;
-  /** `-`: more configuration comes on standard input, after the file. */
+  /** True with `-`: read standard input after the file. */
   readonly stdin: boolean;
   readonly lines: readonly Line[];
-  /** `--sentinel`, wherever it stands: a sentinel is to run, not a server. */
+  /** True with `--sentinel`, in any position. */
   readonly isSentinel: boolean;
-  /** What `--engine` asks for, which is no directive: the build of the engine that runs. */
+  /** The engine build that `--engine` selects. This option is not a directive. */
   readonly engine: EngineBuild | undefined;
 }
 
-/** What stands for a word that no value follows. */
+/** The configuration line for each flag that may have no value. */
 const VALUELESS_FLAGS: ReadonlyMap<string, string> = new Map([
   ["--save", 'save ""'],
   ["--sentinel", "sentinel"],
@@ -25,11 +25,10 @@ const VALUELESS_FLAGS: ReadonlyMap<string, string> = new Map([
 const WITH_VALUE = /^--([\w-]+)=(.*)$/s;
 
 /**
- * Reads `[file] [-] [--directive value ...] ["--directive value"] [-]` as Redis 7.0 does. A word that begins with `--`
- * starts a directive, unless the one before has no value yet (`--requirepass --secret--`); `--save` and `--sentinel` may go
- * without. A word that starts a directive may hold values too, in the grammar of a file; every other word is one value as it
- * is.
- * Throws FatalConfigError.
+ * Parses `[file] [-] [--directive value ...] ["--directive value"] [-]` like Redis 7.0. An argument that
+ * starts with `--` starts a directive, unless the previous directive has no value yet (`--requirepass
+ * --secret--`). `--save` and `--sentinel` need no value. An argument that starts a directive may also contain
+ * values, in redis.conf syntax. Any other argument is one literal value. Throws FatalConfigError.
  */
 export function readArguments(args: readonly string[]): Arguments {
   const [first = "-"] = args;
@@ -58,7 +57,7 @@ export function readArguments(args: readonly string[]): Arguments {
   return { file, stdin, lines, isSentinel: args.includes("--sentinel"), engine };
 }
 
-/** True if one of `flags` is among the arguments, and not as the value of a directive: `--requirepass --help` has no flag. */
+/** True if one of `flags` is given, but not as a directive's value, as in `--requirepass --help`. */
 export function hasFlag(args: readonly string[], ...flags: readonly string[]): boolean {
   const wantsValue = (arg = ""): boolean => /^--[\w-]+$/.test(arg) && arg !== "--sentinel";
   return args.some((arg, i) => flags.includes(arg) && !wantsValue(args[i - 1]));
@@ -73,6 +72,6 @@ function buildOf(line: Line): EngineBuild {
   return build;
 }
 
-/** A line as the one word of a command line that says the same. */
+/** Converts a line to the equivalent command-line argument. */
 export const argumentOf = ({ words }: Line): string =>
   `--${(words.length === 1 ? [...words, ""] : words).map(quoteIfNeeded).join(" ")}`;

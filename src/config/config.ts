@@ -1,7 +1,5 @@
-// The configuration of one node: what every directive holds now. Readers ask by name with the type the table gives,
-// or watch a directive and keep the value themselves where a look-up per request would be too much.
-//
-// Names and values are bytes and kept as text with a character for each (resp/byte-text.ts): a password need not be UTF-8.
+// The current value of every directive of a node. Code on the hot path watches a directive and caches its
+// value. Names and values are byte strings (resp/byte-text.ts), because a password need not be UTF-8.
 import { BUS_OFFSET } from "../cluster/options.ts";
 import type { Configuration, ConfigPairs, ConfigSetError } from "../commands/administration.ts";
 import { Glob } from "../commands/glob.ts";
@@ -21,16 +19,16 @@ import { ConfigError, type Setting, listWords } from "./kinds.ts";
 import type { Line } from "./lines.ts";
 import { splitWords } from "../resp/words.ts";
 
-/** Told the new value after it was set. Throwing a ConfigError undoes the whole CONFIG SET. */
+/** Called after a change. Throwing a ConfigError rolls back the whole CONFIG SET. */
 type Watcher<V> = (value: V) => void;
 
-/** Why a CONFIG SET changes nothing. */
+/** The reason why a CONFIG SET is rejected. */
 class SetError extends Error {
   override readonly name = "SetError";
 
   constructor(
     readonly argument: string,
-    /** undefined = there is no such directive. */
+    /** Undefined for an unknown directive. */
     readonly reason: string | undefined,
   ) {
     super(reason ?? `unknown directive ${argument}`);
@@ -46,7 +44,9 @@ const SECRETS: ReadonlySet<Name | undefined> = new Set<Name>([
   "tls-client-key-file-pass",
 ]);
 
-/** At startup an empty value selects the default of these directives, as when a template's variable is unset. */
+/**
+ * At startup an empty value selects the default of these directives, as when a template's variable is unset.
+ */
 const EMPTY_MEANS_DEFAULT: ReadonlySet<Name> = new Set<Name>([
   "appenddirname",
   "appendfilename",
@@ -57,12 +57,10 @@ const EMPTY_MEANS_DEFAULT: ReadonlySet<Name> = new Set<Name>([
 
 export const ACKS_WITHOUT_CLUSTER = "cluster-write-acks requires cluster-enabled yes";
 
-/** Where sentinels listen unless told otherwise. */
 const SENTINEL_PORT = 26_379;
 
 const NAMES = Object.keys(DIRECTIVES) as Name[];
 const directiveOf = (name: Name): Directive => DIRECTIVES[name];
-/** What holds where nobody says otherwise: the same for all nodes of a process. */
 const DEFAULTS: ReadonlyMap<Name, Setting> = new Map(
   NAMES.map((name) => [name, directiveOf(name).kind.parse(directiveOf(name).initial)]),
 );
@@ -73,7 +71,7 @@ function defaultOf(name: Name): Setting {
   return setting;
 }
 
-/** One word of a file or the command line may hold all of a directive's, quotes included. */
+/** Splits a single argument that contains all the words of a directive, quotes included. */
 function splitSingleArgument(words: readonly string[]): readonly string[] {
   const [word] = words;
   if (word === undefined || word === "" || words.length > 1) return words;
@@ -83,13 +81,13 @@ function splitSingleArgument(words: readonly string[]): readonly string[] {
 }
 
 export class Config implements Configuration {
-  /** What somebody has set. */
+  /** Overrides of the defaults. */
   readonly #settings = new Map<Name, Setting>();
-  /** Directives a line of a file or the command line has set. */
+  /** Directives set by a file or the command line. */
   readonly #loaded = new Set<Name>();
   readonly #watchers = new Map<Name, Watcher<never>[]>();
   readonly #modeDefaults = new Map<Name, string>();
-  /** Directives that a line of an included file has set. */
+  /** Directives set by an included file. */
   readonly included = new Set<Name>();
   /** Lines of `rename-command`, for renamed-commands.ts. */
   readonly renames: Line[] = [];
@@ -98,9 +96,9 @@ export class Config implements Configuration {
   readonly #loadedPasswords: string[] = [];
 
   /**
-   * @param file absolute path of the configuration file, when the node was started with one
-   * @param sentinelLines in sentinel mode, where the lines that begin with `sentinel` are gathered
-   * @param program what the node was called by, where that is a program of Redis's: `./redis-server`
+   * @param file absolute path of the configuration file, if any
+   * @param sentinelLines in Sentinel mode, collects the `sentinel` lines
+   * @param program the Redis program name by which the node was started, if any: `./redis-server`
    */
   constructor(
     readonly file?: string,
@@ -117,7 +115,7 @@ export class Config implements Configuration {
     this.#setModeDefault("save", "");
   }
 
-  /** What holds where nobody says otherwise, and differs from `slotmesh server`. */
+  /** Sets a default that differs from the default of `slotmesh server`. */
   #setModeDefault(name: Name, ...words: readonly string[]): void {
     this.record(name, words);
     this.#modeDefaults.set(name, this.text(name));
@@ -149,7 +147,7 @@ export class Config implements Configuration {
     return this.#setting(name).text;
   }
 
-  /** The name of a file. */
+  /** Returns the value as a Unicode file path. */
   path(name: Name): string {
     return toUnicode(this.text(name));
   }
@@ -167,7 +165,7 @@ export class Config implements Configuration {
     this.#watchers.set(name, watchers);
   }
 
-  /** Sets a directive at start-up, from a line of a file or the command line. Throws ConfigError. */
+  /** Sets a directive at startup. Throws ConfigError. */
   load(name: Name, words: readonly string[]): void {
     const { kind, initial } = directiveOf(name);
     const replacesDefault = kind.replacesAtRunTime === true && !this.#loaded.has(name);
@@ -180,12 +178,12 @@ export class Config implements Configuration {
     if (name === "requirepass") this.#loadedPasswords.push(setting.text);
   }
 
-  /** Directives set to what has no effect here, and does no harm either. */
+  /** Returns the `ignored` directives that have a non-default value. */
   ignoredDirectives(): readonly Name[] {
     return NAMES.filter((name) => directiveOf(name).supported === "ignored" && !this.isDefault(name));
   }
 
-  /** For the log: what is said of them, or of those among them that CONFIG SET named. */
+  /** Returns a log warning per ignored directive. CONFIG SET passes `names` to limit the list. */
   ignoredDirectiveWarnings(names?: readonly string[]): readonly string[] {
     const requested = names?.map(findDirective);
     return this.ignoredDirectives()
@@ -196,7 +194,6 @@ export class Config implements Configuration {
       });
   }
 
-  /** For other nodes of the cluster. */
   get busPort(): number {
     return this.number("cluster-port") || this.number("port") + BUS_OFFSET;
   }
@@ -205,14 +202,16 @@ export class Config implements Configuration {
     return this.flag("cluster-enabled") && !this.#loaded.has("cluster-enabled");
   }
 
-  /** Called after the last line. A node that listens only on a unix socket cannot join a cluster: it runs standalone. */
+  /**
+   * Called after the last line. A node with only a Unix socket cannot join a cluster, so it is standalone.
+   */
   finishLoading(): void {
     const hasTcp = this.number("port") !== 0 && this.value("bind").length > 0;
     if (this.isClusterByDefault && !hasTcp && this.text("unixsocket") !== "")
       this.record("cluster-enabled", ["no"]);
   }
 
-  /** What the directives contradict each other in, if anything. For the end of start-up. */
+  /** Returns an error message if the directives conflict. Called at the end of startup. */
   conflict(): string | undefined {
     if (this.isSentinel && this.flag("cluster-enabled")) {
       return "a sentinel cannot run in cluster mode: set cluster-enabled no";
@@ -243,7 +242,7 @@ export class Config implements Configuration {
     return this.defaultUsers.map((user) => defaultUserConflict(user, settings)).find(Boolean);
   }
 
-  /** Spelling and text of every directive a pattern names; an exact name is echoed in the case it was asked in. */
+  /** CONFIG GET: returns the matching names and values. An exact name keeps the request's letter case. */
   get(patterns: readonly string[]): Map<string, string> {
     const found = new Map<string, string>();
     const seen = new Set<string>();
@@ -272,7 +271,7 @@ export class Config implements Configuration {
     return found;
   }
 
-  /** What the directive will hold once `set` has taken these pairs; what it holds now if it will refuse them. */
+  /** Returns the value after `set(pairs)`, or the current value if the pairs are invalid. */
   valueAfter<N extends Name>(name: N, pairs: ConfigPairs, isLocal = false): ValueOf<N> {
     try {
       const next = this.#resolveDirectives(pairs, isLocal).map((each) => ({
@@ -288,8 +287,8 @@ export class Config implements Configuration {
   }
 
   /**
-   * Sets all pairs or none; the first that cannot be set says why.
-   * @param isLocal whoever asks is on this machine
+   * CONFIG SET: sets all pairs or none, and returns the first error.
+   * @param isLocal true if the client is on this machine
    */
   set(pairs: ConfigPairs, isLocal = false): ConfigSetError | undefined {
     try {
@@ -327,39 +326,39 @@ export class Config implements Configuration {
     }
   }
 
-  /** The lines CONFIG REWRITE would write for a directive, its name included. */
+  /** Returns the directive's complete lines for CONFIG REWRITE. */
   lines(name: Name): readonly string[] {
-    if (name === "replicaof" && this.flag("cluster-enabled")) return []; // nodes.conf says whom it follows
+    if (name === "replicaof" && this.flag("cluster-enabled")) return []; // nodes.conf stores the master
     const { kind } = directiveOf(name);
     const lines = kind.lines(this.#setting(name)).map((line) => `${name} ${line}`);
-    // Or they would add to those of the included file.
+    // Reset the value first, or the lines would add to those of the included file.
     const isCumulative = kind.replacesAtRunTime === true && this.included.has(name) && this.text(name) !== "";
     return isCumulative ? [`${name} ""`, ...lines] : lines;
   }
 
-  /** Whether the value is what any node has that reads nothing of the directive, whatever it is called by. */
+  /** True if the value equals both the default of `slotmesh server` and the default of the current mode. */
   isDefault(name: Name): boolean {
     const text = this.text(name);
     return text === defaultOf(name).text && text === (this.#modeDefaults.get(name) ?? text);
   }
 
-  /** The master REPLICAOF or the cluster has this server follow; undefined = none. Watchers are not told. */
+  /** Records the master that REPLICAOF or the cluster has assigned, if any. Does not notify watchers. */
   recordMaster(master: { readonly host: string; readonly port: number } | undefined): void {
     const words = master === undefined ? ["no", "one"] : [fromUnicode(master.host), String(master.port)];
     this.record("replicaof", words);
   }
 
-  /** What the server itself found out about a file's name. Watchers are not told. */
+  /** Like `record`, for a Unicode file path. */
   recordPath(name: Name, path: string): void {
     this.record(name, [fromUnicode(path)]);
   }
 
-  /** What the server itself found out or had to change. Watchers are not told. */
+  /** Records a value that the server has determined itself. Does not notify watchers. */
   record(name: Name, words: readonly string[]): void {
     this.#settings.set(name, directiveOf(name).kind.parse(words));
   }
 
-  /** The directives of a CONFIG SET, each allowed to change at run time; the first that is not ends it. */
+  /** Resolves the names of a CONFIG SET. Throws SetError at the first that cannot be set at run time. */
   #resolveDirectives(pairs: ConfigPairs, isLocal: boolean): { name: Name; spelling: string; text: string }[] {
     const resolved: { name: Name; spelling: string; text: string }[] = [];
     const protectedAccess = this.value("enable-protected-configs");
@@ -406,12 +405,12 @@ export class Config implements Configuration {
   }
 }
 
-/** Of two texts that are alike the values may differ: `A` stands for all event classes, with or without `n`. */
+/** Equal texts may have different values: `A` is printed for all event classes, with or without `n`. */
 function isSame(a: Setting | undefined, b: Setting | undefined): boolean {
   return a?.text === b?.text && (typeof a?.value === "object" || a?.value === b?.value);
 }
 
-/** Directives nothing acts on keep their default; accepting another value would promise what does not happen. */
+/** An unsupported directive accepts only its default, because another value would silently have no effect. */
 function rejectUnsupported(name: Name, setting: Setting): void {
   if (directiveOf(name).supported !== false) return;
   const { text } = defaultOf(name);

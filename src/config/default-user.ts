@@ -1,12 +1,12 @@
-// The `user` directive. slotmesh has no ACL, but CONFIG REWRITE of Redis and Valkey always writes the default user.
-// A line is accepted only if ignoring it grants nothing that the line would deny.
+// The `user` directive. slotmesh has no ACL, but CONFIG REWRITE of Redis and Valkey always writes the default
+// user. A line is accepted only if ignoring it grants nothing that the line would deny.
 import { digest } from "../io/hash.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { FatalConfigError, type Line } from "./lines.ts";
 
 const UNSUPPORTED = "ACL users are not supported";
 
-/** What the default user needs in order to be unrestricted, each as the rule that grants it. */
+/** The ACL rules that an unrestricted default user must have. */
 type Permission = "on" | "~*" | "&*" | "+@all";
 
 const GRANTS: ReadonlyMap<string, Permission> = new Map([
@@ -28,7 +28,9 @@ const REVOKES: ReadonlyMap<string, Permission> = new Map([
   ["nocommands", "+@all"],
 ]);
 
-/** Rules that restrict nothing. slotmesh validates every RESTORE payload, and `alldbs` is Valkey's default. */
+/**
+ * Rules that restrict nothing. slotmesh validates every RESTORE payload, and `alldbs` is Valkey's default.
+ */
 const NEUTRAL: ReadonlySet<string> = new Set(["sanitize-payload", "skip-sanitize-payload", "alldbs"]);
 
 export interface DefaultUser {
@@ -82,14 +84,14 @@ export interface AccessSettings {
   readonly allowsChannelsByDefault: boolean;
 }
 
-/** Checks a `user` line against the complete configuration. Returns why the node must not start, or undefined. */
+/** Checks a `user` line against the final configuration. Returns an error message on conflict. */
 export function defaultUserConflict(user: DefaultUser, settings: AccessSettings): string | undefined {
   const { line, passwordHashes, usesDefaultChannels } = user;
   const subject = `${UNSUPPORTED}: the 'user default' line (${line.place ?? line.where})`;
   if (usesDefaultChannels && !settings.allowsChannelsByDefault)
     return `${subject} denies all Pub/Sub channels; add '&*' to allow them`;
   if (passwordHashes.size === 0) return undefined;
-  // A line that merely repeats a requirepass line is overridden together with it, but never by an empty password.
+  // A line that repeats a requirepass line is overridden with that line, but never by an empty password.
   const isRepetition = settings.loadedPasswords.some((each) => passwordHashes.has(passwordHash(each)));
   if (isRepetition && settings.password !== "") return undefined;
   return `${subject} requires a password that requirepass does not set; set it with requirepass and remove the line`;

@@ -1,5 +1,5 @@
-// What each directive does, in a few words; of those nothing acts on, why that is so. docs/configuration.md and
-// `slotmesh check-config` show it.
+// A short description of each directive, or the reason why it has no effect. docs/configuration.md and
+// `slotmesh check-config` show these texts.
 import type { Name } from "./directives.ts";
 
 const NO_TLS = "TLS is not supported";

@@ -1,8 +1,9 @@
-// The one table of configuration directives: name, kind, default, when it may change and whether it does anything. What it
-// does is in descriptions.ts, and both are in docs/configuration.md.
-// Start-up, CONFIG GET/SET/REWRITE and the typed accessors all derive from it. Defaults are Redis 7.0.15's but for:
-// `bind` (loopback, as in Redis's sample redis.conf; Redis's built-in default is all interfaces), `cluster-enabled` (this
-// is a cluster database), `activedefrag` (on) and `active-defrag-ignore-bytes` (lower, so that unused memory is freed).
+// The table of configuration directives. Startup, CONFIG GET, SET and REWRITE, the typed accessors and
+// docs/configuration.md derive from it. The descriptions are in descriptions.ts.
+//
+// The defaults are those of Redis 7.0.15, except for `bind` (loopback, as in Redis's sample redis.conf),
+// `cluster-enabled` (yes), `activedefrag` (yes) and `active-defrag-ignore-bytes` (lower, so that unused
+// memory is freed).
 import { MAX_SECRETS } from "../cluster/bus/signed/connection.ts";
 import { ADDRESS_LENGTH, hasAddressCharacters } from "../cluster/packet-validation.ts";
 import { MEMORY_CEILING } from "../engine/memory.ts";
@@ -27,19 +28,22 @@ import { validateTitleTemplate } from "./title.ts";
 
 export interface Directive<V = unknown> {
   readonly kind: Kind<V>;
-  /** The default as it would stand in a file, split into words. */
+  /** The default, as the words of a configuration line. */
   readonly initial: readonly string[];
   readonly alias?: string;
-  /** `protected`: at run time only where `enable-protected-configs` allows it. */
+  /** `protected`: can change at run time only if `enable-protected-configs` allows it. */
   readonly change: "runtime" | "start" | "protected";
-  /** Set at run time only when somebody watches it, since nothing reads it after the start. */
+  /** True if a change at run time requires a watcher, because no other code reads the value after startup. */
   readonly watched: boolean;
   /**
-   * False = known from Redis or Valkey, but nothing here acts on it: any value but the default is refused. `ignored` = nothing
-   * acts on it, and no client could tell: another value is accepted with a warning.
+   * False: a Redis or Valkey directive without effect here, which accepts only its default. `ignored`: also
+   * without effect, but clients cannot observe that, so another value only logs a warning.
    */
   readonly supported: boolean | "ignored";
-  /** What of it patterns of CONFIG GET do not find: Redis 7.0 hides it too, or it is younger and without effect. */
+  /**
+   * Hides the directive or its alias from CONFIG GET patterns: Redis 7.0 hides it too, or it is newer and has
+   * no effect.
+   */
   readonly hidden?: "row" | "alias";
 }
 
@@ -55,7 +59,7 @@ const UNSUPPORTED: Options = { supported: false };
 const UNSUPPORTED_START: Options = { supported: false, change: "start" };
 const IGNORED: Options = { supported: "ignored" };
 const IGNORED_START: Options = { supported: "ignored", change: "start" };
-/** Not every runtime can have the process called otherwise. */
+/** Some runtimes cannot set the process title. */
 const TITLE: Options = { supported: canSetProcessTitle ? true : "ignored" };
 const HIDDEN_UNSUPPORTED: Options = { supported: false, hidden: "row" };
 const HIDDEN_IGNORED: Options = { supported: "ignored", hidden: "row" };
@@ -83,9 +87,9 @@ const hostname = string((word) => {
 });
 
 /**
- * An address told to others, or a name that stands for one. It becomes a word of nodes.conf, of CLUSTER NODES or INFO,
- * where a comma, a space or a quote would be read as something else.
- * @param maxLength what the message that tells it has room for
+ * An announced IP address or hostname. It becomes a word in nodes.conf, CLUSTER NODES or INFO, so it must not
+ * contain a comma, a space or a quote.
+ * @param maxLength the size of the field in the message that carries the address
  */
 const announcedAddress = (maxLength: number) =>
   string((word) => {
@@ -107,7 +111,7 @@ const network = {
   bind: row(list(16, "Too many bind addresses specified."), ["127.0.0.1", "-::1"]),
   "bind-source-addr": emptyString(UNSUPPORTED),
   port: port(6379),
-  /** Ours: whoever asks there gets what INFO tells, for Prometheus; 0 = there is none. */
+  /** slotmesh only: serves INFO as Prometheus metrics. 0 = disabled. */
   "metrics-port": port(0),
   "tcp-backlog": count(511, 0, INT_MAX, START),
   "tcp-keepalive": count(300, 0, INT_MAX),
@@ -136,7 +140,7 @@ const general = {
   pidfile: row(fileName(), "", START),
   loglevel: row(choice("debug", "verbose", "notice", "warning"), "notice"),
   logfile: row(fileName(), "", START),
-  /** Valkey 8.1's, which has no json. */
+  /** From Valkey 8.1, which lacks `json`. */
   "log-format": row(choice("legacy", "logfmt", "json"), "legacy"),
   "hide-user-data-from-log": yes(HIDDEN_IGNORED),
   "syslog-enabled": no(UNSUPPORTED_START),
@@ -208,7 +212,7 @@ const keyspace = {
   "dynamic-hz": yes(IGNORED),
   activerehashing: yes(IGNORED),
   "active-expire-effort": count(1, 1, 10),
-  // What is big is given back by and by whatever these five and replica-lazy-flush say: either value is served.
+  // Large values are always freed incrementally, regardless of these five and `replica-lazy-flush`.
   "lazyfree-lazy-eviction": no(),
   "lazyfree-lazy-expire": no(),
   "lazyfree-lazy-server-del": no(),
@@ -234,7 +238,7 @@ const keyspace = {
   "stream-node-max-entries": count(100, 0, LONG_MAX),
   "zset-max-listpack-entries": count(128, 0, LONG_MAX, alias("zset-max-ziplist-entries")),
   "zset-max-listpack-value": row(memory(), "64", alias("zset-max-ziplist-value")),
-  /** Every payload is looked through to its last byte in any case. */
+  /** Payloads are always fully validated. */
   "sanitize-dump-payload": row(choice("no", "yes", "clients"), "no"),
 };
 
@@ -245,7 +249,7 @@ const monitoring = {
   "latency-tracking": yes(),
   "latency-tracking-info-percentiles": row(percentiles, ["50", "99", "99.9"]),
   "tracking-table-max-keys": count(1000000, 0, LONG_MAX),
-  /** Ours: what one interpreter may use. There is one for scripts and one for functions. */
+  /** slotmesh only: the limit per Lua interpreter. Scripts and functions have one interpreter each. */
   "lua-memory-limit": row(memory({ min: 4194304 }), "256mb"),
   "busy-reply-threshold": count(5000, 0, LONG_MAX, { alias: "lua-time-limit" }),
   "acl-pubsub-default": row(choice("allchannels", "resetchannels"), "resetchannels", IGNORED),
@@ -272,11 +276,11 @@ const replication = {
   "repl-backlog-ttl": count(3600, 0, LONG_MAX),
   "repl-disable-tcp-nodelay": no(IGNORED),
   "repl-diskless-sync": yes(IGNORED),
-  /** Redis waits 5 seconds for more replicas to share a copy; here they may still join one that has begun. */
+  /** Redis waits 5 seconds for more replicas. In slotmesh, a replica can join a running full sync. */
   "repl-diskless-sync-delay": count(0, 0, INT_MAX),
   "repl-diskless-sync-max-replicas": count(0, 0, INT_MAX),
   "dual-channel-replication-enabled": no(HIDDEN_IGNORED),
-  /** Whether a copy is left as the dump. It is loaded alike in any case. */
+  /** Decides only whether the received RDB is kept as the dump file. Loading is the same. */
   "repl-diskless-load": row(choice("disabled", "on-empty-db", "swapdb"), "disabled"),
   "min-replicas-to-write": count(0, 0, INT_MAX, alias("min-slaves-to-write")),
   "min-replicas-max-lag": count(10, 0, INT_MAX, alias("min-slaves-max-lag")),
@@ -285,7 +289,7 @@ const replication = {
 
 const cluster = {
   "cluster-enabled": yes(START),
-  /** Ours: a node that never met another and owns no slot serves every key by itself. */
+  /** slotmesh only: a node that has never met another node and owns no slot serves every key. */
   "cluster-solo": yes(),
   "cluster-config-file": row(fileName(), "nodes.conf", START),
   "cluster-node-timeout": count(15000, 0, LONG_MAX),
@@ -303,16 +307,18 @@ const cluster = {
   "cluster-allow-replica-migration": yes(),
   "cluster-require-full-coverage": yes(),
   "cluster-replica-validity-factor": count(10, 0, INT_MAX, alias("cluster-slave-validity-factor")),
-  /** Ours: a process that has died is replaced at once. */
+  /** slotmesh only: fails over immediately when a master's process has died. */
   "cluster-fast-fail": no(),
-  /** Ours: nodes speak to those alone that know it too; while it is being changed, it and the one before. */
+  /** slotmesh only: authenticates bus peers. During a rotation, lists the new and the old secret. */
   "cluster-bus-secret": row(
     list(MAX_SECRETS, "at most two secrets are allowed: the new one and the old one"),
     "",
   ),
-  /** Valkey 9's. */
+  /** From Valkey 9. */
   "auto-failover-on-shutdown": no(),
-  /** Ours: so many replicas have a write before it is answered, and none of those writes is lost at a failover. */
+  /**
+   * slotmesh only: replicas that must acknowledge a write before the reply, so that it survives a failover.
+   */
   "cluster-write-acks": count(0, 0, 100),
   "cluster-replica-no-failover": no(alias("cluster-slave-no-failover")),
   "cluster-allow-reads-when-down": no(),
@@ -322,7 +328,7 @@ const cluster = {
   "cluster-databases": count(1, 1, INT_MAX, { ...UNSUPPORTED_START, hidden: "row" }),
   "cluster-blacklist-ttl": count(60, 0, LONG_MAX, HIDDEN_IGNORED),
   "cluster-link-sendbuf-limit": row(memory({ max: 2n ** 64n - 1n }), "0"),
-  /** Valkey 9's. */
+  /** From Valkey 9. */
   "cluster-slot-migration-log-max-len": count(1000, 0, LONG_MAX),
 };
 
@@ -336,7 +342,6 @@ const persistence = {
   "rdb-key-save-delay": count(0, -INT_MAX - 1, INT_MAX, { hidden: "row" }),
   "key-load-delay": count(0, -INT_MAX - 1, INT_MAX, HIDDEN_UNSUPPORTED),
   "loading-process-events-interval-bytes": count(2097152, 1024, INT_MAX, HIDDEN_IGNORED),
-  /** On: the disk begins with a file while it is still being written. */
   "rdb-save-incremental-fsync": yes(),
   appendonly: no(),
   appendfilename: row(baseName("appendfilename"), "appendonly.aof", START),
@@ -386,7 +391,7 @@ export const DIRECTIVES = {
   ...tls,
 };
 
-/** All of them again, by what they are about. */
+/** The directives by topic. */
 export const GROUPS = {
   Connections: network,
   General: general,
@@ -399,12 +404,11 @@ export const GROUPS = {
 } satisfies Record<string, object>;
 
 export type Name = keyof typeof DIRECTIVES;
-/** What the directive of this name holds. */
 export type ValueOf<N extends Name> = (typeof DIRECTIVES)[N] extends Directive<infer V> ? V : never;
 /** Names whose value is a V: `NameOf<number>`, `NameOf<boolean>`. */
 export type NameOf<V> = { [N in Name]: [ValueOf<N>] extends [V] ? N : never }[Name];
 
-/** Words a configuration of Redis may hold that are no settings; each is refused for its own reason. */
+/** Redis keywords that are not settings, each with the reason why slotmesh rejects it. */
 export const REJECTED_DIRECTIVES: Readonly<Record<string, string>> = {
   loadmodule: "modules are not supported",
   "test-memory": "slotmesh has no memory test; use memtester or memtest86",
@@ -412,10 +416,10 @@ export const REJECTED_DIRECTIVES: Readonly<Record<string, string>> = {
     "slotmesh has no system checks: redis-server's checks concern fork(), which slotmesh does not use",
 };
 
-/** First words of lines that are obeyed and set nothing. */
+/** Supported keywords that are not settings. */
 export const OTHER_LINES: ReadonlySet<string> = new Set(["include", "rename-command"]);
 
-/** Names that once were directives: Redis 7.0 passes over a line of one with one value, whatever that is. */
+/** Former directives. Redis 7.0 ignores such a line if it has exactly one value. */
 export const OBSOLETE_DIRECTIVES: ReadonlySet<string> = new Set([
   "list-max-ziplist-entries",
   "list-max-ziplist-value",
@@ -429,8 +433,8 @@ const BY_SPELLING: ReadonlyMap<string, Name> = new Map(
   }),
 );
 
-/** The directive written as `word`, whatever its case, by its own name or its alias. */
+/** Looks up a directive by name or alias, ignoring case. */
 export const findDirective = (word: string): Name | undefined => BY_SPELLING.get(word.toLowerCase());
 
-/** Every spelling a directive can be written in. */
+/** Returns all names and aliases. */
 export const spellings = (): IterableIterator<string> => BY_SPELLING.keys();

@@ -7,7 +7,10 @@ import { splitWords } from "../resp/words.ts";
 /** UTF-8 byte order marks at the start of a line: concatenated files have them in the middle. */
 const BYTE_ORDER_MARKS = /(?<=^|\n)(?:\xef\xbb\xbf)+/g;
 
-/** UTF-16 starts with its byte order mark or, without one, with ASCII characters that alternate with NUL bytes. */
+/**
+ * UTF-16 starts with its byte order mark or, without one, with ASCII characters that alternate with NUL
+ * bytes.
+ */
 const UTF16_LE = /^(?:\xff\xfe|[^\0]\0[^\0]\0)/;
 const UTF16_BE = /^(?:\xfe\xff|\0[^\0]\0[^\0])/;
 

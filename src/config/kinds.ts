@@ -1,14 +1,14 @@
-// The kinds of values a directive can hold: how each is read from words, what is refused, how it prints.
-// Pure: a kind knows nothing of which directive uses it. Words and texts stand for bytes, see resp/byte-text.ts.
+// The value types of directives: how each is parsed, validated and printed. Words and texts are byte strings
+// (resp/byte-text.ts).
 import { isUnicode } from "../resp/byte-text.ts";
 import { quote, quoteIfNeeded, splitWords } from "../resp/words.ts";
 
-/** A refused value; the text says why and becomes the last part of CONFIG SET's error. */
+/** An invalid value. The message becomes the last part of the CONFIG SET error. */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
 }
 
-/** One value as read: what code uses, and the text CONFIG GET shows. */
+/** A parsed value, and its text for CONFIG GET. */
 export interface Setting<V = unknown> {
   readonly value: V;
   readonly text: string;
@@ -16,32 +16,32 @@ export interface Setting<V = unknown> {
 
 export interface Kind<V> {
   /**
-   * @param words the arguments after the directive's name, quotes already removed
-   * @param before what the directive held, for kinds whose lines add up. Throws ConfigError.
+   * Throws ConfigError.
+   * @param words the unquoted arguments after the directive's name
+   * @param before the previous setting, for types whose lines accumulate
    */
   parse(words: readonly string[], before?: Setting<V>): Setting<V>;
-  /** Takes several words; one that holds them all will do too. */
+  /** The words may also be given as one argument. */
   readonly takesMultipleWords?: true;
-  /** CONFIG SET, and the first line of a file, begin anew instead of adding to what was there; later lines add up. */
+  /** CONFIG SET and the first line of a file replace the value. Later lines add to it. */
   readonly replacesAtRunTime?: true;
-  /** The lines CONFIG REWRITE writes, without the directive's name. */
+  /** Returns the lines for CONFIG REWRITE, without the directive's name. */
   lines(setting: Setting<V>): readonly string[];
 }
 
 const INT64_MAX = 2n ** 63n - 1n;
 const UINT64_MAX = 2n ** 64n - 1n;
 export const INT_MAX = 2147483647;
-/** Largest count a 64-bit directive takes; kept as text, since a number stops being exact at 2^53. */
+/** Maximum of a 64-bit directive. Above 2^53, only the setting's text is exact. */
 export const LONG_MAX = INT64_MAX;
 
-/** The only word given; a directive of one value takes no more and no less. */
 function single(words: readonly string[]): string {
   const [word] = words;
   if (word === undefined || words.length > 1) throw new ConfigError("wrong number of arguments");
   return word;
 }
 
-/** The words of a directive that takes several, where one empty word stands for none. */
+/** Returns the words of a list. A single empty word means an empty list. */
 export function listWords(words: readonly string[]): readonly string[] {
   return words.length === 1 && words[0] === "" ? [] : words;
 }
@@ -58,9 +58,9 @@ export function flag(): Kind<boolean> {
 }
 
 export interface IntegerOptions {
-  /** Read and written in base 8, as file modes are. */
+  /** For file modes. */
   readonly octal?: boolean;
-  /** Values outside this narrower range are moved to its edge, silently, as Redis does for hz. */
+  /** Silently clamps valid values to this range, as Redis does for `hz`. */
   readonly clamp?: readonly [low: number, high: number];
 }
 
@@ -102,8 +102,8 @@ const UNITS: Record<string, bigint> = {
 };
 
 /**
- * Bytes from `64`, `1k` (1000), `1kb` (1024) and so on; undefined when it is no such thing. As Redis has it, no digits are 0,
- * and digits beyond 64 bits the most these hold.
+ * Parses a size such as `64`, `1k` (1000) or `1kb` (1024) into bytes. Returns undefined if it is invalid. As
+ * in Redis, missing digits mean 0, and the number saturates at 64 bits.
  */
 export function parseMemory(word: string): bigint | undefined {
   const match = /^([0-9]*)([a-z]*)$/.exec(word.toLowerCase());
@@ -117,11 +117,11 @@ export function parseMemory(word: string): bigint | undefined {
 export interface MemoryOptions {
   readonly min?: number;
   readonly max?: number | bigint;
-  /** Smaller values are raised to this, silently. */
+  /** Smaller values are silently raised to this value. */
   readonly atLeast?: number;
-  /** Said in place of the range when a value exceeds `max`. */
+  /** Replaces the range error for a value above `max`. */
   readonly tooLargeMessage?: string;
-  /** `5%` is allowed too, and held as -5. */
+  /** Also accepts a percentage. `5%` is stored as -5. */
   readonly percent?: boolean;
 }
 
@@ -150,7 +150,7 @@ export function memory(options: MemoryOptions = {}): Kind<number> {
   };
 }
 
-/** Bytes in the largest unit that leaves no rest, as CONFIG REWRITE writes them. */
+/** Formats a size in the largest unit that divides it, like CONFIG REWRITE. */
 function shortMemory(text: string): string {
   if (!/^[1-9][0-9]*$/.test(text)) return text;
   const bytes = BigInt(text);
@@ -175,7 +175,7 @@ export function choice<const W extends string>(...options: readonly W[]): Kind<W
   };
 }
 
-/** Several of a set of words, as in `shutdown-on-sigterm nosave now`; `validate` returns why some do not go together. */
+/** A set of keywords, such as `nosave now`. `validate` returns an error for an invalid combination. */
 export function choices<const W extends string>(
   options: readonly W[],
   validate: (words: readonly W[]) => string | undefined,
@@ -196,17 +196,17 @@ export function choices<const W extends string>(
   };
 }
 
-/** Any bytes but NUL, where Redis would end the value without a word; `validate` returns why others will not do. */
+/** Like `anyBytes`, but rejects NUL, at which Redis would silently truncate the value. */
 export function string(validate: (word: string) => string | undefined = () => undefined): Kind<string> {
   return anyBytes((word) => (word.includes("\0") ? "argument must not contain a NUL byte" : validate(word)));
 }
 
-/** The name of a file: the system's calls take text. */
+/** Requires UTF-8, because the runtime's file functions take strings. */
 export function fileName(validate: (word: string) => string | undefined = () => undefined): Kind<string> {
   return string((word) => (isUnicode(word) ? validate(word) : "a file name must be valid UTF-8"));
 }
 
-/** Any bytes; `validate` returns why they will not do. */
+/** `validate` returns an error message for an invalid value. */
 export function anyBytes(validate: (word: string) => string | undefined = () => undefined): Kind<string> {
   return {
     parse(words) {
@@ -219,7 +219,7 @@ export function anyBytes(validate: (word: string) => string | undefined = () => 
   };
 }
 
-/** A list of words, as `bind` takes. @param tooManyMessage said when there are more than `limit` */
+/** A list of at most `limit` words, as for `bind`. */
 export function list(limit: number, tooManyMessage: string): Kind<readonly string[]> {
   return {
     takesMultipleWords: true,
@@ -234,7 +234,8 @@ export function list(limit: number, tooManyMessage: string): Kind<readonly strin
 
 function listText(words: readonly string[]): string {
   const [only = "", another] = words;
-  // A directive's only argument is split into words again when it is read, so it may need a second pair of quotes.
+  // A directive's only argument is split into words again when it is read, so it may need a second pair of
+  // quotes.
   if (only !== "" && another === undefined && splitWords(only)?.[0] !== only) return quote(quote(only));
   return words.length === 0 ? '""' : words.map(quoteIfNeeded).join(" ");
 }

@@ -1,4 +1,4 @@
-// Lines of configuration: what stands in redis.conf, comes on standard input or is made of the command line.
+// Splits the text of redis.conf, standard input or the command line into configuration lines.
 import { toUnicode } from "../resp/byte-text.ts";
 import { splitWords } from "../resp/words.ts";
 import { fileLines } from "./file-text.ts";
@@ -6,28 +6,26 @@ import { describeInvisibleMargin, describeLookalike } from "./lookalikes.ts";
 
 /** One directive as written. */
 export interface Line {
-  /** As it stands there, for error messages. */
+  /** The original text, for error messages. */
   readonly text: string;
   readonly words: readonly string[];
-  /** Where it stands: `the configuration file ./redis.conf, at line 2` or `the command line`. */
+  /** The origin: `the configuration file ./redis.conf, at line 2` or `the command line`. */
   readonly where: string;
-  /** The same as editors read it, `redis.conf:2`; undefined = it comes from no file. */
+  /** The origin as `redis.conf:2`. Undefined if the line is not from a file. */
   readonly place?: string;
-  /** It stands in a file that another includes. */
   readonly isIncluded?: boolean;
 }
 
-/** Characters of a line an error message shows. */
 const MAX_SHOWN_CHARACTERS = 200;
 const MARGIN = " \t\r";
 
-/** The configuration cannot be read; the message is what the operator is told before the process stops. */
+/** An invalid configuration. The process prints the message and exits. */
 export class FatalConfigError extends Error {
   override readonly name = "FatalConfigError";
 
   constructor(
     message: string,
-    /** Why, without the line. */
+    /** The message without the quoted line. */
     readonly reason = message,
     readonly line?: Omit<Line, "words">,
   ) {
@@ -49,14 +47,14 @@ export class FatalConfigError extends Error {
   }
 }
 
-/** Told of what is wrong. A start ends at the first fault; whoever looks for all of them goes on. */
+/** Receives each error. Startup throws the first one; `check-config` collects them all. */
 export type ConfigErrorHandler = (error: FatalConfigError) => void;
 
 export const throwConfigError: ConfigErrorHandler = (error) => {
   throw error;
 };
 
-/** A line as a terminal may be given it: what would steer it is escaped, and it is no longer than needed to find it. */
+/** Truncates a line and escapes its control characters, for output to a terminal. */
 export function printable(text: string): string {
   const whole = toUnicode(text);
   const start = whole.length > MAX_SHOWN_CHARACTERS ? `${whole.slice(0, MAX_SHOWN_CHARACTERS)}...` : whole;
@@ -65,8 +63,8 @@ export function printable(text: string): string {
 }
 
 /**
- * Parses lines. Empty lines, comments and refused lines are left out.
- * @param locate where a line of this number stands
+ * Parses lines, and skips empty lines, comments and invalid lines.
+ * @param locate returns the origin of a line number
  */
 export function readLines(
   texts: readonly string[],
@@ -103,7 +101,6 @@ function trimmed(line: string): string {
   return line.slice(start, end);
 }
 
-/** The lines of a file of this name. */
 export function readFileLines(
   content: string,
   file: string,

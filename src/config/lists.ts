@@ -1,4 +1,4 @@
-// Directives whose value has a grammar of its own: save points, output limits, event classes and the like.
+// Value types with their own syntax: save points, output buffer limits, event classes and others.
 import { choices, ConfigError, type Kind, parseMemory, listWords, type Setting } from "./kinds.ts";
 
 export interface SavePoint {
@@ -6,7 +6,7 @@ export interface SavePoint {
   readonly changes: number;
 }
 
-/** `save 900 1 300 10`: pairs of seconds and changes; an empty argument for no snapshots. Lines add up. */
+/** `save 900 1 300 10`: pairs of seconds and changes. Lines accumulate. `""` disables snapshots. */
 export const savePoints: Kind<readonly SavePoint[]> = {
   takesMultipleWords: true,
   replacesAtRunTime: true,
@@ -29,9 +29,9 @@ export const savePoints: Kind<readonly SavePoint[]> = {
 };
 
 export interface OutputLimit {
-  /** Bytes; reaching it closes the client at once. 0 = none. */
+  /** A client that reaches this size is closed immediately. 0 = no limit. */
   readonly hardBytes: number;
-  /** Bytes; staying above it for `softSeconds` closes the client. 0 = none. */
+  /** A client that stays above this size for `softSeconds` is closed. 0 = no limit. */
   readonly softBytes: number;
   readonly softSeconds: number;
 }
@@ -41,7 +41,7 @@ export type OutputLimits = Readonly<Record<"normal" | "replica" | "pubsub", Outp
 const LIMIT_CLASSES = { normal: "normal", slave: "replica", replica: "replica", pubsub: "pubsub" } as const;
 const NO_LIMIT: OutputLimit = { hardBytes: 0, softBytes: 0, softSeconds: 0 };
 
-/** `client-output-buffer-limit class hard soft seconds ...`; a class not named keeps what it had. */
+/** `client-output-buffer-limit class hard soft seconds ...`. An omitted class keeps its limits. */
 export const outputLimits: Kind<OutputLimits> = {
   takesMultipleWords: true,
   parse(words, before) {
@@ -110,7 +110,7 @@ export const percentiles: Kind<readonly number[]> = {
   lines: (setting) => [setting.text === "" ? '""' : setting.text],
 };
 
-/** The event classes of `notify-keyspace-events`, in the order they print; `A` stands for those in ALL. */
+/** The event classes of `notify-keyspace-events` that `A` includes, in print order. */
 const ALL_EVENTS = "g$lshzxetd";
 const EVENT_CLASSES = `${ALL_EVENTS}nKEm`;
 
@@ -125,14 +125,14 @@ export const eventClasses: Kind<string> = {
       }
     }
     const value = [...EVENT_CLASSES].filter((char) => given.has(char)).join("");
-    // Beside `A`, Redis does not print `n` although it stays on.
+    // With `A`, Redis does not print `n`, although `n` stays enabled.
     const text = value.startsWith(ALL_EVENTS) ? value.replace(/^.*?d(n?)/, "A") : value;
     return { value, text };
   },
   lines: ({ text }) => [`"${text}"`],
 };
 
-/** What is counted by slot beside the number of keys; `yes` = all of it. */
+/** The optional per-slot statistics. `yes` enables all of them. */
 const SLOT_COUNTS = ["cpu", "net", "mem"] as const;
 export type SlotCount = (typeof SLOT_COUNTS)[number];
 const slotCountWords = choices(["no", "yes", ...SLOT_COUNTS], () => undefined);

@@ -1,5 +1,5 @@
-// Characters that text pasted from a web page or a word processor contains, and that an operator cannot tell from a
-// space, a quote, a hyphen or nothing at all. Error messages name them.
+// Detects characters that look like a space, a quote or a hyphen, or are invisible, so that error messages
+// can name them. Text pasted from a web page or a word processor often contains them.
 import { isUnicode, toUnicode } from "../resp/byte-text.ts";
 
 /** Unicode spaces other than U+0020, and format characters such as the zero-width space. */
@@ -18,20 +18,16 @@ const KINDS: readonly (readonly [pattern: RegExp, name: string, fix: string])[] 
   [/\p{Cf}/u, "an invisible character", "remove it"],
 ];
 
-/**
- * Names the first such character of a line, or returns undefined.
- * @param line a byte string
- */
+/** Describes the first lookalike character in a byte string, if any. */
 export const describeLookalike = (line: string): string | undefined => describe(decode(line), LOOKALIKE);
 
 /**
- * Names an invisible character at the start or end of an unquoted word, or returns undefined. It would silently become
- * part of a password or a file name.
- * @param line a byte string
+ * Describes an invisible character at the start or end of an unquoted word in a byte string, if any. The
+ * character would silently become part of a password or a file name.
  */
 export function describeInvisibleMargin(line: string): string | undefined {
   if (!/[\x80-\xff]/.test(line)) return undefined;
-  // In Latin-1 text, 0xA0 is a no-break space. In other bytes it is no character.
+  // 0xA0 is a no-break space in Latin-1, but may be part of another character in an unknown encoding.
   if (!isUnicode(line) && /[\x80-\x9f\xa1-\xff]/.test(line)) return undefined;
   const unquoted = decode(line).replace(QUOTED, (quoted) => "_".repeat(quoted.length));
   return describe(unquoted, AT_WORD_EDGE);

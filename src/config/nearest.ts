@@ -1,6 +1,6 @@
-// Which known word someone who mistyped one most likely meant.
+// Suggests a correction for a mistyped word.
 
-/** The fewest insertions, removals, replacements and swaps of neighbours that turn `a` into `b`. */
+/** Counts the insertions, deletions, substitutions and adjacent swaps that turn `a` into `b`. */
 export function editDistance(a: string, b: string): number {
   let before: number[] = [];
   let previous = Array.from({ length: b.length + 1 }, (_, i) => i);
@@ -24,13 +24,13 @@ export function editDistance(a: string, b: string): number {
   return previous[b.length] ?? 0;
 }
 
-/** The nearest of `known`, unless so much differs (over a third of the word) that a guess would mislead. */
+/** Returns the closest known word, or undefined if more than a third of the word differs. */
 export function nearest(word: string, known: Iterable<string>): string | undefined {
   const given = word.toLowerCase().replaceAll("_", "-");
   let best: string | undefined;
   let bestDistance = Math.floor(Math.max(given.length, 3) / 3) + 1;
   for (const candidate of known) {
-    if (Math.abs(candidate.length - given.length) >= bestDistance) continue; // so many at least
+    if (Math.abs(candidate.length - given.length) >= bestDistance) continue; // a lower bound of the distance
     const distance = editDistance(given, candidate);
     if (distance < bestDistance) {
       best = candidate;
@@ -40,7 +40,7 @@ export function nearest(word: string, known: Iterable<string>): string | undefin
   return best;
 }
 
-/** `: did you mean 'port'?`, to go behind what is said of an unknown word; empty where none of `known` is near. */
+/** Returns a suffix for an error message, such as `: did you mean 'port'?`, or "" if no word is close. */
 export function suggestion(word: string, known: Iterable<string>): string {
   const suggested = nearest(word, known);
   return suggested === undefined ? "" : `: did you mean '${suggested}'?`;

@@ -1,5 +1,4 @@
-// What the lines of a configuration do to a Config, and those of the files they include. Later lines override earlier
-// ones, and the command line comes after the file.
+// Applies configuration lines and included files to a Config. Later lines override earlier ones.
 import { absolute } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
 import { toUnicode } from "../resp/byte-text.ts";
@@ -24,23 +23,23 @@ import {
 import { describeLookalike } from "./lookalikes.ts";
 import { nearest } from "./nearest.ts";
 
-/** How `include` reaches other files. */
+/** File access for `include`. */
 export interface Files {
-  /** The file's bytes, a character for each. Throws an Error that says why it cannot. */
+  /** Returns the file as a byte string. Throws if it cannot be read. */
   read(path: string): string;
-  /** The files a pattern with `*`, `?` or `[` names, in order. */
+  /** Returns the sorted paths that match a glob pattern. */
   expand(pattern: string): readonly string[];
 }
 
-/** Told what becomes of each line. */
+/** Receives the outcome of each line. */
 export interface LineListener {
   readonly refuse: ConfigErrorHandler;
-  /** The line has been obeyed. @param name of the directive it sets, if it sets one */
+  /** @param name the directive that the line has set, if any */
   onApplied?(line: Line, name: Name | undefined): void;
   onIgnored?(line: Line, why: string): void;
 }
 
-const FAIL_FAST_READER: LineListener = { refuse: throwConfigError };
+const THROWING_LISTENER: LineListener = { refuse: throwConfigError };
 
 export const NOT_A_SENTINEL =
   "sentinel directive while not in sentinel mode: start a sentinel with 'slotmesh sentinel <file>'";
@@ -48,39 +47,39 @@ export const NOT_A_SENTINEL =
 const MAX_INCLUDE_DEPTH = 16;
 
 /**
- * Gives every line to `config`, included files' lines where they are included.
- * @param includeStack the files that include these lines, from the first on
+ * Applies the lines in order. An included file is applied at its `include` line.
+ * @param includeStack the enclosing included files, outermost first
  */
 export function applyLines(
   config: Config,
   lines: readonly Line[],
   files: Files,
-  reader = FAIL_FAST_READER,
+  listener = THROWING_LISTENER,
   includeStack: readonly string[] = [],
 ): void {
   for (const line of lines) {
     const [name = ""] = line.words;
     try {
-      if (name.toLowerCase() === "include") include(config, line, files, reader, includeStack);
-      else if (name.toLowerCase() === "user") declareUser(config, line, reader);
-      else applyLine(config, line, reader);
+      if (name.toLowerCase() === "include") include(config, line, files, listener, includeStack);
+      else if (name.toLowerCase() === "user") declareUser(config, line, listener);
+      else applyLine(config, line, listener);
     } catch (error) {
       if (!(error instanceof FatalConfigError)) throw error;
-      reader.refuse(error);
+      listener.refuse(error);
     }
   }
 }
 
-function applyLine(config: Config, line: Line, reader: LineListener): void {
+function applyLine(config: Config, line: Line, listener: LineListener): void {
   const [name = "", ...words] = line.words;
   const directive = findDirective(name);
-  const isRetired = OBSOLETE_DIRECTIVES.has(name.toLowerCase()) && words.length === 1;
+  const isObsolete = OBSOLETE_DIRECTIVES.has(name.toLowerCase()) && words.length === 1;
   if (name.toLowerCase() === "sentinel") addSentinelLine(config, line);
   else if (name.toLowerCase() === "rename-command" && words.length === 2) config.renames.push(line);
   else if (directive !== undefined) setDirective(config, line, directive);
-  else if (isRetired) return reader.onIgnored?.(line, "obsolete directive");
+  else if (isObsolete) return listener.onIgnored?.(line, "obsolete directive");
   else throw FatalConfigError.at(line, unknownReason(name, config.isSentinel));
-  reader.onApplied?.(line, directive);
+  listener.onApplied?.(line, directive);
 }
 
 function setDirective(config: Config, line: Line, name: Name): void {
@@ -91,12 +90,12 @@ function setDirective(config: Config, line: Line, name: Name): void {
     if (error instanceof ConfigError) throw FatalConfigError.at(line, error.message);
     throw error;
   }
-  // redis-server goes there at once: the next one is relative to it.
+  // redis-server changes directory immediately, so each `dir` is relative to the previous one.
   if (name === "dir" && before !== undefined) config.recordPath("dir", absolute(config.path("dir"), before));
   if (line.isIncluded === true) config.included.add(name);
 }
 
-/** The path of a file to include: behind `dir` it is relative to that. */
+/** After a `dir` line, an included path is relative to that directory. */
 function resolveIncludePath(config: Config, path: string): string {
   return config.isDefault("dir") ? path : absolute(path, config.path("dir"));
 }
@@ -107,17 +106,17 @@ function addSentinelLine({ sentinelLines }: Config, line: Line): void {
   sentinelLines.push(line);
 }
 
-function declareUser(config: Config, line: Line, reader: LineListener): void {
+function declareUser(config: Config, line: Line, listener: LineListener): void {
   config.defaultUsers.push(readDefaultUser(line));
   // The rules are left out of the report because they may contain a password.
-  reader.onIgnored?.({ ...line, text: "user default" }, "only requirepass controls access");
+  listener.onIgnored?.({ ...line, text: "user default" }, "only requirepass controls access");
 }
 
 function include(
   config: Config,
   line: Line,
   files: Files,
-  reader: LineListener,
+  listener: LineListener,
   includeStack: readonly string[],
 ): void {
   const [, word, ...rest] = line.words;
@@ -126,20 +125,19 @@ function include(
   for (const path of expandPath(resolveIncludePath(config, toUnicode(word)), files)) {
     if (includeStack.includes(path) || includeStack.length >= MAX_INCLUDE_DEPTH)
       throw refusal(`include cycle, or more than ${MAX_INCLUDE_DEPTH} levels of includes`);
-    const inner = readFileLines(readFile(files, path, refusal), path, reader.refuse, true);
-    applyLines(config, inner, files, reader, [...includeStack, path]);
+    const inner = readFileLines(readFile(files, path, refusal), path, listener.refuse, true);
+    applyLines(config, inner, files, listener, [...includeStack, path]);
   }
-  reader.onApplied?.(line, undefined);
+  listener.onApplied?.(line, undefined);
 }
 
 export const isPattern = (path: string): boolean => /[*?[]/.test(path);
 
-/** One file, or those a pattern names, if any. */
 export function expandPath(path: string, files: Files): readonly string[] {
   return isPattern(path) ? files.expand(path) : [path];
 }
 
-/** What the file holds; an unreadable one stops the start. */
+/** Throws FatalConfigError if the file cannot be read. */
 export function readFile(
   files: Files,
   path: string,
@@ -152,7 +150,7 @@ export function readFile(
   }
 }
 
-/** Why a first word is no directive, with the one that was probably meant. */
+/** Returns the error message for an unknown directive, with a suggested correction. */
 function unknownReason(name: string, isSentinel: boolean): string {
   const foreign = Object.hasOwn(REJECTED_DIRECTIVES, name.toLowerCase())
     ? REJECTED_DIRECTIVES[name.toLowerCase()]

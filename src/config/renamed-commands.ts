@@ -1,18 +1,17 @@
-// `rename-command GET fetch`: clients call a command by another name, or by none where that is "". Each line renames what
-// the lines before it have left.
+// Implements `rename-command GET fetch`. The new name "" disables the command. The lines apply in order.
 import { lowerAscii } from "../commands/ascii.ts";
 import type { CommandTable } from "../commands/table.ts";
 import { throwConfigError, FatalConfigError, type Line, type ConfigErrorHandler } from "./lines.ts";
 import { suggestion } from "./nearest.ts";
 
-/** The table with the commands as these lines name them; itself when there are none. */
+/** Returns a table with the renamed commands, or `table` itself if there are no lines. */
 export function renameCommands(
   table: CommandTable,
   lines: readonly Line[],
   refuse: ConfigErrorHandler = throwConfigError,
 ): CommandTable {
   if (lines.length === 0) return table;
-  /** By the name it is called by, a command's own name. */
+  /** Maps each command's current name to its original name. */
   const originalNames = new Map(table.commands.map(({ command: { name } }) => [name, name]));
   for (const line of lines) {
     const [, from = "", to = ""] = line.words.map(lowerAscii);

@@ -1,4 +1,4 @@
-// The configuration a node starts with: defaults, then the file, then standard input, then the command line.
+// Loads the startup configuration: defaults, then the file, standard input and the command line.
 import { absolute, readByteText, readStandardInput } from "../io/disk.ts";
 import { expand } from "../io/glob.ts";
 import { toUnicode } from "../resp/byte-text.ts";
@@ -12,41 +12,40 @@ export interface Sources extends Files {
   absolute(path: string): string;
 }
 
-/** The disk and standard input as they are. */
 export const SYSTEM_SOURCES: Sources = { read: readByteText, expand, readStandardInput, absolute };
 
 export type Mode = "server" | "sentinel";
 
 /**
- * @param args the words after `server` on the command line, as text that stands for bytes
- * @param reader told of each line; unless there is one, the first fault is thrown as a FatalConfigError
- * @param program what the node was called by, where that is a program of Redis's
+ * @param args the arguments after `server`, as byte strings
+ * @param listener receives each line's outcome. Default: throw the first FatalConfigError.
+ * @param program the Redis program name by which the node was started, if any
  */
 export function configure(
   args: readonly string[],
   sources: Sources = SYSTEM_SOURCES,
   mode: Mode = "server",
-  reader: LineListener = { refuse: throwConfigError },
+  listener: LineListener = { refuse: throwConfigError },
   program?: string,
 ): Config {
   const { file: name, stdin, isSentinel, lines } = readArguments(args);
   const file = name === undefined ? undefined : toUnicode(name);
-  // Of several files none is the one to be rewritten.
+  // With a glob pattern, CONFIG REWRITE has no file to write.
   const path = file === undefined || isPattern(file) ? undefined : sources.absolute(file);
   const config = new Config(path, isSentinel || mode === "sentinel" ? [] : undefined, program);
   const apply = (content: string, from: string): void =>
-    applyLines(config, readFileLines(content, from, reader.refuse), sources, reader);
+    applyLines(config, readFileLines(content, from, listener.refuse), sources, listener);
   for (const each of file === undefined ? [] : expandPath(file, sources))
     apply(readFile(sources, each), each);
   if (stdin) apply(sources.readStandardInput(), "(standard input)");
-  applyLines(config, lines, sources, reader);
+  applyLines(config, lines, sources, listener);
   config.finishLoading();
   const conflict = config.conflict();
-  if (conflict !== undefined) reader.refuse(new FatalConfigError(conflict));
+  if (conflict !== undefined) listener.refuse(new FatalConfigError(conflict));
   return config;
 }
 
-/** What stands on standard error when the start fails. */
+/** Formats a startup error for standard error. */
 export function describeFatal(error: FatalConfigError, version: string): string {
   return `*** FATAL CONFIG FILE ERROR (slotmesh ${version}) ***\n${error.message}`;
 }

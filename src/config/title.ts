@@ -1,4 +1,4 @@
-// What `ps` calls the process, as proc-title-template words it: "slotmesh 127.0.0.1:8001 [cluster]".
+// Formats the process title from `proc-title-template`, for example "slotmesh 127.0.0.1:8001 [cluster]".
 import type { Config } from "./config.ts";
 
 const VARIABLES = {
@@ -15,17 +15,16 @@ const PLACEHOLDERS = /\{(?:\{|([^}]*)\}?)/g;
 
 const isVariable = (name: string): name is keyof typeof VARIABLES => Object.hasOwn(VARIABLES, name);
 
-/** Why a template cannot be used, if it cannot. */
+/** Returns an error message if the template is invalid. */
 export function validateTitleTemplate(template: string): string | undefined {
   const isKnown = ([mark, name = ""]: RegExpExecArray): boolean =>
     mark === "{{" || (mark.endsWith("}") && isVariable(name));
-  const isBlank = template.replaceAll(/\{(title|unixsocket)\}/g, "").trim() === ""; // as redis-server finds it
+  const isBlank = template.replaceAll(/\{(title|unixsocket)\}/g, "").trim() === ""; // the same test as in redis-server
   return !isBlank && [...template.matchAll(PLACEHOLDERS)].every(isKnown)
     ? undefined
     : "template format is invalid or contains unknown variables";
 }
 
-/** The title of a process that runs a node with this configuration. */
 export function titleOf(config: Config): string {
   const fill = (_: string, name?: string): string =>
     name !== undefined && isVariable(name) ? VARIABLES[name](config) : "{";

@@ -1,4 +1,4 @@
+// The version of slotmesh, from package.json.
 import manifest from "../../package.json" with { type: "json" };
 
-/** The version of slotmesh. */
 export const VERSION: string = manifest.version;

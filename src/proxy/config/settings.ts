@@ -1,5 +1,5 @@
-// The proxy's configuration file: that of Twemproxy, and settings of our own. What is mistyped or missing stops the start, with
-// its line.
+// Parses the proxy's YAML file: Twemproxy's format with additional settings. An invalid or missing setting
+// stops startup with an error that names its line.
 import { isMap, isScalar, isSeq, LineCounter, type Pair, parseDocument, type Scalar } from "yaml";
 import { runtimeName } from "../../io/runtime.ts";
 import {
@@ -16,16 +16,16 @@ import { StartError } from "../../io/serving/start-error.ts";
 import { type Address, isSameAddress } from "../../client/address.ts";
 
 export interface ListenSettings extends Address {
-  /** Permissions of the unix socket's file; 0 = those the system gives it. */
+  /** Permissions of the Unix socket file. 0 = the system's default. */
   readonly mode: number;
-  /** So many connections may wait to be accepted. */
+  /** Length of the accept queue. */
   readonly backlog: number;
   /** Other processes may listen on the same port. */
   readonly isShared: boolean;
 }
 
 export interface ShardSettings extends WeightedShard {
-  /** Undefined = sentinels tell. */
+  /** Undefined if Sentinel supplies the address. */
   readonly address: Address | undefined;
 }
 
@@ -34,34 +34,34 @@ export interface PoolSettings {
   readonly listen: ListenSettings;
   readonly spread: DistributionOptions;
   readonly shards: readonly ShardSettings[];
-  /** Those that watch the shards' masters; none = the addresses stay. */
+  /** The sentinels that monitor the shards' masters. Empty = fixed addresses. */
   readonly sentinels: readonly Address[];
-  /** What is said to the sentinels; an empty password = nothing, an empty name = that of the default user. */
+  /** Credentials for the sentinels. An empty password skips AUTH; an empty user is the default user. */
   readonly sentinelUser: string;
   readonly sentinelPassword: string;
-  /** Some nodes of a cluster, which know all others; none = the shards are independent. */
+  /** Seed nodes of a cluster. Empty = independent shards. */
   readonly cluster: readonly Address[];
-  /** Who answers what changes nothing: of a cluster, its replicas may. */
+  /** The cluster nodes that serve read-only commands. */
   readonly readFrom: (typeof READERS)[number];
-  /** What clients must say, and what is said to the shards; empty = nothing. */
+  /** The password that clients must send, and that the proxy sends to the shards. Empty = none. */
   readonly password: string;
   readonly database: number;
   /** Processes that share the port. */
   readonly workerCount: number;
   /** 0 = no statistics. */
   readonly statsPort: number;
-  /** Clients at a time, in each process; 0 = as many as there are open files. */
+  /** Limit per process. 0 = limited only by open files. */
   readonly maxClients: number;
-  /** Bytes of answers a client may leave unread; one answer may be longer. */
+  /** Limit on a client's unread replies. A single reply may exceed it. */
   readonly outputLimitBytes: number;
-  /** How long a shard may take to answer, milliseconds; 0 = as long as it likes. */
+  /** Reply timeout of a shard. 0 = none. */
   readonly timeoutMs: number;
   readonly preconnects: boolean;
-  /** Whether the system asks after clients that are silent for long. */
+  /** Enables TCP keepalive for clients. */
   readonly keepsAlive: boolean;
   /** Connections to each shard that clients share. */
   readonly connectionCount: number;
-  /** A shard that fails again and again is left out for a while, its keys go to others. */
+  /** Temporarily ejects a shard that fails repeatedly. Its keys go to the other shards. */
   readonly ejectsShards: boolean;
   readonly failureLimit: number;
   readonly retryAfterMs: number;
@@ -69,7 +69,7 @@ export interface PoolSettings {
   readonly fansOut: boolean;
 }
 
-/** Ketama's first users had this port everywhere, and left it out of the name. */
+/** Ketama omits this port from a server's name. */
 const MEMCACHED_PORT = 11_211;
 
 const MIN_OUTPUT_LIMIT_BYTES = 1_048_576;
@@ -105,7 +105,7 @@ const READERS = ["master", "replica", "any"] as const;
 const LISTS = ["servers", "sentinels", "cluster"] as const;
 const KNOWN = ["listen", ...LISTS, ...Object.keys(DEFAULTS)];
 
-/** They would have no effect. */
+/** A pool rejects the settings that have no effect in its mode. */
 const CLUSTER_ONLY_SETTINGS = ["read_from"] as const;
 const NON_CLUSTER_SETTINGS = [
   "servers",
@@ -118,7 +118,7 @@ const NON_CLUSTER_SETTINGS = [
 
 type Values = { -readonly [Name in keyof typeof DEFAULTS]: string | number | boolean };
 
-/** Throws a StartError that names the line. @param file its name, for that */
+/** Throws a StartError that names `file` and the line. */
 export function readSettings(text: string, file: string): readonly PoolSettings[] {
   const lines = new LineCounter();
   const document = parseDocument(text.replace(/\r(?!\n)/g, "\n"), {
@@ -223,7 +223,7 @@ class PoolReader {
       keepsAlive: this.#flag("tcpkeepalive"),
       connectionCount: this.#number("server_connections", 1),
       ejectsShards: this.#flag("auto_eject_hosts"),
-      failureLimit: Math.max(1, this.#number("server_failure_limit")), // 0 leaves a shard out as soon as 1 does
+      failureLimit: Math.max(1, this.#number("server_failure_limit")), // 0 acts like 1
       retryAfterMs: this.#number("server_retry_timeout"),
       fansOut: this.#flag("fan_out"),
     };
@@ -314,7 +314,7 @@ class PoolReader {
     const isShared = this.#flag("reuseport");
     if (isShared && runtimeName !== "Bun") this.#refuse("reuseport", "'reuseport' requires Bun");
     const options = {
-      backlog: Math.max(1, this.#number("backlog")), // of 0 the system makes 1, and some runtimes make 511
+      backlog: Math.max(1, this.#number("backlog")), // the kernel treats 0 as 1, but some runtimes use 511
       isShared: isShared || Number(this.#values.workers) > 1,
     };
     const text = textOf(node);
@@ -350,7 +350,7 @@ class PoolReader {
     return shards;
   }
 
-  /** `host:port:weight name` or `/path:weight name`, the name may be missing. */
+  /** Parses `host:port:weight name` or `/path:weight name`. The name is optional. */
   #shard(text: string, node: unknown): ShardSettings {
     if (text.startsWith("/")) return this.#unixShard(text, node);
     const [, hostPort = "", weight = "", name] = /^(\S+:\d+):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
@@ -363,7 +363,7 @@ class PoolReader {
   #unixShard(text: string, node: unknown): ShardSettings {
     const [, path = "", weight = "", name] = /^(\/.*?):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
     if (path === "") this.fail(node, `'${text}' must be '/path:weight name' (the name is optional)`);
-    // Twemproxy leaves out the port alone, and not the colon before it.
+    // Twemproxy omits the port from the default name, but keeps the colon.
     return {
       name: name ?? `${path}:`,
       weight: this.#weight(weight, node),
@@ -371,7 +371,7 @@ class PoolReader {
     };
   }
 
-  /** `master:weight name`: what sentinels call the master; weight and name may be missing. */
+  /** Parses `master:weight`, where `master` is the name known to Sentinel. The weight is optional. */
   #sentinelShard(text: string, node: unknown): ShardSettings {
     const [, master = "", weight = "1"] = /^([^\s:]+)(?::(\d+))?$/.exec(text) ?? [];
     if (master === "")
