@@ -41,8 +41,9 @@ let known: readonly string[] = [];
  * node.
  */
 export function deprioritizeJitThreads(): void {
-  if (libc === undefined || calls === undefined || monotonicMs() - scannedAtMs < SCAN_INTERVAL_MS) return;
-  scannedAtMs = monotonicMs();
+  const nowMs = monotonicMs();
+  if (libc === undefined || calls === undefined || nowMs - scannedAtMs < SCAN_INTERVAL_MS) return;
+  scannedAtMs = nowMs;
   try {
     const threads = readdirSync(THREADS);
     for (const thread of threads) if (!known.includes(thread) && isCompiler(thread)) lowerPriority(thread);

@@ -43,6 +43,8 @@ export class Process {
   readingMs = READING_MS;
   /** Extra time that each event-loop iteration takes. */
   lagMs = 0;
+  /** Number of background disk operations, such as fsyncs, whose completion the process has not seen yet. */
+  pendingDiskOperations = 0;
   readonly #batch = new WriteBatch();
   #events: (() => void)[] = [];
   #immediates: (() => void)[] = [];

@@ -65,7 +65,12 @@ export class Simulation {
       nowMs: () => START_AT_MS + this.nowMs,
       schedule: (root, delayMs, run) => {
         const process = this.processes.get(root) ?? this.driver;
-        scheduler.at(this.nowMs + delayMs, () => process.post(run));
+        process.pendingDiskOperations++;
+        const complete = (): void => {
+          process.pendingDiskOperations--;
+          run();
+        };
+        scheduler.at(this.nowMs + delayMs, () => process.post(complete));
       },
       block: (ms) => void (scheduler.current!.localMs += ms),
       currentRoot: () => rootOf(scheduler.current!.host),

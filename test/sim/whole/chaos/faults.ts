@@ -178,6 +178,8 @@ export class Faults {
 
   #mayLose(server: Server): boolean {
     const shard = this.cluster.shardOf(server);
+    if (this.profile.crashes === "idleDisk")
+      return server.process!.pendingDiskOperations === 0 && !this.#badDisks.has(server);
     if (this.profile.crashes !== "onePerShard") return this.profile.crashes === "any";
     return this.monitor.isInSync(shard) && !shard.some((member) => this.#badDisks.has(member));
   }

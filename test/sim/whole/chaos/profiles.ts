@@ -10,10 +10,10 @@ export interface Profile {
   readonly isDurable: boolean;
   /**
    * Which nodes may crash. `any`: any number at any time. `onePerShard`: one node of a shard, and only while
-   * the other nodes of that shard are in sync. `none` also rules out every other fault that can cause an
+   * the other nodes of that shard are in sync. `idleDisk`: a node whose disk is healthy and not syncing. `none` also rules out every other fault that can cause an
    * automatic failover.
    */
-  readonly crashes: "any" | "onePerShard" | "none";
+  readonly crashes: "any" | "onePerShard" | "idleDisk" | "none";
   /** True if a crash may take the machine with it, and not only the process. */
   readonly losesPower: boolean;
   /** True if all machines of a shard, or of the cluster, may lose power at once. */
@@ -76,6 +76,7 @@ const always = (): Variant => ({
 const everysec = (): Variant => ({
   ...always(),
   directives: { appendonly: "yes", appendfsync: "everysec" },
+  crashes: "idleDisk",
   losesPower: false,
   hasBlackouts: false,
 });

@@ -1,0 +1,66 @@
+// The checker must report each kind of broken promise, and nothing in a correct history.
+import { expect, test } from "bun:test";
+import { check } from "./checker.ts";
+import { type FinalState, TagHistory, valueOf, type Write } from "./history.ts";
+
+const acknowledged = (id: number, result = 0): Write => ({ id, outcome: "acknowledged", result });
+const keys = (...ids: number[]) => new Map(ids.map((id) => [id, { value: valueOf(id), ttlMs: -1 }]));
+
+function sampleHistory(): TagHistory {
+  const history = new TagHistory("t", 1);
+  history.appends.push(acknowledged(1, 1), { id: 2, outcome: "unknown" }, { id: 3, outcome: "rejected" });
+  history.reads.push([1, 2]);
+  history.increments.push(acknowledged(4, 1), { id: 5, outcome: "unknown" });
+  history.keys.set(6, { set: acknowledged(6), ttlMs: undefined });
+  history.keys.set(7, { set: acknowledged(7), ttlMs: undefined, deletion: acknowledged(8) });
+  history.keys.set(9, { set: acknowledged(9), ttlMs: 100 });
+  history.transfers.push(acknowledged(10, 1));
+  history.pushes.push(acknowledged(11), acknowledged(12));
+  history.pops.push(acknowledged(13, 11));
+  return history;
+}
+
+const CORRECT: FinalState = {
+  list: [1, 2],
+  counter: 2,
+  keys: keys(6),
+  from: -1,
+  to: 1,
+  ledger: [10],
+  queue: [12],
+};
+
+const ALWAYS_WRONG: [Partial<FinalState>, string][] = [
+  [{ list: [1, 2, 2] }, "element 2 of the list is duplicated"],
+  [{ list: [1, 2, 3] }, "element 3 of the list is duplicated or was never written"],
+  [{ counter: 3 }, "the counter is 3 after at most 2 increments"],
+  [{ keys: keys(6, 99) }, "key 99 exists but was never written"],
+  [{ keys: keys(6, 9) }, "key 9 has not expired"],
+  [{ keys: new Map([[6, { value: "x", ttlMs: -1 }]]) }, "key 6 has a value that was never written"],
+  [{ keys: new Map([[6, { value: valueOf(6), ttlMs: 5 }]]) }, "key 6 has a wrong TTL"],
+  [{ from: -2 }, "a transfer is partial"],
+];
+
+const LOSSES: [Partial<FinalState>, string][] = [
+  [{ list: [2] }, "append 1 was acknowledged at position 1 and is lost"],
+  [{ list: [1] }, "a read of 2 elements is lost"],
+  [{ counter: 0 }, "an acknowledged increment is lost"],
+  [{ keys: keys() }, "key 6 is lost"],
+  [{ keys: keys(6, 7) }, "deleted key 7 is back"],
+  [{ from: 0, to: 0, ledger: [] }, "transfer 10 was acknowledged at position 1 and is lost"],
+  [{ queue: [11, 12] }, "a popped element came back"],
+  [{ queue: [] }, "pushed elements are lost: 12"],
+];
+
+test("a correct history has no problems", () => {
+  expect(check(sampleHistory(), CORRECT, true)).toEqual([]);
+});
+
+test.each(ALWAYS_WRONG)("%j is wrong in every configuration", (change, problem) => {
+  expect(check(sampleHistory(), { ...CORRECT, ...change }, false).join("\n")).toContain(problem);
+});
+
+test.each(LOSSES)("%j is wrong only where writes are durable", (change, problem) => {
+  expect(check(sampleHistory(), { ...CORRECT, ...change }, true).join("\n")).toContain(problem);
+  expect(check(sampleHistory(), { ...CORRECT, ...change }, false)).toEqual([]);
+});
