@@ -25,6 +25,7 @@ import { hasNeverSynced } from "./failover/manual-failover.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { watchRemainingKeys } from "./lost-slots.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";
+import type { ReplicationFacts } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
@@ -105,12 +106,24 @@ function deleteClaimed(step: StepContext, claimant: ClusterNode, claimed: SlotBi
   deleteStaleKeys(step, [...slots.unverified.keys()].filter(isClaimed));
 }
 
-function compareWithMaster({ state: { slots } }: StepContext, { offset, slots: claimed }: Header): void {
+/**
+ * Returns true if the heartbeat seems to come from a master that has restarted since this replica last
+ * synchronized. Its offset then belongs to another history, and does not show that this replica has applied the
+ * deletions. There are three signs of a restart. Each one alone also occurs without a restart.
+ */
+function seemsRestarted({ offset, clusterOk }: Header, replication: ReplicationFacts): boolean {
+  return [!clusterOk, !replication.masterLinkUp, offset < replication.offset].filter(Boolean).length >= 2;
+}
+
+function compareWithMaster({ state: { replication, slots } }: StepContext, header: Header): void {
+  if (slots.unverified.size + slots.replicatedImports.size === 0) return;
+  const { offset, slots: claimed } = header;
   // Record the offset that this replica must reach for each slot that the master no longer claims. Keep the
   // lowest such offset: a master that restarts can fall back to a lower offset, and this replica might then
   // never reach the higher one.
-  for (const [slot, neededOffset] of slots.unverified)
-    if (!hasSlot(claimed, slot)) slots.unverified.set(slot, Math.min(neededOffset, offset));
+  if (!seemsRestarted(header, replication))
+    for (const [slot, neededOffset] of slots.unverified)
+      if (!hasSlot(claimed, slot)) slots.unverified.set(slot, Math.min(neededOffset, offset));
   if (slots.replicatedImports.size === 0 || offset < slots.lastImportOffset) return;
   // The master owned the slot after the last imported key, so that import is complete.
   for (const slot of slots.replicatedImports)
