@@ -1,50 +1,14 @@
-// Checks the structure of the source tree: the import order between folders, that pure folders do no I/O, and
-// the number of files per folder. Type-only imports must follow the order too, but do not count towards
-// import cycles.
-import { describe, expect, test } from "bun:test";
-import { existsSync, readFileSync } from "node:fs";
+// Checks what the layer check (.dependency-cruiser.js) cannot: that pure folders do no I/O, that no two folders
+// import each other's code, the number of files per folder, and the language features of Node 20.
+import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
 import { ROOT } from "../support/servers.ts";
 import { sourcesBelow } from "../support/sources.ts";
 
-/** The import order of the folders in src/. A folder may import only from the folders listed before it. */
-const SRC = [
-  "resp",
-  "engine",
-  "rdb",
-  "log",
-  "cluster",
-  "replication",
-  "migration",
-  "scripting",
-  "commands",
-  "sentinel",
-  "io",
-  "config",
-  "client",
-  "proxy",
-  "server",
-  "admin",
-  "cli",
-  "embed",
-  "tooling",
-];
-const ASSEMBLY =
-  "base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch string bitmap hyperloglog keys list hash set zset geo stream rdb host debug lua".split(
-    " ",
-  );
 /** Folders that must not use clocks, randomness, sockets or the disk. */
-const PURE = new Set([
-  "resp",
-  "rdb",
-  "log",
-  "cluster",
-  "replication",
-  "migration",
-  "scripting",
-  "commands",
-  "sentinel",
-]);
+const PURE =
+  /^src\/(resp|rdb|log|cluster|replication|migration|scripting|commands|sentinel|proxy\/routing)\//;
 const IMPURE_API =
   /\b(Date\.now|new Date|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.|Bun\.|await )/;
 const MAX_FILES_PER_FOLDER = 25;
@@ -66,48 +30,6 @@ function importsOf(file: string): Import[] {
     return { from: file, to: to.endsWith(".ts") ? to : `${to}.ts`, isType: type !== undefined };
   });
 }
-
-/**
- * Returns the file's top-level folder under `src/` or `assembly/`. Returns undefined if the file is directly
- * in `src/` or `assembly/`.
- */
-const folderOf = (file: string): string | undefined => file.split("/").slice(1, -1)[0];
-
-const orderViolations = (top: string, order: readonly string[]): string[] =>
-  imports.flatMap(({ from, to }) => {
-    if (!from.startsWith(top) || !to.startsWith(top)) return [];
-    const [mine, other] = [folderOf(from), folderOf(to)];
-    if (mine === undefined || other === undefined) return [];
-    return order.indexOf(other) > order.indexOf(mine) ? [`${from} -> ${to}`] : [];
-  });
-
-test("every relative import resolves to a file", () => {
-  expect(imports.length).toBeGreaterThan(2000);
-  expect(imports.filter(({ to }) => !existsSync(`${ROOT}${to}`) && !to.includes("package.json"))).toEqual([]);
-});
-
-describe.each([
-  ["src/", SRC],
-  ["assembly/", ASSEMBLY],
-] as const)("%s", (top, order) => {
-  test("every folder is listed in the import order", () => {
-    const folders = new Set(files.filter((file) => file.startsWith(top)).map(folderOf));
-    folders.delete(undefined);
-    expect([...folders].toSorted()).toEqual([...order].toSorted());
-  });
-
-  test("a folder imports only the folders listed before it", () => {
-    expect(orderViolations(top, order)).toEqual([]);
-  });
-});
-
-test("src imports nothing from assembly except the shared constants", () => {
-  const known = new Set(["assembly/abi.ts", "assembly/rdb/format.ts"]);
-  const violations = imports.filter(
-    ({ from, to }) => from.startsWith("src/") && to.startsWith("assembly/") && !known.has(to),
-  );
-  expect(violations).toEqual([]);
-});
 
 /** Type-only imports, and imports between a folder and its subfolders, do not count. */
 test("there is no import cycle between folders", () => {
@@ -135,7 +57,7 @@ test("there is no import cycle between folders", () => {
 
 test("pure folders use no clock, randomness, timer, runtime API or await", () => {
   const named = files
-    .filter((file) => file.startsWith("src/") && PURE.has(folderOf(file)!))
+    .filter((file) => PURE.test(file))
     .flatMap((file) =>
       textOf(file)
         .split("\n")

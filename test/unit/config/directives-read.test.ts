@@ -18,9 +18,9 @@ test("every supported cluster, replication and persistence directive is read by 
   const files = [...new Bun.Glob("src/**/*.ts").scanSync(ROOT)];
   const code = files.map((file) => readFileSync(`${ROOT}${file}`, "utf8")).join("\n");
   const reads = new Set(
-    [...code.matchAll(/\.(?:number|flag|text|path|value|watch|onChange)\(\s*"([a-z-]+)"/g)].map(
-      ([, name]) => name,
-    ),
+    [
+      ...code.matchAll(/(?:\.(?:number|flag|text|path|value|watch|onChange)|\bdirective)\(\s*"([a-z-]+)"/g),
+    ].map(([, name]) => name),
   );
   const unread = Object.entries(DIRECTIVES)
     .filter(([name, { supported }]) => CHECKED_NAMES.test(name) && supported === true && !reads.has(name))

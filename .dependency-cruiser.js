@@ -1,0 +1,50 @@
+// The layers of the source tree. `bun run check` enforces them with dependency-cruiser. Type imports count.
+
+/** The folders of each directory, lowest first. A folder may import only the folders listed before it. */
+const LAYERS = {
+  src: `resp engine rdb log cluster replication migration scripting commands sentinel io config client proxy
+    server admin cli embed tooling`,
+  "src/server": `base connections writes pubsub execution persistence replication migration cluster sentinel
+    introspection lifecycle`,
+  assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch string bitmap
+    hyperloglog keys list hash set zset geo stream rdb host debug lua`,
+};
+
+const forbid = (name, from, to) => ({ name, severity: "error", from, to });
+
+function layerRules([root, list]) {
+  const folders = list.split(/\s+/);
+  const inside = (names) => `^${root}/(${names.join("|")})/`;
+  const anyFolder = `^${root}/[^/]+/`;
+  return [
+    forbid("folder-not-in-layers", { path: anyFolder, pathNot: inside(folders) }, {}),
+    ...folders.map((folder, i) =>
+      forbid(
+        "import-against-layers",
+        { path: inside([folder]) },
+        { path: anyFolder, pathNot: inside(folders.slice(0, i + 1)) },
+      ),
+    ),
+  ];
+}
+
+export default {
+  forbidden: [
+    ...Object.entries(LAYERS).flatMap(layerRules),
+    forbid("server-imports-node", { path: "^src/server/" }, { path: "^src/server/node\\.ts$" }),
+    forbid(
+      "migration-kinds-are-independent",
+      { path: "^src/server/migration/(migrate|atomic)/" },
+      { path: "^src/server/migration/(migrate|atomic)/", pathNot: "^src/server/migration/$1/" },
+    ),
+    forbid(
+      "only-constants-from-assembly",
+      { path: "^src/" },
+      { path: "^assembly/", pathNot: "^assembly/(abi|rdb/format)\\.ts$" },
+    ),
+    // $1 is the importer's folder.
+    forbid("cycle-across-folders", { path: "^(src.*)/[^/]+$" }, { circular: true, pathNot: "^$1/[^/]+$" }),
+    forbid("unresolved-import", {}, { couldNotResolve: true, path: "^\\." }),
+  ],
+  options: { parser: "swc", doNotFollow: { path: "^(node_modules|build)/" }, skipAnalysisNotInRules: true },
+};
