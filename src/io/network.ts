@@ -9,7 +9,7 @@ import { after, monotonicMs, type Timer } from "./clock.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { randomFraction } from "./random.ts";
 import { Connection, faultyNetworks, type SocketReceiver } from "./sockets.ts";
-import { type Outlet, type OutputBuffer, writeBatch } from "./write-batch.ts";
+import type { Outlet, OutputBuffer } from "./write-batch.ts";
 
 export interface NetworkNode {
   /**
@@ -127,7 +127,7 @@ export class Network {
 
   forget(link: DelayedLink): void {
     link.connection.socketReceiver = link.connection;
-    if (link.connection.output === link) link.connection.output = writeBatch;
+    link.connection.delay = undefined;
     this.#links.delete(link);
   }
 
@@ -188,9 +188,7 @@ class DelayedLink implements SocketReceiver, OutputBuffer {
     readonly connection: Connection,
   ) {
     const peer = this.#findPeer();
-    if (peer === undefined || peer.domain !== undefined) return;
-    writeBatch.flush();
-    connection.output = this;
+    if (peer !== undefined && peer.domain === undefined) connection.delay = this;
   }
 
   onData(chunk: Uint8Array): void {
@@ -220,13 +218,13 @@ class DelayedLink implements SocketReceiver, OutputBuffer {
     this.deliverDue();
   }
 
-  take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
+  take(_outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
     const latencyMs = this.network.latencyMs(this.owner, this.#peer!);
     if (latencyMs === 0 && this.#outgoing.length === 0) return false;
     const copy = bytes.slice(from, to);
     this.#outgoing.push({
       dueAtMs: monotonicMs() + latencyMs,
-      deliver: () => outlet.write(copy, 0, copy.length),
+      deliver: () => this.connection.writeNow(copy, 0, copy.length),
     });
     this.#wait(); // only schedule: delivering events now would re-enter the sender
     return true;

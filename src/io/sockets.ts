@@ -128,6 +128,8 @@ export class Connection implements Outlet, Resource, SocketReceiver {
    * flushed at the end of each event-loop iteration (see write-batch.ts).
    */
   output: OutputBuffer = writeBatch;
+  /** Delays output after `output` has released it, while network faults are injected (see network.ts). */
+  delay: OutputBuffer | undefined;
   /**
    * True while an injected network partition blocks the connection. Output is queued until `onDrain` is
    * called.
@@ -215,11 +217,12 @@ export class Connection implements Outlet, Resource, SocketReceiver {
     if (!this.output.take(this, bytes, from, to)) this.write(bytes, from, to);
   }
 
-  /**
-   * Writes immediately, after any queued bytes but bypassing `output`. Called by the output buffer when it
-   * flushes.
-   */
+  /** Writes after any queued bytes, bypassing `output`. Called by the output buffer when it flushes. */
   write(bytes: Uint8Array, from: number, to: number): void {
+    if (this.delay?.take(this, bytes, from, to) !== true) this.writeNow(bytes, from, to);
+  }
+
+  writeNow(bytes: Uint8Array, from: number, to: number): void {
     if (this.#closed) return;
     let written = 0;
     if (this.queuedBytes === 0 && !this.isPartitioned) {
@@ -256,13 +259,14 @@ export class Connection implements Outlet, Resource, SocketReceiver {
     if (this.#closed || this.#finishing) return;
     this.#finishing = true;
     this.#unread = [];
-    this.output.afterAll(() => {
+    const end = (): void => {
       this.#hasWrittenAll = true;
       if (this.#closed) return;
       if (this.queuedBytes === 0) return this.#shutdown();
       this.#pause(); // further input would only be discarded, so do not read it
       this.#closeAfter(STALL_MS);
-    });
+    };
+    this.output.afterAll(() => (this.delay === undefined ? end() : this.delay.afterAll(end)));
   }
 
   /**
@@ -319,10 +323,11 @@ export class Connection implements Outlet, Resource, SocketReceiver {
     const endUs = monotonicUs() + TIME_SLICE_US;
     for (let chunk = this.#unread[0]; chunk !== undefined; chunk = this.#unread[0]) {
       if (this.#isInputPaused) return;
-      if (monotonicUs() >= endUs) return this.#deliverLater();
       if (chunk.length > CHUNK_BYTES) this.#unread[0] = chunk.subarray(CHUNK_BYTES);
       else this.#unread.shift();
       this.#handler?.received(chunk.subarray(0, CHUNK_BYTES));
+      if (this.#unread.length > 0 && !this.#isInputPaused && monotonicUs() >= endUs)
+        return this.#deliverLater();
     }
     if (!this.#finishing && !this.#isInputPaused) this.#resume();
     if (this.#peerEnded) this.onEnd();
