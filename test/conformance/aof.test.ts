@@ -330,7 +330,7 @@ describe("startup with damaged or altered AOF files", () => {
   ]; // prettier-ignore
   const written = writeOnce();
 
-  test.each(cases)("%s", async (_, change, flags) => {
+  test.each(variants(cases, 1, 2, 3, 5, 7, 9, 14, 16, 18, 20, 22, 23))("%s", async (_, change, flags) => {
     const found = await Promise.all(
       [redis, ours].map(async (start) => {
         const dir = tempDir(scope);

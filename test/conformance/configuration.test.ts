@@ -339,7 +339,7 @@ test("the error for an unknown directive repeats its name byte for byte", async 
   });
 });
 
-test.each(["SIGHUP", "SIGALRM", "SIGPIPE", "SIGCONT", "SIGWINCH"] as const)(
+test.each(variants(["SIGHUP", "SIGALRM", "SIGPIPE", "SIGCONT", "SIGWINCH"] as const, 0, 2))(
   "%s stops neither server",
   async (signal) => {
     await same(await both(), async (server) => {

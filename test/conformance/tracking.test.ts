@@ -4,7 +4,7 @@
 import { describe, expect, test } from "bun:test";
 import { eventually } from "../support/eventually.ts";
 import { pickSeed, Random } from "../support/random.ts";
-import { repetitions } from "../support/repetitions.ts";
+import { repetitions, variants } from "../support/repetitions.ts";
 import { type ServerPair, useServerPair } from "./harness/conformance.ts";
 import { expectSameDialogue } from "./harness/dialogue.ts";
 import type { ClientGroup, Words } from "./harness/client-group.ts";
@@ -74,13 +74,14 @@ const WRITES: readonly Words[] = [
 const READ: Words = ["MGET", "k", "k2", "k3", "nope", "q"];
 
 describe("invalidations caused by writes", () => {
-  for (const [name, options] of [
+  const modes = [
     ["default mode", []],
     ["NOLOOP", ["NOLOOP"]],
     ["BCAST", ["BCAST"]],
     ["BCAST with prefixes", ["BCAST", "PREFIX", "k2", "PREFIX", "no", "PREFIX", "q"]],
     ["BCAST with NOLOOP", ["BCAST", "NOLOOP"]],
-  ] as const) {
+  ] as const;
+  for (const [name, options] of variants(modes, 0, 1, 3)) {
     test(`${name}: the writer and other clients receive the same invalidations as in Redis`, () =>
       same({ writer: 3, other: 3, old: 2 }, async (group) => {
         for (const who of ["writer", "other", "old"])

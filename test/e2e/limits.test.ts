@@ -5,6 +5,7 @@ import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { info, untilReplicating } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
+import { variants } from "../support/repetitions.ts";
 import { encodeRequest } from "../support/resp.ts";
 import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
 import { type Flags, type Server, type StartOptions, startRedis, startSubject } from "../support/servers.ts";
@@ -13,7 +14,7 @@ const MIB = 1024 * 1024;
 
 const scope = fileScope();
 
-describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
+describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
   const start = (flags: Flags = {}, options: StartOptions = {}): Promise<Server> =>
     startSubject(scope, flags, { ...options, runtime });
 

@@ -10,6 +10,7 @@ import { info } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePortRun } from "../support/ports.ts";
 import { type Child, spawn } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { type Flags, MAIN, redisCli, ROOT, type Server, startSlotmesh } from "../support/servers.ts";
 import { smallDisk } from "../support/small-disk.ts";
 import { tempDir } from "../support/temp.ts";
@@ -66,11 +67,17 @@ describe("one node", () => {
     expect(await valueAfterRestart(server.dir)).toBe(expected);
   });
 
-  test.each([
-    ["SIGTERM", "nosave", SAVES, null],
-    ["SIGTERM", "save now", { save: "" }, "value"],
-    ["SIGINT", "nosave", SAVES, null],
-  ] as const)("shutdown-on-%s %s", async (signal, how, flags, expected) => {
+  test.each(
+    variants(
+      [
+        ["SIGTERM", "nosave", SAVES, null],
+        ["SIGTERM", "save now", { save: "" }, "value"],
+        ["SIGINT", "nosave", SAVES, null],
+      ] as const,
+      1,
+      2,
+    ),
+  )("shutdown-on-%s %s", async (signal, how, flags, expected) => {
     const { server } = await startWithKey({ ...flags, [`shutdown-on-${signal.toLowerCase()}`]: how });
     expect((await server.child.stop(signal)).code).toBe(0);
     expect(await valueAfterRestart(server.dir)).toBe(expected);

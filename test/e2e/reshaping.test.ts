@@ -13,6 +13,7 @@ import {
 } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Child, type ExitResult, spawn } from "../support/process.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { MAIN, type Server, startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -52,7 +53,7 @@ test(
     const { servers } = await startCluster(scope, { ours: 3 }, 0);
     const [a, b, c] = servers as [Server, Server, Server];
     const [d, e] = (await startNodes(scope, { ours: 2 })) as [Server, Server];
-    await fill(a.port, 100);
+    await fill(a.port, repetitions(12, 100));
     const data = await readContents([a.port, b.port, c.port]);
     const client = await a.connect();
     await client.text(
@@ -114,7 +115,7 @@ test(
     const { servers } = await startCluster(scope, { ours: 3 }, 0);
     const [a, b, c] = servers as [Server, Server, Server];
     const ports = servers.map(({ port }) => port);
-    await fill(a.port, 100);
+    await fill(a.port, repetitions(12, 100));
     const data = await readContents(ports);
     const weighted = ["rebalance", "--weight", `${b.port}=2`] as const;
 

@@ -6,6 +6,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { payload } from "../support/rdbforms.ts";
+import { variants } from "../support/repetitions.ts";
 import { type Server, startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -24,7 +25,7 @@ const TOO_LONG = "-ERR Script timed out at a point where it cannot be suspended"
 const library = (name: string, body: string, whileLoading = ""): string =>
   `#!lua name=${name}\n${whileLoading}\nredis.register_function('${name}', function(KEYS) ${body} end)`;
 
-describe.each(["bun", "node"] as const)("under %s", (runtime) => {
+describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
   let server: Server;
   let client: Client;
   let sha: string;

@@ -16,6 +16,7 @@ import { Router } from "./load/router.ts";
 import { tagsFor } from "./load/slots.ts";
 import { type Report, LoadStats } from "./load/stats.ts";
 import { pickSeed, Random } from "./random.ts";
+import { repetitions } from "./repetitions.ts";
 
 export type { Report } from "./load/stats.ts";
 
@@ -43,8 +44,8 @@ export interface LoadOptions {
 export type KeyVersions = Int32Array;
 
 const CLIENTS = 8;
-const KEYS_PER_CLIENT = 256;
-const RATE = 400;
+const KEYS_PER_CLIENT = repetitions(64, 256);
+const RATE = repetitions(100, 400);
 /** Reply timeout, long enough for a busy machine. */
 const REPLY_LIMIT_MS = 30_000;
 const WATCH_MS = 1000;

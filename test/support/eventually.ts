@@ -1,7 +1,8 @@
 // Polling helpers, so that tests wait for a condition instead of sleeping for a fixed time.
 
 const FIRST_PAUSE_MS = 2;
-const LONGEST_PAUSE_MS = 50;
+/** A poll often opens a connection to every node, so frequent polls would take CPU time from the servers. */
+const LONGEST_PAUSE_MS = 100;
 /** Minimum timeout of `eventually`. A busy machine can stall servers for seconds. */
 const MIN_TIMEOUT_MS = 30_000;
 

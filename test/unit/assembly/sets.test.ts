@@ -55,7 +55,7 @@ test.each([
     const space = new Keyspace(random.seed);
     space.memory.setU32(abi.STATE_SET_MAX_INTSET, 16);
     const model = new Set<string>();
-    for (let phase = 0; phase < 6; phase++) {
+    for (let phase = 0; phase < repetitions(2, 6); phase++) {
       const adds = phase % 2 === 0 ? 0.8 : 0.1;
       for (let i = 0; i < range * 1.5; i++) {
         const member = someMember(random, range);
