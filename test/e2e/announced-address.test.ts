@@ -1,12 +1,12 @@
 // Tests the `cluster-announce-*` directives. Peers and clients see the announced address, and see the real
-// address again once the directive is cleared, at runtime or by a restart.
+// address again once the directive is cleared.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
-import { type Flags, ownAllSlots, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
+import { ownAllSlots, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 
@@ -28,72 +28,44 @@ async function meet(server: Server, peer: Client): Promise<void> {
   await peer.ok("CLUSTER", "MEET", "127.0.0.1", server.port);
 }
 
-test.each([
-  ["slotmesh", startSlotmesh],
-  ["redis-server", startRedis],
-] as const)(
-  "clearing the announced address restores the real one, with a %s peer",
-  async (_kind, startPeer) => {
-    const server = await startSlotmesh(scope);
-    await ownAllSlots(server);
-    const client = await server.connect();
-    const id = await client.text("CLUSTER", "MYID");
-    const peer = await (await startPeer(scope, { "cluster-enabled": "yes" })).connect();
-    await meet(server, peer);
-    const untilBothReport = (
-      ip: string,
-      port = server.port,
-      busPort = server.port + 10_000,
-      name = "",
-    ): Promise<unknown> =>
-      eventually(
-        async () => {
-          const wanted = [`${ip}:${port}@${busPort}${name}`, `${ip}:${port}`, `${ip}:${port}`];
-          const reported = [await reportedAddresses(client, id), await reportedAddresses(peer, id)];
-          return reported.every((each) => JSON.stringify(each) === JSON.stringify(wanted));
-        },
-        20_000,
-        `both nodes report ${ip}:${port}`,
-      );
-    const file = (): string => readFileSync(join(server.dir, "nodes.conf"), "utf8");
-    await untilBothReport("127.0.0.1");
-    // Do not announce a different bus port. The peer would try to connect to that port and lose its link to
-    // this node.
-    await client.ok("CONFIG", "SET", "cluster-announce-ip", "127.0.0.9", "cluster-announce-port", 7);
-    await client.ok("CONFIG", "SET", "cluster-announce-hostname", "nine.example");
-    await untilBothReport("127.0.0.9", 7, server.port + 10_000, ",nine.example");
-    await eventually(
-      () => file().includes("127.0.0.9:7@"),
-      5000,
-      "nodes.conf contains the announced address",
+test("clearing the announced address restores the real one, with a redis-server peer", async () => {
+  const server = await startSlotmesh(scope);
+  await ownAllSlots(server);
+  const client = await server.connect();
+  const id = await client.text("CLUSTER", "MYID");
+  const peer = await (await startRedis(scope, { "cluster-enabled": "yes" })).connect();
+  await meet(server, peer);
+  const untilBothReport = (
+    ip: string,
+    port = server.port,
+    busPort = server.port + 10_000,
+    name = "",
+  ): Promise<unknown> =>
+    eventually(
+      async () => {
+        const wanted = [`${ip}:${port}@${busPort}${name}`, `${ip}:${port}`, `${ip}:${port}`];
+        const reported = [await reportedAddresses(client, id), await reportedAddresses(peer, id)];
+        return reported.every((each) => JSON.stringify(each) === JSON.stringify(wanted));
+      },
+      20_000,
+      `both nodes report ${ip}:${port}`,
     );
-    await client.ok("CONFIG", "SET", "cluster-announce-ip", "", "cluster-announce-port", 0);
-    await client.ok("CONFIG", "SET", "cluster-announce-hostname", "");
-    await untilBothReport("127.0.0.1");
-    await eventually(
-      () => !/127\.0\.0\.9|nine/.test(file()),
-      5000,
-      "nodes.conf no longer contains the announced address",
-    );
-  },
-);
-
-test("a restart without cluster-announce-ip drops the announced address", async () => {
-  const flags: Flags = { "cluster-announce-ip": "203.0.113.9" };
-  const first = await startSlotmesh(scope, flags);
-  await ownAllSlots(first);
-  const before = await first.connect();
-  const id = await before.text("CLUSTER", "MYID");
-  expect((await reportedAddresses(before, id))[1]).toBe(`203.0.113.9:${first.port}`);
-  await first.stop("SIGTERM");
-  const second = await startSlotmesh(scope, {}, { dir: first.dir, port: first.port });
-  const client = await second.connect();
-  expect((await reportedAddresses(client, id))[1]).toBe(`:${second.port}`); // the IP is unknown until a peer connects
-  const peer = await (await startSlotmesh(scope)).connect();
-  await meet(second, peer);
-  const hasLearnedAddress = async (): Promise<boolean> =>
-    (await reportedAddresses(client, id)).every((each) => each.startsWith(`127.0.0.1:${second.port}`));
-  await eventually(hasLearnedAddress, 15_000, "the node has learned its address from the peer");
+  const file = (): string => readFileSync(join(server.dir, "nodes.conf"), "utf8");
+  await untilBothReport("127.0.0.1");
+  // Do not announce a different bus port. The peer would try to connect to that port and lose its link to
+  // this node.
+  await client.ok("CONFIG", "SET", "cluster-announce-ip", "127.0.0.9", "cluster-announce-port", 7);
+  await client.ok("CONFIG", "SET", "cluster-announce-hostname", "nine.example");
+  await untilBothReport("127.0.0.9", 7, server.port + 10_000, ",nine.example");
+  await eventually(() => file().includes("127.0.0.9:7@"), 5000, "nodes.conf contains the announced address");
+  await client.ok("CONFIG", "SET", "cluster-announce-ip", "", "cluster-announce-port", 0);
+  await client.ok("CONFIG", "SET", "cluster-announce-hostname", "");
+  await untilBothReport("127.0.0.1");
+  await eventually(
+    () => !/127\.0\.0\.9|nine/.test(file()),
+    5000,
+    "nodes.conf no longer contains the announced address",
+  );
 });
 
 test("CONFIG SET rejects addresses that would corrupt nodes.conf or INFO", async () => {

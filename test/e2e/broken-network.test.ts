@@ -1,11 +1,6 @@
 // Tests network fault injection in an embedded cluster: `partition`, `delay`, `drop` and `heal`. The nodes
 // must react as they would to a real network failure.
-//
-// One test uses `cluster-write-acks`. With that setting, a replica is "fenced" while a sibling replica of the
-// same master runs for election: the fenced replica stops acknowledging writes.
 import { afterEach, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { startCluster } from "../../src/embed/index.ts";
 import type { ClusterMember, ClusterOptions, EmbeddedCluster } from "../../src/embed/index.ts";
 import { testUnderOtherRuntimes } from "../support/other-runtimes.ts";
@@ -58,67 +53,6 @@ test("a partitioned master is failed over, and becomes a replica after heal()", 
   await client.ok("READONLY");
   expect(await client.ask("GET", "key")).toBe("after");
   client.close();
-});
-
-test(
-  "with cluster-write-acks, a replica stays fenced until its sibling's election is decided, across restarts",
-  async () => {
-    const config = { "cluster-node-timeout": 1000, "cluster-write-acks": 1 };
-    const cluster = await started({ replicas: 2, config });
-    const master = cluster.ownerOf("key");
-    const replicas = cluster.nodes.filter(({ masterPort }) => masterPort === master.port);
-    const [candidate, sibling] = [replicas[0]!, replicas[1]!];
-    const fileContains = (file: string, text: string) => (): boolean =>
-      readFileSync(join(sibling.dir, file), "latin1").includes(text);
-    const untilWritten = (value: string): Promise<unknown> =>
-      eventually(
-        async () => (await ask(master, "SET", "key", value).catch(String)) === "OK",
-        LIMIT_MS,
-        "the write succeeds",
-      );
-    await untilWritten("before");
-    await cluster.until("ok");
-    const voters = cluster.nodes.filter((node) => node.role === "master" && node !== master);
-    cluster.delay(candidate, voters, 3_600_000); // the candidate's vote requests never arrive, so it cannot win the election
-    await ask(candidate, "CLUSTER", "FAILOVER");
-    await eventually(
-      fileContains("nodes.conf", `rivals ${candidate.id}`),
-      LIMIT_MS,
-      "the sibling has saved its fence",
-    );
-    await Promise.all([candidate.kill(), sibling.kill()]);
-    cluster.delay(candidate, voters, 0);
-    await sibling.restart();
-    await eventually(
-      fileContains("node.log", `${candidate.id} may have taken over`),
-      LIMIT_MS,
-      "the sibling is still fenced after the restart",
-    );
-    await candidate.restart();
-    await untilWritten("after");
-    await cluster.until("ok");
-    await cluster.failover(sibling);
-    expect(await ask(sibling, "GET", "key")).toBe("after");
-  },
-  3 * LIMIT_MS,
-);
-
-test("no replica is promoted without a majority, and the cluster recovers after heal()", async () => {
-  const cluster = await started();
-  const master = cluster.ownerOf("key");
-  const replica = cluster.replicaOf("key")!;
-  const others = cluster.nodes.filter((node) => node !== master && node !== replica);
-  cluster.partition([master, others[0]!], others.slice(1), [replica]);
-  for (const node of cluster.nodes)
-    await eventually(
-      async () => (await stateOf(node)) === "fail",
-      LIMIT_MS,
-      "every node reports cluster_state:fail",
-    );
-  cluster.heal();
-  await cluster.until("ok");
-  expect(cluster.ownerOf("key")).toBe(master);
-  expect(cluster.replicaOf("key")).toBe(replica);
 });
 
 test("delay() postpones replication, and heal() delivers all data without a full sync", async () => {

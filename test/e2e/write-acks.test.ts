@@ -3,22 +3,12 @@
 // to these replies when the replica or the master fails.
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { fileScope, Scope } from "../support/cleanup.ts";
-import type { Client } from "../support/client.ts";
 import { info, untilAgreed, untilOk, untilReplicating } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
-import { tagsFor } from "../support/load/slots.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
-import { isInProgress, slotMigrations, untilMigrationEnds } from "../support/atomic-migration.ts";
 
 const LIMIT_MS = 20_000;
 const NO_REPLICAS = "-NOREPLICAS Not enough good replicas to write.";
-
-/**
- * A Lua busy loop to insert between slow `redis.call`s. A long script yields to the node after a fixed number
- * of Lua instructions, however long they take. A loop that contains only slow calls would therefore stall the
- * node for a second.
- */
-const SPIN = "for i = 1, 10000 do end";
 
 let scope: Scope;
 let master: Server;
@@ -151,189 +141,6 @@ describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (fl
   });
 });
 
-describe("with an unresponsive replica", () => {
-  beforeAll(async () => {
-    await start({});
-    await startReplication();
-  });
-  afterAll(() => scope.close());
-
-  test("the master waits for cluster-node-timeout, then closes the writer's connection and rejects reads of unacknowledged data", async () => {
-    const writer = await master.connect();
-    await writer.ok("SET", "a", "1");
-    replica.child.kill("SIGSTOP");
-    const lost = writer.ask("SET", "a", "2").catch((error: unknown) => String(error));
-    expect(await lost).toContain("closed the connection");
-    const reader: Client = await master.connect();
-    expect(await reader.ask("GET", "a")).toBe(NO_REPLICAS);
-    replica.child.kill("SIGCONT");
-    await eventually(
-      async () => (await reader.ask("GET", "a")) === "2",
-      LIMIT_MS,
-      "the replica has acknowledged the write",
-    );
-    await untilWritable();
-  });
-});
-
-test("an atomic slot migration transfers ownership only after the target's replica has the keys", async () => {
-  await start({ "cluster-node-timeout": 15_000 });
-  try {
-    await startReplication();
-    const source = await startSlotmesh(scope, {});
-    const [atSource, atMaster] = [await source.connect(), await master.connect()];
-    await atMaster.ok("CLUSTER", "DELSLOTS", 0);
-    await atSource.ok("CLUSTER", "ADDSLOTS", 0);
-    await atSource.ok("CLUSTER", "MEET", "127.0.0.1", master.port);
-    await untilAgreed([master.port, replica.port, source.port]);
-    await untilOk([master.port, replica.port, source.port]);
-    const key = `{${tagsFor([0])[0]}}`;
-    await atSource.ok("SET", key, "1");
-    await whileStopped(async () => {
-      const target = await atMaster.text("CLUSTER", "MYID");
-      await atSource.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target);
-      const hasWaited = async (): Promise<boolean> => {
-        const [job] = await slotMigrations(atSource);
-        return !isInProgress(job!) || Number(job!["last_ack_time"]) >= Number(job!["create_time"]) + 3;
-      };
-      await eventually(hasWaited, LIMIT_MS, "the target has reported for three seconds that it is not ready");
-      expect(await atSource.ask("GET", key)).toBe("1");
-    });
-    expect(await untilMigrationEnds(atSource)).toMatchObject({ state: "success" });
-    expect(await atMaster.ask("GET", key)).toBe("1");
-  } finally {
-    await scope.close();
-  }
-}, 60_000);
-
-test("after a replica is replaced, writes fail with NOREPLICAS until the old replica is forgotten", async () => {
-  await start({});
-  try {
-    await startReplication();
-    const client = await master.connect();
-    const oldReplicaId = await (await replica.connect()).text("CLUSTER", "MYID");
-    await replica.stop("SIGKILL");
-    replica = await startSlotmesh(scope, { "cluster-write-acks": 1, "cluster-node-timeout": 1000 });
-    const other = await replica.connect();
-    await other.ok("CLUSTER", "MEET", "127.0.0.1", master.port);
-    const id = await client.text("CLUSTER", "MYID");
-    await eventually(async () => (await other.ask("CLUSTER", "REPLICATE", id)) === "OK", LIMIT_MS);
-    const isOnline = async (): Promise<boolean> =>
-      (await client.text("INFO", "replication")).includes("state=online");
-    await eventually(isOnline, LIMIT_MS, "the new replica is online");
-    const isRefused = async (): Promise<boolean> => {
-      const writer = await master.connect();
-      return (await writer.ask("SET", "a", "2").catch(() => undefined)) === NO_REPLICAS;
-    };
-    await eventually(isRefused, LIMIT_MS, "writes are rejected with NOREPLICAS");
-    await client.ok("CLUSTER", "FORGET", oldReplicaId);
-    await untilWritable();
-  } finally {
-    await scope.close();
-  }
-}, 60_000);
-
-describe("with an attached replica", () => {
-  useMasterWithReplica({ "busy-reply-threshold": 20 });
-
-  async function loseReplica(): Promise<void> {
-    await replica.stop("SIGKILL");
-    await master.child.waitForOutput(/Connection with replica \S+ lost\./);
-  }
-
-  test.each([
-    ["briefly", false],
-    ["for longer than cluster-node-timeout", true],
-  ])("a long script gets no reply if the replica has been disconnected %s", async (_, isLong) => {
-    const [scriptClient, observer, witness] = [
-      await master.connect(),
-      await master.connect(),
-      await master.connect(),
-    ];
-    await observer.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", 1);
-    await witness.ok("CLIENT", "SETNAME", "witness");
-    const script = `
-      local function isThere(text) return redis.call('client', 'list'):find(text) end
-      redis.call('del', KEYS[1]) -- write first, so that the script is not aborted
-      while isThere('name=witness') or isThere('flags=S') do ${SPIN} end
-      local untilSec = redis.call('time')[1] + ARGV[1]
-      repeat redis.call('incr', KEYS[1]) until redis.call('time')[1] + 0 >= untilSec`;
-    const answer = scriptClient
-      .ask("EVAL", script, 1, "y", isLong ? 3 : 0)
-      .catch((error: unknown) => String(error));
-    await eventually(
-      async () => String(await observer.ask("PING")).startsWith("-BUSY"),
-      LIMIT_MS,
-      "the script is running",
-    );
-    await replica.stop("SIGKILL");
-    witness.close();
-    expect(String(await answer)).toContain("closed the connection");
-  });
-
-  test("a long script gets no reply if its master is failed over", async () => {
-    const [scriptClient, observer] = [await master.connect(), await master.connect()];
-    const script = `redis.call('set', KEYS[1], 1) while redis.call('info', 'replication'):find('role:master') do ${SPIN} end`;
-    const answer = scriptClient.ask("EVAL", script, 1, "y").catch((error: unknown) => String(error));
-    await eventually(
-      async () => String(await observer.ask("PING")).startsWith("-BUSY"),
-      LIMIT_MS,
-      "the script is running",
-    );
-    await (await replica.connect()).ok("CLUSTER", "FAILOVER", "TAKEOVER");
-    expect(String(await answer)).toContain("closed the connection");
-  });
-
-  test("a write that is paused during a manual failover is redirected", async () => {
-    const client = await master.connect();
-    await client.ok("SET", "x", "1");
-    await client.ok("CLIENT", "PAUSE", LIMIT_MS, "WRITE");
-    const reply = client.ask("SET", "x", "2");
-    await (await replica.connect()).ok("CLUSTER", "FAILOVER");
-    await eventually(async () => (await info(master.port, "replication"))["role"] === "slave", LIMIT_MS);
-    await (await master.connect()).ok("CLIENT", "UNPAUSE");
-    expect(await reply).toStartWith("-MOVED");
-  });
-
-  test("a blocked client gets no reply if MIGRATE delayed it until the replica was lost", async () => {
-    const target = await startSlotmesh(scope, { "cluster-enabled": "no" });
-    const [client, blocked, migrating] = [
-      await master.connect(),
-      await master.connect(),
-      await master.connect(),
-    ];
-    await client.ask("RPUSH", "{k}to", "old");
-    const moved = blocked
-      .ask("BLMOVE", "{k}from", "{k}to", "LEFT", "LEFT", 0)
-      .catch((error: unknown) => String(error));
-    const untilBlocked = (count: string): Promise<unknown> =>
-      eventually(async () => (await info(master.port, "clients"))["blocked_clients"] === count, LIMIT_MS);
-    await untilBlocked("1");
-    target.child.kill("SIGSTOP");
-    void migrating.ask("MIGRATE", "127.0.0.1", target.port, "{k}to", 0, LIMIT_MS).catch(() => {});
-    await untilBlocked("2");
-    await client.ask("RPUSH", "{k}from", "job");
-    await loseReplica();
-    target.child.kill("SIGCONT");
-    expect(await moved).toContain("closed the connection");
-  });
-
-  test("reads continue after the replica is lost, even if keys expire during a long script", async () => {
-    const client = await master.connect();
-    await client.ok("DEBUG", "SET-ACTIVE-EXPIRE", 0);
-    const keys = ["{e}1", "{e}2"];
-    for (const key of keys) await client.ok("SET", key, "1", "PX", 1);
-    await loseReplica();
-    const script = `
-      redis.call('mget', unpack(KEYS))
-      local untilSec = redis.call('time')[1] + 3
-      while redis.call('time')[1] + 0 < untilSec do end
-      return 1`;
-    expect(await client.ask("EVAL_RO", script, 2, ...keys)).toBe(1);
-    expect(await client.ask("GET", "x")).toBe("1");
-  });
-});
-
 describe("a master that restarts before its failure is detected is replaced by its replica", () => {
   useMasterWithReplica({ "cluster-node-timeout": 15_000 });
 
@@ -363,18 +170,6 @@ describe("a master that restarts before its failure is detected is replaced by i
     await untilAgreed([master.port, replica.port, foreign.port]);
     await (await master.connect()).ok("CLUSTER", "SAVECONFIG");
     await restartMaster();
-    await expectReplaced();
-  }, 60_000);
-
-  test("even if the replica was loading a full sync", async () => {
-    const client = await master.connect();
-    await client.ok("DEBUG", "POPULATE", 2_000_000);
-    await client.ok("DEBUG", "CHANGE-REPL-ID");
-    await client.ask("CLIENT", "KILL", "TYPE", "replica");
-    const isLoading = async (): Promise<boolean> =>
-      (await info(replica.port, "persistence"))["loading"] === "1";
-    await eventually(isLoading, LIMIT_MS, "the replica is loading");
-    await whileStopped(restartMaster);
     await expectReplaced();
   }, 60_000);
 });

@@ -33,7 +33,7 @@ const words = (count: number, make: (i: number) => string): string[] =>
  * The forms of test value. Each form has a name and a command that creates the value. The forms cover every
  * type, with sizes below and above the encoding thresholds.
  */
-const FORMS: readonly (readonly [name: string, command: (key: string) => readonly Argument[]])[] = [
+export const FORMS: readonly (readonly [name: string, command: (key: string) => readonly Argument[]])[] = [
   ["integer", (key) => ["SET", key, "1234567890"]],
   ["short", (key) => ["SET", key, `value of ${key}`]],
   ["long", (key) => ["SET", key, `${key} `.repeat(2000)]],

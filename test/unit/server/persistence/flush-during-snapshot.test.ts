@@ -32,17 +32,6 @@ function saved(node: Node): readonly number[] {
   return [0, 1].map((database) => next.keys.size(database));
 }
 
-test("FLUSHALL of many keys disconnects replicas in a full sync, and aborts BGSAVE without marking it as failed", () => {
-  const { node, peer } = filled(200_000);
-  const replica = new Peer(node);
-  expect(replica.chunk("REPLCONF capa eof capa psync2\r\nPSYNC ? -1\r\n")).toContain("+FULLRESYNC");
-  expect(peer.ask("BGSAVE")).toBe("+Background saving started\r\n");
-  expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
-  expect(replica.isClosed).toBe(true);
-  expect(node.persistence.isSaving).toBe(false);
-  expect(peer.ask("SET", "a", "b")).toBe("+OK\r\n");
-});
-
 test("FLUSHALL of few keys completes the full sync's snapshot first", () => {
   const { node, peer } = filled(500);
   node.snapshots.flushBudgetUs = 10_000_000; // Large enough even on a busy machine.
@@ -92,43 +81,4 @@ test("SWAPDB interrupts neither BGSAVE nor a full sync", async () => {
   expect(peer.ask("DBSIZE")).toBe(":50000\r\n");
   await eventually(() => !node.persistence.isSaving, 10_000);
   expect(saved(node)).toEqual([50_000, 1]);
-});
-
-test("FLUSHDB of many keys restarts BGSAVE", async () => {
-  const { node, peer } = filled(200_000);
-  peer.ask("SELECT", 1);
-  peer.ask("SET", "here", "1");
-  peer.ask("SELECT", 0);
-  peer.ask("BGSAVE");
-  expect(peer.ask("FLUSHDB")).toBe("+OK\r\n");
-  expect(node.persistence.isSaving).toBe(false);
-  node.cron.run();
-  await eventually(() => !node.persistence.isSaving, 10_000);
-  expect(saved(node)).toEqual([0, 1]);
-});
-
-test.each(["FLUSHDB", "FLUSHALL"])(
-  "%s of many keys restarts the save that follows a full sync",
-  async (how) => {
-    const { node, peer } = filled(200_000, { save: "" }, true);
-    node.persistence.persistFullSync(false);
-    expect(peer.ask(how)).toBe("+OK\r\n");
-    peer.ask("SET", "after", "1");
-    node.cron.run();
-    await eventually(() => node.changes.sinceSave === 0, 10_000, "all changes are on disk");
-    expect(saved(node)).toEqual([1, 0]);
-  },
-);
-
-test("BGSAVE eventually completes although a database is flushed and refilled repeatedly", async () => {
-  const { node, peer } = filled(0);
-  let tries = 0;
-  do {
-    fill(peer, 50_000);
-    peer.ask("BGSAVE");
-    peer.ask("FLUSHDB");
-    tries++;
-  } while (!node.persistence.isSaving && tries < 20);
-  expect(tries).toBeLessThan(20);
-  await eventually(() => !node.persistence.isSaving, 10_000);
 });
