@@ -23,12 +23,13 @@ import { rdbOf, streamTo, type Words } from "../../../support/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { type Random, seeded } from "../../../support/random.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
 const TAGS = ["a", "b", "c", "d", "e", "f"];
 const KEYS = 40;
-const STEPS = 1200;
+const STEPS = repetitions(500, 1200);
 /** Length in bytes of a value that a snapshot writes in several steps. */
 const LONG = 200_000;
 

@@ -10,6 +10,7 @@ import { mixedKeys, rdbOf, runAll, streamTo, type Words } from "../../../support
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { type Random, seeded } from "../../../support/random.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
@@ -31,22 +32,23 @@ function feed(node: Node, rdb: Uint8Array, random: Random): void {
   expect(loader.done).toBe(true);
 }
 
-test("30 000 keys of all types are invisible while staged and identical to the source after the commit", async () => {
+test("keys of all types are invisible while staged and identical to the source after the commit", async () => {
+  const count = repetitions(6000, 30_000);
   await seeded((random) => {
     const source = bareNode(scope);
-    runAll(new Peer(source), mixedKeys(30_000, random));
+    runAll(new Peer(source), mixedKeys(count, random));
     const target = bareNode(scope);
     const peer = new Peer(target);
     target.importStaging.clearNow(ALL);
     feed(target, rdbOf(source), random);
-    expect(target.keys.size(IMPORTING_DATABASE)).toBe(30_003);
+    expect(target.keys.size(IMPORTING_DATABASE)).toBe(count + 3);
     expect(peer.ask("DBSIZE")).toBe(":0\r\n");
     expect(peer.ask("RANDOMKEY")).toBe("$-1\r\n");
     expect(peer.ask("KEYS", "*")).toBe("*0\r\n");
     expect(peer.ask("GET", "long")).toBe("$-1\r\n");
     target.importStaging.commit(ALL);
     expect(target.keys.size(IMPORTING_DATABASE)).toBe(0);
-    expect(peer.ask("DBSIZE")).toBe(":30003\r\n");
+    expect(peer.ask("DBSIZE")).toBe(`:${count + 3}\r\n`);
     expect(target.rdb.digest()).toEqual(source.rdb.digest());
   });
 }, 120_000);

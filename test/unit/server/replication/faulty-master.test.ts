@@ -11,6 +11,7 @@ import { eventually } from "../../../support/eventually.ts";
 import { startFakeMaster } from "../../../support/fakemaster.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { Random, seeded } from "../../../support/random.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 import { encodeRequest } from "../../../support/resp.ts";
 import { expectServes } from "../../../support/serves.ts";
 
@@ -18,7 +19,7 @@ const scope = fileScope();
 const ID = "7".repeat(40);
 const MARK = "m".repeat(40);
 /** Each round runs eight fake masters concurrently. */
-const ROUNDS = 5;
+const ROUNDS = repetitions(1, 5);
 const latin = (text: string): Buffer => Buffer.from(text, "latin1");
 
 /**
