@@ -7,7 +7,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import { type CommandLink, withLink } from "../../client/command-link.ts";
 import { type NodeLine, viewOf } from "../../admin/node-view.ts";
 import { COMMANDS } from "../command-line/commands.ts";
-import { nodesNamed, portOf, type RunningNode } from "../cluster/running-node.ts";
+import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import { suggestion } from "../../config/nearest.ts";
 import { NetworkFaults } from "./network-faults.ts";
 import { describeData, type NodeData } from "./persistence.ts";

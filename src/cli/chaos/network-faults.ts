@@ -1,7 +1,7 @@
 // The supervisor's side of network fault injection for `slotmesh chaos`. The supervisor is the `slotmesh
 // cluster` process. It validates each fault and broadcasts the fault to all node processes. Each node applies
 // the fault to the connections that it opens (node-network.ts).
-import { nodesNamed, portOf, type RunningNode } from "../cluster/running-node.ts";
+import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import type { NetworkFault, NetworkFaultMessage } from "./node-network.ts";
 
 export class NetworkFaults {

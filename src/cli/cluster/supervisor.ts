@@ -41,7 +41,7 @@ import { provideEngine } from "../engine-build.ts";
 import { Faults, type Supervised } from "../chaos/faults.ts";
 import type { Formation, Ready } from "./formation.ts";
 import { RestartLimiter } from "./restarts.ts";
-import type { RunningNode } from "./running-node.ts";
+import type { RunningNode } from "../running-node.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 

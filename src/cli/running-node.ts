@@ -1,6 +1,6 @@
 // The state that the `slotmesh cluster` process keeps for each node process that it starts.
-import type { Child } from "../../io/children.ts";
-import type { RestartLimiter } from "./restarts.ts";
+import type { Child } from "../io/children.ts";
+import type { RestartLimiter } from "./cluster/restarts.ts";
 
 export interface RunningNode {
   readonly port: number;
