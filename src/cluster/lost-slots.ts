@@ -53,6 +53,7 @@ export function deleteLostKeys(step: StepContext): void {
     }
     lostSlots.delete(slot);
     if (step.keyspace.countKeysInSlot(slot) === 0 || slots.unverified.has(slot)) continue;
+    if (!isMaster(myself) && step.keyspace.staleSlots?.().has(slot) === true) continue;
     const owner = slots.owner(slot);
     const stays = !isMaster(myself) || owner === undefined || owner === myself || slots.importing.has(slot);
     if (!stays) due.push(slot);

@@ -298,6 +298,7 @@ class Machine implements ClusterMachine {
       if (state.unsettledSinceMs !== undefined) state.unsettledSinceMs = step.nowMs;
     }
     markMovedSlotsUnverified(step);
+    if (state.slots.unverified.size > 0) step.markTopologyChanged(); // a master announces them as stale
     if (state.unsettledSinceMs === undefined) settleSlotsWithKeys(step);
   }
 

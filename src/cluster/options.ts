@@ -79,6 +79,8 @@ export const electionMs = ({ nodeTimeoutMs }: ClusterOptions): number =>
 export interface KeyspaceView {
   countKeysInSlot(slot: number): number;
   isEmpty(): boolean;
+  /** Returns the slots whose keys the master has announced, in the replication stream, that it will delete. */
+  staleSlots?(): ReadonlySet<number>;
   /**
    * Returns true if the AOF is enabled. A power failure can then keep a newly written key but lose an earlier
    * change to nodes.conf that was saved without fsync.

@@ -19,6 +19,9 @@
 // which the master no longer owned the slot. If keys remain after that, the master has kept them on purpose,
 // and the replica clears the departed mark. If the replica is promoted while the slot is unverified, it
 // deletes the slot's keys.
+//
+// A master may also have keys only because it delays their deletion, after a restart or in lost-slots.ts. It
+// announces such slots as stale in the replication stream, and a promoted replica treats them as unverified.
 import type { Header, NodeId, SlotBitmap } from "./bus/message.ts";
 import { hasSlot } from "./bus/slot-bitmap.ts";
 import { hasNeverSynced } from "./failover/manual-failover.ts";
@@ -167,6 +170,11 @@ export function settleAfterPromotion(step: StepContext): void {
   if (!hasNeverSynced(state)) verifyCaughtUp(step);
   state.lostSlots.clear();
   slots.replicatedImports.clear();
+  for (const slot of keyspace.staleSlots?.() ?? []) {
+    if (slots.owner(slot) === state.myself) continue;
+    slots.departed.add(slot);
+    slots.unverified.set(slot, UNKNOWN_OFFSET);
+  }
   for (const slot of slots.departed)
     if (!slots.unverified.has(slot) && keyspace.countKeysInSlot(slot) > 0) slots.unmarkDeparted(slot);
   deleteStaleKeys(

@@ -6,7 +6,8 @@
 //   slotmesh:departed          follows SELECT 0; the keys up to the next SELECT belong to exported slots
 //   slotmesh:arrived 0-99 205  this node now owns these slots and their keys
 //   slotmesh:leaving id 0-99   ownership of these slots is being transferred to node `id`
-//   slotmesh:staying 0-99 205  no ownership transfer of these slots is in progress (any more)
+//   slotmesh:staying 0-99 205  cancels `leaving` and `stale` for these slots
+//   slotmesh:stale 0-99 205    another node owns these slots, and the master will delete their keys after a delay
 //   slotmesh:left 0-99 205     another node now owns these slots: their keys are hidden from clients and will be deleted
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { NodeId } from "../cluster/bus/message.ts";
@@ -16,10 +17,11 @@ import { stagingDatabase } from "../rdb/staging-databases.ts";
 
 export type ControlRecord =
   | { readonly type: "database"; readonly database: number }
-  | { readonly type: "arrived" | "left" | "staying"; readonly slots: readonly number[] }
+  | { readonly type: "arrived" | "left" | "stale" | "staying"; readonly slots: readonly number[] }
   | { readonly type: "leaving"; readonly slots: readonly number[]; readonly target: NodeId };
 
-const PATTERN = /^slotmesh:(?:(arrived|left|staying)|leaving ([0-9a-f]{40}))((?: \d{1,5}(?:-\d{1,5})?)+)$/;
+const PATTERN =
+  /^slotmesh:(?:(arrived|left|stale|staying)|leaving ([0-9a-f]{40}))((?: \d{1,5}(?:-\d{1,5})?)+)$/;
 
 export function formatControlRecord(record: Exclude<ControlRecord, { type: "database" }>): string {
   const target = record.type === "leaving" ? ` ${record.target}` : "";
@@ -36,7 +38,7 @@ export function parseControlRecord(text: string): ControlRecord | undefined {
   if (ranges === undefined) return undefined;
   const slots = parseSlots(ranges);
   if (target !== undefined) return { type: "leaving", slots, target };
-  return { type: type as "arrived" | "left" | "staying", slots };
+  return { type: type as "arrived" | "left" | "stale" | "staying", slots };
 }
 
 /** Formats slots as ranges, for example `0-99 205`. */

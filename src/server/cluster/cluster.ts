@@ -103,6 +103,7 @@ export class Cluster implements ClusterApi {
     const keyspace: KeyspaceView = {
       countKeysInSlot: (slot) => keys.countInSlot(slot, 0),
       isEmpty: () => keys.size(0) === 0,
+      staleSlots: () => parts.slotEffects.staleSlots,
       isDurable: () => config.flag("appendonly"),
       replicationOffset: () => parts.backlog.end,
       interest: () => parts.pubsub.interest,

@@ -41,12 +41,21 @@ interface SlotEffectsParts {
 export class SlotEffects {
   constructor(private readonly parts: SlotEffectsParts) {}
 
-  routesChanged({ routing, state }: ClusterView): void {
+  get staleSlots(): ReadonlySet<number> {
+    return this.parts.exportTracker.staleSlots;
+  }
+
+  routesChanged({ isMaster, routing, state }: ClusterView): void {
     const { blocking, exportTracker, frame, importStaging, slotDeletions } = this.parts;
     this.parts.slotMigrations.routesChanged();
+    const served = servedSlots(state);
+    if (isMaster && !state.isLoading)
+      exportTracker.updateStale(
+        [...state.lostSlots.keys(), ...state.slots.unverified.keys()],
+        (slot) => hasSlot(served, slot) || state.slots.owner(slot) === undefined,
+      );
     for (const slot of state.slots.importing.keys()) exportTracker.noteImport(slot);
     // Finish the pending deletions in served slots now, or they would delete newly written keys.
-    const served = servedSlots(state);
     frame.run(() => {
       slotDeletions.finish(served);
       importStaging.finishDeletions(served);

@@ -169,6 +169,7 @@ export class ReplicaLoader {
     this.#inSyncReplicas ??= parseInSyncReplicas(text);
     const record = parseControlRecord(text);
     if (record?.type === "leaving") this.parts.state.exports?.markLeaving(record.slots, record.target);
+    if (record?.type === "stale") this.parts.state.exports?.onStaleRecord(record.slots);
   }
 
   /** Deletes the old data. No key is served until the load has ended. */

@@ -21,6 +21,7 @@ export interface ClusterMembership {
 /** The slots that are being exported. A full sync transfers this list with the data. */
 export interface SlotExports {
   readonly controlRecords: readonly string[];
+  onStaleRecord(slots: readonly number[]): void;
   markLeaving(slots: readonly number[], target: NodeId): void;
   reset(): void;
 }

@@ -24,9 +24,37 @@ export class ExportTracker {
   readonly deletions: SlotDeletions;
   /** The target of each leaving slot. */
   readonly #targets = new Map<number, NodeId>();
+  readonly #stale = new Set<number>();
 
   constructor(private readonly parts: ExportTrackerParts) {
     this.deletions = new SlotDeletions(parts, EXPORTED_DATABASE, (slots) => this.#propagateLeft(slots));
+  }
+
+  /** The slots whose keys the shard's master will delete after a delay (cluster/stale-keys.ts). */
+  get staleSlots(): ReadonlySet<number> {
+    return this.#stale;
+  }
+
+  /**
+   * Master: propagates changes of `staleSlots`, so that a promoted replica deletes the same keys. A mark stays
+   * until the keys are deleted or kept. Pauses are ignored, because an outdated mark could destroy the only copy.
+   * @param pending the slots whose deletion is delayed
+   * @param isKept true if this node no longer intends to delete the slot's keys
+   */
+  updateStale(pending: readonly number[], isKept: (slot: number) => boolean): void {
+    const { keys } = this.parts.keyspace;
+    const kept = [...this.#stale].filter(isKept);
+    for (const slot of kept) this.#stale.delete(slot);
+    if (kept.length > 0) this.#propagate(formatControlRecord({ type: "staying", slots: kept }), kept);
+    const slots = pending.filter(
+      (slot) => !this.#stale.has(slot) && !isKept(slot) && keys.countInSlot(slot, 0) > 0,
+    );
+    this.onStaleRecord(slots);
+    if (slots.length > 0) this.#propagate(formatControlRecord({ type: "stale", slots }), slots);
+  }
+
+  onStaleRecord(slots: readonly number[]): void {
+    for (const slot of slots) this.#stale.add(slot);
   }
 
   /** From now on, the target may take the slots at any moment. */
@@ -40,14 +68,19 @@ export class ExportTracker {
    * failover candidate may be waiting for the end of the log. After its promotion, it asks the target.
    */
   clearLeaving(slots: readonly number[]): void {
-    for (const slot of slots) this.#targets.delete(slot);
+    for (const slot of slots) this.#forget(slot);
     if (!this.parts.pauses.areWritesPaused)
       this.#propagate(formatControlRecord({ type: "staying", slots }), slots);
   }
 
   /** The slot is imported again. Its keys may be the only copy, so `recover` must not delete them. */
   noteImport(slot: number): void {
+    this.#forget(slot);
+  }
+
+  #forget(slot: number): void {
     this.#targets.delete(slot);
+    this.#stale.delete(slot);
   }
 
   /** Hides the keys of slots that another node owns now, and deletes them incrementally. */
@@ -65,6 +98,7 @@ export class ExportTracker {
   }
 
   #propagateLeft(slots: readonly number[]): void {
+    for (const slot of slots) this.#stale.delete(slot);
     this.#propagate(formatControlRecord({ type: "left", slots }), slots);
   }
 
@@ -86,16 +120,19 @@ export class ExportTracker {
     }
   }
 
-  /** A full sync replaces the dataset and supplies its own list of leaving slots. */
+  /** A full sync replaces the dataset and supplies its own lists of leaving and stale slots. */
   reset(): void {
     this.#targets.clear();
+    this.#stale.clear();
   }
 
   /** The records that a full sync must include, because the new replica has missed them in the log. */
   get controlRecords(): readonly string[] {
-    return [...slotsByTarget(this.#targets)].map(([target, slots]) =>
+    const records = [...slotsByTarget(this.#targets)].map(([target, slots]) =>
       formatControlRecord({ type: "leaving", slots, target }),
     );
+    if (this.#stale.size > 0) records.push(formatControlRecord({ type: "stale", slots: [...this.#stale] }));
+    return records;
   }
 
   /** Call after startup or promotion. Returns this node's slots that a target may have taken. */

@@ -145,6 +145,8 @@ export class ImportStaging {
         return this.parts.exportTracker.markLeaving(record.slots, record.target);
       case "left":
         return this.parts.exportTracker.onLeftRecord(record.slots);
+      case "stale":
+        return this.parts.exportTracker.onStaleRecord(record.slots);
       case "staying":
         return this.parts.exportTracker.clearLeaving(record.slots);
       default:

@@ -2,9 +2,10 @@
 import { expect, test } from "bun:test";
 import { slotOf } from "../../../support/load/slots.ts";
 import { pickSeed } from "../../../support/random.ts";
-import { simulate } from "../../io/simulation.ts";
+import { simulate, type Simulation } from "../../io/simulation.ts";
 import { Cluster } from "../cluster.ts";
 import { beginAtomicMigration, migrationStates } from "../migrations.ts";
+import type { Server } from "../server.ts";
 
 /** A key of the first shard. */
 const KEY = "b";
@@ -27,5 +28,66 @@ test("a replica that missed a migration deletes the keys when it replaces its re
     expect(replica!.isMaster).toBe(true);
     expect(await replica!.call("CLUSTER", "COUNTKEYSINSLOT", SLOT)).toBe(0);
     expect(await target!.call("GET", KEY)).toBe("1");
+  });
+});
+
+/**
+ * Moves the slot away, and restarts the source from a dump that still has the key. The key then reaches the
+ * replica in a full sync.
+ */
+async function restartFromOldDump(sim: Simulation, beforeRestart: (cluster: Cluster) => Promise<unknown>) {
+  const cluster = await Cluster.start(sim, { replicas: 1, directives: { "cluster-node-timeout": 15_000 } });
+  const [source, replica, target] = cluster.servers as [Server, Server, Server];
+  await cluster.retry(source, "SET", KEY, 1);
+  await source.must("SAVE");
+  await beginAtomicMigration(source, target, SLOT);
+  await sim.until(
+    "the key has left the replica",
+    async () => (await keysOn(target)) > (await keysOn(replica)),
+  );
+  await beforeRestart(cluster);
+  source.losePower();
+  source.start();
+  await sim.until("the replica has the key again", async () => (await keysOn(replica)) === 1);
+  return { cluster, source, replica, target };
+}
+
+const keysOn = async (server: Server): Promise<number> =>
+  Number(await server.call("CLUSTER", "COUNTKEYSINSLOT", SLOT));
+
+async function failOverTo(cluster: Cluster, replica: Server): Promise<void> {
+  await cluster.sim.sleep(300); // the replica compares its offset with a heartbeat of the master
+  await cluster.retry(replica, "CLUSTER", "FAILOVER");
+  await cluster.sim.until("the replica is promoted", async () => replica.isMaster);
+  await cluster.sim.sleep(100);
+}
+
+test("a promoted replica deletes the keys whose deletion its master had delayed", () => {
+  simulate(pickSeed(), async (sim) => {
+    // The power failure undoes the change of nodes.conf, so the source loses the slot a second time.
+    const { cluster, replica } = await restartFromOldDump(sim, async () => {});
+    await failOverTo(cluster, replica);
+    expect(await keysOn(replica)).toBe(0);
+  });
+});
+
+test("a promoted replica deletes the keys for which its master was awaiting the owner's claim", () => {
+  simulate(pickSeed(), async (sim) => {
+    const { cluster, replica } = await restartFromOldDump(sim, ({ servers: [source, , target] }) => {
+      sim.network.route(target!.host, source!.host).cut();
+      return source!.must("CLUSTER", "SAVECONFIG");
+    });
+    await sim.sleep(5000);
+    await failOverTo(cluster, replica);
+    expect(await keysOn(replica)).toBe(0);
+  });
+});
+
+test("a promoted replica keeps stale keys after its master has set their slot to importing", () => {
+  simulate(pickSeed(), async (sim) => {
+    const { cluster, source, replica, target } = await restartFromOldDump(sim, async () => {});
+    await cluster.retry(source, "CLUSTER", "SETSLOT", SLOT, "IMPORTING", target.id);
+    await failOverTo(cluster, replica);
+    expect(await keysOn(replica)).toBe(1);
   });
 });
