@@ -121,6 +121,7 @@ export class ReplicationMaster {
     const { history } = this.parts.state;
     const client = connectionOf(caller);
     const link = this.#linkOf(client);
+    this.#closeEarlierLinks(link);
     client.isReplica = true;
     client.onDrained = () => this.#pump(link);
     link.ackAtMs = nowMs();
@@ -165,6 +166,16 @@ export class ReplicationMaster {
     isDeferred = true;
     link.afterReply(() => this.#pump(link));
     if (!link.rdbOnly && link.port !== 0) this.#beginStream();
+  }
+
+  /**
+   * A replica has one link at a time, so its earlier links are dead. If its machine crashed while this node had
+   * nothing to send, such a link would stay open and retain the backlog until `repl-timeout`.
+   */
+  #closeEarlierLinks({ member }: ReplicaLink): void {
+    if (member === undefined) return;
+    for (const link of this.replicas)
+      if (link.member?.id === member.id) link.client.close("the replica has connected again");
   }
 
   /**
