@@ -81,6 +81,8 @@ export function parsePsyncReply(line: string, hasData: boolean): PsyncReply {
     const isValid = hasData && (replId === undefined || isReplId(replId));
     return isValid ? { type: "partial", replId } : { type: "invalid" };
   }
-  if (/^-(NOMASTERLINK|LOADING|NOAUTH|NOPERM|MASTERDOWN)/.test(line)) return { type: "retryLater" };
-  return { type: line.startsWith("-") ? "unknown" : "invalid" };
+  if (!line.startsWith("-")) return { type: "invalid" };
+  // Errors such as BUSY and LOADING are temporary. They must not cause the fallback to SYNC, after which the
+  // replica would have no offset to acknowledge for as long as the link lasts.
+  return { type: line.startsWith("-ERR") ? "unknown" : "retryLater" };
 }

@@ -1,7 +1,7 @@
-// A master's connections to replicas whose machines crash.
+// Replication links that break or are set up at an awkward moment.
 import { expect, test } from "bun:test";
 import { pickSeed } from "../../../support/random.ts";
-import { simulate } from "../../io/simulation.ts";
+import { luaComputingFor, simulate } from "../../io/simulation.ts";
 import { Cluster } from "../cluster.ts";
 
 test("a master closes the half-open link of a replica that has connected again", () => {
@@ -26,5 +26,29 @@ test("a master closes the half-open link of a replica that has connected again",
     replica!.start();
     await cluster.untilHealthy(5000);
     expect((await master!.info("replication")).connected_slaves).toBe("1");
+  });
+});
+
+test("a replica repeats PSYNC if its master is busy with a script", () => {
+  simulate(pickSeed(), async (sim) => {
+    const directives = { "busy-reply-threshold": 50 };
+    const cluster = await Cluster.start(sim, { masters: 1, replicas: 1, directives });
+    const [master, replica] = cluster.servers;
+    replica!.kill();
+    // The script begins after the master has answered PING and REPLCONF, while PSYNC is in transit.
+    const route = sim.network.route(replica!.host, master!.host);
+    let script: Promise<unknown> | undefined;
+    sim.network.onBytes = (bytes) => {
+      if (script !== undefined || !Buffer.from(bytes).includes("psync2")) return;
+      route.extraDelayMs = 100;
+      const compute = `for _ = 1, 2 do ${luaComputingFor(80)} end`;
+      script = sim.sleep(10).then(() => master!.must("EVAL", compute, 0));
+    };
+    replica!.start();
+    await sim.until("PSYNC is rejected", () => sim.lines.some((line) => /PSYNC.*-BUSY/.test(line)));
+    await script;
+    await master!.must("SET", "key", 1);
+    await cluster.untilHealthy(5000);
+    expect(await master!.call("WAIT", 1, 2000)).toBe(1);
   });
 });
