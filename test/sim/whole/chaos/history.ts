@@ -43,6 +43,8 @@ export class TagHistory {
   readonly pops: Write[] = [];
   /** True if a fault interrupted a key-by-key migration of the slot. */
   wasInterrupted = false;
+  /** When all replicas had the result of the slot's last key-by-key migration. Infinity while one is running. */
+  keyMigrationEndedAtMs = 0;
 
   constructor(
     readonly tag: string,

@@ -122,6 +122,7 @@ export class Operator {
     if (!(await isSettledOn(source))) return;
     this.#sim.note(`* key-by-key migration of slot ${slot} from ${source.name} to ${target.name}`);
     history.wasInterrupted = true;
+    history.keyMigrationEndedAtMs = Infinity;
     const error = await migrateKeyByKey(cluster, source, target, slot).catch((cause: Error) => cause.message);
     const isUndisturbed = (): boolean => shards.map(stateOf).join() === state;
     const hasEnded = async (): Promise<boolean> => !isUndisturbed() || (await isSettledOn(target));
@@ -130,6 +131,7 @@ export class Operator {
     this.#sim.note(
       `* the migration of slot ${slot} ${history.wasInterrupted ? `was interrupted: ${error}` : "is complete"}`,
     );
+    history.keyMigrationEndedAtMs = this.#sim.nowMs;
     if (!history.wasInterrupted) this.counts.keyMigrations++;
   }
 

@@ -138,7 +138,8 @@ export class Workload {
   /** Reads from any server, so replicas are checked too. Most servers reply with a redirect. */
   async #readBalances(history: TagHistory): Promise<void> {
     const { sim, servers } = this.cluster;
-    const connection = sim.random.pick(servers).connect();
+    const server = sim.random.pick(servers);
+    const [connection, sentAtMs] = [server.connect(), sim.nowMs];
     const reads = [
       ["GET", history.key("from")],
       ["GET", history.key("to")],
@@ -147,6 +148,8 @@ export class Workload {
     const replies = await connection.pipeline([["READONLY"], ["MULTI"], ...reads, ["EXEC"]], 100);
     connection.close();
     if (!Array.isArray(replies.at(-1))) return;
+    // A replica does not know that the slot is open, so it reports the keys on the other shard as missing.
+    if (!server.isMaster && sentAtMs < history.keyMigrationEndedAtMs) return;
     const [from = 0, to = 0, ledgerLength = 0] = numbersOf(replies.at(-1)!);
     history.balances.push({ from, to, ledgerLength });
   }
