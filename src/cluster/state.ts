@@ -174,6 +174,7 @@ export class PersistedState {
   transferEpoch = Infinity;
   election: Election = { phase: "idle" };
   manual: ManualFailover = { phase: "idle" };
+  /** When the siblings were last asked for their status; 0 = not asked. */
   askedSiblingsAtMs = 0;
   fence: Fence | undefined = undefined;
   /**
@@ -225,10 +226,7 @@ export class ClusterState extends PersistedState {
    * list (see bus/pubsub.ts).
    */
   advertisedTicksLeft = 0;
-  /**
-   * The replication status reported by each sibling replica, and when siblings were last asked; 0 = not asked
-   * (see failover/write-acks/eligibility.ts).
-   */
+  /** The replication status reported by each sibling replica (see failover/write-acks/eligibility.ts). */
   readonly siblingStatuses: ReplicaStatuses = new Map();
   /** Replies to status requests sent before this time are ignored. */
   siblingStatusesSinceMs = 0;

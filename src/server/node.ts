@@ -301,7 +301,7 @@ export class Node {
     // replication
     const state = new ReplicationState();
     const shared = { backlog, changes, conditions, config, log, role, state };
-    const rdbSource = { directory, functions, memory, rdb, scripting, snapshots };
+    const rdbSource = { dataDirectory, functions, memory, rdb, scripting, snapshots };
     const fullSyncs = new FullSyncScheduler({ ...shared, ...rdbSource });
     const master = new ReplicationMaster({ ...shared, clients, fullSyncs, pauses, replyBarrier, stats });
     const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, config, master });

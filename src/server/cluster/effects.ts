@@ -57,7 +57,7 @@ export class ClusterEffects {
         replication.master.leaveOffsetZero();
         pauses.begin("failover", "write", effect.untilMs);
         this.parts.slotMigrations.wake(); // the masters must vote for the replica, not for a slot transfer
-        return cluster.reportReplication(); // no later write can be acknowledged, so the offset is final
+        return cluster.reportReplication(); // writes are paused, so the offset is final
       case "fenceAcks":
         replication.replica.isFenced = effect.on;
         return cluster.reportReplication(); // while fenced, the acknowledged offset is final

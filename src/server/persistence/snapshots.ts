@@ -82,7 +82,7 @@ export class Snapshots {
     return !mayRun;
   }
 
-  /** Like `postpones`, but synchronous: the master's stream cannot wait. */
+  /** Like `postpones`, but synchronous: the master's stream and scripts cannot wait. */
   beforeWrite(id: number): void {
     this.parts.router.eachWrittenKey(id, undefined, (key) => {
       if (key !== undefined) this.prepare(key, true);

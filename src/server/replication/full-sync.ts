@@ -49,7 +49,7 @@ export interface FullSyncOrigin {
 }
 
 export interface FullSyncParts {
-  readonly directory: string;
+  readonly dataDirectory: { readonly path: string };
   readonly functions: NodeFunctions;
   readonly memory: Memory;
   readonly rdb: Rdb;
@@ -175,7 +175,7 @@ export class FullSync {
   #openSizePrefixedReader(): SizePrefixedReader {
     if (this.#spool === undefined) {
       // Before the reader: a disk error must not leave the RDB pinned in memory.
-      this.#spool = new Spool(this.parts.directory);
+      this.#spool = new Spool(this.parts.dataDirectory.path);
       this.#spooled = this.bytes.open("file", 0);
       this.spoolProduced();
     }

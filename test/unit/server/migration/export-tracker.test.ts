@@ -50,7 +50,7 @@ test("a full sync replaces the replica's list of leaving slots with the master's
   const [replId, mark] = ["1".repeat(40), "2".repeat(40)];
   const origin = { replId, mark, offset: 0, database: 0, createdAtMs: 0, source: master.snapshots.source };
   const fullSync = new FullSync(
-    { ...master, state: master.replication.state },
+    { ...master, dataDirectory: { path: master.directory }, state: master.replication.state },
     { ...origin, inSyncReplicas: undefined },
   );
   const reader = fullSync.bytes.open("test", 0)!;

@@ -13,6 +13,7 @@ import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { Random } from "../../../support/random.ts";
 import { encodeRequest } from "../../../support/resp.ts";
+import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
 afterEach(() => setSystemTime());
@@ -270,6 +271,16 @@ test("a replica whose RDB file cannot be written is disconnected and retains no 
   expect(read(node, reader.takeOutput()).keys).toBe(400);
   expect(maxBytes).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (1 << 20));
 }, 60_000);
+
+test("the RDB file for a replica is written to the current dir after CONFIG SET dir", async () => {
+  const node = filled(1, { "enable-protected-configs": "yes" });
+  expect(new Peer(node).ask("CONFIG", "SET", "dir", tempDir(scope))).toBe("+OK\r\n");
+  rmSync(node.directory, { recursive: true });
+  const one = replica(node, { capabilities: [] });
+  await runUntilIdle(node, [one]);
+  expect(one.isClosed).toBe(false);
+  expect(read(node, one.takeOutput()).keys).toBe(10);
+});
 
 test("writes during a full sync are not in the snapshot and follow it in the stream", async () => {
   const node = filled(30);
