@@ -3,25 +3,22 @@
 // within a time limit. Finally some masters are killed, and the cluster must fail over and converge again.
 import { isMaster, isReplica } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
-import { fix } from "./fix.ts";
-import { attempt } from "./operator.ts";
-import { reshard, killAndRestart } from "./reshard.ts";
-import { endFaults, finish, rejoinForgotten } from "./settle.ts";
-import { migrateRandomly } from "./atomic-migration/chaos.ts";
 import type { SimNode } from "./sim-node.ts";
 import { World } from "./world.ts";
 
 const MINUTE_MS = 60_000;
 const SETTLE_MS = 60_000;
-const MAX_FIXES = 8;
+/** The slots whose routing is checked after every event when operators change epochs and slot states. */
+const WATCHED_SLOTS = [0, 8192, 16_383];
 /** Time allowed for failure detection, the FAIL quorum and up to two elections. */
 const RECOVERY_MS = 12_000;
 
 /**
  * The operator commands that run alongside the faults. "careful" sends CLUSTER FAILOVER, REPLICATE and MEET.
- * "forgetful" also sends FORGET. "moving" sends the commands of "careful" and BUMPEPOCH, and migrates slots.
+ * "forgetful" also sends FORGET. "reckless" sends the commands of "careful", BUMPEPOCH, and SETSLOT
+ * MIGRATING, IMPORTING and STABLE.
  */
-type Operators = "none" | "careful" | "forgetful" | "moving";
+type Operators = "none" | "careful" | "forgetful" | "reckless";
 
 function injectFault(world: World, random: Random, operators: Operators): void {
   const { name } = random.pick(world.nodes);
@@ -54,7 +51,8 @@ function sendOperatorCommand(world: World, random: Random, node: SimNode, operat
   random.weighted<() => void>([
     [4, () => () => world.ask(node.name, { type: "failover", how: random.chance(0.3) ? "force" : "normal" })],
     // BUMPEPOCH needs no vote, so it can cause an epoch collision.
-    [operators === "moving" ? 2 : 0, () => () => world.ask(node.name, { type: "bumpEpoch" })],
+    [operators === "reckless" ? 2 : 0, () => () => world.ask(node.name, { type: "bumpEpoch" })],
+    [operators === "reckless" ? 3 : 0, () => () => setSlot(world, random, node, target)],
     [3, () => () => replicate(world, random, node, target)],
     [
       operators === "forgetful" ? 2 : 0,
@@ -62,6 +60,15 @@ function sendOperatorCommand(world: World, random: Random, node: SimNode, operat
     ],
     [1, () => () => world.meet(node.name, target.name)],
   ])();
+}
+
+function setSlot(world: World, random: Random, { name }: SimNode, other: SimNode): void {
+  const slot = random.pick(WATCHED_SLOTS);
+  const to = random.pick(["importing", "migrating", "stable"] as const);
+  world.ask(
+    name,
+    to === "stable" ? { type: "setSlot", slot, to } : { type: "setSlot", slot, to, node: other.id },
+  );
 }
 
 /** Makes the replica `node` replicate `target`. Half of the time, kills `target` before the full sync. */
@@ -85,16 +92,27 @@ function killMasters(world: World, random: Random): void {
     world.crash(master.name);
 }
 
-/**
- * Runs the model of `redis-cli --cluster fix` until the nodes agree, at most `MAX_FIXES` times. A slot
- * migration that was interrupted or ran during a partition can leave slots that need this repair.
- */
-function repair(world: World): void {
-  world.run(5000);
-  for (let round = 0; round < MAX_FIXES && world.disagreement() !== undefined; round++) {
-    finish(world, attempt(fix(world, world.nodes[0]!, { searchOwners: round % 2 === 1 })), SETTLE_MS);
-    world.run(5000);
+/** Ends all faults, and sends CLUSTER MEET for each node that another node does not know. */
+function endFaults(world: World): void {
+  world.heal();
+  for (const node of world.nodes) {
+    world.freeDisk(node.name);
+    world.slow(node.name, 0);
+    world.resume(node.name);
+    world.restart(node.name);
   }
+  for (const node of world.nodes) {
+    const unawarePeer = world.nodes.find(({ state }) => !state.nodes.has(node.id));
+    if (unawarePeer !== undefined) world.meet(node.name, unawarePeer.name);
+  }
+}
+
+/** Waits for the one-minute bans of CLUSTER FORGET to expire, then rejoins the forgotten nodes. */
+function rejoinForgotten(world: World): void {
+  const hasForgotten = world.nodes.some(({ state }) => state.blacklist.size > 0);
+  world.run(hasForgotten ? 61_000 : 15_000);
+  endFaults(world);
+  world.run(5000);
 }
 
 /** Runs one seed. Throws if an invariant is violated or the cluster does not recover. */
@@ -110,26 +128,23 @@ export function runWithFaults(seed: number): World {
     [2, () => "none"],
     [6, () => "careful"],
     [1, () => "forgetful"],
-    [2, () => "moving"],
+    [2, () => "reckless"],
   ]);
-  const ends: (() => void)[] = [];
-  if (operators === "moving") {
-    const slots = [0, 1, 2, 8191, 8192, 16_383];
+  if (operators === "reckless") {
     world.invariants.allowsEpochCollisions = true;
-    ends.push(world.spawn(killAndRestart(world, random, () => reshard(world, random, slots))));
-    ends.push(world.spawn(migrateRandomly(world, random, slots)));
+    for (const slot of WATCHED_SLOTS) world.invariants.watched.add(slot);
   }
   while (world.nowMs < MINUTE_MS) {
     injectFault(world, random, operators);
     world.run(random.between(10, 3000));
   }
-  for (const end of ends) end();
   endFaults(world);
-  if (operators === "moving") repair(world);
   if (operators === "forgetful") rejoinForgotten(world);
   world.runUntil("agreed", SETTLE_MS);
   world.run(5000);
   world.runUntil("agreed", 1000); // a replica migration may be in progress
+  const collision = world.invariants.findCollision();
+  if (collision !== undefined) world.fail(collision);
   const { assigned } = world.node("m0").machine.state.slots;
   if (assigned !== 16_384) world.fail(`only ${assigned} slots have an owner`);
   killMasters(world, random);

@@ -226,7 +226,7 @@ describe("master failure", () => {
     expect(isMaster(world.node("r0").machine.state.myself)).toBe(false);
     world.heal();
     world.restart("m1");
-    world.runUntil(() => world.node("r0").fullSync === "complete", 5000);
+    world.runUntil(() => world.node("r0").link === "up", 5000);
     world.run(1000);
     world.crash("m1");
     world.runUntil(takesOver(world, "r0"), FAILOVER_MS);

@@ -5,10 +5,9 @@ import { mayBeReplaced } from "../../src/cluster/claims.ts";
 import { isSlotmeshMessage, KINDS } from "../../src/cluster/failover/write-acks/messages.ts";
 import { isReplica } from "../../src/cluster/node.ts";
 import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
-import { route, servesAsking } from "../../src/cluster/route.ts";
+import { route, type RouteRequest, servesAsking } from "../../src/cluster/route.ts";
 import { hasSlot, slotRanges, slotsIn } from "../../src/cluster/bus/slot-bitmap.ts";
 import { firstDueAtMs } from "../../src/cluster/tick.ts";
-import { plainRequest } from "./requests.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { WorldContext } from "./world-context.ts";
 
@@ -24,22 +23,27 @@ function voteIn({ header, body }: BusMessage): "other" | "self" | undefined {
   return body.kind === KINDS.reserve && hasVote ? "self" : undefined;
 }
 
+/** Returns a write request for one existing key of the slot. */
+const writeTo = (slot: number): RouteRequest => ({
+  slot,
+  crossSlot: false,
+  multipleKeys: false,
+  write: true,
+  asking: false,
+  readonly: false,
+  migrate: false,
+  shardPubsub: false,
+  countKeys: () => ({ present: 1, missing: 0 }),
+});
+
 export class Invariants {
   /** The slots whose routing is checked after every event. Checking all slots would be too slow. */
   readonly watched = new Set<number>();
   /**
    * Set to true if two masters may get the same config epoch. Normally a majority of the masters votes for an
-   * epoch before a replica is promoted, or before a node takes or reclaims slots in an atomic migration
-   * (src/cluster/requests/reservations.ts). As in Redis, a node takes an epoch without a vote in these cases:
-   *
-   * 1. `SETSLOT NODE` on an importing node, `BUMPEPOCH` and `FAILOVER TAKEOVER`. These commands reply
-   *    immediately, and the last two must work without a majority.
-   * 2. An atomic migration when most other masters are redis-servers, which vote only for replicas.
-   * 3. Resolving an epoch collision, where the master with the smaller ID takes a new epoch. Only cases 1 and
-   *    2 cause collisions.
-   *
-   * Two nodes that take an epoch without a vote at the same time may pick the same epoch. Both keep that
-   * epoch until they exchange heartbeats.
+   * epoch. As in Redis, `SETSLOT NODE` on an importing node, `BUMPEPOCH` and `FAILOVER TAKEOVER` take an epoch
+   * without a vote, and so does the master with the smaller ID when it resolves a collision. Two nodes that
+   * do so at the same time may pick the same epoch, and keep it until they exchange heartbeats.
    */
   allowsEpochCollisions = false;
   /** Set to true if a replaced master and its promoted replica may both vote. See two-majorities.test.ts. */
@@ -75,14 +79,6 @@ export class Invariants {
     this.#checkClaim(node);
     this.#checkOpen(node);
     this.#checkRoutes(node);
-  }
-
-  /**
-   * Records that a node took or reclaimed slots in an atomic migration, using an epoch that a majority voted
-   * for.
-   */
-  onSlotsTaken(node: SimNode): void {
-    if (!this.allowsEpochCollisions) this.onEpochWon(node);
   }
 
   /** Records that a node won the vote for its config epoch. Each epoch may have only one winner. */
@@ -150,7 +146,7 @@ export class Invariants {
     }
     for (const slot of this.watched) {
       if (!hasSlot(slots, slot) || state.slots.importing.has(slot)) continue;
-      if (route(state, plainRequest(node, slot)).type === "here")
+      if (route(state, writeTo(slot)).type === "here")
         this.world.fail(`${node.name} serves slot ${slot}, which ${sender} owns at epoch ${configEpoch}`);
     }
   }
@@ -243,10 +239,10 @@ export class Invariants {
   #checkRoutes(node: SimNode): void {
     const { state, serveHere } = node.machine;
     for (const slot of this.watched) {
-      const verdict = route(state, plainRequest(node, slot)).type;
+      const verdict = route(state, writeTo(slot)).type;
       if (serveHere[slot] === 1 && verdict !== "here")
         this.world.fail(`${node.name}: the fast path serves slot ${slot}, but route returns ${verdict}`);
-      const asked = route(state, { ...plainRequest(node, slot), asking: true }).type;
+      const asked = route(state, { ...writeTo(slot), asking: true }).type;
       if (servesAsking(state, slot) && asked !== "here")
         this.world.fail(
           `${node.name}: the fast path serves slot ${slot} after ASKING, but route returns ${asked}`,

@@ -1,12 +1,9 @@
-// Simulation tests of slot migrations and failovers that happen while some nodes of the shard lag or are
-// down. Such a node must delete its stale keys of a slot that has moved away, but must keep a key that no
-// other shard has. The node must also rejoin its own shard, and must not be promoted without data unless an
-// operator forces the failover.
+// Simulation tests of ownership changes and failovers that happen while some nodes of the shard lag or are
+// down. Such a node must rejoin its own shard, and must not be promoted without data unless an operator forces
+// the failover. whole/scenarios/moved-slot-keys.test.ts tests what happens to its keys.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ClusterOptions } from "../../src/cluster/options.ts";
-import { attempt, knownMasters, moveSlot, setSlot } from "./operator.ts";
-import { finish, openSlots } from "./settle.ts";
 import { World } from "./world.ts";
 
 setDefaultTimeout(120_000);
@@ -16,19 +13,17 @@ const KEYS = 4;
 const LIMIT_MS = 20_000;
 const SEEDS = [1, 2, 3, 4];
 
-/** Creates a cluster in which m0 owns `SLOT` with `KEYS` keys. The replicas of m0 are r0 and r3. */
-function start(seed = 1, options: Partial<ClusterOptions> = {}): World {
-  const world = new World({ seed, masters: 3, replicas: 4, delayMs: [1, 20], options });
-  for (let n = 0; n < KEYS; n++)
-    world.replication.write(world.node("m0"), { slot: SLOT, key: `key${n}`, version: n + 1 });
-  world.run(500);
-  return world;
-}
-
+/** Transfers a slot without keys, with the SETSLOT commands that redis-cli sends. */
 function move(world: World, from: string, to: string, slot = SLOT): void {
-  const [source, target] = [world.node(from), world.node(to)];
-  const steps = moveSlot(world, source, target, slot, knownMasters(world, source));
-  expect(finish(world, attempt(steps), LIMIT_MS)).toBeUndefined();
+  const setSlot = (name: string, state: "importing" | "migrating" | "node", other: string): void => {
+    const answer = world.ask(name, { type: "setSlot", slot, to: state, node: world.node(other).id });
+    expect(answer).toEqual({ status: "OK" });
+    world.run(20);
+  };
+  setSlot(to, "importing", from);
+  setSlot(from, "migrating", to);
+  const masters = world.nodes.filter(({ running, state }) => running && isMaster(state.myself));
+  for (const name of new Set([to, from, ...masters.map((node) => node.name)])) setSlot(name, "node", to);
   world.runUntil(() => world.ownerOf(slot) === to, LIMIT_MS);
 }
 
@@ -43,152 +38,15 @@ function replace(world: World, master: string, replica: string): void {
   promote(world, replica);
 }
 
-const keyCount = (world: World, name: string): number => world.node(name).keys.countIn(SLOT);
 const masterOf = (world: World, name: string): string | undefined =>
   world.nameOf(world.node(name).machine.state.myself.masterId ?? undefined);
-
-describe("stale keys are deleted", () => {
-  test("by a lagging replica when it is promoted", () => {
-    const world = start();
-    world.node("r0").stuck = true;
-    move(world, "m0", "m1");
-    world.run(10_000);
-    replace(world, "m0", "r0");
-    expect(["r0", "r3", "m1"].map((name) => keyCount(world, name))).toEqual([0, 0, KEYS]);
-  });
-
-  test("by a replica that was down during the migration and never reached its master again", () => {
-    const world = start();
-    world.crash("r0");
-    move(world, "m0", "m1");
-    world.crash("r3");
-    world.crash("m0");
-    world.restart("r0");
-    world.run(1000);
-    promote(world, "r0");
-    expect(keyCount(world, "r0")).toBe(0);
-  });
-
-  test("by a replica that restarts from an older file before it is promoted", () => {
-    const world = start();
-    const dump = world.node("r0").keys.copy();
-    move(world, "m0", "m1");
-    world.run(1000);
-    for (const name of ["r0", "r3", "m0"]) world.crash(name);
-    world.node("r0").keys.replaceBy(dump);
-    world.restart("r0");
-    world.run(500);
-    promote(world, "r0");
-    expect(keyCount(world, "r0")).toBe(0);
-  });
-
-  test("by a replica that is promoted in another shard before its full sync", () => {
-    const world = start();
-    world.node("r0").stuck = true;
-    world.ask("r0", { type: "replicate", node: world.node("m1").id });
-    world.run(500);
-    replace(world, "m1", "r0");
-    expect([keyCount(world, "r0"), keyCount(world, "m0")]).toEqual([0, KEYS]);
-  });
-
-  test("by a master that restarts between losing a slot and deleting its keys", () => {
-    const world = start();
-    world.crash("m0");
-    const ranges = [{ start: SLOT, end: SLOT }];
-    for (const type of ["delSlots", "addSlots"] as const) world.ask("m1", { type, ranges });
-    world.ask("m1", { type: "bumpEpoch" });
-    world.restart("m0");
-    world.runUntil(() => world.ownerOf(SLOT) === "m1", LIMIT_MS);
-    world.crash("m0", false);
-    world.restart("m0");
-    world.run(1000);
-    expect(keyCount(world, "m0")).toBe(0);
-    expect(openSlots(world)).toEqual([]);
-  });
-});
-
-describe("the only copy of a key is kept", () => {
-  function importBack(world: World): void {
-    world.ask("m0", setSlot(SLOT, "importing", world.node("m1")));
-    world.ask("m1", setSlot(SLOT, "migrating", world.node("m0")));
-    const steps = moveSlot(world, world.node("m1"), world.node("m0"), SLOT, [], { cold: true });
-    expect(finish(world, attempt(steps), LIMIT_MS)).toBeUndefined();
-  }
-
-  test("by the promoted replica of a master that was importing a slot back, also after a restart", () => {
-    for (const seed of SEEDS) {
-      const world = start(seed);
-      move(world, "m0", "m1");
-      importBack(world);
-      world.runUntil(() => keyCount(world, "r0") === KEYS, LIMIT_MS);
-      replace(world, "m0", "r0");
-      world.crash("r0");
-      world.restart("r0");
-      world.run(3000);
-      expect(keyCount(world, "r0")).toBe(KEYS);
-    }
-  });
-
-  test("by a replica that received the keys of a re-imported slot in a full sync, restarted and was promoted", () => {
-    const world = start();
-    move(world, "m0", "m1");
-    world.run(1000);
-    world.node("r0").stuck = true;
-    importBack(world);
-    world.node("r0").stuck = false;
-    world.run(6000);
-    for (const name of ["r0", "r3", "m0"]) world.crash(name);
-    world.restart("r0");
-    world.run(500);
-    promote(world, "r0");
-    expect(keyCount(world, "r0")).toBe(KEYS);
-  });
-
-  test("by a master that loses power while it imports a slot back", () => {
-    const world = start();
-    move(world, "m0", "m1");
-    world.run(1000);
-    world.ask("m0", setSlot(SLOT, "importing", world.node("m1")));
-    world.node("m0").keys.set(SLOT, 1);
-    world.crash("m0", true);
-    world.restart("m0");
-    world.run(3000);
-    expect(keyCount(world, "m0")).toBe(1);
-  });
-
-  test.each([200, 6000])(
-    "by a replica that is promoted %d ms after a migration was closed too early",
-    (afterMs) => {
-      const world = start();
-      world.ask("m1", setSlot(SLOT, "importing", world.node("m0")));
-      world.ask("m1", setSlot(SLOT, "node", world.node("m1")));
-      world.run(afterMs);
-      replace(world, "m0", "r0");
-      world.crash("r0");
-      world.restart("r0");
-      world.run(3000);
-      expect(keyCount(world, "r0")).toBe(KEYS);
-    },
-  );
-
-  test("by a node that was reset, served alone and joined the cluster again", () => {
-    const world = start();
-    move(world, "m0", "m1");
-    world.run(500);
-    world.node("m0").epochSeen = 0; // a hard reset lowers the epoch, which the simulator would report as a bug
-    expect(world.ask("m0", { type: "reset", hard: true })).toEqual({ status: "OK" });
-    world.node("m0").keys.set(SLOT, 1);
-    world.meet("m0", "m1");
-    world.run(5000);
-    expect(keyCount(world, "m0")).toBe(1);
-    expect(world.nameOf(world.node("m0").machine.state.slots.importing.get(SLOT))).toBe("m1");
-  });
-});
 
 describe("a returning node rejoins its own shard", () => {
   /** Returns a cluster in which m0 and r3 are down, and r0 was promoted and has migrated `SLOT` to m1. */
   function afterFailover(seed: number, options: Partial<ClusterOptions> = {}): World {
-    const world = start(seed, options);
+    const world = new World({ seed, masters: 3, replicas: 4, delayMs: [1, 20], options });
+    world.node("m0").offset = 1000;
+    world.run(500);
     world.crash("r3");
     replace(world, "m0", "r0");
     move(world, "r0", "m1");

@@ -1,12 +1,11 @@
-// A node of the simulated cluster: the production state machine and bus, plus simulated versions of the
-// server around them (disk, dataset, replication link and clock).
+// A node of the simulated cluster: the production state machine and bus, plus what they read from the
+// server around them (disk, key counts, replication status and clock).
 import type { ClusterBus } from "../../src/cluster/bus/bus.ts";
 import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
 import type { ClusterMachine } from "../../src/cluster/machine.ts";
 import type { NodesConf } from "../../src/cluster/nodes-conf.ts";
-import { SimKeys } from "./keys.ts";
+import type { ClusterState } from "../../src/cluster/state.ts";
 import { Subscribers } from "./subscribers.ts";
-import type { NodeMigrations } from "./atomic-migration/node-migrations.ts";
 import type { SimConnection } from "./network.ts";
 
 export class SimNode {
@@ -42,27 +41,17 @@ export class SimNode {
   lagMs = 0;
   /** False to support only Redis's bus format, like a redis-server. A change applies at the next start. */
   supportsCompact = true;
-  /** The dataset. It survives a crash, as if every write were durable immediately. */
-  readonly keys = new SimKeys();
-  /** The staging database: keys of atomic slot imports in progress, invisible to clients. */
-  readonly staged = new SimKeys();
-  /**
-   * Maps each slot that this shard is exporting, and that the migration target may soon own, to the ID of
-   * that target. The master writes these entries to the replication stream, so its replicas have them too.
-   */
-  readonly leaving = new Map<number, NodeId>();
-  /** All slots that this node has ever imported atomically. */
-  readonly taken = new Set<number>();
-  migrations!: NodeMigrations;
+  /** The number of keys in each slot that has any. Tests set the numbers, and they survive a crash. */
+  readonly keys = new Map<number, number>();
   readonly connections = new Set<SimConnection>();
   incarnation = 0;
   /** Events queued while the node is paused. Undefined if it is not paused. */
   pausedEvents: (() => void)[] | undefined;
-  /** The replication offset. Each change counts as one byte. */
+  /** The replication offset. Tests set it on a master. */
   offset = 0;
   following: NodeId | undefined;
-  /** State of the full sync from the master. */
-  fullSync: "none" | "inProgress" | "complete" = "none";
+  /** The link to the master. Connecting takes one tick. */
+  link: "down" | "connecting" | "up" = "down";
   /**
    * Name of the master from which this node's dataset was originally replicated, or this node's own name.
    * Nodes with the same origin share a replication history, although their offsets may differ.
@@ -73,15 +62,6 @@ export class SimNode {
    * FORCE and TAKEOVER set the time.
    */
   forcedUntilMs = -1;
-  /**
-   * Incremented whenever the replication link closes. A replicated change is dropped on arrival if this
-   * number has changed since the change was sent.
-   */
-  session = 0;
-  /** Number of replicated changes in flight to this node. */
-  changesInFlight = 0;
-  /** Earliest arrival time of the next replicated change, which keeps the stream in order. */
-  nextArrivalAtMs = 0;
   /** When the replication link was last up. Undefined if it has not been up since the process started. */
   masterSeenAtMs: number | undefined;
   writesPaused = false;
@@ -92,10 +72,6 @@ export class SimNode {
   staleMs = 0;
   /** True if the replica receives nothing from its master. Tests set it to simulate lag. */
   stuck = false;
-  /** True if the replica missed a write while it was `stuck`. */
-  missed = false;
-  /** Keys that MIGRATE is transferring. Writes to them are postponed. */
-  readonly sending = new Set<string>();
   readonly log: string[] = [];
   readonly subscribers = new Subscribers();
 
@@ -105,6 +81,10 @@ export class SimNode {
     public port: number,
   ) {
     this.origin = name;
+  }
+
+  get state(): Readonly<ClusterState> {
+    return this.machine.state;
   }
 
   get id(): NodeId {

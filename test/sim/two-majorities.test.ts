@@ -4,8 +4,6 @@
 // replica. Each side can therefore form a majority in a later election.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
-import { startShards, untilWriteAcked } from "./acked-chaos.ts";
-import { SLOTS } from "./acked-streams.ts";
 import { World } from "./world.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
@@ -39,18 +37,5 @@ test("a partition during a promotion lets two replicas win one epoch, and the co
   world.heal();
   world.runUntil("agreed", 10_000);
   world.runUntil(() => r1.configEpoch !== r2.configEpoch, 2000);
-  expect(SLOTS.map((slot) => world.ownerOf(slot))).toEqual(["r0", "r1", "r2"]);
-});
-
-test("with cluster-write-acks, two winners of one epoch lose no acknowledged write", () => {
-  const shards = startShards(1, OPTIONS);
-  const { world, streams } = shards;
-  split(world);
-  expect(["r1", "r2"].map((name) => isMaster(selfOf(world, name)))).toEqual([true, true]);
-  world.heal();
-  world.runUntil("agreed", 20_000);
-  for (const slot of SLOTS) {
-    untilWriteAcked(shards, slot, 20_000);
-    expect(streams.checkAckedWrites(world.ledger.ownerOf(slot)!, slot)).toBeUndefined();
-  }
+  expect([0, 8000, 16_000].map((slot) => world.ownerOf(slot))).toEqual(["r0", "r1", "r2"]);
 });

@@ -14,7 +14,8 @@ function failOverAndWrite(world: World): void {
   const replica = world.node("r0");
   world.crash("m0", true);
   world.runUntil(() => isMaster(replica.machine.state.myself), 10_000);
-  world.replication.write(replica, { slot: SLOT, key: "new", version: 1 });
+  replica.keys.set(SLOT, 1);
+  replica.offset++;
   world.run(1000);
 }
 
@@ -22,7 +23,8 @@ function expectWriteSurvives(world: World): void {
   world.run(3000);
   world.runUntil("agreed", 10_000);
   expect(world.ownerOf(SLOT)).toBe("r0");
-  expect(world.node("r0").keys.get(SLOT, "new")).toBe(1);
+  expect(world.node("m0").following).toBe(world.node("r0").id);
+  expect(world.node("r0").keys.get(SLOT)).toBe(1);
 }
 
 test("a promoted replica keeps its slots when it was elected with its old master's unannounced epoch", () => {

@@ -57,7 +57,7 @@ describe("a node that loses a slot in which it has keys", () => {
       forceClaim(world);
       world.runUntil("agreed", PROPAGATION_MS);
       world.run(5000);
-      expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
+      expect(world.node("m0").keys.get(SLOT)).toBe(3);
       expect(importsFrom(world, "m0")).toBe("m1");
     }
   });
@@ -65,9 +65,9 @@ describe("a node that loses a slot in which it has keys", () => {
   test("deletes the keys after a delay if it was down when it lost the slot", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = restartAfterLosingSlot(seed);
-      expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
+      expect(world.node("m0").keys.get(SLOT)).toBe(3);
       world.run(3000);
-      expect(world.node("m0").keys.countIn(SLOT)).toBe(0);
+      expect(world.node("m0").keys.has(SLOT)).toBe(false);
       expect(importsFrom(world, "m0")).toBeUndefined();
     }
   });
@@ -79,7 +79,7 @@ describe("a node that loses a slot in which it has keys", () => {
     runCluster(world, "m0", `setslot ${SLOT} node $m1`);
     runCluster(world, "m0", `setslot ${SLOT} importing $m1`);
     world.run(10_000);
-    expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
+    expect(world.node("m0").keys.get(SLOT)).toBe(3);
     expect(world.ownerOf(SLOT)).toBe("m1");
   });
 
@@ -105,10 +105,10 @@ describe("a node that loses a slot in which it has keys", () => {
       world.run(1900);
       world.resume("m0");
       world.run(200);
-      expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
+      expect(world.node("m0").keys.get(SLOT)).toBe(3);
       runCluster(world, "m0", `setslot ${SLOT} importing $m1`);
       world.run(10_000);
-      expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
+      expect(world.node("m0").keys.get(SLOT)).toBe(3);
     }
   });
 
@@ -119,11 +119,11 @@ describe("a node that loses a slot in which it has keys", () => {
     runCluster(world, "m0", `delslots ${SLOT}`);
     world.run(3000);
     expect(world.node("m0").machine.state.slots.owner(SLOT) === undefined).toBe(true);
-    expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
+    expect(world.node("m0").keys.get(SLOT)).toBe(3);
     world.heal();
     world.runUntil("agreed", 10_000);
     world.run(5000);
-    expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
+    expect(world.node("m0").keys.get(SLOT)).toBe(3);
     expect(importsFrom(world, "m0")).toBe("m1");
   });
 
@@ -136,7 +136,7 @@ describe("a node that loses a slot in which it has keys", () => {
     runCluster(world, "m0", "bumpepoch");
     world.run(10_000);
     expect(world.ownerOf(SLOT)).toBe("m0");
-    expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
+    expect(world.node("m0").keys.get(SLOT)).toBe(3);
   });
 
   test("does not delete the keys itself after it becomes a replica", () => {
@@ -148,7 +148,7 @@ describe("a node that loses a slot in which it has keys", () => {
     runCluster(world, "r0", "failover takeover");
     world.runUntil(() => !isMaster(world.node("m0").machine.state.myself), PROPAGATION_MS);
     world.run(5000);
-    expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
+    expect(world.node("m0").keys.get(SLOT)).toBe(3);
   });
 });
 
@@ -233,4 +233,18 @@ describe("a node that imports a slot", () => {
     runCluster(world, "m1", `delslots ${SLOT}`);
     expect(importsFrom(world, "m1")).toBeUndefined();
   });
+});
+
+test("a replica rejects ADDSLOTS even for a slot that it sees as unassigned", () => {
+  const world = new World({ seed: 1, masters: 3, replicas: 1 });
+  runCluster(world, "r0", `delslots ${SLOT}`);
+  expect(world.ask("r0", { type: "addSlots", ranges: [{ start: SLOT, end: SLOT }] })).toEqual({
+    error: "ERR Please use ADDSLOTS only with masters.",
+  });
+});
+
+test("a redundant SETSLOT NODE succeeds", () => {
+  const world = new World({ seed: 1, masters: 3 });
+  runCluster(world, "m1", `setslot ${SLOT} node $m0`);
+  expect(world.ownerOf(SLOT)).toBe("m0");
 });

@@ -1,6 +1,5 @@
-// The interface through which the simulator's components (network, replication and checkers) access the
+// The interface through which the simulator's components (network and invariants) access the
 // simulation. `World` in world.ts implements this interface.
-import type { ClusterEvent } from "../../src/cluster/events.ts";
 import type { SimNode } from "./sim-node.ts";
 
 export interface WorldContext {
@@ -19,6 +18,4 @@ export interface WorldContext {
    * a crashed node never runs it.
    */
   dispatch(node: SimNode, run: () => void): void;
-  /** Passes an event to a node's cluster state machine and executes the effects. */
-  feed(node: SimNode, event: ClusterEvent): void;
 }

@@ -1,37 +1,25 @@
-// A deterministic cluster simulator. It runs the production cluster state machine and bus of every node from
-// one event queue, in virtual time. The network, disks, clocks and replication are simulated. All randomness
-// comes from one seed, so a failure can be reproduced exactly.
+// A deterministic simulator of the cluster protocol alone, light enough for hundreds of nodes. It runs the
+// production cluster state machine and bus of every node from one event queue, in virtual time. The network,
+// disks and clocks are simulated, and tests script the key counts and replication offsets. All randomness
+// comes from one seed, so a failure can be reproduced exactly. test/sim/whole runs complete nodes.
 //
 // Masters are named m0, m1, …, replicas r0, r1, … (assigned to the masters round-robin) and spares s0, s1, ….
 import { type BusHandlers, ClusterBus, type NodeEffect, TICK_MS } from "../../src/cluster/bus/bus.ts";
 import type { ClusterEvent } from "../../src/cluster/events.ts";
 import { createMachine } from "../../src/cluster/machine.ts";
-import {
-  FLAG_FAIL,
-  FLAG_HANDSHAKE,
-  FLAG_MASTER,
-  FLAG_NOADDR,
-  FLAG_PFAIL,
-  FLAG_REPLICA,
-  type NodeId,
-} from "../../src/cluster/bus/message.ts";
-import { bitmapsEqual } from "../../src/cluster/bus/slot-bitmap.ts";
-import { isReplica, type ClusterNode } from "../../src/cluster/node.ts";
+import type { NodeId } from "../../src/cluster/bus/message.ts";
+import { isReplica } from "../../src/cluster/node.ts";
 import { formatNodesConf, parseNodesConf, type NodesConf } from "../../src/cluster/nodes-conf.ts";
 import { DEFAULT_OPTIONS, type ClusterOptions } from "../../src/cluster/options.ts";
 import { saveFailedError, type Answer, type ClusterRequest } from "../../src/cluster/requests/request.ts";
 import { NOTHING_REPLICATED } from "../../src/cluster/state.ts";
 import { Random } from "../support/random.ts";
+import { findDisagreement } from "./agreement.ts";
 import { EventQueue } from "./event-queue.ts";
 import { Invariants } from "./invariants.ts";
-import { Ledger } from "./ledger.ts";
-import { Replication } from "./replication.ts";
-import type { Script } from "./script.ts";
+import { pollMasterLink } from "./master-link.ts";
 import { SimNode } from "./sim-node.ts";
 import type { WorldContext } from "./world-context.ts";
-import type { MigrationMessage } from "./atomic-migration/messages.ts";
-import { NodeMigrations } from "./atomic-migration/node-migrations.ts";
-import { Streams } from "./atomic-migration/streams.ts";
 import { Transcript } from "./transcript.ts";
 import { WatchedMachine } from "./watched-machine.ts";
 import { Network } from "./network.ts";
@@ -65,23 +53,6 @@ export interface WorldOptions {
    * node supports only Redis's format.
    */
   readonly compact?: boolean;
-  /**
-   * Creates the object that simulates replication, instead of the default `Replication`. For example,
-   * acked-streams.ts simulates writes that wait for replicas to acknowledge them.
-   */
-  readonly replicate?: (world: World, network: Network) => Replication;
-}
-
-const SHARED_FLAGS = FLAG_MASTER | FLAG_REPLICA | FLAG_PFAIL | FLAG_FAIL | FLAG_HANDSHAKE | FLAG_NOADDR;
-
-/** Returns true if two views of one node agree on its flags, master and slots. */
-function isSameView(a: ClusterNode, b: ClusterNode): boolean {
-  return (
-    ((a.flags ^ b.flags) & SHARED_FLAGS) === 0 &&
-    a.masterId === b.masterId &&
-    a.slotCount === b.slotCount &&
-    bitmapsEqual(a.slots, b.slots)
-  );
 }
 
 function describe(request: ClusterRequest): string {
@@ -94,37 +65,18 @@ function seeded(seed: number): () => number {
   return () => random.unit();
 }
 
-export interface Conflict {
-  readonly slot: number;
-  readonly keys: readonly string[];
-  readonly nodes: readonly SimNode[];
-}
-
 export class World implements WorldContext {
   nowMs = 0;
   readonly nodes: SimNode[] = [];
   readonly random: () => number;
   readonly invariants = new Invariants(this);
-  readonly ledger = new Ledger(this);
   readonly network: Network;
-  readonly replication: Replication;
-  /** Connections to client ports, used by atomic slot migrations. */
-  readonly streams: Streams<MigrationMessage>;
-  /**
-   * Keys that the model of `redis-cli --cluster fix` found with different values on two nodes. An operator
-   * must resolve these conflicts.
-   */
-  readonly conflicts: Conflict[] = [];
   readonly #transcript = new Transcript();
   readonly #queue = new EventQueue();
 
   constructor(readonly config: WorldOptions) {
     this.random = seeded(config.seed);
     this.network = new Network(this, config.delayMs ?? [1, 1], (node) => this.invariants.onSend(node));
-    this.replication =
-      config.replicate?.(this, this.network) ??
-      new Replication(this, this.network, (node, change) => node.migrations.onWrite(change));
-    this.streams = new Streams(this, this.network, (end) => end.node.migrations.accept(end));
     const replicas = config.replicas ?? 0;
     for (let i = 0; i < config.masters; i++) this.#addNode(`m${i}`);
     for (let i = 0; i < replicas; i++) this.#addNode(`r${i}`);
@@ -194,20 +146,6 @@ export class World implements WorldContext {
     return this.nowMs - startMs;
   }
 
-  /** Starts a script that runs concurrently with the simulation. Returns a function that kills it. */
-  spawn(script: Script): () => void {
-    let stopped = false;
-    const advance = (): void => {
-      if (stopped) return;
-      const { value, done } = script.next();
-      if (done !== true) this.later(value, advance);
-    };
-    this.later(0, advance);
-    return () => {
-      stopped = true;
-    };
-  }
-
   later(delayMs: number, run: () => void): void {
     this.#queue.add(this.nowMs + delayMs, run);
   }
@@ -223,32 +161,9 @@ export class World implements WorldContext {
     work.run();
   }
 
-  /**
-   * Returns a description of the first difference between the running nodes' views (members, roles or slot
-   * owners), or of a node that sees the cluster as down. Returns undefined if the cluster has converged.
-   */
+  /** Returns why the running nodes have not converged, or undefined if they have. */
   disagreement(): string | undefined {
-    const running = this.nodes.filter((node) => node.running);
-    const unhealthy = running.find(
-      ({ machine: { state } }) => !state.ok && state.slots.assigned === SLOT_COUNT,
-    );
-    if (unhealthy !== undefined) return `${unhealthy.name} reports cluster_state:fail`; // checked first: the comparison below is slow in large clusters
-    const ids = new Set(running.map(({ id }) => id));
-    const [first] = running;
-    for (const node of running) {
-      let seenCount = 0;
-      for (const seen of node.machine.state.nodes.values()) {
-        if (ids.has(seen.id)) seenCount++;
-        else if (seen.slotCount > 0) return `${node.name} still assigns slots to ${seen.id}, which is down`;
-      }
-      if (seenCount !== running.length) return `${node.name} knows only ${seenCount} of the running nodes`;
-      for (const id of ids) {
-        const [seen, reference] = [node, first!].map(({ machine }) => machine.state.nodes.get(id)!);
-        if (!isSameView(seen!, reference!))
-          return `${node.name} and ${first!.name} disagree about ${this.nameOf(id)}`;
-      }
-    }
-    return undefined;
+    return findDisagreement(this.nodes.filter((node) => node.running));
   }
 
   ownerOf(slot: number): string | undefined {
@@ -264,9 +179,7 @@ export class World implements WorldContext {
     const node = this.node(name);
     if (node.unsaved) this.#saveLate(node);
     if (request.type === "failover" && request.how !== "normal") node.forcedUntilMs = this.nowMs + FORCED_MS;
-    const { answer, effects } = this.ledger.watchRequest(node, request, () =>
-      node.machine.ask(request, this.clockOf(node)),
-    );
+    const { answer, effects } = node.machine.ask(request, this.clockOf(node));
     this.#note(name, `runs ${describe(request)}: ${"error" in answer ? answer.error : "OK"}`);
     const saveError = node.bus.perform(effects);
     this.invariants.onStep(node);
@@ -297,11 +210,9 @@ export class World implements WorldContext {
     node.running = false;
     node.pausedEvents = undefined;
     node.incarnation++;
-    node.sending.clear();
+    node.link = "down";
     node.writesPaused = false;
     this.network.dropAll(node, isPowerFailure);
-    this.streams.dropAll(node);
-    this.replication.onCrash(node);
   }
 
   /**
@@ -314,7 +225,6 @@ export class World implements WorldContext {
     this.#note(name, "starts");
     this.#boot(node, parseNodesConf(node.disk));
     this.feed(node, { type: isLoading ? "loading" : "loaded" });
-    if (!isLoading) node.migrations.recover();
   }
 
   /** Changes the address of a node that is down, and updates its own IP in its nodes.conf. */
@@ -329,7 +239,6 @@ export class World implements WorldContext {
   /** Notifies a node that its dataset has been loaded. */
   finishLoading(name: string): void {
     this.feed(this.node(name), { type: "loaded" });
-    this.node(name).migrations.recover();
   }
 
   /** Makes a node's disk writes fail until `freeDisk`. */
@@ -355,7 +264,6 @@ export class World implements WorldContext {
     const waiting = node.pausedEvents ?? [];
     if (node.pausedEvents !== undefined) this.#note(name, "resumes");
     node.pausedEvents = undefined;
-    if (node.migrations.isBusy && this.random() < 0.5) node.migrations.tick(); // the migration timer may fire before the queued I/O
     for (const run of waiting) this.dispatch(node, run);
   }
 
@@ -434,13 +342,12 @@ export class World implements WorldContext {
     node.following = undefined;
     node.masterSeenAtMs = undefined;
     const view = {
-      countKeysInSlot: (slot: number) => node.keys.countIn(slot),
+      countKeysInSlot: (slot: number) => node.keys.get(slot) ?? 0,
       isEmpty: () => node.keys.size === 0,
       isDurable: () => true,
       replicationOffset: () => node.offset,
       interest: () => node.subscribers.interest,
     };
-    node.migrations = new NodeMigrations(this, node);
     const random = seeded(Math.floor(this.random() * 2 ** 32));
     const nowMs = this.clockOf(node);
     const machine = createMachine(saved, random, this.#options(node), view, nowMs);
@@ -464,7 +371,6 @@ export class World implements WorldContext {
       if (node.unsaved) this.#saveLate(node);
       this.#reportReplication(node);
       if (node.isResponsive) node.bus.tick();
-      if (node.isResponsive) node.migrations.tick();
       this.#tick(node, incarnation, TICK_MS + (node.lagMs === 0 ? 0 : this.random() * node.lagMs));
     });
   }
@@ -479,15 +385,19 @@ export class World implements WorldContext {
 
   /**
    * Reports the replication status to the state machine. A real node reports on every tick. For speed, the
-   * simulator skips an unchanged report, unless a replica's link is down or `cluster-write-acks` is active.
+   * simulator skips an unchanged report, unless a replica's link is down.
    */
   #reportReplication(node: SimNode): void {
     if (!node.isResponsive) return;
-    const facts = this.replication.report(node, this.clockOf(node));
+    const { following } = node;
+    const master =
+      following === undefined ? undefined : this.nodes.find((one) => one.running && one.id === following);
+    const isReachable = master !== undefined && this.network.areConnected(node, master);
+    const facts = pollMasterLink(node, isReachable ? master : undefined, this.nowMs, this.clockOf(node));
     const { offset, masterLinkUp, writesPaused } = node.machine.state.replication;
     const isAsBefore =
       facts.offset === offset && facts.masterLinkUp === masterLinkUp && facts.writesPaused === writesPaused;
-    if (isAsBefore && facts.acked === undefined && (masterLinkUp || node.following === undefined)) return;
+    if (isAsBefore && (masterLinkUp || following === undefined)) return;
     this.feed(node, { type: "replication", facts });
   }
 
@@ -499,7 +409,6 @@ export class World implements WorldContext {
     if (!node.running) return;
     if (node.pausedEvents !== undefined) return void node.pausedEvents.push(run);
     run();
-    this.ledger.forcedClaims.noteStep(node);
     this.invariants.onStep(node);
   }
 
@@ -523,33 +432,27 @@ export class World implements WorldContext {
   #execute(node: SimNode, effect: NodeEffect): void {
     switch (effect.type) {
       case "replicateFrom":
-        this.ledger.onReplicate(node);
-        return this.replication.replicateFrom(node, effect.node, effect.sharesHistory);
-      case "promote": {
-        const { following } = node;
-        this.replication.promote(node);
-        node.migrations.recover();
-        this.invariants.onPromoted(node, following);
-        return this.ledger.onPromoted(node, following);
-      }
-      case "emptyKeyspace":
-        return this.replication.empty(node);
-      case "deleteSlotKeys":
-        for (const slot of effect.slots) {
-          this.ledger.onDeleteSlotKeys(node, slot);
-          for (const key of node.keys.in(slot))
-            this.replication.write(node, { slot, key, version: undefined });
-        }
+        node.following = effect.node;
+        node.link = "down";
+        if (effect.sharesHistory) return;
+        node.masterSeenAtMs = undefined;
+        node.offset = 0;
         return;
-      case "disownSlotKeys":
-        return; // client-side caching is not simulated
+      case "promote":
+        this.invariants.onPromoted(node, node.following);
+        node.following = undefined;
+        node.link = "down";
+        return;
+      case "emptyKeyspace":
+        node.origin = node.name;
+        return node.keys.clear();
+      case "deleteSlotKeys":
+        for (const slot of effect.slots) node.keys.delete(slot);
+        return;
       case "pauseWrites":
         node.writesPaused = true;
         this.#queue.add(this.nowMs, () => this.#reportReplication(node));
         return;
-      case "fenceAcks":
-        this.replication.fenceAcks(node, effect.on);
-        return this.#reportReplication(node);
       case "resumeWrites":
         node.writesPaused = false;
         return;
@@ -560,8 +463,9 @@ export class World implements WorldContext {
         return;
       case "deliver":
         return node.subscribers.deliver(effect.channel, effect.payload);
+      case "disownSlotKeys":
+      case "fenceAcks":
       case "epochReserved":
-        return this.later(0, () => this.dispatch(node, () => node.migrations.tick()));
       case "subscriptionsKnown":
       case "routesChanged":
         return;

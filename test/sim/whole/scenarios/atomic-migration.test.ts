@@ -1,0 +1,147 @@
+// Scenarios for atomic slot migration under load, with concurrent migrations, and with failovers.
+import { describe, expect } from "bun:test";
+import { repetitions } from "../../../support/repetitions.ts";
+import { beginAtomicMigration } from "../migrations.ts";
+import { Export, requireUniqueEpochs, SLOTS, verifyConvergence } from "./support/atomic-migration.ts";
+import { StrictClient } from "./support/strict-client.ts";
+import { DURABLE, scenario, type Testbed } from "./support/testbed.ts";
+
+const MASTERS = ["m0", "m1", "m2"];
+
+/** Runs `work` while one client per slot expects no error and no stale read. */
+async function underLoad(bed: Testbed, slots: readonly number[], work: () => Promise<void>): Promise<void> {
+  const clients = slots.map((slot) => new StrictClient(bed, slot));
+  await bed.sim.sleep(300);
+  await work();
+  for (const client of clients) await client.stop();
+  await verifyConvergence(bed, slots);
+}
+
+describe("without faults", () => {
+  scenario(
+    "slots migrate between masters under load with no client error and a pause below 60 ms",
+    { replicas: [1, 1, 0], delayMs: 5 },
+    (bed) =>
+      underLoad(bed, SLOTS, async () => {
+        for (const [i, from] of MASTERS.entries()) {
+          const to = MASTERS[(i + 1) % 3]!;
+          const job = await (await Export.start(bed, from, to)).result();
+          expect(job).toMatchObject({ phase: "done", message: "" });
+          expect(job.pauseMs).toBeLessThan(60);
+          await bed.sim.sleep(300);
+          expect(bed.ownerOf(SLOTS[0]!)).toBe(to);
+        }
+      }),
+  );
+
+  scenario("two nodes migrate slots to each other concurrently", { replicas: [1, 1, 0] }, (bed) =>
+    underLoad(bed, [...SLOTS, 6000, 6001], async () => {
+      const moves = [await Export.start(bed, "m0", "m1"), await Export.start(bed, "m1", "m0", [6000, 6001])];
+      for (const move of moves) expect((await move.result()).phase).toBe("done");
+      await bed.sim.sleep(300);
+      expect([bed.ownerOf(0), bed.ownerOf(6000)]).toEqual(["m1", "m0"]);
+    }),
+  );
+
+  scenario(
+    "a node takes slots with a new epoch while its own export is being committed",
+    { replicas: [0, 0, 0] },
+    async (bed) => {
+      const { random, network } = bed.sim;
+      for (const name of MASTERS) await bed.server(name).connect().call("SUBSCRIBE", "channel");
+      for (let slot = 0; slot < repetitions(8, 70); slot++) {
+        const other = 12_000 + slot;
+        for (const from of bed.cluster.servers)
+          for (const to of bed.cluster.servers)
+            network.route(from.host, to.host).extraDelayMs = random.between(1, 40);
+        await bed.fill("m0", slot, 1);
+        const first = await Export.start(bed, "m0", "m1", [slot]);
+        await bed.sim.sleep(random.between(0, 60));
+        const second = await Export.start(bed, "m2", "m0", [other]);
+        await bed.until(() => ["transferring", "done"].includes(first.job.phase), 5000);
+        // Before taking slots, a target reserves a new config epoch. m0 knows the epoch that m1 has reserved,
+        // and this bus message spreads that epoch to the other nodes. The epoch that m0 reserves for the
+        // second migration is then higher.
+        await bed.must("m0", "PUBLISH channel message");
+        for (const move of [first, second]) await move.result();
+        await bed.untilAgreed(2000);
+        expect([bed.ownerOf(slot), bed.ownerOf(other)]).toEqual(["m1", "m0"]);
+        expect(bed.keyCount("m1", slot)).toBe(1);
+      }
+    },
+  );
+
+  scenario("random concurrent migrations cause no client error", { replicas: [1, 0, 0] }, async (bed) => {
+    const { sim } = bed;
+    const slots = [0, 1, 6000, 12_000];
+    const endAtMs = sim.nowMs + 3000;
+    let begun = 0;
+    const migrateRandomly = async (): Promise<void> => {
+      while (sim.nowMs < endAtMs) {
+        const slot = sim.random.pick(slots);
+        const [from, to] = [bed.ownerOf(slot), sim.random.pick(MASTERS)];
+        if (
+          from !== undefined &&
+          (await beginAtomicMigration(bed.server(from), bed.server(to), slot)) === "OK"
+        )
+          begun++;
+        await sim.sleep(sim.random.below(200));
+      }
+    };
+    requireUniqueEpochs(bed);
+    await underLoad(bed, slots, async () => void (await Promise.all([1, 2, 3].map(migrateRandomly))));
+    expect(begun).toBeGreaterThan(5);
+  });
+});
+
+scenario(
+  "a promoted replica that missed the ownership transfer deletes the keys, and they do not return after a failback",
+  { replicas: [1, 0, 0], directives: DURABLE },
+  async (bed) => {
+    for (const slot of SLOTS) await bed.fill("m0", slot, 2);
+    await bed.cluster.untilHealthy();
+    bed.stallReplication("r0a");
+    expect((await (await Export.start(bed, "m0", "m1")).result()).phase).toBe("done");
+    expect(bed.keyCount("r0a", SLOTS[0]!)).toBe(2);
+    bed.kill("m0");
+    await bed.until(() => bed.isMaster("r0a"), 5000);
+    bed.restart("m0");
+    await bed.untilAgreed(5000);
+    await bed.untilSynced("m0", 5000);
+    await bed.must("m0", "CLUSTER FAILOVER");
+    await bed.until(() => bed.isMaster("m0"), 5000);
+    expect(bed.keyCount("m0", SLOTS[0]!)).toBe(0);
+    await verifyConvergence(bed);
+    expect(SLOTS.map((slot) => bed.keyCount("m1", slot))).toEqual([2, 2, 2]);
+  },
+);
+
+scenario(
+  "the target keeps its imported slots after a power failure",
+  { replicas: [0, 0, 0], directives: DURABLE },
+  async (bed) => {
+    for (const slot of SLOTS) await bed.fill("m0", slot, 1);
+    await (await Export.start(bed, "m0", "m1")).result();
+    bed.server("m1").losePower();
+    bed.cut("m1", "m0");
+    bed.restart("m1");
+    await bed.sim.sleep(500);
+    await verifyConvergence(bed);
+    expect(bed.ownerOf(SLOTS[0]!)).toBe("m1");
+    expect(SLOTS.map((slot) => bed.keyCount("m1", slot))).toEqual([1, 1, 1]);
+  },
+);
+
+scenario(
+  "a replica that is elected while its master takes slots gets a higher epoch than the master",
+  { replicas: [0, 1, 0], delayMs: 5 },
+  async (bed) => {
+    const move = await Export.start(bed, "m0", "m1");
+    await bed.until(() => bed.claims("m1", SLOTS[0]!), 5000);
+    const epoch = bed.state("m1").myself.configEpoch;
+    await bed.must("r1a", "CLUSTER FAILOVER FORCE");
+    await bed.until(() => bed.isMaster("r1a"), 1000);
+    expect(bed.state("r1a").myself.configEpoch).toBeGreaterThan(epoch);
+    await move.result();
+  },
+);

@@ -1,0 +1,151 @@
+// Scenarios for `cluster-write-acks`, the number of replicas that must acknowledge a write before the client
+// gets its reply. After a crash or a partition, a shard either has a master with every acknowledged write or
+// has no master. `untilAcked` checks the acknowledged writes each time.
+import { describe, expect } from "bun:test";
+import { variants } from "../../../support/repetitions.ts";
+import { SetWriter, withAcks } from "./support/set-writer.ts";
+import { NODE_TIMEOUT_MS, longScenario, scenario, type Testbed } from "./support/testbed.ts";
+
+/** Time allowed for failure detection, the FAIL quorum and the election. */
+const FAILOVER_MS = NODE_TIMEOUT_MS + 250;
+
+const hasServingReplica = (bed: Testbed) => (): boolean =>
+  bed.names.some((name) => name.startsWith("r0") && bed.isMaster(name) && bed.state(name).ok);
+
+describe("a master with cluster-write-acks 1", () => {
+  scenario("is replaced promptly after a crash", withAcks(1, [2, 0, 0]), async (bed) => {
+    const writer = await SetWriter.start(bed);
+    bed.kill("m0");
+    await bed.until(hasServingReplica(bed), FAILOVER_MS);
+    await writer.untilAcked(500); // the other replica has connected to the new master
+  });
+
+  for (const count of variants([1, 2], 0))
+    scenario(`is replaced when it is paused (${count} replicas)`, withAcks(1, [count, 0, 0]), async (bed) => {
+      const writer = await SetWriter.start(bed);
+      bed.pause("m0");
+      await bed.until(hasServingReplica(bed), FAILOVER_MS + 1000); // detection starts at the next PING
+      bed.resume("m0");
+      await bed.untilAgreed(5000);
+      await writer.untilAcked(5000);
+    });
+
+  scenario(
+    "is replaced only by TAKEOVER if the candidate cannot reach its sibling, which may have more data",
+    withAcks(1, [2, 0, 0]),
+    async (bed) => {
+      await SetWriter.start(bed);
+      bed.kill("m0", "r0b");
+      await bed.sim.sleep(20_000);
+      expect(bed.isMaster("r0a")).toBe(false);
+      await bed.must("r0a", "CLUSTER FAILOVER FORCE");
+      await bed.sim.sleep(6000);
+      expect(bed.isMaster("r0a")).toBe(false);
+      await bed.must("r0a", "CLUSTER FAILOVER TAKEOVER");
+      expect(bed.isMaster("r0a")).toBe(true);
+    },
+  );
+
+  scenario("remains master when its whole shard restarts", withAcks(1, [1, 0, 0]), async (bed) => {
+    const writer = await SetWriter.start(bed);
+    bed.kill("r0a", "m0");
+    bed.restart("m0", "r0a");
+    expect(await writer.isAckedWithin(10_000)).toBe(true); // the earlier writes were only in memory
+    expect([bed.isMaster("m0"), bed.state("m0").ok]).toEqual([true, true]);
+  });
+});
+
+// A master that restarts before its failure is detected has lost its in-memory data. It asks its replicas for
+// their offsets and lets a replica take over.
+describe("a restarted master", () => {
+  async function restartSoon(bed: Testbed, name: string): Promise<void> {
+    bed.kill(name);
+    await bed.sim.sleep(200);
+    bed.restart(name);
+  }
+
+  scenario("is replaced although it was never marked as failed", withAcks(1, [1, 0, 0]), async (bed) => {
+    const writer = await SetWriter.start(bed);
+    bed.kill("m0");
+    bed.restart("m0");
+    await bed.until(hasServingReplica(bed), 3000);
+    expect(await writer.untilAcked(5000)).toBe("r0a");
+  });
+
+  scenario(
+    "does not wait for the replica of another master that has no slots",
+    withAcks(1, [1, 0, 0], 2),
+    async (bed) => {
+      await bed.must("s1", "CLUSTER REPLICATE $s0");
+      const writer = await SetWriter.start(bed);
+      await restartSoon(bed, "m0");
+      expect(await writer.untilAcked(3000)).toBe("r0a");
+    },
+  );
+
+  longScenario(
+    "does not wait for a replica of its own former master that has no slots",
+    withAcks(2, [2, 0, 0], 3),
+    async (bed) => {
+      for (const name of ["s1", "s2"]) await bed.must(name, "CLUSTER REPLICATE $s0");
+      const writer = await SetWriter.start(bed);
+      await bed.must("s2", "CLUSTER REPLICATE $m0");
+      await bed.sim.sleep(3000);
+      await bed.must("s2", "CLUSTER FAILOVER");
+      await bed.sim.sleep(8000);
+      expect(bed.ownerOf(0)).toBe("s2");
+      await restartSoon(bed, "s2");
+      await writer.untilAcked(3000);
+    },
+  );
+
+  scenario(
+    "is replaced if it had just been promoted and only one replica had synchronized with it",
+    withAcks(2, [3, 0, 0]),
+    async (bed) => {
+      const writer = await SetWriter.start(bed);
+      const replicas = ["r0a", "r0b", "r0c"];
+      bed.kill("m0");
+      await bed.until(() => replicas.some((name) => bed.isMaster(name)), 20_000);
+      const winner = replicas.find((name) => bed.isMaster(name))!;
+      const [synced, unsynced] = replicas.filter((name) => name !== winner);
+      bed.cut(winner, unsynced!);
+      await bed.until(() => bed.masterOf(synced!) === winner, 3000);
+      await bed.untilSynced(synced!, 3000);
+      bed.kill(winner); // before it has announced which replicas are in sync
+      await bed.sim.sleep(200);
+      bed.heal();
+      bed.restart(winner, "m0");
+      await writer.untilAcked(10_000);
+    },
+  );
+});
+
+describe("the only replica takes over right after a full sync when its master crashes and", () => {
+  for (const outcome of ["restarts immediately", "stays down"])
+    scenario(outcome, withAcks(1, [1, 0, 0]), async (bed) => {
+      const writer = await SetWriter.start(bed);
+      await bed.forceFullSync("r0a");
+      await bed.until(() => !bed.state("r0a").replication.masterLinkUp, 1000);
+      await bed.untilSynced("r0a", 3000);
+      expect((await bed.server("m0").info("stats"))["sync_full"]).toBe("2");
+      bed.kill("m0"); // before it has announced that r0a is in sync again
+      if (outcome === "restarts immediately") bed.restart("m0");
+      await bed.until(() => bed.isMaster("r0a"), 5000);
+      await writer.verify("r0a");
+    });
+});
+
+// test/sim/two-majorities.test.ts explains how two replicas can win the same epoch.
+scenario("two winners of one epoch lose no acknowledged write", withAcks(1, [1, 1, 1]), async (bed) => {
+  const writers = await Promise.all([0, 8000, 16_000].map((slot) => SetWriter.start(bed, slot)));
+  bed.pause("m0");
+  await bed.until(() => ["m1", "m2"].every((name) => bed.state(name).lastVoteEpoch > 0), 5000);
+  bed.partition("m0", "m1", "r2a"); // the votes are already in flight
+  bed.resume("m0");
+  await bed.sim.sleep(15_000);
+  expect(["r1a", "r2a"].map((name) => bed.isMaster(name))).toEqual([true, true]);
+  bed.heal();
+  await bed.untilAgreed(20_000);
+  for (const writer of writers) await writer.untilAcked(20_000);
+});
