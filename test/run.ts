@@ -31,7 +31,14 @@ interface Group {
   readonly workers: number;
   /** The debug build of the engine has assertions enabled. */
   readonly engine: "debug" | "release";
+  readonly env?: Readonly<Record<string, string>>;
 }
+
+/**
+ * For groups that create thousands of nodes in the test process. JavaScriptCore has only a few guarded
+ * WebAssembly memories, and runs a full garbage collection whenever they are all in use.
+ */
+const MANY_ENGINES = { BUN_JSC_useWasmFastMemory: "0" } as const;
 
 /**
  * The default groups. The lanes run concurrently, and the groups of a lane run in order. The first lane mostly
@@ -40,8 +47,8 @@ interface Group {
  */
 const LANES: readonly (readonly Group[])[] = [
   [
-    { name: "unit", workers: 2, engine: "debug" },
-    { name: "sim", workers: 2, engine: "debug" },
+    { name: "unit", workers: 2, engine: "debug", env: MANY_ENGINES },
+    { name: "sim", workers: 2, engine: "debug", env: MANY_ENGINES },
     { name: "conformance", workers: 3, engine: "debug" },
   ],
   [
@@ -50,7 +57,7 @@ const LANES: readonly (readonly Group[])[] = [
   ],
 ];
 const LONG: Group = { name: "long", workers: 1, engine: "debug" };
-const FAST: Group = { name: "fast", workers: 3, engine: "release" };
+const FAST: Group = { name: "fast", workers: 3, engine: "release", env: MANY_ENGINES };
 
 /**
  * The default run has a fixed seed, so that the result depends only on the code. The long run, and a file that
@@ -149,7 +156,13 @@ async function runGroup(group: Group, lane: number): Promise<Outcome> {
     `--reporter-outfile=${report}`,
     ...extra,
   ];
-  const env = { ...settings.env, SLOTMESH_TEST_MAIN: main, SLOTMESH_TEST_LANE: String(lane), ...process.env };
+  const env = {
+    ...settings.env,
+    ...group.env,
+    SLOTMESH_TEST_MAIN: main,
+    SLOTMESH_TEST_LANE: String(lane),
+    ...process.env,
+  };
   const child = Bun.spawn(command, { cwd: ROOT, env, stdio: ["ignore", "inherit", "pipe"] });
   const relayed = relay(name, child.stderr);
   const code = await child.exited;

@@ -308,7 +308,7 @@ test("an array with arbitrary values is either decoded or reported as malformed"
       expect(messages.length).toBe(malformed === undefined ? 1 : 0);
       for (const { body } of messages) types.push(body.type);
     }),
-    { numRuns: repetitions(2000, 6000) },
+    { numRuns: 6000 },
   );
   expect(new Set(types).size).toBeGreaterThan(2);
 });
