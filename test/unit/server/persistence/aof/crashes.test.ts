@@ -9,7 +9,6 @@ import { type Crash, withCrashes } from "../../../../support/crashes.ts";
 import { eventually } from "../../../../support/eventually.ts";
 import { bareNode, loadDump, Peer } from "../../../../support/node.ts";
 import { seeded } from "../../../../support/random.ts";
-import { repetitions, variants } from "../../../../support/repetitions.ts";
 
 const scope = fileScope();
 const ON = { appendonly: "yes", appendfsync: "always", save: "" };
@@ -141,40 +140,23 @@ function checkRecovery({
   node.stop();
 }
 
-test.each(
-  variants(
-    [
-      ["AOF is enabled at run time", "write save write on write done write"],
-      ["AOF is enabled at run time without an RDB file", "write on write done write"],
-      ["AOF is enabled from startup", "start write rewrite write done write rewrite done end"],
-      ["AOF is disabled and enabled again", "start write off write save write on write done write"],
-      [
-        "the AOF is rewritten while it is disabled",
-        "start write off write save write rewrite write done write on write done",
-      ],
-      ["the node shuts down before the first base file exists", "write save write relax on write strict end"],
-      [
-        "keys are written before the first base file exists",
-        "write save write relax on write strict done write",
-      ],
-      [
-        "obsolete files are deleted while AOF is disabled",
-        "start keep write rewrite done off write save tidy",
-      ],
-      [
-        "obsolete files are deleted before the first base file exists",
-        "start keep write rewrite done off write save on tidy done",
-      ],
-    ],
-    0,
-    1,
-    2,
-    3,
-    5,
-    6,
-    7,
-  ),
-)(
+test.each([
+  ["AOF is enabled at run time", "write save write on write done write"],
+  ["AOF is enabled at run time without an RDB file", "write on write done write"],
+  ["AOF is enabled from startup", "start write rewrite write done write rewrite done end"],
+  ["AOF is disabled and enabled again", "start write off write save write on write done write"],
+  [
+    "the AOF is rewritten while it is disabled",
+    "start write off write save write rewrite write done write on write done",
+  ],
+  ["the node shuts down before the first base file exists", "write save write relax on write strict end"],
+  ["keys are written before the first base file exists", "write save write relax on write strict done write"],
+  ["obsolete files are deleted while AOF is disabled", "start keep write rewrite done off write save tidy"],
+  [
+    "obsolete files are deleted before the first base file exists",
+    "start keep write rewrite done off write save on tidy done",
+  ],
+])(
   "durable writes survive a crash when %s",
   (_, words) => new Scenario(words.startsWith("start") ? {} : { appendonly: "no" }).play(words),
   120_000,
@@ -184,7 +166,7 @@ test(
   "durable writes survive a crash in a random sequence of steps",
   () =>
     seeded(async (random) => {
-      const words = Array.from({ length: repetitions(6, 20) }, () =>
+      const words = Array.from({ length: 20 }, () =>
         random.pick(["write", "write", "save", "on", "off", "rewrite", "done", "keep", "tidy"]),
       );
       await new Scenario({ appendfsync: random.pick(["always", "everysec"]) }).play(
