@@ -168,21 +168,27 @@ export class ReplicaMachine {
       return;
     }
     if (phase.name === "loading") {
-      // Send a newline as a keepalive, so that the master does not time out the replica during a long load.
-      if (this.#nowMs - this.#ackAtMs >= ACK_EVERY_MS) {
-        this.#ackAtMs = this.#nowMs;
-        this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) });
-      }
-      return;
+      // The master must not time out the replica during a long load.
+      return this.#sendKeepalive();
     }
     if (this.#nowMs - this.#receivedAtMs > this.context.timeoutMs) {
       this.#fail(
         `MASTER timeout: no data received for ${this.context.timeoutMs} ms (repl-timeout) in state '${phase.name}'`,
         "warning",
       );
-    } else if (phase.name === "online" && this.#nowMs - this.#ackAtMs >= ACK_EVERY_MS) {
-      this.#acknowledge();
+    } else if (phase.name === "online") {
+      if (this.#nowMs - this.#ackAtMs >= ACK_EVERY_MS) this.#acknowledge();
+    } else if (phase.name !== "connecting" && this.#nowMs - this.#receivedAtMs >= ACK_EVERY_MS) {
+      // If the master's machine has restarted, it resets the connection only when it receives something.
+      this.#sendKeepalive();
     }
+  }
+
+  /** Sends a newline, which masters ignore, at most once per ACK_EVERY_MS. */
+  #sendKeepalive(): void {
+    if (this.#nowMs - this.#ackAtMs < ACK_EVERY_MS) return;
+    this.#ackAtMs = this.#nowMs;
+    this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) });
   }
 
   #connect(): void {

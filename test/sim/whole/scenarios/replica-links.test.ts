@@ -52,3 +52,24 @@ test("a replica repeats PSYNC if its master is busy with a script", () => {
     expect(await master!.call("WAIT", 1, 2000)).toBe(1);
   });
 });
+
+test("a replica notices that its master's machine restarted during the handshake", () => {
+  simulate(pickSeed(), async (sim) => {
+    const cluster = await Cluster.start(sim, { masters: 1, replicas: 1 });
+    const [master, replica] = cluster.servers;
+    replica!.kill();
+    // The master receives PSYNC but never replies, and the replica has nothing more to send.
+    sim.network.onBytes = (bytes) => {
+      if (Buffer.from(bytes).includes("psync2"))
+        sim.network.onBytes = () => void (master!.process!.isPaused = true);
+    };
+    replica!.start();
+    await sim.until("the master is paused", () => master!.process!.isPaused);
+    sim.network.onBytes = () => {};
+    await sim.sleep(10);
+    master!.losePower();
+    master!.start();
+    await cluster.untilHealthy(5000);
+    expect((await replica!.info("replication")).master_link_status).toBe("up");
+  });
+});
