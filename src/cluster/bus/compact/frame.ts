@@ -4,10 +4,8 @@
 // A compact frame is a MessagePack byte string (0xc6 and a 4-byte length) that contains one array of
 // integers, strings and byte strings. Redis frames start with "R", so both formats can be mixed on one link.
 //
-// Most frames are heartbeats (PING, PONG or MEET) in which nothing about the sender has changed except
-// perhaps its replication offset. These *brief* heartbeats contain no array. They consist of one byte below
-// 0x80 (the message type and header bits), the offset if it changed (7 bytes), and the gossip section. Every
-// release that offers compact frames sends brief heartbeats, so a node must always accept them.
+// Releases up to b2bb7648 also send *brief* heartbeats, which a node must accept. They contain no array: only
+// one byte below 0x80 (the message type and header bits), the offset if it changed (7 bytes), and the gossip.
 //
 // The library, msgpackr, can also decode maps, errors, regular expressions and its own "record" type, and it
 // generates code to decode records. A peer must not be able to trigger these features, so `isFlatArray`

@@ -4,12 +4,11 @@
 import { Packr, RESERVE_START_SPACE } from "msgpackr/pack";
 import { plainBytes } from "../../../resp/copies.ts";
 import type { Interest } from "../interest.ts";
-import { HOSTNAME_MAX, IP_BYTES, TYPES } from "../layout.ts";
+import { HOSTNAME_MAX, IP_BYTES } from "../layout.ts";
 import type { Body, BusMessage, Header } from "../message.ts";
 import { bitmapsEqual } from "../slot-bitmap.ts";
 import { GrowingBytes } from "../../../resp/growing-bytes.ts";
 import {
-  BRIEF_TYPE_SHIFT,
   CLUSTER_FAILS,
   COMPACT_HEAD_BYTES,
   COMPACT_MARK,
@@ -19,7 +18,6 @@ import {
   NEW_OFFSET,
   NEW_PROFILE,
   NEW_SLOTS,
-  OFFSET_BYTES,
   PAUSED,
   writeUint,
 } from "./frame.ts";
@@ -79,7 +77,6 @@ export class CompactWriter {
       if (isCommon) lastPubSubMessage = { message, frame };
       return frame;
     }
-    if ("gossip" in body && (changed & ~NEW_OFFSET) === 0) return this.#writeBrief(header, body, changed);
     const values = headerValues(header, hostname, changed, body);
     if ("gossip" in body) {
       scratch.end = 0;
@@ -101,23 +98,9 @@ export class CompactWriter {
     else values.push(interest.table, ...interest.prefixes);
     this.#interest = interest;
   }
-
-  /**
-   * Encodes a heartbeat in the shortest form, which has no MessagePack array (see "brief" in frame.ts). This
-   * form is used when nothing in the header has changed except the replication offset and the flags in
-   * `stateOf`.
-   */
-  #writeBrief(header: Header, { type, gossip }: Heartbeat, changed: number): Uint8Array {
-    scratch.end = COMPACT_HEAD_BYTES;
-    scratch.bytes[scratch.end++] = (TYPES.indexOf(type) << BRIEF_TYPE_SHIFT) | stateOf(header) | changed;
-    if (changed !== 0) scratch.end = writeUint(scratch.bytes, scratch.end, OFFSET_BYTES, header.offset);
-    this.#gossip.write(gossip, scratch);
-    return writeFrameHeader(scratch.bytes.slice(0, scratch.end));
-  }
 }
 
 type CompactBody = Exclude<Body, { type: "module" | "unknown" }>;
-type Heartbeat = Extract<Body, { type: "ping" | "pong" | "meet" }>;
 
 function hasCompactForm(body: Body): body is CompactBody {
   if ("channel" in body) return body.channel.length + body.payload.length <= PUBSUB_MESSAGE_BYTES;
@@ -160,11 +143,8 @@ function headerValues(header: Header, hostname: string, changed: number, body: C
   return values;
 }
 
-const toFrame = (values: readonly Value[]): Uint8Array =>
-  writeFrameHeader(plainBytes(packr.pack(values, RESERVE_START_SPACE + COMPACT_HEAD_BYTES)));
-
-/** Fills in the marker and the length in the space reserved at the start of the frame. */
-function writeFrameHeader(frame: Uint8Array): Uint8Array {
+function toFrame(values: readonly Value[]): Uint8Array {
+  const frame = plainBytes(packr.pack(values, RESERVE_START_SPACE + COMPACT_HEAD_BYTES));
   frame[0] = COMPACT_MARK;
   writeUint(frame, 1, 4, frame.length - COMPACT_HEAD_BYTES);
   return frame;

@@ -196,7 +196,7 @@ describe("unchanged data is not resent", () => {
     const ends = new LinkPair().negotiate();
     const gossip = gossipOf(10);
     expect(bytesOf(ends, heartbeat("ping", gossip))).toBeGreaterThan(400);
-    expect(bytesOf(ends, heartbeat("ping", gossip))).toBeLessThan(40);
+    expect(bytesOf(ends, heartbeat("ping", gossip))).toBe(40);
   });
 
   test("when only one node's flags have changed", () => {
@@ -267,6 +267,15 @@ describe("the check that lets only flat arrays reach msgpackr rejects", () => {
   ])("%s", (_, bytes) => {
     expect(isFlatArray(Uint8Array.from(bytes), 0, bytes.length)).toBe(false);
   });
+});
+
+test("a brief heartbeat from an older release is decoded", () => {
+  const ends = new LinkPair().negotiate();
+  ends.send(ends.caller, heartbeat("ping"));
+  const pongWithOffset = [COMPACT, 0, 0, 0, 8, 0x18, 0, 0, 0, 0, 1, 0, 2];
+  expect(feed(ends.called.frames, Uint8Array.from(pongWithOffset)).messages).toMatchObject([
+    { header: { ...HEADER, offset: 65_538 }, body: { type: "pong", gossip: [] } },
+  ]);
 });
 
 test("a brief heartbeat (the short form without a MessagePack array) with arbitrary content is either decoded or reported as malformed", () => {
