@@ -66,6 +66,11 @@ export class ReplyReader {
     this.#scanned = end < 0 ? unread.length : 0;
     if (end < 0) return undefined;
     this.#at += end;
+    // A subscriber's reader is long-lived, so it must not keep the buffer of a large message.
+    if (this.#at === this.#end) {
+      this.#bytes = new Uint8Array(0);
+      this.#at = this.#end = this.#neededEnd = 0;
+    }
     return unread.slice(0, end);
   }
 

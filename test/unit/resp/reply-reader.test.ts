@@ -1,4 +1,5 @@
 // Tests the RESP2 reply parser that slotmesh uses when it acts as a client.
+import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
 import { bytesOf, byteText } from "../../../src/resp/byte-text.ts";
 import { ReplyError } from "../../../src/resp/errors.ts";
@@ -71,4 +72,24 @@ test("an unfinished line may have 64 KiB", () => {
   expect(reader.nextLine()).toBeUndefined();
   reader.feed(new Uint8Array(1));
   expect(() => reader.nextLine()).toThrow("the reply line is too long");
+});
+
+test("nextEncoded frees the buffer of a large reply", () => {
+  const SIZE = 4_000_000;
+  const reply = Buffer.from(`$${SIZE}\r\n${"x".repeat(SIZE)}\r\n`);
+  const liveBytes = (): number => {
+    Bun.gc(true);
+    return heapStats().extraMemorySize;
+  };
+  const before = liveBytes();
+  const readers = Array.from({ length: 20 }, () => new ReplyReader());
+  for (const reader of readers) {
+    reader.feed(reply);
+    expect(reader.nextEncoded()?.length).toBe(reply.length);
+  }
+  expect(liveBytes() - before).toBeLessThan(10 * SIZE);
+  for (const reader of readers) {
+    reader.feed(Buffer.from("+OK\r\n"));
+    expect(reader.next()).toBe("OK");
+  }
 });
