@@ -8,7 +8,7 @@ import { type BackgroundTask, BackgroundTasks, type Frame } from "./background-t
 import { IdleDetector } from "./idle-detector.ts";
 import type { Stats } from "./stats.ts";
 
-export interface PeriodicTask {
+interface PeriodicTask {
   /** Called once per cron run, inside an execution frame. */
   tick(): void;
   /** True while the task has work although no requests arrive. The node then does not become idle. */

@@ -37,7 +37,7 @@ const RATES = [
   "replicationInputBytes",
   "replicationOutputBytes",
 ] as const;
-export type Rate = (typeof RATES)[number];
+type Rate = (typeof RATES)[number];
 
 /** Further error codes count only in the total, because a client can invent any number of codes. */
 const MAX_ERROR_CODES = 128;

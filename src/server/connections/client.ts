@@ -18,7 +18,7 @@ import type { ClientOutput } from "./reply-barrier.ts";
 import { encodeInlineRequest } from "./request-queue.ts";
 import type { Transaction } from "./transaction.ts";
 
-export type ClientSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
+type ClientSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
 
 export interface ClientHost {
   readonly requests: RequestArena;

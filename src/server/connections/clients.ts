@@ -25,7 +25,7 @@ const MAX_CLUSTER_CLIENTS_REPLY = "-ERR max number of clients + cluster connecti
 /** How long CLIENT LIST reports the peak reply size. */
 const PEAK_RESET_MS = 5_000;
 
-export interface ClientsParts {
+interface ClientsParts {
   readonly config: Config;
   readonly log: Log;
   readonly replyBarrier: ReplyBarrier;

@@ -36,7 +36,7 @@ import type { Parts } from "./parts.ts";
 export const PREPARING = Symbol("preparing");
 
 /** The snapshots in progress. They must save a key before a request changes it. */
-export interface SnapshotGuard {
+interface SnapshotGuard {
   /** Saves the keys that the current request may write, however long that takes. */
   beforeWrite(id: number): void;
   /** Like `beforeWrite`, but postpones the client and returns true if saving takes long. */
@@ -44,7 +44,7 @@ export interface SnapshotGuard {
 }
 
 /** The keys that MIGRATE has sent and not yet deleted. */
-export interface InFlightGuard {
+interface InFlightGuard {
   /** A script is waiting for all keys in flight. New MIGRATE requests wait too, or they could starve it. */
   isDraining: boolean;
   has(key: Slice): boolean;

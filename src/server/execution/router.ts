@@ -82,7 +82,7 @@ export class Router {
     return authority.refusal(this.#request(slot, false, id), client);
   }
 
-  /** Whether the keys of a request have to share a slot. */
+  /** True if all keys of a request must be in one slot. */
   get bindsKeys(): boolean {
     return this.authority?.isAlone === false;
   }

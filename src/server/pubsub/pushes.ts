@@ -15,7 +15,7 @@ import type { ClientConnection } from "../connections/client.ts";
 /** Position relative to the running request's reply. `here` means after it if any part of it is written. */
 export type PushPosition = "before" | "here" | "after";
 
-/** Runs of bytes of the block: where each begins and where it ends. */
+/** Byte ranges of the block, as pairs of start and end offsets. */
 export type Runs = number[];
 
 const NO_BYTES = new Uint8Array(0);

@@ -1,5 +1,5 @@
-// Enforces `maxmemory`. Keys are evicted before a command that may allocate memory. If that exceeds the time
-// limit, the command runs anyway and eviction continues as a background task.
+// Enforces `maxmemory`. Keys are evicted before each command. If that exceeds the time limit, the command
+// runs anyway and eviction continues as a background task.
 import {
   EVICT_LFU,
   EVICT_LRU,
