@@ -36,6 +36,11 @@ export type LinkState = "none" | "connect" | "connecting" | "handshake" | "sync"
 const RETRY_FIRST_MS = 100;
 const RETRY_MAX_MS = 1000;
 const ACK_EVERY_MS = 1000;
+/**
+ * Silence after which a replica that is not online probes its link. It must be well above the second between a
+ * master's keepalives, because redis-server restarts `repl-diskless-sync-delay` at any input from the replica.
+ */
+const PROBE_AFTER_MS = 3000;
 const LINE_LIMIT = 65536;
 /**
  * Maximum bytes of the replication stream buffered while the RDB loads. Equals a master's default output
@@ -178,7 +183,7 @@ export class ReplicaMachine {
       );
     } else if (phase.name === "online") {
       if (this.#nowMs - this.#ackAtMs >= ACK_EVERY_MS) this.#acknowledge();
-    } else if (phase.name !== "connecting" && this.#nowMs - this.#receivedAtMs >= ACK_EVERY_MS) {
+    } else if (phase.name !== "connecting" && this.#nowMs - this.#receivedAtMs >= PROBE_AFTER_MS) {
       // If the master's machine has restarted, it resets the connection only when it receives something.
       this.#sendKeepalive();
     }

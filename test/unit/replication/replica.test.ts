@@ -216,6 +216,16 @@ describe("a replica", () => {
     expect(harness.receive("$2\r\nxy")).toEqual(["rdbStart undefined 0 2", "rdbData xy", "rdbEnd"]);
   });
 
+  test("probes a silent master, but not one that sends keepalives before the RDB", () => {
+    const harness = new Harness();
+    harness.handshake();
+    for (let i = 0; i < 5; i++) {
+      expect(harness.tickAfter(2999)).toEqual([]);
+      harness.receive("\n");
+    }
+    expect(harness.tickAfter(3000)).toEqual(["send "]);
+  });
+
   test("sends an ACK every second and on request", () => {
     const harness = new Harness();
     harness.online();
