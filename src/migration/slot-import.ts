@@ -13,8 +13,9 @@
 //   transferring  the source has paused the slots and sent TAKE
 //
 // Before the target replies to a MARK, it waits for two things. First, its own replicas must catch up, so
-// that a promoted replica has the imported keys. Second, the masters must vote for the epoch of the ownership
-// transfer. Voting at this point keeps the vote out of the time during which the source pauses the slots.
+// that a promoted replica has the imported keys, and so must its AOF. Second, the masters must vote for the
+// epoch of the ownership transfer. Voting at this point keeps the vote out of the time during which the source
+// pauses the slots.
 
 export type ImportPhase = "snapshot" | "streaming" | "transferring" | "taken" | "dropped" | "cancelled";
 
@@ -32,7 +33,8 @@ export type ImportEvent =
    */
   | { readonly type: "reserved"; readonly epoch: number | undefined }
   /**
-   * The wait for the replicas timed out, but `cluster-write-acks` requires more replicas to have the data.
+   * The wait for the replicas timed out, but `cluster-write-acks` requires more replicas to have the data, or
+   * the AOF does not have it yet.
    */
   | { readonly type: "lagging" }
   /**

@@ -42,19 +42,29 @@ export class AckWaiters {
   }
 
   /**
-   * Calls `run` when all online replicas (and the disk, with `appendfsync always`) have everything logged so
-   * far, or on timeout; never inside the current batch. Its argument is true if `cluster-write-acks` is met.
+   * Returns a function that is true once the AOF, if there is one, durably has everything logged so far.
+   * @param isForced false to wait only with `appendfsync always`
    */
-  whenAcknowledged(withinMs: number, run: (isAcknowledged: boolean) => void): void {
-    const { aof, backlog, changes, config, master } = this.parts;
+  syncAof(isForced: boolean): () => boolean {
+    const { aof, changes, config } = this.parts;
+    const isAlways = config.text("appendfsync") === "always";
+    if (!isAlways && !isForced) return () => true;
     changes.flush();
-    const [offset, logged] = [backlog.end, aof.loggedTo];
-    const needsDisk = config.flag("appendonly") && config.text("appendfsync") === "always";
-    const isDone = (): boolean =>
-      master.countLagging(offset) === 0 &&
-      master.acks.isAcknowledged(offset) &&
-      (!needsDisk || aof.syncedTo >= logged);
-    const notify = (): void => run(master.acks.isAcknowledged(offset));
+    const isSynced = aof.writer.requestSync();
+    return () => (aof.state === "on" ? isSynced() : !aof.lacksBase);
+  }
+
+  /**
+   * Calls `run` when `isOnDisk` is true and all online replicas have everything logged so far, or on timeout;
+   * never inside the current batch. Its argument is true if `isOnDisk` and `cluster-write-acks` are met.
+   */
+  whenAcknowledged(withinMs: number, isOnDisk: () => boolean, run: (isAcknowledged: boolean) => void): void {
+    const { backlog, changes, master } = this.parts;
+    changes.flush();
+    const offset = backlog.end;
+    const isAcknowledged = (): boolean => master.acks.isAcknowledged(offset) && isOnDisk();
+    const isDone = (): boolean => master.countLagging(offset) === 0 && isAcknowledged();
+    const notify = (): void => run(isAcknowledged());
     const stop = this.watch(isDone, () => {
       timer.stop();
       notify();

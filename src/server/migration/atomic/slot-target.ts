@@ -41,6 +41,8 @@ export class SlotTarget {
   readonly times = new JobTimes();
   /** True during the ownership transfer. */
   #isTaking = false;
+  /** True once the AOF has what the last MARK or TAKE requires. */
+  #isOnDisk = (): boolean => true;
 
   /** @param onPhaseChanged called whenever the phase may have changed */
   constructor(
@@ -122,6 +124,10 @@ export class SlotTarget {
 
   handleEvent(event: ImportEvent): void {
     const { phase } = this.machine;
+    // The source will delete keys of any age, so MARK waits for an fsync under every policy. Only recent
+    // writes follow, and `appendfsync` decides whether TAKE waits for them.
+    if (event.type === "marked" || event.type === "takeRequested")
+      this.#isOnDisk = this.parts.waiters.syncAof(event.type === "marked");
     this.#applyEffects(this.machine.step(event, monotonicMs()));
     if (this.machine.phase !== phase) this.times.updatedAtMs = nowMs();
     this.onPhaseChanged();
@@ -136,7 +142,7 @@ export class SlotTarget {
           this.#send(effect.line);
           break;
         case "waitForReplicas":
-          waiters.whenAcknowledged(effect.withinMs, (isAcknowledged) =>
+          waiters.whenAcknowledged(effect.withinMs, this.#isOnDisk, (isAcknowledged) =>
             this.handleEvent({ type: isAcknowledged ? "replicasCaughtUp" : "lagging" }),
           );
           break;

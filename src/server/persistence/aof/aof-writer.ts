@@ -70,6 +70,8 @@ export class AofWriter {
   /** When the pending write was first delayed. */
   #delayedAtMs: number | undefined;
   #syncedAtMs: number;
+  /** The log offset of the last `requestSync`. */
+  #requestedTo = 0;
   #errorLoggedAtMs = -Infinity;
   /** The last error came from an fsync, so it lasts until everything written is durable. */
   #isSyncError = false;
@@ -192,6 +194,19 @@ export class AofWriter {
     if (!this.#shouldPostponeWrite(file)) this.#tryToWrite(file);
   }
 
+  /**
+   * Makes the log so far durable in the background, whatever the policy. Returns a function that is true once
+   * it is, or while `no-appendfsync-on-rewrite` forbids the fsync.
+   */
+  requestSync(): () => boolean {
+    const end = (this.#requestedTo = this.stream.end);
+    if (this.#policy !== "always" && this.#file !== undefined) {
+      this.write();
+      this.#syncWhenDue(this.#file);
+    }
+    return () => this.syncedTo >= end || this.host.skipsSync;
+  }
+
   /** Retries delayed and failed writes, and starts the fsync of `everysec`. */
   tick(): void {
     const file = this.#file;
@@ -200,7 +215,7 @@ export class AofWriter {
     if (this.#isSyncError && unsyncedBytes(file) === 0 && this.#previousFiles.size === 0) this.#clearError();
     if (this.host.writeError.value !== undefined) this.#tryToWrite(file);
     else if (this.#policy !== "always") this.write();
-    if (this.#policy === "everysec") this.#syncEachSecond(file);
+    if (this.#policy !== "always") this.#syncWhenDue(file);
     file.checkJournal();
     // Make up for an fsync that was skipped during a rewrite, even if nothing more is written.
     if (this.#policy === "always" && unsyncedBytes(file) > 0 && !this.host.skipsSync) this.#scheduleFlush();
@@ -253,10 +268,10 @@ export class AofWriter {
     return false;
   }
 
-  #syncEachSecond(file: AppendFile): void {
-    if (file.isSyncing || unsyncedBytes(file) === 0 || this.host.nowMs() - this.#syncedAtMs < SYNC_EVERY_MS)
-      return;
-    if (this.host.skipsSync) return;
+  #syncWhenDue(file: AppendFile): void {
+    if (file.isSyncing || unsyncedBytes(file) === 0) return;
+    const isDue = this.#policy === "everysec" && this.host.nowMs() - this.#syncedAtMs >= SYNC_EVERY_MS;
+    if (!(isDue || this.syncedTo < this.#requestedTo) || this.host.skipsSync) return;
     this.#syncedAtMs = this.host.nowMs();
     this.#sync(file, (problem) => {
       if (file !== this.#file) return;

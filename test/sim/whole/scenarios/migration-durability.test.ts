@@ -1,0 +1,26 @@
+// The source of an atomic migration deletes its keys, so the target must have them on disk first.
+import { expect, test } from "bun:test";
+import { slotOf } from "../../../support/load/slots.ts";
+import { pickSeed } from "../../../support/random.ts";
+import { simulate } from "../../io/simulation.ts";
+import { Cluster } from "../cluster.ts";
+import { beginAtomicMigration, migrationStates } from "../migrations.ts";
+
+/** A hash tag of the first shard. */
+const TAG = "b";
+const SLOT = slotOf(TAG);
+const KEY_COUNT = 50;
+
+test.each(["everysec", "no"])("imported keys survive a power failure with appendfsync %s", (appendfsync) => {
+  simulate(pickSeed(), async (sim) => {
+    const cluster = await Cluster.start(sim, { directives: { appendonly: "yes", appendfsync } });
+    const [source, target] = cluster.servers;
+    for (let i = 0; i < KEY_COUNT; i++) await cluster.retry(source!, "SET", `{${TAG}}${i}`, "x".repeat(500));
+    await beginAtomicMigration(source!, target!, SLOT);
+    await sim.until("the slot has moved", async () => (await migrationStates(source!))?.[0] === "success");
+    target!.losePower();
+    target!.start();
+    await cluster.untilHealthy();
+    expect(await target!.call("CLUSTER", "COUNTKEYSINSLOT", SLOT)).toBe(KEY_COUNT);
+  });
+});
