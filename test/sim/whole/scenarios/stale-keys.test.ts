@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { slotOf } from "../../../support/load/slots.ts";
 import { pickSeed } from "../../../support/random.ts";
 import { simulate, type Simulation } from "../../io/simulation.ts";
-import { Cluster } from "../cluster.ts";
+import { Cluster, ownsSlot, viewOf } from "../cluster.ts";
 import { beginAtomicMigration, migrationStates } from "../migrations.ts";
 import type { Server } from "../server.ts";
 
@@ -89,5 +89,31 @@ test("a promoted replica keeps stale keys after its master has set their slot to
     await cluster.retry(source, "CLUSTER", "SETSLOT", SLOT, "IMPORTING", target.id);
     await failOverTo(cluster, replica);
     expect(await keysOn(replica)).toBe(1);
+  });
+});
+
+test("a restarted master does not claim a slot that it gave away, even if it knows of no owner", () => {
+  simulate(pickSeed(), async (sim) => {
+    const cluster = await Cluster.start(sim, { replicas: 1, directives: { "cluster-node-timeout": 5000 } });
+    const [source, , target, successor] = cluster.servers;
+    await cluster.retry(source!, "SET", KEY, 1);
+    await source!.must("SAVE");
+    await beginAtomicMigration(source!, target!, SLOT);
+    await sim.until("the slot has moved", async () => (await migrationStates(source!))?.[0] === "success");
+    await cluster.untilHealthy();
+    // The source learns that the target has become a replica, but not which slots its successor has.
+    const heal = sim.network.route(successor!.host, source!.host).cut();
+    await successor!.must("CLUSTER", "FAILOVER");
+    await sim.until("the slot has no owner", async () =>
+      (await viewOf(source!)).every((line) => !ownsSlot(line, SLOT)),
+    );
+    await source!.must("CLUSTER", "SAVECONFIG");
+    source!.kill();
+    source!.start();
+    heal();
+    await cluster.untilHealthy();
+    expect((await viewOf(source!)).flatMap(({ openSlots }) => openSlots)).toEqual([]);
+    expect(await source!.call("CLUSTER", "COUNTKEYSINSLOT", SLOT)).toBe(0);
+    expect(await successor!.call("GET", KEY)).toBe("1");
   });
 });
