@@ -24,6 +24,8 @@ export class Operator {
   readonly #random: Random;
   readonly #background: Promise<void>[] = [];
   readonly #removed: Server[] = [];
+  /** The server through which a new node is joining. It must not be removed meanwhile. */
+  #joinEntry: Server | undefined;
   #endAtMs = 0;
 
   constructor(
@@ -140,7 +142,7 @@ export class Operator {
     const { cluster } = this;
     this.counts.joins++;
     const server = await cluster.startServer();
-    const entry = this.#random.pick(cluster.servers);
+    const entry = (this.#joinEntry = this.#random.pick(cluster.servers));
     this.#sim.note(`* ${server.name} joins through ${entry.name}`);
     const knows = async (a: Server, b: Server): Promise<boolean> =>
       (await viewOf(a)).some(({ id }) => id === b.id);
@@ -167,11 +169,13 @@ export class Operator {
     if (shard.length > 0) await this.#sim.until(`${server.name} is a replica`, joinShard, 60_000, 100);
     await server.must("CLUSTER", "SAVECONFIG");
     if (shard.push(server) === 1) cluster.shards.push(shard);
+    this.#joinEntry = undefined;
   }
 
   /** Removes a replica, unless it is the last one of its shard. */
   async #removeNode(server: Server): Promise<void> {
     const { cluster } = this;
+    if (server === this.#joinEntry) return;
     if (cluster.shardOf(server).length < 3 || !this.faults.tryToRetire(server)) return;
     this.#sim.note(`* remove ${server.name}`);
     this.counts.removals++;
