@@ -35,10 +35,10 @@ interface Group {
 }
 
 /**
- * For groups that create thousands of nodes in the test process. JavaScriptCore has only a few guarded
- * WebAssembly memories, and runs a full garbage collection whenever they are all in use.
+ * For groups that create thousands of nodes in the test process. By default, JavaScriptCore has only a few
+ * guarded WebAssembly memories, and runs a full garbage collection whenever they are all in use.
  */
-const MANY_ENGINES = { BUN_JSC_useWasmFastMemory: "0" } as const;
+const MANY_ENGINES = { BUN_JSC_maxNumWasmFastMemories: "512" } as const;
 
 /**
  * The default groups. The lanes run concurrently, and the groups of a lane run in order. The first lane mostly

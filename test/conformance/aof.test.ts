@@ -354,7 +354,7 @@ describe("startup with damaged or altered AOF files", () => {
     const errorLines = mine!.output.split("\n").filter((line) => line.startsWith("slotmesh: "));
     expect(errorLines.length).toBe(1);
     expect(errorLines[0]).toMatch(/appendonlydir\/appendonly\.aof/);
-    expect(mine!.output).not.toMatch(/\bat .*\.ts:\d+/);
+    expect(mine!.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
   });
 
   test("slotmesh refuses to start if only the manifest is missing, whereas redis-server would overwrite the files", async () => {

@@ -255,7 +255,7 @@ describe("an RDB file that cannot be loaded aborts startup and is left unchanged
     const errorLines = result.output.split("\n").filter((line) => line.startsWith("slotmesh: "));
     expect(errorLines.length).toBe(1);
     expect(errorLines[0]).toContain(path);
-    expect(result.output).not.toMatch(/\bat .*\.ts:\d+/);
+    expect(result.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
     return errorLines[0]!;
   }
 

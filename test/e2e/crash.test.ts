@@ -10,7 +10,8 @@ import { info, nodesOf, untilAgreed, untilOk, untilReplicating } from "../suppor
 import { eventually } from "../support/eventually.ts";
 import { freePort, freePortRun } from "../support/ports.ts";
 import { type Child, spawn } from "../support/process.ts";
-import { redisCli, MAIN, ROOT, startSlotmesh } from "../support/servers.ts";
+import { SOURCE_MAIN } from "../support/runtimes.ts";
+import { redisCli, MAIN, ROOT, start as startCommand, startSlotmesh } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
@@ -27,7 +28,10 @@ describe("a server", () => {
     ["SEGFAULT", "Out of bounds memory access"],
   ] as const) {
     test(`exits with a bug report and code 70 on DEBUG ${how}`, async () => {
-      const server = await startSlotmesh(scope);
+      // Start from the sources, so that the stack trace names source files.
+      const command = [process.execPath, SOURCE_MAIN, "server"];
+      const flags = { save: "", "enable-debug-command": "yes" };
+      const server = await startCommand(scope, "slotmesh", command, flags, {});
       await crash(server.port, how);
       const { code, output } = await server.child.exited;
       expect(code).toBe(CRASH_EXIT_CODE);

@@ -34,7 +34,7 @@ async function startupError(dir: string, ...args: readonly string[]): Promise<st
   const flags = ["--port", String(await freePort()), "--dir", dir, ...args];
   const ended: ExitResult = await run([process.execPath, MAIN, "server", ...flags], { cwd: dir });
   expect(ended.code).toBe(1);
-  expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
+  expect(ended.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
   return ended.output.trimEnd().split("\n").at(-1) ?? "";
 }
 

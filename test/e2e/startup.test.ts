@@ -120,7 +120,7 @@ describe("a configuration file", () => {
     expect(ended.output).toMatch(/line 3\b/);
     expect(ended.output).toContain("cluster-enable yes");
     expect(ended.output).toContain("cluster-enabled");
-    expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
+    expect(ended.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
   });
 
   test.each([
@@ -133,7 +133,7 @@ describe("a configuration file", () => {
     const ended = await runServer(configure(`${line}\n`));
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(pattern);
-    expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
+    expect(ended.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
   });
 
   test("that does not exist prevents startup", async () => {
@@ -157,7 +157,7 @@ describe("a startup failure prints one clear line and exits with 1", () => {
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/in use/);
     expect(ended.output).toContain(String(other.port));
-    expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
+    expect(ended.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
   });
 
   test("the bus port is in use", async () => {
@@ -189,7 +189,7 @@ describe("a startup failure prints one clear line and exits with 1", () => {
     const ended = await runServer("--port", await freePort(), "--dir", "/nonexistent/place");
     expect(ended.code).toBe(1);
     expect(ended.output).toContain("/nonexistent/place");
-    expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
+    expect(ended.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
   });
 
   test("the working directory has been removed", async () => {
@@ -205,7 +205,7 @@ describe("a startup failure prints one clear line and exits with 1", () => {
     const ended = await runServer("--port", await freePort(), "--dir", "/proc/self");
     expect(ended.code).toBe(1);
     expect(ended.output).toContain("/proc/self");
-    expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
+    expect(ended.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
   });
 
   test("nodes.conf is locked by another process", async () => {
@@ -214,7 +214,7 @@ describe("a startup failure prints one clear line and exits with 1", () => {
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/nodes\.conf/);
     expect(ended.output).toMatch(/already used by a different node/);
-    expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
+    expect(ended.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
   });
 
   test("nodes.conf is corrupt", async () => {
@@ -235,7 +235,7 @@ describe("shutdown and restart", () => {
     server.child.kill(signal);
     await client.untilClosed();
     expect((await server.child.exited).code).toBe(0);
-    expect(server.child.output).not.toMatch(/\bat .*\.ts:\d+/);
+    expect(server.child.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
   });
 
   test("pidfile contains the process ID and is removed at shutdown", async () => {

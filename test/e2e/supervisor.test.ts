@@ -111,7 +111,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     first.kill("SIGINT");
     const ended = await first.exited;
     expect([0, 130]).toContain(ended.code);
-    expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
+    expect(ended.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
     await eventually(() => !pids.some(isAlive), 5000, "all node processes have exited");
 
     const second = start([MAIN, "cluster"], firstPort, dir);
