@@ -13,6 +13,9 @@ const ITERATION_MS = 0.02;
 /** Default time that passes with each reading of the clock. */
 export const READING_MS = 0.002;
 
+/** One callback that takes longer than this is an endless loop. */
+const HANG_MS = 120_000;
+
 export class Scheduler {
   readonly #queue = new EventQueue();
   #eventAtMs = 0;
@@ -50,6 +53,7 @@ export class Process {
   #immediates: (() => void)[] = [];
   #isScheduled = false;
   #isPaused = false;
+  #enteredAtMs = 0;
 
   constructor(
     private readonly scheduler: Scheduler,
@@ -67,6 +71,12 @@ export class Process {
   set isPaused(isPaused: boolean) {
     this.#isPaused = isPaused;
     this.#wake();
+  }
+
+  /** Advances this process's clock and returns it. Throws if the process never returns to its event loop. */
+  spend(ms: number): number {
+    if (this.localMs - this.#enteredAtMs > HANG_MS) throw new Error("the event loop is blocked for good");
+    return (this.localMs += ms);
   }
 
   /** Queues an event for the next event-loop iteration. */
@@ -101,7 +111,7 @@ export class Process {
 
   #enter(): Process | undefined {
     const outer = this.scheduler.current;
-    this.localMs = Math.max(this.localMs, this.scheduler.nowMs);
+    this.#enteredAtMs = this.localMs = Math.max(this.localMs, this.scheduler.nowMs);
     this.scheduler.current = this;
     replaceWriteBatch(this.#batch);
     return outer;

@@ -72,7 +72,7 @@ export class Simulation {
         };
         scheduler.at(this.nowMs + delayMs, () => process.post(complete));
       },
-      block: (ms) => void (scheduler.current!.localMs += ms),
+      block: (ms) => void scheduler.current!.spend(ms),
       currentRoot: () => rootOf(scheduler.current!.host),
     });
   }
@@ -163,7 +163,7 @@ export class Simulation {
     const realTime = replaceTime({ wallMs: () => 0, elapsedMs: () => 0 });
     // An earlier test in this process may have advanced the clocks of src/io/clock.ts.
     const [wallAheadMs, aheadMs] = [nowMs(), monotonicMs()];
-    const read = (): number => (scheduler.current!.localMs += scheduler.current!.readingMs);
+    const read = (): number => scheduler.current!.spend(scheduler.current!.readingMs);
     const offsetMs = (): number => this.clockOffsetsMs.get(scheduler.current!.host) ?? 0;
     replaceTime({
       wallMs: () => Math.floor(START_AT_MS + read() + offsetMs()) - wallAheadMs,
@@ -171,7 +171,7 @@ export class Simulation {
       originMs: START_AT_MS + aheadMs - wallAheadMs,
       startTimeout: (run, delayMs) => scheduler.current!.startTimeout(run, delayMs),
       setImmediate: (run) => scheduler.current!.setImmediate(run),
-      blockMs: (ms) => void (scheduler.current!.localMs += ms),
+      blockMs: (ms) => void scheduler.current!.spend(ms),
       isOneEventLoop: false,
     });
     const entropy = new Random(~this.seed);

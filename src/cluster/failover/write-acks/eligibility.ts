@@ -63,6 +63,9 @@ export function hasEveryWrite(step: StepContext): boolean {
   // cannot wait for the list either, because a master that is paused for a manual failover does not send it.
   // Allow the election only if cluster-write-acks is off or there are no siblings.
   if (acked === undefined) return state.options.writeAcks === 0 || !hasSibling(state);
+  // Wait for the next event after a stall. If saving a new epoch caused the stall, an immediate retry would
+  // stall again and never return to the event loop.
+  if (nowMs === state.siblingStatusesSinceMs) return false;
   const { each, some, someCount } = requiredReplies(state, acked);
   const answerOf = (id: NodeId): ReplicaStatus | undefined => {
     const status = state.siblingStatuses.get(id);

@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test";
 import { pickSeed } from "../../../support/random.ts";
 import { simulate } from "../../io/simulation.ts";
-import { Cluster } from "../cluster.ts";
+import { Cluster, NODE_TIMEOUT_MS } from "../cluster.ts";
+import { FSYNC_MS } from "../server.ts";
 
 test("a master that loses power just after a failover remembers the replica that it announced", () => {
   simulate(pickSeed(), async (sim) => {
@@ -23,5 +24,19 @@ test("a master that loses power just after a failover remembers the replica that
       "1",
       "2",
     ]);
+  });
+});
+
+test("a candidate whose nodes.conf takes longer to save than a stall keeps its event loop running", () => {
+  simulate(pickSeed(), async (sim) => {
+    const cluster = await Cluster.start(sim, { replicas: 1, directives: { "cluster-write-acks": 1 } });
+    const [master, replica] = cluster.shards[0]!;
+    await sim.until("the replica is in sync", () => replica!.isAnnounced);
+    replica!.volume.fsyncMs = NODE_TIMEOUT_MS / 3;
+    master!.kill();
+    await sim.sleep(5 * NODE_TIMEOUT_MS);
+    expect(await replica!.call("PING")).toBe("PONG");
+    replica!.volume.fsyncMs = FSYNC_MS;
+    await sim.until("the replica is promoted", () => replica!.isMaster);
   });
 });
