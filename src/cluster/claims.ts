@@ -17,6 +17,7 @@ import { hasNextEpoch } from "./packet-validation.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
 import { noteLost, noteReplaced } from "./lost-slots.ts";
 import { addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
+import { RESTART_DELAY_MS } from "./health.ts";
 import { senderAddress, openLink } from "./links.ts";
 import { becomeReplicaOf, replicateFromMaster } from "./roles.ts";
 import {
@@ -213,9 +214,8 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
   // about.
   const isReplaced = isPromotedReplica || (isLast && isWholeClaim);
   if (isPromotedReplica && isMaster(myself)) noteReplaced(step);
-  const wasAway = isMaster(myself) ? !state.isCurrent : !state.replication.masterLinkUp;
   const isMigration = transferred.length === lost.length && !isPromotedReplica;
-  if (isPromotedReplica || (wasAway && !isMigration) || isBeingReplaced(state))
+  if (isPromotedReplica || (wasAway(step) && !isMigration) || isBeingReplaced(state))
     noteTakenSlots(step, claimant, lost.length);
   const isUpToDate = state.isCurrent && !isReplaced && state.replacedTicks === 0;
   const kept = withKeys.filter((slot) => isUpToDate || keepsKeys(step, slot));
@@ -236,6 +236,17 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
     step.do({ type: "disownSlotKeys", slots: transferred });
     step.do({ type: "deleteSlotKeys", slots: transferred }); // the claimant has all of their keys
   }
+}
+
+/**
+ * Returns true if this node may have missed a failover. A replica that has just restarted cannot rely on its
+ * replication link: its master may have restarted too, and accepts replicas before it knows of the failover.
+ */
+function wasAway({ state, nowMs }: StepContext): boolean {
+  if (isMaster(state.myself)) return !state.isCurrent;
+  const master = state.masterOf(state.myself);
+  const hasRestarted = master?.knownSinceMs === 0 && nowMs - master.createdAtMs < RESTART_DELAY_MS;
+  return hasRestarted || !state.replication.masterLinkUp;
 }
 
 /**
