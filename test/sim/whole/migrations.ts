@@ -25,17 +25,24 @@ export async function migrationStates(server: Server): Promise<string[] | undefi
 
 export const isFinished = (state: string): boolean => ["success", "failed", "cancelled"].includes(state);
 
-/** Moves a slot key by key. Rejects at the first error, and may leave the slot open. */
+/**
+ * Moves a slot key by key. Rejects at the first error, and may leave the slot open.
+ * @param savesOwnership true to send CLUSTER SAVECONFIG to the target together with SETSLOT NODE
+ */
 export async function migrateKeyByKey(
   cluster: Cluster,
   source: Server,
   target: Server,
   slot: number,
+  savesOwnership = false,
 ): Promise<void> {
   await target.must("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
   await source.must("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
   await moveKeys(cluster, source, target, slot);
-  for (const server of [target, source]) await server.must("CLUSTER", "SETSLOT", slot, "NODE", target.id);
+  const assign = (server: Server): Promise<Plain> =>
+    server.must("CLUSTER", "SETSLOT", slot, "NODE", target.id);
+  await Promise.all([assign(target), savesOwnership && target.must("CLUSTER", "SAVECONFIG")]);
+  await assign(source);
 }
 
 async function moveKeys({ sim }: Cluster, source: Server, target: Server, slot: number): Promise<void> {

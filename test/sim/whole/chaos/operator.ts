@@ -125,7 +125,11 @@ export class Operator {
     this.#sim.note(`* key-by-key migration of slot ${slot} from ${source.name} to ${target.name}`);
     history.wasInterrupted = true;
     history.keyMigrationEndedAtMs = Infinity;
-    const error = await migrateKeyByKey(cluster, source, target, slot).catch((cause: Error) => cause.message);
+    // Without `appendfsync always`, a power failure can undo SETSLOT NODE and leave the slot without an owner.
+    const mayForget = this.profile.losesPower && this.profile.directives["appendfsync"] !== "always";
+    const error = await migrateKeyByKey(cluster, source, target, slot, mayForget).catch(
+      (cause: Error) => cause.message,
+    );
     const isUndisturbed = (): boolean => shards.map(stateOf).join() === state;
     const hasEnded = async (): Promise<boolean> => !isUndisturbed() || (await isSettledOn(target));
     history.wasInterrupted =
