@@ -10,7 +10,7 @@
 // file.
 //
 // Keys that expire or are evicted during the snapshot may be missing from the RDB. The mutation log contains
-// a DEL for each of these keys.
+// a DEL for each of these keys. A file has no such log, so it gives up its replication ID (`finalReplId`).
 //
 // Atomic slot migration (server/migration/) moves slots between database 0 and the staging databases, which
 // are hidden from clients. The snapshot reads a moved slot from its new database, and writes the slot under

@@ -50,6 +50,11 @@ export interface RdbOrigin {
   /** Replication ID and offset of the data, which allow a partial resync after a restart. */
   readonly replication?: { readonly database: number; readonly replId: string; readonly offset: number };
   /**
+   * Called after the last key. Returns a replication ID that overrides the header's, to prevent a partial
+   * resync. As in redis-server, the last AUX field of a name counts.
+   */
+  readonly finalReplId?: () => string | undefined;
+  /**
    * Fingerprint of outdated AOF files in the same directory, for example if the AOF was turned off before
    * this RDB was saved. If the AOF still has this fingerprint at startup, the server loads this RDB instead
    * of the AOF.
@@ -68,6 +73,7 @@ const encoder = new TextEncoder();
 export class RdbWriter {
   #crc = 0n;
   #database = -1;
+  #finalReplId: RdbOrigin["finalReplId"];
 
   /**
    * @param checksum undefined to write the file without a checksum
@@ -90,6 +96,7 @@ export class RdbWriter {
       if (staging !== undefined) this.#aux(STAGING_STREAM_FIELD, staging);
       this.#aux("repl-id", origin.replication.replId);
       this.#aux("repl-offset", origin.replication.offset);
+      this.#finalReplId = origin.finalReplId;
     }
     this.#aux("aof-base", origin.aofBase ? 1 : 0);
     if (origin.newerThan !== undefined) this.#aux(NEWER_THAN, origin.newerThan);
@@ -117,6 +124,8 @@ export class RdbWriter {
   }
 
   end(): void {
+    const replId = this.#finalReplId?.();
+    if (replId !== undefined) this.#aux("repl-id", replId);
     this.#put(Uint8Array.of(RDB_EOF));
     const tail = new Uint8Array(8);
     new DataView(tail.buffer).setBigUint64(0, this.#crc, true);

@@ -26,7 +26,7 @@ export interface LoadOptions {
   readonly verifiesChecksum: boolean;
   /** Filters the keys. Default: keep all that have not expired. */
   keeps?(entry: RdbKey): boolean;
-  /** Receives the file's replication history before the first key. */
+  /** Receives the file's replication history before the first key, and again if the file overrides it. */
   onHistory(history: NonNullable<RdbOrigin["replication"]>): void;
   /** Receives the source of a function library. Throws RdbError. */
   library?(code: Uint8Array): void;
@@ -44,7 +44,7 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
   readonly #sink: KeyspaceSink;
   readonly #load: SteppedLoad;
   #expired = 0;
-  #isHistoryReported = false;
+  #reportedReplId: string | undefined;
   #progressLoggedAtMs = this.#startedAtMs;
 
   /** Throws DiskError. */
@@ -118,9 +118,9 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
     const replId = this.#auxFields.get("repl-id");
     const offset = Number(this.#auxFields.get("repl-offset") ?? NaN);
     const database = Number(this.#auxFields.get("repl-stream-db") ?? NaN);
-    if (this.#isHistoryReported || replId === undefined || !isReplId(replId)) return;
+    if (replId === this.#reportedReplId || replId === undefined || !isReplId(replId)) return;
     if (!isOffset(offset) || !isDatabase(this.keyspace, database)) return;
-    this.#isHistoryReported = true;
+    this.#reportedReplId = replId;
     const staging = stagingDatabase(this.#auxFields.get(STAGING_STREAM_FIELD));
     this.options.onHistory({ replId, offset, database: staging ?? database });
   }

@@ -3,6 +3,7 @@
 import { monotonicUs, nowMs, soon } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import { NewFile } from "../../io/new-file.ts";
+import { randomHex } from "../../io/random.ts";
 import { timestampLine } from "../../log/aof-stream.ts";
 import { encodeSelect } from "../../log/record-stream.ts";
 import { RequestSink } from "../../rdb/as-requests.ts";
@@ -73,7 +74,11 @@ export class SnapshotFile {
     );
     const replication = options.history?.();
     const { newerThan } = options;
+    // Keys that expire or are evicted meanwhile may be missing, although replicas at this offset have them.
+    const countDropped = (): number => changes.expiredKeys + changes.evictedKeys;
+    const droppedBefore = countDropped();
     const origin = {
+      finalReplId: () => (countDropped() === droppedBefore ? undefined : randomHex(20)),
       createdAtMs: this.startedAtMs,
       usedMemory: memory.usedBytes,
       aofBase: options.isAofBase,
