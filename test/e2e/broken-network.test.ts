@@ -92,13 +92,14 @@ test('partition(["clients"]) blocks both requests and replies until heal()', asy
   const cluster = await started({ masters: 1, replicas: 0, config: {} });
   const [node] = cluster.nodes;
   const client = await Client.open(node!.port);
-  const answer = client.ask("BLPOP", "list", "1");
+  const answer = client.ask("BLPOP", "list", "20");
   const isWaiting = async (): Promise<boolean> =>
     (await info(node!.port, "clients"))["blocked_clients"] === "1";
   await eventually(isWaiting, LIMIT_MS, "the client is blocked");
   cluster.partition(["clients"]);
   const answers = Promise.all([answer, client.ask("PING"), ask(node!, "PING")]);
-  const silence = Bun.sleep(1500).then(() => "silence");
+  await cluster.clock.advance(21_000); // BLPOP times out
+  const silence = Bun.sleep(200).then(() => "silence");
   expect(await Promise.race([answer, silence])).toBe("silence");
   cluster.heal();
   expect(await answers).toEqual([null, "PONG", "PONG"]);

@@ -10,6 +10,7 @@ import { testUnderOtherRuntimes } from "../support/other-runtimes.ts";
 import { ask, Client } from "../support/client.ts";
 import { clusterInfo, untilAgreed } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
+import { IS_LONG_RUN, longTest, repetitions } from "../support/repetitions.ts";
 
 const LIMIT_MS = 20_000;
 const HOUR_MS = 3_600_000;
@@ -108,7 +109,7 @@ test("a killed node keeps only its saved data, and a stopped node keeps all writ
 
 test("a killed server with appendonly keeps every acknowledged write", async () => {
   const server = await started(startServer({ config: { appendonly: true } }));
-  for (let count = 1; count <= 10; count++) {
+  for (let count = 1; count <= repetitions(3, 10); count++) {
     expect(await ask(server, "INCR", "count")).toBe(count);
     await server.kill();
     await server.restart();
@@ -293,30 +294,34 @@ test("a server that is killed at any point during startup can be restarted", asy
   expect(await ask(server, "PING")).toBe("PONG");
 });
 
-test("sentinels fail over a killed master while one sentinel is down, and both rejoin after a restart", async () => {
-  const set = await started(startSentinels());
-  const [master] = set.masters;
-  const [sentinel] = set.sentinels;
-  const [replica] = master!.replicas;
-  const client = new Redis({
-    sentinels: [...set.sentinels],
-    name: master!.name,
-    maxRetriesPerRequest: null,
-  });
-  client.on("error", () => {});
-  running.push({ stop: () => client.disconnect() });
-  await client.set("key", "before");
-  await Promise.all([sentinel!.kill(), master!.kill()]);
-  await client.set("key", "after"); // waits for the failover
-  expect(await ask(replica!, "GET", "key")).toBe("after");
-  await Promise.all([sentinel!.restart(), master!.restart()]);
-  const hasNewData = async (): Promise<boolean> => (await ask(master!, "GET", "key")) === "after";
-  await eventually(hasNewData, LIMIT_MS, "the former master has the promoted replica's data");
-  const address = ["127.0.0.1", String(replica!.port)];
-  const knowsNewMaster = async (): Promise<boolean> =>
-    Bun.deepEquals(await ask(sentinel!, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", master!.name), address);
-  await eventually(knowsNewMaster, LIMIT_MS, "the restarted sentinel knows the new master");
-}, 60_000);
+longTest(
+  "sentinels fail over a killed master while one sentinel is down, and both rejoin after a restart",
+  async () => {
+    const set = await started(startSentinels());
+    const [master] = set.masters;
+    const [sentinel] = set.sentinels;
+    const [replica] = master!.replicas;
+    const client = new Redis({
+      sentinels: [...set.sentinels],
+      name: master!.name,
+      maxRetriesPerRequest: null,
+    });
+    client.on("error", () => {});
+    running.push({ stop: () => client.disconnect() });
+    await client.set("key", "before");
+    await Promise.all([sentinel!.kill(), master!.kill()]);
+    await client.set("key", "after"); // waits for the failover
+    expect(await ask(replica!, "GET", "key")).toBe("after");
+    await Promise.all([sentinel!.restart(), master!.restart()]);
+    const hasNewData = async (): Promise<boolean> => (await ask(master!, "GET", "key")) === "after";
+    await eventually(hasNewData, LIMIT_MS, "the former master has the promoted replica's data");
+    const address = ["127.0.0.1", String(replica!.port)];
+    const knowsNewMaster = async (): Promise<boolean> =>
+      Bun.deepEquals(await ask(sentinel!, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", master!.name), address);
+    await eventually(knowsNewMaster, LIMIT_MS, "the restarted sentinel knows the new master");
+  },
+  60_000,
+);
 
 test("nodes cannot be restarted after their cluster is disposed", async () => {
   let nodes: readonly ClusterMember[];
@@ -339,4 +344,4 @@ test("nodes cannot be restarted after their cluster is disposed", async () => {
   }
 });
 
-testUnderOtherRuntimes("node faults can be injected", "broken-nodes.mjs");
+if (IS_LONG_RUN) testUnderOtherRuntimes("node faults can be injected", "broken-nodes.mjs");

@@ -8,6 +8,7 @@ import { fileScope } from "../support/cleanup.ts";
 import { info } from "../support/cluster.ts";
 import { freePortRun } from "../support/ports.ts";
 import { type ExitResult, run, spawn } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { MAIN, ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -23,13 +24,14 @@ test("--help lists every command, and each command's help lists only its own opt
   expect(cluster).toContain("--sentinel-port <port>");
   expect(cluster).not.toContain("--dry-run");
   expect((await slotmesh("server", "-h")).stdout).toMatch(/^ +70 /m);
-  for (const name of RUNNING_CLUSTER_COMMANDS)
+  for (const name of variants(RUNNING_CLUSTER_COMMANDS, 0))
     expect((await slotmesh("cluster", name, "--help")).stdout).toContain(`usage: slotmesh ${name} `);
 });
 
 test("docs/command-line.md matches --help (regenerate it with `bun run docs`)", async () => {
   const page = readFileSync(`${ROOT}docs/command-line.md`, "utf8");
-  for (const [name] of commandEntries) expect(page).toContain((await slotmesh(name, "--help")).stdout);
+  for (const [name] of variants(commandEntries, 0))
+    expect(page).toContain((await slotmesh(name, "--help")).stdout);
 });
 
 test("`help` is a command, with or without a topic", async () => {

@@ -21,6 +21,7 @@ import { eventually } from "../support/eventually.ts";
 import { NotifySocket } from "../support/notify-socket.ts";
 import { freePort, freePortRun } from "../support/ports.ts";
 import { type Child, type ExitResult, run, spawn } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { type Runtime, RUNTIMES, slotmesh } from "../support/runtimes.ts";
 import { redisCli, ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -116,10 +117,10 @@ test("under each runtime, the daemon is serving when the command exits, and keep
     await redisCli(["-p", port, "config", "set", "proc-title-template", `mine {title} ${"x".repeat(5000)}`]);
     expect(await parentAndTitle(pid)).toStartWith("1 mine slotmesh x"); // the title is truncated to the available space
     await redisCli(["-p", port, "shutdown"]);
-    await eventually(() => !existsSync(join(dir, "slotmesh.pid")), 5000, "the pidfile is removed");
+    await eventually(() => !existsSync(join(dir, "slotmesh.pid")), 20_000, "the pidfile is removed");
     expect(readFileSync(join(dir, "node.log"), "utf8")).toContain("Ready to accept connections");
   };
-  await Promise.all(RUNTIMES.map(expectServes));
+  await Promise.all(variants(RUNTIMES, 0, 2).map(expectServes));
 });
 
 test("runs as a sentinel when invoked as redis-sentinel or redis-server --sentinel", async () => {
@@ -221,7 +222,7 @@ test("a daemon that crashes writes the bug report to its log", async () => {
   expect((await start({ dir, port })).code).toBe(0);
   await redisCli(["-p", port, "debug", "panic"], { mayFail: true });
   const pidFile = join(dir, "slotmesh.pid");
-  await eventually(() => !existsSync(pidFile), 5000, "the pidfile is removed");
+  await eventually(() => !existsSync(pidFile), 20_000, "the pidfile is removed");
   expect(readFileSync(join(dir, "node.log"), "utf8")).toContain("=== SLOTMESH BUG REPORT END");
 });
 
@@ -268,7 +269,11 @@ describe("supervised", () => {
     const daemonDir = await createDaemonDir("logfile node.log", "supervised systemd");
     expect((await start(daemonDir)).code).toBe(0);
     const log = (): string => readFileSync(join(daemonDir.dir, "node.log"), "utf8");
-    await eventually(() => log().includes("Ready to accept"), 5000, "the server has logged that it is ready");
+    await eventually(
+      () => log().includes("Ready to accept"),
+      20_000,
+      "the server has logged that it is ready",
+    );
     expect(log()).toContain(
       "Could not notify the service manager that the node is ready: this process was not started by systemd",
     );

@@ -11,6 +11,7 @@ import {
   startCluster,
 } from "../../src/embed/index.ts";
 import { testUnderOtherRuntimes } from "../support/other-runtimes.ts";
+import { IS_LONG_RUN, repetitions } from "../support/repetitions.ts";
 import { redisCli } from "../support/servers.ts";
 
 describe("a cluster of three masters with a replica each", () => {
@@ -53,15 +54,16 @@ describe("a cluster of three masters with a replica each", () => {
 
   test("fill writes keys to every master and returns them, and reset deletes them on all nodes", async () => {
     await cluster.reset();
-    const keys = await cluster.fill(20_000);
-    expect(new Set(keys).size).toBe(20_000);
-    const owner = cluster.ownerOf(keys[12_345]!);
-    expect(await redisCli(["-p", owner.port, "get", keys[12_345]!])).toBe("value:12345\n");
+    const count = repetitions(3000, 20_000);
+    const keys = await cluster.fill(count);
+    expect(new Set(keys).size).toBe(count);
+    const owner = cluster.ownerOf(keys[2345]!);
+    expect(await redisCli(["-p", owner.port, "get", keys[2345]!])).toBe("value:2345\n");
     await cluster.until("ok");
     const sizes = async (): Promise<number[]> =>
       (await Promise.all(cluster.ports.map((port) => redisCli(["-p", port, "dbsize"])))).map(Number);
     const filled = await sizes();
-    expect(Math.min(...filled)).toBeGreaterThan(6000);
+    expect(Math.min(...filled)).toBeGreaterThan(0.3 * count);
     expect(filled.reduce((sum, size) => sum + size, 0)).toBe(2 * keys.length);
     await cluster.reset();
     expect(await sizes()).toEqual([0, 0, 0, 0, 0, 0]);
@@ -243,4 +245,4 @@ test("until('failed over') resolves once per failover, whether it is called befo
   expect((await cluster.events().next()).done).toBe(true);
 });
 
-testUnderOtherRuntimes("the cluster control methods work", "steered-cluster.mjs");
+if (IS_LONG_RUN) testUnderOtherRuntimes("the cluster control methods work", "steered-cluster.mjs");

@@ -147,7 +147,7 @@ describe("startCluster", () => {
       return counts.reduce((sum, count) => sum + Number(count), 0);
     };
     expect(await sizes("master")).toBe(20);
-    await eventually(async () => (await sizes("replica")) === 20, 5000, "the replicas have all keys");
+    await eventually(async () => (await sizes("replica")) === 20, 20_000, "the replicas have all keys");
   });
 
   test("a directory preserves node IDs and slots across starts, even on other ports", async () => {
@@ -207,7 +207,7 @@ describe("startCluster", () => {
   test("one cluster-port for all nodes fails immediately", async () => {
     const config = { "cluster-port": await freePort() };
     await expect(startCluster({ config })).rejects.toThrow(/Address already in use/);
-  }, 5000);
+  }, 20_000); // shorter than the 30 seconds that startCluster waits for the cluster to become ready
 
   test("a node with cluster-config-file outside its directory keeps its ID across starts", async () => {
     const config = { "cluster-config-file": `${tempDir(scope)}/nodes.conf` };

@@ -6,6 +6,7 @@ import { startCluster } from "../../src/embed/index.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { testUnderOtherRuntimes } from "../support/other-runtimes.ts";
 import { run } from "../support/process.ts";
+import { IS_LONG_RUN } from "../support/repetitions.ts";
 import { commandOf } from "../support/runtimes.ts";
 import { ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -17,7 +18,7 @@ test(`under bun ${NAME}`, async () => {
   expect([code, output]).toEqual([0, ""]);
 }, 70_000);
 
-testUnderOtherRuntimes(NAME, "handles.mjs");
+if (IS_LONG_RUN) testUnderOtherRuntimes(NAME, "handles.mjs");
 
 test("a relative dir becomes absolute, for added nodes too", async () => {
   const dir = tempDir(fileScope());

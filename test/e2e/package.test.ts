@@ -1,7 +1,7 @@
 // Tests the published artifacts: the npm package, packed and installed into fresh projects, and the
 // standalone executable.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
 import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../support/installs.ts";
 import { freePort } from "../support/ports.ts";
@@ -37,10 +37,21 @@ async function installFresh(
 ): Promise<string> {
   mkdirSync(projectDir);
   const dependencies = Object.fromEntries(packages.map((each) => [each, versionOf(each)]));
-  const manifest = { private: true, dependencies: { slotmesh: `file:${PACKED}`, ...dependencies } };
-  writeFileSync(`${projectDir}/package.json`, JSON.stringify(manifest));
   for (const [file, text] of Object.entries(files)) writeFileSync(`${projectDir}/${file}`, text);
-  await succeeds(["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"], projectDir);
+  const installWith = (command: readonly string[], more: Record<string, string> = {}): Promise<string> => {
+    const manifest = { private: true, dependencies: { ...more, ...dependencies } };
+    writeFileSync(`${projectDir}/package.json`, JSON.stringify(manifest));
+    return succeeds(command, projectDir);
+  };
+  if (IS_LONG_RUN || packages.length === 0) {
+    const npm = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"];
+    await installWith(npm, { slotmesh: `file:${PACKED}` });
+  } else {
+    // Bun installs the other packages much faster than npm. slotmesh is copied from an installation by npm.
+    await installWith([process.execPath, "install"]);
+    const installed = `${await install({ packages: [], files: {} })}/node_modules/slotmesh`;
+    cpSync(installed, `${projectDir}/node_modules/slotmesh`, { recursive: true });
+  }
   return projectDir;
 }
 
@@ -101,7 +112,7 @@ test("all public declarations are documented", async () => {
 
 describe("a fresh project installs the package and passes its tests", () => {
   const all = projects(provideDeno(), process.execPath).map((project) => [project.name, project] as const);
-  const representatives = new Set(["jest", "bundled by esbuild as cjs", "types, node16"]);
+  const representatives = new Set(["jest with jsdom", "bundled by esbuild as cjs", "types, node16"]);
   test.each(all.filter(([name]) => IS_LONG_RUN || representatives.has(name)))(
     "%s",
     async (_, project) => {

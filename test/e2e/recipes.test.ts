@@ -5,7 +5,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
 import { type ExitResult, run } from "../support/process.ts";
 import { INJECTED_FAILURE, recipeFor, recipesOf, withFailure } from "../support/recipes.ts";
-import { longTest } from "../support/repetitions.ts";
+import { longTest, variants } from "../support/repetitions.ts";
 import { ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -42,9 +42,10 @@ test("the README's first example is under ten lines, and passes", async () => {
 
 test("the recipes for bun test set a timeout, and pass", async () => {
   for (const recipe of guideRecipes) expect(recipe).toMatch(/^(\}, |setDefaultTimeout\()60_000\);$/m);
-  const { code, output } = await runRecipes(BUN_TEST, guideRecipes, "ts");
+  const recipes = variants(guideRecipes, 0);
+  const { code, output } = await runRecipes(BUN_TEST, recipes, "ts");
   expect(code, output).toBe(0);
-  expect(output).toContain(`across ${guideRecipes.length} files`);
+  expect(output).toContain(`across ${recipes.length} file`);
 });
 
 longTest("the recipes for bun test fail cleanly", async () => {
@@ -54,10 +55,12 @@ longTest("the recipes for bun test fail cleanly", async () => {
   expect(output).not.toMatch(/timed out|Unhandled error between tests/);
 });
 
-test("the recipe for node --test passes, and fails cleanly", async () => {
-  const recipe = recipeFor("node:test");
-  const passed = await runRecipes(["node", "--test"], [recipe], "mjs");
+test("the recipe for node --test passes", async () => {
+  const passed = await runRecipes(["node", "--test"], [recipeFor("node:test")], "mjs");
   expect(passed.code, passed.output).toBe(0);
-  const failed = await runRecipes(["node", "--test"], [withFailure(recipe)], "mjs");
+});
+
+longTest("the recipe for node --test fails cleanly", async () => {
+  const failed = await runRecipes(["node", "--test"], [withFailure(recipeFor("node:test"))], "mjs");
   expect(failed).toMatchObject({ code: 1, output: expect.stringContaining(INJECTED_FAILURE) });
 });

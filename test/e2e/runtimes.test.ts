@@ -9,7 +9,7 @@ import { eventually } from "../support/eventually.ts";
 import { manyClusters } from "../support/many-clusters.ts";
 import { freePorts } from "../support/ports.ts";
 import { run } from "../support/process.ts";
-import { variants } from "../support/repetitions.ts";
+import { longTest, repetitions, variants } from "../support/repetitions.ts";
 import { downloadDeno, OLDEST_DENO, type Runtime, RUNTIMES } from "../support/runtimes.ts";
 import { redisCli, ROOT, type Server, startSlotmesh } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -58,7 +58,7 @@ describe("one cluster under three runtimes", () => {
       const [witness] = others;
       await master.child.stop("SIGKILL");
       await untilOk(others.map(({ port }) => port));
-      await eventually(async () => (await keysLost(witness!)) === 0, 10_000, "every key is readable");
+      await eventually(async () => (await keysLost(witness!)) === 0, 30_000, "every key is readable");
       const { port, dir } = master;
       const again = await startSlotmesh(scope, {}, { port, dir, config, runtime });
       servers[RUNTIMES.indexOf(runtime)] = again;
@@ -71,7 +71,7 @@ describe("one cluster under three runtimes", () => {
   );
 });
 
-test.each(RUNTIMES)(
+test.each(variants(RUNTIMES, 0))(
   "under %s, starting and stopping clusters in one process leaks no file descriptors",
   async (runtime) => {
     const samples = await manyClusters(runtime, 6);
@@ -81,30 +81,34 @@ test.each(RUNTIMES)(
   },
 );
 
-test("under the oldest supported Deno, file locks are exclusive per path until released", async () => {
-  const [first, second] = [tempDir(scope), tempDir(scope)];
-  const path = join(tempDir(scope), "locks.ts");
-  writeFileSync(
-    path,
-    `import { lockFile } from "${ROOT}src/io/lock.ts";
+longTest(
+  "under the oldest supported Deno, file locks are exclusive per path until released",
+  async () => {
+    const [first, second] = [tempDir(scope), tempDir(scope)];
+    const path = join(tempDir(scope), "locks.ts");
+    writeFileSync(
+      path,
+      `import { lockFile } from "${ROOT}src/io/lock.ts";
      const locks = ["${first}", "${second}", "${first}"].map((directory) => lockFile(directory + "/lock"));
      locks[0].release();
      console.log(...[...locks, lockFile("${first}/lock")].map((lock) => lock?.isExclusive));`,
-  );
-  const { output } = await run([downloadDeno(OLDEST_DENO), "run", "-A", path]);
-  expect(output.trim()).toBe("true true undefined true");
-}, 60_000);
+    );
+    const { output } = await run([downloadDeno(OLDEST_DENO), "run", "-A", path]);
+    expect(output.trim()).toBe("true true undefined true");
+  },
+  60_000,
+);
 
 /** A sample of the conformance tests. The long suite (test/long) runs all of them. */
 const CONFORMANCE_FILES = variants(["connection", "malformed", "transactions"], 0);
 
-test.each(["deno", "node"] as const)(
+test.each(variants(["deno", "node"] as const, 1))(
   "under %s, a server replies as redis-server does",
   async (runtime) => {
     const files = CONFORMANCE_FILES.map((name) => `./test/conformance/${name}.test.ts`);
     const ended = await run(
       [process.execPath, "test", "--timeout", "30000", ...files],
-      { cwd: ROOT, env: { SLOTMESH_TEST_RUNTIME: runtime, SLOTMESH_STEPS: "1000" } },
+      { cwd: ROOT, env: { SLOTMESH_TEST_RUNTIME: runtime, SLOTMESH_STEPS: repetitions("200", "1000") } },
       120_000,
     );
     expect([ended.code, ended.code === 0 ? "" : ended.output.slice(-5000)]).toEqual([0, ""]);

@@ -6,7 +6,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { payload } from "../support/rdbforms.ts";
-import { variants } from "../support/repetitions.ts";
+import { longTest, variants } from "../support/repetitions.ts";
 import { type Server, startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -235,7 +235,7 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
       await expectIntact();
     });
 
-    test("a script that has already been suspended is aborted in an endless pattern match", async () => {
+    longTest("a script that has already been suspended is aborted in an endless pattern match", async () => {
       expect(await evaluate(`for i = 1, 2e7 do end ${BACKTRACK}`)).toBe(TOO_LONG);
       await expectIntact();
     });

@@ -9,6 +9,7 @@ import { fileScope } from "../support/cleanup.ts";
 import { daemonEnvironment } from "../support/daemons.ts";
 import { freePort } from "../support/ports.ts";
 import { run } from "../support/process.ts";
+import { IS_LONG_RUN } from "../support/repetitions.ts";
 import { MAIN } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -90,13 +91,18 @@ async function failToStart(failure: Failure, ...lines: readonly string[]) {
 
 const occurrences = (text: string, phrase: string): number => text.split(phrase).length - 1;
 
-describe.each(Object.entries<Failure>(FAILURES))("%s", (_, failure) => {
-  test.each(["no", "yes"])("is printed once and logged once with daemonize %s", async (daemonize) => {
+describe.each(Object.entries<Failure>(FAILURES))("%s", (name, failure) => {
+  // The default run tests every mode with one configuration error and one runtime error.
+  const hasAllModes = IS_LONG_RUN || ["a bad directive", "a port in use"].includes(name);
+  const daemonizeValues = hasAllModes ? ["no", "yes"] : ["no"];
+
+  test.each(daemonizeValues)("is printed once and logged once with daemonize %s", async (daemonize) => {
     const log = await failToStart(failure, `daemonize ${daemonize}`, "logfile node.log");
     expect(occurrences(log, failure.phrase)).toBe(1);
     expect(log.trimEnd().split("\n").at(-1)).toMatch(/^\d+:M .* # Startup failed: /);
   });
 
+  if (!hasAllModes) return;
   test("is printed once if the log goes to standard output", async () => {
     await failToStart(failure);
   });

@@ -38,11 +38,14 @@ test("advancing the clock fails over a killed master and no healthy one", async 
   expect(nodes.map(({ role }) => role)).toEqual([...Array(3).fill("master"), ...Array(3).fill("replica")]);
   const [master] = nodes;
   const replica = nodes.find(({ masterPort }) => masterPort === master!.port)!;
+  const killedAtMs = performance.now();
   await master!.kill();
-  await cluster.clock.advance(14_000);
-  expect(replica.role).toBe("replica");
-  await cluster.clock.advance(6000);
+  let advancedMs = 0;
+  for (; advancedMs < 20_000 && replica.role === "replica"; advancedMs += 100)
+    await cluster.clock.advance(100);
   expect(replica.role).toBe("master");
+  // The replica must not be promoted early. Real time also passes on the nodes' clock, so it counts too.
+  expect(advancedMs + performance.now() - killedAtMs).toBeGreaterThan(14_000);
   await cluster.until("failed over");
   expect(nodes.filter(({ role }) => role === "master").length).toBe(4); // includes the killed master
 });

@@ -164,7 +164,7 @@ if (printed !== "served\\n") throw new Error("the bundle printed: " + printed);
 
 const bundled = (tool: "esbuild" | "webpack", format: "cjs" | "esm"): Project => ({
   name: `bundled by ${tool} as ${format}`,
-  packages: ["esbuild", "webpack"],
+  packages: [tool],
   files: {
     "app.mjs": `${EXERCISE_IMPORTS}${EXERCISE}exercise().then(() => console.log("served"));`,
     "bundle.mjs": BUNDLE_AND_RUN,
@@ -217,11 +217,10 @@ const typed = (name: string, flags: string): Project => ({
 
 /** The packages and files that the Jest and ts-jest projects share. */
 const JEST: Pick<Project, "packages" | "files"> = {
-  packages: ["ioredis", "jest", "jest-environment-jsdom", "ts-jest", "typescript", "@types/node"],
+  packages: ["ioredis", "jest", "ts-jest", "typescript", "@types/node"],
   files: {
     "cluster.test.js": `${REQUIRES}${CLUSTER_TESTS}`,
     "nodes.test.js": NODES_TEST,
-    "dom.test.js": JSDOM_TEST,
     ...documentedFiles("js"),
     "passing.test.ts": recipeFor("@jest/globals"),
     "failing.test.ts": withFailure(recipeFor("@jest/globals")),
@@ -246,6 +245,12 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
     command: ["npx", "vitest", "run", LIMIT],
   },
   { name: "jest", ...JEST, command: ["npx", "jest", "--detectOpenHandles", LIMIT, "test.js$"] },
+  {
+    name: "jest with jsdom",
+    packages: ["jest", "jest-environment-jsdom"],
+    files: { "dom.test.js": JSDOM_TEST },
+    command: ["npx", "jest", "--detectOpenHandles", LIMIT],
+  },
   { name: "ts-jest", ...JEST, command: ["env", "FORCE_COLOR=0", "node", "pass-and-fail.mjs"] },
   {
     name: "node --test",

@@ -6,6 +6,7 @@ import type { Cluster, Redis } from "ioredis";
 import { type CommandParser, createClient, createCluster, defineScript } from "redis";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
+import { longTest } from "../../support/repetitions.ts";
 import {
   ioredis,
   DEPLOYMENTS,
@@ -98,7 +99,7 @@ redis.register_function('add_up_to', function(KEYS, ARGV) ${ADD_UP_TO} end)`;
 describe("on a cluster", () => {
   const scope = fileScope();
 
-  test("ioredis defineCommand works on newly promoted masters", async () => {
+  longTest("ioredis defineCommand works on newly promoted masters", async () => {
     const deployment = await startThreeMasters(scope);
     const client = withAddUpTo(ioredis(scope, deployment));
     const keys = Array.from({ length: 20 }, (_, n) => `key:${n}`);

@@ -5,10 +5,12 @@ import type { Job } from "bullmq";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Queues } from "../../support/queues.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
+const JOBS = repetitions(42, 200);
 
 async function digest(server: Server): Promise<string> {
   const client = await server.connect();
@@ -26,7 +28,7 @@ test("a queue is identical on a replica and after a restart from the AOF", async
   const queue = queues.open("orders");
   const options = (n: number) => ({ priority: n % 4, attempts: 1 + (n % 2), delay: n % 7 === 0 ? 20 : 0 });
   await queue.addBulk(
-    Array.from({ length: 200 }, (_, n) => ({ name: "order", data: { n }, opts: options(n) })),
+    Array.from({ length: JOBS }, (_, n) => ({ name: "order", data: { n }, opts: options(n) })),
   );
   const children = ["paper", "ribbon"].map((name) => ({ name, queueName: "parts" }));
   await queues.flows().add({ name: "gift", queueName: "orders", children });
@@ -38,7 +40,8 @@ test("a queue is identical on a replica and after a restart from the AOF", async
   };
   const worker = queues.work("orders", prepare, rare);
   const ended = async (): Promise<boolean> =>
-    (await queue.getJobCountByTypes("completed", "failed")) === 201 && (await queue.getFailedCount()) > 0;
+    (await queue.getJobCountByTypes("completed", "failed")) === JOBS + 1 &&
+    (await queue.getFailedCount()) > 0;
   await eventually(ended, 20_000, "all jobs have completed or failed");
   await worker.close();
   await queues.close();

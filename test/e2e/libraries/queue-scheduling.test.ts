@@ -7,10 +7,11 @@ import { eventually } from "../../support/eventually.ts";
 import { DEPLOYMENTS, type Deployment, failOverAll, startThreeMasters } from "../../support/deployments.ts";
 import { spawn } from "../../support/process.ts";
 import { Queues, results } from "../../support/queues.ts";
+import { longTest, variants } from "../../support/repetitions.ts";
 
 const HANGING = fileURLToPath(new URL("../../support/hanging-worker.ts", import.meta.url));
 
-describe.each(DEPLOYMENTS)("BullMQ on %s", (_name, start) => {
+describe.each(variants(DEPLOYMENTS, 0))("BullMQ on %s", (_name, start) => {
   const scope = fileScope();
   let deployment: Deployment;
   let queues: Queues;
@@ -116,7 +117,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_name, start) => {
 describe("BullMQ on a cluster that fails over", () => {
   const scope = fileScope();
 
-  test("all jobs added before and after the failover complete", async () => {
+  longTest("all jobs added before and after the failover complete", async () => {
     const deployment = await startThreeMasters(scope);
     const queues = new Queues(scope, deployment);
     const queue = queues.open("moving");
