@@ -99,7 +99,7 @@ describe("each server loads the AOF that the other wrote", () => {
     forms.map(([form, flags]) => ({ way, form, from, to, flags })),
   );
 
-  test.each(variants(cases, 0, 1, 3, 5))("$way, $form", async ({ from, to, flags }) => {
+  test.each(variants(cases, 0, 1, 3))("$way, $form", async ({ from, to, flags }) => {
     const writer = await from(flags, tempDir(scope));
     const client = await writer.connect();
     await fill(client, "a");

@@ -1,6 +1,7 @@
 // Tests blocking commands. Each scenario runs with several connections against redis-server and against
 // slotmesh, and each connection must receive the same bytes from both.
 import { describe, test } from "bun:test";
+import { variants } from "../support/repetitions.ts";
 import { type ServerPair, useServerPair } from "./harness/conformance.ts";
 import { expectSameInBothProtocols } from "./harness/dialogue.ts";
 import { ClientGroup, type Words } from "./harness/client-group.ts";
@@ -191,7 +192,7 @@ describe("several blocked clients", () => {
   ]);
   test("overwriting a key with another type serves clients as in Redis, with and without a blocked XREAD on another key", () =>
     same(async (group) => {
-      for (const before of BEFORE) {
+      for (const before of variants(BEFORE, 0)) {
         for (const overwrite of OVERWRITES) {
           for (const [other, isInTransaction] of OTHERS) {
             await group.send("d", ["FLUSHALL"], ...all("ZADD z 1 1 2 2"));

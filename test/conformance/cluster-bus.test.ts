@@ -7,6 +7,7 @@ import { BusNode } from "../support/bus-node.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/ports.ts";
+import { longTest } from "../support/repetitions.ts";
 import { redisCli, startRedis, type Server } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -129,7 +130,7 @@ test("three Redis nodes and three slotmesh nodes converge on one view, including
   for (const node of ours) expect(node.malformedCount).toBe(0);
 });
 
-test("all nodes mark a stopped slotmesh node as FAIL, and remove it after CLUSTER FORGET", async () => {
+longTest("all nodes mark a stopped slotmesh node as FAIL, and remove it after CLUSTER FORGET", async () => {
   const { redisPorts, ours } = await makeMixed();
   const [first, second, third] = ours;
   first!.stop();

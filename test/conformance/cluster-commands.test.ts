@@ -159,11 +159,13 @@ async function startPair(start: (flags: Flags) => Promise<Server>): Promise<Pair
     await join(links, { masters: 1, replicas: 1, timeoutMs: 30_000 });
     await links[0]!.ask("SET", "a", "b");
     await links[0]!.ask("WAIT", 1, 10_000);
+    // The full sync may have included the first write. This one makes the replica's offset non-zero.
+    await links[0]!.ask("SET", "a", "b");
     const knowsReplica = async (link: CommandLink): Promise<boolean> =>
       (JSON.stringify(await link.ask("CLUSTER", "SLOTS")).match(/"127\.0\.0\.1"/g)?.length ?? 0) === 2;
     for (const link of links) {
       // CLUSTER SLOTS omits a replica until the cluster bus has reported a replication offset for it.
-      await eventually(() => knowsReplica(link), 10_000, "CLUSTER SLOTS lists the replica");
+      await eventually(() => knowsReplica(link), 30_000, "CLUSTER SLOTS lists the replica");
     }
     const [masterId, replicaId] = await Promise.all(links.map((link) => link.text("CLUSTER", "MYID")));
     return { servers: { master, replica }, ids: { master: masterId!, replica: replicaId! } };

@@ -2,13 +2,14 @@
 // same as redis-server's.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { printable, printRequest } from "../support/resp.ts";
 import { namePorts } from "../support/ports.ts";
 import { seeded, type Random } from "../support/random.ts";
 import { startRedis, startSubject, subjectIsRedis } from "../support/servers.ts";
 
 const scope = fileScope();
-const REQUESTS = 1500;
+const REQUESTS = repetitions(500, 1500);
 const ME = "$ME";
 
 const NUMBERS = [

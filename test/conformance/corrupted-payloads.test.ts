@@ -12,7 +12,7 @@ import { repetitions } from "../support/repetitions.ts";
 import { startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
-const CASES = repetitions(300, 800);
+const CASES = repetitions(150, 800);
 /** Bytes of the RDB version and the checksum at the end of a payload. */
 const FOOTER = 10;
 

@@ -50,13 +50,19 @@ test("an idle connection counts towards client memory", async () => {
 
 test("watched keys and subscriptions count towards client memory", async () => {
   const grown = async (server: Server): Promise<boolean[]> => {
-    const [client, listener] = await Promise.all([server.connect(), server.connect()]);
+    // Connect one after the other: CLIENT LIST is in order of connection.
+    const [client, listener] = [await server.connect(), await server.connect()];
+    await listener.ask("PING");
     const bytes = async (): Promise<number[]> =>
       [...(await client.text("CLIENT", "LIST")).matchAll(/tot-mem=(\d+)/g)].map(([, found]) => Number(found));
     const before = await bytes();
-    const names = Array.from({ length: 1000 }, (_, i) => `name:${i}`);
+    // Redis counts about 32 bytes per subscription. The names must outweigh the 40 kB by which its cron can
+    // shrink a client's query and reply buffers at any time.
+    const names = Array.from({ length: 4000 }, (_, i) => `name:${i}`);
     await client.ok("WATCH", ...names);
     await listener.ask("SUBSCRIBE", ...names);
+    // Read the other confirmations, so that pending output does not count.
+    for (let i = 1; i < names.length; i++) await listener.read();
     const after = await bytes();
     await client.ok("UNWATCH");
     const left = await bytes();
@@ -70,7 +76,7 @@ test("watched keys and subscriptions count towards client memory", async () => {
 });
 
 test("DEBUG DROP-CLUSTER-PACKET-FILTER drops cluster bus packets of the given type", async () => {
-  const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 1000 };
+  const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 4000 };
   const [node, other] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
   const [client, listener, publisher] = await Promise.all([node.connect(), node.connect(), other.connect()]);
   await client.ok("CLUSTER", "MEET", "127.0.0.1", other.port);

@@ -129,7 +129,7 @@ describe("DUMP and RESTORE of collections work in both directions", () => {
       name,
       async () => {
         await seeded(async (random) => {
-          for (let i = 0; i < repetitions(25, 120); i++) {
+          for (let i = 0; i < repetitions(12, 120); i++) {
             const count = 1 + random.below(random.pick([3, 40, 140, 1200]));
             await redis.reply("DEL", "key");
             await redis.reply(...build(random, count));

@@ -67,7 +67,7 @@ describe("DUMP", () => {
     const numbers = [0, 1, -1, 127, 128, -128, -129, 32767, 32768, -32768, -32769, 2147483647, 2147483648]; // prettier-ignore
     const texts = ["", "-0", "007", "1.5", "+1", " 1", "-2147483648", "-2147483649", "9223372036854775807", "9223372036854775808"]; // prettier-ignore
     const values: (string | Uint8Array)[] = [...numbers.map(String), ...texts, "a".repeat(100_000)];
-    for (let i = 0; i < repetitions(300, 1500); i++) values.push(randomValue(random));
+    for (let i = 0; i < repetitions(100, 1500); i++) values.push(randomValue(random));
     for (const [i, value] of values.entries()) {
       await expectEqual("SET", "key", value);
       const payload = bulk(await expectEqual("DUMP", "key"));

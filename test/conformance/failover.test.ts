@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
+import { variants } from "../support/repetitions.ts";
 import { attachReplica, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
@@ -78,11 +79,13 @@ test("invalid FAILOVER requests are rejected with Redis's errors", async () => {
   for (const { servers } of [theirs, mine]) servers[1].child.kill("SIGCONT");
 });
 
-describe.each([
+const pairings = [
   ["slotmesh", ours, "slotmesh", ours],
   ["slotmesh", ours, "redis-server", redis],
   ["redis-server", redis, "slotmesh", ours],
-] as const)("%s master with a %s replica", (_, startMaster, __, startReplica) => {
+] as const;
+
+describe.each(variants(pairings, 1, 2))("%s master with a %s replica", (_, startMaster, __, startReplica) => {
   test("FAILOVER swaps the roles under load without losing an acknowledged write", async () => {
     const servers = await pair(startMaster, startReplica);
     const writer = await servers.servers[0].connect();

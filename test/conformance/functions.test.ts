@@ -6,6 +6,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { run } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import type { Argument } from "../support/resp.ts";
 import { type Server, startRedis, startSubject } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -284,11 +285,15 @@ test("each server loads functions from the other's RDB and AOF files", async () 
   const kinds = [startRedis, startSubject];
   const code = library(registerFunction("return 'from the file'"));
   for (const [write, read] of [kinds, kinds.toReversed()] as const)
-    for (const flags of [
-      { save: "" },
-      { appendonly: "yes", save: "" },
-      { appendonly: "yes", "aof-use-rdb-preamble": "no", save: "" },
-    ]) {
+    for (const flags of variants(
+      [
+        { save: "" },
+        { appendonly: "yes", save: "" },
+        { appendonly: "yes", "aof-use-rdb-preamble": "no", save: "" },
+      ],
+      0,
+      2,
+    )) {
       const writer = await write!(scope, { ...flags, "cluster-enabled": "no" });
       const client = await writer.connect();
       await client.text("FUNCTION", "LOAD", code);
@@ -330,7 +335,7 @@ test("Redis and slotmesh replicas receive functions in a full sync and in the re
     );
   for (const master of [redisServer, subjectServer]) {
     const client = await master.connect();
-    for (const start of [startRedis, startSubject]) {
+    for (const start of variants([startRedis, startSubject], master === redisServer ? 1 : 0)) {
       const server = await start(scope, { "cluster-enabled": "no" });
       const replica = await server.connect();
       const replies = (wanted: string): Promise<boolean> =>

@@ -5,10 +5,10 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { LuaExpressions, scriptOf } from "../support/lua-expressions.ts";
 import { seeded } from "../support/random.ts";
-import { repetitions } from "../support/repetitions.ts";
+import { longTest, repetitions } from "../support/repetitions.ts";
 import { startRedis, startSubject } from "../support/servers.ts";
 
-const BATCHES = repetitions(10, 50);
+const BATCHES = repetitions(5, 50);
 const BATCH = 100;
 
 const scope = fileScope();
@@ -59,7 +59,7 @@ test("the limits on nesting depth and on the number of results are the same as i
   expect(await differences(calls)).toEqual([]);
 });
 
-test("a call that would exhaust memory raises an error", async () => {
+longTest("a call that would exhaust memory raises an error", async () => {
   const error = (before: string, call: string): Promise<string> =>
     subject.text("EVAL", `${before} return select(2, pcall(function() return ${call} end))`, 0);
   await subject.ok("CONFIG", "SET", "busy-reply-threshold", 0); // disable the time limit, which a busy machine would reach before the memory limit

@@ -6,6 +6,7 @@ import { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { type RunningProxy, serverLines, startProxy } from "../support/proxy.ts";
 import { Random, seeded } from "../support/random.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { type Server, startSlotmesh, startRedis, startSubject } from "../support/servers.ts";
 import { useServerPair } from "./harness/conformance.ts";
 import { type Listening, showTranscript, transcribe } from "./harness/transcript.ts";
@@ -129,10 +130,10 @@ describe("protocol limits before authentication", () => {
 
 describe("random bytes", () => {
   const scope = fileScope();
-  const STREAMS = 3000;
+  const STREAMS = repetitions(500, 3000);
   const CONCURRENCY = 50;
 
-  test("the node keeps serving after thousands of connections send garbage", async () => {
+  test(`the node keeps serving after ${STREAMS} connections send garbage`, async () => {
     const server = await startSlotmesh(scope);
     const witness = await server.connect();
     await witness.ok("SET", "witness", "untouched");

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import { freePort } from "../support/ports.ts";
 import { run } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { MAIN, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -28,7 +29,7 @@ test("dump.rdb files from all Redis versions load with the same data", async () 
   const expected = await digest(await startRedis(scope, {}, { dir: dirWith("redis-6.2.14.rdb") }));
   const files = readdirSync(FILES).filter((file) => file.startsWith("redis-"));
   expect(files.length).toBe(8);
-  for (const file of files) {
+  for (const file of variants(files.toSorted(), 0, 2, 7)) {
     const server = await startSlotmesh(scope, STANDALONE, { dir: dirWith(file) });
     expect([file, await digest(server)]).toEqual([file, expected]);
     await server.stop();

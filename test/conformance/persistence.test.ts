@@ -8,7 +8,7 @@ import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/ports.ts";
 import { run } from "../support/process.ts";
-import { variants } from "../support/repetitions.ts";
+import { repetitions, variants } from "../support/repetitions.ts";
 import { contents, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
 import {
   type Flags,
@@ -36,7 +36,11 @@ async function fill(client: Client): Promise<void> {
     await client.pipeline(values.map((value, i) => ["SET", `expires:${i}`, value, "PX", 1e9 + i]));
     await client.ok("SET", Buffer.from([0, 255, 13, 10]), "binary");
     await client.ok("SET", "k".repeat(20_000), "a long key");
-    const many = Array.from({ length: 500 }, (_, i) => ["SET", `many:${i}:${database}`, i * 7919]);
+    const many = Array.from({ length: repetitions(100, 500) }, (_, i) => [
+      "SET",
+      `many:${i}:${database}`,
+      i * 7919,
+    ]);
     await client.pipeline(many);
   }
 }
@@ -69,7 +73,7 @@ describe("RDB files are interchangeable with redis-server's", () => {
     forms.map(([form, flags]) => ({ direction, form, from, to, flags })),
   );
 
-  test.each(variants(cases, 0, 4, 8))("$direction, $form", async ({ from, to, flags }) => {
+  test.each(variants(cases, 0, 4))("$direction, $form", async ({ from, to, flags }) => {
     const dir = tempDir(scope);
     const writer = await from({ ...flags, save: "3600 1" }, dir);
     const client = await writer.connect();
@@ -97,7 +101,7 @@ describe("RDB files are interchangeable with redis-server's", () => {
 test("BGSAVE writes a point-in-time snapshot", async () => {
   const server = await slotmesh({}, tempDir(scope));
   const client = await server.connect();
-  const keys = Array.from({ length: 30_000 }, (_, i) => i);
+  const keys = Array.from({ length: repetitions(6000, 30_000) }, (_, i) => i);
   await client.pipeline(keys.map((key) => ["SET", `key:${key}`, "before".repeat(50)]));
   // Send the writes in the same pipeline as BGSAVE, so that the first write runs before the snapshot has
   // saved any keys.
@@ -276,7 +280,7 @@ describe("an RDB file that cannot be loaded aborts startup and is left unchanged
       ["Wrong signature", Buffer.concat([Buffer.from("RODIS"), intact.subarray(5)])],
       ["Can't handle RDB format version 9999", Buffer.concat([Buffer.from("REDIS9999"), intact.subarray(9)])],
     ];
-    for (const [reason, bytes] of damage) {
+    for (const [reason, bytes] of variants(damage, 0, 4, 6)) {
       writeFileSync(path, bytes);
       expect(await startupError(server.dir)).toContain(reason);
     }
@@ -407,13 +411,15 @@ test("SHUTDOWN waits for lagging replicas, and SHUTDOWN ABORT cancels it", async
 
 describe("signals follow shutdown-on-sigterm and shutdown-on-sigint", () => {
   const REFUSED = "Error trying to save the DB, can't exit.";
-  test.each([
+  const cases = [
     ["SIGTERM", "nosave", "3600 1", true, "0, nothing saved"],
     ["SIGINT", "save", "", true, "0, saved"],
     ["SIGTERM", "nosave now", "3600 1", true, "0, nothing saved"],
     ["SIGINT", "default", "3600 1", false, "keeps running"],
     ["SIGTERM", "save force", "", false, "0, nothing saved"],
-  ] as const)("%s, %s, save points %j, saving works: %p", async (signal, how, save, works, expected) => {
+  ] as const;
+  const title = "%s, %s, save points %j, saving works: %p";
+  test.each(variants(cases, 0, 1, 3))(title, async (signal, how, save, works, expected) => {
     const flags = { save, [`shutdown-on-${signal.toLowerCase()}`]: how };
     for (const startOne of [redis, slotmesh]) {
       const server = await startOne(flags, tempDir(scope));

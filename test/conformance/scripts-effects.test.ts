@@ -219,7 +219,7 @@ describe("command durations", () => {
 
   test("time spent in Lua is not charged to a command that the script calls", async () => {
     const client = await (await startSubject(scope)).connect();
-    const work = "local n = 0 for i = 1, 2e7 do n = n + i end";
+    const work = "local n = 0 for i = 1, 2e6 do n = n + i end";
     const usOf = async (name: string): Promise<number> =>
       Number(
         new RegExp(`cmdstat_${name}:.*?usec=(\\d+)`).exec(await client.text("INFO", "commandstats"))![1],

@@ -15,14 +15,14 @@ import { eventually } from "../support/eventually.ts";
 import { bareNode, nodeIn, Peer } from "../support/node.ts";
 import { freePort } from "../support/ports.ts";
 import { Random } from "../support/random.ts";
-import { variants } from "../support/repetitions.ts";
+import { longTest, repetitions, variants } from "../support/repetitions.ts";
 import { attachReplica } from "../support/replication.ts";
 import { encodeRequest } from "../support/resp.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const STANDALONE = { "cluster-enabled": "no" };
-const KEYS = 3000;
+const KEYS = repetitions(1000, 3000);
 /** The tests import the slots from `HALF` upwards. */
 const HALF = SLOT_COUNT / 2;
 const IMPORTED_SLOTS = Array.from({ length: HALF }, (_, i) => HALF + i);
@@ -250,22 +250,26 @@ test("sub-replicas that attach during an import receive the rest of the import",
   await expectSizes([ours!], [await dbSize(target.client)]);
 }, 120_000);
 
-test("replicas that reconnect during an import continue it with a partial resync", async () => {
-  const target = await Target.start();
-  const replicas = await attachReplicas(target);
-  const half = Math.floor(rdb.length / 2);
-  const copy = feedImport(target, 0, half);
-  await expectSame(target, replicas);
-  const { fullSyncs } = target.node.stats.totals;
-  expect(await target.client.ask("CLIENT", "KILL", "TYPE", "replica")).toBe(2);
-  feedImport(target, half, rdb.length, copy);
-  applyChanges(target);
-  await expectSame(target, replicas);
-  expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
-  await expectSizes([replicas[1]], [await dbSize(target.client)]);
-  target.node.importStaging.commit(IMPORTED_SLOTS);
-  await expectSame(target, replicas);
-}, 120_000);
+longTest(
+  "replicas that reconnect during an import continue it with a partial resync",
+  async () => {
+    const target = await Target.start();
+    const replicas = await attachReplicas(target);
+    const half = Math.floor(rdb.length / 2);
+    const copy = feedImport(target, 0, half);
+    await expectSame(target, replicas);
+    const { fullSyncs } = target.node.stats.totals;
+    expect(await target.client.ask("CLIENT", "KILL", "TYPE", "replica")).toBe(2);
+    feedImport(target, half, rdb.length, copy);
+    applyChanges(target);
+    await expectSame(target, replicas);
+    expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
+    await expectSizes([replicas[1]], [await dbSize(target.client)]);
+    target.node.importStaging.commit(IMPORTED_SLOTS);
+    await expectSame(target, replicas);
+  },
+  120_000,
+);
 
 test("a replica that restarts during an import continues it with a partial resync", async () => {
   const target = await Target.start();
@@ -342,7 +346,7 @@ test.each(variants(["FLUSHALL", "FLUSHDB"], 0))(
   120_000,
 );
 
-test.each(["yes", "no"])(
+test.each(variants(["yes", "no"], 0))(
   "redis-server loads an AOF that was written during an import (aof-use-rdb-preamble %s)",
   async (hasRdb) => {
     const target = await Target.start();

@@ -2,6 +2,7 @@
 // byte, or at random offsets.
 import { describe, expect, test } from "bun:test";
 import { Random, seeded } from "../support/random.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { type Argument, encodeRequest } from "../support/resp.ts";
 import { useServerPair } from "./harness/conformance.ts";
 import { integer, key, mangle, value } from "./harness/values.ts";
@@ -79,8 +80,8 @@ for (const mode of ["alone", "cluster"] as const) {
       });
     });
 
-    test("100 000 requests in one write are answered in order", async () => {
-      const count = 100_000;
+    const count = repetitions(20_000, 100_000);
+    test(`${count} requests in one write are answered in order`, async () => {
       const bytes = Buffer.concat(Array.from({ length: count }, (_, i) => encodeRequest(["ECHO", i])));
       const client = await pair.servers.ours.connect();
       client.write(bytes);
@@ -96,8 +97,9 @@ for (const mode of ["alone", "cluster"] as const) {
 describe("a large value", () => {
   const pair = useServerPair("cluster");
 
-  test("a 64 MiB value survives a SET and GET round trip", async () => {
-    const big = Buffer.alloc(64 * 1024 * 1024);
+  const sizeMiB = repetitions(16, 64);
+  test(`a ${sizeMiB} MiB value survives a SET and GET round trip`, async () => {
+    const big = Buffer.alloc(sizeMiB * 1024 * 1024);
     for (let i = 0; i < big.length; i += 4096) big.writeUInt32LE(i, i);
     for (const server of [pair.servers.theirs, pair.servers.ours]) {
       const client = await server.connect();

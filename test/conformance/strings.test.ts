@@ -1,6 +1,7 @@
 // Compares slotmesh with redis-server on random string commands (see strings.stream.ts) and on string size
 // limits.
 import { describe, expect, test } from "bun:test";
+import { variants } from "../support/repetitions.ts";
 import { conformance, useServerPair } from "./harness/conformance.ts";
 import { stringStep } from "./strings.stream.ts";
 
@@ -8,7 +9,7 @@ conformance("strings", stringStep, { steps: 5000 });
 
 describe("LCS at the memory limit for its table", () => {
   const pair = useServerPair("alone");
-  test.each([11_584, 11_585])("%d bytes", async (length) => {
+  test.each(variants([11_584, 11_585], 1))("%d bytes", async (length) => {
     const [theirs, ours] = await Promise.all(
       [pair.servers.theirs, pair.servers.ours].map(async (server) => {
         const client = await server.connect();

@@ -56,7 +56,7 @@ test("the generators cover every write command except MIGRATE", () => {
 });
 
 for (const [walk, longCount] of WALKS) {
-  const count = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(Math.ceil(longCount / 8), longCount));
+  const count = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(Math.ceil(longCount / 16), longCount));
   test(
     `${walk.name}, ${count} scripts`,
     async () => {

@@ -524,7 +524,7 @@ describe("random requests", () => {
     ]);
   }
 
-  for (const mode of ["alone", "cluster"] as const)
+  for (const mode of variants(["alone", "cluster"] as const, 0))
     test(`three connections read, write and change tracking options, ${mode}`, async () => {
       const seed = pickSeed();
       const random = new Random(seed);

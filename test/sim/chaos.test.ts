@@ -8,7 +8,7 @@ import { runWithFaults } from "./chaos.ts";
 // Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
-const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? repetitions(20, 300));
+const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? repetitions(4, 300));
 const first = pickSeed();
 
 test.each(Array.from({ length: RUNS }, (_, i) => first + i))(

@@ -5,6 +5,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { IMMEDIATE_RANKS } from "../../src/cluster/gossip/fail-broadcast.ts";
 import { hasFailed, isMaster } from "../../src/cluster/node.ts";
+import { repetitions } from "../support/repetitions.ts";
 import type { SimNode } from "./sim-node.ts";
 import { World } from "./world.ts";
 
@@ -34,7 +35,7 @@ test("only a few nodes broadcast each failure", () => {
 });
 
 test("a replica takes over although it still reaches its master and misses the immediate FAIL broadcasts", () => {
-  for (let seed = 1; seed <= 4; seed++) {
+  for (let seed = 1; seed <= repetitions(1, 4); seed++) {
     const world = new World({ seed, masters: 10, replicas: 10, nodeTimeoutMs: TIMEOUT_MS, compact: true });
     const separate = (a: string, b: string): void => {
       world.cut(a, b);
@@ -49,7 +50,7 @@ test("a replica takes over although it still reaches its master and misses the i
 });
 
 test("a replica that was partitioned when its master failed takes over after the partition heals", () => {
-  for (let seed = 1; seed <= 2; seed++) {
+  for (let seed = 1; seed <= repetitions(1, 2); seed++) {
     const world = new World({ seed, masters: 15, replicas: 15, nodeTimeoutMs: TIMEOUT_MS, compact: true });
     world.partition(["r0"]);
     world.crash("m0");
@@ -60,7 +61,7 @@ test("a replica that was partitioned when its master failed takes over after the
 });
 
 test("the replica with the highest offset wins although it is briefly paused when the failure is detected", () => {
-  for (let seed = 1; seed <= 4; seed++) {
+  for (let seed = 1; seed <= repetitions(1, 4); seed++) {
     const world = new World({ seed, masters: 3, replicas: 6, nodeTimeoutMs: TIMEOUT_MS, compact: true });
     world.node("m0").offset = 1000;
     world.run(2500);

@@ -103,7 +103,7 @@ describe("master failure", () => {
   });
 
   test("two masters that crash together are replaced in quick succession", () => {
-    for (let seed = 1; seed <= repetitions(5, 50); seed++) {
+    for (let seed = 1; seed <= repetitions(2, 50); seed++) {
       const world = new World({ seed, masters: 5, replicas: 5, delayMs: [1, 60], compact: true });
       world.run(1000);
       world.crash("m0");
@@ -132,7 +132,7 @@ describe("master failure", () => {
   });
 
   test("a node clears a late FAIL flag for a healthy master after two node timeouts", () => {
-    for (let seed = 1; seed <= repetitions(4, 40); seed++) {
+    for (let seed = 1; seed <= repetitions(2, 40); seed++) {
       const world = new World({ seed, masters: 9, delayMs: [1, 60], compact: true });
       const late = world.node("m1");
       const seen = late.machine.state.nodes.get(world.node("m0").id)!;
@@ -302,7 +302,7 @@ describe("elections", () => {
   });
 
   test("concurrent elections in several shards all succeed", () => {
-    for (let seed = 1; seed <= repetitions(2, 8); seed++) {
+    for (let seed = 1; seed <= repetitions(1, 8); seed++) {
       const world = new World({ seed, masters: 8, replicas: 16, delayMs: [1, 5] });
       for (const name of ["m0", "m1", "m2"]) world.crash(name);
       const isServed = (slot: number): boolean => world.ownerOf(slot)?.startsWith("r") === true;
@@ -316,7 +316,7 @@ describe("with cluster-fast-fail", () => {
 
   test("a master whose port refuses connections is replaced at once by the replica with the highest offset", () => {
     const waitsMs: number[] = [];
-    for (let seed = 1; seed <= 40; seed++) {
+    for (let seed = 1; seed <= repetitions(10, 40); seed++) {
       const world = new World({ seed, masters: 3, replicas: 6, delayMs: [1, 50], ...FAST });
       world.node("m0").offset = 1000;
       world.run(2500); // let the links become stable
@@ -330,7 +330,7 @@ describe("with cluster-fast-fail", () => {
     // in 30, a voter has not yet detected the failure itself, denies the vote and is asked again 500 ms
     // later.
     waitsMs.sort((a, b) => a - b);
-    expect(waitsMs[35]!).toBeLessThan(400);
+    expect(waitsMs[Math.round(0.9 * waitsMs.length) - 1]!).toBeLessThan(400);
   });
 
   test("a master whose replica has not synchronized yet can restart and resume service", () => {
@@ -494,7 +494,7 @@ test.each([
 ] as const)(
   "voters that prefer different sibling replicas converge on one: %s",
   (_, seeds, withinMs, shape) => {
-    for (let seed = 1; seed <= repetitions(3, seeds); seed++) {
+    for (let seed = 1; seed <= repetitions(1, seeds); seed++) {
       const world = new World({ seed, ...shape, delayMs: [1, 60] });
       world.run(1000);
       const { id } = world.node("m0");

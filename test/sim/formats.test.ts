@@ -3,9 +3,10 @@
 // frames share one connection instead of two.
 import { expect, test } from "bun:test";
 import { formatNodesConf } from "../../src/cluster/nodes-conf.ts";
+import { variants } from "../support/repetitions.ts";
 import { World } from "./world.ts";
 
-const SEEDS = [1, 2, 3];
+const SEEDS = variants([1, 2, 3], 0);
 
 /**
  * Matches the timing-dependent fields of a nodes.conf line: ping-sent, pong-received and link state. Captures

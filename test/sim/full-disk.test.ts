@@ -3,12 +3,13 @@
 // sender's disk.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
+import { variants } from "../support/repetitions.ts";
 import { World } from "./world.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
-const SEEDS = [1, 2, 3, 4, 5, 6];
+const SEEDS = variants([1, 2, 3, 4, 5, 6], 0, 1);
 const FAILOVER_MS = 20_000;
 
 const isOk = (world: World, name: string): boolean => world.node(name).machine.state.ok;

@@ -5,6 +5,7 @@ import { describe, expect, test } from "bun:test";
 import { dropFlags } from "../../src/cluster/node.ts";
 import { FLAG_MEET } from "../../src/cluster/bus/message.ts";
 import { Random, seeded } from "../support/random.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { World } from "./world.ts";
 
 const TIMEOUT_MS = 3000;
@@ -128,7 +129,7 @@ describe.each([
 
   test("random pauses, partitions and lost links never leave a join one-sided", () =>
     seeded((seeds) => {
-      for (let run = 0; run < 100; run++) joinDuringFaults(seeds.below(2 ** 31), compact);
+      for (let run = 0; run < repetitions(25, 100); run++) joinDuringFaults(seeds.below(2 ** 31), compact);
     }));
 });
 

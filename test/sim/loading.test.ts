@@ -1,6 +1,7 @@
 // Simulation tests of nodes that reply on the cluster bus while they are still loading their dataset.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { World } from "./world.ts";
 
 setDefaultTimeout(120_000);
@@ -13,7 +14,7 @@ const takesOver = (world: World, name: string): (() => boolean) => {
 };
 
 test("a master keeps its slots while it takes a long time to load its dataset", () => {
-  for (let seed = 1; seed <= 5; seed++) {
+  for (let seed = 1; seed <= repetitions(2, 5); seed++) {
     const world = new World({ seed, masters: 3, replicas: 3 });
     world.crash("m0");
     world.run(500);
@@ -28,7 +29,7 @@ test("a master keeps its slots while it takes a long time to load its dataset", 
 });
 
 test("a replaced master becomes a replica after loading and never serves its former slots", () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (let seed = 1; seed <= repetitions(2, 10); seed++) {
     const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 50] });
     world.crash("m0");
     world.runUntil(takesOver(world, "r0"), FAILOVER_MS);

@@ -1,12 +1,12 @@
 // Declares conformance tests, which send the same sequence of seeded random test steps (see step.ts) to
-// redis-server and to slotmesh and compare the replies. By default, each test runs in standalone and in
-// cluster mode, with RESP2 and with RESP3. Names in the code call such a sequence a "stream", which is
-// unrelated to Redis streams.
+// redis-server and to slotmesh and compare the replies. The default run uses RESP3 in standalone mode and
+// RESP2 in cluster mode. The long run uses both protocols in both modes. Names in the code call such a
+// sequence a "stream", which is unrelated to Redis streams.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { within } from "../../support/eventually.ts";
 import { Random, pickSeed } from "../../support/random.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
 import type { Argument } from "../../support/resp.ts";
 import { ownAllSlots, type Server, startRedis, startSubject, subjectIsRedis } from "../../support/servers.ts";
 import { compareState } from "./state.ts";
@@ -74,10 +74,12 @@ export function conformance(name: string, generate: Generator, options: Conforma
   const { steps: longCount = DEFAULT_STEPS } = options;
   const count = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(Math.ceil(longCount / 6), longCount));
   const saved = chosenStream();
-  for (const mode of options.modes ?? (["alone", "cluster"] as const)) {
+  const { modes = ["alone", "cluster"] } = options;
+  for (const mode of modes) {
     describe(`${name}, ${mode}`, () => {
       const pair = useServerPair(mode);
-      for (const protocol of [2, 3] as const) {
+      const protocols = [2, 3] as const;
+      for (const protocol of modes.length > 1 ? variants(protocols, mode === "alone" ? 1 : 0) : protocols) {
         const title = `${name}, ${mode}, RESP${protocol}`;
         const run = (steps: readonly Step[]): Promise<string | undefined> =>
           runBoth(pair.servers, protocol, steps, mode, options.state ?? true).catch(String);

@@ -5,7 +5,7 @@ import { pickSeed } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { failuresOf } from "./faults.ts";
 
-const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? repetitions(10, 100));
+const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? repetitions(4, 100));
 
 // The timeout is long because simulations are CPU-bound and can be slow on a busy machine.
 test(`the sentinels keep their invariants under random faults and converge, ${RUNS} seeds`, () => {

@@ -3,6 +3,7 @@ import { afterEach, expect, test } from "bun:test";
 import type { Node } from "../../../../src/server/node.ts";
 import { loadDump, nodeIn, Peer } from "../../../support/node.ts";
 import { pickSeeds, Random } from "../../../support/random.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 import { ManualDisk, ROOT } from "./manual-disk.ts";
 
 let restore = (): void => {};
@@ -56,24 +57,27 @@ class Machine {
   }
 }
 
-test.each(pickSeeds(3))("appendfsync always loses no synced write in a crash (seed %d)", async (seed) => {
-  const random = new Random(seed);
-  const machine = new Machine(seed, "always");
-  let length = 0;
-  for (let crash = 0; crash < 4; crash++) {
-    for (let left = random.between(1, 30); left > 0; left--) {
-      const text = "x".repeat(random.between(1, random.pick([100, 2000, 50_000])));
-      length += text.length;
-      expect(await machine.ask("APPEND", "key", text)).toBe(`:${length}\r\n`);
-      // A `Peer` has no socket, so the node does not hold back its replies. WAITAOF confirms the fsync
-      // instead.
-      expect(await machine.ask("WAITAOF", "1", "0", "0")).toBe("*2\r\n:1\r\n:0\r\n");
-      if (random.chance(0.1)) await machine.ask("BGREWRITEAOF");
+test.each(pickSeeds(repetitions(1, 3)))(
+  "appendfsync always loses no synced write in a crash (seed %d)",
+  async (seed) => {
+    const random = new Random(seed);
+    const machine = new Machine(seed, "always");
+    let length = 0;
+    for (let crash = 0; crash < 4; crash++) {
+      for (let left = random.between(1, 30); left > 0; left--) {
+        const text = "x".repeat(random.between(1, random.pick([100, 2000, 50_000])));
+        length += text.length;
+        expect(await machine.ask("APPEND", "key", text)).toBe(`:${length}\r\n`);
+        // A `Peer` has no socket, so the node does not hold back its replies. WAITAOF confirms the fsync
+        // instead.
+        expect(await machine.ask("WAITAOF", "1", "0", "0")).toBe("*2\r\n:1\r\n:0\r\n");
+        if (random.chance(0.1)) await machine.ask("BGREWRITEAOF");
+      }
+      machine.restartAfter(random.chance(0.75) ? "losePower" : "killProcess");
+      expect(await machine.ask("STRLEN", "key")).toBe(`:${length}\r\n`);
     }
-    machine.restartAfter(random.chance(0.75) ? "losePower" : "killProcess");
-    expect(await machine.ask("STRLEN", "key")).toBe(`:${length}\r\n`);
-  }
-});
+  },
+);
 
 test("appendfsync no loses writes in a power failure, but not when the process is killed", async () => {
   const machine = new Machine(1, "no");
