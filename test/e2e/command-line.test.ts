@@ -30,8 +30,7 @@ test("--help lists every command, and each command's help lists only its own opt
 
 test("docs/command-line.md matches --help (regenerate it with `bun run docs`)", async () => {
   const page = readFileSync(`${ROOT}docs/command-line.md`, "utf8");
-  for (const [name] of variants(commandEntries, 0))
-    expect(page).toContain((await slotmesh(name, "--help")).stdout);
+  for (const [name] of commandEntries) expect(page).toContain((await slotmesh(name, "--help")).stdout);
 });
 
 test("`help` is a command, with or without a topic", async () => {
