@@ -4,6 +4,7 @@ import { InProcess } from "../../support/inprocess.ts";
 import { seeded } from "../../support/random.ts";
 import { plain } from "../../support/resp.ts";
 import { Keyspace } from "../../support/keyspace.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const bitsOf = (bytes: Buffer): number[] =>
   [...bytes].flatMap((byte) => Array.from({ length: 8 }, (_, i) => (byte >> (7 - i)) & 1));
@@ -47,7 +48,7 @@ test("BITOP combines strings of different lengths, also when the destination is 
       OR: (a: number, b: number) => a | b,
       XOR: (a: number, b: number) => a ^ b,
     };
-    for (let round = 0; round < 300; round++) {
+    for (let round = 0; round < repetitions(60, 300); round++) {
       const sources = Array.from({ length: random.between(1, 5) }, () =>
         random.bytes(random.pick([0, 1, 15, 16, 17, 100, 8191, 8192, 8193, 20_000])),
       );

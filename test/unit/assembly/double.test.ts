@@ -118,7 +118,7 @@ test("a decimal of any length parses as the nearest double", () =>
 
 test("a decimal halfway between two doubles rounds to even, and rounds up if any later digit is nonzero", () =>
   seeded((random) => {
-    for (let i = 0; i < 3000; i++) {
+    for (let i = 0; i < repetitions(500, 3000); i++) {
       const value = Math.abs(double(random));
       view.setFloat64(0, value);
       const bits = view.getBigUint64(0);

@@ -5,6 +5,7 @@ import { REFUSED_OUT_OF_MEMORY } from "../../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const LIMIT = 8 * 2 ** 20;
 
@@ -13,7 +14,7 @@ test("at the memory limit, a command fails before it changes anything and never 
     const space = new Keyspace(random.seed, LIMIT);
     const model = new Map<string, string>();
     let refused = 0;
-    for (let i = 0; i < 60_000; i++) refused += step(space, random, model) ? 0 : 1;
+    for (let i = 0; i < repetitions(20_000, 60_000); i++) refused += step(space, random, model) ? 0 : 1;
     expect(refused).toBeGreaterThan(100);
     expect(space.keys.size()).toBe(model.size);
     for (const [key, value] of model)

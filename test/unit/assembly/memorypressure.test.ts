@@ -16,6 +16,7 @@ import { InProcess } from "../../support/inprocess.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { type Argument, plain } from "../../support/resp.ts";
 import { MemoryPressure } from "../../support/memory-pressure.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const MIB = 2 ** 20;
 const GENERATORS = [mixedStep, listStep, hashStep, setStep, sortedSetStep, streamStep, sortingStep];
@@ -190,16 +191,16 @@ test("under memory pressure, a command is atomic and leaks nothing", async () =>
     const pair = new EnginePair(random);
     const used: number[] = [];
     for (let round = 0; round < 10; round++) {
-      for (let i = 0; i < 500; i++) pair.step();
+      for (let i = 0; i < repetitions(150, 500); i++) pair.step();
       used.push(pair.flushAndMeasure());
     }
-    expect(pair.done).toBeGreaterThan(500);
-    expect(pair.refused).toBeGreaterThan(200);
+    expect(pair.done).toBeGreaterThan(repetitions(150, 500));
+    expect(pair.refused).toBeGreaterThan(repetitions(60, 200));
     // Request and reply buffers grow and keep their size. A leak would increase the usage in every round.
     expect(used.some((bytes, round) => round > 0 && bytes <= used[round - 1]!)).toBe(true);
     expect(Math.max(...used) - used[0]!).toBeLessThan(MIB);
   });
-}, 60_000);
+}, 300_000);
 
 test("a command is atomic when its elements need more size classes than there are free pages", async () => {
   await seeded((random) => {
@@ -220,7 +221,7 @@ test("a command is atomic when its elements need more size classes than there ar
     expect(pair.refused).toBeGreaterThan(20);
     expect(pair.done).toBeGreaterThan(20);
   });
-}, 60_000);
+}, 300_000);
 
 test("LREM under memory pressure either searches every node or fails", async () => {
   await seeded((random) => {

@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { compileParts } from "../../support/parts.ts";
 import { seeded, type Random } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const parts = compileParts("tree/tree", "tree/search", "tree/node", "table/item", "heap/heap");
 const STATE_MEMORY_LIMIT = 152;
@@ -182,10 +183,10 @@ function scoreGenerator(random: Random): () => number {
 test("the tree matches a sorted array", () =>
   seeded((random) => {
     const before = used();
-    for (let round = 0; round < 30; round++) {
+    for (let round = 0; round < repetitions(4, 30); round++) {
       const model = new Model(random);
       const score = scoreGenerator(random);
-      const size = random.pick([10, 100, 1000, 6000]);
+      const size = [10, 100, 1000, 6000][round % 4]!;
       for (let phase = 0; phase < 4; phase++) {
         const grows = phase % 2 === 0 ? 0.8 : 0.2;
         const takesEnds = random.chance(0.3);

@@ -49,7 +49,7 @@ function pop(space: Keyspace, key: string, model: Set<string>, count: number): v
 test.each([
   ["few members", 30],
   ["a single block of buckets", 1500],
-  ["segmented buckets", 30_000],
+  ["segmented buckets", repetitions(12_000, 30_000)],
 ])("a set with %s matches a Set model", async (_, range) => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
@@ -233,7 +233,7 @@ test("SRANDMEMBER samples uniformly", () => {
 });
 
 test("removing all members of a large set frees all of its memory", () => {
-  const count = repetitions(20_000, 200_000);
+  const count = repetitions(10_000, 200_000);
   const space = new Keyspace(7);
   space.put("other", "x");
   // The current request also uses memory, so run a request before measuring the baseline.

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { Keyspace } from "../../support/keyspace.ts";
 import { type Random, seeded } from "../../support/random.ts";
+import { variants } from "../../support/repetitions.ts";
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const idOf = (entry: number): string => `${entry >> 2}-${entry & 3}`;
@@ -90,7 +91,7 @@ class Model {
   }
 }
 
-for (const perListpack of [1, 2, 7, 100])
+for (const perListpack of variants([1, 2, 7, 100], 1, 3))
   test(`XADD, XDEL, XTRIM and XRANGE match the model with stream-node-max-entries ${perListpack}`, async () => {
     await seeded((random) => {
       const model = new Model(random, perListpack);

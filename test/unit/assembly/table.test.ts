@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 /** Returns a random key. If `tag` is a hash tag, all keys are in one slot. */
 function someKey(random: Random, tag: string, range: number): string {
@@ -23,14 +24,14 @@ function check(space: Keyspace, model: ReadonlyMap<string, string>): void {
 test.each([
   ["in many slots", "", 200],
   ["in one slot with a single block of buckets", "{tag}", 1500],
-  ["in one slot with segmented buckets", "{tag}", 30_000],
+  ["in one slot with segmented buckets", "{tag}", repetitions(12_000, 30_000)],
 ])("the keyspace matches a Map model for keys %s", async (_, tag, range) => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const model = new Map<string, string>();
     // Alternate between mostly adding and mostly deleting, so that tables grow and shrink through all their
     // layouts.
-    for (let phase = 0; phase < 6; phase++) {
+    for (let phase = 0; phase < repetitions(3, 6); phase++) {
       const adds = phase % 2 === 0 ? 0.8 : 0.1;
       for (let i = 0; i < range * 1.5; i++) {
         const key = someKey(random, tag, range);
@@ -49,19 +50,20 @@ test.each([
   });
 });
 
-test("deleting 200 000 keys of one slot frees all of their memory", () => {
+test("deleting many keys of one slot frees all of their memory", () => {
+  const count = repetitions(20_000, 200_000);
   const space = new Keyspace(7);
   const slot = space.memory.slotOf((space.request("get", "{tag}"), space.args.at(1)));
   space.put("{tag}first", "x");
   space.keys.keysInSlot(slot, 1, () => undefined);
   space.keys.delete(bytesOf("{tag}first"));
   const before = space.memory.usedBytes;
-  for (let i = 0; i < 200_000; i++) space.put(`{tag}${i}`, "value");
-  expect(space.keys.countInSlot(slot)).toBe(200_000);
+  for (let i = 0; i < count; i++) space.put(`{tag}${i}`, "value");
+  expect(space.keys.countInSlot(slot)).toBe(count);
   let seen = 0;
   space.keys.keysInSlot(slot, 50, () => seen++);
   expect(seen).toBe(50);
-  for (let i = 0; i < 199_990; i++) space.keys.delete(bytesOf(`{tag}${i}`));
+  for (let i = 0; i < count - 10; i++) space.keys.delete(bytesOf(`{tag}${i}`));
   expect(space.memory.usedBytes - before).toBeLessThan(4096);
   expect(space.keys.flushSlot(slot)).toBe(10);
   expect(space.keys.size()).toBe(0);

@@ -94,7 +94,7 @@ test.each([
     await seeded(async (random: Random) => {
       const ours = withDefaultLimits();
       await redis.ok("FLUSHALL");
-      for (let i = 0; i < repetitions(500, 1500); i++) {
+      for (let i = 0; i < repetitions(150, 1500); i++) {
         const step = random.pick<Generator>(families)(random, "alone");
         if (isProbe(step) || SKIPPED_COMMANDS.test(String(step.args[0])) || step.args.includes("*")) continue;
         const { theirs, own } = await countBoth(ours, step.args);

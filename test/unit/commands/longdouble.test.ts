@@ -82,7 +82,7 @@ function number(random: Random): string {
 
 test("sums of random numbers match redis-server", async () => {
   await seeded(async (random) => {
-    for (let round = 0; round < repetitions(3, 20); round++) {
+    for (let round = 0; round < repetitions(1, 20); round++) {
       await compareWithRedis(Array.from({ length: 1000 }, () => [number(random), number(random)] as const));
     }
   });

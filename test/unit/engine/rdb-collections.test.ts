@@ -138,7 +138,7 @@ describe("serialized collections", () => {
   test("load with the same elements and encoding from every RDB encoding, whole or in chunks", async () => {
     await seeded((random) => {
       const fixture = new Fixture();
-      for (let i = 0; i < 400; i++) {
+      for (let i = 0; i < repetitions(100, 400); i++) {
         const found = new Set<string>();
         for (const form of randomForms(random)) {
           fixture.restore(form);
@@ -227,7 +227,7 @@ test("a RESTORE or COPY that runs out of memory changes nothing and leaks nothin
     for (const value of values) {
       unlimited.restore(value);
       const digest = unlimited.digest();
-      for (let i = 0; i < repetitions(3, 12); i++) {
+      for (let i = 0; i < repetitions(1, 12); i++) {
         const fixture = new Fixture(2 ** 20 * 3 + 65536 * random.below(40));
         const before = fixture.settle();
         let restoredDigest = "";

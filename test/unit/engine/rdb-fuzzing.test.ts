@@ -5,7 +5,7 @@ import { runFuzzer } from "../../support/fuzz/fuzzer.ts";
 import { repetitions } from "../../support/repetitions.ts";
 
 test("RESTORE handles corrupt payloads safely", async () => {
-  const cases = repetitions(1000, 5000);
+  const cases = repetitions(300, 5000);
   expect(await runFuzzer("restore", cases)).toBeGreaterThan(cases / 10);
 }, 300_000);
 
@@ -15,5 +15,5 @@ test("the RDB loader handles corrupt files safely", async () => {
 }, 300_000);
 
 test("an RDB file that was corrupted after its checksum was computed is never loaded", async () => {
-  expect(await runFuzzer("damage", repetitions(100, 500))).toBe(0);
+  expect(await runFuzzer("damage", repetitions(30, 500))).toBe(0);
 }, 300_000);

@@ -271,7 +271,7 @@ describe("long strings", () => {
       const crc = (start: bigint, part: Uint8Array): bigint => fixture.rdb.crc64(start, part);
       for (const text of texts(random, 80_000)) {
         const value = fixture.dump(text).subarray(0, -10);
-        for (let i = 0; i < repetitions(40, 300); i++) {
+        for (let i = 0; i < repetitions(15, 300); i++) {
           const bad = Buffer.from(value);
           const at = random.below(random.pick([12, bad.length]));
           bad[at] = random.below(256);

@@ -10,6 +10,9 @@ import { bytesOf } from "../../support/keyspace.ts";
 import { Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 
+/** Number of keys that overwrite the memory vacated by a defragmentation pass. */
+const FILLER_KEYS = repetitions(1000, 3000);
+
 const hash = (bytes: Uint8Array): string => `${bytes.length} ${Bun.hash(bytes).toString(16)}`;
 
 class Fixture extends BigValues {
@@ -60,13 +63,13 @@ class Fixture extends BigValues {
         if (memory.beginDefrag()) while (memory.defrag(3000) && random.chance(0.97)) continue;
         memory.endDefrag();
         // Overwrite the memory that defragmentation vacated.
-        for (let i = 0; i < 3000; i++)
+        for (let i = 0; i < FILLER_KEYS; i++)
           this.run(
             "set",
             `{t}late${i}`,
             random.pick(["x", "\xff".repeat(8), "\xff".repeat(14), "\xff".repeat(40)]),
           );
-        for (let i = 0; i < 3000; i++) this.run("del", `{t}late${i}`);
+        for (let i = 0; i < FILLER_KEYS; i++) this.run("del", `{t}late${i}`);
       },
       () => {
         const writer = this.rdb.beginSlot(DATABASE, memory.slotOf(this.#key("{t}")));
@@ -121,8 +124,8 @@ describe("an incremental DUMP", () => {
           const { dump, pieces, budget, key } = open[at]!;
           fixture.memory.database = random.below(16);
           // A small budget (bytes per step) puts step boundaries at every position. A small budget is slow,
-          // so use it only for the first 3000 steps.
-          pieces.push(dump.step(steps++ < 3000 ? budget : Math.max(budget, 20_000)));
+          // so use it only for the first steps.
+          pieces.push(dump.step(steps++ < repetitions(500, 3000) ? budget : Math.max(budget, 20_000)));
           fixture.memory.database = DATABASE;
           if (dump.state !== "open") open.splice(at, 1);
           if (dump.state === "gone") expect(kept.has(key)).toBe(false);

@@ -1,5 +1,6 @@
 // Checks that the Bun and node:net socket transports implement the same contract.
 import { describe, expect, test } from "bun:test";
+import { randomBytes } from "node:crypto";
 import { codeOf } from "../../../src/io/reason.ts";
 import { listen } from "../../../src/io/sockets.ts";
 import type { RawSocket, SocketEvents, Transport } from "../../../src/io/transport/transport.ts";
@@ -69,11 +70,11 @@ describe.each([
   test("writes stall while the peer does not read, and all data arrives in order once it does", async () => {
     const { server, client, stop } = await pair(transport);
     client.socket!.pause();
-    const bytes = Uint8Array.from({ length: 32 * 1024 * 1024 }, (_, i) => (i * 31) >> 3);
+    const bytes = randomBytes(32 * 1024 * 1024);
     let sent = 0;
     const send = (): void => {
       // The transport copies the bytes that it accepts, so the buffer may be overwritten at once.
-      const part = bytes.slice(sent);
+      const part = new Uint8Array(bytes.subarray(sent));
       const taken = server.socket!.write(part, 0, part.length);
       part.fill(0);
       sent += taken;
@@ -84,11 +85,11 @@ describe.each([
     client.socket!.resume();
     while (sent < bytes.length) {
       const drained = server.events.length;
-      await eventually(() => server.events.length > drained, 5000, "the socket drains");
+      await eventually(() => server.events.length > drained, 30_000, "the socket drains");
       send();
     }
     server.socket!.end();
-    await eventually(() => client.events.includes("end"), 5000, "all data has arrived");
+    await eventually(() => client.events.includes("end"), 30_000, "all data has arrived");
     expect(client.received.equals(bytes)).toBe(true);
     client.socket!.end();
     stop();

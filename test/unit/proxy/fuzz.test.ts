@@ -10,9 +10,10 @@ import { freePorts } from "../../support/ports.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { tempDir } from "../../support/temp.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const scope = fileScope();
-const STREAMS = Number(process.env["SLOTMESH_STREAMS"] ?? 3000);
+const STREAMS = Number(process.env["SLOTMESH_STREAMS"] ?? repetitions(500, 3000));
 
 const REPLIES = [
   "+OK\r\n",

@@ -8,6 +8,7 @@ import { codecOf } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
 import { RdbWriter } from "../../../src/rdb/writer.ts";
 import { Snapshot, type SnapshotSource } from "../../../src/rdb/snapshot.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const bytes = (value: string): Uint8Array => Buffer.from(value);
 const text = (value: Uint8Array): string => Buffer.from(value).toString();
@@ -128,7 +129,7 @@ describe("a snapshot", () => {
       state = (Math.imul(state, 1_103_515_245) + 12_345) >>> 0;
       return Math.floor((state / 2 ** 32) * below);
     };
-    for (let round = 0; round < 5; round++) {
+    for (let round = 0; round < repetitions(1, 5); round++) {
       const fixture = new Fixture();
       const model = new Map<string, string>();
       const change = (count: number): void => {

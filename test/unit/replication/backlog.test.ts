@@ -3,6 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { Backlog } from "../../../src/replication/backlog.ts";
 import { BLOCK_SIZE, type LogReader } from "../../../src/log/shared-bytes.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 /** Returns the expected byte at an offset in the randomized test. */
@@ -138,7 +139,7 @@ describe("the replication backlog", () => {
     };
     const log = new Backlog();
     const readers: LogReader[] = [];
-    for (let step = 0; step < 4000; step++) {
+    for (let step = 0; step < repetitions(800, 4000); step++) {
       const choice = random(10);
       if (choice < 5) {
         const from = log.end;

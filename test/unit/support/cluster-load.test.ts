@@ -13,6 +13,7 @@ import { slotOf, tagsFor } from "../../support/load/slots.ts";
 import { LoadStats } from "../../support/load/stats.ts";
 import { LatencyHistogram } from "../../support/load/latency-histogram.ts";
 import { ownAllSlots, redisCli, type Server, startRedis } from "../../support/servers.ts";
+import { longTest } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const CLEAN = { errors: 0, lost: 0, stale: 0, wrong: 0, outages: 0 };
@@ -141,7 +142,7 @@ describe("on one node", () => {
   });
 });
 
-test("the load follows slots that redis-cli migrates, and counts the redirections", async () => {
+longTest("the load follows slots that redis-cli migrates, and counts the redirections", async () => {
   const servers = await Promise.all([0, 1, 2].map(() => startRedis(scope, { "cluster-enabled": "yes" })));
   const [first, , third] = servers;
   const addresses = servers.map(({ address }) => address);

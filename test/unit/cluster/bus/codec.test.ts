@@ -8,6 +8,7 @@ import type { Body, BusMessage, GossipEntry, Header } from "../../../../src/clus
 import { emptyBitmap } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { body, header, message } from "../../../support/bus-messages.ts";
 import { feed } from "../../../support/frames.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 
 const HEADER: Header = {
   sender: "a".repeat(40),
@@ -47,7 +48,7 @@ test("any message survives encoding and decoding", () => {
       expect(malformed).toBeUndefined();
       expect(messages).toEqual([original]);
     }),
-    { numRuns: 300 },
+    { numRuns: repetitions(80, 300) },
   );
 });
 
@@ -103,7 +104,7 @@ test("a corrupted frame never makes the decoder throw", () => {
       const decoded = decodeFrame(frame);
       expect("malformed" in decoded || decoded.header.sender.length === 40).toBe(true);
     }),
-    { numRuns: 500 },
+    { numRuns: repetitions(100, 500) },
   );
 });
 

@@ -293,7 +293,7 @@ test("a brief heartbeat (the short form without a MessagePack array) with arbitr
       expect(messages.length).toBe(malformed === undefined ? 1 : 0);
       if (malformed === undefined) taken++;
     }),
-    { numRuns: 3000 },
+    { numRuns: repetitions(1000, 3000) },
   );
   expect(taken).toBeGreaterThan(20);
 });

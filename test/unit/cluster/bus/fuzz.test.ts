@@ -11,8 +11,9 @@ import { mutate, mutateCompact, recordedPackets } from "../../../support/mutate-
 import { pickSeed, Random } from "../../../support/random.ts";
 import { OneNode } from "../one-node.ts";
 import { feed } from "../../../support/frames.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 
-const RUNS = 20;
+const RUNS = repetitions(4, 20);
 const PACKETS = 300;
 const packets = recordedPackets();
 const SENDER_AT = 40;

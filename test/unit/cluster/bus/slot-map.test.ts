@@ -2,8 +2,9 @@
 import { expect, test } from "bun:test";
 import { SlotMap } from "../../../../src/cluster/bus/slot-map.ts";
 import { pickSeed, Random } from "../../../support/random.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 
-const STEPS = 20_000;
+const STEPS = repetitions(2000, 20_000);
 /**
  * The slots that the test uses. There are few, so that many operations hit an existing slot. They include the
  * first and last slot, and slots at byte boundaries of a bitmap.

@@ -357,9 +357,9 @@ describe("RESTORE's fast path and handler agree", () => {
   test("on a random sequence of requests", () => {
     seeded((random: Random) => {
       const good = smallPayloads();
-      for (let round = 0; round < repetitions(2, 10); round++) {
+      for (let round = 0; round < repetitions(1, 10); round++) {
         const both = new Both();
-        for (let i = 0; i < 300; i++) {
+        for (let i = 0; i < repetitions(150, 300); i++) {
           const value = random.chance(0.8)
             ? random.pick(good)
             : stringPayload(random.bytes(random.below(random.pick([50, 600, 70_000]))).toString("latin1"));

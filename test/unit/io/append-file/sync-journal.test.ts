@@ -32,6 +32,7 @@ import {
 import { seeded } from "../../../support/random.ts";
 import { smallDisk } from "../../../support/small-disk.ts";
 import { tempDir } from "../../../support/temp.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 
 const scope = fileScope();
 /** Skips the tests if the temporary directory is on NFS, FUSE or 9P, where AppendFile uses no journal. */
@@ -82,7 +83,7 @@ test("recovery restores every synced byte, at any crash point", () =>
     };
     const run = async (): Promise<void> => {
       await untilJournaled(file);
-      for (let i = 0; i < 45; i++) {
+      for (let i = 0; i < repetitions(18, 45); i++) {
         grow(
           file,
           random.pick([
@@ -102,7 +103,7 @@ test("recovery restores every synced byte, at any crash point", () =>
       file.close();
     };
     await withCrashes(scope, directory, (crash) => checkRecovery(crash.directory), run);
-    expect(restored).toBeGreaterThan(10);
+    expect(restored).toBeGreaterThan(repetitions(3, 10));
   }));
 
 /** Returns a file with data that has been synced only to the journal. */

@@ -39,8 +39,11 @@ type Row = readonly [slot: number, pairs: readonly (string | number)[]];
  * metrics are the key count and the network bytes in and out.
  */
 function metricsBySlot(node: Node, names = ["key-count", ...NET]): Record<number, number[]> {
-  const rows = parse(new Peer(node).ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 16383)) as unknown as Row[];
-  expect(rows.length).toBe(16384);
+  const reply = new Peer(node).ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 16383);
+  const [head, ...texts] = reply.split(/(?=\*2\r\n:)/);
+  expect([head, texts.length]).toEqual(["*16384\r\n", 16384]);
+  // Parsing every row is slow, so skip the rows whose metrics are all zero.
+  const rows = texts.filter((text) => /[a-z]\r\n:[^0]/.test(text)).map(parse) as unknown as Row[];
   const found: Record<number, number[]> = {};
   for (const [slot, pairs] of rows) {
     const numbers = names.map((name) => Number(pairs[pairs.indexOf(name) + 1]));

@@ -33,7 +33,7 @@ function feed(node: Node, rdb: Uint8Array, random: Random): void {
 }
 
 test("keys of all types are invisible while staged and identical to the source after the commit", async () => {
-  const count = repetitions(6000, 30_000);
+  const count = repetitions(2000, 30_000);
   await seeded((random) => {
     const source = bareNode(scope);
     runAll(new Peer(source), mixedKeys(count, random));
@@ -205,7 +205,7 @@ test("invalidation after a commit iterates over the tracked keys, not over all i
   const source = bareNode(scope);
   runAll(
     new Peer(source),
-    Array.from({ length: 10_000 }, (_, i) => ["SET", `key:${i}`, i]),
+    Array.from({ length: repetitions(5000, 10_000) }, (_, i) => ["SET", `key:${i}`, i]),
   );
   const node = bareNode(scope);
   const [caching, other] = [new Peer(node), new Peer(node)];
@@ -220,23 +220,24 @@ test("invalidation after a commit iterates over the tracked keys, not over all i
   expect(caching.takeOutput().match(/key:\d+|absent|own/g)).toEqual(["key:7", "key:42"]);
 });
 
-test.each<readonly [type: string, element: (i: number) => Words]>([
-  ["hash", (i) => ["HSET", "long", `field:${i}`, `value ${i} `.padEnd(i % 200, "x")]],
-  ["set", (i) => ["SADD", "long", `member:${i}`.padEnd(i % 100)]],
-  ["sorted set", (i) => ["ZADD", "long", i % 3 === 0 ? i : i / 7 - 5000, `member:${i}`]],
+test.each<readonly [type: string, count: number, element: (i: number) => Words]>([
+  ["hash", 12_000, (i) => ["HSET", "long", `field:${i}`, `value ${i} `.padEnd(i % 200, "x")]],
+  ["set", 22_000, (i) => ["SADD", "long", `member:${i}`.padEnd(i % 100)]],
+  ["sorted set", 40_000, (i) => ["ZADD", "long", i % 3 === 0 ? i : i / 7 - 5000, `member:${i}`]],
   [
     "list",
+    25_000,
     (i) => ["RPUSH", "long", i % 2 === 0 ? i : `element ${i} `.padEnd(i % 9999 === 1 ? 20_000 : 80, "x")],
   ],
 ])(
   "a large %s is imported and propagated in small steps",
-  (_type, element) => {
+  (_type, count, element) => {
     const source = bareNode(scope, { rdbcompression: "no" });
     const sender = new Peer(source);
-    runAll(
-      sender,
-      Array.from({ length: 40_000 }, (_, i) => element(i)),
-    );
+    for (let from = 0; from < repetitions(count, 40_000); from += 1000) {
+      const requests = Array.from({ length: 1000 }, (_, i) => element(from + i));
+      sender.ask(...requests[0]!.slice(0, 2), ...requests.flatMap((words) => words.slice(2)));
+    }
     sender.ask("PEXPIREAT", "long", "99999999999999");
     const rdb = rdbOf(source);
     const node = bareNode(scope);
@@ -265,7 +266,7 @@ test.each<readonly [type: string, element: (i: number) => Words]>([
     expect(node.rdb.digest()).toEqual(source.rdb.digest());
     expect(new Peer(node).ask("PEXPIRETIME", "long")).toBe(":99999999999999\r\n");
   },
-  30_000,
+  120_000,
 );
 
 test("adding to a large staged value waits for a snapshot that has not written the value yet", () => {

@@ -254,8 +254,9 @@ test("a connection is not reused if the target replies before it has received th
     return undefined;
   });
   const random = new Random(1);
-  const long = Array.from({ length: 3_000_000 }, () => random.below(36 ** 5).toString(36));
-  other.ask("SET", "long", long.join(" "));
+  // The block is longer than the LZF window, so repeating it does not make the value compressible.
+  const block = random.bytes(100_000);
+  other.ask("SET", "long", Buffer.alloc(18_000_000, block));
   other.ask("SET", "short", "value");
   mover.ask("MIGRATE", "127.0.0.1", target.port, "long", 0, LONG_MS);
   await target.untilReceived(1);

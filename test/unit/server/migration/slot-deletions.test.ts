@@ -11,9 +11,10 @@ import { streamTo } from "../../../support/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";
 import { encodeRequest } from "../../../support/resp.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 
 const scope = fileScope();
-const MANY = 20_000;
+const MANY = repetitions(5000, 20_000);
 
 function filled(directives: Readonly<Record<string, string>> = {}) {
   const node = bareNode(scope, directives);
@@ -110,7 +111,7 @@ test("with a replica, the keys are deleted in small steps, and replaying the str
     logged = Math.max(logged, run.length);
     expect(peer.ask("SET", "between", String(steps))).toBe("+OK\r\n");
   }
-  expect(steps).toBeGreaterThan(100);
+  expect(steps).toBeGreaterThan(MANY / 200);
   expect(logged).toBeLessThan(10_000);
   expect(peer.ask("DBSIZE")).toBe(":2\r\n");
   // The stream also has slotmesh's control records (ECHO commands) about the staging database. A server that

@@ -7,6 +7,7 @@ import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";
 import { encodeRequest } from "../../../support/resp.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 
 const scope = fileScope();
 
@@ -69,7 +70,8 @@ test.each([
 });
 
 test("SWAPDB interrupts neither BGSAVE nor a full sync", async () => {
-  const { node, peer } = filled(50_000);
+  const count = repetitions(10_000, 50_000);
+  const { node, peer } = filled(count);
   peer.ask("SELECT", 1);
   peer.ask("SET", "here", "1");
   const replica = new Peer(node);
@@ -78,7 +80,7 @@ test("SWAPDB interrupts neither BGSAVE nor a full sync", async () => {
   expect(peer.ask("SWAPDB", 0, 1)).toBe("+OK\r\n");
   expect(node.persistence.isSaving).toBe(true);
   expect(replica.isClosed).toBe(false);
-  expect(peer.ask("DBSIZE")).toBe(":50000\r\n");
+  expect(peer.ask("DBSIZE")).toBe(`:${count}\r\n`);
   await eventually(() => !node.persistence.isSaving, 10_000);
-  expect(saved(node)).toEqual([50_000, 1]);
+  expect(saved(node)).toEqual([count, 1]);
 });

@@ -7,9 +7,10 @@ import { RdbWriter } from "../../../../src/rdb/writer.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 
 const scope = fileScope();
-const FIELDS = 60_000;
+const FIELDS = repetitions(20_000, 60_000);
 
 function start() {
   const node = bareNode(scope);

@@ -20,6 +20,7 @@ import { fileScope } from "../../../../support/cleanup.ts";
 import { eventually } from "../../../../support/eventually.ts";
 import { bareNode, Peer } from "../../../../support/node.ts";
 import { run } from "../../../../support/process.ts";
+import { repetitions } from "../../../../support/repetitions.ts";
 
 const scope = fileScope();
 const ON = { appendonly: "yes", save: "" };
@@ -328,7 +329,7 @@ test("a rewrite aborted by a full sync restarts after the replica has finished l
 test("FLUSHALL during a rewrite restarts the rewrite", async () => {
   const node = startedNode();
   const peer = new Peer(node);
-  for (let i = 0; i < 20_000; i++) peer.submit("SET", `key:${i}`, "value");
+  for (let i = 0; i < repetitions(5000, 20_000); i++) peer.submit("SET", `key:${i}`, "value");
   node.snapshots.flushBudgetUs = 0;
   peer.submit("BGREWRITEAOF");
   peer.submit("FLUSHALL");
@@ -355,7 +356,8 @@ test("if there is no AOF, the data loaded from the RDB file creates one", () => 
 });
 
 test("fuzzed AOF files are either loaded or rejected", async () => {
-  expect(await runFuzzer("aof", 500)).toBeGreaterThan(10);
+  const cases = repetitions(150, 500);
+  expect(await runFuzzer("aof", cases)).toBeGreaterThan(cases / 50);
 }, 120_000);
 
 test("a load error gives the byte offset and the cause, and suggests no repair that deletes data", () => {

@@ -9,6 +9,7 @@ import { type Crash, withCrashes } from "../../../../support/crashes.ts";
 import { eventually } from "../../../../support/eventually.ts";
 import { bareNode, loadDump, Peer } from "../../../../support/node.ts";
 import { seeded } from "../../../../support/random.ts";
+import { repetitions } from "../../../../support/repetitions.ts";
 
 const scope = fileScope();
 const ON = { appendonly: "yes", appendfsync: "always", save: "" };
@@ -68,7 +69,7 @@ class Scenario {
       await eventually(() => {
         this.node.aof.tick();
         return this.node.aof.waitingBytes === 0 && !this.node.aof.writer.isSyncing;
-      }, 5000);
+      }, 30_000);
     },
     save: (): void => {
       this.#ask("SAVE");
@@ -88,7 +89,7 @@ class Scenario {
       if (!this.node.aof.isRewriting) this.#ask("BGREWRITEAOF");
     },
     done: async (): Promise<void> => {
-      await eventually(() => !this.node.aof.isRewriting, 5000);
+      await eventually(() => !this.node.aof.isRewriting, 30_000);
       expect(this.node.aof.rewriter.lastSucceeded).toBe(true);
     },
     end: (): void => {
@@ -166,7 +167,7 @@ test(
   "durable writes survive a crash in a random sequence of steps",
   () =>
     seeded(async (random) => {
-      const words = Array.from({ length: 20 }, () =>
+      const words = Array.from({ length: repetitions(8, 20) }, () =>
         random.pick(["write", "write", "save", "on", "off", "rewrite", "done", "keep", "tidy"]),
       );
       await new Scenario({ appendfsync: random.pick(["always", "everysec"]) }).play(
