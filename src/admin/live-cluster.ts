@@ -19,7 +19,6 @@ const REPLY_TIMEOUT_MS = 30_000;
 const AGREEMENT_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 50;
 
-/** An error reply from a node. */
 export class NodeReplyError extends OperatorError {
   constructor(
     where: string,

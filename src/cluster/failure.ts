@@ -125,7 +125,6 @@ export function markFailedOnQuorum(step: StepContext, node: ClusterNode): void {
   broadcastFail(step, node);
 }
 
-/** Handles a FAIL message. */
 export function handleFail(step: StepContext, sender: ClusterNode, failing: NodeId): void {
   cancelDelayedFail(step, sender, failing);
   const node = step.state.nodes.get(failing);

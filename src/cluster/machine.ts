@@ -354,7 +354,7 @@ class Machine implements ClusterMachine {
     this.#step.log("warning", text);
   }
 
-  // --- End of a step: pending work becomes effects ---------------------------------------------------------
+  // --- End of a step: pending work becomes effects ---
 
   #run(wallMs: number, work: () => void): readonly ClusterEffect[] {
     const step = this.#step;
@@ -444,7 +444,7 @@ class Machine implements ClusterMachine {
 const withTwoLinks = (state: ClusterState): ClusterNode[] =>
   state.peers().filter(({ link, inbound }) => link !== inbound);
 
-// --- Restoring state from nodes.conf -----------------------------------------------------------------------
+// --- Restoring state from nodes.conf ---
 
 function restoreState(
   saved: NodesConf,

@@ -55,7 +55,7 @@ const FLAG_NAMES = [
 const NO_FLAGS = "noflags";
 const SUCCESSOR = "successor-";
 
-// --- Writing --------------------------------------------------------------------------------------------------
+// --- Writing ---
 
 /** Returns one line of CLUSTER NODES, without the newline. */
 export function describeNode(state: ClusterState, node: ClusterNode): string {
@@ -153,7 +153,7 @@ function rangesText(slots: SlotBitmap): string {
   return slotRanges(slots).map(rangeText).join(",");
 }
 
-// --- Reading --------------------------------------------------------------------------------------------------
+// --- Reading ---
 
 export interface SavedNode {
   readonly id: NodeId;

@@ -71,7 +71,6 @@ export const DEFAULT_OPTIONS: ClusterOptions = {
 
 const ELECTION_MIN_MS = 2000;
 
-/** Returns the election timeout. */
 export const electionMs = ({ nodeTimeoutMs }: ClusterOptions): number =>
   Math.max(2 * nodeTimeoutMs, ELECTION_MIN_MS);
 

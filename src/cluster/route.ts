@@ -136,7 +136,6 @@ function routeStable(state: RoutingState, owner: ClusterNode, request: RouteRequ
   return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", request.slot, owner);
 }
 
-/** Returns true if this node is a replica of the given node. */
 function isReplicaOf({ myself }: RoutingState, { id }: ClusterNode): boolean {
   return isReplica(myself) && myself.masterId === id;
 }

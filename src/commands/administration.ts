@@ -130,7 +130,6 @@ export interface ShutdownRequest {
   readonly force: boolean;
 }
 
-/** RDB persistence. */
 export interface Persistence {
   /** Unix time in seconds of the last successful save, or of startup if there was none. */
   readonly lastSaveSeconds: number;
@@ -204,7 +203,6 @@ export interface Debugging {
 }
 
 export interface Administration {
-  /** The slotmesh version. */
   readonly version: string;
   readonly isReplica: boolean;
   readonly clients: Clients;

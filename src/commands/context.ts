@@ -192,7 +192,6 @@ export interface Server {
   readonly migration: Migration;
   readonly slotMigrations: SlotMigrations;
   readonly restores: Restores;
-  /** The command table. */
   readonly table: CommandTable;
   /** Clients, configuration, statistics and shutdown. */
   readonly admin: Administration;
@@ -255,7 +254,6 @@ export type ReplicaSetting =
   /** REPLCONF RDB-FILTER-ONLY: the replica wants an RDB without keys. */
   | { readonly type: "withoutKeys"; readonly on: boolean };
 
-/** The arguments of FAILOVER. */
 export interface FailoverRequest {
   /** The replica to promote. If undefined, the first replica that catches up is promoted. */
   readonly target: { readonly host: string; readonly port: number } | undefined;

@@ -70,7 +70,6 @@ export class KeyPositions {
     return Math.min(this.#positions[0]!, this.#positions[this.count - 1]!);
   }
 
-  /** Returns the access flags of the nth key. */
   flags(n: number): readonly KeyFlag[] {
     return this.#flags[n] ?? [];
   }

@@ -50,7 +50,6 @@ export function notFound(table: CommandTable, args: QuotedArgs): ReplyError {
   );
 }
 
-/** Returns the error for a wrong number of arguments. */
 export function wrongArity(table: CommandTable, id: number): ReplyError {
   return wrongArgumentCount(table.rows[id]!.fullName);
 }

@@ -467,7 +467,6 @@ export class Keys {
     return MovingKeys.fromArguments(this.memory, from, to);
   }
 
-  /** Returns the hash slot of a key. */
   slotOf(key: Bytes): number {
     return this.memory.slotOf(this.#keys.copyIn(key));
   }

@@ -164,7 +164,6 @@ export class Memory {
     return this.getF64(abi.STATE_NOW_MS);
   }
 
-  /** The selected database. */
   set database(index: number) {
     this.setU32(abi.STATE_DB, index);
   }

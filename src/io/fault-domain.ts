@@ -15,13 +15,11 @@ export interface Resource {
   abort(): void;
   /** Called when the domain is paused. Incoming data should stay in the kernel's buffers. */
   onDomainPause?(): void;
-  /** Called when the domain resumes. */
   onDomainResume?(): void;
 }
 
 let current: FaultDomain | undefined;
 
-/** Sets the current domain and returns the previous domain. */
 function setCurrent(domain: FaultDomain | undefined): FaultDomain | undefined {
   const before = current;
   current = domain;

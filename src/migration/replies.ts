@@ -99,7 +99,6 @@ export class RestoreReplies {
   }
 }
 
-/** Returns true if the line at `at` is `+OK`. */
 function isOk(bytes: Uint8Array, at: number): boolean {
   for (let i = 0; i < OK.length; i++) if (bytes[at + i] !== OK[i]) return false;
   return true;

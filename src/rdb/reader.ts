@@ -62,7 +62,6 @@ export class RdbError extends Error {
 export const keyText = (key: Uint8Array): string =>
   quoteIfNeeded(byteText(key, 0, Math.min(key.length, 100)));
 
-/** A key and its metadata. */
 export interface RdbKey {
   readonly database: number;
   /**

@@ -43,7 +43,6 @@ export interface SlotSource {
    * Returns false, and appends nothing, if the value is too large for one step.
    */
   writeKey(key: Bytes, out: GrowingBytes): boolean;
-  /** Returns a copy of the key name. */
   copy(key: Bytes): Uint8Array;
   /** Starts writing a large value out of order and returns its first chunk. */
   beginLargeValue(key: Uint8Array): Uint8Array;

@@ -79,7 +79,6 @@ export class ScriptEngine {
     return this.#runtime!.run(script.reference, this.#prepare);
   }
 
-  /** Resumes the suspended script. */
   resume(): ScriptStop | undefined {
     return this.#runtime!.resume();
   }

@@ -35,7 +35,6 @@ export type SentinelEffect =
    * (resp/byte-text.ts).
    */
   | { readonly type: "send"; readonly channel: ChannelId; readonly request: readonly string[] }
-  /** Resolve a hostname. */
   | { readonly type: "resolve"; readonly host: string }
   /**
    * Log a Sentinel event and publish it on the Pub/Sub channel `name`. Events at the `debug` level are only

@@ -22,7 +22,6 @@ function attachToLink<I extends Instance>(instance: I): I {
   return instance;
 }
 
-/** Returns the default settings of a master. */
 export function defaultSettings({ timings }: SentinelState, quorum: number): MasterSettings {
   return {
     quorum,

@@ -50,7 +50,6 @@ export interface Environment {
    * set.
    */
   readonly password: string;
-  /** Returns true if `path` is an executable file. */
   isExecutable(path: string): boolean;
 }
 

@@ -41,7 +41,7 @@ import { BITMAP_BYTES } from "./slot-bitmap.ts";
 
 const TWO_TO_32 = 2 ** 32;
 
-// --- Encoding -------------------------------------------------------------------------------------------------
+// --- Encoding ---
 
 export function encodeMessage(message: BusMessage): Uint8Array {
   const { body, header } = message;
@@ -216,7 +216,7 @@ function writeText(bytes: Uint8Array, at: number, text: string, maxLength: numbe
   for (let i = 0; i < length; i++) bytes[at + i] = text.charCodeAt(i);
 }
 
-// --- Decoding -------------------------------------------------------------------------------------------------
+// --- Decoding ---
 
 /** A decoding error, with the reason. */
 export interface Malformed {

@@ -42,7 +42,7 @@ export interface PubSubMessage {
   readonly payload: Uint8Array;
 }
 
-// --- The publisher --------------------------------------------------------------------------------------------
+// --- The publisher ---
 
 /**
  * Sends a Pub/Sub message to the nodes that may have subscribers. A shard channel's message goes only to
@@ -84,7 +84,7 @@ export function publish(step: StepContext, { shard, channel, payload }: PubSubMe
 const isWithin = (ms: number, fromMs: number, nowMs: number): boolean =>
   nowMs >= fromMs && nowMs < fromMs + ms;
 
-// --- The subscriber -------------------------------------------------------------------------------------------
+// --- The subscriber ---
 
 /**
  * Called when a channel or pattern gets its first local subscriber. Notifies each peer that is filtering by a
@@ -124,7 +124,7 @@ function updateKnownSubscription(step: StepContext): void {
   step.do({ type: "subscriptionsKnown" });
 }
 
-// --- Both -----------------------------------------------------------------------------------------------------
+// --- Both ---
 
 export function handleInterest(step: StepContext, link: Link, body: InterestBody): void {
   switch (body.type) {

@@ -34,14 +34,12 @@ export function removeSlot(bitmap: SlotBitmap, slot: number): void {
 
 export const bitmapsEqual = (a: SlotBitmap, b: SlotBitmap): boolean => Buffer.compare(a, b) === 0;
 
-/** Returns true if all slots of `part` are in `whole`. */
 export function isSubset(part: SlotBitmap, whole: SlotBitmap): boolean {
   const [some, others] = [wordsOf(part), wordsOf(whole)];
   for (let i = 0; i < WORDS; i++) if (((some[i] ?? 0) & ~(others[i] ?? 0)) !== 0) return false;
   return true;
 }
 
-/** Returns the number of slots in the set. */
 export function countSlots(bitmap: SlotBitmap): number {
   const words = wordsOf(bitmap);
   let count = 0;

@@ -163,7 +163,7 @@ export function broadcastPong(step: StepContext, among?: Iterable<ClusterNode>):
   }
 }
 
-// --- News -----------------------------------------------------------------------------------------------------
+// --- News ---
 
 /**
  * Queues `node` for the next gossip section sent to `peer`, which goes out as soon as the peer's link is up.

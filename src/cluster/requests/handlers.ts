@@ -265,7 +265,7 @@ function setConfigEpoch(step: StepContext, epoch: number): Answer {
   return OK;
 }
 
-// --- CLUSTER SETSLOT ---------------------------------------------------------------------------------------
+// --- CLUSTER SETSLOT ---
 
 function setSlot(step: StepContext, request: Request<"setSlot">): Answer {
   const { state } = step;
@@ -362,7 +362,7 @@ function replicateIfSlotless(step: StepContext, node: ClusterNode): void {
   becomeReplicaOf(step, node);
 }
 
-// --- CLUSTER FAILOVER --------------------------------------------------------------------------------------
+// --- CLUSTER FAILOVER ---
 
 function failover(step: StepContext, how: "normal" | "force" | "takeover"): Answer {
   const { state } = step;

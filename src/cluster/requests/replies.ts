@@ -79,7 +79,7 @@ function messageLines(counts: MessageCounts, direction: "sent" | "received"): Fi
   return [...lines, [`cluster_stats_messages_${direction}`, total]];
 }
 
-// --- SLOTS and SHARDS -----------------------------------------------------------------------------------------
+// --- SLOTS and SHARDS ---
 
 export interface Endpoint {
   /** Undefined is sent as null, which means that clients keep the host they connected to. */
@@ -181,7 +181,7 @@ function shardNode(state: State, node: ClusterNode): ShardNode {
   };
 }
 
-// --- LINKS, REPLICAS, COUNT-FAILURE-REPORTS -------------------------------------------------------------------
+// --- LINKS, REPLICAS, COUNT-FAILURE-REPORTS ---
 
 export interface LinkEntry {
   /** The id with which the server looks up the link's buffers. */

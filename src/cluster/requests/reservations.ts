@@ -55,7 +55,7 @@ export function greatestEpoch({ currentEpoch, nodes }: Readonly<ClusterState>): 
   return greatest;
 }
 
-// --- The requester -----------------------------------------------------------------------------------------
+// --- The requester ---
 
 /**
  * Returns a granted epoch if there is one. Otherwise starts a vote, if possible, and returns an error. The
@@ -176,7 +176,7 @@ export function handleReservationDenied(step: StepContext, sender: ClusterNode, 
   if (!canStillWin(step, reservation.denials)) reservation.retryAtMs = step.nowMs + backoffMs(step);
 }
 
-// --- The voter --------------------------------------------------------------------------------------------------
+// --- The voter ---
 
 export function handleReserve(step: StepContext, sender: ClusterNode, header: Header, payload: string): void {
   const { state } = step;

@@ -32,7 +32,6 @@ export interface Link {
   readonly createdAtMs: number;
   /** When the last message arrived. Once `node` is set, any received bytes count. */
   lastReceivedAtMs: number;
-  /** Number of packets received. */
   receivedCount?: number;
   readonly remoteIp: string;
   /** This node's IP address on the link. */

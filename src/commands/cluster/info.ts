@@ -52,7 +52,7 @@ export function countFailureReports(ctx: Context, args: Args, reply: Reply): voi
   reply.integer(found);
 }
 
-// --- Slots and keys -------------------------------------------------------------------------------------------
+// --- Slots and keys ---
 
 export function keySlot(ctx: Context, args: Args, reply: Reply): void {
   clusterOf(ctx);
@@ -77,7 +77,7 @@ export function keysInSlot(ctx: Context, args: Args, reply: Reply): void {
   for (const key of found) reply.bulk(key);
 }
 
-// --- SLOTS, SHARDS and LINKS ----------------------------------------------------------------------------------
+// --- SLOTS, SHARDS and LINKS ---
 
 export function slots(ctx: Context, _args: Args, reply: Reply): void {
   const { state } = clusterOf(ctx);
@@ -186,7 +186,7 @@ function field(name: string, value: string, reply: Reply): void {
   reply.bulk(value);
 }
 
-// --- HELP -----------------------------------------------------------------------------------------------------
+// --- HELP ---
 
 const helpLines: readonly HelpLine[] = [
   ["ADDSLOTS <slot> [<slot> ...]", "Assign unassigned slots to this node."],

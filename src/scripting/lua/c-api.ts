@@ -21,7 +21,6 @@ export const LUA_OK = 0;
 export const LUA_YIELD = 1;
 export const LUA_ERRMEM = 4;
 
-export const LUA_TNONE = -1;
 export const LUA_TNIL = 0;
 export const LUA_TBOOLEAN = 1;
 export const LUA_TLIGHTUSERDATA = 2;
@@ -29,14 +28,10 @@ export const LUA_TNUMBER = 3;
 export const LUA_TSTRING = 4;
 export const LUA_TTABLE = 5;
 export const LUA_TFUNCTION = 6;
-export const LUA_TUSERDATA = 7;
-export const LUA_TTHREAD = 8;
 
-export const LUA_GCRESTART = 1;
 export const LUA_GCCOLLECT = 2;
 export const LUA_GCCOUNT = 3;
 export const LUA_GCCOUNTB = 4;
-export const LUA_GCSTEP = 5;
 
 export const LUA_MASKLINE = 4;
 export const LUA_MASKCOUNT = 8;
@@ -59,13 +54,10 @@ export interface LuaApi {
 
   /** @param tableIndex index of the allocator function in the WebAssembly function table */
   lua_newstate(tableIndex: number, userData: Pointer): Pointer;
-  lua_close(L: Pointer): void;
   luaopen_base(L: Pointer): number;
   luaopen_table(L: Pointer): number;
   luaopen_string(L: Pointer): number;
   luaopen_math(L: Pointer): number;
-  luaopen_os(L: Pointer): number;
-  luaopen_debug(L: Pointer): number;
 
   lua_gettop(L: Pointer): number;
   lua_settop(L: Pointer, index: number): void;
@@ -85,7 +77,6 @@ export interface LuaApi {
 
   lua_type(L: Pointer, index: number): number;
   lua_isnumber(L: Pointer, index: number): number;
-  lua_rawequal(L: Pointer, a: number, b: number): number;
   lua_tonumber(L: Pointer, index: number): number;
   lua_toboolean(L: Pointer, index: number): number;
   /**
@@ -114,8 +105,6 @@ export interface LuaApi {
   lua_createtable(L: Pointer, arraySize: number, hashSize: number): void;
   lua_getfield(L: Pointer, index: number, name: Pointer): void;
   lua_setfield(L: Pointer, index: number, name: Pointer): void;
-  lua_gettable(L: Pointer, index: number): void;
-  lua_settable(L: Pointer, index: number): void;
   lua_rawget(L: Pointer, index: number): void;
   lua_rawset(L: Pointer, index: number): void;
   lua_rawgeti(L: Pointer, index: number, n: number): void;
@@ -136,7 +125,6 @@ export interface LuaApi {
   lua_pcall(L: Pointer, args: number, results: number, handler: number): number;
   lua_resume(L: Pointer, args: number): number;
   lua_yield(L: Pointer, results: number): number;
-  lua_status(L: Pointer): number;
   lua_sethook(L: Pointer, tableIndex: number, mask: number, count: number): number;
   lua_getstack(L: Pointer, level: number, record: Pointer): number;
   lua_getinfo(L: Pointer, name: Pointer, record: Pointer): number;
@@ -148,12 +136,10 @@ export interface LuaApi {
   luaL_where(L: Pointer, level: number): void;
   /** The following functions raise "bad argument #n to 'function' (…)", like Lua's standard library. */
   luaL_argerror(L: Pointer, argument: number, name: Pointer): never;
-  luaL_typerror(L: Pointer, argument: number, typeName: Pointer): never;
   luaL_checktype(L: Pointer, argument: number, type: number): void;
   luaL_checkany(L: Pointer, argument: number): void;
   luaL_checknumber(L: Pointer, argument: number): number;
   luaL_optnumber(L: Pointer, argument: number, fallback: number): number;
-  luaL_checkinteger(L: Pointer, argument: number): number;
   luaL_optinteger(L: Pointer, argument: number, fallback: number): number;
   luaL_checklstring(L: Pointer, argument: number, length: Pointer): Pointer;
   luaL_optlstring(L: Pointer, argument: number, fallback: Pointer, length: Pointer): Pointer;

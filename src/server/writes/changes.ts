@@ -51,7 +51,6 @@ export class Changes {
   /** Number of requests in the run. */
   #runCount = 0;
   #unit: LogUnit;
-  /** The unit of a suspended script. */
   #suspended: LogUnit | undefined;
 
   constructor(

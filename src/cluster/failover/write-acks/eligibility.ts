@@ -39,7 +39,7 @@ import type { ReplicaStatus } from "../../state/failover.ts";
 import { answerMaster, recordRecoveryStatus } from "./recovery.ts";
 import { releaseFence, competingCandidatesOf, addFence } from "./fencing.ts";
 
-// --- The candidate --------------------------------------------------------------------------------------------
+// --- The candidate ---
 
 /**
  * Returns the reason why this replica must not run for election, whatever its siblings' offsets are. Returns
@@ -178,7 +178,7 @@ export function clearSiblingStatuses({ state, nowMs }: StepContext): void {
   if (state.election.phase === "voting") state.election = { phase: "idle" };
 }
 
-// --- Its siblings ---------------------------------------------------------------------------------------------
+// --- Its siblings ---
 
 export function handleStatusReply(step: StepContext, sender: ClusterNode, text: string): void {
   const { state } = step;

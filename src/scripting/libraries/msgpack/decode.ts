@@ -42,7 +42,6 @@ export class MsgpackDecoder {
     this.#slots = this.#reservedSlots = this.lua.api.lua_gettop(L);
   }
 
-  /** Number of unread bytes. */
   get remainingBytes(): number {
     return this.#end - this.#at;
   }
