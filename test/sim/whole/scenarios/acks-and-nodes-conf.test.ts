@@ -1,4 +1,4 @@
-// A master with cluster-write-acks that loses its data must never overwrite the replicas that have it.
+// cluster-write-acks when nodes.conf is lost or slow to save.
 import { expect, test } from "bun:test";
 import { pickSeed } from "../../../support/random.ts";
 import { simulate } from "../../io/simulation.ts";

@@ -1,7 +1,7 @@
 // Scenarios in which a failed fsync or a power failure damages the AOF's last increment.
 import { expect, test } from "bun:test";
-import { type Simulation, simulate } from "../io/simulation.ts";
-import { Server } from "./server.ts";
+import { type Simulation, simulate } from "../../io/simulation.ts";
+import { Server } from "../server.ts";
 
 const SEEDS = [1, 2, 3, 4];
 const INCREMENT = "appendonlydir/appendonly.aof.1.incr.aof";
