@@ -16,7 +16,7 @@ import {
 import { eventually } from "../support/eventually.ts";
 import { seeded } from "../support/random.ts";
 import { killUnderLoad } from "../support/killed-writers.ts";
-import { repetitions } from "../support/repetitions.ts";
+import { longTest, repetitions } from "../support/repetitions.ts";
 import { type Flags, redisCli, startSlotmesh, startSubject } from "../support/servers.ts";
 import { smallDisk } from "../support/small-disk.ts";
 
@@ -31,53 +31,57 @@ test(
   180_000, // fsync can be slow on a shared disk
 );
 
-test("a killed cluster master that restarts within the node timeout keeps every acknowledged write", async () => {
-  const flags: Flags = {
-    "cluster-enabled": "yes",
-    "cluster-node-timeout": 60_000,
-    "repl-diskless-sync-delay": 0,
-    appendonly: "yes",
-    appendfsync: "always",
-  };
-  const servers = await startNodes(scope, { ours: 4 }, flags);
-  const [master, other, , replica] = servers as [...typeof servers] & { length: 4 };
-  await createWithCli(servers.slice(0, 3), 0);
-  const { id } = (await nodesOf(master!.port)).find(({ port }) => port === master!.port)!;
-  await redisCli([
-    "--cluster",
-    "add-node",
-    replica!.address,
-    other!.address,
-    "--cluster-slave",
-    "--cluster-master-id",
-    id,
-  ]);
-  await untilReplicating([replica!.port]);
+longTest(
+  "a killed cluster master that restarts within the node timeout keeps every acknowledged write",
+  async () => {
+    const flags: Flags = {
+      "cluster-enabled": "yes",
+      "cluster-node-timeout": 60_000,
+      "repl-diskless-sync-delay": 0,
+      appendonly: "yes",
+      appendfsync: "always",
+    };
+    const servers = await startNodes(scope, { ours: 4 }, flags);
+    const [master, other, , replica] = servers as [...typeof servers] & { length: 4 };
+    await createWithCli(servers.slice(0, 3), 0);
+    const { id } = (await nodesOf(master!.port)).find(({ port }) => port === master!.port)!;
+    await redisCli([
+      "--cluster",
+      "add-node",
+      replica!.address,
+      other!.address,
+      "--cluster-slave",
+      "--cluster-master-id",
+      id,
+    ]);
+    await untilReplicating([replica!.port]);
 
-  const KEY = "{06S}count"; // hashes to slot 0
-  const client = await master!.connect();
-  let acknowledged = 0;
-  const killed = (async () => {
-    for (;;) acknowledged = Number(await client.ask("INCR", KEY));
-  })().catch((error: unknown) => expect(error).toBeInstanceOf(Closed));
-  await eventually(() => acknowledged >= 200, 20_000, "200 writes are acknowledged");
-  await master!.stop("SIGKILL");
-  await killed;
+    const KEY = "{06S}count"; // hashes to slot 0
+    const client = await master!.connect();
+    let acknowledged = 0;
+    const killed = (async () => {
+      for (;;) acknowledged = Number(await client.ask("INCR", KEY));
+    })().catch((error: unknown) => expect(error).toBeInstanceOf(Closed));
+    await eventually(() => acknowledged >= 200, 20_000, "200 writes are acknowledged");
+    await master!.stop("SIGKILL");
+    await killed;
 
-  const { port, dir } = master!;
-  const restarted = await (await startSubject(scope, flags, { port, dir })).connect();
-  const ports = servers.map((server) => server.port);
-  await untilOk(ports);
-  const found = Number(await restarted.ask("GET", KEY));
-  expect([acknowledged, acknowledged + 1]).toContain(found); // the last INCR may have been written but not acknowledged
-  expect((await untilAgreed(ports)).find((node) => node.id === id)!.flags).toContain("master");
-  const isReplicated = async (): Promise<boolean> => {
-    const reads = await replica!.connect();
-    await reads.ok("READONLY");
-    return Number(await reads.ask("GET", KEY)) === found;
-  };
-  await eventually(isReplicated, 20_000, "the replica has the same value");
-}, 60_000);
+    const { port, dir } = master!;
+    const restarted = await (await startSubject(scope, flags, { port, dir })).connect();
+    const ports = servers.map((server) => server.port);
+    await untilOk(ports);
+    const found = Number(await restarted.ask("GET", KEY));
+    expect([acknowledged, acknowledged + 1]).toContain(found); // the last INCR may have been written but not acknowledged
+    expect((await untilAgreed(ports)).find((node) => node.id === id)!.flags).toContain("master");
+    const isReplicated = async (): Promise<boolean> => {
+      const reads = await replica!.connect();
+      await reads.ok("READONLY");
+      return Number(await reads.ask("GET", KEY)) === found;
+    };
+    await eventually(isReplicated, 20_000, "the replica has the same value");
+  },
+  60_000,
+);
 
 test("writes fail while the disk is full and resume when space is freed, and no acknowledged write is lost", async () => {
   const dir = await smallDisk(scope, 3);

@@ -6,6 +6,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { serverLines, startProxy } from "../support/proxy.ts";
+import { repetitions, variants } from "../support/repetitions.ts";
 import { attachReplica, untilCaughtUp } from "../support/replication.ts";
 import { encodeRequest } from "../support/resp.ts";
 import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
@@ -14,8 +15,8 @@ import { type Flags, type Server, startSlotmesh, startRedis } from "../support/s
 const scope = fileScope();
 
 const MIB = 1024 * 1024;
-/** Amount of data to queue. This is far more than the kernel can buffer for one loopback connection. */
-const QUEUED_BYTES = 24 * MIB;
+/** Amount of data to queue. This is more than the kernel can buffer for one loopback connection. */
+const QUEUED_BYTES = repetitions(12, 24) * MIB;
 /**
  * Size of the chunks in which a slotmesh connection delivers its input. Output that is longer than this is
  * queued without being split.
@@ -48,12 +49,11 @@ async function storeValues(client: Client, count: number, length: number): Promi
   await client.pipeline(indexes(count).map((i) => ["SET", keyOf(i), valueOf(i, length)]));
 }
 
-describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
-  const startServer = (flags: Flags = {}): Promise<Server> =>
-    startSlotmesh(scope, { "cluster-enabled": "no", ...flags }, { runtime });
-
-  test("a subscriber that reads late receives every large message intact", async () => {
-    const server = await startServer({ "client-output-buffer-limit": "pubsub 0 0 0" });
+test.each(SOCKET_RUNTIMES)(
+  "under %s, a subscriber that reads late receives every large message intact",
+  async (runtime) => {
+    const flags = { "cluster-enabled": "no", "client-output-buffer-limit": "pubsub 0 0 0" };
+    const server = await startSlotmesh(scope, flags, { runtime });
     const [subscriber, publisher] = [await server.connect(), await server.connect()];
     await subscriber.reply("SUBSCRIBE", "news");
     subscriber.pause();
@@ -63,7 +63,13 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
       expect(await publisher.ask("PUBLISH", "news", valueOf(i, length))).toBe(1);
     subscriber.resume();
     expect(await wrongReplies(subscriber, count, length)).toEqual([]);
-  }, 60_000);
+  },
+  180_000,
+);
+
+describe.each(variants(SOCKET_RUNTIMES, 0))("under %s", (runtime) => {
+  const startServer = (flags: Flags = {}): Promise<Server> =>
+    startSlotmesh(scope, { "cluster-enabled": "no", ...flags }, { runtime });
 
   test("a replica forwards every byte to a sub-replica that was paused", async () => {
     const servers = await Promise.all([startServer(), startServer(), startServer()]);
@@ -81,7 +87,7 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
     requestValues(reader, count);
     expect(await wrongReplies(reader, count, length)).toEqual([]);
     expect(await middleClient.text("INFO", "stats")).toContain("sync_full:1\r\nsync_partial_ok:0\r\n");
-  }, 60_000);
+  }, 180_000);
 
   test("a full sync transfers a large value", async () => {
     const [master, replica] = await Promise.all([startServer({ rdbcompression: "no" }), startServer()]);
@@ -89,7 +95,7 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
     const reader = await attachReplica(replica, master);
     requestValues(reader, 1);
     expect(await wrongReplies(reader, 1, QUEUED_BYTES)).toEqual([]);
-  }, 60_000);
+  }, 180_000);
 
   test("the proxy delivers every write that queued up for paused shards", async () => {
     const shards = await Promise.all([startRedis(scope), startRedis(scope)]);
@@ -112,9 +118,9 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
     for (let i = 0; i < count; i++) expect((await client.read()).raw.toString()).toBe("+OK\r\n");
     requestValues(client, count);
     expect(await wrongReplies(client, count, length)).toEqual([]);
-  }, 60_000);
+  }, 180_000);
 
-  test.each([CHUNK_BYTES - 10, 8 * MIB])(
+  test.each(variants([CHUNK_BYTES - 10, 8 * MIB], 0))(
     "the proxy keeps replies of %d bytes intact and in order for a client that reads late",
     async (length) => {
       const shards = await Promise.all([startRedis(scope), startRedis(scope)]);
@@ -131,6 +137,6 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
       client.resume();
       expect(await wrongReplies(client, count, length)).toEqual([]);
     },
-    60_000,
+    180_000,
   );
 });

@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { seeded, type Random } from "../support/random.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { attachReplica, untilCaughtUp } from "../support/replication.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
@@ -47,7 +48,7 @@ async function replicate(master: Server, replica: Server, random: Random): Promi
   const key = (): string => `k${random.below(4)}`;
   const end = (): string => random.pick(["LEFT", "RIGHT"]);
   const last = waiters.map(() => Promise.resolve<unknown>(undefined));
-  for (let i = 0; i < 600; i++) {
+  for (let i = 0; i < repetitions(150, 600); i++) {
     const waiterIndex = random.below(waiters.length);
     const wait = random.pick([
       ["BLPOP", key(), key(), "0.05"],

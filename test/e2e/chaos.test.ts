@@ -145,13 +145,17 @@ test("failover promotes a replica, and given a master names the replica to use",
 test("heal restores a healthy cluster, and no key of a killed master is lost", async () => {
   await chaos("heal");
   const keys = Array.from({ length: 30 }, (_, i) => `key${i}`);
-  for (const key of keys) expect(await redisCli(["-c", "-p", ports[0]!, "set", key, key])).toBe("OK\n");
+  const askEach = async (request: (key: string) => string): Promise<string> => {
+    const stdin = keys.map((key) => `${request(key)}\n`).join("");
+    return (await redisCli(["-c", "-p", ports[0]!], { stdin })).replaceAll(/^-> .*\n/gm, "");
+  };
+  expect(await askEach((key) => `set ${key} ${key}`)).toBe("OK\n".repeat(keys.length));
   const masters = (await nodesOf(ports[0]!)).filter(({ flags }) => flags.includes("master"));
   await chaos("kill", masters[0]!.port);
   await chaos("pause", masters[1]!.port);
   expect(await chaos("heal")).toContain("the cluster is healthy");
   expect((await untilAgreed(ports, 0)).length).toBe(6);
-  for (const key of keys) expect(await redisCli(["-c", "-p", ports[0]!, "get", key])).toBe(`${key}\n`);
+  expect(await askEach((key) => `get ${key}`)).toBe(`${keys.join("\n")}\n`);
 });
 
 test("random faults are reproducible with --seed, and leave the cluster healthy", async () => {

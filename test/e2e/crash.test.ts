@@ -10,6 +10,7 @@ import { info, nodesOf, untilAgreed, untilOk, untilReplicating } from "../suppor
 import { eventually } from "../support/eventually.ts";
 import { freePort, freePortRun } from "../support/ports.ts";
 import { type Child, spawn } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { SOURCE_MAIN } from "../support/runtimes.ts";
 import { redisCli, MAIN, ROOT, start as startCommand, startSlotmesh } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -23,10 +24,13 @@ async function crash(port: number, how: "PANIC" | "SEGFAULT" = "PANIC"): Promise
 }
 
 describe("a server", () => {
-  for (const [how, trapMessage] of [
-    ["PANIC", "Unreachable code"],
-    ["SEGFAULT", "Out of bounds memory access"],
-  ] as const) {
+  for (const [how, trapMessage] of variants(
+    [
+      ["PANIC", "Unreachable code"],
+      ["SEGFAULT", "Out of bounds memory access"],
+    ] as const,
+    0,
+  )) {
     test(`exits with a bug report and code 70 on DEBUG ${how}`, async () => {
       // Start from the sources, so that the stack trace names source files.
       const command = [process.execPath, SOURCE_MAIN, "server"];
@@ -174,7 +178,8 @@ describe("slotmesh cluster", () => {
   test("promotes a replica without an election when too few masters can vote, and no key is lost", async () => {
     const { child, ports } = await start(1, 1);
     const [master = 0, replica = 0] = ports;
-    for (let i = 0; i < 20; i++) await redisCli(["-p", master, "set", `key${i}`, i]);
+    const stdin = Array.from({ length: 20 }, (_, i) => `set key${i} ${i}\n`).join("");
+    await redisCli(["-p", master], { stdin });
     await eventually(
       async () => (await redisCli(["-p", replica, "dbsize"])).trim() === "20",
       10_000,

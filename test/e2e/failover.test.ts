@@ -12,6 +12,7 @@ import {
   type NodeLine,
 } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
+import { longTest, variants } from "../support/repetitions.ts";
 import { redisCli, type Server } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -47,7 +48,7 @@ async function start(kinds: {
   return { servers, nodes };
 }
 
-describe.each([{ ours: 6 }, { ours: 3, redis: 3 }])("a cluster of %p", (kinds) => {
+describe.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 1))("a cluster of %p", (kinds) => {
   test("fails over every master manually, then replaces a killed master", async () => {
     const { servers, nodes } = await start(kinds);
     const ports = servers.map(({ port }) => port);
@@ -75,7 +76,7 @@ describe.each([{ ours: 6 }, { ours: 3, redis: 3 }])("a cluster of %p", (kinds) =
   });
 });
 
-test.each([{ ours: 6 }, { ours: 3, redis: 3 }])(
+test.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 0))(
   "with auto-failover-on-shutdown, a replica is promoted before its master exits: %p",
   async (kinds) => {
     const { servers, nodes } = await start(kinds);
@@ -94,7 +95,8 @@ test.each([{ ours: 6 }, { ours: 3, redis: 3 }])(
   },
 );
 
-test("redis-cli adds a node and removes it again", async () => {
+// In the default run, redis-cli-cluster.test.ts covers add-node and del-node.
+longTest("redis-cli adds a node and removes it again", async () => {
   const { servers } = await start({ ours: 6 });
   const [fresh] = await startNodes(scope, { ours: 1 });
   const [first] = servers;

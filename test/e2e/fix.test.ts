@@ -1,13 +1,19 @@
 // Tests `redis-cli --cluster fix` on each kind of interrupted slot migration. The result must be the same as
-// with redis-server. The default run takes the representative cases, which are marked `mixed`.
+// with redis-server. The default run takes some of the cases that are marked `mixed`.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
-import { repetitions } from "../support/repetitions.ts";
 import { describeFixCases } from "../support/cluster-fix/compare.ts";
 import { FIX_CASES } from "../support/cluster-fix/cases.ts";
 import { runDeadNodeCase } from "../support/cluster-fix/dead-node.ts";
+import { repetitions, variants } from "../support/repetitions.ts";
 
-const cases = FIX_CASES.filter(({ long, mixed }) => repetitions(mixed === true, long !== true));
+const cases = variants(
+  FIX_CASES.filter(({ long, mixed }) => repetitions(mixed === true, long !== true)),
+  0,
+  2,
+  4,
+  7,
+);
 const clusters = describeFixCases(fileScope(), [["ours", "ours"]], cases);
 
 test("fix handles a dead master without a replica that was the target of one migration and the source of another", async () => {

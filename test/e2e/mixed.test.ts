@@ -13,6 +13,7 @@ import {
   untilReplicating,
 } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { redisCli, type Server } from "../support/servers.ts";
 
 describe.each([
@@ -90,10 +91,11 @@ describe.each([
   });
 
   test("no node is flagged as failing after further gossip", async () => {
+    const count = repetitions(6, 20);
     const before = (await clusterInfo(ports[0] ?? 0))["cluster_stats_messages_received"];
     const hasMoreMessages = async (): Promise<boolean> =>
-      Number((await clusterInfo(ports[0] ?? 0))["cluster_stats_messages_received"]) > Number(before) + 20;
-    await eventually(hasMoreMessages, 30_000, "the node has received 20 more bus messages");
+      Number((await clusterInfo(ports[0] ?? 0))["cluster_stats_messages_received"]) > Number(before) + count;
+    await eventually(hasMoreMessages, 30_000, `the node has received ${count} more bus messages`);
     for (const node of await untilAgreed(ports)) expect(["master", "slave"]).toContain(node.flags.join());
   });
 });

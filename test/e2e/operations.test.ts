@@ -5,6 +5,7 @@ import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { FakeCluster } from "../support/fake-cluster.ts";
 import { type Child, type ExitResult, spawn } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { MAIN, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -20,12 +21,16 @@ test("a command that cannot ask for confirmation exits with 1 and suggests --yes
   const cluster = await FakeCluster.start(scope, 3);
   const [first, , last, added] = cluster.ports.map(String) as [string, string, string, string];
   const before = cluster.slotCounts;
-  for (const words of [
-    ["drain", last],
-    ["rebalance", "--weight", `${first}=2`],
-    ["add-node", added],
-    ["add-node", added, "--replica-of", first],
-  ]) {
+  for (const words of variants(
+    [
+      ["drain", last],
+      ["rebalance", "--weight", `${first}=2`],
+      ["add-node", added],
+      ["add-node", added, "--replica-of", first],
+    ],
+    0,
+    3,
+  )) {
     const child = spawn(scope, [process.execPath, MAIN, ...words, "--port", first], { stdin: "" });
     expect(await child.exited).toMatchObject({ code: 1, output: expect.stringContaining("--yes") });
   }

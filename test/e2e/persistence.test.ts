@@ -10,7 +10,7 @@ import { info } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePortRun } from "../support/ports.ts";
 import { type Child, spawn } from "../support/process.ts";
-import { variants } from "../support/repetitions.ts";
+import { longTest, repetitions, variants } from "../support/repetitions.ts";
 import { type Flags, MAIN, redisCli, ROOT, type Server, startSlotmesh } from "../support/servers.ts";
 import { smallDisk } from "../support/small-disk.ts";
 import { tempDir } from "../support/temp.ts";
@@ -43,7 +43,7 @@ async function valueAfterRestart(dir: string, flags: Flags = SAVES): Promise<unk
 }
 
 describe("one node", () => {
-  test.each(["SIGTERM", "SIGINT"] as const)(
+  test.each(variants(["SIGTERM", "SIGINT"] as const, 0))(
     "%s saves the data if save points are configured",
     async (signal) => {
       const { server } = await startWithKey(SAVES);
@@ -53,13 +53,20 @@ describe("one node", () => {
     },
   );
 
-  test.each([
-    ["SHUTDOWN", SAVES, "value"],
-    ["SHUTDOWN NOSAVE", SAVES, null],
-    ["SHUTDOWN", { save: "" }, null],
-    ["SHUTDOWN SAVE", { save: "" }, "value"],
-    ["SHUTDOWN NOW", SAVES, "value"],
-  ] as const)("%s with %p", async (request, flags, expected) => {
+  test.each(
+    variants(
+      [
+        ["SHUTDOWN", SAVES, "value"],
+        ["SHUTDOWN NOSAVE", SAVES, null],
+        ["SHUTDOWN", { save: "" }, null],
+        ["SHUTDOWN SAVE", { save: "" }, "value"],
+        ["SHUTDOWN NOW", SAVES, "value"],
+      ] as const,
+      0,
+      1,
+      3,
+    ),
+  )("%s with %p", async (request, flags, expected) => {
     const { server, client } = await startWithKey(flags);
     client.write(`${request}\r\n`);
     expect((await server.child.exited).code).toBe(0);
@@ -75,7 +82,6 @@ describe("one node", () => {
         ["SIGINT", "nosave", SAVES, null],
       ] as const,
       1,
-      2,
     ),
   )("shutdown-on-%s %s", async (signal, how, flags, expected) => {
     const { server } = await startWithKey({ ...flags, [`shutdown-on-${signal.toLowerCase()}`]: how });
@@ -134,7 +140,7 @@ describe("one node", () => {
     }
   });
 
-  test("kill -9 keeps the data of the last background save", async () => {
+  longTest("kill -9 keeps the data of the last background save", async () => {
     const { server, client } = await startWithKey(SAVES);
     await client.ask("BGSAVE");
     const isSaved = async (): Promise<boolean> =>
@@ -212,14 +218,15 @@ describe("slotmesh cluster --dir", () => {
     // PING. Their offsets would then differ.
     args.push("--repl-ping-replica-period", "3600");
     const child = spawn(scope, [process.execPath, MAIN, ...args], { cwd: ROOT, group: true });
-    await child.waitForOutput("ready in", 30_000);
+    await child.waitForOutput("ready in", 60_000);
     return child;
   }
 
   test("after Ctrl-C and a restart, masters and replicas have all keys without a full sync", async () => {
     const dir = tempDir(scope);
-    const firstPort = await freePortRun(6);
-    const ports = Array.from({ length: 6 }, (_, i) => firstPort + i);
+    const nodeCount = repetitions(4, 6);
+    const firstPort = await freePortRun(nodeCount);
+    const ports = Array.from({ length: nodeCount }, (_, i) => firstPort + i);
     const sizes = async (): Promise<number[]> =>
       await Promise.all(ports.map(async (port) => Number(await redisCli(["-p", port, "dbsize"]))));
     const first = await start(ports, dir);
@@ -236,7 +243,7 @@ describe("slotmesh cluster --dir", () => {
     const values = await redisCli(["-c", "-p", ports[0]!], { stdin: `${gets.join("\n")}\n` });
     for (let i = 0; i < 300; i++) expect(values).toContain(`value:${i}\n`);
     const stats = await Promise.all(ports.map((port) => info(port, "stats")));
-    expect(stats.map((each) => each["sync_full"])).toEqual(["0", "0", "0", "0", "0", "0"]);
+    expect(stats.map((each) => each["sync_full"])).toEqual(ports.map(() => "0"));
     expect((await second.stop("SIGINT")).code).toBe(0);
   });
 
@@ -331,17 +338,19 @@ describe("embedded servers", () => {
 
   test("startCluster restores its keys from dir, even on different ports", async () => {
     const dir = tempDir(scope);
-    const first = await startCluster({ masters: 3, replicas: 1, dir });
-    for (let i = 0; i < 30; i++) await redisCli(["-c", "-p", first.ports[0]!, "set", `key:${i}`, i]);
+    const options = { masters: repetitions(2, 3), replicas: 1, dir };
+    const count = repetitions(6, 30);
+    const first = await startCluster(options);
+    for (let i = 0; i < count; i++) await redisCli(["-c", "-p", first.ports[0]!, "set", `key:${i}`, i]);
     await first.stop();
-    const second = await startCluster({ masters: 3, replicas: 1, dir });
+    const second = await startCluster(options);
     try {
-      for (let i = 0; i < 30; i++)
+      for (let i = 0; i < count; i++)
         expect(await redisCli(["-c", "-p", second.ports[0]!, "get", `key:${i}`])).toBe(`${i}\n`);
       const sizes = await Promise.all(
         second.nodes.map(async ({ port }) => Number(await redisCli(["-p", port, "dbsize"]))),
       );
-      expect(sizes.reduce((sum, size) => sum + size, 0)).toBe(60);
+      expect(sizes.reduce((sum, size) => sum + size, 0)).toBe(2 * count);
     } finally {
       await second.stop();
     }

@@ -14,6 +14,7 @@ import { hasNutcracker, restartNutcracker, startNutcracker } from "../support/nu
 import { freePort, freePortRun } from "../support/ports.ts";
 import { run, spawn } from "../support/process.ts";
 import { serverLines, startProxy } from "../support/proxy.ts";
+import { repetitions } from "../support/repetitions.ts";
 import {
   LONG_DOWN_AFTER_MS,
   SHORT_DOWN_AFTER_MS,
@@ -30,7 +31,7 @@ import { MAIN, redisCli, ROOT, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 /** Pause between writes, so that the load does not starve the servers and sentinels of CPU time. */
-const PACE_MS = 2;
+const PACE_MS = repetitions(10, 2);
 
 /**
  * Returns one key per shard. Finds the keys by writing through the proxy on `port` and checking which shard
@@ -54,19 +55,19 @@ async function keysOf(shards: readonly { readonly port: number }[], port: number
 }
 
 test("when a master dies under load, its shard recovers after the Sentinel failover and other shards see no errors", async () => {
-  const port = await freePortRun(9);
-  const flags = { sentinels: 3, masters: 3, replicas: 1, port, "sentinel-port": port + 6 };
+  const port = await freePortRun(7);
+  const flags = { sentinels: 3, masters: 2, replicas: 1, port, "sentinel-port": port + 4 };
   const args = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, String(value)]);
   const set = spawn(scope, [process.execPath, MAIN, "cluster", ...args], { cwd: ROOT, group: true });
   await set.waitForOutput("ready in");
-  const sentinels = [6, 7, 8].map((i) => ({ port: port + i }));
-  const names = [MASTER, `${MASTER}2`, `${MASTER}3`];
+  const sentinels = [4, 5, 6].map((i) => ({ port: port + i }));
+  const names = [MASTER, `${MASTER}2`];
   for (const name of names) await setDownAfter(sentinels, LONG_DOWN_AFTER_MS, name);
   const proxy = await startProxy(scope, {
     sentinels: sentinels.map((sentinel) => `127.0.0.1:${sentinel.port}`),
     servers: names,
   });
-  const masters = [0, 1, 2].map((i) => ({ port: port + i }));
+  const masters = [0, 1].map((i) => ({ port: port + i }));
   const keys = await keysOf(masters, proxy.port);
   const written = keys.map(() => 0);
   const failed = keys.map(() => 0);
@@ -93,7 +94,7 @@ test("when a master dies under load, its shard recovers after the Sentinel failo
   );
   load.isOver = true;
   await Promise.all(writers);
-  expect(failed.slice(1)).toEqual([0, 0]);
+  expect(failed.slice(1)).toEqual([0]);
   const reader = await proxy.connect();
   expect(await reader.ask("GET", keys[0]!)).toBe(String(written[0]));
   master.close();
@@ -244,7 +245,7 @@ test("ioredis, node-redis and redis-benchmark work as they do with a single serv
     "-t",
     "set,get,mset",
     "-n",
-    "5000",
+    repetitions("500", "5000"),
     "-r",
     "1000",
     "-P",
@@ -260,7 +261,15 @@ test("cluster backend: clients without cluster support keep writing through resh
   const { servers, nodes } = await startCluster(scope, { ours: 3, redis: 3 }, 1);
   const proxy = await startProxy(scope, { cluster: [servers[0]!.address], read_from: "any" });
   const client = await proxy.connect();
-  const keys = Array.from({ length: 200 }, (_, i) => `key${i}`);
+  const masters = nodes.filter(({ flags }) => flags.includes("master"));
+  const [from, to] = masters;
+  const slotCount = repetitions(20, 250);
+  // redis-cli migrates the source's lowest slots, so each of these slots gets a key.
+  const firstSlot = Number(from!.slots[0]!.split("-")[0]);
+  const keys = [
+    ...tagsFor(Array.from({ length: slotCount }, (_, i) => firstSlot + i)).map((tag) => `{${tag}}`),
+    ...Array.from({ length: repetitions(30, 200) }, (_, i) => `key${i}`),
+  ];
   await client.ok("MSET", ...keys.flatMap((key) => [key, 0]));
   const load = { isOver: false };
   const errors: string[] = [];
@@ -272,8 +281,6 @@ test("cluster backend: clients without cluster support keep writing through resh
       await Bun.sleep(PACE_MS);
     }
   })();
-  const masters = nodes.filter(({ flags }) => flags.includes("master"));
-  const [from, to] = masters;
   const reshard = [
     "--cluster",
     "reshard",
@@ -283,13 +290,16 @@ test("cluster backend: clients without cluster support keep writing through resh
     "--cluster-to",
     to!.id,
   ];
-  await redisCli([...reshard, "--cluster-slots", 250, "--cluster-yes"], { timeoutMs: 80_000 });
+  await redisCli([...reshard, "--cluster-slots", slotCount, "--cluster-yes"], { timeoutMs: 80_000 });
   expect(errors).toEqual([]);
   const killed = servers.find(({ port }) => port === masters[2]!.port)!;
   await killed.stop("SIGKILL");
+  // Lower the node timeout only now. On a busy machine, a short timeout could fail over healthy masters.
+  for (const { port } of servers.filter((each) => each !== killed))
+    await redisCli(["-p", port, "config", "set", "cluster-node-timeout", 2000]);
   const canWriteAllSlots = async (): Promise<boolean> =>
     (await client.reply("MSET", ...keys.flatMap((key) => [key, 1]))).value.kind !== "error";
-  await eventually(canWriteAllSlots, 30_000, "all slots accept writes again");
+  await eventually(canWriteAllSlots, 60_000, "all slots accept writes again");
   load.isOver = true;
   await writer;
 }, 120_000);

@@ -14,6 +14,7 @@ import {
   untilReplicating,
 } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
+import { variants } from "../support/repetitions.ts";
 import { plain } from "../support/resp.ts";
 import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
 import { redisCli, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
@@ -212,7 +213,7 @@ describe.each([
 });
 
 describe("one node", () => {
-  test.each(SOCKET_RUNTIMES)(
+  test.each(variants(SOCKET_RUNTIMES, 0))(
     "under %s, disconnects a subscriber that does not read and keeps serving the others",
     async (runtime) => {
       const server = await startSlotmesh(

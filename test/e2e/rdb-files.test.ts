@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
-import { variants } from "../support/repetitions.ts";
+import { repetitions, variants } from "../support/repetitions.ts";
 import { type Flags, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -18,7 +18,7 @@ const KINDS = {
 } as const;
 type Kind = keyof typeof KINDS;
 
-const BIG = 30_000;
+const BIG = repetitions(3000, 30_000);
 const BATCH = 500;
 
 /** Yields the commands that build one collection of each type with `count` elements. */
@@ -35,7 +35,7 @@ function* collectionCommands(count: number): Generator<(string | number)[]> {
 
 async function fill(client: Client): Promise<void> {
   const requests = [1, 2, 50, 300, BIG].flatMap((count) => Array.from(collectionCommands(count)));
-  for (let n = 0; n < 3000; n++) {
+  for (let n = 0; n < repetitions(300, 3000); n++) {
     const type = n % 3;
     if (type === 0) requests.push(["HSET", `small:${n}`, "name", `name ${n}`, "age", n % 100]);
     else if (type === 1) requests.push(["ZADD", `small:${n}`, n / 8, "a", n, "b"]);

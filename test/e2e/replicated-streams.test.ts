@@ -25,7 +25,7 @@ import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
  * Number of commands per phase, summed over all clients. The three phases are before, during and after the
  * full sync.
  */
-const STEPS = repetitions(1600, 4000);
+const STEPS = repetitions(640, 4000);
 const STREAMS: readonly ((random: Random, mode: Mode) => Step)[] = [
   stringStep,
   genericStep,

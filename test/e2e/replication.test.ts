@@ -7,6 +7,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { startFakeMaster } from "../support/fakemaster.ts";
 import { eventually } from "../support/eventually.ts";
+import { repetitions, variants } from "../support/repetitions.ts";
 import {
   contents,
   attachReplica,
@@ -21,6 +22,10 @@ const scope = fileScope();
 
 type Kind = "ours" | "theirs";
 const STANDALONE: Flags = { "cluster-enabled": "no" };
+/** Number of keys on the master before a full sync. */
+const KEY_COUNT = repetitions(1500, 15_000);
+/** Number of keys written at a time during a full sync. */
+const BATCH = repetitions(50, 500);
 
 function start(kind: Kind, flags: Flags = {}): Promise<Server> {
   // By default, redis-server waits five seconds for more replicas before it starts a full sync.
@@ -55,16 +60,22 @@ async function expectSame(master: Client, replica: Client): Promise<void> {
   expect(found).toEqual(expected);
 }
 
-describe.each<[Kind, Kind]>([
-  ["ours", "theirs"],
-  ["theirs", "ours"],
-  ["ours", "ours"],
-])("master: %s, replica: %s", (masterKind, replicaKind) => {
-  test("full-syncs 15 000 keys under writes, streams commands, and does a partial resync after a disconnect", async () => {
+describe.each(
+  variants<[Kind, Kind]>(
+    [
+      ["ours", "theirs"],
+      ["theirs", "ours"],
+      ["ours", "ours"],
+    ],
+    0,
+    1,
+  ),
+)("master: %s, replica: %s", (masterKind, replicaKind) => {
+  test("full-syncs under writes, streams commands, and does a partial resync after a disconnect", async () => {
     const [masterServer, replicaServer] = [await start(masterKind), await start(replicaKind)];
     const master = await masterServer.connect();
-    await fill(master, 15_000);
-    await master.ask("SET", "long", "x".repeat(3_000_000));
+    await fill(master, KEY_COUNT);
+    await master.ask("SET", "long", "x".repeat(repetitions(300_000, 3_000_000)));
     await master.ask("SELECT", 3);
     await master.ask("SET", "elsewhere", "here");
     await master.ask("SELECT", 0);
@@ -77,13 +88,13 @@ describe.each<[Kind, Kind]>([
     let written = 0;
     let isLinked = false;
     while (!isLinked) {
-      await fill(master, 500, 10_000 + written);
+      await fill(master, BATCH, (KEY_COUNT * 2) / 3 + written);
       await master.pipeline([
         ["INCR", "counter"],
         ["APPEND", "tail", `${written};`],
         ["DEL", `key:${written}`],
       ]);
-      written += 500;
+      written += BATCH;
       isLinked = (await replicationInfo(replica)).get("master_link_status") === "up";
     }
     await expectSame(master, replica);
@@ -116,10 +127,10 @@ describe.each<[Kind, Kind]>([
     await expectSame(master, replica);
 
     // Break the link. The replica must reconnect with a partial resync and miss no write.
-    await fill(master, 1000, 100_000);
+    await fill(master, 2 * BATCH, 100_000);
     await untilCaughtUp(master, replica);
     expect(await master.ask("CLIENT", "KILL", "TYPE", "replica")).toBe(1);
-    await fill(master, 1000, 101_000);
+    await fill(master, 2 * BATCH, 101_000);
     await untilLinked(replica);
     await expectSame(master, replica);
     const stats = await master.text("INFO", "stats");
@@ -132,12 +143,12 @@ describe.each<[Kind, Kind]>([
 test("a chain of slotmesh and redis-server replicas forwards the stream exactly, and a middle node can be promoted", async () => {
   const servers = [await start("ours"), await start("ours"), await start("theirs"), await start("ours")];
   const top = await (servers[0] as Server).connect();
-  await fill(top, 2000);
+  await fill(top, 4 * BATCH);
   const clients = [top];
   for (let i = 1; i < servers.length; i++) {
     clients.push(await attachReplica(servers[i] as Server, servers[i - 1] as Server));
   }
-  await fill(top, 2000, 2000);
+  await fill(top, 4 * BATCH, 4 * BATCH);
   await top.ok("SET", "last", "word");
   for (const replica of clients.slice(1)) {
     await eventually(
@@ -240,7 +251,7 @@ test("a replica authenticates to its master with masterauth", async () => {
   expect(await replica.ask("GET", "a")).toBe("1");
 }, 120_000);
 
-test.each(SOCKET_RUNTIMES)(
+test.each(variants(SOCKET_RUNTIMES, 0))(
   "under %s, a replica that does not read is disconnected at its output buffer limit, and the next replica syncs",
   async (runtime) => {
     const server = await startSlotmesh(
@@ -249,7 +260,7 @@ test.each(SOCKET_RUNTIMES)(
       { runtime },
     );
     const master = await server.connect();
-    await fill(master, 1000);
+    await fill(master, 2 * BATCH);
     const dropped = Promise.withResolvers<void>();
     const socket = connect(server.port, "127.0.0.1");
     scope.defer(() => void socket.destroy());

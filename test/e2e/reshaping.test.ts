@@ -13,7 +13,7 @@ import {
 } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Child, type ExitResult, spawn } from "../support/process.ts";
-import { repetitions } from "../support/repetitions.ts";
+import { longTest, repetitions } from "../support/repetitions.ts";
 import { MAIN, type Server, startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -53,7 +53,7 @@ test(
     const { servers } = await startCluster(scope, { ours: 3 }, 0);
     const [a, b, c] = servers as [Server, Server, Server];
     const [d, e] = (await startNodes(scope, { ours: 2 })) as [Server, Server];
-    await fill(a.port, repetitions(12, 100));
+    await fill(a.port, repetitions(4, 100));
     const data = await readContents([a.port, b.port, c.port]);
     const client = await a.connect();
     await client.text(
@@ -61,7 +61,7 @@ test(
       "LOAD",
       "#!lua name=l\nredis.register_function('f', function() return 'é' end)",
     );
-    const load = new ClusterLoad({ ports: [a.port, b.port, c.port], rate: 100 });
+    const load = new ClusterLoad({ ports: [a.port, b.port, c.port], rate: repetitions(30, 100) });
     scope.defer(() => load.close());
     await load.start();
 
@@ -109,13 +109,14 @@ test(
   RUN_MS,
 );
 
-test(
+// In the default run, operations.test.ts covers the interruption with a fake cluster.
+longTest(
   "an interrupted rebalance continues when it is run again",
   async () => {
     const { servers } = await startCluster(scope, { ours: 3 }, 0);
     const [a, b, c] = servers as [Server, Server, Server];
     const ports = servers.map(({ port }) => port);
-    await fill(a.port, repetitions(12, 100));
+    await fill(a.port, 100);
     const data = await readContents(ports);
     const weighted = ["rebalance", "--weight", `${b.port}=2`] as const;
 
@@ -143,12 +144,13 @@ test(
 );
 
 test(
-  "a single node with a password and keys grows into a cluster of three",
+  "a single node with a password and keys grows into a cluster",
   async () => {
     const password = "s3 cret";
+    const shareSizes = repetitions([8192, 8192], [5461, 5461, 5462]);
     const secured = { masterauth: password, "cluster-enabled": "yes" };
     const start = (): Promise<Server> => startSlotmesh(scope, secured, { password });
-    const [alone, ...others] = (await Promise.all([start(), start(), start()])) as [Server, Server, Server];
+    const [alone, ...others] = (await Promise.all(shareSizes.map(start))) as [Server, ...Server[]];
     const client = await alone.connect();
     await client.pipeline(Array.from({ length: 300 }, (_, i) => ["SET", `key:${i}`, i]));
 
@@ -161,7 +163,7 @@ test(
     }
     const ports = [alone, ...others].map(({ port }) => port);
     const nodes = await untilAgreed(ports, undefined, password);
-    expect(nodes.map(slotCount).toSorted()).toEqual([5461, 5461, 5462]);
+    expect(nodes.map(slotCount).toSorted()).toEqual(shareSizes);
     const counts = await Promise.all(
       [alone, ...others].map(async (server) => (await server.connect()).ask("DBSIZE")),
     );

@@ -4,10 +4,10 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { type Random, seeded } from "../support/random.ts";
-import { variants } from "../support/repetitions.ts";
+import { repetitions, variants } from "../support/repetitions.ts";
 import { startSlotmesh } from "../support/servers.ts";
 
-const CALLS = Number(process.env["SLOTMESH_CASES"] ?? 6);
+const CALLS = Number(process.env["SLOTMESH_CASES"] ?? repetitions(2, 6));
 
 const scope = fileScope();
 

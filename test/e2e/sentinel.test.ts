@@ -72,7 +72,7 @@ const GROUPS: readonly (readonly [sentinels: readonly Implementation[], servers:
   [["redis", "redis", "redis"], ["slotmesh", "slotmesh"]],
 ]; // prettier-ignore
 
-describe.each(variants(GROUPS, 0, 2))("sentinels %p monitoring servers %p", (sentinelKinds, serverKinds) => {
+describe.each(variants(GROUPS, 2))("sentinels %p monitoring servers %p", (sentinelKinds, serverKinds) => {
   test.concurrent(
     "fail over a master after kill -9, and the master rejoins as a replica",
     async () => {

@@ -17,6 +17,7 @@ import {
 import { eventually } from "../support/eventually.ts";
 import { slotOf, tagsFor } from "../support/load/slots.ts";
 import { freePorts } from "../support/ports.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { redisCli, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { migrateSlots, ownsSlot } from "../support/atomic-migration.ts";
 
@@ -85,7 +86,7 @@ async function untilReplicasMatch(): Promise<void> {
 }
 
 test("clients under load see at most one MOVED per migrated slot, and no errors, ASK or TRYAGAIN", async () => {
-  const [clients, moves, requests] = [6, 3, 500];
+  const [clients, moves, requests] = [repetitions(3, 6), repetitions(2, 3), repetitions(200, 500)];
   const load = new ClusterLoad({
     ports: [...servers.keys()],
     clients,
@@ -115,13 +116,13 @@ test("clients under load see at most one MOVED per migrated slot, and no errors,
 
 test("values of every type are migrated unchanged, with their expiry times", async () => {
   const { source, target, atSource, atTarget } = await endpoints();
-  await fill(source.port, 30);
+  await fill(source.port, repetitions(8, 30));
   const before = await contentsOfMasters();
   await atSource.ok("SET", `{${TAG}}:brief`, "", "PX", 1);
   await atSource.ok("SET", `{${TAG}}:soon`, "", "PX", 2000);
   const all = Array.from({ length: 16384 }, (_, slot) => slot);
   const moved = [...before.digests.keys()].filter((key) => ownsSlot(source, slotOf(key)));
-  expect(moved.length).toBeGreaterThan(50);
+  expect(moved.length).toBeGreaterThan(repetitions(13, 50));
   await migrateSlots(source, all, target.id);
   const gone = async (): Promise<boolean> =>
     (await atTarget.ask("EXISTS", `{${TAG}}:brief`, `{${TAG}}:soon`)) === 0;

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Child, type ExitResult, run, spawn } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { MAIN, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -15,10 +16,15 @@ const command = (...words: (string | number)[]): string[] =>
 const status = (...words: (string | number)[]): Promise<ExitResult & { stdout: string }> =>
   run(command(...words), { env });
 
-test.each([
-  ["redis-server", startRedis],
-  ["slotmesh", startSlotmesh],
-] as const)("reports a %s master and its replica", async (_, start) => {
+test.each(
+  variants(
+    [
+      ["redis-server", startRedis],
+      ["slotmesh", startSlotmesh],
+    ] as const,
+    1,
+  ),
+)("reports a %s master and its replica", async (_, start) => {
   const flags = { "cluster-enabled": "yes", requirepass: password, masterauth: password, save: "" };
   const [master, replica] = await Promise.all([
     start(scope, flags, { password }),

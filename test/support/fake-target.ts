@@ -76,12 +76,17 @@ export class FakeTarget {
     let input = Buffer.alloc(0);
     socket.on("data", (chunk: Buffer) => {
       input = Buffer.concat([input, chunk]); // quadratic, but large requests are rare in these tests
+      socket.cork(); // one system call for all replies to a pipeline
       for (let end = this.#take(input); end > 0; end = this.#take(input)) {
         input = input.subarray(end);
         const answer = this.respond(nameOf(this.words.at(-1)!), connection);
-        if (answer === HANG_UP) return void socket.destroy();
+        if (answer === HANG_UP) {
+          socket.uncork();
+          return void socket.destroy();
+        }
         if (answer !== undefined) socket.write(answer);
       }
+      socket.uncork();
     });
   }
 
