@@ -24,6 +24,8 @@ export class Operator {
   readonly #random: Random;
   readonly #background: Promise<void>[] = [];
   readonly #removed: Server[] = [];
+  /** The target of each interrupted key-by-key migration, by slot. */
+  readonly #interruptedTargets = new Map<number, Server>();
   /** The server through which a new node is joining. It must not be removed meanwhile. */
   #joinEntry: Server | undefined;
   #endAtMs = 0;
@@ -138,7 +140,32 @@ export class Operator {
       `* the migration of slot ${slot} ${history.wasInterrupted ? `was interrupted: ${error}` : "is complete"}`,
     );
     history.keyMigrationEndedAtMs = this.#sim.nowMs;
-    if (!history.wasInterrupted) this.counts.keyMigrations++;
+    if (history.wasInterrupted) this.#interruptedTargets.set(slot, target);
+    else this.counts.keyMigrations++;
+  }
+
+  /**
+   * A target that was replaced before its replica learned of SETSLOT NODE stays a master, with only the
+   * imported slots. Moves those slots to the promoted replica, as docs/moving-slots.md advises.
+   */
+  async mergeSplitShards(): Promise<void> {
+    const { cluster } = this;
+    for (const target of new Set(this.#interruptedTargets.values())) {
+      const successor = cluster.shardOf(target).find((one) => one !== target && one.isMaster);
+      if (!target.isMaster || successor === undefined || (await cluster.agreementProblem()) !== undefined)
+        continue;
+      const ranges = (await viewOf(target)).find(({ id }) => id === target.id)?.ranges ?? [];
+      const slots = ranges.flatMap(([from, to]) => Array.from({ length: to - from + 1 }, (_, i) => from + i));
+      if (slots.length === 0 || slots.some((slot) => this.#interruptedTargets.get(slot) !== target)) continue;
+      this.#sim.note(`* merge ${target.name} into the shard of ${successor.name}`);
+      const requireAcks = (count: string | number): Promise<unknown> =>
+        Promise.all([target, successor].map((one) => one.must("CONFIG", "SET", "cluster-write-acks", count)));
+      await requireAcks(0);
+      // The last SETSLOT fails if the target has already become a replica. The caller checks the result.
+      for (const slot of slots) await migrateKeyByKey(cluster, target, successor, slot).catch(() => {});
+      await target.call("CLUSTER", "REPLICATE", successor.id);
+      await requireAcks(this.profile.directives["cluster-write-acks"] ?? 0);
+    }
   }
 
   /** Adds a replica to a shard. In a cluster without replicas, adds a master without slots. */

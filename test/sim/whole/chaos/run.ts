@@ -42,6 +42,7 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
 
   await untilSolved(sim, RECOVERY_MS, async () => {
     await operator.forgetRemovedNodes();
+    await operator.mergeSplitShards();
     return (await cluster.healthProblem()) ?? (await writeProblem(cluster, histories));
   });
   for (const { slot, wasInterrupted } of histories) if (wasInterrupted) await repairSlot(cluster, slot);
