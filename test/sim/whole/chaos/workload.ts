@@ -11,9 +11,12 @@ const CLIENT_COUNT = 6;
 const CLIENT_TIMEOUT_MS = 1200;
 const LONG_TTL_MS = 3_600_000;
 
-/** The errors that the faults can cause. Each means that the request did not run. */
+/**
+ * The errors that the faults can cause. Each means that the request did not run. As in Redis, a rejected EXEC
+ * has its error wrapped in EXECABORT.
+ */
 const REJECTIONS =
-  /^-(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|NOREPLICAS|MISCONF|READONLY|BUSY|UNBLOCKED|MASTERDOWN)\b/;
+  /^-(EXECABORT Transaction discarded because of: )?(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|NOREPLICAS|MISCONF|READONLY|BUSY|UNBLOCKED|MASTERDOWN)\b/;
 
 /** Transfers 1 between two accounts, and computes for ARGV[2] times 80 ms in the middle. */
 const TRANSFER = `
