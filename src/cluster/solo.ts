@@ -65,8 +65,8 @@ export function settleWhenDue(step: StepContext): void {
 
 /**
  * Handles the slots that contain keys but that this node does not own. An unassigned slot is claimed. A slot
- * with another owner is set to importing from that owner. The exception is a slot in `slots.unverified`: it
- * has moved to another shard, so its keys are old copies that stale-keys.ts deletes. Such a slot may only
+ * with another owner is set to importing from that owner. The exception is a slot in `slots.departed`: it
+ * has moved to another shard, so its keys are old copies whose deletion is pending. Such a slot may only
  * seem unassigned, because its owner was replaced and nodes.conf does not have the successor's claim yet.
  */
 export function settleSlotsWithKeys(step: StepContext): void {
@@ -77,7 +77,7 @@ export function settleSlotsWithKeys(step: StepContext): void {
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     const owner = slots.owner(slot);
     if (owner === myself || slots.importing.has(slot) || keyspace.countKeysInSlot(slot) === 0) continue;
-    if (slots.unverified.has(slot)) continue;
+    if (slots.departed.has(slot)) continue;
     changed++;
     if (owner === undefined) {
       slots.assign(slot, myself);

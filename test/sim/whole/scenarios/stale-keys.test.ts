@@ -117,3 +117,20 @@ test("a restarted master does not claim a slot that it gave away, even if it kno
     expect(await successor!.call("GET", KEY)).toBe("1");
   });
 });
+
+test("a source whose wait after joining ends during an ownership transfer deletes the keys", () => {
+  simulate(pickSeed(), async (sim) => {
+    const cluster = await Cluster.start(sim, { directives: { "cluster-node-timeout": 15_000 } });
+    const [source, target] = cluster.servers as [Server, Server];
+    await cluster.retry(source, "SET", KEY, 1);
+    await sim.sleep(2500);
+    // The wait is over at the source's next cluster event, which is the target's claim.
+    sim.onLog = (host, text) => {
+      if (host === target.host && text.startsWith("New configEpoch"))
+        Object.assign(source.node!.cluster!.state, { unsettledSinceMs: 0 });
+    };
+    await beginAtomicMigration(source, target, SLOT);
+    await sim.sleep(500);
+    expect([await keysOn(source), await keysOn(target)]).toEqual([0, 1]);
+  });
+});
