@@ -16,7 +16,7 @@ import {
 import { hasNextEpoch } from "./packet-validation.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
 import { noteLost, noteReplaced } from "./lost-slots.ts";
-import { addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
+import { hasFailed, addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
 import { RESTART_DELAY_MS } from "./health.ts";
 import { senderAddress, openLink } from "./links.ts";
 import { becomeReplicaOf, replicateFromMaster } from "./roles.ts";
@@ -135,6 +135,7 @@ export function applyClaim(
   forEachSlotNotIn(claimed, claimant.slots, (slot) => {
     const isImported = slots.importing.has(slot);
     if (isImported && !replacesSource(step, slot, claimed)) return;
+    if (slots.leaving.get(slot) === claimant.id && state.replacedTargets.has(claimant.id)) return;
     const owner = slots.owner(slot);
     const isExpected = slots.leaving.get(slot) === claimant.id && state.isUnclaimed(slot);
     // A promoted replica wins against its old master even if their configEpochs are equal. They can be equal
@@ -148,6 +149,8 @@ export function applyClaim(
     else if (owner === myself && keyspace.countKeysInSlot(slot) > 0) withKeys.push(slot);
     if (owner !== undefined && owner === myShardMaster) lost.push(slot);
     slots.assign(slot, claimant);
+    if (owner?.slotCount === 0 && hasFailed(owner) && [...slots.leaving].some(([, id]) => id === owner.id))
+      state.replacedTargets.add(owner.id);
     if (claimant === myShardMaster) slots.unmarkDeparted(slot);
     if (isImported || hasUnownedKeys(step, slot, owner)) openImport(step, slot, claimant.id);
     changed = true;

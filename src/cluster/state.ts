@@ -172,6 +172,11 @@ export class PersistedState {
    * requests/ownership-transfer.ts).
    */
   transferEpoch = Infinity;
+  /**
+   * Migration targets that were replaced during an ownership transfer. Such a target may restart without the
+   * imported keys, so this node ignores its claim and takes the slots back.
+   */
+  readonly replacedTargets = new Set<NodeId>();
   election: Election = { phase: "idle" };
   manual: ManualFailover = { phase: "idle" };
   /** When the siblings were last asked for their status; 0 = not asked. */
@@ -259,6 +264,7 @@ export class ClusterState extends PersistedState {
     this.slots.unregister(node);
     this.nodes.delete(node.id);
     this.replacedBy.delete(node.id);
+    this.replacedTargets.delete(node.id);
     this.expectedPeers.delete(node.id);
     this.expectedPeers.delete(addressKey(node));
     for (const other of this.nodes.values()) {

@@ -271,7 +271,8 @@ export class SlotExport {
     if (fate === "notOwner") return this.#end("failed", "this node is no longer a master");
     // Reclaim the slots only if this node cannot reach the target either. The target's FAIL flag alone is not
     // enough: the target may have been partitioned from the other nodes and be reachable again.
-    if (fate === "abandoned" && this.#isUnreachable) return this.#emit({ type: "release", isInDoubt: true });
+    if (fate === "replaced" || (fate === "abandoned" && this.#isUnreachable))
+      return this.#emit({ type: "release", isInDoubt: true });
     if (this.#hasLink && silentMs > TAKE_TIMEOUT_MS) {
       this.#onLinkLost();
       this.#emit({ type: "disconnect" });

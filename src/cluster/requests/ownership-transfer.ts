@@ -88,6 +88,7 @@ export function freezeSlots(step: StepContext, { slots, node, epoch }: Request<"
     state.currentEpoch = Math.max(state.currentEpoch, epoch);
     state.transferEpoch = Math.min(state.transferEpoch, epoch);
   }
+  state.replacedTargets.delete(node);
   for (const slot of slots) state.slots.leaving.set(slot, node);
   step.saveWithoutFsync(); // a source that is killed and restarts must not serve the slots either
   step.markTopologyChanged();
@@ -195,13 +196,15 @@ export type TransferStatus =
   | "open"
   /** The target has failed or was forgotten, so it will not take the slots. */
   | "abandoned"
+  /** A replica has replaced the target without the slots. */
+  | "replaced"
   /** The target appears to be gone, but this node is cut off and cannot be sure. */
   | "unknown"
   /** This node is no longer the master of the slots, so there is nothing for it to decide. */
   | "notOwner";
 
 export function transferStatusOf(
-  { nodes, slots, myself, isCurrent }: Readonly<ClusterState>,
+  { nodes, slots, myself, isCurrent, replacedTargets }: Readonly<ClusterState>,
   moved: readonly number[],
   id: NodeId,
 ): TransferStatus {
@@ -211,6 +214,7 @@ export function transferStatusOf(
     if (owner === target || (isMaster(myself) && owner !== myself)) return "given";
     return "notOwner";
   }
+  if (replacedTargets.has(id) && isCurrent) return "replaced";
   if (target !== undefined && !hasFailed(target)) return "open";
   return isCurrent ? "abandoned" : "unknown";
 }
