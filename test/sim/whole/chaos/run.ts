@@ -40,12 +40,15 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
   monitor.stop();
   const allExpiredAtMs = sim.nowMs + SHORT_TTL_MS + MAX_CLOCK_OFFSET_MS;
 
+  // Until it is repaired, an open slot may redirect in a circle.
+  const intact = histories.filter(({ wasInterrupted }) => !wasInterrupted);
   await untilSolved(sim, RECOVERY_MS, async () => {
     await operator.forgetRemovedNodes();
     await operator.mergeSplitShards();
-    return (await cluster.healthProblem()) ?? (await writeProblem(cluster, histories));
+    return (await cluster.healthProblem()) ?? (await writeProblem(cluster, intact));
   });
   for (const { slot, wasInterrupted } of histories) if (wasInterrupted) await repairSlot(cluster, slot);
+  await untilSolved(sim, RECOVERY_MS, () => writeProblem(cluster, histories));
   await sim.sleep(Math.max(0, allExpiredAtMs - sim.nowMs));
   await untilSolved(
     sim,
@@ -74,8 +77,7 @@ async function writeProblem(cluster: Cluster, histories: readonly TagHistory[]):
     histories.map((history) => router.call(history.slot, "SET", history.key("probe"), 1)),
   );
   router.close();
-  // Until it is repaired, an open slot may redirect in a circle.
-  const at = replies.findIndex((reply, i) => reply !== "OK" && !histories[i]!.wasInterrupted);
+  const at = replies.findIndex((reply) => reply !== "OK");
   return at < 0 ? undefined : `a write to slot ${histories[at]!.slot} gets ${replies[at]}`;
 }
 
