@@ -221,7 +221,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "no-appendfsync-on-rewrite": "do not fsync the AOF during a rewrite or a background save",
   "auto-aof-rewrite-percentage": "rewrite the AOF when it has grown by this percentage; 0 = never",
   "auto-aof-rewrite-min-size": "minimum AOF size for an automatic rewrite",
-  "aof-load-truncated": "load an AOF that ends with an incomplete command, and truncate it there",
+  "aof-load-truncated": "load an AOF that ends with an incomplete command or zeros, and truncate it there",
   "aof-use-rdb-preamble": "write the AOF base file in RDB format, which loads faster",
   "aof-rewrite-incremental-fsync": "fsync the AOF base file incrementally during a rewrite",
   "aof-timestamp-enabled": "write timestamp annotations to the AOF",

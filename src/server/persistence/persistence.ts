@@ -245,7 +245,7 @@ export class NodePersistence implements Persistence {
    * Opens the AOF if it is enabled, or else the RDB file, for `continueLoading`. An RDB file that was saved
    * after the AOF was turned off takes precedence. Throws StartError.
    * @param isMaster a master skips expired keys
-   * @param onHistory receives the file's replication history before the first key
+   * @param onHistory receives the file's replication history before the first key, and again if it changes
    */
   beginLoading(isMaster: boolean, onHistory: (history: NonNullable<RdbOrigin["replication"]>) => void): void {
     const { aof, config, snapshotFile } = this.parts;
