@@ -464,8 +464,14 @@ test("several workers share the port, and a killed worker is replaced", async ()
     return pids.size === count;
   };
   await eventually(haveSeen(2), 20_000, "two workers have replied");
-  const numbers = await fetch(`http://127.0.0.1:${statsPort}`);
-  expect(await numbers.json()).toMatchObject({ total_connections: connections, pool: { client_err: 0 } });
+  // The statistics leave out a worker that is slow to report.
+  let stats: { total_connections?: number } = {};
+  const includesAll = async (): Promise<boolean> => {
+    stats = (await (await fetch(`http://127.0.0.1:${statsPort}`)).json()) as typeof stats;
+    return stats.total_connections === connections;
+  };
+  await eventually(includesAll, 20_000, "both workers are in the statistics");
+  expect(stats).toMatchObject({ total_connections: connections, pool: { client_err: 0 } });
   const worker = [...pids].find((pid) => pid !== proxy.child.pid)!;
   process.kill(worker, "SIGKILL");
   await eventually(haveSeen(3), 20_000, "a new worker has replied");
