@@ -315,20 +315,22 @@ function handleLostKeys(
 }
 
 /**
- * If the sender claims slots with an outdated configEpoch, sends the sender an UPDATE about the current owner
- * of the first such slot.
+ * If the sender claims slots with an outdated configEpoch, sends the sender an UPDATE about each current
+ * owner. A replica is also corrected if its master's configEpoch is the greater one: the replica may have
+ * missed a migration to a node that is now down, and would take that slot back if it were promoted.
  */
 function correctStaleClaim(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
   if (sender.link === undefined || !sender.linkUp) return;
   const { link } = sender;
+  const owners = new Set<ClusterNode>();
   forEachSlotNotIn(header.slots, sender.slots, (slot) => {
     const owner = state.slots.owner(slot);
-    if (owner === undefined || owner.configEpoch <= header.configEpoch) return true;
-    if (state.slots.isDisowned(slot)) return true;
-    sendUpdate(step, link, owner);
-    return false;
+    if (owner === undefined || state.slots.isDisowned(slot)) return;
+    const isOtherShard = !isMaster(sender) && owner.id !== sender.masterId;
+    if (isOtherShard || owner.configEpoch > header.configEpoch) owners.add(owner);
   });
+  for (const owner of owners) sendUpdate(step, link, owner);
 }
 
 function sendUpdate(step: StepContext, link: number, owner: ClusterNode): void {
