@@ -87,8 +87,8 @@ export function rejoinShard(step: StepContext): void {
 }
 
 /**
- * Completes `rejoinShard` when a promoted member is known, when all replicas have reported their roles, or
- * when the deadline has passed.
+ * Completes `rejoinShard` when a promoted member is known, when one node has exactly this shard's slots, when
+ * all replicas have reported their roles, or when the deadline has passed. A restart forgets the wait.
  */
 export function replicateSuccessor(step: StepContext): void {
   const { state, nowMs } = step;
@@ -96,12 +96,13 @@ export function replicateSuccessor(step: StepContext): void {
   if (change?.pending === undefined) return;
   const successor = successorOf(state);
   const isPromoted = successor !== undefined && change.members.includes(successor.id);
-  if (!isPromoted && change.pending.replicas.length > 0 && nowMs < change.pending.untilMs) return;
+  const master = successor ?? largestTaker(state, change);
+  const tookNothingElse = master !== undefined && master.slotCount <= (change.takers.get(master.id) ?? 0);
+  const isKnown = isPromoted || (tookNothingElse && change.takers.size === 1);
+  if (!isKnown && change.pending.replicas.length > 0 && nowMs < change.pending.untilMs) return;
   state.shardChange = undefined;
   if ((state.shardMasterOf(state.myself)?.slotCount ?? 0) > 0) return; // the shard's master was assigned slots meanwhile
-  const master = successor ?? largestTaker(state, change);
   if (master === undefined) return;
-  const tookNothingElse = master.slotCount <= (change.takers.get(master.id) ?? 0);
   if (successor === undefined && !tookNothingElse && !state.options.allowReplicaMigration) return;
   step.log("notice", `Configuration change detected. Reconfiguring myself as a replica of ${master.id}`);
   const isComplete = change.takers.size === 1 || nowMs - change.sinceMs < COMPLETE_DATA_MS;
