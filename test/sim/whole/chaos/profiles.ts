@@ -98,7 +98,7 @@ export function profileOf(seed: number, random: Random): Profile {
     "cluster-require-full-coverage": random.pick(["yes", "no"]),
     // A small backlog causes full syncs, and a delay per key makes snapshots overlap with other events.
     "repl-backlog-size": random.pick(["16kb", "1mb"]),
-    "rdb-key-save-delay": random.pick([0, 0, 1000]),
+    "rdb-key-save-delay": random.pick([0, 1000, 10_000]),
     "repl-diskless-load": random.pick(["disabled", "swapdb"]),
     "auto-aof-rewrite-min-size": random.pick(["32kb", "64mb"]),
   };
