@@ -65,7 +65,8 @@ export class SimulatedDisk implements FileSystem {
       const finish = handle.volume.beginSync(handle, "fdatasync");
       const endsAtMs = this.environment.nowMs() + handle.volume.fsyncMs;
       const wait = (maxWaitMs: number): boolean => {
-        this.#handle(file, "fdatasync"); // the fsync of a killed process must not finish
+        // The fsync of a killed process must not finish. Closing the descriptor does not cancel it.
+        if (this.#handles.has(file)) this.#handle(file, "fdatasync");
         const leftMs = Math.max(0, endsAtMs - this.environment.nowMs());
         this.#block(Math.min(leftMs, maxWaitMs));
         if (leftMs <= maxWaitMs) throwIfError(finish());
