@@ -60,7 +60,7 @@ export class Socket implements RawSocket<unknown> {
   readonly #route: Route;
   /** Sent segments that have not arrived yet. */
   readonly #inTransit: Segment[] = [];
-  #lastArrivalAtMs = 0;
+  #lastDeliveryAtMs = 0;
   /** Sent bytes that the peer has not read yet. */
   #bufferedBytes = 0;
   #needsDrain = false;
@@ -108,8 +108,8 @@ export class Socket implements RawSocket<unknown> {
   #send(segment: Segment): void {
     const { network } = this;
     this.#inTransit.push(segment);
-    this.#lastArrivalAtMs = Math.max(this.#lastArrivalAtMs, network.arrivalAtMs(this.#route));
-    network.scheduler.at(this.#lastArrivalAtMs, () => this.#route.whenOpen(this.#arrive));
+    this.#lastDeliveryAtMs = Math.max(this.#lastDeliveryAtMs, network.deliveryAtMs(this.#route));
+    network.scheduler.at(this.#lastDeliveryAtMs, () => this.#route.whenOpen(this.#arrive));
   }
 
   readonly #arrive = (): void => {
@@ -158,7 +158,7 @@ export class Socket implements RawSocket<unknown> {
     if (!this.#needsDrain) return;
     this.#needsDrain = false;
     const drain = (): void => void (this.isClosed || this.events.drain(this));
-    this.network.scheduler.at(this.network.arrivalAtMs(this.#route), () => this.process.post(drain));
+    this.network.scheduler.at(this.network.deliveryAtMs(this.#route), () => this.process.post(drain));
   }
 
   pause(): void {
@@ -233,7 +233,7 @@ export class Network implements Transport {
     return route;
   }
 
-  arrivalAtMs(route: Route): number {
+  deliveryAtMs(route: Route): number {
     return this.scheduler.nowMs + route.extraDelayMs + 0.05 + this.random.unit() * 0.4;
   }
 
@@ -280,7 +280,7 @@ export class Network implements Transport {
     let isAbandoned = false;
     const travel = (from: string, to: string, then: () => void): void => {
       const route = this.route(from, to);
-      this.scheduler.at(this.arrivalAtMs(route), () => route.whenOpen(() => this.whenPowered(to, then)));
+      this.scheduler.at(this.deliveryAtMs(route), () => route.whenOpen(() => this.whenPowered(to, then)));
     };
     // The handshake needs both directions. The listener sees the connection only after it has completed.
     const complete = (): void => {

@@ -169,7 +169,7 @@ scenario(
     await bed.sim.sleep(1000);
     // A wrong password prevents the sync until the master has paused writes.
     const replica = bed.server("r0a");
-    replica.directives = { ...replica.directives, masteruser: "nobody", masterauth: "wrong" };
+    replica.directives = { ...replica.directives, masteruser: "unknown", masterauth: "wrong" };
     bed.restart("r0a");
     await bed.sim.sleep(500);
     await bed.must("r0a", "CLUSTER FAILOVER");

@@ -75,7 +75,7 @@ describe("stale keys are deleted", () => {
     ONE_REPLICA,
     async (bed) => {
       await fillSlot(bed);
-      await bed.must("r0a", "CONFIG SET masteruser nobody masterauth wrong"); // prevents the sync
+      await bed.must("r0a", "CONFIG SET masteruser unknown masterauth wrong"); // prevents the sync
       await bed.must("r0a", "CLUSTER REPLICATE $m1");
       await bed.sim.sleep(500);
       await replace(bed, "m1", "r0a");

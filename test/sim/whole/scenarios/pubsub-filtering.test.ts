@@ -17,7 +17,7 @@ async function receivedCount(server: Server): Promise<number> {
 
 async function publishWithoutSubscribers(sim: Simulation, server: Server): Promise<void> {
   const connection = server.connect();
-  const batch = Array.from({ length: 20 }, () => ["PUBLISH", "nobody", "x".repeat(100)]);
+  const batch = Array.from({ length: 20 }, () => ["PUBLISH", "unused", "x".repeat(100)]);
   for (; !connection.isClosed; await sim.sleep(10)) await connection.pipeline(batch);
 }
 
@@ -40,12 +40,12 @@ async function startPublishing(sim: Simulation, masters: number): Promise<[Serve
 scenario("a node receives no messages for which it has no subscriber", async (sim) => {
   const [publisher, listening, idle] = await startPublishing(sim, 3);
   const listener = listening.connect();
-  await listener.call("SUBSCRIBE", "somebody");
+  await listener.call("SUBSCRIBE", "subscribed");
   const before = await receivedCount(idle!);
   const messages = Array.from({ length: 300 }, (_, n) => String(n));
-  for (const message of messages) await publisher.must("PUBLISH", "somebody", message);
+  for (const message of messages) await publisher.must("PUBLISH", "subscribed", message);
   await sim.sleep(DELIVERY_MS);
-  expect(listener.pushes).toEqual(messages.map((message) => ["message", "somebody", message]));
+  expect(listener.pushes).toEqual(messages.map((message) => ["message", "subscribed", message]));
   expect(await receivedCount(idle!)).toBe(before);
 });
 

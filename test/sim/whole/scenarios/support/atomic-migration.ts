@@ -48,14 +48,14 @@ export class Export {
 
 /** Fails the simulation if two masters ever have the same config epoch. */
 export function requireUniqueEpochs(bed: Testbed): void {
-  const holders = new Map<number, string>();
+  const mastersByEpoch = new Map<number, string>();
   const watch = async (): Promise<never> => {
     for (;;) {
       for (const name of bed.names.filter((one) => bed.isMaster(one))) {
         const { configEpoch } = bed.state(name).myself;
-        const other = holders.get(configEpoch) ?? name;
+        const other = mastersByEpoch.get(configEpoch) ?? name;
         if (other !== name) throw new Error(`${name} and ${other} both got epoch ${configEpoch}`);
-        holders.set(configEpoch, name);
+        mastersByEpoch.set(configEpoch, name);
       }
       await bed.sim.sleep(20);
     }
