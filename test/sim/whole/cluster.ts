@@ -1,7 +1,7 @@
 // A cluster of simulated servers: forms it with the commands that an operator would use, and reads its state.
 import { type Argument, type Plain } from "../../support/resp.ts";
 import type { Simulation } from "../io/simulation.ts";
-import { isError } from "./connection.ts";
+import { isError, PORT } from "./connection.ts";
 import { type Directives, fieldsOf, Server } from "./server.ts";
 
 export const SLOT_COUNT = 16_384;
@@ -80,7 +80,7 @@ export class Cluster {
       await master!.must("CLUSTER", "SET-CONFIG-EPOCH", index + 1);
     }
     for (const [index, server] of servers.entries())
-      for (const other of servers.slice(0, index)) await server.must("CLUSTER", "MEET", other.host, 6379);
+      for (const other of servers.slice(0, index)) await server.must("CLUSTER", "MEET", other.host, PORT);
     for (const [master, ...replicas] of shards)
       for (const replica of replicas) await this.retry(replica, "CLUSTER", "REPLICATE", master!.id);
     await this.untilHealthy();
@@ -92,6 +92,13 @@ export class Cluster {
     const server = new Server(this.sim, ++this.#lastNumber, this.directives).start();
     server.id = String(await this.retry(server, "CLUSTER", "MYID"));
     this.sim.names.set(server.id, server.name);
+    return server;
+  }
+
+  /** Starts a server that meets every node. The caller adds it to a shard. */
+  async joinServer(): Promise<Server> {
+    const server = await this.startServer();
+    for (const { host } of this.servers) await server.must("CLUSTER", "MEET", host, PORT);
     return server;
   }
 

@@ -71,8 +71,7 @@ export function cut(sim: Simulation, from: readonly Server[], to: readonly Serve
 
 /** Adds an empty master to the cluster, as a shard of its own. */
 export async function addServer(cluster: Cluster): Promise<Server> {
-  const server = await cluster.startServer();
-  for (const { host } of cluster.servers) await server.must("CLUSTER", "MEET", host, PORT);
+  const server = await cluster.joinServer();
   cluster.shards.push([server]);
   await cluster.untilHealthy();
   return server;
@@ -80,8 +79,7 @@ export async function addServer(cluster: Cluster): Promise<Server> {
 
 /** Adds a replica of `master` to the cluster and waits until it has caught up. */
 export async function addReplica(cluster: Cluster, master: Server): Promise<Server> {
-  const replica = await cluster.startServer();
-  for (const { host } of cluster.servers) await replica.must("CLUSTER", "MEET", host, PORT);
+  const replica = await cluster.joinServer();
   cluster.shardOf(master).push(replica);
   await cluster.retry(replica, "CLUSTER", "REPLICATE", master.id);
   await cluster.untilHealthy();

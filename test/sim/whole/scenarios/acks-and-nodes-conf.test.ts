@@ -1,12 +1,12 @@
 // cluster-write-acks when nodes.conf is lost or slow to save.
-import { expect, test } from "bun:test";
-import { pickSeed } from "../../../support/random.ts";
-import { simulate } from "../../io/simulation.ts";
+import { expect } from "bun:test";
 import { Cluster, NODE_TIMEOUT_MS } from "../cluster.ts";
 import { FSYNC_MS } from "../server.ts";
+import { scenario, untilPromoted } from "../steps.ts";
 
-test("a master that loses power just after a failover remembers the replica that it announced", () => {
-  simulate(pickSeed(), async (sim) => {
+scenario(
+  "a master that loses power just after a failover remembers the replica that it announced",
+  async (sim) => {
     const cluster = await Cluster.start(sim, {
       masters: 1,
       replicas: 1,
@@ -24,11 +24,12 @@ test("a master that loses power just after a failover remembers the replica that
       "1",
       "2",
     ]);
-  });
-});
+  },
+);
 
-test("a candidate whose nodes.conf takes longer to save than a stall keeps its event loop running", () => {
-  simulate(pickSeed(), async (sim) => {
+scenario(
+  "a candidate whose nodes.conf takes longer to save than a stall keeps its event loop running",
+  async (sim) => {
     const cluster = await Cluster.start(sim, { replicas: 1, directives: { "cluster-write-acks": 1 } });
     const [master, replica] = cluster.shards[0]!;
     await sim.until("the replica is in sync", () => replica!.isAnnounced);
@@ -37,6 +38,6 @@ test("a candidate whose nodes.conf takes longer to save than a stall keeps its e
     await sim.sleep(5 * NODE_TIMEOUT_MS);
     expect(await replica!.call("PING")).toBe("PONG");
     replica!.volume.fsyncMs = FSYNC_MS;
-    await sim.until("the replica is promoted", () => replica!.isMaster);
-  });
-});
+    await untilPromoted(sim, replica!);
+  },
+);

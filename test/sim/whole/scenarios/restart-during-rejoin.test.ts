@@ -1,11 +1,11 @@
-import { expect, test } from "bun:test";
-import { pickSeed } from "../../../support/random.ts";
-import { simulate } from "../../io/simulation.ts";
-import { Cluster, viewOf } from "../cluster.ts";
+import { expect } from "bun:test";
+import { Cluster } from "../cluster.ts";
 import { PORT } from "../connection.ts";
+import { lineOf, scenario } from "../steps.ts";
 
-test("a replaced master follows the node that has exactly its slots, and a restart does not undo that", () => {
-  simulate(pickSeed(), async (sim) => {
+scenario(
+  "a replaced master follows the node that has exactly its slots, and a restart does not undo that",
+  async (sim) => {
     const cluster = await Cluster.start(sim, { replicas: 1, directives: { "cluster-node-timeout": 15_000 } });
     const [master, replica] = cluster.shards[0]!;
     const [other] = cluster.shards[1]!;
@@ -19,11 +19,11 @@ test("a replaced master follows the node that has exactly its slots, and a resta
     await successor.must("CLUSTER", "BUMPEPOCH");
     await sim.sleep(2000);
     master!.start();
-    const own = async () => (await viewOf(master!)).find(({ id }) => id === master!.id);
+    const own = () => lineOf(master!, master!);
     await sim.until("the master has lost its slots", async () => (await own())?.ranges.length === 0);
     master!.kill();
     master!.start();
     await sim.sleep(5000);
     expect((await own())?.masterId).toBe(successor.id);
-  });
-});
+  },
+);

@@ -89,8 +89,7 @@ export class Testbed {
   }
 
   async #join(name: string): Promise<Server> {
-    const server = await this.cluster.startServer();
-    for (const { host } of this.cluster.servers) await server.must("CLUSTER", "MEET", host, PORT);
+    const server = await this.cluster.joinServer();
     this.#add(name, server);
     return server;
   }
