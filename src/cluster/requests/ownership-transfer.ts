@@ -90,7 +90,7 @@ export function freezeSlots(step: StepContext, { slots, node, epoch }: Request<"
   }
   state.replacedTargets.delete(node);
   for (const slot of slots) state.slots.leaving.set(slot, node);
-  step.saveWithoutFsync(); // a source that is killed and restarts must not serve the slots either
+  step.saveNow(); // the source must not serve the slots after a crash or a power failure either
   step.markTopologyChanged();
   return OK;
 }

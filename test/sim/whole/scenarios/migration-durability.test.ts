@@ -1,10 +1,12 @@
-// The source of an atomic migration deletes its keys, so the target must have them on disk first.
+// Power failures just after an atomic migration. The source deletes its keys, so the target must have them on
+// disk first. The source must remember that it no longer owns the slot.
 import { expect, test } from "bun:test";
 import { slotOf } from "../../../support/load/slots.ts";
 import { pickSeed } from "../../../support/random.ts";
 import { simulate } from "../../io/simulation.ts";
 import { Cluster } from "../cluster.ts";
 import { beginAtomicMigration, migrationStates } from "../migrations.ts";
+import { CONFIG_SAVED_MS, cut, migrateSlot, scenario, untilState } from "../steps.ts";
 
 /** A hash tag of the first shard. */
 const TAG = "b";
@@ -23,4 +25,19 @@ test.each(["everysec", "no"])("imported keys survive a power failure with append
     await cluster.untilHealthy();
     expect(await target!.call("CLUSTER", "COUNTKEYSINSLOT", SLOT)).toBe(KEY_COUNT);
   });
+});
+
+scenario("a source does not serve a migrated slot after a power failure", async (sim) => {
+  const cluster = await Cluster.start(sim, { directives: { "cluster-node-timeout": 15_000 } });
+  const [source, target, other] = cluster.servers;
+  await sim.sleep(CONFIG_SAVED_MS);
+  cut(sim, [target!], [other!]); // only the target can report the new owner
+  await migrateSlot(sim, source!, target!, SLOT);
+  source!.losePower();
+  target!.kill();
+  await untilState(sim, [source!.start()], "ok");
+  const write = source!.connect().call("SET", TAG, "1");
+  await sim.sleep(1000);
+  target!.start();
+  expect(await write).toStartWith(`-MOVED ${SLOT} ${target!.host}`);
 });
