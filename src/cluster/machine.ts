@@ -69,7 +69,7 @@ import {
   verifyMovedSlots,
 } from "./stale-keys.ts";
 import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
-import { ageShardChange, restoreSuccessor } from "./failover/successor.ts";
+import { ageShardChange, restoreShardChange } from "./failover/successor.ts";
 import { tick } from "./tick.ts";
 import { StepContext, UNSOLICITED_PONGS_PER_TICK } from "./step-context.ts";
 
@@ -474,7 +474,7 @@ function restoreState(
   for (const { start, end } of saved.disowned ?? [])
     for (let slot = start; slot <= end; slot++) state.slots.disown(slot);
   for (const slot of slotsIn(saved.departed ?? [])) state.slots.departed.add(slot);
-  if (saved.successor !== undefined) state.shardChange = restoreSuccessor(saved.successor, nowMs);
+  if (saved.shardChange !== undefined) restoreShardChange(state, saved.shardChange, nowMs);
   state.lastVoteEpoch = saved.lastVoteEpoch;
   state.currentEpoch = saved.currentEpoch;
   for (const node of saved.nodes) state.currentEpoch = Math.max(state.currentEpoch, node.configEpoch);

@@ -16,9 +16,10 @@
 // - `rivals`: other replicas that may be replacing this shard's master, with cluster-write-acks. This node is
 //   "fenced": it acknowledges no writes until their elections have ended (see
 //   failover/write-acks/fencing.ts).
-// - `successor-<id> 1`: the replica that has taken some of the master's slots (see failover/successor.ts).
-//   The id is part of the name because earlier releases skip an unknown variable only if its value is a
-//   number.
+// - `taker-<id> <count>`: a node that took slots while this shard's master was being replaced (see
+//   failover/successor.ts). `successor-<id> 1` marks the taker that was a replica in this shard, and
+//   `rejoining 1` means that this node has yet to choose its new master. The id is part of the name because
+//   earlier releases skip an unknown variable only if its value is a number.
 //
 // The fields that newer Redis versions write after the hostname are ignored.
 import { competingCandidatesOf } from "./failover/write-acks/fencing.ts";
@@ -39,6 +40,7 @@ import { BUS_OFFSET } from "./options.ts";
 import { rangeText, slotRanges, type SlotRange } from "./bus/slot-bitmap.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { ClusterState } from "./state.ts";
+import type { SavedShardChange } from "./state/failover.ts";
 import { promotedMember } from "./failover/successor.ts";
 
 /** Flag names in output order. The protocol uses `slave` for a replica. */
@@ -54,6 +56,7 @@ const FLAG_NAMES = [
 ] as const;
 const NO_FLAGS = "noflags";
 const SUCCESSOR = "successor-";
+const TAKER = "taker-";
 
 // --- Writing ---
 
@@ -126,12 +129,15 @@ export function formatNodesConf(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) if (!isInHandshake(node)) text += `${describeNode(state, node)}\n`;
   const { currentEpoch, lastVoteEpoch } = state;
-  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${successorText(state)}\n`;
+  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${shardChangeText(state)}\n`;
 }
 
-function successorText(state: ClusterState): string {
+function shardChangeText(state: ClusterState): string {
+  const { takers = [], pending } = state.shardChange ?? {};
+  let text = pending === undefined ? "" : " rejoining 1";
+  for (const [id, count] of takers) text += ` ${TAKER}${id} ${count}`;
   const id = promotedMember(state);
-  return id === undefined ? "" : ` ${SUCCESSOR}${id} 1`;
+  return id === undefined ? text : `${text} ${SUCCESSOR}${id} 1`;
 }
 
 function disownedText({ slots: { disowned } }: ClusterState): string {
@@ -182,7 +188,7 @@ export interface NodesConf {
   readonly departed?: readonly SlotRange[];
   /** The `rivals` variable: other replicas whose elections must end before this node acknowledges writes. */
   readonly competingCandidates?: readonly NodeId[];
-  readonly successor?: NodeId;
+  readonly shardChange?: SavedShardChange;
 }
 
 /** nodes.conf is corrupt. The node must not start, because it would forget its votes and slots. */
@@ -208,7 +214,7 @@ export function parseNodesConf(text: string): NodesConf {
   let disowned: readonly SlotRange[] = [];
   let departed: readonly SlotRange[] = [];
   let competingCandidates: readonly NodeId[] = [];
-  let successor: NodeId | undefined;
+  const shardChange: SavedShardChange = { takers: new Map(), isRejoining: false };
   for (const [index, raw] of text.split("\n").entries()) {
     const line = raw.trim();
     if (line === "") continue;
@@ -234,8 +240,11 @@ export function parseNodesConf(text: string): NodesConf {
         const value = readNumber(index + 1, fields[i + 1], `variable ${fields[i]}`);
         if (fields[i] === "currentEpoch") currentEpoch = value;
         else if (fields[i] === "lastVoteEpoch") lastVoteEpoch = value;
+        else if (fields[i] === "rejoining") shardChange.isRejoining = true;
+        else if (fields[i]!.startsWith(TAKER))
+          shardChange.takers.set(readId(index + 1, fields[i]!.slice(TAKER.length)), value);
         else if (fields[i]!.startsWith(SUCCESSOR))
-          successor = readId(index + 1, fields[i]!.slice(SUCCESSOR.length));
+          shardChange.successor = readId(index + 1, fields[i]!.slice(SUCCESSOR.length));
       }
       continue;
     }
@@ -254,7 +263,7 @@ export function parseNodesConf(text: string): NodesConf {
     ...(disowned.length > 0 ? { disowned } : {}),
     ...(departed.length > 0 ? { departed } : {}),
     ...(competingCandidates.length > 0 ? { competingCandidates } : {}),
-    ...(successor === undefined ? {} : { successor }),
+    ...(shardChange.successor !== undefined || shardChange.takers.size > 0 ? { shardChange } : {}),
   };
 }
 

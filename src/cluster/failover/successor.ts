@@ -17,7 +17,7 @@ import { type ClusterNode, hasFailed, isMaster } from "../node.ts";
 import { becomeReplicaOf } from "../roles.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
-import type { ShardChange } from "../state/failover.ts";
+import type { SavedShardChange, ShardChange } from "../state/failover.ts";
 
 /**
  * A replaced master deletes the keys of the slots that it has lost after about 2 s (../lost-slots.ts). For
@@ -28,9 +28,18 @@ const COMPLETE_DATA_MS = 1500;
 const changeOf = ({ state, nowMs }: StepContext): ShardChange =>
   state.shardChange ?? { sinceMs: nowMs, members: [], takers: new Map() };
 
-/** Rebuilds a `ShardChange` after a restart. `id` is the promoted replica that was saved in nodes.conf. */
-export function restoreSuccessor(id: NodeId, nowMs: number): ShardChange {
-  return { sinceMs: nowMs - COMPLETE_DATA_MS, members: [id], takers: new Map([[id, 1]]) };
+/** Rebuilds `state.shardChange` from nodes.conf after a restart. */
+export function restoreShardChange(state: ClusterState, saved: SavedShardChange, nowMs: number): void {
+  const members = saved.successor === undefined ? [] : [saved.successor];
+  // Earlier releases save only the successor.
+  const takers = new Map([...members.map((id) => [id, 1] as const), ...saved.takers]);
+  const change = { sinceMs: nowMs - COMPLETE_DATA_MS, members, takers };
+  state.shardChange = saved.isRejoining ? { ...change, pending: waitForReplicas(state, nowMs) } : change;
+}
+
+function waitForReplicas(state: ClusterState, nowMs: number): NonNullable<ShardChange["pending"]> {
+  const replicas = state.peers().filter((node) => state.isReplicaInShard(node) && !hasFailed(node));
+  return { replicas: replicas.map(({ id }) => id), untilMs: nowMs + RESTART_DELAY_MS };
 }
 
 /**
@@ -79,16 +88,14 @@ export function noteTakenSlots(step: StepContext, taker: ClusterNode, count: num
  */
 export function rejoinShard(step: StepContext): void {
   const { state, nowMs } = step;
-  const replicas = state.peers().filter((node) => state.isReplicaInShard(node) && !hasFailed(node));
-  const pending = { replicas: replicas.map(({ id }) => id), untilMs: nowMs + RESTART_DELAY_MS };
-  state.shardChange = { ...changeOf(step), pending };
+  state.shardChange = { ...changeOf(step), pending: waitForReplicas(state, nowMs) };
   replicateSuccessor(step);
-  if (state.shardChange?.pending !== undefined) for (const node of replicas) ping(step, node);
+  for (const id of state.shardChange?.pending?.replicas ?? []) ping(step, state.nodes.get(id)!);
 }
 
 /**
  * Completes `rejoinShard` when a promoted member is known, when one node has exactly this shard's slots, when
- * all replicas have reported their roles, or when the deadline has passed. A restart forgets the wait.
+ * all replicas have reported their roles, or when the deadline has passed.
  */
 export function replicateSuccessor(step: StepContext): void {
   const { state, nowMs } = step;
@@ -101,6 +108,7 @@ export function replicateSuccessor(step: StepContext): void {
   const isKnown = isPromoted || (tookNothingElse && change.takers.size === 1);
   if (!isKnown && change.pending.replicas.length > 0 && nowMs < change.pending.untilMs) return;
   state.shardChange = undefined;
+  step.saveSoon();
   if ((state.shardMasterOf(state.myself)?.slotCount ?? 0) > 0) return; // the shard's master was assigned slots meanwhile
   if (master === undefined) return;
   if (successor === undefined && !tookNothingElse && !state.options.allowReplicaMigration) return;

@@ -98,6 +98,14 @@ export interface ShardChange {
   readonly pending?: { readonly replicas: readonly NodeId[]; readonly untilMs: number };
 }
 
+/** The part of a `ShardChange` that nodes.conf contains. */
+export interface SavedShardChange {
+  /** The member that took slots from the master. */
+  successor?: NodeId;
+  readonly takers: Map<NodeId, number>;
+  isRejoining: boolean;
+}
+
 /** An epoch that this node has requested, and may use once a majority has voted for it. */
 export interface Reservation {
   readonly slots: SlotBitmap;
