@@ -64,3 +64,18 @@ test.each(LOSSES)("%j is wrong only where writes are durable", (change, problem)
   expect(check(sampleHistory(), { ...CORRECT, ...change }, true).join("\n")).toContain(problem);
   expect(check(sampleHistory(), { ...CORRECT, ...change }, false)).toEqual([]);
 });
+
+test("each unanswered pop excuses one missing element", () => {
+  const history = sampleHistory();
+  history.pops.push({ id: 14, outcome: "unknown" });
+  expect(check(history, { ...CORRECT, queue: [] }, true)).toEqual([]);
+  history.pushes.push(acknowledged(15));
+  expect(check(history, { ...CORRECT, queue: [] }, true).join()).toContain("pushed elements are lost: 12,15");
+});
+
+test("an interrupted migration excuses losses and partial transfers, but no invented data", () => {
+  const history = Object.assign(sampleHistory(), { wasInterrupted: true });
+  for (const [change] of LOSSES)
+    expect(check(history, { ...CORRECT, ...change, from: -5 }, true)).toEqual([]);
+  expect(check(history, { ...CORRECT, list: [1, 2, 2] }, true).join()).toContain("is duplicated");
+});

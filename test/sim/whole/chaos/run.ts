@@ -1,5 +1,7 @@
 // One run of the whole-node simulator: forms a cluster, exposes it to clients, faults and an operator, lets it
 // recover, and checks the result.
+import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { slotOf } from "../../../support/load/slots.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { Cluster, ownsSlot, untilSolved, viewOf } from "../cluster.ts";
 import { repairSlot } from "../migrations.ts";
@@ -42,13 +44,19 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
 
   // Until it is repaired, an open slot may redirect in a circle.
   const intact = histories.filter(({ wasInterrupted }) => !wasInterrupted);
+  const probed = [...intact.map(({ tag }) => tag), ...unusedTagPerShard(histories)];
   await untilSolved(sim, RECOVERY_MS, async () => {
     await operator.forgetRemovedNodes();
     await operator.mergeSplitShards();
-    return (await cluster.healthProblem()) ?? (await writeProblem(cluster, intact));
+    return (await cluster.healthProblem()) ?? (await writeProblem(cluster, probed));
   });
   for (const { slot, wasInterrupted } of histories) if (wasInterrupted) await repairSlot(cluster, slot);
-  await untilSolved(sim, RECOVERY_MS, () => writeProblem(cluster, histories));
+  await untilSolved(sim, RECOVERY_MS, () =>
+    writeProblem(
+      cluster,
+      histories.map(({ tag }) => tag),
+    ),
+  );
   await sim.sleep(Math.max(0, allExpiredAtMs - sim.nowMs));
   await untilSolved(
     sim,
@@ -70,15 +78,24 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
   for (const { starts } of cluster.servers) add("restarts", starts - 1);
 }
 
-/** Every slot must accept writes again. */
-async function writeProblem(cluster: Cluster, histories: readonly TagHistory[]): Promise<string | undefined> {
+/** Returns a hash tag for each of the three initial shards. The operator does not move these tags' slots. */
+function unusedTagPerShard(histories: readonly TagHistory[]): string[] {
+  const tags = new Map<number, string>();
+  for (let i = 0; tags.size < 3; i++) {
+    const slot = slotOf(`p${i}`);
+    if (histories.every((history) => history.slot !== slot))
+      tags.set(Math.floor((3 * slot + 1) / SLOT_COUNT), `p${i}`);
+  }
+  return [...tags.values()];
+}
+
+/** The slot of each hash tag must accept writes again. */
+async function writeProblem(cluster: Cluster, tags: readonly string[]): Promise<string | undefined> {
   const router = new Router(cluster);
-  const replies = await Promise.all(
-    histories.map((history) => router.call(history.slot, "SET", history.key("probe"), 1)),
-  );
+  const replies = await Promise.all(tags.map((tag) => router.call(slotOf(tag), "SET", `{${tag}}:probe`, 1)));
   router.close();
   const at = replies.findIndex((reply) => reply !== "OK");
-  return at < 0 ? undefined : `a write to slot ${histories[at]!.slot} gets ${replies[at]}`;
+  return at < 0 ? undefined : `a write to slot ${slotOf(tags[at]!)} gets ${replies[at]}`;
 }
 
 /** Replicas must equal their masters, and a master must have neither open slots nor keys of other slots. */
