@@ -208,63 +208,38 @@ export class NodesConfError extends Error {
  */
 export function parseNodesConf(text: string): NodesConf {
   const nodes: SavedNode[] = [];
-  let currentEpoch: number | undefined;
-  let lastVoteEpoch: number | undefined;
-  let leaving: ReadonlyMap<number, NodeId> = new Map();
-  let disowned: readonly SlotRange[] = [];
-  let departed: readonly SlotRange[] = [];
-  let competingCandidates: readonly NodeId[] = [];
-  const shardChange: SavedShardChange = { takers: new Map(), isRejoining: false };
-  for (const [index, raw] of text.split("\n").entries()) {
-    const line = raw.trim();
-    if (line === "") continue;
-    const fields = line.split(/ +/);
-    if (fields[0] === "vars") {
-      for (let i = 1; i + 1 < fields.length; i += 2) {
-        if (fields[i] === "leaving") {
-          leaving = readLeaving(index + 1, fields[i + 1]!);
-          continue;
-        }
-        if (fields[i] === "disowned") {
-          disowned = fields[i + 1]!.split(",").map((range) => readRange(index + 1, range));
-          continue;
-        }
-        if (fields[i] === "given") {
-          departed = fields[i + 1]!.split(",").map((range) => readRange(index + 1, range));
-          continue;
-        }
-        if (fields[i] === "rivals") {
-          competingCandidates = fields[i + 1]!.split(",").map((id) => readId(index + 1, id));
-          continue;
-        }
-        const value = readNumber(index + 1, fields[i + 1], `variable ${fields[i]}`);
-        if (fields[i] === "currentEpoch") currentEpoch = value;
-        else if (fields[i] === "lastVoteEpoch") lastVoteEpoch = value;
-        else if (fields[i] === "rejoining") shardChange.isRejoining = true;
-        else if (fields[i]!.startsWith(TAKER))
-          shardChange.takers.set(readId(index + 1, fields[i]!.slice(TAKER.length)), value);
-        else if (fields[i]!.startsWith(SUCCESSOR))
-          shardChange.successor = readId(index + 1, fields[i]!.slice(SUCCESSOR.length));
-      }
-      continue;
-    }
-    nodes.push(parseNode(index + 1, fields));
+  const vars: Variables = {};
+  for (const [index, line] of text.split("\n").entries()) {
+    const fields = line.trim().split(/ +/);
+    if (fields[0] === "vars")
+      for (let i = 1; i + 1 < fields.length; i += 2)
+        readVariable(vars, index + 1, fields[i]!, fields[i + 1]!);
+    else if (fields[0] !== "") nodes.push(parseNode(index + 1, fields));
   }
-  if (nodes.length === 0)
-    return { nodes, currentEpoch: currentEpoch ?? 0, lastVoteEpoch: lastVoteEpoch ?? 0, leaving };
-  validateNodes(nodes, text);
-  if (currentEpoch === undefined || lastVoteEpoch === undefined || !text.endsWith("\n"))
-    throw truncatedError(text);
-  return {
-    nodes,
-    currentEpoch,
-    lastVoteEpoch,
-    leaving,
-    ...(disowned.length > 0 ? { disowned } : {}),
-    ...(departed.length > 0 ? { departed } : {}),
-    ...(competingCandidates.length > 0 ? { competingCandidates } : {}),
-    ...(shardChange.successor !== undefined || shardChange.takers.size > 0 ? { shardChange } : {}),
-  };
+  if (nodes.length > 0) {
+    validateNodes(nodes, text);
+    if (vars.currentEpoch === undefined || vars.lastVoteEpoch === undefined || !text.endsWith("\n"))
+      throw truncatedError(text);
+  }
+  return { nodes, currentEpoch: 0, lastVoteEpoch: 0, leaving: new Map(), ...vars };
+}
+
+type Variables = { -readonly [Name in Exclude<keyof NodesConf, "nodes">]?: NodesConf[Name] & {} };
+
+function readVariable(vars: Variables, line: number, name: string, text: string): void {
+  const ranges = (): SlotRange[] => text.split(",").map((range) => readRange(line, range));
+  const change = (): SavedShardChange => (vars.shardChange ??= { takers: new Map(), isRejoining: false });
+  if (name === "leaving") vars.leaving = readLeaving(line, text);
+  else if (name === "disowned") vars.disowned = ranges();
+  else if (name === "given") vars.departed = ranges();
+  else if (name === "rivals") vars.competingCandidates = text.split(",").map((id) => readId(line, id));
+  else {
+    const value = readNumber(line, text, `variable ${name}`);
+    if (name === "currentEpoch" || name === "lastVoteEpoch") vars[name] = value;
+    else if (name === "rejoining") change().isRejoining = true;
+    else if (name.startsWith(TAKER)) change().takers.set(readId(line, name.slice(TAKER.length)), value);
+    else if (name.startsWith(SUCCESSOR)) change().successor = readId(line, name.slice(SUCCESSOR.length));
+  }
 }
 
 function readLeaving(line: number, text: string): ReadonlyMap<number, NodeId> {
