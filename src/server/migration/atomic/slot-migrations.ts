@@ -227,11 +227,15 @@ export class NodeSlotMigrations implements SlotMigrations {
     const slots = slotsIn(ranges);
     const refusal = checkCanExport(this.#cluster.state, slots, target);
     if (refusal !== undefined) throw new ReplyError(refusal.error);
-    const migratingSlots = new Set([...this.#sources].flatMap(({ spec }) => spec.slots));
-    const migratingSlot = slots.find((slot) => migratingSlots.has(slot));
+    const migratingSlot = this.#firstExporting(slots);
     if (migratingSlot !== undefined)
       throw new ReplyError(`ERR I am already migrating slot ${migratingSlot}.`);
     return this.#createSource({ id, ranges, slots, target });
+  }
+
+  #firstExporting(slots: readonly number[]): number | undefined {
+    const exporting = new Set([...this.#sources].flatMap(({ spec }) => spec.slots));
+    return slots.find((slot) => exporting.has(slot));
   }
 
   #createSource(spec: ExportSpec, phase?: ExportPhase): SlotSource {
@@ -392,12 +396,19 @@ export class NodeSlotMigrations implements SlotMigrations {
     return { ...job, ...progress, operation: "import", source: migration.spec.source, target: self };
   }
 
-  /** Clears the leaving mark once the exported keys are deleted, or a new master is responsible for them. */
+  /**
+   * Clears the leaving mark once the exported keys are deleted, or a new master is responsible for them. The keys
+   * reach the staging database shortly after the transfer. A later export of the same slot still needs the mark.
+   */
   #checkCleanup(slots: readonly number[]): void {
     const { exportTracker, keys, pauses } = this.parts.source;
     if (pauses.areWritesPaused) return;
-    const { isMaster } = this.#cluster;
-    if (isMaster && slots.some((slot) => keys.countInSlot(slot, EXPORTED_DATABASE) > 0)) return;
+    const { isMaster, state } = this.#cluster;
+    const isServed = (slot: number): boolean =>
+      state.slots.owner(slot) === state.myself || state.slots.importing.has(slot);
+    const hasKeys = (slot: number): boolean =>
+      keys.countInSlot(slot, EXPORTED_DATABASE) > 0 || (!isServed(slot) && keys.countInSlot(slot, 0) > 0);
+    if ((isMaster && slots.some(hasKeys)) || this.#firstExporting(slots) !== undefined) return;
     this.#pendingCleanup.delete(slots);
     exportTracker.clearLeaving(slots);
   }
