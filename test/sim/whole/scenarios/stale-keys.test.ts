@@ -33,20 +33,24 @@ test("a replica that missed a migration deletes the keys when it replaces its re
 
 /**
  * Moves the slot away, and restarts the source from a dump that still has the key. The key then reaches the
- * replica in a full sync.
+ * replica in a full sync. With an old nodes.conf, the source loses the slot a second time. With the current one,
+ * it waits for the target's claim, which does not arrive.
  */
-async function restartFromOldDump(sim: Simulation, beforeRestart: (cluster: Cluster) => Promise<unknown>) {
+async function restartFromOldDump(sim: Simulation, nodesConf: "old" | "current") {
   const cluster = await Cluster.start(sim, { replicas: 1, directives: { "cluster-node-timeout": 15_000 } });
   const [source, replica, target] = cluster.servers as [Server, Server, Server];
   await cluster.retry(source, "SET", KEY, 1);
   await source.must("SAVE");
+  const oldConf = source.volume.read("nodes.conf")!;
   await beginAtomicMigration(source, target, SLOT);
   await sim.until(
     "the key has left the replica",
     async () => (await keysOn(target)) > (await keysOn(replica)),
   );
-  await beforeRestart(cluster);
+  await source.must("CLUSTER", "SAVECONFIG");
   source.losePower();
+  if (nodesConf === "old") source.volume.write("nodes.conf", oldConf);
+  else sim.network.route(target.host, source.host).cut();
   source.start();
   await sim.until("the replica has the key again", async () => (await keysOn(replica)) === 1);
   return { cluster, source, replica, target };
@@ -64,8 +68,7 @@ async function failOverTo(cluster: Cluster, replica: Server): Promise<void> {
 
 test("a promoted replica deletes the keys whose deletion its master had delayed", () => {
   simulate(pickSeed(), async (sim) => {
-    // The power failure undoes the change of nodes.conf, so the source loses the slot a second time.
-    const { cluster, replica } = await restartFromOldDump(sim, async () => {});
+    const { cluster, replica } = await restartFromOldDump(sim, "old");
     await failOverTo(cluster, replica);
     expect(await keysOn(replica)).toBe(0);
   });
@@ -73,10 +76,7 @@ test("a promoted replica deletes the keys whose deletion its master had delayed"
 
 test("a promoted replica deletes the keys for which its master was awaiting the owner's claim", () => {
   simulate(pickSeed(), async (sim) => {
-    const { cluster, replica } = await restartFromOldDump(sim, ({ servers: [source, , target] }) => {
-      sim.network.route(target!.host, source!.host).cut();
-      return source!.must("CLUSTER", "SAVECONFIG");
-    });
+    const { cluster, replica } = await restartFromOldDump(sim, "current");
     await sim.sleep(5000);
     await failOverTo(cluster, replica);
     expect(await keysOn(replica)).toBe(0);
@@ -85,7 +85,7 @@ test("a promoted replica deletes the keys for which its master was awaiting the 
 
 test("a promoted replica keeps stale keys after its master has set their slot to importing", () => {
   simulate(pickSeed(), async (sim) => {
-    const { cluster, source, replica, target } = await restartFromOldDump(sim, async () => {});
+    const { cluster, source, replica, target } = await restartFromOldDump(sim, "old");
     await cluster.retry(source, "CLUSTER", "SETSLOT", SLOT, "IMPORTING", target.id);
     await failOverTo(cluster, replica);
     expect(await keysOn(replica)).toBe(1);

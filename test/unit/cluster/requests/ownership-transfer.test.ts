@@ -26,7 +26,7 @@ const frozenSlots = (node: OneNode): (readonly [number, string])[] => [...node.s
 test("a source that is killed with frozen slots does not serve them after a restart", () => {
   const node = start();
   expect(freeze(node)).toEqual({ status: "OK" });
-  expect(node.take("persist").at(-1)).toEqual({ type: "persist", sync: true, brief: true });
+  expect(node.take("persist").at(-1)).toEqual({ type: "persist", sync: true });
   const text = formatNodesConf(node.state as never);
   expect(text).toEndWith(`vars currentEpoch 4 lastVoteEpoch 0 leaving ${B}=0-1,5\n`);
   const restarted = start(text);
