@@ -12,7 +12,7 @@ function sampleHistory(): TagHistory {
   history.reads.push([1, 2]);
   history.increments.push(acknowledged(4, 1), { id: 5, outcome: "unknown" });
   history.keys.set(6, { set: acknowledged(6), ttlMs: undefined });
-  history.keys.set(7, { set: acknowledged(7), ttlMs: undefined, deletion: acknowledged(8) });
+  history.keys.set(7, { set: acknowledged(7), ttlMs: undefined, deletion: acknowledged(8, 1) });
   history.keys.set(9, { set: acknowledged(9), ttlMs: 100 });
   history.transfers.push(acknowledged(10, 1));
   history.pushes.push(acknowledged(11), acknowledged(12));
@@ -63,6 +63,14 @@ test.each(ALWAYS_WRONG)("%j is wrong in every configuration", (change, problem) 
 test.each(LOSSES)("%j is wrong only where writes are durable", (change, problem) => {
   expect(check(sampleHistory(), { ...CORRECT, ...change }, true).join("\n")).toContain(problem);
   expect(check(sampleHistory(), { ...CORRECT, ...change }, false)).toEqual([]);
+});
+
+test("a DEL that found no key does not excuse the loss of the key", () => {
+  const history = sampleHistory();
+  history.keys.get(7)!.deletion = acknowledged(8, 0);
+  expect(check(history, CORRECT, true).join()).toContain("key 7 is lost");
+  history.keys.get(7)!.deletion = { id: 8, outcome: "unknown" };
+  expect(check(history, CORRECT, true)).toEqual([]);
 });
 
 test("each unanswered pop excuses one missing element", () => {

@@ -76,7 +76,9 @@ function* lostWrites(history: TagHistory, final: FinalState): Generator<string> 
     yield `an acknowledged increment is lost: the counter is ${final.counter} after the replies ${counts}`;
 
   for (const [id, { set, ttlMs, deletion }] of history.keys) {
-    const mayBeGone = (ttlMs ?? Infinity) <= SHORT_TTL_MS || (deletion?.outcome ?? "rejected") !== "rejected";
+    // A DEL that replied 0 found the key missing already.
+    const mayBeDeleted = deletion?.outcome === "unknown" || deletion?.result === 1;
+    const mayBeGone = (ttlMs ?? Infinity) <= SHORT_TTL_MS || mayBeDeleted;
     if (deletion?.outcome === "acknowledged" && final.keys.has(id)) yield `deleted key ${id} is back`;
     if (set.outcome === "acknowledged" && !mayBeGone && !final.keys.has(id)) yield `key ${id} is lost`;
   }
