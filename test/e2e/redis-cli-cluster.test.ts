@@ -15,7 +15,14 @@ import { startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 import { type Twin, Twins } from "../support/twins.ts";
 
-const CONFIG = ["cluster-enabled yes", "cluster-node-timeout 5000", ...PROMPT_REPLICATION];
+const CONFIG = [
+  "cluster-enabled yes",
+  "cluster-node-timeout 5000",
+  // Node b gets two replicas. With a lower barrier, one of them may migrate to another master after 5 s,
+  // depending on the random node IDs.
+  "cluster-migration-barrier 2",
+  ...PROMPT_REPLICATION,
+];
 const MASTERS = ["a", "b", "c"];
 const ALL = [...MASTERS, "d", "e"];
 const KEYS_PER_ENCODING = 12;
