@@ -225,8 +225,9 @@ export class ClusterShards implements ShardSet, Redirects {
       return nodes.length === before.length && nodes.every((node, i) => node === before[i]);
     });
     if (isSame || masters.size === 0) return;
+    const movedAtMs = nowMs();
     for (const [slot, [master]] of owners.entries())
-      if (master !== this.#owners[slot]![0]) this.slots.movedAtMs[slot] = nowMs();
+      if (master !== this.#owners[slot]![0]) this.slots.movedAtMs[slot] = movedAtMs;
     const serving = new Set(owners.flat());
     for (const node of new Set(this.#owners.flat()))
       if (!serving.has(node) || (this.shards.includes(node) && !masters.has(node))) node.onDemoted();
