@@ -147,10 +147,17 @@ export class AofWriter {
   #syncPrevious(file: AppendFile): void {
     this.#previousFiles.set(file, this.stream.end);
     file.sync((problem) => {
-      if (problem !== undefined && this.#previousFiles.has(file)) this.host.requestRewrite();
-      if (problem === undefined && this.#previousFiles.delete(file)) this.host.synced();
+      // A concurrent blocking fsync may have received the error instead.
+      const isSynced = problem === undefined && unsyncedBytes(file) === 0;
+      if (!isSynced && this.#previousFiles.has(file)) this.host.requestRewrite();
+      if (isSynced && this.#previousFiles.delete(file)) this.host.synced();
       this.write();
     });
+  }
+
+  /** Throws DiskError. */
+  #waitForPrevious(): void {
+    for (const previous of this.#previousFiles.keys()) if (previous.isSyncing) previous.syncNow();
   }
 
   /** A durable base now covers all previous files. */
@@ -178,7 +185,7 @@ export class AofWriter {
     this.#stopBatching();
     try {
       if (this.#file !== undefined) this.#append(this.#file);
-      for (const previous of this.#previousFiles.keys()) if (previous.isSyncing) previous.syncNow();
+      this.#waitForPrevious();
       this.#file?.syncNow();
       this.#clearError();
     } catch (error) {
@@ -237,6 +244,8 @@ export class AofWriter {
     if (this.writeDelayMs > 0) blockMs(this.writeDelayMs);
     const beganAtMs = this.host.nowMs();
     try {
+      // If this file became durable before the previous one, a power failure would leave a gap.
+      if (this.#policy === "everysec" && !this.host.skipsSync) this.#waitForPrevious();
       file.append(stream.pieces());
     } finally {
       stream.markWritten(file.sizeBytes - before); // a failed write may have left some bytes
@@ -244,10 +253,7 @@ export class AofWriter {
     }
   }
 
-  /**
-   * A write during an fsync would block. Also, this file's data must not become durable before the end of the
-   * previous file. The delay is limited to MAX_WRITE_DELAY_MS.
-   */
+  /** A write during an fsync of this file or a previous one would block. */
   #shouldPostponeWrite(file: AppendFile): boolean {
     if (this.#policy !== "everysec" || !(file.isSyncing || this.#isPreviousSyncing)) {
       this.#delayedAtMs = undefined;

@@ -2,23 +2,16 @@
 import { expect, test } from "bun:test";
 import { type Simulation, simulate } from "../../io/simulation.ts";
 import { Server } from "../server.ts";
+import { start } from "../steps.ts";
 
 const SEEDS = [1, 2, 3, 4];
 const INCREMENT = "appendonlydir/appendonly.aof.1.incr.aof";
 /** Spans many pages, so that a later append does not make all of them dirty again. */
 const LARGE = "x".repeat(40_000);
 
-async function restart(sim: Simulation, server: Server): Promise<void> {
-  server.start();
-  await sim.until(
-    "the node has loaded its data",
-    async () => (await server.info("persistence")).loading === "0",
-  );
-}
-
 async function started(sim: Simulation, appendfsync: string): Promise<Server> {
   const server = new Server(sim, 1, { appendonly: "yes", appendfsync });
-  await restart(sim, server);
+  await start(sim, server);
   await server.must("SET", "before", "1");
   return server;
 }
@@ -39,10 +32,10 @@ for (const failedStarts of [0, 1])
         expect(server.isRunning).toBe(false);
         if (failedStarts > 0) await expectStartToFail(sim, server);
         server.volume.failsFsync = server.mayFailOnDisk = false;
-        await restart(sim, server);
+        await start(sim, server);
         await server.must("SET", "after", "2");
         server.losePower();
-        await restart(sim, server);
+        await start(sim, server);
         expect(await server.must("MGET", "before", "after")).toEqual(["1", "2"]);
       });
   });
@@ -57,10 +50,10 @@ test("always: a failed fsync at startup does not drop what a killed process left
       server.volume.failsFsync = true;
       await expectStartToFail(sim, server);
       server.volume.failsFsync = server.mayFailOnDisk = false;
-      await restart(sim, server);
+      await start(sim, server);
       await server.must("SET", "after", "2");
       server.losePower();
-      await restart(sim, server);
+      await start(sim, server);
       expect(await server.must("MGET", "cached", "after")).toEqual([LARGE, "2"]);
     });
 });
@@ -80,7 +73,7 @@ test("everysec: after a failed fsync, writes resume and no data is missing, even
       await server.must("SET", "after", "2");
       await sim.sleep(2500);
       server.losePower();
-      await restart(sim, server);
+      await start(sim, server);
       expect(await server.must("MGET", "before", "during", "after")).toEqual(["1", LARGE, "2"]);
     });
 });
@@ -100,9 +93,26 @@ test.each([
     await expectStartToFail(sim, server);
     expect(server.volume.read(INCREMENT)).toEqual(damaged);
     server.directives = { ...server.directives, "aof-load-truncated": "yes" };
-    await restart(sim, server);
+    await start(sim, server);
     expect(await server.must("KEYS", "*")).toEqual(["before"]);
     expect(server.volume.read(INCREMENT)).toEqual(intact);
+  });
+});
+
+test("a truncated increment stops the start until the later increment is emptied", () => {
+  simulate(1, async (sim) => {
+    const server = await started(sim, "no");
+    await server.must("SET", "torn", "2");
+    await server.must("CONFIG", "SET", "rdb-key-save-delay", "100000000");
+    await server.must("BGREWRITEAOF");
+    await server.must("SET", "later", "3");
+    server.kill();
+    server.volume.write(INCREMENT, server.volume.read(INCREMENT)!.subarray(0, -3));
+    await expectStartToFail(sim, server);
+    expect(sim.lines.join("\n")).toContain("the truncated file is not the last file");
+    server.volume.write(INCREMENT.replace(".1.", ".2."), Buffer.alloc(0));
+    await start(sim, server);
+    expect(await server.must("KEYS", "*")).toEqual(["before"]);
   });
 });
 

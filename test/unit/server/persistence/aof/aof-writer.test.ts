@@ -37,6 +37,8 @@ class TestFile extends AppendFile {
    * If true, `syncWithin` exceeds its time limit, and the fsync completes only when the test calls `synced`.
    */
   isStalling = false;
+  /** Another fsync has received the kernel's error, so a background fsync succeeds but syncs nothing. */
+  isErrorConsumed = false;
   /** Called during a blocking fsync. */
   duringBlockingSync = (): void => {};
   readonly syncs: ((problem?: DiskError) => void)[] = [];
@@ -73,7 +75,7 @@ class TestFile extends AppendFile {
   override sync(done: (problem: DiskError | undefined) => void): void {
     const size = this.sizeBytes;
     this.syncs.push((problem) => {
-      if (problem === undefined) this.syncedBytes = Math.max(this.syncedBytes, size);
+      if (problem === undefined && !this.isErrorConsumed) this.syncedBytes = Math.max(this.syncedBytes, size);
       done(problem);
     });
   }
@@ -504,7 +506,7 @@ test("the synced offset covers only data written before the last successful fsyn
 
 test("unsynced data in the previous file holds back the synced offset until it is synced or rewritten", async () => {
   for (const isRewritten of [false, true]) {
-    const host = new FakeHost("everysec");
+    const host = new FakeHost("no");
     const { stream, writer } = host;
     host.set("1");
     const next = new TestFile();
@@ -512,8 +514,7 @@ test("unsynced data in the previous file holds back the synced offset until it i
     const middle = stream.end;
     host.set("2");
     await nextIteration();
-    host.ms += 2000; // After two seconds, writes stop waiting for the previous file's fsync.
-    writer.tick();
+    writer.requestSync();
     next.synced();
     expect(writer.syncedTo).toBe(0);
     if (isRewritten) host.file.synced(new DiskError("file", "Input/output error"));
@@ -523,6 +524,45 @@ test("unsynced data in the previous file holds back the synced offset until it i
     expect(stream.end).toBeGreaterThan(middle);
     expect([writer.syncedTo, host.syncedTo.at(-1)]).toEqual([stream.end, stream.end]);
   }
+});
+
+/** Returns a writer whose first write to the next file has waited two seconds for the previous file's fsync. */
+async function withOverdueWrite() {
+  const host = new FakeHost("everysec");
+  const next = new TestFile();
+  host.set("1");
+  host.writer.switchTo(next);
+  host.set("2");
+  await nextIteration();
+  host.ms += 2000;
+  return { host, next };
+}
+
+test.each([
+  [false, [0]],
+  [true, []],
+])(
+  "everysec: an overdue write first syncs the previous file, unless fsyncs are skipped (%p)",
+  async (skipsSync, expected) => {
+    const { host, next } = await withOverdueWrite();
+    const appendsAtSync: number[] = [];
+    host.file.duringBlockingSync = () => void appendsAtSync.push(next.appends);
+    host.skipsSync = skipsSync;
+    host.writer.tick();
+    expect([appendsAtSync, next.appends]).toEqual([expected, 1]);
+  },
+);
+
+test("everysec: if only the blocking fsync of the previous file fails, that file does not count as synced", async () => {
+  const { host, next } = await withOverdueWrite();
+  host.file.duringBlockingSync = () => {
+    throw new DiskError("file", "Input/output error");
+  };
+  host.writer.tick();
+  expect([next.appends, host.writeError.value]).toEqual([0, "Input/output error"]);
+  host.file.isErrorConsumed = true;
+  host.file.synced();
+  expect([host.writer.syncedTo, host.rewriteRequests]).toEqual([0, 1]);
 });
 
 test("always: an fsync skipped during a rewrite runs afterwards, even without another write", async () => {
