@@ -18,7 +18,9 @@ import { seeded } from "../support/random.ts";
 import { killUnderLoad } from "../support/killed-writers.ts";
 import { longTest, repetitions } from "../support/repetitions.ts";
 import { type Flags, redisCli, startSlotmesh, startSubject } from "../support/servers.ts";
-import { smallDisk } from "../support/small-disk.ts";
+import { canMount, smallDisk } from "../support/disks.ts";
+
+const hasTmpfs = await canMount(smallDisk);
 
 const scope = fileScope();
 
@@ -83,27 +85,30 @@ longTest(
   60_000,
 );
 
-test("writes fail while the disk is full and resume when space is freed, and no acknowledged write is lost", async () => {
-  const dir = await smallDisk(scope, 3);
-  if (dir === undefined) return;
-  const ballast = join(dir, "ballast");
-  writeFileSync(ballast, new Uint8Array(1 << 20));
-  const flags: Flags = { "cluster-enabled": "no", appendonly: "yes", save: "" };
-  const server = await startSlotmesh(scope, flags, { dir });
-  const client = await server.connect();
-  let acknowledged = 0;
-  const write = async (): Promise<string> => {
-    const reply = await client.text("SET", `key:${acknowledged}`, "x".repeat(10_000)).catch(String);
-    if (reply === "OK") acknowledged++;
-    return reply;
-  };
-  let reply = await write();
-  while (reply === "OK") reply = await write();
-  expect(reply).toContain("-MISCONF Errors writing to the AOF file: No space left on device");
-  expect(await client.ask("SHUTDOWN")).toBe("-ERR Errors trying to SHUTDOWN. Check logs.");
-  rmSync(ballast);
-  await eventually(async () => (await write()) === "OK", 5000, "writes succeed again");
-  await server.stop("SIGKILL");
-  const restarted = await (await startSlotmesh(scope, flags, { dir })).connect();
-  expect(await restarted.ask("DBSIZE")).toBe(acknowledged);
-}, 60_000);
+test.skipIf(!hasTmpfs)(
+  "writes fail while the disk is full and resume when space is freed, and no acknowledged write is lost",
+  async () => {
+    const dir = await smallDisk(scope, 3);
+    const ballast = join(dir, "ballast");
+    writeFileSync(ballast, new Uint8Array(1 << 20));
+    const flags: Flags = { "cluster-enabled": "no", appendonly: "yes", save: "" };
+    const server = await startSlotmesh(scope, flags, { dir });
+    const client = await server.connect();
+    let acknowledged = 0;
+    const write = async (): Promise<string> => {
+      const reply = await client.text("SET", `key:${acknowledged}`, "x".repeat(10_000)).catch(String);
+      if (reply === "OK") acknowledged++;
+      return reply;
+    };
+    let reply = await write();
+    while (reply === "OK") reply = await write();
+    expect(reply).toContain("-MISCONF Errors writing to the AOF file: No space left on device");
+    expect(await client.ask("SHUTDOWN")).toBe("-ERR Errors trying to SHUTDOWN. Check logs.");
+    rmSync(ballast);
+    await eventually(async () => (await write()) === "OK", 5000, "writes succeed again");
+    await server.stop("SIGKILL");
+    const restarted = await (await startSlotmesh(scope, flags, { dir })).connect();
+    expect(await restarted.ask("DBSIZE")).toBe(acknowledged);
+  },
+  60_000,
+);

@@ -12,8 +12,10 @@ import { freePortRun } from "../support/ports.ts";
 import { type Child, spawn } from "../support/process.ts";
 import { longTest, repetitions, variants } from "../support/repetitions.ts";
 import { type Flags, MAIN, redisCli, ROOT, type Server, startSlotmesh } from "../support/servers.ts";
-import { smallDisk } from "../support/small-disk.ts";
+import { canMount, smallDisk } from "../support/disks.ts";
 import { tempDir } from "../support/temp.ts";
+
+const hasTmpfs = await canMount(smallDisk);
 
 setDefaultTimeout(120_000);
 
@@ -184,29 +186,31 @@ describe("one node", () => {
     expect(existsSync(join(dir, "dump.rdb"))).toBe(true);
   });
 
-  test("on a full disk, saves fail and keep the old RDB file, and shutdown requires FORCE", async () => {
-    const dir = await smallDisk(scope, 1);
-    if (dir === undefined) return;
-    const { server, client } = await startWithKey(SAVES, dir);
-    await client.ok("SAVE");
-    const old = readFileSync(join(dir, "dump.rdb"));
-    const random = Array.from({ length: 2_000 }, () => crypto.getRandomValues(new Uint8Array(1000)));
-    await client.pipeline(random.map((value, i) => ["SET", `key:${i}`, value]));
-    expect(await client.ask("SAVE")).toBe("-ERR");
-    await client.ask("BGSAVE");
-    const hasFailed = async (): Promise<boolean> =>
-      (await info(server.port, "persistence"))["rdb_last_bgsave_status"] === "err";
-    await eventually(hasFailed, 10_000, "the background save fails");
-    expect(await client.ask("SET", "a", "b")).toMatch(/^-MISCONF /);
-    expect(await client.ask("SHUTDOWN")).toBe("-ERR Errors trying to SHUTDOWN. Check logs.");
-    await server.child.waitForOutput("No space left on device");
-    expect(readFileSync(join(dir, "dump.rdb")).equals(old)).toBe(true);
-    expect(readdirSync(dir).filter((name) => name.includes("tmp"))).toEqual([]);
-    expect(await client.ask("GET", "key")).toBe("value");
-    client.write("SHUTDOWN FORCE\r\n");
-    expect((await server.child.exited).code).toBe(0);
-    expect(readFileSync(join(dir, "dump.rdb")).equals(old)).toBe(true);
-  });
+  test.skipIf(!hasTmpfs)(
+    "on a full disk, saves fail and keep the old RDB file, and shutdown requires FORCE",
+    async () => {
+      const dir = await smallDisk(scope, 1);
+      const { server, client } = await startWithKey(SAVES, dir);
+      await client.ok("SAVE");
+      const old = readFileSync(join(dir, "dump.rdb"));
+      const random = Array.from({ length: 2_000 }, () => crypto.getRandomValues(new Uint8Array(1000)));
+      await client.pipeline(random.map((value, i) => ["SET", `key:${i}`, value]));
+      expect(await client.ask("SAVE")).toBe("-ERR");
+      await client.ask("BGSAVE");
+      const hasFailed = async (): Promise<boolean> =>
+        (await info(server.port, "persistence"))["rdb_last_bgsave_status"] === "err";
+      await eventually(hasFailed, 10_000, "the background save fails");
+      expect(await client.ask("SET", "a", "b")).toMatch(/^-MISCONF /);
+      expect(await client.ask("SHUTDOWN")).toBe("-ERR Errors trying to SHUTDOWN. Check logs.");
+      await server.child.waitForOutput("No space left on device");
+      expect(readFileSync(join(dir, "dump.rdb")).equals(old)).toBe(true);
+      expect(readdirSync(dir).filter((name) => name.includes("tmp"))).toEqual([]);
+      expect(await client.ask("GET", "key")).toBe("value");
+      client.write("SHUTDOWN FORCE\r\n");
+      expect((await server.child.exited).code).toBe(0);
+      expect(readFileSync(join(dir, "dump.rdb")).equals(old)).toBe(true);
+    },
+  );
 });
 
 describe("slotmesh cluster --dir", () => {

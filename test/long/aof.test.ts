@@ -2,6 +2,7 @@
 // appendfsync policy changes between restarts.
 import { test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
+import { canMount } from "../support/disks.ts";
 import { killUnderLoad } from "../support/killed-writers.ts";
 import { PowerLossDisk } from "../support/power-loss.ts";
 import { seeded } from "../support/random.ts";
@@ -17,12 +18,12 @@ test(
   1_800_000,
 );
 
-test(
+test.skipIf(!(await canMount(PowerLossDisk.mount)))(
   "the AOF survives 30 power losses under load",
   () =>
     seeded(async (random) => {
       const disk = await PowerLossDisk.mount(scope);
-      if (disk !== undefined) await killUnderLoad(scope, { policies: ["always"], rounds: 30, random, disk });
+      await killUnderLoad(scope, { policies: ["always"], rounds: 30, random, disk });
     }),
   600_000,
 );

@@ -6,10 +6,9 @@ import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import { nodesOf } from "../support/cluster.ts";
-import { command, makeDisk, mountDisk } from "../support/disks.ts";
+import { canMount, command, makeDisk, mountDisk, smallDisk } from "../support/disks.ts";
 import { eventually, within } from "../support/eventually.ts";
 import { startSlotmesh } from "../support/servers.ts";
-import { smallDisk } from "../support/small-disk.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
@@ -26,9 +25,10 @@ async function fileSystemIn(directory: string, megabytes: number): Promise<strin
   return mounted;
 }
 
-test("a node with a stalled disk keeps responding on the cluster bus", async () => {
+const hasLoopDevices = await canMount(async (trial) => fileSystemIn(await smallDisk(trial, 20), 10));
+
+test.skipIf(!hasLoopDevices)("a node with a stalled disk keeps responding on the cluster bus", async () => {
   const memory = await smallDisk(scope, 300);
-  if (memory === undefined) return;
   const outer = await fileSystemIn(memory, 250);
   const inner = await fileSystemIn(outer, 150);
   const dir = tempDir(scope); // nodes.conf is on a disk that does not stall

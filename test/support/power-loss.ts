@@ -24,16 +24,11 @@ export class PowerLossDisk {
     this.#image = join(images, "disk");
   }
 
-  /** Creates and mounts a disk. Logs a message and returns undefined if mounting fails. */
-  static async mount(scope: Scope): Promise<PowerLossDisk | undefined> {
+  /** Creates and mounts a disk. */
+  static async mount(scope: Scope): Promise<PowerLossDisk> {
     const disk = new PowerLossDisk(tempDir(scope), tempDir(scope));
-    try {
-      await makeDisk(disk.#image, MEGABYTES);
-      await disk.#mount();
-    } catch (error) {
-      console.log(`skipped: cannot mount a disk image: ${String(error)}`);
-      return undefined;
-    }
+    await makeDisk(disk.#image, MEGABYTES);
+    await disk.#mount();
     scope.defer(async () => void (await run(["umount", "-l", disk.directory])));
     return disk;
   }

@@ -30,11 +30,12 @@ import {
   withFs,
 } from "../../../support/file-systems.ts";
 import { seeded } from "../../../support/random.ts";
-import { smallDisk } from "../../../support/small-disk.ts";
+import { canMount, smallDisk } from "../../../support/disks.ts";
 import { tempDir } from "../../../support/temp.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 
 const scope = fileScope();
+const hasTmpfs = await canMount(smallDisk);
 /** Skips the tests if the temporary directory is on NFS, FUSE or 9P, where AppendFile uses no journal. */
 const test = anyTest.skipIf([0x6969, 0x65735546, 0x1021997].includes(statfsSync(tmpdir()).type));
 /** Offset of the journal's first record, and size of a record header in bytes. */
@@ -252,18 +253,20 @@ test("journals are compatible between runtimes with and without zlib.crc32", asy
   for (const { path, size } of [others, own]) expect(readFileSync(path)).toEqual(textOf(0, size + 600));
 });
 
-test("without disk space for a journal, the file itself is synced and can use the space", async () => {
-  const directory = await smallDisk(scope, 1);
-  if (directory === undefined) return;
-  const file = new AppendFile(join(directory, "file"), true, true);
-  grow(file, 10);
-  sync(file);
-  expect(file.syncedBytes).toBe(10);
-  grow(file, 900_000);
-  sync(file);
-  expect(file.syncedBytes).toBe(900_010);
-  file.close();
-});
+test.skipIf(!hasTmpfs)(
+  "without disk space for a journal, the file itself is synced and can use the space",
+  async () => {
+    const directory = await smallDisk(scope, 1);
+    const file = new AppendFile(join(directory, "file"), true, true);
+    grow(file, 10);
+    sync(file);
+    expect(file.syncedBytes).toBe(10);
+    grow(file, 900_000);
+    sync(file);
+    expect(file.syncedBytes).toBe(900_010);
+    file.close();
+  },
+);
 
 test.each([
   ["without a boot ID", WITHOUT_BOOT_ID],
