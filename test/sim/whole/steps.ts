@@ -1,6 +1,7 @@
 // Steps that many scenarios share: starting servers, attaching replicas, waiting for a state, long scripts.
 import { test } from "bun:test";
 import { pickSeeds } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import type { Argument, Plain } from "../../support/resp.ts";
 import { luaComputingFor, type Simulation, simulate } from "../io/simulation.ts";
 import { Cluster, type ClusterOptions, type NodeLine, viewOf } from "./cluster.ts";
@@ -11,11 +12,17 @@ import { type Directives, fieldsOf, Server } from "./server.ts";
 /** A node saves some changes to nodes.conf up to a second late. */
 export const CONFIG_SAVED_MS = 1500;
 
-/** Declares a test that runs `body` in a simulation. SLOTMESH_RUNS repeats it with consecutive seeds. */
+const TEST_TIMEOUT_MS = 120_000;
+
+/**
+ * Declares a test that runs `body` in a simulation, with one seed by default and three in the long run.
+ * SLOTMESH_RUNS overrides the number of seeds.
+ */
 export function scenario(name: string, body: (sim: Simulation) => Promise<void>): void {
-  test(name, () => {
-    for (const seed of pickSeeds(1)) simulate(seed, body);
-  });
+  const run = (): void => {
+    for (const seed of pickSeeds(repetitions(1, 3))) simulate(seed, body);
+  };
+  test(name, run, TEST_TIMEOUT_MS);
 }
 
 /** Starts a cluster whose full syncs begin without a delay. */

@@ -4,7 +4,7 @@ import { repetitions } from "../../../support/repetitions.ts";
 import { beginAtomicMigration } from "../migrations.ts";
 import { Export, requireUniqueEpochs, SLOTS, verifyConvergence } from "./support/atomic-migration.ts";
 import { StrictClient } from "./support/strict-client.ts";
-import { DURABLE, scenario, type Testbed } from "./support/testbed.ts";
+import { DURABLE, bedScenario, type Testbed } from "./support/testbed.ts";
 
 const MASTERS = ["m0", "m1", "m2"];
 
@@ -18,7 +18,7 @@ async function underLoad(bed: Testbed, slots: readonly number[], work: () => Pro
 }
 
 describe("without faults", () => {
-  scenario(
+  bedScenario(
     "slots migrate between masters under load with no client error and a pause below 60 ms",
     { replicas: [1, 1, 0], delayMs: 5 },
     (bed) =>
@@ -34,7 +34,7 @@ describe("without faults", () => {
       }),
   );
 
-  scenario("two nodes migrate slots to each other concurrently", { replicas: [1, 1, 0] }, (bed) =>
+  bedScenario("two nodes migrate slots to each other concurrently", { replicas: [1, 1, 0] }, (bed) =>
     underLoad(bed, [...SLOTS, 6000, 6001], async () => {
       const moves = [await Export.start(bed, "m0", "m1"), await Export.start(bed, "m1", "m0", [6000, 6001])];
       for (const move of moves) expect((await move.result()).phase).toBe("done");
@@ -43,7 +43,7 @@ describe("without faults", () => {
     }),
   );
 
-  scenario(
+  bedScenario(
     "a node takes slots with a new epoch while its own export is being committed",
     { replicas: [0, 0, 0] },
     async (bed) => {
@@ -71,7 +71,7 @@ describe("without faults", () => {
     },
   );
 
-  scenario("random concurrent migrations cause no client error", { replicas: [1, 0, 0] }, async (bed) => {
+  bedScenario("random concurrent migrations cause no client error", { replicas: [1, 0, 0] }, async (bed) => {
     const { sim } = bed;
     const slots = [0, 1, 6000, 12_000];
     const endAtMs = sim.nowMs + 3000;
@@ -94,7 +94,7 @@ describe("without faults", () => {
   });
 });
 
-scenario(
+bedScenario(
   "a promoted replica that missed the ownership transfer deletes the keys, and they do not return after a failback",
   { replicas: [1, 0, 0], directives: DURABLE },
   async (bed) => {
@@ -116,7 +116,7 @@ scenario(
   },
 );
 
-scenario(
+bedScenario(
   "the target keeps its imported slots after a power failure",
   { replicas: [0, 0, 0], directives: DURABLE },
   async (bed) => {
@@ -132,7 +132,7 @@ scenario(
   },
 );
 
-scenario(
+bedScenario(
   "a replica that is elected while its master takes slots gets a higher epoch than the master",
   { replicas: [0, 1, 0], delayMs: 5 },
   async (bed) => {

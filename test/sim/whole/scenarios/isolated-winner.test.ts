@@ -9,7 +9,7 @@ import { describe, expect } from "bun:test";
 import { competingCandidatesOf } from "../../../../src/cluster/failover/write-acks/fencing.ts";
 import { variants } from "../../../support/repetitions.ts";
 import { SetWriter, withAcks } from "./support/set-writer.ts";
-import { longScenario, scenario, type Testbed } from "./support/testbed.ts";
+import { longBedScenario, bedScenario, type Testbed } from "./support/testbed.ts";
 
 /** Longer than any election, and than the write pause of a manual failover. */
 const LONG_MS = 20_000;
@@ -55,7 +55,7 @@ async function expectMaster(bed: Testbed, writer: SetWriter, name: string): Prom
 
 describe.each(["failed", "manual"] as const)("the isolated winner of a failover (%s)", (how) => {
   for (const isRestarted of variants([false, true], how === "failed" ? 1 : 0))
-    scenario(
+    bedScenario(
       `has every acknowledged write when it returns (sibling restarted: ${isRestarted})`,
       TWO_REPLICAS,
       async (bed) => {
@@ -72,7 +72,7 @@ describe.each(["failed", "manual"] as const)("the isolated winner of a failover 
       },
     );
 
-  (how === "failed" ? scenario : longScenario)(
+  (how === "failed" ? bedScenario : longBedScenario)(
     "is not replaced by a sibling that the old master sees as its only replica",
     withAcks(1, [3, 0, 0]),
     async (bed) => {
@@ -109,19 +109,19 @@ describe("a candidate that crashes before it wins", () => {
     return writer;
   }
 
-  scenario("reports the lost election after its restart, and writes resume", TWO_REPLICAS, async (bed) => {
+  bedScenario("reports the lost election after its restart, and writes resume", TWO_REPLICAS, async (bed) => {
     const writer = await crashCandidate(bed);
     bed.restart("r0a");
     await expectMaster(bed, writer, "m0");
   });
 
-  scenario("no longer fences its sibling once cluster-write-acks is 0", TWO_REPLICAS, async (bed) => {
+  bedScenario("no longer fences its sibling once cluster-write-acks is 0", TWO_REPLICAS, async (bed) => {
     await crashCandidate(bed);
     await bed.must("r0b", "CONFIG SET cluster-write-acks 0");
     await bed.until(() => bed.state("r0b").replication.acked?.isFenced === false, 1000);
   });
 
-  scenario("no longer fences its sibling after CLUSTER FORGET", TWO_REPLICAS, async (bed) => {
+  bedScenario("no longer fences its sibling after CLUSTER FORGET", TWO_REPLICAS, async (bed) => {
     const writer = await crashCandidate(bed);
     for (const name of bed.running) await bed.must(name, "CLUSTER FORGET $r0a");
     await expectMaster(bed, writer, "m0");
@@ -129,7 +129,7 @@ describe("a candidate that crashes before it wins", () => {
 });
 
 describe("a candidate that the master has removed from its in-sync replicas", () => {
-  scenario("lets its sibling take over after it restarts", TWO_REPLICAS, async (bed) => {
+  bedScenario("lets its sibling take over after it restarts", TWO_REPLICAS, async (bed) => {
     const { writer } = await untilVoted(bed, "manual");
     bed.kill("r0a");
     await bed.sim.sleep(11_000); // m0 resumes writes
@@ -142,7 +142,7 @@ describe("a candidate that the master has removed from its in-sync replicas", ()
     await writer.verify("r0b");
   });
 
-  scenario(
+  bedScenario(
     "does not prevent its sibling from winning when it starts an election with less data",
     TWO_REPLICAS,
     async (bed) => {
@@ -159,7 +159,7 @@ describe("a candidate that the master has removed from its in-sync replicas", ()
   );
 });
 
-scenario(
+bedScenario(
   "a replica that is not yet in sync cannot complete a manual failover without its sibling's reply",
   TWO_REPLICAS,
   async (bed) => {
@@ -182,7 +182,7 @@ scenario(
   },
 );
 
-scenario(
+bedScenario(
   "a sibling that replied to two isolated winners acknowledges no write of the earlier winner",
   withAcks(2, [3, 0, 0]),
   async (bed) => {
@@ -205,7 +205,7 @@ scenario(
   },
 );
 
-scenario(
+bedScenario(
   "a sibling that wins a later election has every write that the isolated first winner acknowledged",
   TWO_REPLICAS,
   async (bed) => {
@@ -223,7 +223,7 @@ scenario(
   },
 );
 
-scenario(
+bedScenario(
   "a candidate that cannot save its promotion acknowledges its master's writes again",
   withAcks(1, [1, 0, 0]),
   async (bed) => {
@@ -235,7 +235,7 @@ scenario(
   },
 );
 
-scenario(
+bedScenario(
   "a sibling that cannot save its fence does not reply to the candidate",
   TWO_REPLICAS,
   async (bed) => {
@@ -247,7 +247,7 @@ scenario(
   },
 );
 
-scenario(
+bedScenario(
   "the candidate chosen by a restarted master fences the remaining in-sync replicas",
   withAcks(2, [3, 0, 0]),
   async (bed) => {
@@ -260,7 +260,7 @@ scenario(
   },
 );
 
-scenario(
+bedScenario(
   "a fence survives an automatic change of master but not CLUSTER REPLICATE",
   TWO_REPLICAS,
   async (bed) => {

@@ -5,7 +5,7 @@ import { variants } from "../../../support/repetitions.ts";
 import { PORT } from "../connection.ts";
 import { Export, requireUniqueEpochs, SLOTS, verifyConvergence } from "./support/atomic-migration.ts";
 import { SetWriter } from "./support/set-writer.ts";
-import { DURABLE, scenario, type Testbed } from "./support/testbed.ts";
+import { DURABLE, bedScenario, type Testbed } from "./support/testbed.ts";
 
 /** In "taken", the target owns the slots, but no other node knows of the new owner yet. */
 const PHASES = ["connecting", "snapshot", "streaming", "transferring", "taken", "done"] as const;
@@ -149,12 +149,12 @@ const LAYOUT = { replicas: [1, 1, 0], directives: DURABLE };
 
 describe("a migration ends consistently when", () => {
   for (const [name, fault] of variants(Object.entries(FAULTS), 0, 3))
-    scenario(`${name} just as the target takes the slots`, LAYOUT, (bed) =>
+    bedScenario(`${name} just as the target takes the slots`, LAYOUT, (bed) =>
       migrateWithFault(bed, "taken", fault),
     );
 
   for (const [name, fault] of variants(Object.entries(FAULTS), 2, 7))
-    scenario(`${name} in a random phase`, LAYOUT, (bed) =>
+    bedScenario(`${name} in a random phase`, LAYOUT, (bed) =>
       migrateWithFault(bed, bed.sim.random.pick(PHASES.filter((phase) => phase !== "taken")), fault),
     );
 });

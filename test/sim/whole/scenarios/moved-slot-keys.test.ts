@@ -3,7 +3,7 @@
 import { describe, expect } from "bun:test";
 import { variants } from "../../../support/repetitions.ts";
 import { fillSlot, KEYS, moveKeys, moveSlot, openSlot, SLOT } from "./support/key-migration.ts";
-import { DURABLE, type Layout, scenario, type Testbed } from "./support/testbed.ts";
+import { DURABLE, type Layout, bedScenario, type Testbed } from "./support/testbed.ts";
 
 const LIMIT_MS = 20_000;
 const ONE_REPLICA: Layout = { replicas: [1, 0, 0], directives: DURABLE };
@@ -29,7 +29,7 @@ async function restart(bed: Testbed, name: string, waitMs: number): Promise<void
 }
 
 describe("stale keys are deleted", () => {
-  scenario("by a lagging replica when it is promoted", { replicas: [2, 0, 0] }, async (bed) => {
+  bedScenario("by a lagging replica when it is promoted", { replicas: [2, 0, 0] }, async (bed) => {
     await fillSlot(bed);
     bed.stallReplication("r0a");
     await moveSlot(bed, "m0", "m1");
@@ -39,7 +39,7 @@ describe("stale keys are deleted", () => {
     expect(["r0a", "r0b", "m1"].map((name) => bed.keyCount(name, SLOT))).toEqual([0, 0, KEYS]);
   });
 
-  scenario(
+  bedScenario(
     "by a replica that was down during the migration and never reached its master again",
     ONE_REPLICA,
     async (bed) => {
@@ -54,7 +54,7 @@ describe("stale keys are deleted", () => {
     },
   );
 
-  scenario(
+  bedScenario(
     "by a replica that restarts from an older file before it is promoted",
     { replicas: [1, 0, 0] },
     async (bed) => {
@@ -70,7 +70,7 @@ describe("stale keys are deleted", () => {
     },
   );
 
-  scenario(
+  bedScenario(
     "by a replica that is promoted in another shard before its full sync",
     ONE_REPLICA,
     async (bed) => {
@@ -83,7 +83,7 @@ describe("stale keys are deleted", () => {
     },
   );
 
-  scenario(
+  bedScenario(
     "by a master that restarts between losing a slot and deleting its keys",
     NO_REPLICA,
     async (bed) => {
@@ -113,7 +113,7 @@ describe("the only copy of a key is kept", () => {
     await moveKeys(bed, "m1", "m0", limit);
   }
 
-  scenario(
+  bedScenario(
     "by the promoted replica of a master that was importing a slot back, also after a restart",
     ONE_REPLICA,
     async (bed) => {
@@ -127,7 +127,7 @@ describe("the only copy of a key is kept", () => {
     },
   );
 
-  scenario(
+  bedScenario(
     "by a replica that received the keys of a re-imported slot in a full sync, restarted and was promoted",
     ONE_REPLICA,
     async (bed) => {
@@ -144,7 +144,7 @@ describe("the only copy of a key is kept", () => {
     },
   );
 
-  scenario("by a master that loses power while it imports a slot back", NO_REPLICA, async (bed) => {
+  bedScenario("by a master that loses power while it imports a slot back", NO_REPLICA, async (bed) => {
     await moveAway(bed);
     await importBack(bed, 1);
     bed.server("m0").losePower();
@@ -153,7 +153,7 @@ describe("the only copy of a key is kept", () => {
   });
 
   for (const afterMs of variants([200, 6000], 0))
-    scenario(
+    bedScenario(
       `by a replica that is promoted ${afterMs} ms after a migration was closed too early`,
       ONE_REPLICA,
       async (bed) => {
@@ -167,13 +167,17 @@ describe("the only copy of a key is kept", () => {
       },
     );
 
-  scenario("by a node that was reset, served alone and joined the cluster again", NO_REPLICA, async (bed) => {
-    await moveAway(bed);
-    await bed.must("m0", "CLUSTER RESET HARD");
-    await bed.fill("m0", SLOT, 1);
-    await bed.must("m0", `CLUSTER MEET ${bed.server("m1").host} 6379`);
-    await bed.sim.sleep(5000);
-    expect(bed.keyCount("m0", SLOT)).toBe(1);
-    expect(bed.nameOf(bed.state("m0").slots.importing.get(SLOT))).toBe("m1");
-  });
+  bedScenario(
+    "by a node that was reset, served alone and joined the cluster again",
+    NO_REPLICA,
+    async (bed) => {
+      await moveAway(bed);
+      await bed.must("m0", "CLUSTER RESET HARD");
+      await bed.fill("m0", SLOT, 1);
+      await bed.must("m0", `CLUSTER MEET ${bed.server("m1").host} 6379`);
+      await bed.sim.sleep(5000);
+      expect(bed.keyCount("m0", SLOT)).toBe(1);
+      expect(bed.nameOf(bed.state("m0").slots.importing.get(SLOT))).toBe("m1");
+    },
+  );
 });

@@ -12,7 +12,7 @@ import {
   SLOT,
 } from "./support/key-migration.ts";
 import { StrictClient } from "./support/strict-client.ts";
-import { DURABLE, type Layout, scenario, type Testbed } from "./support/testbed.ts";
+import { DURABLE, type Layout, bedScenario, type Testbed } from "./support/testbed.ts";
 
 const MASTERS = ["m0", "m1", "m2"];
 const NO_REPLICA: Layout = { replicas: [0, 0, 0], directives: DURABLE };
@@ -30,7 +30,7 @@ async function halfMove(bed: Testbed, to = "m1"): Promise<void> {
 const importedFrom = (bed: Testbed, name: string): string | undefined =>
   bed.nameOf(bed.state(name).slots.importing.get(SLOT));
 
-scenario(
+bedScenario(
   "clients never read a stale or missing key while slots migrate back and forth",
   { replicas: [0, 0, 0] },
   async (bed) => {
@@ -59,18 +59,22 @@ describe("failover of the source during a migration", () => {
     await bed.until(() => bed.isMaster("r0a"), 20_000);
   }
 
-  scenario("the target imports from the promoted replica and keeps serving", SOURCE_REPLICA, async (bed) => {
-    await replaceSource(bed);
-    bed.restart("m0");
-    await bed.sim.sleep(5000);
-    expect(bed.isMaster("m0")).toBe(false);
-    expect(importedFrom(bed, "m1")).toBe("r0a");
-    expect(bed.state("m1").ok).toBe(true);
-    expect(bed.ownerOf(SLOT)).toBe("r0a");
-    await repairAndVerify(bed);
-  });
+  bedScenario(
+    "the target imports from the promoted replica and keeps serving",
+    SOURCE_REPLICA,
+    async (bed) => {
+      await replaceSource(bed);
+      bed.restart("m0");
+      await bed.sim.sleep(5000);
+      expect(bed.isMaster("m0")).toBe(false);
+      expect(importedFrom(bed, "m1")).toBe("r0a");
+      expect(bed.state("m1").ok).toBe(true);
+      expect(bed.ownerOf(SLOT)).toBe("r0a");
+      await repairAndVerify(bed);
+    },
+  );
 
-  scenario("the old source's return after the repair has no effect", SOURCE_REPLICA, async (bed) => {
+  bedScenario("the old source's return after the repair has no effect", SOURCE_REPLICA, async (bed) => {
     await replaceSource(bed);
     await repairAndVerify(bed);
     bed.restart("m0");
@@ -79,7 +83,7 @@ describe("failover of the source during a migration", () => {
   });
 });
 
-scenario(
+bedScenario(
   "after a failover of the target, the source migrates to the promoted replica",
   { replicas: [0, 1, 0] },
   async (bed) => {
@@ -95,7 +99,7 @@ scenario(
 );
 
 describe("keys in a slot that the node has lost", () => {
-  scenario(
+  bedScenario(
     "are kept if the target closes the migration before all keys have moved",
     NO_REPLICA,
     async (bed) => {
@@ -108,7 +112,7 @@ describe("keys in a slot that the node has lost", () => {
     },
   );
 
-  scenario("are kept if an operator assigns the slot to the target", NO_REPLICA, async (bed) => {
+  bedScenario("are kept if an operator assigns the slot to the target", NO_REPLICA, async (bed) => {
     await halfMove(bed);
     await bed.forceClaim("m1", SLOT);
     await bed.until(() => bed.ownerOf(SLOT) === "m1", 2000);
@@ -116,7 +120,7 @@ describe("keys in a slot that the node has lost", () => {
     await repairAndVerify(bed);
   });
 
-  scenario("are kept if two operators migrate the slot to different targets", NO_REPLICA, async (bed) => {
+  bedScenario("are kept if two operators migrate the slot to different targets", NO_REPLICA, async (bed) => {
     await fillSlot(bed);
     await Promise.allSettled(["m1", "m2"].map((to) => moveSlot(bed, "m0", to))); // each stops at its first error
     await bed.sim.sleep(5000);
@@ -126,7 +130,7 @@ describe("keys in a slot that the node has lost", () => {
     await repairAndVerify(bed);
   });
 
-  scenario("are discarded when a replaced master restarts", SOURCE_REPLICA, async (bed) => {
+  bedScenario("are discarded when a replaced master restarts", SOURCE_REPLICA, async (bed) => {
     await fillSlot(bed);
     bed.kill("m0");
     await bed.untilAgreed(20_000);
@@ -136,7 +140,7 @@ describe("keys in a slot that the node has lost", () => {
     expect([bed.masterOf("m0"), bed.keyCount("m0", SLOT)]).toEqual(["r0a", 0]);
   });
 
-  scenario(
+  bedScenario(
     "are deleted again if a restart loads them from an old file",
     { replicas: [0, 0, 0] },
     async (bed) => {
@@ -153,7 +157,7 @@ describe("keys in a slot that the node has lost", () => {
   );
 });
 
-scenario(
+bedScenario(
   "a master that is importing keys remains a master when it loses its last slot",
   ONE_SPARE,
   async (bed) => {
@@ -168,7 +172,7 @@ scenario(
   },
 );
 
-scenario(
+bedScenario(
   "a master with no slots or keys left becomes a replica of the node that took its last slot",
   ONE_SPARE,
   async (bed) => {
@@ -181,7 +185,7 @@ scenario(
   },
 );
 
-scenario("the migrating and importing states survive a restart", NO_REPLICA, async (bed) => {
+bedScenario("the migrating and importing states survive a restart", NO_REPLICA, async (bed) => {
   await halfMove(bed);
   bed.kill("m0", "m1");
   bed.restart("m0", "m1");
@@ -189,7 +193,7 @@ scenario("the migrating and importing states survive a restart", NO_REPLICA, asy
   expect(bed.openSlots()).toEqual([`m0: [${SLOT}->-m1]`, `m1: [${SLOT}-<-m0]`]);
 });
 
-scenario(
+bedScenario(
   "forgetting the target closes the slot on the source, and no key is lost",
   NO_REPLICA,
   async (bed) => {

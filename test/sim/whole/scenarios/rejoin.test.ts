@@ -2,9 +2,9 @@
 // has the cases that do not depend on the replication link.
 import { expect } from "bun:test";
 import { moveSlot } from "./support/key-migration.ts";
-import { scenario } from "./support/testbed.ts";
+import { bedScenario } from "./support/testbed.ts";
 
-scenario(
+bedScenario(
   "a returning replica rejoins its shard although it first connects to its replaced master",
   { replicas: [2, 0, 0] },
   async (bed) => {

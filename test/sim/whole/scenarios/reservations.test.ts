@@ -5,7 +5,7 @@ import { describe, expect } from "bun:test";
 import { variants } from "../../../support/repetitions.ts";
 import { beginAtomicMigration } from "../migrations.ts";
 import { Export, requireUniqueEpochs, SLOTS, verifyConvergence } from "./support/atomic-migration.ts";
-import { DURABLE, type Layout, scenario, type Testbed } from "./support/testbed.ts";
+import { DURABLE, type Layout, bedScenario, type Testbed } from "./support/testbed.ts";
 
 /** Starts migrating `SLOTS`, with one key each, from m0 to m1. */
 async function migrate(bed: Testbed): Promise<Export> {
@@ -24,7 +24,7 @@ for (const [name, what, replicas] of [
   ["r0a", "exports", [1, 0, 0]],
   ["r1a", "imports", [0, 1, 0]],
 ] as const)
-  scenario(
+  bedScenario(
     `a replica that is elected while its master ${what} slots gets a different epoch`,
     { replicas },
     async (bed) => {
@@ -36,7 +36,7 @@ for (const [name, what, replicas] of [
     },
   );
 
-scenario(
+bedScenario(
   "a migration in a minority partition waits, even if the partition is new, and completes after it heals",
   { replicas: [0, 0, 0, 0] },
   async (bed) => {
@@ -51,7 +51,7 @@ scenario(
   },
 );
 
-scenario(
+bedScenario(
   "a source that lost power recovers the pending transfer from its dataset and resolves it",
   { replicas: [0, 0, 0], directives: DURABLE },
   async (bed) => {
@@ -67,7 +67,7 @@ scenario(
   },
 );
 
-scenario(
+bedScenario(
   "continuous migrations do not delay a failover, and they continue after it",
   { replicas: [0, 0, 1], directives: DURABLE },
   async (bed) => {
@@ -111,7 +111,7 @@ describe("a replica of the source is elected promptly although the masters have 
   }
 
   for (const timeoutMs of variants([300, 2000, 15_000], 2))
-    scenario(
+    bedScenario(
       `when the migration is cancelled, node timeout ${timeoutMs} ms`,
       layout(timeoutMs),
       async (bed) => {
@@ -124,14 +124,14 @@ describe("a replica of the source is elected promptly although the masters have 
       },
     );
 
-  scenario("when the source crashes", layout(15_000, "yes"), async (bed) => {
+  bedScenario("when the source crashes", layout(15_000, "yes"), async (bed) => {
     await bed.sim.sleep(2500); // fast failure detection needs bus links that are at least 1 s old
     await migrateUntilVoted(bed);
     bed.kill("m0");
     await bed.until(() => bed.isMaster("r0a"), 1000);
   });
 
-  scenario(
+  bedScenario(
     "when the target is partitioned, before the manual failover times out",
     layout(15_000),
     async (bed) => {

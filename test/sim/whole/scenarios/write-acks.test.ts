@@ -4,7 +4,7 @@
 import { describe, expect } from "bun:test";
 import { variants } from "../../../support/repetitions.ts";
 import { SetWriter, withAcks } from "./support/set-writer.ts";
-import { NODE_TIMEOUT_MS, longScenario, scenario, type Testbed } from "./support/testbed.ts";
+import { NODE_TIMEOUT_MS, longBedScenario, bedScenario, type Testbed } from "./support/testbed.ts";
 
 /** Time allowed for failure detection, the FAIL quorum and the election. */
 const FAILOVER_MS = NODE_TIMEOUT_MS + 250;
@@ -13,7 +13,7 @@ const hasServingReplica = (bed: Testbed) => (): boolean =>
   bed.names.some((name) => name.startsWith("r0") && bed.isMaster(name) && bed.state(name).ok);
 
 describe("a master with cluster-write-acks 1", () => {
-  scenario("is replaced promptly after a crash", withAcks(1, [2, 0, 0]), async (bed) => {
+  bedScenario("is replaced promptly after a crash", withAcks(1, [2, 0, 0]), async (bed) => {
     const writer = await SetWriter.start(bed);
     bed.kill("m0");
     await bed.until(hasServingReplica(bed), FAILOVER_MS);
@@ -21,16 +21,20 @@ describe("a master with cluster-write-acks 1", () => {
   });
 
   for (const count of variants([1, 2], 0))
-    scenario(`is replaced when it is paused (${count} replicas)`, withAcks(1, [count, 0, 0]), async (bed) => {
-      const writer = await SetWriter.start(bed);
-      bed.pause("m0");
-      await bed.until(hasServingReplica(bed), FAILOVER_MS + 1000); // detection starts at the next PING
-      bed.resume("m0");
-      await bed.untilAgreed(5000);
-      await writer.untilAcked(5000);
-    });
+    bedScenario(
+      `is replaced when it is paused (${count} replicas)`,
+      withAcks(1, [count, 0, 0]),
+      async (bed) => {
+        const writer = await SetWriter.start(bed);
+        bed.pause("m0");
+        await bed.until(hasServingReplica(bed), FAILOVER_MS + 1000); // detection starts at the next PING
+        bed.resume("m0");
+        await bed.untilAgreed(5000);
+        await writer.untilAcked(5000);
+      },
+    );
 
-  scenario(
+  bedScenario(
     "is replaced only by TAKEOVER if the candidate cannot reach its sibling, which may have more data",
     withAcks(1, [2, 0, 0]),
     async (bed) => {
@@ -46,7 +50,7 @@ describe("a master with cluster-write-acks 1", () => {
     },
   );
 
-  scenario("remains master when its whole shard restarts", withAcks(1, [1, 0, 0]), async (bed) => {
+  bedScenario("remains master when its whole shard restarts", withAcks(1, [1, 0, 0]), async (bed) => {
     const writer = await SetWriter.start(bed);
     bed.kill("r0a", "m0");
     bed.restart("m0", "r0a");
@@ -64,7 +68,7 @@ describe("a restarted master", () => {
     bed.restart(name);
   }
 
-  scenario("is replaced although it was never marked as failed", withAcks(1, [1, 0, 0]), async (bed) => {
+  bedScenario("is replaced although it was never marked as failed", withAcks(1, [1, 0, 0]), async (bed) => {
     const writer = await SetWriter.start(bed);
     bed.kill("m0");
     bed.restart("m0");
@@ -72,7 +76,7 @@ describe("a restarted master", () => {
     expect(await writer.untilAcked(5000)).toBe("r0a");
   });
 
-  scenario(
+  bedScenario(
     "does not wait for the replica of another master that has no slots",
     withAcks(1, [1, 0, 0], 2),
     async (bed) => {
@@ -83,7 +87,7 @@ describe("a restarted master", () => {
     },
   );
 
-  longScenario(
+  longBedScenario(
     "does not wait for a replica of its own former master that has no slots",
     withAcks(2, [2, 0, 0], 3),
     async (bed) => {
@@ -99,7 +103,7 @@ describe("a restarted master", () => {
     },
   );
 
-  scenario(
+  bedScenario(
     "is replaced if it had just been promoted and only one replica had synchronized with it",
     withAcks(2, [3, 0, 0]),
     async (bed) => {
@@ -123,7 +127,7 @@ describe("a restarted master", () => {
 
 describe("the only replica takes over right after a full sync when its master crashes and", () => {
   for (const outcome of ["restarts immediately", "stays down"])
-    scenario(outcome, withAcks(1, [1, 0, 0]), async (bed) => {
+    bedScenario(outcome, withAcks(1, [1, 0, 0]), async (bed) => {
       const writer = await SetWriter.start(bed);
       await bed.forceFullSync("r0a");
       await bed.until(() => !bed.state("r0a").replication.masterLinkUp, 1000);
@@ -137,7 +141,7 @@ describe("the only replica takes over right after a full sync when its master cr
 });
 
 // test/sim/two-majorities.test.ts explains how two replicas can win the same epoch.
-scenario("two winners of one epoch lose no acknowledged write", withAcks(1, [1, 1, 1]), async (bed) => {
+bedScenario("two winners of one epoch lose no acknowledged write", withAcks(1, [1, 1, 1]), async (bed) => {
   const writers = await Promise.all([0, 8000, 16_000].map((slot) => SetWriter.start(bed, slot)));
   bed.pause("m0");
   await bed.until(() => ["m1", "m2"].every((name) => bed.state(name).lastVoteEpoch > 0), 5000);

@@ -2,25 +2,23 @@
 //
 // The masters are m0, m1, …. The replicas of m0 are r0a, r0b, …. Masters without slots are s0, s1, ….
 // Commands go over RESP. Conditions read the nodes' state directly, so they work on unreachable nodes too.
-import { test } from "bun:test";
 import { isMaster } from "../../../../../src/cluster/node.ts";
 import type { ClusterState } from "../../../../../src/cluster/state.ts";
 import { tagsFor } from "../../../../support/load/slots.ts";
-import { pickSeeds } from "../../../../support/random.ts";
-import { IS_LONG_RUN, repetitions } from "../../../../support/repetitions.ts";
+import { IS_LONG_RUN } from "../../../../support/repetitions.ts";
 import type { Plain } from "../../../../support/resp.ts";
 import { findDisagreement } from "../../../agreement.ts";
-import { type Simulation, simulate } from "../../../io/simulation.ts";
+import type { Simulation } from "../../../io/simulation.ts";
 import { Cluster } from "../../cluster.ts";
 import { PORT } from "../../connection.ts";
 import type { Directives, Server } from "../../server.ts";
+import { scenario } from "../../steps.ts";
 
 export const NODE_TIMEOUT_MS = 2000;
 /** With these directives, a node restarts with every write that it has applied. */
 export const DURABLE: Directives = { appendonly: "yes", appendfsync: "always" };
 /** The network adds up to this much random delay. */
 const JITTER_MS = 0.5;
-const TEST_TIMEOUT_MS = 120_000;
 
 export interface Layout {
   /** The number of replicas of each master. */
@@ -32,17 +30,13 @@ export interface Layout {
   readonly directives?: Directives;
 }
 
-/** Declares a test that runs `body` on a new cluster, with one seed by default and several in the long run. */
-export function scenario(name: string, layout: Layout, body: (bed: Testbed) => Promise<void>): void {
-  const run = (): void => {
-    for (const seed of pickSeeds(repetitions(1, 3)))
-      simulate(seed, async (sim) => body(await Testbed.start(sim, layout)));
-  };
-  test(name, run, TEST_TIMEOUT_MS);
+/** Declares a scenario that runs `body` on a new testbed. */
+export function bedScenario(name: string, layout: Layout, body: (bed: Testbed) => Promise<void>): void {
+  scenario(name, async (sim) => body(await Testbed.start(sim, layout)));
 }
 
 /** Declares a scenario only in the long run. Another scenario must cover the feature in the default run. */
-export const longScenario: typeof scenario = IS_LONG_RUN ? scenario : () => {};
+export const longBedScenario: typeof bedScenario = IS_LONG_RUN ? bedScenario : () => {};
 
 const tags = new Map<number, string>();
 
