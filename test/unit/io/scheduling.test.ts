@@ -2,8 +2,8 @@
 // Reads the nice values from Linux's /proc.
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { pause } from "../../../src/io/clock.ts";
 import { deprioritizeJitThreads } from "../../../src/io/scheduling.ts";
+import { eventually } from "../../support/eventually.ts";
 
 const THREADS = "/proc/self/task";
 
@@ -15,24 +15,32 @@ function compileSomething(): number {
   return sum;
 }
 
-/** Returns the nice values of this process's threads, by thread name. */
-function niceness(): Map<string, Set<number>> {
-  const found = new Map<string, Set<number>>();
-  for (const thread of readdirSync(THREADS)) {
-    const name = readFileSync(`${THREADS}/${thread}/comm`, "latin1").trim();
-    const fields = readFileSync(`${THREADS}/${thread}/stat`, "latin1").split(") ").at(-1)!.split(" ");
-    found.set(name, (found.get(name) ?? new Set()).add(Number(fields[16])));
-  }
-  return found;
+/** Lists this process's threads. Throws if a thread exits meanwhile. */
+function listThreads() {
+  return readdirSync(THREADS).map((id) => {
+    const name = readFileSync(`${THREADS}/${id}/comm`, "latin1").trim();
+    const fields = readFileSync(`${THREADS}/${id}/stat`, "latin1").split(") ").at(-1)!.split(" ");
+    return { id, name, nice: Number(fields[16]) };
+  });
 }
 
+// The runtime starts and stops its threads at any time, and `deprioritizeJitThreads` is rate-limited.
 test.skipIf(!existsSync(THREADS))("only JIT compiler threads are deprioritized", async () => {
   compileSomething();
-  const before = niceness();
-  await pause(300); // `deprioritizeJitThreads` is rate-limited, and another test may just have called it
-  deprioritizeJitThreads();
-  const after = niceness();
-  expect([...(after.get("JITWorker") ?? [])]).toEqual([10]);
-  before.delete("JITWorker");
-  for (const [name, values] of before) expect([name, after.get(name)]).toEqual([name, values]);
+  const before = await eventually(listThreads, 5000);
+  const after = await eventually(
+    () => {
+      deprioritizeJitThreads();
+      const threads = listThreads();
+      const compilers = threads.filter(({ name }) => name === "JITWorker");
+      expect(new Set(compilers.map(({ nice }) => nice))).toEqual(new Set([10]));
+      return threads;
+    },
+    5000,
+    "every compiler thread has the nice value 10",
+  );
+  const others = after.filter(({ id, name }) => name !== "JITWorker" && before.some((old) => old.id === id));
+  expect(others.map(({ id }) => id)).toContain(String(process.pid));
+  for (const { id, name, nice } of others)
+    expect([name, nice]).toEqual([name, before.find((old) => old.id === id)!.nice]);
 });
