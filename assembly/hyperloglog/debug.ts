@@ -28,12 +28,14 @@ import { estimateRegisters, estimateSparse } from "./estimate";
 import { DENSE_BYTES, HLL_HEAD, Hll, REGISTER_COUNT, checkHll } from "./format";
 import { elementIndex, elementRank, hashElement } from "./hash";
 import { REGISTERS, mergeDense, packDense, raiseDense } from "./registers";
-import { DRAFT, Draft, MAX_SPARSE_BYTES, Run, TOO_DENSE, raiseSparse } from "./sparse";
+import { DRAFT, Draft, Run, TOO_DENSE, raiseSparse } from "./sparse";
 
 /** Maximum size of one register in the GETREG reply, in bytes. */
 const REGISTER_ROOM: u32 = 5;
 /** Maximum size of the DECODE text per byte of sparse data. */
 const RUN_ROOM: u32 = 8;
+/** DECODE also shows corrupt values. The space that it reserves for a longer one would exceed 2 GiB. */
+const MAX_DECODE_BYTES: u32 = 1 << 27;
 
 /**
  * PFDEBUG subcommand key
@@ -93,7 +95,7 @@ function replyRuns(entry: usize): i32 {
   const hll = Entry.value(entry);
   const length = Entry.valueLength(entry);
   if (!Hll.isSparse(hll)) return REFUSED_HLL_NOT_SPARSE;
-  if (length > MAX_SPARSE_BYTES) return REFUSED_HLL_CORRUPT;
+  if (length > MAX_DECODE_BYTES) return REFUSED_OUT_OF_MEMORY;
   const room = (length - HLL_HEAD) * RUN_ROOM + MAX_LINE_BYTES;
   if (!Reply.reserve(room * 2)) return REFUSED_OUT_OF_MEMORY;
   const text = Reply.end() + room;

@@ -5,9 +5,10 @@ import { hyperLogLogStep } from "./hyperloglogs.stream.ts";
 conformance("hyperloglogs", hyperLogLogStep, { steps: 6000 });
 
 examples({
-  "PFADD and PFCOUNT treat an oversized sparse HyperLogLog as Redis does": [
+  "PFADD, PFCOUNT and PFDEBUG treat an oversized sparse HyperLogLog as Redis does": [
     ["PFADD", "h", "a"],
     ["APPEND", "h", "x".repeat(50_000)],
+    ["PFDEBUG", "DECODE", "h"],
     ["PFADD", "h"],
     ["PFADD", "h", "b"],
     ["PFCOUNT", "h"],
