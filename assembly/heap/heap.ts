@@ -49,6 +49,9 @@ const MIN_USABLE_PAGE_BYTES: u32 = 60000;
  * headers, and the buffer of key events.
  */
 const SPARE_PAGES: u32 = 4;
+const RECLAIM_INTERVAL_BYTES: u64 = 16384;
+/** Enough steps to visit all slots of a flushed database, whose directory is freed only after the last slot. */
+const MAX_RECLAIM_STEPS: u32 = 256;
 /**
  * Size classes are 4 bytes apart up to this size. Above it, there are eight classes per doubling of the size.
  */
@@ -81,6 +84,7 @@ const FINE: usize = memory.data(264);
 const COARSE: usize = memory.data(520);
 
 let used: u64 = 0;
+let allocatedSinceReclaim: u64 = 0;
 /** Number of size classes, at most 128. */
 export let classes: u32 = 0;
 let fineEnd: u32 = 0;
@@ -142,8 +146,20 @@ export function roundUp(size: u32): u32 {
   return (size + (PAGE - 1)) & ~(PAGE - 1);
 }
 
-/** Allocates at least `size` bytes. Returns 0 if out of memory. */
+/**
+ * Frees twice as many lazily deleted bytes as were allocated, in a bounded number of steps. Background freeing
+ * alone falls behind a pipeline, a script or an AOF that keeps creating and deleting data.
+ */
+function reclaimForAllocations(): void {
+  const target = used - min(used, allocatedSinceReclaim * 2);
+  allocatedSinceReclaim = 0;
+  for (let steps: u32 = 0; steps < MAX_RECLAIM_STEPS && used > target && reclaim(); steps++) {}
+}
+
+/** Allocates at least `size` bytes, and may free lazily deleted values. Returns 0 if out of memory. */
 export function alloc(size: u32): usize {
+  allocatedSinceReclaim += size;
+  if (allocatedSinceReclaim >= RECLAIM_INTERVAL_BYTES) reclaimForAllocations();
   if (size > SMALL_LIMIT) return allocRun(size);
   const index = Class.of(size);
   let page = load<u32>(CLASS_SLAB + (index << 2));

@@ -1,12 +1,12 @@
-// Out-of-memory hook of the allocator. Before an allocation fails, the allocator calls a registered function
-// to free memory that is no longer needed. start.ts registers the function that frees lazily deleted values.
-// The indirection keeps the allocator independent of the keyspace.
+// The allocator calls a registered function to free memory that is no longer needed: at intervals, and before
+// an allocation fails. start.ts registers the function that frees lazily deleted values. The indirection keeps
+// the allocator independent of the keyspace.
 
 /** Frees about `budget` blocks without allocating. Returns false if nothing is left to free. */
 type Release = (budget: u32) => bool;
 
 /** Number of blocks to free per call. */
-const STEP: u32 = 1024;
+const STEP: u32 = 128;
 
 let release: Release = (): bool => false;
 

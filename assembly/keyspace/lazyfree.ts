@@ -1,7 +1,7 @@
 // Lazy freeing: frees large deleted values, slots and databases incrementally.
 //
 // A deletion unlinks the data from the keyspace in one step and queues the data here. The TypeScript host
-// calls `releaseWaiting` between requests, and the allocator calls it before reporting out of memory.
+// calls `releaseWaiting` between requests, and the allocator calls it too (heap/reclaim.ts).
 // Queueing never allocates, because each queue node is stored in the deleted data itself:
 //
 //   queue node: | next u32 | kind u8 | unused u8 | length u16 | value or table header, `length` bytes |

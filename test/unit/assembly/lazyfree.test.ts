@@ -92,3 +92,36 @@ test("memory that is queued for lazy freeing is available to new writes", () => 
   space.keys.flush();
   expect(space.run("set", "large", "v".repeat(2 * MIB))).toBe("+OK\r\n");
 });
+
+// These tests never call `release`, like a node that replays an AOF or runs a script.
+test.each([
+  [1, 500],
+  [5000, 100],
+])("repeated flushes of %d keys do not accumulate memory", (keyCount, rounds) => {
+  const space = new Keyspace(3);
+  const before = space.memory.usedBytes;
+  for (let round = 0; round < rounds; round++) {
+    for (let i = 0; i < keyCount; i++) space.put(`k${i}`, "v");
+    expect(space.keys.flush()).toBe(keyCount);
+  }
+  expect(space.memory.usedBytes - before).toBeLessThan(2 * MIB);
+});
+
+test("repeated deletions of a large value do not accumulate memory", () => {
+  const space = new Keyspace(4);
+  const before = space.memory.usedBytes;
+  const members = Array.from({ length: 1000 }, (_, i) => `member${i}`);
+  for (let round = 0; round < 500; round++) {
+    expect(space.run("sadd", "set", ...members)).toBe(":1000\r\n");
+    space.keys.delete(bytesOf("set"));
+  }
+  expect(space.memory.usedBytes - before).toBeLessThan(2 * MIB);
+});
+
+test("a large allocation frees only a part of a long queue", () => {
+  const space = new Keyspace(5);
+  for (let i = 0; i < 200_000; i++) space.put(`k${i}`, "v");
+  space.keys.flush();
+  space.put("large", "v".repeat(16 * MIB));
+  expect(space.keys.lazyFreePendingObjects).toBeWithin(100_000, 200_000);
+});
