@@ -134,7 +134,7 @@ export function applyClaim(
   slots.confirmAll(claimant, claimed);
   forEachSlotNotIn(claimed, claimant.slots, (slot) => {
     const isImported = slots.importing.has(slot);
-    if (isImported && !replacesSource(step, slot, claimed)) return;
+    if (isImported && !replacesOwner(step, slot, claimed)) return;
     if (slots.leaving.get(slot) === claimant.id && state.replacedTargets.has(claimant.id)) return;
     const owner = slots.owner(slot);
     const isExpected = slots.leaving.get(slot) === claimant.id && state.isUnclaimed(slot);
@@ -256,16 +256,15 @@ function wasAway({ state, nowMs }: StepContext): boolean {
  * Returns true if a claim may change the owner of a slot that this node is importing. Normally such claims
  * are ignored, and only CLUSTER SETSLOT NODE changes the owner. There are two exceptions, in which the
  * claimant becomes the new source of the import:
- * - The claimant claims all of the source's slots, so it is the source's promoted replica.
+ * - The claimant claims all of the owner's slots, so it is the owner's promoted replica.
  * - The slot has no owner, or its owner has stopped claiming it.
  *
- * redis-server 7.0 ignores these claims too. If the source fails, it therefore reports the cluster as down
+ * redis-server 7.0 ignores these claims too. If the owner fails, it therefore reports the cluster as down
  * until an operator fixes the slot.
  */
-function replacesSource({ state }: StepContext, slot: number, claimed: SlotBitmap): boolean {
+function replacesOwner({ state }: StepContext, slot: number, claimed: SlotBitmap): boolean {
   const owner = state.slots.owner(slot);
-  if (owner === undefined || state.slots.isDisowned(slot)) return true;
-  return owner.id === state.slots.importing.get(slot) && isSubset(owner.slots, claimed);
+  return owner === undefined || state.slots.isDisowned(slot) || isSubset(owner.slots, claimed);
 }
 
 /**

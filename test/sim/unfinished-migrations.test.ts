@@ -248,3 +248,15 @@ test("a redundant SETSLOT NODE succeeds", () => {
   runCluster(world, "m1", `setslot ${SLOT} node $m0`);
   expect(world.ownerOf(SLOT)).toBe("m0");
 });
+
+test("a node that imports a slot from a master other than its owner accepts the owner's failover", () => {
+  const world = new World({ seed: 1, masters: 3, replicas: 3 });
+  world.run(PROPAGATION_MS);
+  runCluster(world, "m1", `setslot ${SLOT} importing $m2`);
+  world.node("m1").keys.set(SLOT, 2);
+  world.crash("m0");
+  world.runUntil("agreed", FAILOVER_MS);
+  expect([world.ownerOf(SLOT), importsFrom(world, "m1")]).toEqual(["r0", "r0"]);
+  expect(isOkEverywhere(world)).toBe(true);
+  expect(world.node("m1").keys.get(SLOT)).toBe(2);
+});
