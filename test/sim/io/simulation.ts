@@ -3,7 +3,7 @@
 import { monotonicMs, nowMs } from "../../../src/io/clock.ts";
 import { replaceRandomSource } from "../../../src/io/random.ts";
 import { Log } from "../../../src/io/serving/log.ts";
-import { replaceTransport } from "../../../src/io/sockets.ts";
+import { openSockets, replaceTransport } from "../../../src/io/sockets.ts";
 import { replaceTime } from "../../../src/io/time/real-time.ts";
 import { replaceWriteBatch, writeBatch } from "../../../src/io/write-batch.ts";
 import { Random } from "../../support/random.ts";
@@ -177,6 +177,8 @@ export class Simulation {
     const entropy = new Random(~this.seed);
     const realRandom = replaceRandomSource((bytes) => bytes.set(entropy.bytes(bytes.length)));
     const realTransport = replaceTransport(this.network);
+    // The connection attempts of a process that has exited never end, so they would stay in the count.
+    const socketCount = openSockets.count;
     const restoreDisk = this.disk.install();
     const realBatch = writeBatch;
     const realWrite = Log.prototype.write;
@@ -192,6 +194,7 @@ export class Simulation {
       replaceWriteBatch(realBatch);
       restoreDisk();
       replaceTransport(realTransport);
+      openSockets.count = socketCount;
       replaceRandomSource(realRandom);
       replaceTime(realTime);
     };
