@@ -46,13 +46,17 @@ export function endSolo(step: StepContext): void {
   state.unsettledSinceMs = step.nowMs;
 }
 
+/** A master that was offline may not know a slot's owner. */
+const mayLackClaims = ({ isCurrent, myself, slots }: ClusterState): boolean =>
+  !isCurrent && myself.slotCount > 0 && slots.assigned > myself.slotCount;
+
 /**
  * Called after every cluster event. Settles the slots that contain keys once the wait for other nodes' claims
  * is over.
  */
 export function settleWhenDue(step: StepContext): void {
   const { state, nowMs } = step;
-  if (state.unsettledSinceMs === undefined || state.isLoading) return;
+  if (state.unsettledSinceMs === undefined || state.isLoading || mayLackClaims(state)) return;
   let latestMs = state.unsettledSinceMs;
   if (state.nodes.size > 1) {
     for (const node of state.nodes.values())
@@ -78,6 +82,10 @@ export function settleSlotsWithKeys(step: StepContext): void {
     const owner = slots.owner(slot);
     if (owner === myself || slots.importing.has(slot) || keyspace.countKeysInSlot(slot) === 0) continue;
     if (slots.departed.has(slot)) continue;
+    if (owner === undefined && mayLackClaims(state)) {
+      state.unsettledSinceMs = step.nowMs;
+      continue;
+    }
     changed++;
     if (owner === undefined) {
       slots.assign(slot, myself);
