@@ -299,7 +299,7 @@ class Machine implements ClusterMachine {
     }
     markMovedSlotsUnverified(step);
     if (state.slots.unverified.size > 0) step.markTopologyChanged(); // a master announces them as stale
-    if (state.unsettledSinceMs === undefined) settleSlotsWithKeys(step);
+    if (state.unsettledSinceMs === undefined) settleSlotsWithKeys(step, state.nodes.size === 1);
   }
 
   #accept(id: LinkId, localIp: string, remoteIp: string): void {

@@ -64,7 +64,7 @@ export function settleWhenDue(step: StepContext): void {
     if (nowMs - latestMs < SETTLE_MS) return;
   }
   state.unsettledSinceMs = undefined;
-  settleSlotsWithKeys(step);
+  settleSlotsWithKeys(step, true);
 }
 
 /**
@@ -72,8 +72,9 @@ export function settleWhenDue(step: StepContext): void {
  * with another owner is set to importing from that owner. The exception is a slot in `slots.departed`: it
  * has moved to another shard, so its keys are old copies whose deletion is pending. Such a slot may only
  * seem unassigned, because its owner was replaced and nodes.conf does not have the successor's claim yet.
+ * @param mayClaim false to leave unassigned slots to `settleWhenDue`
  */
-export function settleSlotsWithKeys(step: StepContext): void {
+export function settleSlotsWithKeys(step: StepContext, mayClaim: boolean): void {
   const { state, keyspace } = step;
   const { myself, slots } = state;
   if (!isMaster(myself) || state.solo || keyspace.isEmpty()) return;
@@ -82,7 +83,7 @@ export function settleSlotsWithKeys(step: StepContext): void {
     const owner = slots.owner(slot);
     if (owner === myself || slots.importing.has(slot) || keyspace.countKeysInSlot(slot) === 0) continue;
     if (slots.departed.has(slot)) continue;
-    if (owner === undefined && mayLackClaims(state)) {
+    if (owner === undefined && !mayClaim) {
       state.unsettledSinceMs = step.nowMs;
       continue;
     }

@@ -102,6 +102,10 @@ test("keys loaded at startup make a node claim unassigned slots and import forei
   world.ask("m0", { type: "delSlots", ranges: [{ start: 5, end: 5 }] });
   world.node("m0").keys.set(5, 1).set(16_383, 1);
   world.finishLoading("m0");
+  expect(importing(world, "m0")).toEqual(["m2"]);
+  world.run(1900); // the node waits 2 s for another master's claim
+  expect(slots.owner(5)).toBeUndefined();
+  world.run(300);
   expect(slots.owner(5)).toBe(world.node("m0").machine.state.myself);
   expect(importing(world, "m0")).toEqual(["m2"]);
 });
