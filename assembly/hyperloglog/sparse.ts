@@ -12,7 +12,7 @@ import { DENSE_BYTES, HLL_HEAD, Hll, REGISTER_COUNT } from "./format";
 import { REGISTERS, packDense } from "./registers";
 
 /** Maximum size of a valid sparse HyperLogLog: the header plus two bytes per register. */
-export const MAX_SPARSE_BYTES: u32 = HLL_HEAD + REGISTER_COUNT * 2;
+const MAX_SPARSE_BYTES: u32 = HLL_HEAD + REGISTER_COUNT * 2;
 export const DRAFT: usize = memory.data(32800);
 let length: u32 = 0;
 
