@@ -82,7 +82,7 @@ export class AofRewriter {
 
   /** Starts a scheduled or automatic rewrite. */
   startIfDue(): void {
-    if (this.isRunning || !this.retries.allows(monotonicMs())) return;
+    if (this.isRunning || !this.retries.allows(monotonicMs(), this.isScheduled)) return;
     if (this.isScheduled) return void this.start();
     const { config, log } = this.parts;
     const { state, sizeBytes, baseBytes } = this.rotation;

@@ -149,7 +149,6 @@ export class AofWriter {
     file.sync((problem) => {
       // A concurrent blocking fsync may have received the error instead.
       const isSynced = problem === undefined && unsyncedBytes(file) === 0;
-      if (!isSynced && this.#previousFiles.has(file)) this.host.requestRewrite();
       if (isSynced && this.#previousFiles.delete(file)) this.host.synced();
       this.write();
     });
@@ -218,6 +217,9 @@ export class AofWriter {
   tick(): void {
     const file = this.#file;
     if (file === undefined) return;
+    // Only a new base can replace a previous file whose fsync has failed.
+    if (this.#previousFiles.size > 0 && !this.#isPreviousSyncing && !this.host.isSaving)
+      this.host.requestRewrite();
     // After a rewrite has switched files, no fsync of the current file may be left to clear the error.
     if (this.#isSyncError && unsyncedBytes(file) === 0 && this.#previousFiles.size === 0) this.#clearError();
     if (this.host.writeError.value !== undefined) this.#tryToWrite(file);

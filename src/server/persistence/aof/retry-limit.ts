@@ -1,27 +1,25 @@
-// Backoff for automatic retries of a failed rewrite: none at first, then one minute, doubling up to an hour.
-// Each attempt leaves an increment file behind.
+// Exponential backoff for a failed rewrite. Each attempt costs a snapshot and may leave an increment behind.
 
 const FAILURES_BEFORE_BACKOFF = 3;
-const MINUTE_MS = 60_000;
-const MAX_BACKOFF_MINUTES = 60;
+const MAX_BACKOFF = 60;
 
 export class RetryLimit {
   failures = 0;
-  #minutes = 0;
-  #notBeforeMs = 0;
+  #failedAtMs = 0;
 
   failed(nowMs: number): void {
     this.failures++;
-    if (this.failures < FAILURES_BEFORE_BACKOFF) return;
-    this.#minutes = Math.min(MAX_BACKOFF_MINUTES, Math.max(1, this.#minutes * 2));
-    this.#notBeforeMs = nowMs + this.#minutes * MINUTE_MS;
+    this.#failedAtMs = nowMs;
   }
 
   reset(): void {
-    this.failures = this.#minutes = this.#notBeforeMs = 0;
+    this.failures = 0;
   }
 
-  allows(nowMs: number): boolean {
-    return nowMs >= this.#notBeforeMs;
+  /** The backoff counts seconds for an urgent rewrite, which writes may be waiting for, and else minutes. */
+  allows(nowMs: number, isUrgent = false): boolean {
+    if (this.failures < FAILURES_BEFORE_BACKOFF) return true;
+    const backoff = Math.min(MAX_BACKOFF, 2 ** (this.failures - FAILURES_BEFORE_BACKOFF));
+    return nowMs >= this.#failedAtMs + backoff * (isUrgent ? 1000 : 60_000);
   }
 }

@@ -1,6 +1,5 @@
 // With `appendfsync always`, an AOF without its first base cannot reproduce any write, so writes are
-// postponed until the base is durable. After a failed attempt they are refused instead, because the next
-// attempt may be minutes away.
+// postponed until the base is durable. After a failed attempt they are refused, as the disk may stay bad.
 import type { Conditions } from "../../base/conditions.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { Changes } from "../../writes/changes.ts";

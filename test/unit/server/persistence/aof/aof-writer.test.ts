@@ -518,6 +518,7 @@ test("unsynced data in the previous file holds back the synced offset until it i
     next.synced();
     expect(writer.syncedTo).toBe(0);
     if (isRewritten) host.file.synced(new DiskError("file", "Input/output error"));
+    writer.tick();
     expect([writer.syncedTo, host.rewriteRequests]).toEqual([0, isRewritten ? 1 : 0]);
     if (isRewritten) writer.onRewritten();
     else host.file.synced();
@@ -562,6 +563,7 @@ test("everysec: if only the blocking fsync of the previous file fails, that file
   expect([next.appends, host.writeError.value]).toEqual([0, "Input/output error"]);
   host.file.isErrorConsumed = true;
   host.file.synced();
+  host.writer.tick();
   expect([host.writer.syncedTo, host.rewriteRequests]).toEqual([0, 1]);
 });
 

@@ -129,13 +129,16 @@ test("an automatic rewrite starts when the AOF has grown, and is delayed after r
   expect(startedNode({}, node).keys.total()).toBe(2);
 });
 
-test("the retry delay doubles from the third failure on, up to 60 minutes", () => {
+test.each([
+  ["minutes", 60_000, false],
+  ["seconds for an urgent rewrite", 1000, true],
+])("the retry delay doubles from the third failure on, up to 60 %s", (_, unitMs, isUrgent) => {
   const limit = new RetryLimit();
   const waits = Array.from({ length: 10 }, () => {
     limit.failed(0);
-    let minutes = 0;
-    while (!limit.allows(minutes * 60_000)) minutes++;
-    return minutes;
+    let units = 0;
+    while (!limit.allows(units * unitMs, isUrgent)) units++;
+    return units;
   });
   expect(waits).toEqual([0, 0, 1, 2, 4, 8, 16, 32, 60, 60]);
   limit.reset();

@@ -1,0 +1,58 @@
+// After some disk failures, only a rewrite can repair the AOF. The node must retry that rewrite, and the
+// backoff must not keep the node unavailable for long after the disk has recovered.
+import { expect } from "bun:test";
+import type { Simulation } from "../../io/simulation.ts";
+import type { Server } from "../server.ts";
+import { attachReplica, scenario, start, startStandalone } from "../steps.ts";
+
+const FAILURE_MS = 1000;
+const RECOVERY_MS = 3000;
+
+/** Makes every fsync fail while `action` runs, and for `FAILURE_MS` afterwards. */
+async function failDisk(sim: Simulation, server: Server, action?: () => Promise<unknown>): Promise<void> {
+  server.volume.failsFsync = true;
+  await action?.();
+  await sim.sleep(FAILURE_MS);
+  expect((await server.info("persistence"))["aof_last_bgrewrite_status"]).toBe("err");
+  server.volume.failsFsync = false;
+}
+
+async function expectDurable(sim: Simulation, server: Server): Promise<void> {
+  server.losePower();
+  await start(sim, server);
+  expect(await server.must("MGET", "before", "after")).toEqual(["1", "2"]);
+}
+
+scenario("always: a replica catches up soon after a disk failure during its full sync", async (sim) => {
+  const master = await startStandalone(sim, 1);
+  const replica = await startStandalone(sim, 2, { appendonly: "yes", appendfsync: "always" });
+  await master.must("SET", "before", 1);
+  await failDisk(sim, replica, () => attachReplica(sim, replica, master));
+  const client = master.connect();
+  await client.call("SET", "after", 2);
+  expect(await client.call("WAIT", 1, RECOVERY_MS)).toBe(1);
+  await expectDurable(sim, replica);
+});
+
+scenario("always: writes resume soon after a disk failure while the AOF is turned on", async (sim) => {
+  const server = await startStandalone(sim, 1, { appendonly: "yes", appendfsync: "always" });
+  await server.must("CONFIG", "SET", "appendonly", "no");
+  await server.must("SET", "before", 1);
+  await server.must("CONFIG", "SET", "rdb-key-save-delay", 50_000, "appendonly", "yes");
+  await failDisk(sim, server);
+  const isAccepted = async () => (await server.call("SET", "after", 2)) === "OK";
+  await sim.until("a write is accepted", isAccepted, RECOVERY_MS);
+  await expectDurable(sim, server);
+});
+
+scenario("everysec: the rewrite that replaces an unsynced increment is retried", async (sim) => {
+  const server = await startStandalone(sim, 1, { appendonly: "yes", appendfsync: "everysec" });
+  const client = server.connect();
+  server.volume.fsyncMs = 50;
+  await client.call("SET", "before", 1);
+  await client.call("BGREWRITEAOF");
+  await failDisk(sim, server);
+  await client.call("SET", "after", 2);
+  expect(await client.call("WAITAOF", 1, 0, RECOVERY_MS)).toEqual([1, 0]);
+  await expectDurable(sim, server);
+});
