@@ -174,7 +174,6 @@ export class AofWriter {
     this.host.mutations.remove(this.stream);
     this.stream.stop();
     this.#registerCondition();
-    if (this.host.writeError.value === undefined) return;
     this.host.writeError.value = undefined;
     this.#isSyncError = false;
   }
@@ -278,7 +277,8 @@ export class AofWriter {
 
   #syncWhenDue(file: AppendFile): void {
     if (file.isSyncing || unsyncedBytes(file) === 0) return;
-    const isDue = this.#policy === "everysec" && this.host.nowMs() - this.#syncedAtMs >= SYNC_EVERY_MS;
+    const isPeriodic = this.#policy === "everysec" || this.#isSyncError;
+    const isDue = isPeriodic && this.host.nowMs() - this.#syncedAtMs >= SYNC_EVERY_MS;
     if (!(isDue || this.syncedTo < this.#requestedTo) || this.host.skipsSync) return;
     this.#syncedAtMs = this.host.nowMs();
     this.#sync(file, (problem) => {

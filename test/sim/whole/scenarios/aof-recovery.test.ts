@@ -1,9 +1,9 @@
-// After some disk failures, only a rewrite can repair the AOF. The node must retry that rewrite, and the
+// After a disk failure, only an fsync or a rewrite can repair the AOF. The node must retry either, and the
 // backoff must not keep the node unavailable for long after the disk has recovered.
 import { expect } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
 import type { Server } from "../server.ts";
-import { attachReplica, scenario, start, startStandalone } from "../steps.ts";
+import { attachReplica, scenario, start, startStandalone, untilInfo } from "../steps.ts";
 
 const FAILURE_MS = 1000;
 const RECOVERY_MS = 3000;
@@ -15,6 +15,11 @@ async function failDisk(sim: Simulation, server: Server, action?: () => Promise<
   await sim.sleep(FAILURE_MS);
   expect((await server.info("persistence"))["aof_last_bgrewrite_status"]).toBe("err");
   server.volume.failsFsync = false;
+}
+
+function untilWritten(sim: Simulation, server: Server): Promise<void> {
+  const isAccepted = async () => (await server.call("SET", "after", 2)) === "OK";
+  return sim.until("a write is accepted", isAccepted, RECOVERY_MS);
 }
 
 async function expectDurable(sim: Simulation, server: Server): Promise<void> {
@@ -40,8 +45,7 @@ scenario("always: writes resume soon after a disk failure while the AOF is turne
   await server.must("SET", "before", 1);
   await server.must("CONFIG", "SET", "rdb-key-save-delay", 50_000, "appendonly", "yes");
   await failDisk(sim, server);
-  const isAccepted = async () => (await server.call("SET", "after", 2)) === "OK";
-  await sim.until("a write is accepted", isAccepted, RECOVERY_MS);
+  await untilWritten(sim, server);
   await expectDurable(sim, server);
 });
 
@@ -56,3 +60,15 @@ scenario("everysec: the rewrite that replaces an unsynced increment is retried",
   expect(await client.call("WAITAOF", 1, 0, RECOVERY_MS)).toEqual([1, 0]);
   await expectDurable(sim, server);
 });
+
+for (const policy of ["everysec", "no", "always"])
+  scenario(`writes resume after a failed fsync if appendfsync is then set to ${policy}`, async (sim) => {
+    const server = await startStandalone(sim, 1, { appendonly: "yes", appendfsync: "everysec" });
+    await server.must("SET", "before", 1);
+    await failDisk(sim, server, () => untilInfo(sim, server, "persistence", "aof_last_write_status", "err"));
+    await server.must("CONFIG", "SET", "appendfsync", policy);
+    await untilWritten(sim, server);
+    server.losePower();
+    await start(sim, server);
+    expect(await server.must("GET", "before")).toBe("1");
+  });
