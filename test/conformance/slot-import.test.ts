@@ -4,10 +4,10 @@
 //
 // Imported keys stay in a staging database, invisible to clients, until the import is committed. A
 // redis-server replica has no staging database, so its DBSIZE includes these keys.
-import { cpSync } from "node:fs";
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../assembly/abi.ts";
 import type { Node } from "../../src/server/node.ts";
+import { copyAof } from "../support/aof-copy.ts";
 import { mixedKeys, rdbOf, runAll, streamTo } from "../support/slot-import.ts";
 import { fileScope, Scope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
@@ -361,7 +361,7 @@ test.each(variants(["yes", "no"], 0))(
     const digest = await target.client.ask("DEBUG", "DIGEST");
     target.node.simulateCrash();
     const dir = tempDir(scope);
-    cpSync(`${target.dir}/appendonlydir`, `${dir}/appendonlydir`, { recursive: true });
+    copyAof(target.node, dir);
     const redis = await (await startRedis(scope, { appendonly: "yes" }, { dir })).connect();
     await eventually(
       async () => (await redis.ask("DEBUG", "DIGEST")) === digest,

@@ -15,6 +15,7 @@ import { expect, test } from "bun:test";
 import { lockFile } from "../../../../../src/io/lock.ts";
 import type { Node } from "../../../../../src/server/node.ts";
 import { RetryLimit } from "../../../../../src/server/persistence/aof/retry-limit.ts";
+import { copyAof } from "../../../../support/aof-copy.ts";
 import { runFuzzer } from "../../../../support/fuzz/fuzzer.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { eventually } from "../../../../support/eventually.ts";
@@ -30,7 +31,7 @@ function startedNode(directives = {}, from?: Node): Node {
   const node = bareNode(scope, { ...ON, ...directives });
   if (from !== undefined) {
     from.aof.finish();
-    cpSync(join(from.directory, "appendonlydir"), join(node.directory, "appendonlydir"), { recursive: true });
+    copyAof(from, node.directory);
   }
   load(node);
   return node;
@@ -175,7 +176,7 @@ test("enabling AOF after a start without it continues the file sequence and dele
   new Peer(old).submit("SET", "old", "1");
   old.aof.finish();
   const node = bareNode(scope, { save: "" });
-  cpSync(join(old.directory, "appendonlydir"), join(node.directory, "appendonlydir"), { recursive: true });
+  copyAof(old, node.directory);
   const peer = new Peer(node);
   peer.submit("SET", "new", "1");
   expect(peer.ask("CONFIG", "SET", "appendonly", "yes")).toContain("+OK");
