@@ -26,6 +26,10 @@ const flatten = (stats: Stats, path = ""): (readonly [string, number | string])[
     typeof value === "object" ? flatten(value, `${path}${name}.`) : [[path + name, value] as const],
   );
 
+/** Sums a counter over the pool and its shards. */
+const sumOf = (stats: ReadonlyMap<string, number | string>, counter: string): number =>
+  [...stats].reduce((sum, [name, value]) => (name.endsWith(`.${counter}`) ? sum + Number(value) : sum), 0);
+
 test.skipIf(!hasNutcracker)(
   "stats_port reports the same fields and values as Twemproxy",
   async () => {
@@ -47,7 +51,20 @@ test.skipIf(!hasNutcracker)(
           return new Map(all.map(([name, value]) => [name.replace(proxy.pool, "pool."), value]));
         }),
       );
-    const [first, second] = await readBothStats();
+    // The baseline must include all startup traffic: the preconnected links, the readiness probe of
+    // startNutcracker, which Twemproxy publishes with a delay, and the COMMAND request of slotmesh.
+    const [first, second] = await eventually(
+      async () => {
+        const both = await readBothStats();
+        const hasStarted =
+          both.every((stats) => sumOf(stats, "server_connections") === shards.length) &&
+          sumOf(both[0]!, "client_eof") === 1 &&
+          sumOf(both[1]!, "responses") === 1;
+        return hasStarted && both;
+      },
+      5000,
+      "both proxies report their startup traffic",
+    );
     expect([...second!.keys()].toSorted()).toEqual([...first!.keys()].toSorted());
 
     const before = [first!, second!];
@@ -105,5 +122,6 @@ test.skipIf(!hasNutcracker)(
     await untilSameChanges("pool.shard-0.server_eof 1");
     for (const client of waitingClients) client.close();
   },
-  30_000,
+  // Longer than the timeout of `eventually`, so that a failure prints the counters that differ.
+  60_000,
 );
