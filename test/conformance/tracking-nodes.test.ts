@@ -63,6 +63,9 @@ test("a node sends invalidations for the keys of a slot that it loses", async ()
   const flags = { "cluster-enabled": "yes" };
   const [loser, winner] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
   const [old, fresh] = [await loser.connect(), await winner.connect()];
+  // With equal epochs, resolving the collision could give the old owner the greater epoch after the import.
+  await old.ok("CLUSTER", "SET-CONFIG-EPOCH", "1");
+  await fresh.ok("CLUSTER", "SET-CONFIG-EPOCH", "2");
   await old.ok("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
   await old.ok("CLUSTER", "MEET", "127.0.0.1", String(winner.port));
   const isOk = async (client: typeof old): Promise<boolean> =>

@@ -104,13 +104,17 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
       const listener = await serverOf(source.port).connect();
       await listener.ask("SSUBSCRIBE", channel);
       const slot = await (await serverOf(source.port).connect()).ask("CLUSTER", "KEYSLOT", channel);
+      // Only an import raises the target's configEpoch. Otherwise a heartbeat that the source sends between
+      // the two SETSLOT NODE commands can take the slot back, and then neither master claims it.
+      const importer = await serverOf(target.port).connect();
+      await importer.ok("CLUSTER", "SETSLOT", String(slot), "IMPORTING", source.id);
       for (const node of [target, source])
         await (await serverOf(node.port).connect()).ok("CLUSTER", "SETSLOT", String(slot), "NODE", target.id);
       expect(await messages(listener, 1)).toEqual([["sunsubscribe", channel, 0]]);
       const moved = await listener.ask("SSUBSCRIBE", channel);
       expect(moved).toBe(`-MOVED ${String(slot)} 127.0.0.1:${target.port}`);
+      await untilAgreed(servers.map(({ port }) => port));
     }
-    await untilAgreed(servers.map(({ port }) => port));
   });
 
   test("ioredis: a cluster subscriber receives messages published through another client", async () => {
