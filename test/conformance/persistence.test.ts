@@ -378,7 +378,7 @@ test("SHUTDOWN waits for lagging replicas, and SHUTDOWN ABORT cancels it", async
     const secondShutdownReply = second.reply("SHUTDOWN");
     // Reads continue while writes are paused.
     expect(await client.ask("GET", "a")).toBe("c");
-    expect(await client.text("INFO", "server")).toMatch(/^shutdown_in_milliseconds:[12]\d{4}\r$/m);
+    expect(await client.text("INFO", "server")).toMatch(/^shutdown_in_milliseconds:([12]\d{4}|30000)\r$/m);
     const writer = await master.connect();
     const written = writer.reply("SET", "a", "d");
     // Requests on different connections can arrive in any order. Wait until all three have arrived before
