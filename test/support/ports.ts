@@ -70,13 +70,19 @@ export async function freePortRun(count: number): Promise<number> {
   throw new Error(`could not find ${count} consecutive free ports`);
 }
 
+/** What precedes a port: `host:`, `@`, or an argument or field that is an IP address or the word "port". */
+const BEFORE_PORT = String.raw`(?<!^|\\n|_[a-z]+):|@|(?:127\.0\.0\.1|port)(?:[ ",:\\]+|\\r\\n(?::|\$\d\\r\\n))`;
+/** In CLUSTER SLOTS the endpoint can be any text, so the node ID that follows identifies the port. */
+const AFTER_PORT = String.raw`\\r\\n\$40\\r|,"\$`;
+
 /**
- * Replaces a node's port and bus port in `text` with placeholders. Ignores digits inside a longer number or a
- * node ID.
+ * Replaces a node's port and bus port in `text` with placeholders. A slot or a count can equal a port, so
+ * only numbers in an address are replaced.
  */
 export function namePorts(text: string, port: number, name = "PORT", busName = "BUS"): string {
-  const called = (digits: number): RegExp => new RegExp(`(?<![\\da-f])${digits}(?![\\da-f])`, "g");
-  return text.replaceAll(called(port + BUS_OFFSET), busName).replaceAll(called(port), name);
+  const inAddress = (digits: number): RegExp =>
+    new RegExp(String.raw`(?<=${BEFORE_PORT})${digits}\b|\b${digits}(?=${AFTER_PORT})`, "g");
+  return text.replaceAll(inAddress(port + BUS_OFFSET), busName).replaceAll(inAddress(port), name);
 }
 
 async function isFreeWithBus(port: number): Promise<boolean> {

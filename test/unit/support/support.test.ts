@@ -53,11 +53,16 @@ test("parallel test processes allocate ports from separate ranges", () => {
   expect(rangeOf("5")).toEqual(ranges[0]!);
 });
 
-test("namePorts replaces ports, but not digits inside longer numbers or IDs", () => {
-  const text = "127.0.0.1:12337@22337 :12337\\r\\n22337 9223372036854775807 ab12337c 123370";
-  expect(namePorts(text, 12_337)).toBe(
-    "127.0.0.1:PORT@BUS :PORT\\r\\nBUS 9223372036854775807 ab12337c 123370",
-  );
+test.each([
+  "127.0.0.1:PORT@BUS master - 0 0 1 connected 0-12337",
+  "-MOVED 12337 :PORT",
+  String.raw`:12337\r\n`,
+  String.raw`:0\r\n:12337\r\n*4\r\n$1\r\n?\r\n:PORT\r\n$40\r\n`,
+  String.raw`$4\r\nport\r\n:PORT\r\n`,
+  '[0,12337,["127.0.0.1",PORT,"$A"]]',
+  "cluster_slots_ok:12337 9223372036854775807 ab12337c 127.0.0.1:123370",
+])("namePorts replaces only the ports in %s", (named) => {
+  expect(namePorts(named.replace("PORT", "12337").replace("BUS", "22337"), 12_337)).toBe(named);
 });
 
 test("a child process's output, exit code and termination by signal are reported", async () => {
