@@ -149,6 +149,7 @@ async function runGroup(group: Group, lane: number): Promise<Outcome> {
     "test",
     ...(group === FAST ? fastFiles() : [`./test/${name}/`]),
     ...(engine === "debug" ? ["--preload", "./test/support/debug-engine.ts"] : []),
+    "--preload=./test/support/embedded-ports.ts",
     `--timeout=${settings.timeoutMs}`,
     // `--no-isolate` keeps modules loaded between files, which avoids recompiling the engine.
     ...(workers > 1 ? [`--parallel=${workers}`, "--no-isolate", `--timings=${timingsOf(name)}`] : []),

@@ -46,6 +46,23 @@ export async function freePort(): Promise<number> {
   throw new Error("no free port found");
 }
 
+/** Tests start more embedded nodes than a range has ports, so only this many recent ports stay reserved. */
+const MAX_BORROWED = 100;
+const borrowed: number[] = [];
+
+/** Returns the next unreserved port of this process's range. The caller checks that the port is free. */
+export function borrowPort(): number {
+  if (borrowed.length === MAX_BORROWED) given.delete(borrowed.shift()!);
+  let port = borrowed.at(-1) ?? randomInt(FIRST, LAST + 1);
+  for (let attempt = 0; given.has(port); attempt++) {
+    if (attempt > LAST - FIRST) throw new Error("no free port found");
+    port = port === LAST ? FIRST : port + 1;
+  }
+  given.add(port);
+  borrowed.push(port);
+  return port;
+}
+
 /** Waits until the port and its bus port are free. */
 export async function untilFree(port: number): Promise<void> {
   await eventually(() => isFreeWithBus(port), 20_000, `port ${port} is free`);
