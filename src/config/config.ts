@@ -2,7 +2,7 @@
 // value. Names and values are byte strings (resp/byte-text.ts), because a password need not be UTF-8.
 import { BUS_OFFSET } from "../cluster/options.ts";
 import type { Configuration, ConfigPairs, ConfigSetError } from "../commands/administration.ts";
-import { Glob } from "../commands/glob.ts";
+import { Glob } from "../resp/glob.ts";
 import { withClusterModeHint } from "../commands/cluster-mode.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../resp/byte-text.ts";
 import {

@@ -13,7 +13,7 @@ import type { Context } from "../context.ts";
 import { writeDocsByName, writeInfo, writeKeyFlags } from "./docs.ts";
 import { flagBit } from "../flags.ts";
 import { findKeysBySpecs, KeyPositions, WordsFrom, type Words } from "../getkeys.ts";
-import { Glob } from "../glob.ts";
+import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
 import { aclCategories } from "../row.ts";
 import { UNKNOWN, type CommandTable, type Row } from "../table.ts";

@@ -6,7 +6,7 @@ import { INVALID_CURSOR, SYNTAX } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
-import { Glob } from "../glob.ts";
+import { Glob } from "../../resp/glob.ts";
 
 /** Collects matching keys as address-length pairs, to avoid allocating an object per key. */
 class Found {

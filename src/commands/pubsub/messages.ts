@@ -4,7 +4,7 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { SSUBSCRIBE_IN_EXEC, subcommandSyntaxError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
-import { Glob } from "../glob.ts";
+import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
 import type { Handler } from "../row.ts";
 import type { SubscriptionKind } from "../subscriptions.ts";

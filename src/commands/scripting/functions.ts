@@ -18,7 +18,7 @@ import type { Reply } from "../../resp/reply.ts";
 import type { Library } from "../../scripting/functions/library.ts";
 import { FLAGS } from "../../scripting/shebang.ts";
 import type { Context } from "../context.ts";
-import { Glob } from "../glob.ts";
+import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
 import { readLibraries, writeLibraries } from "./function-payload.ts";
 import type { RestorePolicy, RunningFunction } from "../scripts.ts";

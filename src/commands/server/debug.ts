@@ -18,7 +18,7 @@ import { joinBytes } from "../../resp/copies.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
-import { Glob } from "../glob.ts";
+import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
 import { SAMPLE_NAMES, writeSample } from "./debug-replies.ts";
 import { clientEviction, replyBuffer } from "./debug-clients.ts";

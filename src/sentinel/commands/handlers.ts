@@ -7,7 +7,7 @@ import type { Reply } from "../../resp/reply.ts";
 import { intAt, integerAt } from "../../commands/arguments.ts";
 import { lowerAscii } from "../../commands/ascii.ts";
 import type { Context } from "../../commands/context.ts";
-import { Glob } from "../../commands/glob.ts";
+import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../../commands/help.ts";
 import { parseInteger } from "../number.ts";
 import { HELLO_CHANNEL } from "../connections.ts";

@@ -11,7 +11,7 @@ import {
   patternKey,
 } from "../../cluster/bus/interest.ts";
 import type { Client } from "../../commands/context.ts";
-import { Glob } from "../../commands/glob.ts";
+import { Glob } from "../../resp/glob.ts";
 import type { PubSub, SubscriptionKind } from "../../commands/subscriptions.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { Keys } from "../../engine/keys.ts";

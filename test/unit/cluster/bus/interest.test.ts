@@ -10,7 +10,7 @@ import {
   patternKey,
   withSubscription,
 } from "../../../../src/cluster/bus/interest.ts";
-import { Glob } from "../../../../src/commands/glob.ts";
+import { Glob } from "../../../../src/resp/glob.ts";
 import { bytesOf } from "../../../../src/resp/byte-text.ts";
 
 const channel = (name: string, isSharded = false): number => channelKey(bytesOf(name), isSharded);

@@ -1,7 +1,7 @@
 // Tests glob pattern matching against redis-server's KEYS, using patterns that consist mostly of special
 // characters.
 import { beforeAll, expect, test } from "bun:test";
-import { Glob } from "../../../src/commands/glob.ts";
+import { Glob } from "../../../src/resp/glob.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
