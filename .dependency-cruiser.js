@@ -2,9 +2,9 @@
 
 /** The folders of each directory, lowest first. A folder may import only the folders listed before it. */
 const LAYERS = {
-  src: `resp engine rdb log cluster replication migration scripting commands sentinel io config client proxy
+  src: `resp engine rdb log cluster replication migration acl scripting commands sentinel io config client proxy
     server admin cli embed tooling`,
-  "src/server": `base connections writes pubsub execution persistence replication migration cluster sentinel
+  "src/server": `base connections access writes pubsub execution persistence replication migration cluster sentinel
     introspection lifecycle`,
   assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch string bitmap
     hyperloglog keys list hash set zset geo stream rdb host debug lua`,

@@ -14,10 +14,11 @@ import { toUnicode } from "../resp/byte-text.ts";
 import type { Config } from "../config/config.ts";
 import { DESCRIPTIONS } from "../config/descriptions.ts";
 import type { Name } from "../config/directives.ts";
-import { FatalConfigError, type Line, printable } from "../config/lines.ts";
+import { FatalConfigError, type Line, printable, printableLine } from "../config/lines.ts";
 import { NOT_A_SENTINEL } from "../config/parse.ts";
 import { renameCommands } from "../config/renamed-commands.ts";
 import { SYSTEM_SOURCES, configure, type Mode, type Sources } from "../config/start.ts";
+import { configuredUsers } from "../config/users.ts";
 import { StartError } from "../io/serving/start-error.ts";
 
 interface Entry {
@@ -113,11 +114,11 @@ async function examine(
   const config = configure(args, sources, mode, {
     refuse,
     onApplied(line, name) {
-      if (name === undefined) set.set(line.text, { text: printable(line.text), place: placeOf(line) });
+      if (name === undefined) set.set(line.text, { text: printableLine(line.text), place: placeOf(line) });
       else lines.set(name, line);
     },
     onIgnored: (line, note) =>
-      void ignored.set(line.text, { text: printable(line.text), place: placeOf(line), note }),
+      void ignored.set(line.text, { text: printableLine(line.text), place: placeOf(line), note }),
   });
   if (config.isSentinel) findings.subject = "sentinel";
   const withoutEffect = config.ignoredDirectives();
@@ -134,8 +135,15 @@ async function examine(
   const logError = logfile === "" || exists(logfile) ? undefined : checkDirectoryAccess(directoryOf(logfile));
   if (logError !== undefined)
     refuse(new FatalConfigError(`cannot open the log file ${logfile}: ${logError}`));
-  if (!config.isSentinel) return void renameCommands(commandTable, config.renames, refuse);
-  (await import("../server/sentinel/role.ts")).readState(config, refuse);
+  const sentinelRole = config.isSentinel ? await import("../server/sentinel/role.ts") : undefined;
+  const commands = sentinelRole?.sentinelTable(noSentinel) ?? commandTable;
+  renameCommands(commands, config.renames, refuse);
+  configuredUsers(config, commands, refuse);
+  sentinelRole?.readState(config, refuse);
+}
+
+function noSentinel(): never {
+  throw new Error("check-config runs no commands");
 }
 
 const placeOf = ({ place, where }: Omit<Line, "words">): string => place ?? where;
@@ -179,5 +187,5 @@ function table(title: string, entries: readonly Entry[]): readonly string[] {
 
 function describeError({ reason, line }: FatalConfigError): string {
   if (line === undefined) return `  ${reason}`;
-  return `  ${placeOf(line)}: ${printable(line.text)}\n      ${reason}`;
+  return `  ${placeOf(line)}: ${printableLine(line.text)}\n      ${reason}`;
 }

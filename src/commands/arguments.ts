@@ -39,3 +39,17 @@ export function timeoutAt(args: Args, index: number): number {
 export function textsFrom(args: Args, index: number): string[] {
   return Array.from({ length: args.count - index }, (_, i) => args.latin1(index + i));
 }
+
+/**
+ * Hides the `count` arguments after each `keyword` from the slow log and MONITOR. A handler calls this before
+ * it validates the request, so that a rejected request does not reveal its password either.
+ */
+export function redactAfter(
+  ctx: { redact(index: number): void },
+  args: Args,
+  keyword: string,
+  count: number,
+): void {
+  for (let at = 1; at < args.count; at++)
+    if (args.is(at, keyword)) for (let i = 1; i <= count; i++) ctx.redact(at + i);
+}

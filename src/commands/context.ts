@@ -1,6 +1,8 @@
 // The interfaces through which command handlers access the keyspace, the client and the rest of the server.
 // They are implemented in src/server, which handlers never import. "The engine" is the WebAssembly module
 // that stores the keyspace.
+import type { DenialLog } from "../acl/denial-log.ts";
+import type { User, Users } from "../acl/users.ts";
 import type { LinkId } from "../cluster/bus/message.ts";
 import type { Answer, ClusterRequest } from "../cluster/requests/request.ts";
 import type { ClusterState } from "../cluster/state.ts";
@@ -15,6 +17,7 @@ import type { Reply, Slice } from "../resp/reply.ts";
 import type { Blocking } from "./blocking.ts";
 import type { Migration, Restores, SlotMigrations } from "./migration.ts";
 import type { Administration, SlotStats } from "./administration.ts";
+import type { PermissionCheck } from "./permissions.ts";
 import type { Databases } from "./databases.ts";
 import type { Scripting, Functions } from "./scripts.ts";
 import type { CommandTable } from "./table.ts";
@@ -101,7 +104,11 @@ export interface Client {
   libraryVersion: string;
   database: number;
   protocol: 2 | 3;
-  authenticated: boolean;
+  readonly user: User;
+  /** False while the client's requests are rejected with NOAUTH. */
+  readonly authenticated: boolean;
+  /** Restores the user and the authentication state of a new connection. */
+  resetUser(): void;
   /** The remote and local addresses as `ip:port`. */
   readonly address: string;
   readonly localAddress: string;
@@ -181,6 +188,7 @@ export interface Server {
   readonly requiresSameSlot: boolean;
   /** The number of databases. In cluster mode clients use only database 0. */
   readonly databaseCount: number;
+  readonly acl: AccessControl;
   readonly replication: Replication;
   readonly tracking: Tracking;
   readonly transactions: Transactions;
@@ -204,6 +212,19 @@ export interface Server {
   /** Undefined when cluster mode is off. */
   readonly cluster: ClusterApi | undefined;
   readonly slotStats: SlotStats;
+}
+
+/** The node's users. The methods throw a ReplyError on failure. */
+export interface AccessControl {
+  readonly users: Users;
+  readonly permissions: PermissionCheck;
+  readonly denials: DenialLog;
+  /** The file of the `aclfile` directive. */
+  readonly file: { load(): void; save(): void };
+  /** Switches the client to the named user, if the password is correct. */
+  authenticate(client: Client, name: string, password: Uint8Array): void;
+  /** Returns secure random bytes as hexadecimal digits. */
+  randomHex(byteCount: number): string;
 }
 
 /** Access to the cluster state and to the operations that change it. */

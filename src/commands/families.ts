@@ -1,5 +1,6 @@
 // Builds the command table from all command families (groups of related commands). This is the only list of
 // families.
+import { aclFamily } from "./acl/rows.ts";
 import { bitmaps } from "./bitmap/rows.ts";
 import { clusterFamily } from "./cluster/rows.ts";
 import { commandFamily } from "./command/rows.ts";
@@ -51,6 +52,7 @@ export const families: readonly Family[] = [
   scriptFamily,
   blockingLists,
   blockingSortedSets,
+  aclFamily,
 ];
 
 /** The server's command table. It is built once and is immutable. */

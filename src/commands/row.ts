@@ -110,6 +110,10 @@ export interface Command {
    * are not sufficient.
    */
   readonly findKeys?: KeyFinder;
+  /** The arguments that ACL checks as channels: the first one, all of them, or all of them as patterns. */
+  readonly channels?: "first" | "all" | "patterns";
+  /** The command moves whole slots, so its user needs read and write access to all keys. */
+  readonly needsAllKeys?: true;
   readonly since: string;
   readonly complexity?: string;
   readonly summary: string;

@@ -8,8 +8,9 @@
 //
 // `rename-command` creates a second table with the same rows under different names. As in Redis, replies and
 // statistics still use the original names.
+import type { Args } from "../engine/args.ts";
 import { bytesOf } from "../resp/byte-text.ts";
-import { lowerAscii } from "./ascii.ts";
+import { lowerAscii } from "../resp/ascii.ts";
 import { bitsOf } from "./flags.ts";
 import type { Family } from "./family.ts";
 import { finderOf, type KeyFinder } from "./getkeys.ts";
@@ -170,6 +171,13 @@ export class CommandTable {
   resolveAny(bytes: Uint8Array, argv: Uint32Array, at: number, count: number): number {
     const id = this.resolve(bytes, argv, at, count);
     return id === UNKNOWN && this.original !== undefined ? this.original.resolve(bytes, argv, at, count) : id;
+  }
+
+  /** Like `resolve`, for the request that starts at argument `first`. */
+  resolveArgs(args: Args, first = 0): number {
+    const id = this.lookup(args.buffer, args.ptr(first), args.length(first));
+    if (id === UNKNOWN || args.count === first + 1 || this.isContainer[id] === 0) return id;
+    return this.lookup(args.buffer, args.ptr(first + 1), args.length(first + 1), id);
   }
 
   /** Returns true if `count` arguments, including the command name, satisfy the command's arity. */

@@ -14,7 +14,7 @@ import {
   findDirective,
 } from "./directives.ts";
 import { DESCRIPTIONS } from "./descriptions.ts";
-import { type DefaultUser, defaultUserConflict } from "./default-user.ts";
+import { UserLines } from "./user-lines.ts";
 import { ConfigError, type Setting, listWords } from "./kinds.ts";
 import type { Line } from "./lines.ts";
 import { splitWords } from "../resp/words.ts";
@@ -91,9 +91,10 @@ export class Config implements Configuration {
   readonly included = new Set<Name>();
   /** Lines of `rename-command`, for renamed-commands.ts. */
   readonly renames: Line[] = [];
-  /** The `user default` lines, which `conflict` checks against the final settings. */
-  readonly defaultUsers: DefaultUser[] = [];
-  readonly #loadedPasswords: string[] = [];
+  readonly userLines = new UserLines();
+  /** Every value that a `requirepass` line has set, including those that later lines override. */
+  readonly loadedPasswords: string[] = [];
+  readonly #commitListeners = new Map<Name, () => void>();
 
   /**
    * @param file absolute path of the configuration file, if any
@@ -165,6 +166,11 @@ export class Config implements Configuration {
     this.#watchers.set(name, watchers);
   }
 
+  /** Runs `listener` after a CONFIG SET has changed the directive, for an effect that cannot be rolled back. */
+  onCommitted(name: Name, listener: () => void): void {
+    this.#commitListeners.set(name, listener);
+  }
+
   /** Sets a directive at startup. Throws ConfigError. */
   load(name: Name, words: readonly string[]): void {
     const { kind, initial } = directiveOf(name);
@@ -175,7 +181,7 @@ export class Config implements Configuration {
     rejectUnsupported(name, setting);
     this.#settings.set(name, setting);
     this.#loaded.add(name);
-    if (name === "requirepass") this.#loadedPasswords.push(setting.text);
+    if (name === "requirepass") this.loadedPasswords.push(setting.text);
   }
 
   /** Returns the `ignored` directives that have a non-default value. */
@@ -230,16 +236,9 @@ export class Config implements Configuration {
     if (this.flag("cluster-enabled") && this.busPort > 65535) {
       return `port number too high: the cluster bus port (${port} + ${BUS_OFFSET}) would exceed 65535; choose a lower port or set cluster-port`;
     }
-    return this.#accessConflict();
-  }
-
-  #accessConflict(): string | undefined {
-    const settings = {
-      password: this.text("requirepass"),
-      loadedPasswords: this.#loadedPasswords,
-      allowsChannelsByDefault: this.value("acl-pubsub-default") === "allchannels",
-    };
-    return this.defaultUsers.map((user) => defaultUserConflict(user, settings)).find(Boolean);
+    if (this.text("aclfile") !== "" && this.userLines.effective.size > 0)
+      return "aclfile and 'user' lines cannot be combined: move the 'user' lines to the ACL file";
+    return undefined;
   }
 
   /** CONFIG GET: returns the matching names and values. An exact name keeps the request's letter case. */
@@ -324,6 +323,8 @@ export class Config implements Configuration {
         throw error;
       }
     }
+    for (const [i, { name }] of resolved.entries())
+      if (!isSame(next[i], before[i])) this.#commitListeners.get(name)?.();
   }
 
   /** Returns the directive's complete lines for CONFIG REWRITE. */

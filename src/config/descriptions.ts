@@ -3,7 +3,6 @@
 import type { Name } from "./directives.ts";
 
 const NO_TLS = "TLS is not supported";
-const NO_ACL = "ACLs are not supported";
 const ONE_THREAD = "a single thread serves all clients";
 const NO_SYSTEM_TUNING = "slotmesh does not change kernel or allocator settings";
 const SET_BY_RUNTIME = "the JavaScript runtime controls this socket option";
@@ -27,7 +26,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   maxclients: "maximum number of client connections; the open file limit may reduce it",
   "max-new-connections-per-cycle": "connections are accepted as they arrive",
   "max-new-tls-connections-per-cycle": NO_TLS,
-  requirepass: "password that clients must send with AUTH",
+  requirepass: "password of the default user",
   "proto-max-bulk-len":
     "maximum size of an argument, and of a string built by `APPEND`, `SETRANGE`, `SETBIT` or `BITFIELD`",
   "client-query-buffer-limit": "maximum size of a client's unprocessed input",
@@ -129,9 +128,9 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
     "memory limit of each Lua interpreter (one for scripts, one for functions); a script that exceeds it fails",
   "busy-reply-threshold":
     "milliseconds that a script may run before other clients get BUSY and can kill it; 0 = never",
-  "acl-pubsub-default": NO_ACL,
-  "acllog-max-len": NO_ACL,
-  aclfile: NO_ACL,
+  "acl-pubsub-default": "whether a new user or selector starts with all Pub/Sub channels",
+  "acllog-max-len": "number of entries that ACL LOG keeps",
+  aclfile: "file with the users, for ACL LOAD and ACL SAVE",
 
   replicaof: "host and port of the master to replicate; not allowed in cluster mode",
   masterauth: "password for authenticating to the master",

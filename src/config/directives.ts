@@ -252,9 +252,9 @@ const monitoring = {
   /** slotmesh only: the limit per Lua interpreter. Scripts and functions have one interpreter each. */
   "lua-memory-limit": row(memory({ min: 4194304 }), "256mb"),
   "busy-reply-threshold": count(5000, 0, LONG_MAX, { alias: "lua-time-limit" }),
-  "acl-pubsub-default": row(choice("allchannels", "resetchannels"), "resetchannels", IGNORED),
-  "acllog-max-len": count(128, 0, LONG_MAX, IGNORED),
-  aclfile: emptyString(UNSUPPORTED_START),
+  "acl-pubsub-default": row(choice("allchannels", "resetchannels"), "resetchannels"),
+  "acllog-max-len": count(128, 0, LONG_MAX),
+  aclfile: row(fileName(), "", START),
 };
 
 const replication = {
@@ -417,7 +417,7 @@ export const REJECTED_DIRECTIVES: Readonly<Record<string, string>> = {
 };
 
 /** Supported keywords that are not settings. */
-export const OTHER_LINES: ReadonlySet<string> = new Set(["include", "rename-command"]);
+export const OTHER_LINES: ReadonlySet<string> = new Set(["include", "rename-command", "user"]);
 
 /** Former directives. Redis 7.0 ignores such a line if it has exactly one value. */
 export const OBSOLETE_DIRECTIVES: ReadonlySet<string> = new Set([

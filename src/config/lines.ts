@@ -40,7 +40,7 @@ export class FatalConfigError extends Error {
   ): FatalConfigError {
     const reason = lookalike === undefined ? cause : `${cause.replace(/[.?]$/, "")}. ${lookalike}`;
     return new FatalConfigError(
-      `Reading ${line.where}\n>>> '${printable(line.text)}'\n${reason}`,
+      `Reading ${line.where}\n>>> '${printableLine(line.text)}'\n${reason}`,
       reason,
       line,
     );
@@ -53,6 +53,16 @@ export type ConfigErrorHandler = (error: FatalConfigError) => void;
 export const throwConfigError: ConfigErrorHandler = (error) => {
   throw error;
 };
+
+/** Matches the start of a line whose remainder may contain a password, even if the directive is misspelled. */
+const BEFORE_SECRET =
+  /^(?:user\s+\S+|sentinel\s+(?:auth-pass\s+\S+|sentinel-pass)|[\w-]{0,40}(?:pass|auth|secret)\w{0,8})(?=[\s=:])/i;
+
+/** Like `printable`, for a whole configuration line. Hides passwords, because standard error is often logged. */
+export function printableLine(text: string): string {
+  const start = BEFORE_SECRET.exec(text)?.[0];
+  return printable(start === undefined ? text : `${start} (secret)`);
+}
 
 /** Truncates a line and escapes its control characters, for output to a terminal. */
 export function printable(text: string): string {

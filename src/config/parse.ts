@@ -12,7 +12,6 @@ import {
   spellings,
 } from "./directives.ts";
 import type { Config } from "./config.ts";
-import { readDefaultUser } from "./default-user.ts";
 import {
   throwConfigError,
   FatalConfigError,
@@ -61,7 +60,6 @@ export function applyLines(
     const [name = ""] = line.words;
     try {
       if (name.toLowerCase() === "include") include(config, line, files, listener, includeStack);
-      else if (name.toLowerCase() === "user") declareUser(config, line, listener);
       else applyLine(config, line, listener);
     } catch (error) {
       if (!(error instanceof FatalConfigError)) throw error;
@@ -75,6 +73,7 @@ function applyLine(config: Config, line: Line, listener: LineListener): void {
   const directive = findDirective(name);
   const isObsolete = OBSOLETE_DIRECTIVES.has(name.toLowerCase()) && words.length === 1;
   if (name.toLowerCase() === "sentinel") addSentinelLine(config, line);
+  else if (name.toLowerCase() === "user") config.userLines.add(line);
   else if (name.toLowerCase() === "rename-command" && words.length === 2) config.renames.push(line);
   else if (directive !== undefined) setDirective(config, line, directive);
   else if (isObsolete) return listener.onIgnored?.(line, "obsolete directive");
@@ -104,12 +103,6 @@ function addSentinelLine({ sentinelLines }: Config, line: Line): void {
   if (sentinelLines === undefined) throw FatalConfigError.at(line, NOT_A_SENTINEL);
   if (line.words.length < 2) throw FatalConfigError.at(line, "wrong number of arguments");
   sentinelLines.push(line);
-}
-
-function declareUser(config: Config, line: Line, listener: LineListener): void {
-  config.defaultUsers.push(readDefaultUser(line));
-  // The rules are left out of the report because they may contain a password.
-  listener.onIgnored?.({ ...line, text: "user default" }, "only requirepass controls access");
 }
 
 function include(

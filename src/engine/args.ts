@@ -6,6 +6,8 @@ import { byteText } from "../resp/byte-text.ts";
 import type { Slice } from "../resp/reply.ts";
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+/** Number of 32-bit words before the argv table of a copy. */
+const COPY_HEADER_WORDS = (Math.max(STATE_ARGC, STATE_ARGV) >>> 2) + 1;
 const MINUS = 45;
 const MAX_INTEGER = 2n ** 63n - 1n;
 const MIN_INTEGER = -(2n ** 63n);
@@ -24,6 +26,27 @@ export class Args {
 
   get count(): number {
     return this.memory.u32[STATE_ARGC >>> 2] as number;
+  }
+
+  /** The memory that `ptr` refers to. It is valid until the next engine call. */
+  get buffer(): Uint8Array {
+    return this.memory.bytes;
+  }
+
+  /** Copies the arguments from index `first` on, as a request that outlives the current one. */
+  copy(first = 0): Args {
+    const count = this.count - first;
+    const u32 = new Uint32Array(COPY_HEADER_WORDS + count * 2);
+    u32[STATE_ARGC >>> 2] = count;
+    u32[STATE_ARGV >>> 2] = COPY_HEADER_WORDS * 4;
+    let size = 0;
+    for (let i = 0; i < count; i++) {
+      u32[COPY_HEADER_WORDS + i * 2] = size;
+      size += u32[COPY_HEADER_WORDS + i * 2 + 1] = this.length(first + i);
+    }
+    const copy = new Args({ bytes: new Uint8Array(size), u32 });
+    for (let i = 0; i < count; i++) copy.buffer.set(this.view(first + i), copy.ptr(i));
+    return copy;
   }
 
   /** Returns the address of an argument's bytes. */
@@ -79,7 +102,7 @@ export class Args {
     return true;
   }
 
-  /** Returns true if an argument equals the ASCII `text` exactly. */
+  /** Returns true if an argument equals the byte string `text` exactly. */
   equals(index: number, text: string): boolean {
     if (index >= this.count || this.length(index) !== text.length) return false;
     const { bytes } = this.memory;

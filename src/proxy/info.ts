@@ -1,5 +1,5 @@
 // Implements INFO: the fields that client libraries check on connecting, and the shards' addresses.
-import { lowerAscii } from "../commands/ascii.ts";
+import { lowerAscii } from "../resp/ascii.ts";
 import type { Args } from "../engine/args.ts";
 import { nowMs } from "../io/clock.ts";
 import { processId } from "../io/process.ts";

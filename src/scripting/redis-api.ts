@@ -148,9 +148,9 @@ export function pushRedisApi(
       requireRunning(at, "redis.acl_check_cmd");
       const problem = lua.inServer(at, () => callArgs.copyFromStack(at, lua));
       if (problem !== undefined) raise(at, BAD_ARGUMENTS[problem]);
-      if (!lua.inServer(at, () => host.commandExists()))
-        raise(at, "ERR Invalid command passed to redis.acl_check_cmd()");
-      api.lua_pushboolean(at, 1); // there is only one user, and it has all permissions
+      const verdict = lua.inServer(at, () => host.checkPermission());
+      if (verdict === "unknownCommand") raise(at, "ERR Invalid command passed to redis.acl_check_cmd()");
+      api.lua_pushboolean(at, verdict === "allowed" ? 1 : 0);
       return 1;
     },
     // Compatibility stubs: scripts always use effects replication, and there is no Lua debugger.

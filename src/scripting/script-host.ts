@@ -3,6 +3,8 @@
 // engine's reply buffer). Error messages start with the error code and use one character per byte.
 import type { Verdict } from "./sandbox/long-runs.ts";
 
+export type PermissionVerdict = "allowed" | "denied" | "unknownCommand";
+
 export interface ScriptHost {
   /**
    * Executes the command in the engine's argv table on behalf of the script.
@@ -23,8 +25,8 @@ export interface ScriptHost {
   readonly isRunning: boolean;
   /** The RESP version of the replies that the script receives (`redis.setresp`). */
   protocol: 2 | 3;
-  /** Returns true if the command in the argv table exists. */
-  commandExists(): boolean;
+  /** Checks the command in the argv table against the user of the script, without running it. */
+  checkPermission(): PermissionVerdict;
   /** Sets where subsequent writes are propagated (`redis.set_repl`), as a mask of REPLICATE_* bits. */
   replicateTo(targets: number): void;
   /**

@@ -4,6 +4,7 @@ import type { Administration } from "../commands/administration.ts";
 import { commandTable } from "../commands/families.ts";
 import type { Config } from "../config/config.ts";
 import { renameCommands } from "../config/renamed-commands.ts";
+import { configuredUsers } from "../config/users.ts";
 import { ReplyArena } from "../engine/arena.ts";
 import { Args } from "../engine/args.ts";
 import { Keys } from "../engine/keys.ts";
@@ -32,6 +33,7 @@ import { limitClients } from "./connections/limit.ts";
 import { Ports } from "./connections/ports.ts";
 import { ReplyBarrier } from "./connections/reply-barrier.ts";
 import { ReplyOutput } from "./connections/reply-output.ts";
+import { NodeAccessControl } from "./access/access-control.ts";
 import { ActiveExpiry } from "./writes/active-expiry.ts";
 import { Changes } from "./writes/changes.ts";
 import { Defrag } from "./writes/defrag.ts";
@@ -133,6 +135,7 @@ export class Node {
   readonly replyBarrier = new ReplyBarrier();
   readonly clients: Clients;
   readonly ports: Ports;
+  readonly acl: NodeAccessControl;
   readonly status: NodeStatus;
   readonly cron: Cron;
   readonly defrag: Defrag;
@@ -185,7 +188,7 @@ export class Node {
   /** Called when a shutdown has saved the data. Must stop the node. */
   onShutdown: () => void = () => this.stop();
 
-  /** Throws a StartError if `dir` or nodes.conf is unusable, a FatalConfigError if `rename-command` fails. */
+  /** Throws a StartError if `dir` or nodes.conf is unusable, a FatalConfigError for an invalid user or rename. */
   constructor(
     readonly config: Config,
     /** False if the directory is temporary, so that its files need not survive a crash. */
@@ -215,8 +218,12 @@ export class Node {
     status.crashed.on((cause) => this.onCrash(cause));
 
     // connections
-    const clients = (this.clients = new Clients({ config, log, replyBarrier, requests, stats }));
+    const users = configuredUsers(config, commands);
+    const clients = (this.clients = new Clients({ config, log, replyBarrier, requests, stats, users }));
     const ports = (this.ports = new Ports({ config, directory, domain, log }));
+
+    // access
+    const acl = (this.acl = new NodeAccessControl({ users, clients, table, args, memory, config, log }));
 
     // writes
     const feed = (this.feed = new KeyFeed(memory));
@@ -235,11 +242,11 @@ export class Node {
     const notifications = new Notifications(memory, pubsub, pushes, config);
     const tracking = new KeyTracking({ table, args, config, pushes, clients, feed, gates });
     const blockedClients = (this.blockedClients = new BlockedClients({ replies, reply, pushes, stats }));
-    const blocking = (this.blocking = new BlockedKeys({ memory, keys, table, blockedClients }));
+    const blocking = (this.blocking = new BlockedKeys({ acl, args, memory, keys, table, blockedClients }));
     changes.listener = keyEventRouter(blocking, feed, notifications);
 
     // execution
-    const request = { table, requests, args, replies, reply };
+    const request = { acl, table, requests, args, replies, reply };
     const logs = { backlog, aof: { loggedTo: 0 } }; // `aof` is attached below
     const longScripts = new LongScripts({ config, log, memory, role, status, frame, pauses, blockedClients });
     const scriptHost = { config, log, stats, logs, changes, frame, blockedClients, longScripts };
@@ -369,7 +376,8 @@ export class Node {
     });
     clients.bus = aof.bus = cluster?.bus;
     if (cluster !== undefined) slotMigrations.attach(cluster);
-    this.sentinel = sentinelRole && new sentinelRole.Sentinel({ config, isDurable, log, pubsub, status });
+    this.sentinel =
+      sentinelRole && new sentinelRole.Sentinel({ config, isDurable, log, pubsub, status, users });
 
     // lifecycle; SHUTDOWN and INFO use it
     const finalSave = { conditions, keys, changes, frame, scripting, persistence, aof, slotDeletions };
@@ -403,7 +411,7 @@ export class Node {
     const actions = { log, status, conditions, role, backlog, blockedClients, snapshots, databases };
     this.admin = {
       ...memoryUsage,
-      ...configAdmin({ config, log, reply, clients, ports, metrics, blockedClients }),
+      ...configAdmin({ config, log, reply, users, ports, metrics, blockedClients }),
       ...controlAdmin({ log, clients, pauses, blockedClients, scripting, shutdown }),
       slowlog,
       latencyMonitor,
@@ -425,6 +433,7 @@ export class Node {
     context.server = {
       ...modules,
       ...higher,
+      acl,
       table,
       clusterEnabled,
       databaseCount,

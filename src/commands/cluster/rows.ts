@@ -206,6 +206,7 @@ const migrationSubcommands: readonly Command[] = [
   },
   {
     name: "migrateslots",
+    needsAllKeys: true,
     arity: -4,
     flags: adminWriteFlags,
     since: "9.0.0",
@@ -219,6 +220,7 @@ const migrationSubcommands: readonly Command[] = [
   },
   {
     name: "migration",
+    needsAllKeys: true,
     arity: -4,
     flags: adminWriteFlags,
     since: "8.4.0",
@@ -231,6 +233,7 @@ const migrationSubcommands: readonly Command[] = [
   },
   {
     name: "syncslots",
+    needsAllKeys: true,
     arity: -4,
     flags: adminWriteFlags,
     allowedInReplicationStream: true,

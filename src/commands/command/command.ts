@@ -1,4 +1,5 @@
 // Handlers for COMMAND and its subcommands, which describe the entries of the command table.
+import type { Args } from "../../engine/args.ts";
 import {
   COMMAND_WITHOUT_KEYS,
   INVALID_ARGUMENTS,
@@ -7,34 +8,28 @@ import {
   SYNTAX,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { lowerAscii } from "../ascii.ts";
+import { lowerAscii } from "../../resp/ascii.ts";
 import { categoriesOf } from "../categories.ts";
 import type { Context } from "../context.ts";
 import { writeDocsByName, writeInfo, writeKeyFlags } from "./docs.ts";
 import { flagBit } from "../flags.ts";
-import { findKeysBySpecs, KeyPositions, WordsFrom, type Words } from "../getkeys.ts";
+import { findKeysBySpecs, KeyPositions, WordsFrom } from "../getkeys.ts";
 import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
 import { aclCategories } from "../row.ts";
 import { UNKNOWN, type CommandTable, type Row } from "../table.ts";
 
-/** The part of the argument interface that these handlers use. */
-interface Arguments extends Words {
-  text(index: number): string;
-  bytes(index: number): Uint8Array;
-}
-
-export function all(ctx: Context, _args: Arguments, reply: Reply): void {
+export function all(ctx: Context, _args: Args, reply: Reply): void {
   const { commands } = ctx.server.table;
   reply.array(commands.length);
   for (const row of commands) writeInfo(row, reply);
 }
 
-export function count(ctx: Context, _args: Arguments, reply: Reply): void {
+export function count(ctx: Context, _args: Args, reply: Reply): void {
   reply.integer(ctx.server.table.commands.length);
 }
 
-export function info(ctx: Context, args: Arguments, reply: Reply): void {
+export function info(ctx: Context, args: Args, reply: Reply): void {
   if (args.count === 2) return all(ctx, args, reply);
   reply.array(args.count - 2);
   for (let i = 2; i < args.count; i++) {
@@ -44,7 +39,7 @@ export function info(ctx: Context, args: Arguments, reply: Reply): void {
   }
 }
 
-export function docs(ctx: Context, args: Arguments, reply: Reply): void {
+export function docs(ctx: Context, args: Args, reply: Reply): void {
   const table = ctx.server.table;
   if (args.count === 2) return writeDocsByName(table.commands, reply);
   const rows: Row[] = [];
@@ -55,7 +50,7 @@ export function docs(ctx: Context, args: Arguments, reply: Reply): void {
   writeDocsByName(rows, reply);
 }
 
-export function list(ctx: Context, args: Arguments, reply: Reply): void {
+export function list(ctx: Context, args: Args, reply: Reply): void {
   const { table } = ctx.server;
   let listed = table.rows.filter((row) => table.isCallable(row));
   if (args.count > 2) {
@@ -66,7 +61,7 @@ export function list(ctx: Context, args: Arguments, reply: Reply): void {
   for (const row of listed) reply.bulk(row.fullName);
 }
 
-function filterOf(args: Arguments): (row: Row) => boolean {
+function filterOf(args: Args): (row: Row) => boolean {
   if (args.is(3, "MODULE")) return () => false; // slotmesh does not support modules
   if (args.is(3, "ACLCAT")) {
     const name = lowerAscii(args.text(4));
@@ -81,13 +76,13 @@ function filterOf(args: Arguments): (row: Row) => boolean {
   throw SYNTAX;
 }
 
-export function getKeys(ctx: Context, args: Arguments, reply: Reply): void {
+export function getKeys(ctx: Context, args: Args, reply: Reply): void {
   const found = keysOf(ctx.server.table, args);
   reply.array(found.count);
   for (let n = 0; n < found.count; n++) reply.bulk(args.bytes(2 + found.position(n)));
 }
 
-export function getKeysAndFlags(ctx: Context, args: Arguments, reply: Reply): void {
+export function getKeysAndFlags(ctx: Context, args: Args, reply: Reply): void {
   const found = keysOf(ctx.server.table, args);
   reply.array(found.count);
   for (let n = 0; n < found.count; n++) {
@@ -101,9 +96,9 @@ export function getKeysAndFlags(ctx: Context, args: Arguments, reply: Reply): vo
  * Finds the keys of the command that starts at argument 2. Throws the error reply of COMMAND GETKEYS if that
  * is not possible.
  */
-function keysOf(table: CommandTable, args: Arguments): KeyPositions {
+function keysOf(table: CommandTable, args: Args): KeyPositions {
   const inner = new WordsFrom(args, 2);
-  const id = rowOf(table, args);
+  const id = table.resolveArgs(args, 2);
   if (id === UNKNOWN) throw INVALID_COMMAND;
   const { keys = [], findKeys: finder } = table.rows[id]!.command;
   if (finder === undefined && keys.every((spec) => spec.flags.includes("not_key"))) {
@@ -120,15 +115,7 @@ function keysOf(table: CommandTable, args: Arguments): KeyPositions {
   return found;
 }
 
-function rowOf(table: CommandTable, args: Arguments): number {
-  const name = args.bytes(2);
-  const id = table.lookup(name, 0, name.length);
-  if (id === UNKNOWN || args.count === 3 || table.isContainer[id] === 0) return id;
-  const subcommand = args.bytes(3);
-  return table.lookup(subcommand, 0, subcommand.length, id);
-}
-
-export function help(_ctx: Context, _args: Arguments, reply: Reply): void {
+export function help(_ctx: Context, _args: Args, reply: Reply): void {
   writeHelp(
     "COMMAND",
     [

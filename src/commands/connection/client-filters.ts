@@ -1,4 +1,5 @@
 // Client filters of CLIENT LIST and CLIENT KILL. Both the server and the proxy use this code.
+import type { User, Users } from "../../acl/users.ts";
 import type { Args } from "../../engine/args.ts";
 import {
   BAD_CLIENT_ID,
@@ -13,6 +14,7 @@ import type { ClientKind } from "../context.ts";
 export interface FilterableClient {
   readonly id: number;
   readonly kind: ClientKind;
+  readonly user?: User;
   readonly address: string;
   readonly localAddress: string;
   /** Closes the connection after the pending replies have been sent. */
@@ -67,6 +69,7 @@ export function listedClients<Client extends FilterableClient>(
 interface KillFilter {
   id?: bigint;
   kind?: ClientKind;
+  user?: User | undefined;
   address?: string;
   localAddress?: string;
   skipMe: boolean;
@@ -81,9 +84,10 @@ export function killClients<Client extends FilterableClient>(
   clients: FilterableClients<Client>,
   me: Client,
   reply: Reply,
+  users?: Users,
 ): void {
   const isOldForm = args.count === 3;
-  const filter = isOldForm ? { address: args.latin1(2), skipMe: false } : readKillFilter(args);
+  const filter = isOldForm ? { address: args.latin1(2), skipMe: false } : readKillFilter(args, users);
   const matching = [...clients.all()].filter((client) => matchesFilter(filter, client, me));
   for (const client of matching) {
     if (client === me) client.finish();
@@ -94,7 +98,7 @@ export function killClients<Client extends FilterableClient>(
   reply.ok();
 }
 
-function readKillFilter(args: Args): KillFilter {
+function readKillFilter(args: Args, users: Users | undefined): KillFilter {
   const filter: KillFilter = { skipMe: true };
   for (let i = 2; i < args.count; i += 2) {
     if (i + 1 >= args.count) throw SYNTAX;
@@ -110,7 +114,8 @@ function readKillFilter(args: Args): KillFilter {
       filter.localAddress = args.latin1(i + 1);
     } else if (args.is(i, "USER")) {
       const user = args.latin1(i + 1);
-      if (user !== "default") throw new ReplyError(`ERR No such user '${user}'`);
+      filter.user = users?.get(user);
+      if (filter.user === undefined && user !== "default") throw new ReplyError(`ERR No such user '${user}'`);
     } else if (args.is(i, "SKIPME") && (args.is(i + 1, "YES") || args.is(i + 1, "NO"))) {
       filter.skipMe = args.is(i + 1, "YES");
     } else {
@@ -124,6 +129,7 @@ function matchesFilter(filter: KillFilter, client: FilterableClient, me: Filtera
   if (filter.skipMe && client === me) return false;
   if (filter.id !== undefined && filter.id !== BigInt(client.id)) return false;
   if (filter.kind !== undefined && filter.kind !== client.kind) return false;
+  if (filter.user !== undefined && filter.user !== client.user) return false;
   if (filter.address !== undefined && filter.address !== client.address) return false;
   return filter.localAddress === undefined || filter.localAddress === client.localAddress;
 }

@@ -1,6 +1,6 @@
 // Handlers for the CLIENT subcommands that inspect and manage connections. Client tracking is in tracking.ts.
 import type { Args } from "../../engine/args.ts";
-import { byteText } from "../../resp/byte-text.ts";
+import { bytesOf, byteText, fromUnicode } from "../../resp/byte-text.ts";
 import {
   BAD_CLIENT_NAME,
   INVALID_PAUSE_MODE,
@@ -13,6 +13,7 @@ import type { Reply } from "../../resp/reply.ts";
 import { integerAt, timeoutAt } from "../arguments.ts";
 import type { Client, Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
+import type { CommandTable } from "../table.ts";
 import { killClients, listedClients } from "./client-filters.ts";
 
 /**
@@ -78,21 +79,24 @@ export function id(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 export function info(ctx: Context, _args: Args, reply: Reply): void {
-  reply.verbatim("txt", describe(ctx, ctx.client));
+  reply.verbatim("txt", bytesOf(describe(ctx, ctx.client)));
 }
 
-/** Formats one line of CLIENT LIST, including the newline. */
-function describe(ctx: Context, client: Client): string {
-  const row = client.lastCommand < 0 ? undefined : ctx.server.table.rows[client.lastCommand];
+const describe = (ctx: Context, client: Client): string =>
+  `${describeClient(client, ctx.server.table, ctx.nowMs)}\n`;
+
+/** Formats one line of CLIENT LIST as a byte string. */
+export function describeClient(client: Client, table: CommandTable, nowMs: number): string {
+  const row = client.lastCommand < 0 ? undefined : table.rows[client.lastCommand];
   const { buffers } = client;
   const fields: readonly (readonly [string, string | number])[] = [
     ["id", client.id],
-    ["addr", client.address],
-    ["laddr", client.localAddress],
+    ["addr", fromUnicode(client.address)],
+    ["laddr", fromUnicode(client.localAddress)],
     ["fd", client.descriptor],
     ["name", client.name],
-    ["age", Math.floor((ctx.nowMs - client.createdAtMs) / 1000)],
-    ["idle", Math.max(0, Math.floor((ctx.nowMs - client.lastActiveAtMs) / 1000))],
+    ["age", Math.floor((nowMs - client.createdAtMs) / 1000)],
+    ["idle", Math.max(0, Math.floor((nowMs - client.lastActiveAtMs) / 1000))],
     ["flags", flagsOf(client)],
     ["db", client.database],
     ["sub", client.subscriptions?.channel.size ?? 0],
@@ -111,12 +115,12 @@ function describe(ctx: Context, client: Client): string {
     ["tot-mem", client.memoryBytes],
     ["events", `${client.isReading ? "r" : ""}${buffers.queuedBytes > 0 ? "w" : ""}`],
     ["cmd", row?.fullName ?? "NULL"],
-    ["user", client.kind === "master" ? "(superuser)" : "default"],
+    ["user", client.user.name],
     ["redir", client.tracking?.redirect ?? -1],
     ["resp", client.protocol],
     ...libraryFields(client),
   ];
-  return `${fields.map(([name, value]) => `${name}=${value}`).join(" ")}\n`;
+  return fields.map(([name, value]) => `${name}=${value}`).join(" ");
 }
 
 function flagsOf(client: Client): string {
@@ -141,11 +145,11 @@ function flagsOf(client: Client): string {
 
 export function list(ctx: Context, args: Args, reply: Reply): void {
   const chosen = listedClients(args, ctx.server.admin.clients);
-  reply.verbatim("txt", chosen.map((client) => describe(ctx, client)).join(""));
+  reply.verbatim("txt", bytesOf(chosen.map((client) => describe(ctx, client)).join("")));
 }
 
 export function kill(ctx: Context, args: Args, reply: Reply): void {
-  killClients(args, ctx.server.admin.clients, ctx.client, reply);
+  killClients(args, ctx.server.admin.clients, ctx.client, reply, ctx.server.acl.users);
 }
 
 export function replyMode(ctx: Context, args: Args, reply: Reply): void {

@@ -1,6 +1,6 @@
 // Handlers for the connection commands AUTH, HELLO, SELECT, RESET, PING, ECHO and QUIT.
+import { DEFAULT_USER } from "../../acl/users.ts";
 import type { Args } from "../../engine/args.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import {
   DATABASE_OUT_OF_RANGE,
   HELLO_NO_AUTH,
@@ -10,12 +10,11 @@ import {
   ReplyError,
   SELECT_IN_CLUSTER,
   SYNTAX,
-  WRONG_PASSWORD,
   wrongArgumentCount,
 } from "../../resp/errors.ts";
 import { REDIS_VERSION } from "../../resp/compatibility.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { intAt } from "../arguments.ts";
+import { intAt, redactAfter } from "../arguments.ts";
 import { setClientName } from "./clients.ts";
 import { clusterModeError } from "../cluster-mode.ts";
 import type { Context } from "../context.ts";
@@ -45,19 +44,10 @@ export function quit(ctx: Context, _args: Args, reply: Reply): void {
 export function auth(ctx: Context, args: Args, reply: Reply): void {
   for (let i = 1; i < args.count; i++) ctx.redact(i);
   if (args.count > 3) throw SYNTAX;
-  if (args.count === 2 && ctx.server.admin.config.text("requirepass") === "") throw NO_PASSWORD;
-  authenticate(ctx, args.count === 3 ? args.text(1) : "default", args.bytes(args.count - 1));
+  const { acl } = ctx.server;
+  if (args.count === 2 && acl.users.default.rules.isPasswordless) throw NO_PASSWORD;
+  acl.authenticate(ctx.client, args.count === 3 ? args.latin1(1) : DEFAULT_USER, args.view(args.count - 1));
   reply.ok();
-}
-
-/**
- * Checks the credentials. `default` is the only user. If `requirepass` is not set, any password is accepted.
- */
-function authenticate(ctx: Context, user: string, password: Uint8Array): void {
-  const wanted = ctx.server.admin.config.text("requirepass");
-  const isCorrect = wanted === "" || constantTimeEquals(bytesOf(wanted), password);
-  if (user !== "default" || !isCorrect) throw WRONG_PASSWORD;
-  ctx.client.authenticated = true;
 }
 
 /** Compares two passwords in constant time, so that timing does not reveal where they differ. */
@@ -69,15 +59,14 @@ export function constantTimeEquals(wanted: Uint8Array, given: Uint8Array): boole
 
 export function hello(ctx: Context, args: Args, reply: Reply): void {
   const { client } = ctx;
+  redactAfter(ctx, args, "AUTH", 2);
   const version = args.count > 1 ? args.integer(1) : BigInt(client.protocol);
   if (version === undefined) throw PROTOCOL_NOT_INTEGER;
   if (version !== 2n && version !== 3n) throw NO_SUCH_PROTOCOL;
   for (let i = 2; i < args.count; i++) {
     const more = args.count - 1 - i;
     if (more >= 2 && args.is(i, "AUTH")) {
-      ctx.redact(i + 1);
-      ctx.redact(i + 2);
-      authenticate(ctx, args.text(i + 1), args.bytes(i + 2));
+      ctx.server.acl.authenticate(client, args.latin1(i + 1), args.view(i + 2));
       i += 2;
     } else if (more >= 1 && args.is(i, "SETNAME")) {
       setClientName(client, args.bytes(i + 1));
@@ -127,7 +116,7 @@ export function reset(ctx: Context, _args: Args, reply: Reply): void {
   ctx.server.tracking.stop(client);
   ctx.server.transactions.discard(client);
   ctx.server.pubsub.unsubscribeAll(client);
-  client.authenticated = ctx.server.admin.config.text("requirepass") === "";
+  client.resetUser();
   client.protocol = 2;
   reply.protocol = 2;
   reply.simple("RESET");

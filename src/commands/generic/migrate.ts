@@ -3,7 +3,7 @@
 import type { Args } from "../../engine/args.ts";
 import { MIGRATE_KEY_NOT_EMPTY, SYNTAX, cannotBlockInExec } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { integerAt } from "../arguments.ts";
+import { integerAt, redactAfter } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import type { KeyFinder, Words } from "../getkeys.ts";
 import type { KeyFlag } from "../row.ts";
@@ -25,7 +25,9 @@ const OPTIONS = 6;
 const DEFAULT_TIMEOUT_MS = 1000;
 
 export function migrate(ctx: Context, args: Args, reply: Reply): void {
-  const options = readOptions(ctx, args);
+  redactAfter(ctx, args, "AUTH", 1);
+  redactAfter(ctx, args, "AUTH2", 2);
+  const options = readOptions(args);
   const timeout = Number(integerAt(args, TIMEOUT));
   const database = integerAt(args, DATABASE);
   const keys = ctx.keys.moving(options.keysFrom, options.keysTo);
@@ -54,14 +56,10 @@ interface Options {
   readonly keysTo: number;
 }
 
-function readOptions(ctx: Context, args: Args): Options {
+function readOptions(args: Args): Options {
   let copy = false;
   let replace = false;
   let auth: readonly Uint8Array[] | undefined;
-  const secret = (at: number): Uint8Array => {
-    ctx.redact(at);
-    return args.bytes(at);
-  };
   for (let at = OPTIONS; at < args.count; at++) {
     const more = args.count - 1 - at;
     if (args.is(at, "COPY")) {
@@ -70,9 +68,9 @@ function readOptions(ctx: Context, args: Args): Options {
       replace = true;
     } else if (args.is(at, "AUTH") && more >= 1) {
       // Keep the user name from an earlier AUTH2 option.
-      auth = [...(auth?.length === 2 ? [auth[0]!] : []), secret(++at)];
+      auth = [...(auth?.length === 2 ? [auth[0]!] : []), args.bytes(++at)];
     } else if (args.is(at, "AUTH2") && more >= 2) {
-      auth = [secret(++at), secret(++at)];
+      auth = [args.bytes(++at), args.bytes(++at)];
     } else if (args.is(at, "KEYS")) {
       if (args.length(KEY) > 0) throw MIGRATE_KEY_NOT_EMPTY;
       return { copy, replace, auth, keysFrom: at + 1, keysTo: args.count };

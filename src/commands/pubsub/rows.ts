@@ -10,6 +10,7 @@ const subscribing = {
 } as const satisfies Partial<Command>;
 
 const publishing = {
+  channels: "first",
   arity: 3,
   flags: ["pubsub", "loading", "stale", "fast", "may_replicate"],
 } as const satisfies Partial<Command>;
@@ -92,6 +93,7 @@ export const pubsubFamily = family("pubsub", [
   {
     ...subscribing,
     name: "psubscribe",
+    channels: "patterns",
     sentinel: true,
     arity: -2,
     since: "2.0.0",
@@ -137,6 +139,7 @@ export const pubsubFamily = family("pubsub", [
   {
     ...subscribing,
     name: "ssubscribe",
+    channels: "all",
     arity: -2,
     keys: [keysFrom(1, -1, 1, "not_key")],
     since: "7.0.0",
@@ -148,6 +151,7 @@ export const pubsubFamily = family("pubsub", [
   {
     ...subscribing,
     name: "subscribe",
+    channels: "all",
     sentinel: true,
     arity: -2,
     since: "2.0.0",

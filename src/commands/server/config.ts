@@ -19,13 +19,10 @@ export function get(ctx: Context, args: Args, reply: Reply): void {
 
 export function set(ctx: Context, args: Args): void {
   const { config } = ctx.server.admin;
+  for (let i = 2; i < args.count; i++) if (config.isSecret(args.latin1(i))) ctx.redact(i + 1);
   if (args.count % 2 !== 0) throw SYNTAX;
   const pairs: [string, string][] = [];
-  for (let i = 2; i < args.count; i += 2) {
-    const name = args.latin1(i);
-    if (config.isSecret(name)) ctx.redact(i + 1);
-    pairs.push([name, args.latin1(i + 1)]);
-  }
+  for (let i = 2; i < args.count; i += 2) pairs.push([args.latin1(i), args.latin1(i + 1)]);
   ctx.server.admin.configure(ctx.client, pairs, answerSet);
 }
 

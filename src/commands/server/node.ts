@@ -4,7 +4,7 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { NO_SHUTDOWN, ReplyError, SLOWLOG_COUNT, SYNTAX, subcommandSyntaxError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
-import { lowerAscii } from "../ascii.ts";
+import { lowerAscii } from "../../resp/ascii.ts";
 import type { Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
 import { drawMesh } from "./lolwut.ts";

@@ -1,11 +1,8 @@
 // Parses the arguments of SORT and finds its keys.
 //
 //   SORT key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA] [STORE destination]
-//
-// In a cluster, GET and any BY pattern with a star are rejected, because the keys that they refer to may be
-// on other nodes.
 import type { Args } from "../../engine/args.ts";
-import { SORT_BY_IN_CLUSTER, SORT_GET_IN_CLUSTER, SYNTAX } from "../../resp/errors.ts";
+import { SYNTAX } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { KeyFinder, KeyPositions, Words } from "../getkeys.ts";
@@ -48,9 +45,15 @@ export function byBytes(order: SortOrder): SortOrder {
 
 const STAR = 42;
 
-export function readSort(args: Args, canStore: boolean, requiresSameSlot: boolean): SortRequest {
+/** @param checkPattern called once per kind of option; throws a ReplyError if the option may not read other keys */
+export function readSort(
+  args: Args,
+  canStore: boolean,
+  checkPattern: (option: "BY" | "GET") => void,
+): SortRequest {
   let [offset, limit] = [0, -1];
   let [isUnsorted, isDescending, isAlpha] = [false, false, false];
+  let byPatternCount = 0;
   let by: SortPattern | undefined;
   let store: Slice | undefined;
   const gets: SortPattern[] = [];
@@ -67,9 +70,9 @@ export function readSort(args: Args, canStore: boolean, requiresSameSlot: boolea
       by = readPattern(pattern);
       // A pattern without a star gives every element the same weight, which means "do not sort".
       if (!pattern.includes(STAR)) isUnsorted = true;
-      else if (requiresSameSlot) throw SORT_BY_IN_CLUSTER;
+      else if (byPatternCount++ === 0) checkPattern("BY");
     } else if (args.is(i, "GET") && left >= 1) {
-      if (requiresSameSlot) throw SORT_GET_IN_CLUSTER;
+      if (gets.length === 0) checkPattern("GET");
       gets.push(readPattern(args.bytes(++i)));
     } else throw SYNTAX;
   }
@@ -88,15 +91,15 @@ export const findSourceAndStoreKeys: KeyFinder = (words, found) => {
 };
 
 /**
- * Adds the key of the last STORE option. The arguments of LIMIT, GET and BY are skipped. The argument of
- * STORE is not skipped, so a destination key named like an option is also read as that option.
+ * Adds the key of the last STORE option. Unlike Redis 7.0, this never reads a destination such as "get" as an
+ * option, because the real destination would then escape the ACL check.
  */
 function addStore(words: Words, found: KeyPositions): void {
   let store = 0;
   for (let i = 2; i < words.count; i++) {
     if (words.is(i, "LIMIT")) i += 2;
     else if (words.is(i, "GET") || words.is(i, "BY")) i++;
-    else if (words.is(i, "STORE") && i + 1 < words.count) store = i + 1;
+    else if (words.is(i, "STORE") && i + 1 < words.count) store = ++i;
   }
   if (store !== 0) found.add(store, ["OW", "update"]);
 }

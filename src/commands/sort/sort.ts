@@ -3,6 +3,7 @@
 import { EVENT_DEL, EVENT_SORTSTORE, TYPE_SET } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Elements } from "../../engine/elements.ts";
+import { ReplyError, SORT_BY_IN_CLUSTER, SORT_GET_IN_CLUSTER } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 import { inGivenOrder, sortElements } from "./order.ts";
@@ -10,7 +11,7 @@ import { lookUp } from "./pattern.ts";
 import { byBytes, readSort, type SortRequest } from "./request.ts";
 
 export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean): void {
-  const request = readSort(args, canStore, ctx.server.requiresSameSlot);
+  const request = readSort(args, canStore, (option) => checkPattern(ctx, args, option));
   const key = args.at(1);
   const { type, count } = ctx.keys.collection(key);
   // A set's iteration order differs between master and replica. A result that is stored or returned to a
@@ -30,6 +31,13 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
     if (request.store === undefined) write(ctx, request, elements, order, reply);
     else store(ctx, request.store, outputValues(ctx, request, elements, order), reply);
   });
+}
+
+/** A pattern can name any key. That key may be on another node, or outside the user's key patterns. */
+function checkPattern({ client: { user }, server }: Context, args: Args, option: "BY" | "GET"): void {
+  if (server.requiresSameSlot) throw option === "BY" ? SORT_BY_IN_CLUSTER : SORT_GET_IN_CLUSTER;
+  if (user.isRestricted && !server.acl.permissions.canReadAllKeys(user, server.table.resolveArgs(args), args))
+    throw new ReplyError(`ERR ${option} option of SORT denied due to insufficient ACL permissions.`);
 }
 
 /**

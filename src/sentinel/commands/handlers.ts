@@ -5,7 +5,7 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { intAt, integerAt } from "../../commands/arguments.ts";
-import { lowerAscii } from "../../commands/ascii.ts";
+import { lowerAscii } from "../../resp/ascii.ts";
 import type { Context } from "../../commands/context.ts";
 import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../../commands/help.ts";

@@ -1,5 +1,6 @@
 // A client connection: its protocol settings, its input and its state.
 import { STATE_ARGC, STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../../assembly/abi.ts";
+import type { User, Users } from "../../acl/users.ts";
 import type { Client, ClientBuffers, ClientKind } from "../../commands/context.ts";
 import type { SubscriptionKind } from "../../commands/subscriptions.ts";
 import type { TrackingState } from "../../commands/tracking.ts";
@@ -23,6 +24,7 @@ type ClientSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
 export interface ClientHost {
   readonly requests: RequestArena;
   readonly log: Log;
+  readonly users: Users;
   monitorCount: number;
   /** Runs the complete requests of a chunk. */
   readonly dispatcher: { receive(client: ClientConnection, chunk: Uint8Array): void };
@@ -52,6 +54,9 @@ export class ClientConnection implements Client, ConnectionHandler {
   state: ClientState = READY;
   /** True while a batch of requests runs. Their bytes stay in place, even if the connection closes. */
   isRunning = false;
+  user: User;
+  /** False for a client that connected while a password was required, until it authenticates. */
+  #hasLoggedIn = false;
   name = "";
   libraryName = "";
   libraryVersion = "";
@@ -126,6 +131,8 @@ export class ClientConnection implements Client, ConnectionHandler {
     readonly createdAtMs: number,
   ) {
     connection.output = output;
+    this.user = host.users.default;
+    this.resetUser();
     this.input = new Input(host.requests, this.decoder);
     this.lastActiveAtMs = createdAtMs;
   }
@@ -198,14 +205,28 @@ export class ClientConnection implements Client, ConnectionHandler {
     return this.state.kind === "blocked" && this.state.on === "keys";
   }
 
-  /** An unauthenticated client may only send small requests. */
   get authenticated(): boolean {
     return (this.closedGates & NEEDS_AUTH) === 0;
   }
 
-  set authenticated(value: boolean) {
-    this.setGate(NEEDS_AUTH, !value);
-    this.decoder.trusted = value;
+  logIn(user: User): void {
+    this.user = user;
+    this.#hasLoggedIn = true;
+    this.updateAuthGate();
+  }
+
+  resetUser(): void {
+    const { users } = this.host;
+    this.user = users.default;
+    this.#hasLoggedIn = !users.requiresAuthentication;
+    this.updateAuthGate();
+  }
+
+  /** Called after a change of the default user. An unauthenticated client may only send small requests. */
+  updateAuthGate(): void {
+    const isAuthenticated = this.#hasLoggedIn || !this.host.users.requiresAuthentication;
+    this.setGate(NEEDS_AUTH, !isAuthenticated);
+    this.decoder.trusted = isAuthenticated;
   }
 
   setGate(gate: number, isClosed: boolean): void {

@@ -1,4 +1,5 @@
 // The registry of a node's clients. Accepts or rejects new connections and applies the configured limits.
+import type { Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { nowMs } from "../../io/clock.ts";
@@ -31,6 +32,7 @@ interface ClientsParts {
   readonly replyBarrier: ReplyBarrier;
   readonly requests: RequestArena;
   readonly stats: Stats;
+  readonly users: Users;
 }
 
 export class Clients implements ClientHost {
@@ -45,6 +47,7 @@ export class Clients implements ClientHost {
   monitorCount = 0;
   readonly requests: RequestArena;
   readonly log: Log;
+  readonly users: Users;
   readonly outputLimits: OutputLimits;
   readonly eviction: ClientEviction;
   readonly #all = new Map<number, ClientConnection>();
@@ -55,6 +58,7 @@ export class Clients implements ClientHost {
     const { config } = parts;
     this.requests = parts.requests;
     this.log = parts.log;
+    this.users = parts.users;
     this.outputLimits = new OutputLimits(config);
     this.eviction = new ClientEviction(config, parts.stats);
     const applyLimits = (): void => {
@@ -89,7 +93,6 @@ export class Clients implements ClientHost {
     connection.keepAlive(config.number("tcp-keepalive"));
     const client = this.#add(connection);
     this.#applyLimits(client);
-    client.authenticated = config.text("requirepass") === "";
     client.setGate(NEEDS_ACKS, this.parts.replyBarrier.acks.hasCondition);
     return client;
   }
@@ -98,6 +101,7 @@ export class Clients implements ClientHost {
   adoptMaster(connection: Connection): ClientConnection {
     const client = this.#add(connection);
     client.isMaster = true;
+    client.logIn(this.users.superuser);
     client.decoder.bulkLimit = Infinity;
     return client;
   }
@@ -174,7 +178,7 @@ export class Clients implements ClientHost {
     const maxClients = config.number("maxclients") - (this.bus?.connectionCount ?? 0);
     if (this.#all.size >= maxClients || openSockets.isAtLimit)
       return config.flag("cluster-enabled") ? MAX_CLUSTER_CLIENTS_REPLY : MAX_CLIENTS_REPLY;
-    const isProtected = config.flag("protected-mode") && config.text("requirepass") === "";
+    const isProtected = config.flag("protected-mode") && this.users.default.rules.isPasswordless;
     return isProtected && !isLocal(connection) ? PROTECTED_MODE_REPLY : undefined;
   }
 }

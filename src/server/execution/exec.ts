@@ -1,4 +1,5 @@
 // EXEC: runs the queued requests atomically, and replies with an array of their replies.
+import { queuedRequestDenied } from "../../commands/acl/denials.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Admission } from "./admission.ts";
@@ -12,7 +13,16 @@ import type { NodeTransactions } from "./transactions.ts";
 import type { Parts } from "./parts.ts";
 
 interface ExecParts extends Parts<
-  "requests" | "replies" | "reply" | "output" | "changes" | "gates" | "stats" | "pushes" | "notifications"
+  | "acl"
+  | "requests"
+  | "replies"
+  | "reply"
+  | "output"
+  | "changes"
+  | "gates"
+  | "stats"
+  | "pushes"
+  | "notifications"
 > {
   readonly errors: RequestErrors;
   readonly admission: Admission;
@@ -76,9 +86,17 @@ export class Exec {
     const closedGates = gates.needs[id]! & gates.closed;
     if ((closedGates & PRE_RUN_GATES) !== 0) this.parts.admission.beforeRun(closedGates, id, client);
     const replyAt = replies.length;
-    runner.run(client, id, decoder);
+    // The user's rules may have changed since the request was queued.
+    const denial = client.user.isRestricted ? this.parts.acl.denial(client, id) : undefined;
+    if (denial === undefined) runner.run(client, id, decoder);
+    else this.#replyDenied(queuedRequestDenied(denial));
     // A queued CLIENT REPLY OFF suppresses its own reply and all later ones.
     if (isReplySuppressed || client.replyMode === "off") replies.truncate(Math.min(replyAt, replies.length));
     if (!client.isFinishing) this.parts.output.ensureCapacity(client);
+  }
+
+  #replyDenied({ message }: ReplyError): void {
+    this.parts.stats.recordErrorReply(message);
+    this.parts.output.error(message);
   }
 }

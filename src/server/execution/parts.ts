@@ -19,6 +19,7 @@ import type { NodeStatus } from "../base/status.ts";
 import type { Logs } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
 import type { ReplyOutput } from "../connections/reply-output.ts";
+import type { NodeAccessControl } from "../access/access-control.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { Eviction } from "../writes/eviction.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
@@ -51,6 +52,7 @@ export interface LowerModules {
   readonly logs: Logs;
   readonly clients: Clients;
   readonly output: ReplyOutput;
+  readonly acl: NodeAccessControl;
   readonly changes: Changes;
   readonly eviction: Eviction;
   readonly frame: ExecutionFrame;

@@ -1,7 +1,8 @@
 // Takes one decoded request through command lookup, admission and routing, and then runs or queues it.
+import { flagBit } from "../../commands/flags.ts";
 import { wrongArity } from "../../commands/refusal.ts";
 import { UNKNOWN } from "../../commands/table.ts";
-import { OUT_OF_MEMORY } from "../../resp/errors.ts";
+import { NOT_IN_TRANSACTION, OUT_OF_MEMORY } from "../../resp/errors.ts";
 import {
   NEEDS_AUTH,
   NEEDS_NORMAL_CLIENT,
@@ -25,7 +26,7 @@ import type { Parts } from "./parts.ts";
 const QUEUED = new TextEncoder().encode("+QUEUED\r\n");
 const PRE_ROUTING_GATES = NEEDS_AUTH | NEEDS_PERMISSION | NEEDS_NORMAL_CLIENT | NEEDS_SCRIPT_FLAGS;
 
-interface ProcessorParts extends Parts<"table" | "args" | "replies" | "reply" | "output" | "gates"> {
+interface ProcessorParts extends Parts<"acl" | "table" | "args" | "replies" | "reply" | "output" | "gates"> {
   readonly errors: RequestErrors;
   readonly admission: Admission;
   readonly router: Router;
@@ -55,8 +56,14 @@ export class RequestProcessor {
         if (transaction !== undefined) needs |= transactions.needs(transaction, id);
       }
     }
+    if (transaction !== undefined && (table.flags[id]! & flagBit.no_multi) !== 0)
+      return errors.reject(client, id, NOT_IN_TRANSACTION);
+    if (client.user.isRestricted) {
+      const refusal = this.parts.acl.refusal(client, id);
+      if (refusal !== undefined) return errors.reject(client, id, refusal);
+    }
     if (transaction !== undefined) {
-      const refusal = transactions.refusal(client, id);
+      const refusal = transactions.route(client, id);
       if (refusal === POSTPONE) return client.postpone(this.parts.args);
       if (refusal !== undefined) return errors.replyRejection(client, id, refusal);
     }

@@ -9,6 +9,7 @@ import {
   STATE_SLOT,
   NO_SLOT,
 } from "../../../assembly/abi.ts";
+import { scriptCallDenied } from "../../commands/acl/denials.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { UNKNOWN } from "../../commands/table.ts";
 import { Decoder } from "../../resp/decoder.ts";
@@ -41,7 +42,16 @@ interface ScriptCallParts
   extends
     PermissionParts,
     Parts<
-      "args" | "changes" | "gates" | "notifications" | "replies" | "reply" | "requests" | "stats" | "table"
+      | "acl"
+      | "args"
+      | "changes"
+      | "gates"
+      | "notifications"
+      | "replies"
+      | "reply"
+      | "requests"
+      | "stats"
+      | "table"
     > {
   /** Its timer times the request that runs the script. */
   readonly dispatcher: { readonly timer: CallTimer };
@@ -198,6 +208,8 @@ export class ScriptCalls {
     if (!table.acceptsCount(id, argc)) return WRONG_ARITY;
     const flags = table.flags[id]!;
     if ((flags & flagBit.noscript) !== 0 && !this.parts.scripting.allowsAll) return NOT_ALLOWED;
+    const denial = client.user.isRestricted ? this.parts.acl.denial(client, id) : undefined;
+    if (denial !== undefined) return scriptCallDenied(denial);
     if ((flags & flagBit.blocking) !== 0 && this.#hasBlockOption())
       return `ERR ${this.parts.args.latin1(0)} command is not allowed with BLOCK option from scripts`;
     const isChecked = closedGates !== 0 && !client.isMaster && !this.hasWritten;

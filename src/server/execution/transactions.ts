@@ -1,8 +1,7 @@
 // MULTI and WATCH: queues or rejects requests after MULTI, and decides whether EXEC may run them.
-import { flagBit } from "../../commands/flags.ts";
 import type { Client, Transactions } from "../../commands/context.ts";
 import type { Args } from "../../engine/args.ts";
-import { abortedBy, NOT_IN_TRANSACTION, ReplyError, TRANSACTION_ABORTED } from "../../resp/errors.ts";
+import { abortedBy, ReplyError, TRANSACTION_ABORTED } from "../../resp/errors.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
 import { POSTPONE, NEEDS_MEMORY, NEEDS_TRACKING } from "../base/gates.ts";
 import type { DeclaredFlags } from "./scripting/declared-flags.ts";
@@ -95,10 +94,8 @@ export class NodeTransactions implements Transactions {
     return role === ENDS ? 0 : NEEDS_MEMORY; // queuing any command uses memory
   }
 
-  /** Rejects a command that is not allowed in a transaction, and routes the transaction on EXEC. */
-  refusal(client: ClientConnection, id: number): RouteRejection | undefined {
-    if ((this.parts.table.flags[id]! & flagBit.no_multi) !== 0)
-      return this.onRejected(client, id, NOT_IN_TRANSACTION);
+  /** Routes the transaction if the request is EXEC. */
+  route(client: ClientConnection, id: number): RouteRejection | undefined {
     const { transaction } = client;
     if (this.#roles[id] !== EXECUTES || transaction === undefined || transaction.slot < 0) return undefined;
     const refusal = this.parts.router.routeTransaction(transaction, id, client);

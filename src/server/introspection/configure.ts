@@ -1,5 +1,6 @@
 // CONFIG SET and CONFIG REWRITE. Most directives take effect at once. A port or bind address is set only
 // after the new listener is open. That is asynchronous, so the client blocks meanwhile.
+import type { Users } from "../../acl/users.ts";
 import type { Administration, ConfigPairs, ConfigSetError } from "../../commands/administration.ts";
 import type { Client } from "../../commands/context.ts";
 import { contained } from "../../io/fault-domain.ts";
@@ -13,8 +14,9 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import type { MetricsPort } from "./metrics/port.ts";
 import type { Parts } from "./parts.ts";
 
-interface ConfigParts extends Parts<"config" | "log" | "reply" | "clients" | "ports" | "blockedClients"> {
+interface ConfigParts extends Parts<"config" | "log" | "reply" | "ports" | "blockedClients"> {
   readonly metrics: MetricsPort;
+  readonly users: Users;
 }
 
 type Answer = Parameters<Administration["configure"]>[2];
@@ -35,24 +37,19 @@ interface ListenAddresses {
 export function configAdmin(
   parts: ConfigParts,
 ): Pick<Administration, "config" | "configure" | "rewriteConfig"> {
-  const { clients, config } = parts;
-  config.onChange("requirepass", (password) => {
-    // Without a password, every connected client is the default user.
-    if (password === "") for (const client of clients.all()) client.authenticated = true;
-  });
   return {
-    config,
+    config: parts.config,
     configure: (...args) => configure(parts, ...args),
     rewriteConfig: (includesDefaults = false) => rewrite(parts, includesDefaults),
   };
 }
 
-function rewrite({ config, log }: ConfigParts, includesDefaults: boolean): string | undefined {
+function rewrite({ config, log, users }: ConfigParts, includesDefaults: boolean): string | undefined {
   const { file } = config;
   if (file === undefined) return "The server is running without a config file";
   try {
     const old = readBeforeRewrite(file);
-    rewriteFile(file, bytesOf(rewriteConfiguration(old, config, { includesDefaults })));
+    rewriteFile(file, bytesOf(rewriteConfiguration(old, config, { includesDefaults, users })));
     return undefined;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;

@@ -15,11 +15,13 @@ import type { Blocking, WaitCondition } from "../../commands/blocking.ts";
 import type { Client, Context } from "../../commands/context.ts";
 import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
+import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { monotonicUs } from "../../io/clock.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import { byteText } from "../../resp/byte-text.ts";
+import type { NodeAccessControl } from "../access/access-control.ts";
 import { type ClientConnection, connectionOf, type Logs } from "../connections/client.ts";
 import type { BlockedClients } from "./blocked-clients.ts";
 
@@ -28,6 +30,8 @@ interface BlockedClient {
   readonly database: number;
   readonly keys: readonly Uint8Array[];
   readonly want: WaitCondition;
+  /** Checked again before it is served, because the rules of its user may have changed. */
+  readonly request: Args;
 }
 
 interface BlockingKey {
@@ -38,6 +42,8 @@ interface BlockingKey {
 }
 
 interface BlockedKeysParts {
+  readonly acl: NodeAccessControl;
+  readonly args: Args;
   readonly memory: Memory;
   readonly keys: Keys;
   readonly table: CommandTable;
@@ -73,7 +79,13 @@ export class BlockedKeys implements Blocking {
 
   wait(client: Client, keys: readonly Uint8Array[], want: WaitCondition, timeoutMs: number): void {
     const connection = connectionOf(client);
-    const blocked = { client: connection, database: client.database, keys, want };
+    const blocked = {
+      client: connection,
+      database: client.database,
+      keys,
+      want,
+      request: this.parts.args.copy(),
+    };
     for (const key of keys) this.#addBlockingKey(blocked, key);
     this.parts.memory.enableEvents(CLASS_READY, true);
     this.#count[want.type]!++;
@@ -198,8 +210,10 @@ export class BlockedKeys implements Blocking {
     return !keysInFlight.has(key) && snapshots.prepare(key);
   }
 
-  #serveClient({ client, want }: BlockedClient, key: Uint8Array): void {
-    const { memory, blockedClients } = this.parts;
+  #serveClient({ client, want, request }: BlockedClient, key: Uint8Array): void {
+    const { acl, memory, blockedClients } = this.parts;
+    const refusal = client.user.isRestricted ? acl.refusal(client, client.lastCommand, request) : undefined;
+    if (refusal !== undefined) return blockedClients.unblockWithError(client, refusal);
     const { context, observer } = this.hooks;
     memory.setU32(STATE_DB, client.database);
     memory.setU32(STATE_PROTOCOL, client.protocol);

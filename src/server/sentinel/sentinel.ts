@@ -1,5 +1,6 @@
 // Runs the Sentinel state machine on sockets, a timer, the configuration file and the operator's scripts. The
 // node serves the sentinel's clients.
+import type { Users } from "../../acl/users.ts";
 import { every, nowMs, type Timer } from "../../io/clock.ts";
 import { startScript, type Script } from "../../io/children.ts";
 import { absolute, checkDirectoryAccess, DiskError, isExecutable, readBeforeRewrite } from "../../io/disk.ts";
@@ -34,6 +35,7 @@ const TICK_MS = 50;
 export interface SentinelParts {
   readonly config: Config;
   readonly log: Log;
+  readonly users: Users;
   readonly pubsub: NodePubSub;
   /** False if the configuration file need not survive a crash. */
   readonly isDurable: boolean;
@@ -151,10 +153,10 @@ export class Sentinel implements SentinelApi {
 
   /** Rewrites the configuration file. Returns the reason if that fails. */
   #save(): string | undefined {
-    const { config, isDurable } = this.parts;
+    const { config, isDurable, users } = this.parts;
     try {
       const old = readBeforeRewrite(this.#file);
-      const text = rewriteConfiguration(old, config, { sentinelLines: writeLines(this.state) });
+      const text = rewriteConfiguration(old, config, { sentinelLines: writeLines(this.state), users });
       rewriteFile(this.#file, bytesOf(text), isDurable);
       return undefined;
     } catch (error) {

@@ -16,7 +16,12 @@ import type { Script } from "../../../scripting/scripts.ts";
 import { compileLua, type LuaModules } from "../../../scripting/lua/compile.ts";
 import type { Verdict } from "../../../scripting/sandbox/long-runs.ts";
 import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../../../scripting/sandbox/sandbox.ts";
-import { REPLICATE_AOF, REPLICATE_REPLICAS, type ScriptHost } from "../../../scripting/script-host.ts";
+import {
+  type PermissionVerdict,
+  REPLICATE_AOF,
+  REPLICATE_REPLICAS,
+  type ScriptHost,
+} from "../../../scripting/script-host.ts";
 import type { ScriptFlag } from "../../../scripting/shebang.ts";
 import type { RuntimeParts } from "../../../scripting/runtime.ts";
 import { type ClientConnection, connectionOf } from "../../connections/client.ts";
@@ -44,6 +49,7 @@ interface Executable {
 }
 
 interface ScriptingParts extends Parts<
+  | "acl"
   | "requests"
   | "replies"
   | "args"
@@ -259,10 +265,11 @@ export class NodeScripting implements Scripting, ScriptHost {
     this.parts.replies.truncate(this.calls.replyAt);
   }
 
-  commandExists(): boolean {
-    const { args, requests, table } = this.parts;
-    const { bytes, u32 } = requests.memory;
-    return table.resolve(bytes, u32, requests.argv, args.count) !== UNKNOWN;
+  checkPermission(): PermissionVerdict {
+    const { acl, args, table } = this.parts;
+    const id = table.resolveArgs(args);
+    if (id === UNKNOWN) return "unknownCommand";
+    return acl.permissions.denial(this.calls.client!.user, id, args) === undefined ? "allowed" : "denied";
   }
 
   replicateTo(readers: number): void {

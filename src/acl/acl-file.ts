@@ -1,0 +1,45 @@
+// The ACL file format, which is also the format of ACL LIST: one `user <name> <rule> ...` line per user. Words
+// are separated by spaces. Unlike in redis.conf, quotes are ordinary characters.
+import type { AclEnvironment } from "./catalog.ts";
+import { RuleError } from "./rule-error.ts";
+import { UserRules } from "./user-rules.ts";
+import { checkUserName, type User, type UserDefinitions } from "./users.ts";
+
+export interface AclFile {
+  readonly users: UserDefinitions;
+  /** One sentence per invalid line. The sentences contain no passwords. */
+  readonly errors: readonly string[];
+}
+
+export function formatUserLine({ name, rules }: Pick<User, "name" | "rules">): string {
+  return `user ${name} ${rules.describe().join(" ")}`;
+}
+
+/** Returns the rules of a user that a file declares. Throws RuleError. */
+export function parseUser(environment: AclEnvironment, name: string, words: readonly string[]): UserRules {
+  checkUserName(name);
+  // Valkey saves `alldbs` for each user. The rule restricts nothing.
+  const rules = words.map((word) => word.replace(/^(\(?)alldbs$/i, "$1"));
+  return new UserRules(environment).with(rules);
+}
+
+/** Parses a file. Skips empty lines and `#` comments. `fileName` appears in the errors. */
+export function parseAclFile(environment: AclEnvironment, text: string, fileName: string): AclFile {
+  const users = new Map<string, UserRules>();
+  const errors: string[] = [];
+  for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
+    if (/^[ \t]*(#|$)/.test(line)) continue;
+    const [keyword, name, ...words] = line.replace(/^[ \t]+/, "").split(/[ \t]/);
+    const place = `${fileName}:${index + 1}`;
+    try {
+      if (keyword !== "user" || name === undefined || (name === "" && words.join("") === ""))
+        errors.push(`${place} should start with user keyword followed by the username.`);
+      else if (users.has(name)) errors.push(`WARNING: Duplicate user '${name}' found on line ${index + 1}.`);
+      else users.set(name, parseUser(environment, name, words));
+    } catch (error) {
+      if (!(error instanceof RuleError)) throw error;
+      errors.push(`${place}: ${error.safeMessage}.`);
+    }
+  }
+  return { users, errors };
+}

@@ -1,0 +1,110 @@
+// The commands that a selector allows, and the rules that change them: `+get`, `-@admin`, `+select|0`.
+import { lowerAscii } from "../resp/ascii.ts";
+import type { AclCommand, Catalog } from "./catalog.ts";
+import { hasSeparator, RuleError } from "./rule-error.ts";
+
+export class CommandSet {
+  /** 1 for each allowed command id. */
+  readonly allowed: Uint8Array;
+  /** By command id, the first arguments that allow a denied command. Maps lower case to the rule's case. */
+  readonly #firstArguments = new Map<number, Map<string, string>>();
+  /** The rules began with `+@all`, so they also allow the commands of future versions. */
+  #isSubtractive = false;
+
+  constructor(private readonly catalog: Catalog) {
+    this.allowed = new Uint8Array(catalog.commands.size);
+  }
+
+  clone(): CommandSet {
+    const copy = new CommandSet(this.catalog);
+    copy.allowed.set(this.allowed);
+    copy.#isSubtractive = this.#isSubtractive;
+    for (const [id, words] of this.#firstArguments) copy.#firstArguments.set(id, new Map(words));
+    return copy;
+  }
+
+  firstArgumentsOf(id: number): Iterable<string> {
+    return this.#firstArguments.get(id)?.values() ?? [];
+  }
+
+  /** Applies a rule that starts with `+` or `-`. Throws RuleError. */
+  apply(rule: string): void {
+    const bit = rule.startsWith("+") ? 1 : 0;
+    const name = lowerAscii(rule.slice(1));
+    if (name === "@all") {
+      this.allowed.fill(bit);
+      this.#firstArguments.clear();
+      this.#isSubtractive = bit === 1;
+      return;
+    }
+    const command = this.catalog.commands.get(name);
+    const named = name.startsWith("@") ? this.catalog.categories.get(name.slice(1)) : command && [command];
+    if (named === undefined) {
+      if (bit === 0 || !name.includes("|")) throw new RuleError("unknownName");
+      return this.#allowFirstArgument(rule.slice(1));
+    }
+    assign(this.allowed, named, bit);
+    for (const { id } of named) this.#firstArguments.delete(id);
+  }
+
+  /** @param text `command|argument` */
+  #allowFirstArgument(text: string): void {
+    const bar = text.lastIndexOf("|");
+    const command = this.catalog.commands.get(lowerAscii(text.slice(0, bar)));
+    const argument = text.slice(bar + 1);
+    if (command === undefined) throw new RuleError("unknownName");
+    if (command.name.includes("|")) throw new RuleError("subcommandArgument");
+    if (argument === "" || hasSeparator(argument)) throw new RuleError("syntax");
+    if (command.ids.length > 1) throw new RuleError("unknownName"); // an unknown subcommand
+    const words = this.#firstArguments.get(command.id) ?? new Map<string, string>();
+    if (!words.has(lowerAscii(argument))) words.set(lowerAscii(argument), argument);
+    this.#firstArguments.set(command.id, words);
+  }
+
+  /** Returns rules that produce this set: `+@all` or `-@all`, then categories, then single commands. */
+  describe(): string[] {
+    const base = this.#isSubtractive ? 1 : 0;
+    const rules = [`${signOf(base)}@all`];
+    const described = new Uint8Array(this.allowed.length).fill(base);
+    for (const category of coveringCategories(this.catalog, this.allowed, base)) {
+      rules.push(`${signOf(1 - base)}@${category}`);
+      assign(described, this.catalog.categories.get(category)!, 1 - base);
+    }
+    for (const command of this.catalog.commands.values()) {
+      const bit = this.allowed[command.id]!;
+      if (bit !== described[command.id]) {
+        rules.push(signOf(bit) + command.name);
+        assign(described, [command], bit);
+      }
+      if (bit === 0)
+        for (const word of this.firstArgumentsOf(command.id)) rules.push(`+${command.name}|${word}`);
+    }
+    return rules;
+  }
+}
+
+const signOf = (bit: number): string => (bit === 1 ? "+" : "-");
+
+function assign(bits: Uint8Array, commands: readonly AclCommand[], bit: number): void {
+  for (const { ids } of commands) for (const id of ids) bits[id] = bit;
+}
+
+/**
+ * Greedily picks categories in which most commands differ from `base`: first the one that needs the fewest
+ * exceptions, then the largest. Newer commands do not count, so that the choice is the same as in Redis 7.0.
+ */
+function* coveringCategories({ categories }: Catalog, allowed: Uint8Array, base: number): Iterable<string> {
+  const remaining = allowed.slice();
+  for (;;) {
+    const [best] = Array.from(categories, ([name, members]) => {
+      const counted = members.filter(({ isInRedis7 }) => isInRedis7);
+      const exceptions = counted.filter(({ id }) => remaining[id] === base).length;
+      return { name, members, exceptions, covered: counted.length - exceptions };
+    })
+      .filter(({ covered, exceptions }) => covered > exceptions)
+      .toSorted((a, b) => a.exceptions - b.exceptions || b.covered - a.covered);
+    if (best === undefined) return;
+    assign(remaining, best.members, base);
+    yield best.name;
+  }
+}

@@ -1,0 +1,56 @@
+// ACL LOG: the latest denied requests and failed authentications.
+
+export type DenialContext = "toplevel" | "multi" | "lua";
+
+export interface DenialEvent {
+  readonly reason: "command" | "key" | "channel" | "auth";
+  readonly context: DenialContext;
+  /** The command, key or channel. */
+  readonly object: string;
+  readonly username: string;
+  readonly atMs: number;
+  /** The client's line of CLIENT LIST. */
+  readonly clientInfo: string;
+}
+
+export interface DenialEntry extends DenialEvent {
+  readonly count: number;
+}
+
+/** Names are cut to this length, so that a client without permissions cannot fill the memory. */
+export const MAX_LOGGED_NAME_BYTES = 16_384;
+
+/** An event is counted in an existing entry if that entry is this recent, in time and in position. */
+const MERGE_WITHIN_MS = 60_000;
+const MERGE_WITHIN_ENTRIES = 10;
+
+export class DenialLog {
+  /** `acllog-max-len`. A lower value takes effect with the next new entry. */
+  maxLength = 128;
+  /** Oldest first. */
+  #entries: DenialEntry[] = [];
+
+  add(event: DenialEvent): void {
+    const entries = this.#entries;
+    const previous = entries.slice(-MERGE_WITHIN_ENTRIES).findLast((entry) => isRepetition(entry, event));
+    entries.push({ ...event, count: (previous?.count ?? 0) + 1 });
+    if (previous !== undefined) entries.splice(entries.lastIndexOf(previous), 1);
+    else if (entries.length > this.maxLength) entries.splice(0, entries.length - this.maxLength);
+  }
+
+  /** Returns up to `count` entries, newest first. */
+  newest(count: number): readonly DenialEntry[] {
+    return count > 0 ? this.#entries.slice(-count).toReversed() : [];
+  }
+
+  reset(): void {
+    this.#entries = [];
+  }
+}
+
+function isRepetition(a: DenialEvent, b: DenialEvent): boolean {
+  const isSame = (["reason", "context", "object", "username"] as const).every(
+    (field) => a[field] === b[field],
+  );
+  return isSame && Math.abs(a.atMs - b.atMs) <= MERGE_WITHIN_MS;
+}

@@ -1,0 +1,29 @@
+// Derives the names that ACL rules can use from a command table.
+import type { AclCommand, Catalog } from "../../acl/catalog.ts";
+import { categoriesOf } from "../categories.ts";
+import { aclCategories } from "../row.ts";
+import type { CommandTable } from "../table.ts";
+
+const catalogs = new WeakMap<CommandTable, Catalog>();
+
+export function catalogOf(table: CommandTable): Catalog {
+  const catalog = catalogs.get(table) ?? buildCatalog(table);
+  catalogs.set(table, catalog);
+  return catalog;
+}
+
+function buildCatalog({ rows }: CommandTable): Catalog {
+  const commands = new Map<string, AclCommand>();
+  const categories = new Map<string, AclCommand[]>(aclCategories.map((name) => [name, []]));
+  for (const row of rows) {
+    const command: AclCommand = {
+      id: row.id,
+      name: row.fullName,
+      ids: [row.id, ...row.subcommands.map(({ id }) => id)],
+      isInRedis7: Number.parseFloat(row.command.since) <= 7,
+    };
+    commands.set(command.name, command);
+    for (const category of categoriesOf(row)) categories.get(category)!.push(command);
+  }
+  return { commands, categories };
+}

@@ -1,0 +1,42 @@
+// The replies to a denied request. Redis words them differently for a client, for EXEC and for a script.
+import { MAX_LOGGED_NAME_BYTES } from "../../acl/denial-log.ts";
+import type { Args } from "../../engine/args.ts";
+import { byteText } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { Row } from "../table.ts";
+import type { Denial } from "../permissions.ts";
+
+export function requestDenied({ reason }: Denial, { fullName }: Row): ReplyError {
+  const action =
+    reason === "command" ? `run the '${fullName}' command` : `access one of the ${reason}s used as arguments`;
+  return new ReplyError(`NOPERM this user has no permissions to ${action}`);
+}
+
+const IN_EXEC = {
+  command: "execute the command or subcommand",
+  key: "touch the specified keys",
+  channel: "access one of the channels used as arguments",
+} as const;
+
+export function queuedRequestDenied({ reason }: Denial): ReplyError {
+  return new ReplyError(
+    "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
+      `This command is no longer allowed for the following reason: no permission to ${IN_EXEC[reason]}`,
+  );
+}
+
+const IN_SCRIPT = {
+  command: "run this command or subcommand",
+  key: "access at least one of the keys mentioned in the command arguments",
+  channel: "publish to the channel mentioned in the command",
+} as const;
+
+export function scriptCallDenied({ reason }: Denial): string {
+  return `ERR The user executing the script can't ${IN_SCRIPT[reason]}`;
+}
+
+/** Returns the name of the denied command, key or channel. */
+export function deniedName({ reason, index }: Denial, { fullName }: Row, args: Args): string {
+  if (reason === "command") return fullName;
+  return index === 0 ? "*" : byteText(args.view(index).subarray(0, MAX_LOGGED_NAME_BYTES));
+}

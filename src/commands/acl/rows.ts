@@ -1,0 +1,147 @@
+// Command table entries for ACL.
+import { family } from "../family.ts";
+import type { Command } from "../row.ts";
+import * as acl from "./handlers.ts";
+
+const open = { flags: ["noscript", "loading", "stale"], since: "6.0.0" } as const satisfies Partial<Command>;
+const admin = { ...open, flags: ["admin", ...open.flags] } as const satisfies Partial<Command>;
+
+const PER_USER = "O(N). Where N is the number of configured users.";
+const CHANNEL_PATTERNS = ["6.2.0", "Added Pub/Sub channel patterns."] as const;
+
+const subcommands: readonly Command[] = [
+  {
+    ...open,
+    name: "cat",
+    arity: -2,
+    complexity: "O(1) since the categories and commands are a fixed set.",
+    syntax: "[categoryname]",
+    summary: "Lists the ACL categories, or the commands in one category.",
+    run: acl.categories,
+  },
+  {
+    ...admin,
+    name: "deluser",
+    arity: -3,
+    complexity: "O(1) amortized time considering the typical user.",
+    syntax: "username...",
+    summary: "Deletes users and disconnects their clients.",
+    run: acl.deleteUsers,
+  },
+  {
+    ...admin,
+    name: "dryrun",
+    arity: -4,
+    since: "7.0.0",
+    complexity: "O(1).",
+    syntax: "username command [arg...]",
+    summary: "Checks whether a user may run a command.",
+    run: acl.dryRun,
+  },
+  {
+    ...open,
+    name: "genpass",
+    arity: -2,
+    complexity: "O(1)",
+    syntax: "[bits:integer]",
+    summary: "Generates a random password.",
+    run: acl.generatePassword,
+  },
+  {
+    ...admin,
+    name: "getuser",
+    arity: 3,
+    complexity: "O(N). Where N is the number of password, command and pattern rules that the user has.",
+    syntax: "username",
+    history: [
+      CHANNEL_PATTERNS,
+      [
+        "7.0.0",
+        "Added selectors and changed the format of key and channel patterns from a list to their rule representation.",
+      ],
+    ],
+    summary: "Returns the flags, password hashes and permissions of a user.",
+    run: acl.getUser,
+  },
+  {
+    ...open,
+    name: "help",
+    arity: 2,
+    flags: ["loading", "stale"],
+    complexity: "O(1)",
+    summary: "Lists the subcommands of ACL.",
+    run: acl.help,
+  },
+  {
+    ...admin,
+    name: "list",
+    arity: 2,
+    complexity: PER_USER,
+    summary: "Returns all users in the format of the ACL file.",
+    run: acl.list,
+  },
+  {
+    ...admin,
+    name: "load",
+    arity: 2,
+    complexity: PER_USER,
+    summary: "Replaces all users with those in the ACL file.",
+    run: acl.load,
+  },
+  {
+    ...admin,
+    name: "log",
+    arity: -2,
+    complexity: "O(N) with N being the number of entries shown.",
+    syntax: "[operation(count | RESET)]",
+    summary: "Returns or clears the latest denied requests and failed authentications.",
+    run: acl.log,
+  },
+  {
+    ...admin,
+    name: "save",
+    arity: 2,
+    complexity: PER_USER,
+    summary: "Writes all users to the ACL file.",
+    run: acl.save,
+  },
+  {
+    ...admin,
+    name: "setuser",
+    arity: -3,
+    complexity: "O(N). Where N is the number of rules provided.",
+    syntax: "username [rule...]",
+    history: [CHANNEL_PATTERNS, ["7.0.0", "Added selectors and key based permissions."]],
+    summary: "Creates a user or changes its rules.",
+    run: acl.setUser,
+  },
+  {
+    ...admin,
+    name: "users",
+    arity: 2,
+    complexity: PER_USER,
+    summary: "Lists the names of all users.",
+    run: acl.users,
+  },
+  {
+    ...open,
+    name: "whoami",
+    arity: 2,
+    complexity: "O(1)",
+    summary: "Returns the user of this connection.",
+    run: acl.whoAmI,
+  },
+];
+
+export const aclFamily = family("server", [
+  {
+    name: "acl",
+    sentinel: true,
+    arity: -2,
+    flags: [],
+    since: "6.0.0",
+    complexity: "Depends on subcommand.",
+    summary: "Groups the subcommands that manage users and their permissions.",
+    subcommands,
+  },
+]);

@@ -1,0 +1,132 @@
+// Decides whether a user may run a request. The keys and channels of a request derive from its command row.
+// The server and the proxy both use this check.
+import { READ, READ_WRITE, WRITE } from "../acl/pattern-set.ts";
+import type { Selector } from "../acl/selector.ts";
+import type { User } from "../acl/users.ts";
+import type { Args } from "../engine/args.ts";
+import { lowerAscii } from "../resp/ascii.ts";
+import { flagBit } from "./flags.ts";
+import { findKeysBySpecs, KeyPositions } from "./getkeys.ts";
+import type { KeyFlag } from "./row.ts";
+import type { CommandTable, Row } from "./table.ts";
+
+export interface Denial {
+  readonly reason: "command" | "key" | "channel";
+  /** Index of the denied key or channel. 0 for a command, and for a command that needs all keys. */
+  readonly index: number;
+}
+
+const COMMAND_DENIED: Denial = { reason: "command", index: 0 };
+const ALL_KEYS_DENIED: Denial = { reason: "key", index: 0 };
+/** The checks in the order in which they run. */
+const STAGE = { command: 0, key: 1, channel: 2 } as const;
+
+/** In `#accessOf`: the command does not have exactly one key. */
+const OTHER_KEYS = -1;
+
+export class PermissionCheck {
+  /** By command id, the most access that the command can need to its only key. */
+  readonly #accessOf: Int8Array;
+  readonly #keys = new KeyPositions();
+
+  constructor(private readonly table: CommandTable) {
+    this.#accessOf = Int8Array.from(table.rows, ({ id, command: { keys, channels } }) =>
+      table.onlyKey[id] === 0 || channels !== undefined ? OTHER_KEYS : accessFor(keys![0]!.flags),
+    );
+  }
+
+  /** Returns undefined if the request is allowed. */
+  denial(user: User, id: number, args: Args): Denial | undefined {
+    // Most requests have one key, and the root selector allows them.
+    const { commands, keys } = user.rules.selectors[0];
+    const access = this.#accessOf[id]!;
+    if (access !== OTHER_KEYS && commands.allowed[id] === 1) {
+      const at = this.table.onlyKey[id]!;
+      if (at < args.count && keys.allows(args.buffer, args.ptr(at), args.length(at), access))
+        return undefined;
+    }
+    return this.#denialOfAllSelectors(user, this.table.rows[id]!, args);
+  }
+
+  /** True if a selector allows the request and may read every key, as the patterns of SORT require. */
+  canReadAllKeys(user: User, id: number, args: Args): boolean {
+    const row = this.table.rows[id]!;
+    this.#findKeys(row, args);
+    return user.rules.selectors.some(
+      (selector) => selector.keys.includes("*", READ) && this.#denialOf(selector, row, args) === undefined,
+    );
+  }
+
+  /** If all selectors deny the request, returns the denial of the selector that allows most of it. */
+  #denialOfAllSelectors(user: User, row: Row, args: Args): Denial | undefined {
+    this.#findKeys(row, args);
+    let furthest = COMMAND_DENIED;
+    for (const selector of user.rules.selectors) {
+      const denial = this.#denialOf(selector, row, args);
+      if (denial === undefined) return undefined;
+      if ((STAGE[denial.reason] - STAGE[furthest.reason] || denial.index - furthest.index) > 0)
+        furthest = denial;
+    }
+    return furthest;
+  }
+
+  #findKeys({ id, command }: Row, args: Args): void {
+    // A `not_key` spec describes shard channels.
+    if (command.keys?.[0]?.flags.includes("not_key") !== false) return this.#keys.clear();
+    // `redis.acl_check_cmd` accepts an incomplete request, for which a finder would read missing arguments.
+    if (!this.table.acceptsCount(id, args.count)) return this.#findFirstKey(id, args);
+    findKeysBySpecs(this.table, id, args, this.#keys);
+    // A spec stops at the first occurrence of its keyword, but the command may use a later one, as in
+    // `GEORADIUS ... STORE allowed STORE forbidden`. The finder reads the options like the command.
+    command.findKeys?.(args, this.#keys);
+  }
+
+  #findFirstKey(id: number, args: Args): void {
+    const at = this.table.firstKey[id]!;
+    this.#keys.clear();
+    if (at > 0 && at < args.count) this.#keys.add(at, this.table.rows[id]!.command.keys![0]!.flags);
+  }
+
+  #denialOf(selector: Selector, row: Row, args: Args): Denial | undefined {
+    const isAlwaysAllowed = (this.table.flags[row.id]! & flagBit.no_auth) !== 0;
+    if (!isAlwaysAllowed && !allowsCommand(selector, row.id, args)) return COMMAND_DENIED;
+    if (row.command.needsAllKeys === true && !selector.keys.includes("*", READ_WRITE)) return ALL_KEYS_DENIED;
+    const found = this.#keys;
+    for (let n = 0; n < found.count; n++) {
+      const index = found.position(n);
+      if (!selector.keys.allows(args.buffer, args.ptr(index), args.length(index), accessFor(found.flags(n))))
+        return { reason: "key", index };
+    }
+    return channelDenial(selector, row, args);
+  }
+}
+
+function allowsCommand({ commands }: Selector, id: number, args: Args): boolean {
+  if (commands.allowed[id] === 1) return true;
+  if (args.count < 2) return false;
+  for (const word of commands.firstArgumentsOf(id))
+    if (word.length === args.length(1) && lowerAscii(word) === lowerAscii(args.latin1(1))) return true;
+  return false;
+}
+
+function channelDenial({ channels }: Selector, { command }: Row, args: Args): Denial | undefined {
+  if (command.channels === undefined || channels.allowsAll) return undefined;
+  const end = command.channels === "first" ? Math.min(2, args.count) : args.count;
+  for (let index = 1; index < end; index++) {
+    const isAllowed =
+      command.channels === "patterns"
+        ? channels.patterns.some(({ text }) => args.equals(index, text))
+        : channels.allows(args.buffer, args.ptr(index), args.length(index), READ_WRITE);
+    if (!isAllowed) return { reason: "channel", index };
+  }
+  return undefined;
+}
+
+function accessFor(flags: readonly KeyFlag[]): number {
+  let access = 0;
+  for (const flag of flags) {
+    if (flag === "access") access |= READ;
+    else if (flag === "insert" || flag === "update" || flag === "delete") access |= WRITE;
+  }
+  return access;
+}

@@ -1,0 +1,121 @@
+// Applies a node's users to its clients: authenticates them, checks their requests, logs the denials, and
+// disconnects clients that have lost their user or a subscribed channel.
+import {
+  type DenialContext,
+  type DenialEvent,
+  DenialLog,
+  MAX_LOGGED_NAME_BYTES,
+} from "../../acl/denial-log.ts";
+import { DEFAULT_USER, passwordRules, type User, type Users } from "../../acl/users.ts";
+import { deniedName, requestDenied } from "../../commands/acl/denials.ts";
+import { describeClient } from "../../commands/connection/clients.ts";
+import type { AccessControl, Client } from "../../commands/context.ts";
+import { type Denial, PermissionCheck } from "../../commands/permissions.ts";
+import type { CommandTable } from "../../commands/table.ts";
+import type { Config } from "../../config/config.ts";
+import type { Args } from "../../engine/args.ts";
+import { randomHex } from "../../io/random.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { type ReplyError, WRONG_PASSWORD } from "../../resp/errors.ts";
+import { type ClientConnection, connectionOf } from "../connections/client.ts";
+import type { Clients } from "../connections/clients.ts";
+import { NodeAclFile } from "./acl-file.ts";
+
+interface AccessParts {
+  readonly users: Users;
+  readonly clients: Clients;
+  readonly table: CommandTable;
+  /** The current request. */
+  readonly args: Args;
+  readonly memory: { readonly nowMs: number };
+  readonly config: Config;
+  readonly log: Log;
+}
+
+export class NodeAccessControl implements AccessControl {
+  readonly users: Users;
+  readonly permissions: PermissionCheck;
+  readonly denials = new DenialLog();
+  readonly file: NodeAclFile;
+  readonly randomHex = randomHex;
+
+  constructor(private readonly parts: AccessParts) {
+    const { users, table, config, log } = parts;
+    this.users = users;
+    this.permissions = new PermissionCheck(table);
+    this.file = new NodeAclFile(users, config, log);
+    users.onChanged = (changed) => this.#updateClients(changed);
+    config.watch("acllog-max-len", (count) => (this.denials.maxLength = count));
+    config.onCommitted("requirepass", () =>
+      users.set(DEFAULT_USER, passwordRules(config.text("requirepass"))),
+    );
+    if (isRequirepassOverridden(users, config.text("requirepass")))
+      log.warn("requirepass has no effect, because a 'user default' line sets the default user's passwords");
+  }
+
+  authenticate(client: Client, name: string, password: Uint8Array): void {
+    const connection = connectionOf(client);
+    const user = this.users.authenticate(name, password);
+    if (user !== undefined) return connection.logIn(user);
+    const username = name.slice(0, MAX_LOGGED_NAME_BYTES);
+    this.#record(connection, { reason: "auth", object: this.parts.args.latin1(0), username });
+    throw WRONG_PASSWORD;
+  }
+
+  /** Checks a request, by default the current one, and logs it if it is denied. */
+  denial(client: ClientConnection, id: number, args = this.parts.args): Denial | undefined {
+    const denial = this.permissions.denial(client.user, id, args);
+    if (denial === undefined) return undefined;
+    const object = deniedName(denial, this.parts.table.rows[id]!, args);
+    this.#record(client, { reason: denial.reason, object, username: client.user.name });
+    return denial;
+  }
+
+  /** Like `denial`, but returns the error for the client. */
+  refusal(client: ClientConnection, id: number, args = this.parts.args): ReplyError | undefined {
+    const denial = this.denial(client, id, args);
+    return denial === undefined ? undefined : requestDenied(denial, this.parts.table.rows[id]!);
+  }
+
+  #record(client: ClientConnection, event: Pick<DenialEvent, "reason" | "object" | "username">): void {
+    const { table, memory } = this.parts;
+    const clientInfo = describeClient(client, table, memory.nowMs);
+    this.denials.add({ ...event, context: contextOf(client), atMs: memory.nowMs, clientInfo });
+  }
+
+  #updateClients(changed: ReadonlySet<User>): void {
+    for (const client of this.parts.clients.all()) {
+      if (!changed.has(client.user)) continue;
+      client.updateAuthGate();
+      if (client.user.isDeleted) disconnect(client, "its ACL user was deleted or reloaded");
+      else if (!canStaySubscribed(client)) disconnect(client, "its ACL user lost a subscribed channel");
+    }
+  }
+}
+
+function isRequirepassOverridden({ default: { rules }, environment }: Users, password: string): boolean {
+  return (
+    password !== "" &&
+    rules.isEnabled &&
+    !rules.passwordHashes.has(environment.hashPassword(bytesOf(password)))
+  );
+}
+
+function contextOf({ isInScript, transaction }: ClientConnection): DenialContext {
+  if (isInScript) return "lua";
+  return transaction === undefined ? "toplevel" : "multi";
+}
+
+function canStaySubscribed({ user, subscriptions }: ClientConnection): boolean {
+  if (subscriptions === undefined || !user.isRestricted) return true;
+  return Object.entries(subscriptions).every(([kind, names]) =>
+    [...names].every((name) => user.canReceive(name, kind === "pattern")),
+  );
+}
+
+/** The client that made the change still receives its reply. */
+function disconnect(client: ClientConnection, reason: string): void {
+  if (client.isRunning) client.finish();
+  else client.close(reason);
+}

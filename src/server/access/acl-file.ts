@@ -1,0 +1,42 @@
+// ACL LOAD and ACL SAVE. Both throw a ReplyError on failure, and then change nothing.
+import { formatUserLine } from "../../acl/acl-file.ts";
+import type { Users } from "../../acl/users.ts";
+import type { Config } from "../../config/config.ts";
+import { aclFilePath, readConfiguredAclFile } from "../../config/users.ts";
+import { problemOf } from "../../io/disk.ts";
+import { rewriteFile } from "../../io/files/rewrite-file.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
+
+const NO_FILE =
+  "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL " +
+  "SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in " +
+  "order to store users in the Redis configuration.";
+const NOT_LOADED = "WARNING: ACL errors detected, no change to the previously active ACL rules was performed";
+const NOT_SAVED =
+  "ERR There was an error trying to save the ACLs. Please check the server logs for more information";
+
+export class NodeAclFile {
+  constructor(
+    private readonly users: Users,
+    private readonly config: Config,
+    private readonly log: Log,
+  ) {}
+
+  load(): void {
+    if (this.config.text("aclfile") === "") throw new ReplyError(NO_FILE);
+    const { users, errors } = readConfiguredAclFile(this.users.environment, this.config);
+    if (errors.length > 0) throw new ReplyError(`ERR ${errors.join(" ")} ${NOT_LOADED}`);
+    this.users.replaceAll(users);
+  }
+
+  save(): void {
+    if (this.config.text("aclfile") === "") throw new ReplyError(NO_FILE);
+    const text = `${this.users.all().map(formatUserLine).join("\n")}\n`;
+    const problem = problemOf(() => rewriteFile(aclFilePath(this.config), bytesOf(text)));
+    if (problem === undefined) return;
+    this.log.warn(`ACL SAVE failed: ${problem.path}: ${problem.reason}`);
+    throw new ReplyError(NOT_SAVED);
+  }
+}
