@@ -40,22 +40,22 @@ export class CommandSet {
     const command = this.catalog.commands.get(name);
     const named = name.startsWith("@") ? this.catalog.categories.get(name.slice(1)) : command && [command];
     if (named === undefined) {
-      if (bit === 0 || !name.includes("|")) throw new RuleError("unknownName");
-      return this.#allowFirstArgument(rule.slice(1));
+      if (bit === 0 || !name.includes("|")) throw new RuleError("unknownName", rule);
+      return this.#allowFirstArgument(rule);
     }
     assign(this.allowed, named, bit);
     for (const { id } of named) this.#firstArguments.delete(id);
   }
 
-  /** @param text `command|argument` */
-  #allowFirstArgument(text: string): void {
-    const bar = text.lastIndexOf("|");
-    const command = this.catalog.commands.get(lowerAscii(text.slice(0, bar)));
-    const argument = text.slice(bar + 1);
-    if (command === undefined) throw new RuleError("unknownName");
+  /** @param rule `+command|argument` */
+  #allowFirstArgument(rule: string): void {
+    const bar = rule.lastIndexOf("|");
+    const command = this.catalog.commands.get(lowerAscii(rule.slice(1, bar)));
+    const argument = rule.slice(bar + 1);
+    if (command === undefined) throw new RuleError("unknownName", rule);
     if (command.name.includes("|")) throw new RuleError("subcommandArgument");
     if (argument === "" || hasSeparator(argument)) throw new RuleError("syntax");
-    if (command.ids.length > 1) throw new RuleError("unknownName"); // an unknown subcommand
+    if (command.ids.length > 1) throw new RuleError("unknownName", rule); // an unknown subcommand
     const words = this.#firstArguments.get(command.id) ?? new Map<string, string>();
     if (!words.has(lowerAscii(argument))) words.set(lowerAscii(argument), argument);
     this.#firstArguments.set(command.id, words);

@@ -20,18 +20,27 @@ const MESSAGES = {
 export class RuleError extends Error {
   override readonly name = "RuleError";
 
+  /** The rejected rule, with its whole selector. It may contain a password. */
+  rule = "";
+
   constructor(
     readonly kind: keyof typeof MESSAGES,
-    /** The rejected rule. It may contain a password. */
-    readonly rule = "",
+    /** The rule that names an unknown command or category. */
+    private readonly unknown?: string,
   ) {
     super(MESSAGES[kind]);
   }
 
-  /** A message that is safe to log. It quotes the rule only if the rule cannot be a mistyped password. */
+  inRule(rule: string): this {
+    this.rule = rule;
+    return this;
+  }
+
+  /** A message that is safe to log. It quotes no rule that could be a mistyped password. */
   get safeMessage(): string {
-    if (this.kind !== "unknownName") return this.message;
-    return `Error in applying operation '${this.rule}': ${this.message}`;
+    return this.unknown === undefined
+      ? this.message
+      : `Error in applying operation '${this.unknown}': ${this.message}`;
   }
 }
 

@@ -52,7 +52,7 @@ export class UserRules {
       try {
         copy.#apply(rule);
       } catch (error) {
-        throw error instanceof RuleError ? new RuleError(error.kind, rule) : error;
+        throw error instanceof RuleError ? error.inRule(rule) : error;
       }
     }
     return copy;
@@ -144,7 +144,7 @@ function joinSelectors(words: readonly string[]): string[] {
   for (let at = 0; at < words.length; at++) {
     const start = at;
     if (words[start]!.startsWith("(")) while (at < words.length && !words[at]!.endsWith(")")) at++;
-    if (at === words.length) throw new RuleError("openSelector", words[start]);
+    if (at === words.length) throw new RuleError("openSelector").inRule(words[start]!);
     rules.push(words.slice(start, at + 1).join(" "));
   }
   return rules;

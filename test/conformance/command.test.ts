@@ -147,11 +147,11 @@ test("commands newer than Redis 7.0 have the COMMAND INFO of the release that in
   expect(described).toEqual(Object.entries(NEWER_COMMANDS).map(([name, fields]) => [[name, ...fields]]));
 });
 
-test("slotmesh has all Redis commands except those of ACL and MODULE", async () => {
+test("slotmesh has all Redis commands except those of MODULE", async () => {
   const theirs = new Set(texts((await redis[2].reply("COMMAND", "LIST")).value));
   const ours = new Set(texts(ask(commandTable, 2, "COMMAND", "LIST")));
   const missing = [...theirs].filter((name) => !ours.has(name));
-  expect(new Set(missing.map((name) => name.split("|")[0]))).toEqual(new Set(["acl", "module"]));
+  expect(new Set(missing.map((name) => name.split("|")[0]))).toEqual(new Set(["module"]));
   const extra = [...ours].filter((name) => !theirs.has(name));
   expect(extra.toSorted()).toEqual(newerRows.map(({ fullName }) => fullName).toSorted());
 });

@@ -66,6 +66,10 @@ const word = (random: Random): string =>
 
 const rows = redis70Rows.filter(({ command }) => (command.keys?.length ?? 0) > 0);
 
+/** An intended difference: redis-server 7.0 reads such a destination of SORT as an option, and finds the wrong key. */
+const hasOptionAsDestination = (words: Words): boolean =>
+  /\bsort .*STORE (STORE|LIMIT|GET|BY)/.test(words.join(" "));
+
 /**
  * Generates requests with random arguments for every command that takes keys.
  * @param before arguments to prepend to each request
@@ -76,7 +80,7 @@ function anyRequests(random: Random, ...before: Words): readonly Words[] {
     return Array.from({ length: 60 }, () => {
       const count = Math.abs(command.arity) - name.length + (command.arity < 0 ? random.below(7) : 0);
       return [...before, ...name, ...Array.from({ length: count }, () => word(random))];
-    });
+    }).filter((words) => !hasOptionAsDestination(words));
   });
 }
 
@@ -92,7 +96,6 @@ test("a destination key counts for routing in any position", async () => {
     ["GEORADIUS", "{a}1", "1", "2", "3", "m", "STORE", "{a}2", "STOREDIST", "{c}1"],
     ["GEORADIUSBYMEMBER", "{a}1", "m", "3", "m", "STORE", "STORE", "{c}1"],
     ["SORT", "{a}1", "STORE", "{c}1", "STORE", "{a}2"],
-    ["SORT", "{a}1", "STORE", "GET", "STORE", "{a}2"],
     ["ZUNIONSTORE", "{a}1", "2", "{b}1", "{a}2"],
     ["ZUNIONSTORE", "{b}1", "2x", "{a}1", "{a}2"],
     ["PFMERGE", "{b}1"],

@@ -29,6 +29,18 @@ export class TextArgs {
     return this.text(index);
   }
 
+  get buffer(): Uint8Array {
+    return Buffer.from(this.words.join(""));
+  }
+
+  ptr(index: number): number {
+    return Buffer.byteLength(this.words.slice(0, index).join(""));
+  }
+
+  length(index: number): number {
+    return Buffer.byteLength(this.text(index));
+  }
+
   bytes(index: number): Uint8Array {
     return Buffer.from(this.text(index));
   }

@@ -4,7 +4,7 @@ import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { intAt, integerAt } from "../../commands/arguments.ts";
+import { intAt, integerAt, redactAfter } from "../../commands/arguments.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import type { Context } from "../../commands/context.ts";
 import { Glob } from "../../resp/glob.ts";
@@ -163,6 +163,8 @@ export function checkQuorum(sentinel: SentinelApi, args: Args, reply: Reply): vo
 
 /** SENTINEL SET. As in Redis, the options that precede an invalid option stay applied. */
 export function set(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
+  for (const { name, type } of MASTER_OPTIONS)
+    if (type === "credential") redactAfter(ctx, args, name.toUpperCase(), 1);
   const found = masterAt(sentinel, args);
   for (let at = 3; at < args.count;) {
     const givenName = args.latin1(at);
@@ -171,7 +173,6 @@ export function set(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Contex
     if (option === undefined || at + count >= args.count)
       throw new ReplyError(`ERR Unknown option or number of arguments for SENTINEL SET '${givenName}'`);
     const values = Array.from({ length: count }, (_, i) => args.latin1(at + 1 + i));
-    if (option.type === "credential") ctx.redact(at + 1);
     if (option.type === "script") checkScript(sentinel, option.name, values[0]!);
     const invalidIndex = sentinel.runRequest((step) =>
       requests.changeMaster(step, found, option, givenName, values),
@@ -191,8 +192,9 @@ function checkScript({ state }: SentinelApi, option: string, path: string): void
 }
 
 export function config(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
+  redactAfter(ctx, args, "SENTINEL-PASS", 1);
   if (args.is(2, "GET") && args.count === 4) return configGet(sentinel, args, reply);
-  if (args.is(2, "SET") && args.count === 5) return configSet(sentinel, args, reply, ctx);
+  if (args.is(2, "SET") && args.count === 5) return configSet(sentinel, args, reply);
   throw new ReplyError("ERR Only SENTINEL CONFIG GET <option> / SET <option> <value> are supported.");
 }
 
@@ -206,10 +208,9 @@ function configGet(sentinel: SentinelApi, args: Args, reply: Reply): void {
   );
 }
 
-function configSet(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
+function configSet(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const [givenName, value] = [args.latin1(3), args.latin1(4)];
   const name = lowerAscii(givenName);
-  if (name === "sentinel-pass") ctx.redact(4);
   const isSet = sentinel.runRequest((step) => requests.setGlobalOption(step, name, value));
   if (isSet === undefined) throw new ReplyError(`ERR Invalid argument '${givenName}' to SENTINEL CONFIG SET`);
   if (!isSet) throw new ReplyError(`ERR Invalid value '${value}' to SENTINEL CONFIG SET '${givenName}'`);

@@ -101,12 +101,12 @@ test("every request gets the same reply as from Redis Sentinel", async () => {
 }, 60_000);
 
 describe("the command table", () => {
-  test("has every Redis Sentinel command except ACL, with the same metadata", async () => {
+  test("has every Redis Sentinel command, with the same metadata", async () => {
     const real = await sentinels[0]!.connect({ protocol: 3 });
     const namesOf = (commands: readonly { readonly name: string }[]): string[] =>
       commands.map(({ name }) => name).toSorted();
     const families = await redisFamilies(real);
-    const theirs = families.flatMap(({ rows }) => rows).filter(({ name }) => name !== "acl");
+    const theirs = families.flatMap(({ rows }) => rows);
     const ours = sentinelTable(() => {
       throw new Error("this test must not execute commands");
     }).commands.map(({ command }) => command);

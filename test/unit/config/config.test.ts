@@ -61,17 +61,6 @@ describe("configuration at startup", () => {
     expect(config.number("hz")).toBe(500);
   });
 
-  test("the default user line that redis-server writes alongside requirepass is accepted", () => {
-    const user = (hash: string): string => `user default on ${hash} ~* &* +@all`;
-    const hash = `#${new Bun.CryptoHasher("sha256").update("a b#c").digest("hex")}`;
-    const file = `requirepass "a b#c"\nport 7\n${user(hash)}\n`;
-    const config = fromFile(file);
-    expect(config.value("requirepass")).toBe("a b#c");
-    expect(rewriteConfiguration(file, config)).toBe('requirepass "a b#c"\nport 7\n');
-    expect(() => fromFile(`requirepass other\n${user(hash)}`)).toThrow("ACL users are not supported");
-    expect(() => fromFile(user("nopass").replace("+@all", "+get"))).toThrow("ACL users are not supported");
-  });
-
   test("command-line values may consist of several words", () => {
     const config = start([
       "--bind",
@@ -143,7 +132,7 @@ describe("configuration at startup", () => {
     [["--port", "5", "extra"], `>>> 'port "5" "extra"'\nwrong number of arguments`],
     [["--port", "5", "--", ""], `>>> '""'\nBad directive or wrong number of arguments`],
     [["-p", "5"], `>>> '"-p" "5"'\nBad directive or wrong number of arguments`],
-    [['--requirepass "a b'], `>>> 'requirepass "a b'\nUnbalanced quotes in configuration line`],
+    [['--logfile "a b'], `>>> 'logfile "a b'\nUnbalanced quotes in configuration line`],
     [["--save", "", " 1"], `>>> 'save "" " 1"'\nInvalid save parameters`],
     [["--replicaof", "host"], `>>> 'replicaof "host"'\nwrong number of arguments`],
   ])("%p on the command line is rejected", (args, message) => {
@@ -294,14 +283,10 @@ describe("configuration at startup", () => {
     ["shutdown-on-sigint save nosave", "shutdown options SAVE and NOSAVE can't be used simultaneously"],
     ["replicaof 127.0.0.1", "wrong number of arguments"],
     ["replicaof 127.0.0.1 99999", "Invalid master port"],
-    ["requirepass 'a", "Unbalanced quotes in configuration line"],
+    ["logfile 'a", "Unbalanced quotes in configuration line"],
     ["loadmodule x", "modules are not supported"],
     ["rename-command GET", "Bad directive or wrong number of arguments"],
     ["rename-comand GET x", "Bad directive or wrong number of arguments: did you mean 'rename-command'?"],
-    [
-      "user x on",
-      "ACL users are not supported: only the default user exists; set its password with requirepass",
-    ],
     ["syslog-enabled yes", "slotmesh does not support 'syslog-enabled': only its default, 'no', is accepted"],
     ["tls-cluster yes", "slotmesh does not support 'tls-cluster': only its default, 'no', is accepted"],
   ])("%s", (line, reason) => {
