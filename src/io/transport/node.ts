@@ -1,6 +1,6 @@
 // The socket transport for Node and Deno, which adapts node:net to Bun's socket interface. node:net buffers
 // writes without limit. This adapter stops accepting writes while that buffer is above its high-water mark.
-// Output for a slow peer then accumulates in the queue of the `Connection` (sockets.ts), where it is counted
+// Output for a slow peer then accumulates in the queue of the `Connection` (connection.ts), where it is counted
 // and limited.
 import { Buffer } from "node:buffer";
 import type { ListenOptions, Socket } from "node:net";

@@ -1,0 +1,487 @@
+// A buffered connection over a socket, with the same behaviour on every runtime.
+//
+// This module handles what the runtimes leave to the caller. The rest of a partial write is queued and
+// written when the socket drains. A graceful close first shuts down the sending side and waits for the peer
+// to close, because closing with unread input can reset the connection and discard data that the peer has not
+// read yet. The peer is untrusted, so this wait is limited in time, in bytes and in the number of sockets.
+//
+// Each socket belongs to a fault domain. Here that means an in-process scope that owns one node's sockets and
+// timers, and closes them if the node crashes (see fault-domain.ts).
+import { monotonicUs } from "./clock.ts";
+import { contained, FaultDomain, type Resource } from "./fault-domain.ts";
+import type { Network } from "./network.ts";
+import type { RawSocket, SocketEvents } from "./transport/transport.ts";
+import { type RealTimeout, setImmediate, startTimeout } from "./time/real-time.ts";
+import { type Outlet, type OutputBuffer, writeBatch } from "./write-batch.ts";
+
+/** Time for the peer to close its side after this side has shut down. */
+const LINGER_MS = 5_000;
+/** A closing connection is dropped if the peer reads none of the remaining output for this long. */
+const STALL_MS = 30_000;
+/**
+ * Maximum number of bytes that are read and discarded while waiting for the peer to close. If the peer sends
+ * more, the connection is closed immediately.
+ */
+const MAX_DISCARDED_BYTES = 1_048_576;
+/**
+ * Maximum number of connections that wait for their peer to close. If there are more, the oldest connection
+ * is closed immediately.
+ */
+const MAX_LINGERING = 64;
+const lingering = new Set<Connection>();
+
+/**
+ * Block size of the output queue. Small writes, which are frequent, share a block. A large write gets its own
+ * block.
+ */
+const BLOCK_BYTES = 16_384;
+
+/** Counts the sockets of this process, including listeners. */
+export const openSockets = {
+  count: 0,
+  /** New connections are rejected once this many sockets are open. See server/connections/limit.ts. */
+  limit: Infinity,
+  get isAtLimit(): boolean {
+    return this.count >= this.limit;
+  },
+};
+
+/**
+ * A socket can deliver megabytes at once. Input is passed to the handler in chunks of CHUNK_BYTES, for at
+ * most TIME_SLICE_US before yielding, so that one heavy pipeline does not block all other clients.
+ */
+const CHUNK_BYTES = 16_384;
+const TIME_SLICE_US = 1000;
+
+/** The address reported for both ends of a Unix socket, as in redis-server. */
+const UNIX_ADDRESS = "/unixsocket";
+
+/**
+ * Receives the raw events of a socket. The receiver is either the Connection itself, or a fault injector that
+ * delays the events and then passes them to the Connection (see network.ts).
+ */
+export interface SocketReceiver {
+  readonly domain: FaultDomain | undefined;
+  onData(chunk: Uint8Array): void;
+  onDrain(): void;
+  onEnd(): void;
+  onClose(): void;
+  /** Called on a socket error. */
+  close(): void;
+}
+
+/** The simulated networks that currently inject partitions, delay or packet loss. See network.ts. */
+export const faultyNetworks = new Set<Network>();
+
+/** The application's callbacks for a connection. */
+export interface ConnectionHandler {
+  /** Called with received data. The handler may keep `chunk`. */
+  received(chunk: Uint8Array): void;
+  /** Called when the output queue has become empty. */
+  drained?(): void;
+  /**
+   * Called when the peer has shut down its sending side. A handler that implements this must call `finish`
+   * after sending its remaining output.
+   */
+  ended?(): void;
+  /**
+   * Called after `finish`, once all output has been written and the connection is only waiting for the peer
+   * to close.
+   */
+  finished?(): void;
+  /** Called exactly once, regardless of which side closed the connection. */
+  closed(): void;
+}
+
+export class Connection implements Outlet, Resource, SocketReceiver {
+  readonly remoteAddress: string;
+  readonly remotePort: number;
+  readonly localAddress: string;
+  readonly localPort: number;
+  /** Bytes accepted by `send` that are queued because the socket could not take them yet. */
+  queuedBytes = 0;
+  /** The value of `queuedBytes` when the connection closed. */
+  unsentBytes = 0;
+  /**
+   * Buffers output before it is written to the socket. The default is the process-wide write batch, which is
+   * flushed at the end of each event-loop iteration (see write-batch.ts).
+   */
+  output: OutputBuffer = writeBatch;
+  /** Delays output after `output` has released it, while network faults are injected (see network.ts). */
+  delay: OutputBuffer | undefined;
+  /**
+   * True while an injected network partition blocks the connection. Output is queued until `onDrain` is
+   * called.
+   */
+  isPartitioned = false;
+
+  #handler: ConnectionHandler | undefined;
+  #queue: Uint8Array[] = [];
+  /**
+   * Input not yet delivered to the handler. Reading from the socket pauses when TIME_SLICE_US is used up,
+   * when there is no handler yet, or after `pauseInput`.
+   */
+  #unread: Uint8Array[] = [];
+  #isPaused = false;
+  #isInputPaused = false;
+  #finishing = false;
+  /** True once `finish` was called and `output` has released all data for this connection. */
+  #hasWrittenAll = false;
+  #discardedBytes = 0;
+  /** Timer that closes the connection if the peer takes too long during a graceful close. */
+  #deadline: RealTimeout | undefined;
+  #peerEnded = false;
+  #closed = false;
+
+  constructor(
+    private readonly socket: RawSocket<unknown>,
+    /** The fault domain in which the handler runs. */
+    readonly domain = FaultDomain.current,
+    /** Path of the Unix socket; undefined for TCP. */
+    readonly path?: string,
+  ) {
+    openSockets.count++;
+    this.remoteAddress = path === undefined ? plainAddress(socket.remoteAddress) : UNIX_ADDRESS;
+    this.remotePort = path === undefined ? socket.remotePort : 0;
+    this.localAddress = path === undefined ? plainAddress(socket.localAddress) : UNIX_ADDRESS;
+    this.localPort = path === undefined ? socket.localPort : 0;
+    socket.data = this;
+    domain?.own(this);
+    for (const network of faultyNetworks) network.opened(this);
+  }
+
+  /** Redirects the socket's raw events to another receiver. */
+  set socketReceiver(handler: SocketReceiver) {
+    this.socket.data = handler;
+  }
+
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
+  /** True while reading is paused for backpressure. */
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  /** Number of blocks in the output queue. */
+  get queuedBlocks(): number {
+    return this.#queue.length;
+  }
+
+  /** The socket's file descriptor; -1 if the runtime does not expose it or the socket is closed. */
+  get descriptor(): number {
+    return this.socket.fd ?? -1;
+  }
+
+  /**
+   * Sets the handler. Data may have arrived, or the connection may have closed, before any handler was set.
+   * In that case, the first handler that is set gets the data or the `closed` call in a later event-loop
+   * iteration.
+   */
+  set handler(handler: ConnectionHandler) {
+    const isFirst = this.#handler === undefined;
+    this.#handler = handler;
+    if (!isFirst) return;
+    if (this.#closed) setImmediate(contained(() => handler.closed()));
+    else if (this.#unread.length > 0) this.#deliverLater();
+  }
+
+  /**
+   * Sends the bytes in [from, to), at the latest at the end of this event-loop iteration. The caller may
+   * reuse them after the call.
+   */
+  send(bytes: Uint8Array, from = 0, to = bytes.length): void {
+    if (this.#closed || this.#finishing || from === to) return;
+    if (!this.output.take(this, bytes, from, to)) this.write(bytes, from, to);
+  }
+
+  /** Writes after any queued bytes, bypassing `output`. Called by the output buffer when it flushes. */
+  write(bytes: Uint8Array, from: number, to: number): void {
+    if (this.delay?.take(this, bytes, from, to) !== true) this.writeNow(bytes, from, to);
+  }
+
+  writeNow(bytes: Uint8Array, from: number, to: number): void {
+    if (this.#closed) return;
+    let written = 0;
+    if (this.queuedBytes === 0 && !this.isPartitioned) {
+      written = this.socket.write(bytes, from, to - from);
+      if (written === to - from) return;
+      if (written < 0) return; // the close event follows
+    }
+    this.#enqueue(bytes.subarray(from + written, to));
+  }
+
+  /** Appends a copy of the bytes to the output queue. */
+  #enqueue(bytes: Uint8Array): void {
+    this.queuedBytes += bytes.length;
+    const last = this.#queue.at(-1);
+    const end = last === undefined ? 0 : last.byteOffset + last.length;
+    if (last !== undefined && end + bytes.length <= last.buffer.byteLength) {
+      const longer = new Uint8Array(last.buffer, last.byteOffset, last.length + bytes.length);
+      longer.set(bytes, last.length);
+      this.#queue[this.#queue.length - 1] = longer;
+    } else if (bytes.length >= BLOCK_BYTES) {
+      this.#queue.push(new Uint8Array(bytes)); // unlike `slice`, this also copies a Buffer
+    } else {
+      const block = new Uint8Array(BLOCK_BYTES);
+      block.set(bytes);
+      this.#queue.push(block.subarray(0, bytes.length));
+    }
+  }
+
+  /**
+   * Starts a graceful close: the connection closes after the pending output has been written. From now on,
+   * `send` does nothing and incoming data is discarded.
+   */
+  finish(): void {
+    if (this.#closed || this.#finishing) return;
+    this.#finishing = true;
+    this.#unread = [];
+    const end = (): void => {
+      this.#hasWrittenAll = true;
+      if (this.#closed) return;
+      if (this.queuedBytes === 0) return this.#shutdown();
+      this.#pause(); // further input would only be discarded, so do not read it
+      this.#closeAfter(STALL_MS);
+    };
+    this.output.afterAll(() => (this.delay === undefined ? end() : this.delay.afterAll(end)));
+  }
+
+  /**
+   * Closes immediately. Queued output is lost. Bytes that the socket has already accepted still reach the
+   * peer, unless unread input causes a connection reset.
+   */
+  close(): void {
+    if (this.#closed) return;
+    writeBatch.flush();
+    this.socket.end();
+    this.onClose();
+  }
+
+  /**
+   * Closes immediately without calling the handler. All unwritten output is lost, including output in the
+   * write batch.
+   */
+  abort(): void {
+    if (!this.#markClosed()) return;
+    this.socket.terminate();
+  }
+
+  /** Called when the fault domain is paused. Incoming data stays in the kernel's buffer. */
+  onDomainPause(): void {
+    if (!this.#isPaused) this.socket.pause();
+  }
+
+  onDomainResume(): void {
+    if (!this.#isPaused && !this.#closed) this.socket.resume();
+  }
+
+  /** Enables TCP keepalive after `seconds` of inactivity; 0 disables it. */
+  keepAlive(seconds: number): void {
+    this.socket.setKeepAlive(seconds > 0, seconds * 1000);
+  }
+
+  onData(chunk: Uint8Array): void {
+    if (this.#closed) return;
+    if (this.#finishing) return this.#discard(chunk.length);
+    const handler = this.#handler;
+    if (
+      handler !== undefined &&
+      this.#unread.length === 0 &&
+      chunk.length <= CHUNK_BYTES &&
+      !this.#isInputPaused
+    )
+      return handler.received(chunk);
+    this.#unread.push(chunk);
+    if (handler === undefined || this.#isInputPaused) this.#pause();
+    else if (this.#unread.length === 1) this.#deliver();
+  }
+
+  readonly #deliver = (): void => {
+    const endUs = monotonicUs() + TIME_SLICE_US;
+    for (let chunk = this.#unread[0]; chunk !== undefined; chunk = this.#unread[0]) {
+      if (this.#isInputPaused) return;
+      if (chunk.length > CHUNK_BYTES) this.#unread[0] = chunk.subarray(CHUNK_BYTES);
+      else this.#unread.shift();
+      this.#handler?.received(chunk.subarray(0, CHUNK_BYTES));
+      if (this.#unread.length > 0 && !this.#isInputPaused && monotonicUs() >= endUs)
+        return this.#deliverLater();
+    }
+    if (!this.#finishing && !this.#isInputPaused) this.#resume();
+    if (this.#peerEnded) this.onEnd();
+  };
+
+  #deliverLater(): void {
+    this.#pause();
+    setImmediate(contained(this.#deliver));
+  }
+
+  /**
+   * Stops delivering input until `resumeInput`. Data from the peer, including its EOF, stays in the kernel's
+   * buffer.
+   */
+  pauseInput(): void {
+    this.#isInputPaused = true;
+    this.#pause();
+  }
+
+  resumeInput(): void {
+    if (!this.#isInputPaused) return;
+    this.#isInputPaused = false;
+    if (this.#unread.length > 0) this.#deliverLater();
+    else this.#resume();
+  }
+
+  #pause(): void {
+    if (!this.#isPaused) this.socket.pause();
+    this.#isPaused = true;
+  }
+
+  #resume(): void {
+    if (this.#isPaused && !this.#closed) this.socket.resume();
+    this.#isPaused = false;
+  }
+
+  #discard(byteCount: number): void {
+    this.#discardedBytes += byteCount;
+    if (this.#discardedBytes > MAX_DISCARDED_BYTES) this.close();
+  }
+
+  onDrain(): void {
+    if (this.queuedBytes === 0 || this.isPartitioned) return;
+    const before = this.queuedBytes;
+    let index = 0;
+    for (; index < this.#queue.length; index++) {
+      const bytes = this.#queue[index]!;
+      const written = this.socket.write(bytes, 0, bytes.length);
+      if (written < 0) return;
+      this.queuedBytes -= written;
+      if (written < bytes.length) {
+        this.#queue[index] = bytes.subarray(written);
+        break;
+      }
+    }
+    this.#queue.splice(0, index);
+    if (this.queuedBytes > 0) {
+      if (this.#finishing && this.queuedBytes < before) this.#closeAfter(STALL_MS);
+      return;
+    }
+    if (!this.#finishing) this.#handler?.drained?.();
+    else if (this.#hasWrittenAll) this.#shutdown();
+  }
+
+  /**
+   * Handles EOF from the peer. The peer may still be reading, so queued output is written before the close.
+   */
+  onEnd(): void {
+    this.#peerEnded = true;
+    if (this.#unread.length > 0 || this.#closed) return; // `#deliver` calls this method again after delivering the unread input
+    if (!this.#finishing) return this.#handler?.ended === undefined ? this.finish() : this.#handler.ended();
+    if (this.#hasWrittenAll && this.queuedBytes === 0) this.#shutdown();
+  }
+
+  onClose(): void {
+    if (this.#markClosed()) this.#handler?.closed();
+  }
+
+  /** Marks the connection as closed and releases its state. Returns false if it was already closed. */
+  #markClosed(): boolean {
+    if (this.#closed) return false;
+    this.#closed = true;
+    openSockets.count--;
+    lingering.delete(this);
+    this.#deadline?.cancel();
+    this.#queue = [];
+    this.#unread = [];
+    this.unsentBytes = this.queuedBytes;
+    this.queuedBytes = 0;
+    this.domain?.disown(this);
+    return true;
+  }
+
+  #shutdown(): void {
+    const isSending = this.socket.isBusy === true;
+    if (this.#peerEnded && !isSending) {
+      // No more input can arrive, so closing cannot discard output that the kernel has yet to deliver.
+      this.socket.end();
+      return this.onClose();
+    }
+    this.socket.shutdown();
+    if (this.#closed) return;
+    this.#handler?.finished?.();
+    this.#resume(); // reading is needed to detect the peer's EOF
+    this.#closeAfter(isSending ? STALL_MS : LINGER_MS);
+    lingering.add(this);
+    if (lingering.size <= MAX_LINGERING) return;
+    for (const oldest of lingering) return handle(oldest, closing, undefined);
+  }
+
+  #closeAfter(ms: number): void {
+    this.#deadline?.cancel();
+    this.#deadline = startTimeout(
+      contained(() => this.close()),
+      ms,
+    );
+    this.#deadline.unref();
+  }
+}
+
+/**
+ * Returns a dummy connection for commands that are replayed from a file. It receives nothing and discards all
+ * output.
+ */
+export function unconnected(): Connection {
+  const nothing = (): void => {};
+  return new Connection({
+    data: undefined,
+    remoteAddress: "",
+    remotePort: 0,
+    localAddress: "",
+    localPort: 0,
+    write: (_bytes, _from, length) => length,
+    pause: nothing,
+    resume: nothing,
+    shutdown: nothing,
+    end: nothing,
+    terminate: nothing,
+    setKeepAlive: nothing,
+  });
+}
+
+/**
+ * Dispatches a socket event in the receiver's fault domain, which handles any exception. If the receiver has
+ * no domain, an exception is deliberately left uncaught: a partly executed request may have left inconsistent
+ * state, so the process must not go on to serve the next client.
+ */
+export function handle<U extends SocketReceiver, T>(
+  handler: U | undefined,
+  work: (handler: U, argument: T) => void,
+  argument: T,
+): void {
+  if (handler === undefined) return;
+  if (handler.domain === undefined) return work(handler, argument);
+  handler.domain.run(work, handler, argument);
+}
+
+const received = (handler: SocketReceiver, chunk: Uint8Array): void => handler.onData(chunk);
+const drained = (handler: SocketReceiver): void => handler.onDrain();
+const ended = (handler: SocketReceiver): void => handler.onEnd();
+const closed = (handler: SocketReceiver): void => handler.onClose();
+const closing = (handler: SocketReceiver): void => handler.close();
+
+export type Events = SocketEvents<SocketReceiver | undefined>;
+
+/** Passes the events of a socket to its current receiver. */
+export const events: Omit<Events, "open"> = {
+  data: (socket, chunk) => handle(socket.data, received, chunk),
+  drain: (socket) => handle(socket.data, drained, undefined),
+  end: (socket) => handle(socket.data, ended, undefined),
+  close: (socket) => handle(socket.data, closed, undefined),
+  error: (socket) => handle(socket.data, closing, undefined),
+};
+
+/** Converts an IPv4-mapped IPv6 address to plain IPv4. */
+export function plainAddress(address: string): string {
+  return address.startsWith("::ffff:") ? address.slice(7) : address;
+}
