@@ -47,7 +47,10 @@ export class CommandLink {
   /** Returns the reply. Rejects with a ReplyError, a ReplyTimeout, or an Error if the connection closes. */
   ask(...request: readonly Part[]): Promise<ReplyValue> {
     const { target } = this;
-    if (this.isClosed) return Promise.reject(new Error(`no connection to ${target.host}:${target.port}`));
+    if (this.isClosed)
+      return Promise.reject(
+        new Error(this.client.tlsCloseReason ?? `no connection to ${target.host}:${target.port}`),
+      );
     return new Promise((resolve, reject) =>
       this.client.ask(
         request,

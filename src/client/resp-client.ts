@@ -1,7 +1,7 @@
 // The outbound RESP client: one connection to one server, with AUTH, timeouts and pipelining. Callbacks run
 // synchronously from socket events, in the fault domain that created the client. To reconnect, create a new
 // client. See command-link.ts for a promise interface.
-import { connectTo, type Address } from "./address.ts";
+import { connectTo, type Endpoint } from "./address.ts";
 import { after, type Timer } from "../io/clock.ts";
 import { contained } from "../io/fault-domain.ts";
 import { reasonOf } from "../io/reason.ts";
@@ -10,7 +10,7 @@ import { encodeRequest, type Part } from "../resp/encode.ts";
 import { NO_PASSWORD, ReplyError } from "../resp/errors.ts";
 import { ReplyReader } from "../resp/reply-reader.ts";
 
-export interface Target extends Address {
+export interface Target extends Endpoint {
   readonly username?: Part | undefined;
   /** If set, the client sends AUTH and waits for the reply before it sends any other request. */
   readonly password?: Part | undefined;
@@ -20,7 +20,7 @@ export interface Failure {
   /** `auth`: the server rejected AUTH. `protocol`: a reply could not be parsed. */
   readonly kind: "connect" | "auth" | "protocol" | "timeout" | "closed";
   readonly reason: string;
-  /** The system error of a failed connection attempt. */
+  /** The error of a failed connection attempt, or of a connection that TLS closed. */
   readonly cause?: unknown;
 }
 
@@ -60,6 +60,7 @@ export const isNoPasswordError = (error: string): boolean =>
 export class RespClient<Reply> {
   #state: "connecting" | "authenticating" | "ready" | "closed" = "connecting";
   #connection: Connection | undefined;
+  #tlsCloseReason: string | undefined;
   #authTimer: Timer | undefined;
   readonly #reader = new ReplyReader();
   /** Requests that wait for the connection to become ready. */
@@ -79,6 +80,11 @@ export class RespClient<Reply> {
 
   get isClosed(): boolean {
     return this.#state === "closed" || this.#connection?.isClosed === true;
+  }
+
+  /** The reason why TLS closed the connection, if it did. */
+  get tlsCloseReason(): string | undefined {
+    return this.#tlsCloseReason;
   }
 
   /** True if the connection is ready and the socket has accepted all output so far. */
@@ -123,13 +129,19 @@ export class RespClient<Reply> {
     connection.handler = {
       received: (chunk) => this.#received(chunk, connection),
       drained: () => this.options.drained?.(),
-      closed: () => this.#fail(CLOSED),
+      closed: () => this.#closed(connection),
     };
     const { username, password } = this.target;
     if (password === undefined) return this.#becomeReady(connection);
     this.#state = "authenticating";
     this.#authTimer = this.#failAfter(this.options.authTimeoutMs);
     connection.send(encodeRequest(["AUTH", ...(username === undefined ? [] : [username]), password]));
+  }
+
+  #closed({ tls }: Connection): void {
+    if (this.#state === "closed") return;
+    const reason = (this.#tlsCloseReason = tls?.closeReason);
+    this.#fail(reason === undefined ? CLOSED : { kind: "closed", reason, cause: new Error(reason) });
   }
 
   #becomeReady(connection: Connection): void {

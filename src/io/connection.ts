@@ -93,6 +93,17 @@ export interface ConnectionHandler {
   closed(): void;
 }
 
+/** The TLS state of a connection. */
+export interface TlsSession {
+  /** The CN of the peer's verified certificate. Undefined without a certificate, or unless it has one CN. */
+  readonly peerCommonName: string | undefined;
+  /**
+   * The reason why the connection failed, if TLS explains it. Read it in the `closed` callback. In TLS 1.3, a
+   * server rejects a client certificate only after `connect` has resolved.
+   */
+  readonly closeReason: string | undefined;
+}
+
 export class Connection implements Outlet, Resource, SocketReceiver {
   readonly remoteAddress: string;
   readonly remotePort: number;
@@ -139,6 +150,8 @@ export class Connection implements Outlet, Resource, SocketReceiver {
     readonly domain = FaultDomain.current,
     /** Path of the Unix socket; undefined for TCP. */
     readonly path?: string,
+    /** Undefined for a plaintext connection. */
+    readonly tls?: TlsSession,
   ) {
     openSockets.count++;
     this.remoteAddress = path === undefined ? plainAddress(socket.remoteAddress) : UNIX_ADDRESS;
@@ -153,6 +166,10 @@ export class Connection implements Outlet, Resource, SocketReceiver {
   /** Redirects the socket's raw events to another receiver. */
   set socketReceiver(handler: SocketReceiver) {
     this.socket.data = handler;
+  }
+
+  get isTls(): boolean {
+    return this.tls !== undefined;
   }
 
   get isClosed(): boolean {

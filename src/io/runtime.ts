@@ -23,6 +23,9 @@ interface Modules {
   "node:crypto": typeof import("node:crypto");
   "node:dns/promises": typeof import("node:dns/promises");
   "node:net": typeof import("node:net");
+  "node:stream": typeof import("node:stream");
+  "node:tls": typeof import("node:tls");
+  "node:vm": typeof import("node:vm");
   "node:zlib": typeof import("node:zlib");
 }
 

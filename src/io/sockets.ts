@@ -13,6 +13,9 @@ import {
 import { FaultDomain } from "./fault-domain.ts";
 import { codeOf } from "./reason.ts";
 import { builtin, runtimeName } from "./runtime.ts";
+import { TlsAcceptor, type TlsListenOptions } from "./tls/acceptor.ts";
+import type { TlsContext } from "./tls/context.ts";
+import { Handshake } from "./tls/handshake.ts";
 import type { Attempt, ListenOptions, RawListener, Transport } from "./transport/transport.ts";
 import { bunTransport } from "./transport/bun.ts";
 import { nodeTransport } from "./transport/node.ts";
@@ -35,15 +38,20 @@ export interface Listener {
    * @param accept returns the handler for a new connection, or undefined to close the connection
    */
   serve(accept: Accept): void;
-  /** Stops accepting. Established connections stay open. */
+  /** Stops accepting. Established connections stay open; pending TLS handshakes are aborted. */
   stop(): void;
 }
 
 export type Accept = (connection: Connection) => ConnectionHandler | undefined;
 
+export interface TcpListenOptions extends ListenOptions {
+  /** Makes the port a TLS port. Connections are then accepted after their handshake. */
+  readonly tls?: TlsListenOptions | undefined;
+}
+
 /** Listens on a TCP port. Rejects with the system error (`code` EADDRINUSE, EACCES, EADDRNOTAVAIL). */
-export function listen(host: string, port: number, options?: ListenOptions): Promise<Listener> {
-  return listenBy((own) => transport.listen(host, port, undefined, own, options));
+export function listen(host: string, port: number, options?: TcpListenOptions): Promise<Listener> {
+  return listenBy((own) => transport.listen(host, port, undefined, own, options), undefined, options?.tls);
 }
 
 /**
@@ -66,17 +74,25 @@ export function isServed(path: string): Promise<boolean> {
 }
 
 /** @param path path of a Unix socket; undefined for TCP */
-async function listenBy(open: (own: Events) => Promise<RawListener>, path?: string): Promise<Listener> {
+async function listenBy(
+  open: (own: Events) => Promise<RawListener>,
+  path?: string,
+  tls?: TlsListenOptions,
+): Promise<Listener> {
   const domain = FaultDomain.current;
   const waiting: Connection[] = [];
   let serve: Accept | undefined;
+  const established = (connection: Connection): void => {
+    if (serve === undefined) waiting.push(connection);
+    else handle(connection, accepted, serve);
+  };
+  const acceptor = tls && new TlsAcceptor(tls, domain, established);
   const own: Events = {
     ...events,
     open(socket) {
       if (domain?.hasEnded === true) return socket.terminate();
-      const connection = new Connection(socket, domain, path);
-      if (serve === undefined) waiting.push(connection);
-      else handle(connection, accepted, serve);
+      if (acceptor === undefined) established(new Connection(socket, domain, path));
+      else acceptor.add(socket);
     },
   };
   const server = await open(own);
@@ -87,6 +103,7 @@ async function listenBy(open: (own: Events) => Promise<RawListener>, path?: stri
     isListening = false;
     openSockets.count--;
     server.stop();
+    acceptor?.stop();
     for (const connection of waiting.splice(0)) connection.close();
   };
   const resource = { abort };
@@ -95,6 +112,7 @@ async function listenBy(open: (own: Events) => Promise<RawListener>, path?: stri
     port: server.port,
     serve(accept) {
       serve = accept;
+      acceptor?.start();
       for (const connection of waiting.splice(0))
         if (!connection.isClosed) handle(connection, accepted, accept);
     },
@@ -128,11 +146,27 @@ function noteAttempt(target: string, by: 1 | -1): void {
 /**
  * Opens a TCP connection. Rejects if the peer refuses, if `timeoutMs` passes, or if the socket limit is
  * reached and an earlier attempt to the same target is still pending.
+ * @param tls enables TLS. `timeoutMs` includes the handshake. A failed handshake rejects with a TlsError.
+ * @param serverName sent as SNI, and verified against the peer's certificate. By default the name is not
+ * verified, as in Redis, unless `tls` has no CA: anyone can get a certificate from a public CA.
  */
-export function connect(host: string, port: number, timeoutMs: number): Promise<Connection> {
+export function connect(
+  host: string,
+  port: number,
+  timeoutMs: number,
+  tls?: TlsContext,
+  serverName?: string,
+): Promise<Connection> {
+  const secure = tls && { context: tls, serverName: serverName || (tls.hasCa ? undefined : host) };
   const domain = FaultDomain.current;
   const open = (): Promise<Connection> =>
-    connectBy((own) => transport.connect(host, port, undefined, own), `${host}:${port}`, timeoutMs);
+    connectBy(
+      (own) => transport.connect(host, port, undefined, own),
+      `${host}:${port}`,
+      timeoutMs,
+      undefined,
+      secure,
+    );
   for (const network of faultyNetworks) {
     const reachable = network.waitUntilReachable(port, timeoutMs);
     if (reachable !== undefined) return reachable.then(() => domain!.within(open));
@@ -150,18 +184,29 @@ async function connectBy(
   target: string,
   timeoutMs: number,
   path?: string,
+  tls?: { readonly context: TlsContext; readonly serverName: string | undefined },
 ): Promise<Connection> {
   if (openSockets.isAtLimit && attempts.has(target))
     throw new Error(`too many open sockets, and an earlier connection attempt to ${target} is still pending`);
   const domain = FaultDomain.current;
   let opened: Connection | undefined;
+  let handshake: Handshake | undefined;
+  let secured: Promise<Connection> | undefined;
   let late = false;
   const attempt = open({
     ...events,
     open(socket) {
       if (domain?.hasEnded === true) return socket.terminate();
-      opened = new Connection(socket, domain, path);
-      if (late) opened.close();
+      if (tls === undefined || late) {
+        opened = new Connection(socket, domain, path);
+        if (late) opened.close();
+        return;
+      }
+      secured = new Promise((established, failed) => {
+        handshake = new Handshake(socket, domain, { established, failed });
+        handshake.connect(tls.context, tls.serverName);
+      });
+      secured.catch(() => {}); // the handshake may fail before it is awaited below
     },
   });
   noteAttempt(target, 1);
@@ -170,6 +215,7 @@ async function connectBy(
   let timer: Timer | undefined;
   const timeout = new Promise<never>((_, reject) => {
     const giveUp = (): void => {
+      if (handshake !== undefined) return handshake.timeOut(timeoutMs);
       late = true;
       attempt.abandon();
       reject(new Error(`connection to ${target} timed out after ${timeoutMs} ms`));
@@ -180,6 +226,7 @@ async function connectBy(
   });
   try {
     await Promise.race([attempt.ended, timeout]);
+    if (secured !== undefined) return await secured;
   } finally {
     timer?.stop();
   }

@@ -4,7 +4,7 @@ import { FaultDomain } from "../fault-domain.ts";
 import { machineAddresses } from "../process.ts";
 import { codeOf, reasonOf } from "../reason.ts";
 import { runtimeName } from "../runtime.ts";
-import { isServed, listen, listenAt, type Listener } from "../sockets.ts";
+import { isServed, listen, listenAt, type Listener, type TcpListenOptions } from "../sockets.ts";
 import type { ListenOptions } from "../transport/transport.ts";
 import { PortInUseError, StartError } from "./start-error.ts";
 
@@ -16,7 +16,7 @@ import { PortInUseError, StartError } from "./start-error.ts";
 export async function listenOnAll(
   hosts: readonly string[],
   port: number,
-  options: ListenOptions = {},
+  options: TcpListenOptions = {},
 ): Promise<Listener[]> {
   // Start all attempts now, while the caller's fault domain is current.
   const results = await Promise.allSettled(
@@ -73,7 +73,11 @@ function removeOverlappingHosts(hosts: readonly string[]): readonly string[] {
 }
 
 /** Resolves to undefined if an optional address is unavailable. */
-async function listenOn(word: string, port: number, options: ListenOptions): Promise<Listener | undefined> {
+async function listenOn(
+  word: string,
+  port: number,
+  options: TcpListenOptions,
+): Promise<Listener | undefined> {
   const isOptional = word.startsWith("-");
   const host = addressOf(word);
   try {

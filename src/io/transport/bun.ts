@@ -9,7 +9,7 @@ import type { Attempt, ListenOptions, SocketEvents, Transport } from "./transpor
  */
 class HandlerError extends Error {}
 
-function guarded<T, A>(
+export function guarded<T, A>(
   handler: (socket: Socket<T>, argument: A) => void,
 ): (socket: Socket<T>, argument: A) => void {
   return (socket, argument) => {
@@ -22,7 +22,7 @@ function guarded<T, A>(
 }
 
 /** @param hasAddresses false for Unix sockets */
-function handlers<T>(events: SocketEvents<T>, hasAddresses = true) {
+export function handlers<T>(events: SocketEvents<T>, hasAddresses = true) {
   const open = guarded<T, void>(events.open);
   return {
     binaryType: "uint8array" as const,
@@ -39,7 +39,7 @@ function handlers<T>(events: SocketEvents<T>, hasAddresses = true) {
     close: guarded<T, unknown>(events.close),
     error(socket: Socket<T>, error: Error): void {
       if (error instanceof HandlerError) throw error.cause;
-      events.error(socket);
+      events.error(socket, error);
     },
     connectError(): void {
       // The promise of `Bun.connect` rejects with the same error.

@@ -17,9 +17,9 @@ const FLUSH_MS = 5_000;
 /** Default listen backlog. */
 const BACKLOG = 511;
 
-const SETTINGS = { allowHalfOpen: true, highWaterMark: HIGH_WATER_BYTES };
+export const SETTINGS = { allowHalfOpen: true, highWaterMark: HIGH_WATER_BYTES };
 
-class NodeSocket<T> implements RawSocket<T> {
+export class NodeSocket<T> implements RawSocket<T> {
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
@@ -28,19 +28,21 @@ class NodeSocket<T> implements RawSocket<T> {
   isFull = false;
 
   constructor(
-    private readonly socket: Socket,
+    readonly socket: Socket,
     public data: T,
+    /** The socket that carries the bytes, if `socket` is a TLS socket. */
+    protected readonly tcp = socket,
   ) {
     // Copy the addresses now: they are unavailable once the socket is closed.
-    this.remoteAddress = socket.remoteAddress ?? "";
-    this.remotePort = socket.remotePort ?? 0;
-    this.localAddress = socket.localAddress ?? "";
-    this.localPort = socket.localPort ?? 0;
+    this.remoteAddress = tcp.remoteAddress ?? "";
+    this.remotePort = tcp.remotePort ?? 0;
+    this.localAddress = tcp.localAddress ?? "";
+    this.localPort = tcp.localPort ?? 0;
   }
 
   /** Node has no public API for the file descriptor, so read it from the internal handle. */
   get fd(): number | undefined {
-    const handle = Reflect.get(this.socket, "_handle") as { readonly fd?: number } | null | undefined;
+    const handle = Reflect.get(this.tcp, "_handle") as { readonly fd?: number } | null | undefined;
     return handle?.fd;
   }
 
@@ -90,13 +92,19 @@ class NodeSocket<T> implements RawSocket<T> {
   }
 
   setKeepAlive(isOn: boolean, delayMs: number): void {
-    this.socket.setKeepAlive(isOn, delayMs);
+    this.tcp.setKeepAlive(isOn, delayMs);
   }
 }
 
 function opened<T>(socket: Socket, data: T, events: SocketEvents<T>): void {
   const raw = new NodeSocket(socket, data);
   socket.setNoDelay(true);
+  forwardEvents(raw, events);
+  events.open(raw);
+}
+
+export function forwardEvents<T>(raw: NodeSocket<T>, events: Omit<SocketEvents<T>, "open">): void {
+  const { socket } = raw;
   socket.on("data", (chunk: Uint8Array) => events.data(raw, plainBytes(chunk)));
   socket.on("drain", () => {
     raw.isFull = false;
@@ -104,8 +112,7 @@ function opened<T>(socket: Socket, data: T, events: SocketEvents<T>): void {
   });
   socket.on("end", () => events.end(raw));
   socket.on("close", () => events.close(raw));
-  socket.on("error", () => events.error(raw));
-  events.open(raw);
+  socket.on("error", (cause) => events.error(raw, cause));
 }
 
 function listenOn<T>(endpoint: ListenOptions, data: T, events: SocketEvents<T>): Promise<RawListener> {

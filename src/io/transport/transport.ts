@@ -1,5 +1,6 @@
 // The interface that sockets.ts requires from a runtime's sockets. The interface matches Bun's socket API, so
 // Bun needs no wrapper object. node.ts implements the interface on top of node:net.
+import type { PeerCertificate, SecureContext } from "node:tls";
 
 export interface RawSocket<T> {
   /** Context that the event handlers attach to the socket. */
@@ -40,7 +41,7 @@ export interface SocketEvents<T> {
   end(socket: RawSocket<T>): void;
   close(socket: RawSocket<T>): void;
   /** A socket error occurred. `close` follows. */
-  error(socket: RawSocket<T>): void;
+  error(socket: RawSocket<T>, cause?: unknown): void;
 }
 
 export interface RawListener {
@@ -65,6 +66,36 @@ export interface ListenOptions {
   /** Maximum number of connections that wait to be accepted. The system may impose a lower limit. */
   readonly backlog?: number;
 }
+
+export type TlsRole =
+  | {
+      readonly isServer: true;
+      /** The bytes that were already read from the socket. */
+      readonly hello: Uint8Array;
+      readonly requestsCertificate: boolean;
+      readonly requiresCertificate: boolean;
+    }
+  | { readonly isServer: false; /** The name to send as SNI. */ readonly serverName: string | undefined };
+
+export interface TlsPeer {
+  /** Undefined or empty if the peer sent no certificate. */
+  readonly certificate: PeerCertificate | undefined;
+  /** Truthy if the certificate chain is invalid. Meaningless without a certificate. */
+  readonly verifyError: unknown;
+}
+
+export interface TlsEvents<T> extends Omit<SocketEvents<T>, "open"> {
+  /** The handshake has completed. The receiver must check `peer` before it trusts the socket. */
+  secured(socket: RawSocket<T>, peer: TlsPeer): void;
+}
+
+/** Starts a TLS handshake on an open socket. Returns the socket that replaces it, with undefined `data`. */
+export type StartTls = <T>(
+  socket: RawSocket<unknown>,
+  context: SecureContext,
+  role: TlsRole,
+  events: TlsEvents<T | undefined>,
+) => RawSocket<T | undefined>;
 
 export interface Transport {
   /** Listens on a TCP port. Rejects with the system error (`code` EADDRINUSE, EACCES, EADDRNOTAVAIL). */

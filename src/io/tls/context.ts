@@ -1,0 +1,134 @@
+// The certificates and options that new TLS connections use. Each handshake reads the context when it starts,
+// so a reload affects neither listeners nor established connections.
+import type { X509Certificate } from "node:crypto";
+import type { SecureContext } from "node:tls";
+import { versionOf } from "../disk.ts";
+import { reasonOf } from "../reason.ts";
+import { builtin, runtimeName } from "../runtime.ts";
+import { type Identity, listCaDirectory, readAuthorities, readIdentity } from "./pem-files.ts";
+import { protocolOptionsOf } from "./protocol-options.ts";
+import { TlsSettingError, type TlsSettings } from "./settings.ts";
+
+/** Expiry times in Unix milliseconds. A time is undefined if its certificate is not set. */
+export interface TlsExpiry {
+  readonly serverAtMs: number | undefined;
+  /** Only for a separate client certificate. */
+  readonly clientAtMs: number | undefined;
+  /** The CA that expires first. */
+  readonly caAtMs: number | undefined;
+}
+
+export type TlsReload =
+  { readonly kind: "reloaded" } | { readonly kind: "refused"; readonly error: TlsSettingError };
+
+interface Material {
+  readonly settings: TlsSettings;
+  /** The version of the files just before they were read. */
+  readonly version: string;
+  readonly server: SecureContext;
+  readonly client: SecureContext;
+  readonly authorities: readonly X509Certificate[] | undefined;
+  readonly expiry: TlsExpiry;
+}
+
+/** Refused files are retried at this interval, because a certificate can become valid without a change. */
+const RETRY_POLLS = 10;
+
+export class TlsContext {
+  #material: Material;
+  /** The version of the files that failed to load, and the number of polls since the first failure. */
+  #refused: { readonly version: string; polls: number } | undefined;
+
+  /** Loads and validates the files. Throws a TlsSettingError. */
+  constructor(settings: TlsSettings = {}) {
+    this.#material = load(settings);
+  }
+
+  get settings(): TlsSettings {
+    return this.#material.settings;
+  }
+
+  get expiry(): TlsExpiry {
+    return this.#material.expiry;
+  }
+
+  /** The configured CAs. */
+  get authorities(): readonly X509Certificate[] | undefined {
+    return this.#material.authorities;
+  }
+
+  /** False if the runtime's root CAs are trusted instead of configured CAs. */
+  get hasCa(): boolean {
+    return this.expiry.caAtMs !== undefined;
+  }
+
+  /** Returns the runtime's context for one handshake. */
+  secureContext(role: "server" | "client"): SecureContext {
+    return this.#material[role];
+  }
+
+  /** Replaces all settings and rereads the files. Throws a TlsSettingError, and then changes nothing. */
+  reconfigure(settings: TlsSettings): void {
+    this.#material = load(settings);
+    this.#refused = undefined;
+  }
+
+  /**
+   * Reloads the files if they have changed. Call it about once a second. Returns each outcome once. A refusal
+   * is returned only if the next call finds the same files, because a certificate and its key may be replaced
+   * one after the other.
+   */
+  reloadIfChanged(): TlsReload | undefined {
+    const version = versionOfFiles(this.settings);
+    if (version !== this.#refused?.version) this.#refused = undefined;
+    if (version === this.#material.version) return undefined;
+    if (this.#refused !== undefined && this.#refused.polls++ % RETRY_POLLS !== 0) return undefined;
+    try {
+      this.reconfigure(this.settings);
+      return { kind: "reloaded" };
+    } catch (error) {
+      if (!(error instanceof TlsSettingError)) throw error;
+      this.#refused ??= { version, polls: 0 };
+      return this.#refused.polls === 1 ? { kind: "refused", error } : undefined;
+    }
+  }
+}
+
+function versionOfFiles(settings: TlsSettings): string {
+  const { certFile, keyFile, clientCertFile, clientKeyFile, caCertFile, caCertDir, dhParamsFile } = settings;
+  const paths = [certFile, keyFile, clientCertFile, clientKeyFile, caCertFile, dhParamsFile];
+  try {
+    if (caCertDir) paths.push(...listCaDirectory(caCertDir));
+  } catch {} // `load` reports the error
+  return paths.map((path) => path && versionOf(path)).join(";");
+}
+
+function load(settings: TlsSettings): Material {
+  const version = versionOfFiles(settings);
+  const options = protocolOptionsOf(settings);
+  const server = readIdentity(settings, "server");
+  const client = readIdentity(settings, "client");
+  const authorities = readAuthorities(settings);
+  const contextOf = (identity: Identity | undefined): SecureContext => {
+    try {
+      return builtin("node:tls").createSecureContext({ ...options, ...identity?.pem, ca: authorities?.pem });
+    } catch (error) {
+      throw new TlsSettingError(
+        identity?.setting ?? "caCertFile",
+        `${runtimeName} cannot use the certificate: ${reasonOf(error)}`,
+      );
+    }
+  };
+  return {
+    settings: { ...settings },
+    version,
+    server: contextOf(server),
+    client: contextOf(client ?? server),
+    authorities: authorities?.certificates,
+    expiry: {
+      serverAtMs: server?.expiresAtMs,
+      clientAtMs: client?.expiresAtMs,
+      caAtMs: authorities?.expiresAtMs,
+    },
+  };
+}
