@@ -1,0 +1,111 @@
+// Issues X.509 certificates with ECDSA P-256 keys. Import this module dynamically: its libraries are slow to
+// load. They are the ASN.1 layer of @peculiar/x509, which itself needs a global `Reflect` polyfill.
+import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
+import * as x509 from "@peculiar/asn1-x509";
+import { builtin } from "../runtime.ts";
+
+const COMMON_NAME = "2.5.4.3";
+const ECDSA_WITH_SHA256 = "1.2.840.10045.4.3.2";
+
+/** A certificate and its private key, as PEM. */
+export interface KeyPair {
+  readonly cert: string;
+  readonly key: string;
+}
+
+export interface CertificateRequest {
+  readonly commonName: string;
+  /** A server certificate is also valid for client authentication, because nodes connect to each other. */
+  readonly usage: "ca" | "server" | "client";
+  /** Host names and IP addresses. */
+  readonly hosts?: readonly string[];
+  readonly validFromMs: number;
+  readonly validToMs: number;
+}
+
+const bufferOf = (bytes: Uint8Array): ArrayBuffer => new Uint8Array(bytes).buffer;
+
+/** @param issuer the CA that signs the certificate. Default: the certificate is self-signed. */
+export function issueCertificate(request: CertificateRequest, issuer?: KeyPair): KeyPair {
+  const crypto = builtin("node:crypto");
+  const { publicKey, privateKey: key } = crypto.generateKeyPairSync("ec", {
+    namedCurve: "P-256",
+    publicKeyEncoding: { type: "spki", format: "der" },
+    privateKeyEncoding: { type: "pkcs8", format: "pem" },
+  });
+  const own = {
+    subject: nameOf(request.commonName),
+    subjectPublicKeyInfo: AsnConvert.parse(publicKey, x509.SubjectPublicKeyInfo),
+  };
+  const signer =
+    issuer === undefined
+      ? own
+      : AsnConvert.parse(new crypto.X509Certificate(issuer.cert).raw, x509.Certificate).tbsCertificate;
+  const signatureAlgorithm = new x509.AlgorithmIdentifier({ algorithm: ECDSA_WITH_SHA256 });
+  const keyIdentifier = new x509.KeyIdentifier(keyIdOf(signer.subjectPublicKeyInfo));
+  const tbsCertificate = new x509.TBSCertificate({
+    ...own,
+    version: x509.Version.v3,
+    serialNumber: bufferOf(crypto.randomBytes(16).fill(1, 0, 1)), // positive, without a leading zero
+    signature: signatureAlgorithm,
+    issuer: signer.subject,
+    validity: new x509.Validity({
+      notBefore: new Date(request.validFromMs),
+      notAfter: new Date(request.validToMs),
+    }),
+    extensions: new x509.Extensions([
+      extension(
+        x509.id_ce_subjectKeyIdentifier,
+        new x509.SubjectKeyIdentifier(keyIdOf(own.subjectPublicKeyInfo)),
+      ),
+      extension(x509.id_ce_authorityKeyIdentifier, new x509.AuthorityKeyIdentifier({ keyIdentifier })),
+      ...usageExtensions(request),
+    ]),
+  });
+  const signature = crypto.sign(
+    "sha256",
+    new Uint8Array(AsnConvert.serialize(tbsCertificate)),
+    issuer?.key ?? key,
+  );
+  const signed = new x509.Certificate({
+    tbsCertificate,
+    signatureAlgorithm,
+    signatureValue: bufferOf(signature),
+  });
+  return { cert: new crypto.X509Certificate(new Uint8Array(AsnConvert.serialize(signed))).toString(), key };
+}
+
+function nameOf(commonName: string): x509.Name {
+  const value = new x509.AttributeValue({ utf8String: commonName });
+  return new x509.Name([
+    new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type: COMMON_NAME, value })]),
+  ]);
+}
+
+function keyIdOf({ subjectPublicKey }: x509.SubjectPublicKeyInfo): ArrayBuffer {
+  return bufferOf(
+    builtin("node:crypto").createHash("sha1").update(new Uint8Array(subjectPublicKey)).digest(),
+  );
+}
+
+function extension(extnID: string, value: object, critical = false): x509.Extension {
+  return new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) });
+}
+
+function usageExtensions({ usage, hosts = [] }: CertificateRequest): x509.Extension[] {
+  const isCa = usage === "ca";
+  const keyUsage = isCa ? x509.KeyUsageFlags.keyCertSign : x509.KeyUsageFlags.digitalSignature;
+  const purposes = [x509.id_kp_clientAuth, ...(usage === "server" ? [x509.id_kp_serverAuth] : [])];
+  const names = hosts.map(
+    (host) =>
+      new x509.GeneralName(builtin("node:net").isIP(host) === 0 ? { dNSName: host } : { iPAddress: host }),
+  );
+  return [
+    extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: isCa }), true),
+    extension(x509.id_ce_keyUsage, new x509.KeyUsage(keyUsage), true),
+    ...(isCa ? [] : [extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(purposes))]),
+    ...(names.length === 0
+      ? []
+      : [extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names))]),
+  ];
+}
