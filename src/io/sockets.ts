@@ -1,5 +1,5 @@
 // Opens sockets, with the same interface on every runtime: `listen` and `connect`. Both yield a buffered
-// `Connection` (connection.ts).
+// `Connection` (transport/connection.ts).
 import { after, type Timer, untilSoon } from "./clock.ts";
 import {
   Connection,
@@ -9,7 +9,7 @@ import {
   faultyNetworks,
   handle,
   openSockets,
-} from "./connection.ts";
+} from "./transport/connection.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { codeOf } from "./reason.ts";
 import { builtin, runtimeName } from "./runtime.ts";
@@ -20,7 +20,7 @@ import type { Attempt, ListenOptions, RawListener, Transport } from "./transport
 import { bunTransport } from "./transport/bun.ts";
 import { nodeTransport } from "./transport/node.ts";
 
-export { Connection, type ConnectionHandler, openSockets, unconnected } from "./connection.ts";
+export { Connection, type ConnectionHandler, openSockets, unconnected } from "./transport/connection.ts";
 
 let transport: Transport = runtimeName === "Bun" ? bunTransport : nodeTransport;
 

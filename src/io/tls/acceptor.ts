@@ -1,5 +1,5 @@
 // The pending handshakes of one TLS listener: admission, the time limit and failure reports.
-import { type Connection, plainAddress } from "../connection.ts";
+import { type Connection, plainAddress } from "../transport/connection.ts";
 import type { FaultDomain } from "../fault-domain.ts";
 import { type RealTimeout, startTimeout } from "../time/real-time.ts";
 import type { RawSocket } from "../transport/transport.ts";

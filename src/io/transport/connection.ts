@@ -7,12 +7,11 @@
 //
 // Each socket belongs to a fault domain. Here that means an in-process scope that owns one node's sockets and
 // timers, and closes them if the node crashes (see fault-domain.ts).
-import { monotonicUs } from "./clock.ts";
-import { contained, FaultDomain, type Resource } from "./fault-domain.ts";
-import type { Network } from "./network.ts";
-import type { RawSocket, SocketEvents } from "./transport/transport.ts";
-import { type RealTimeout, setImmediate, startTimeout } from "./time/real-time.ts";
-import { type Outlet, type OutputBuffer, writeBatch } from "./write-batch.ts";
+import { monotonicUs } from "../clock.ts";
+import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
+import type { RawSocket, SocketEvents } from "./transport.ts";
+import { type RealTimeout, setImmediate, startTimeout } from "../time/real-time.ts";
+import { type Outlet, type OutputBuffer, writeBatch } from "../write-batch.ts";
 
 /** Time for the peer to close its side after this side has shut down. */
 const LINGER_MS = 5_000;
@@ -71,7 +70,10 @@ export interface SocketReceiver {
 }
 
 /** The simulated networks that currently inject partitions, delay or packet loss. See network.ts. */
-export const faultyNetworks = new Set<Network>();
+export const faultyNetworks = new Set<{
+  opened(connection: Connection): void;
+  waitUntilReachable(port: number, timeoutMs: number): Promise<void> | undefined;
+}>();
 
 /** The application's callbacks for a connection. */
 export interface ConnectionHandler {
