@@ -18,6 +18,8 @@ import { FatalConfigError, type Line, printable, printableLine } from "../config
 import { NOT_A_SENTINEL } from "../config/parse.ts";
 import { renameCommands } from "../config/renamed-commands.ts";
 import { SYSTEM_SOURCES, configure, type Mode, type Sources } from "../config/start.ts";
+import { loadTlsContext } from "../config/tls.ts";
+import { TlsSettingError } from "../io/tls/settings.ts";
 import { configuredUsers } from "../config/users.ts";
 import { StartError } from "../io/serving/start-error.ts";
 
@@ -88,6 +90,7 @@ async function collectFindings(args: readonly string[], sources: Sources, mode: 
   } catch (error) {
     if (error instanceof DiskError)
       findings.errors.push(new FatalConfigError(`${error.path}: ${error.reason}`));
+    else if (error instanceof TlsSettingError) findings.errors.push(new FatalConfigError(error.message));
     else if (error instanceof FatalConfigError) findings.errors.push(error);
     else throw error;
   }
@@ -140,6 +143,7 @@ async function examine(
   renameCommands(commands, config.renames, refuse);
   configuredUsers(config, commands, refuse);
   sentinelRole?.readState(config, refuse);
+  loadTlsContext(config);
 }
 
 function noSentinel(): never {

@@ -60,6 +60,9 @@ export async function runNode(
   const manager = serviceManager(config.value("supervised"));
   if (manager === "systemd") notifySystemdLoading();
   const node = await makeNode(config, engine);
+  // Replace the title before the data is loaded, because the command line may contain a password.
+  if (canSetProcessTitle && config.flag("set-proc-title"))
+    config.watch("proc-title-template", () => setProcessTitle(toUnicode(titleOf(config))));
   let removePidFile = (): void => {};
   node.onCrash = (cause) => {
     removePidFile();
@@ -87,8 +90,6 @@ export async function runNode(
     throw error;
   }
   logIgnoredDirectives(node);
-  if (canSetProcessTitle && config.flag("set-proc-title"))
-    config.watch("proc-title-template", () => setProcessTitle(toUnicode(titleOf(config))));
   notifyReady(node, manager);
   after(BANNER_DELAY_MS, () => logBanner(node));
 }
@@ -208,11 +209,19 @@ function logBanner(node: Node): void {
       "warning",
       "Running the debug engine, which checks its data structures after each command and is slow.",
     );
-  node.log.write("notice", `slotmesh ${VERSION}, ${runtime}, port ${port}, ${role}, PID: ${processId}`);
+  const tlsPort = node.config.number("tls-port");
+  const ports = `port ${node.config.number("port")}${tlsPort === 0 ? "" : `, TLS port ${tlsPort}`}`;
+  node.log.write("notice", `slotmesh ${VERSION}, ${runtime}, ${ports}, ${role}, PID: ${processId}`);
   const option = mode === "cluster" ? "-c " : "";
   const first = mode === "sentinel" ? "sentinel masters" : "set key value";
   const socket = node.config.path("unixsocket");
-  const where = port === 0 ? `-s ${socket}` : `-p ${port}`;
+  const where =
+    port === 0 ? `-s ${socket}` : `-p ${port}${port === tlsPort ? tlsFlagsHint(node.config) : ""}`;
   node.log.write("notice", `Ready to accept connections. Try: redis-cli ${option}${where} ${first}`);
   if (socket !== "") node.log.write("notice", `Ready to accept connections at ${socket}`);
+}
+
+function tlsFlagsHint(config: Config): string {
+  const identity = config.value("tls-auth-clients") === "yes" ? " --cert <file> --key <file>" : "";
+  return ` --tls --cacert <file>${identity}`;
 }

@@ -396,8 +396,8 @@ export function mayBeReplaced(state: Readonly<ClusterState>): boolean {
  */
 export function updateAddress(step: StepContext, sender: ClusterNode, link: Link, header: Header): boolean {
   const address = senderAddress(link, header);
-  if (sender.ip === address.ip && sender.port === address.port && sender.busPort === address.busPort)
-    return false;
+  const hasSamePorts = sender.port === address.port && sender.otherPort === address.otherPort;
+  if (sender.ip === address.ip && hasSamePorts && sender.busPort === address.busPort) return false;
   if (address.ip === "") return false;
   const isReached = link.id === sender.link;
   if (!isReached) step.dropLink(sender);

@@ -237,8 +237,10 @@ class Machine implements ClusterMachine {
         return this.#receive(event.link, event.message);
       case "malformed":
         return this.#refuseLink(event.link, event.reason);
-      case "configured":
+      case "configured": {
+        const changesMasterPort = event.options.replicatesOverTls !== state.options.replicatesOverTls;
         state.configure(event.options);
+        if (changesMasterPort) replicateFromMaster(step);
         if (event.options.writeAcks === 0) {
           endRecovery(step);
           unfence(step);
@@ -247,6 +249,7 @@ class Machine implements ClusterMachine {
         step.markTopologyChanged();
         step.pending.announce = true;
         return;
+      }
       case "saveFailed":
         return this.#onSaveFailed(event.reason, event.ofStep);
       case "saved":

@@ -36,7 +36,7 @@ import {
   type SlotBitmap,
 } from "./bus/message.ts";
 import { isInHandshake, isReplica, type ClusterNode } from "./node.ts";
-import { BUS_OFFSET } from "./options.ts";
+import { BUS_OFFSET, portOf } from "./options.ts";
 import { rangeText, slotRanges, type SlotRange } from "./bus/slot-bitmap.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { ClusterState } from "./state.ts";
@@ -60,11 +60,11 @@ const TAKER = "taker-";
 
 // --- Writing ---
 
-/** Returns one line of CLUSTER NODES, without the newline. */
-export function describeNode(state: ClusterState, node: ClusterNode): string {
+/** Returns one line of CLUSTER NODES, without the newline. `isTls` selects the port (see `portOf`). */
+export function describeNode(state: ClusterState, node: ClusterNode, isTls?: boolean): string {
   const isMyself = node === state.myself;
   const hostname = isMyself ? state.options.hostname : node.hostname;
-  const address = `${node.ip}:${node.port}@${node.busPort}${hostname === "" ? "" : `,${hostname}`}`;
+  const address = `${node.ip}:${portOf(state.options, node, isTls)}@${node.busPort}${hostname === "" ? "" : `,${hostname}`}`;
   const flags = flagsText(node.flags);
   const master = isReplica(node) ? state.masterOf(node) : undefined;
   const masterId = (isReplica(node) ? node.masterId : null) ?? "-";
@@ -113,9 +113,9 @@ function openSlots(state: ClusterState): string {
 }
 
 /** Returns the CLUSTER NODES reply. */
-export function describeNodes(state: ClusterState): string {
+export function describeNodes(state: ClusterState, isTls?: boolean): string {
   let text = "";
-  for (const node of state.nodes.values()) text += `${describeNode(state, node)}\n`;
+  for (const node of state.nodes.values()) text += `${describeNode(state, node, isTls)}\n`;
   return text;
 }
 

@@ -10,6 +10,10 @@ export type PreferredEndpoint = "ip" | "hostname" | "unknown-endpoint";
 
 /** The cluster configuration directives. A `configured` event can change all of them at run time. */
 export interface ClusterOptions {
+  /** tls-cluster: the `port` of every node is its TLS port. */
+  readonly isTls: boolean;
+  /** tls-replication. */
+  readonly replicatesOverTls: boolean;
   readonly port: number;
   /** The TLS port, or the plain port if `port` is the TLS port; 0 = none. */
   readonly otherPort: number;
@@ -46,6 +50,8 @@ export interface ClusterOptions {
 }
 
 export const DEFAULT_OPTIONS: ClusterOptions = {
+  isTls: false,
+  replicatesOverTls: false,
   port: 6379,
   otherPort: 0,
   busPort: 16379,
@@ -68,6 +74,15 @@ export const DEFAULT_OPTIONS: ClusterOptions = {
   noFailover: false,
   solo: true,
 };
+
+/** Returns a node's TLS port or plain port. If the node has no such port, returns the one that it has. */
+export function portOf(
+  options: ClusterOptions,
+  node: Pick<ClusterOptions, "port" | "otherPort">,
+  isTls = options.isTls,
+): number {
+  return isTls === options.isTls ? node.port : node.otherPort || node.port;
+}
 
 const ELECTION_MIN_MS = 2000;
 

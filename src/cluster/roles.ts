@@ -1,4 +1,5 @@
 // Changes this node's own role: becoming a replica, switching to another master, and promotion to master.
+import { portOf } from "./options.ts";
 import { forEachSlot, slotRanges, slotsIn } from "./bus/slot-bitmap.ts";
 import { withdraw } from "./failover/write-acks/eligibility.ts";
 import { releaseFenceForWinner } from "./failover/write-acks/fencing.ts";
@@ -62,10 +63,11 @@ export function replicateFromMaster(step: StepContext, sharesHistory = true): vo
   const { myself } = state;
   const master = isMaster(myself) ? undefined : state.masterOf(myself);
   if (master === undefined || master.ip === "" || master.port === 0) return;
-  const target = `${master.id} ${master.ip} ${master.port}`;
+  const port = portOf(state.options, master, state.options.replicatesOverTls);
+  const target = `${master.id} ${master.ip} ${port}`;
   if (step.replicationTarget === target) return;
   step.replicationTarget = target;
-  step.do({ type: "replicateFrom", node: master.id, ip: master.ip, port: master.port, sharesHistory });
+  step.do({ type: "replicateFrom", node: master.id, ip: master.ip, port, sharesHistory });
 }
 
 /** Makes this node a master. The caller assigns its slots. */

@@ -5,6 +5,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { SlotBitmap } from "./bus/message.ts";
 import { isMaster, isReplica, type ClusterNode } from "./node.ts";
 import { emptyBitmap, forEachSlotNotIn, hasSlot } from "./bus/slot-bitmap.ts";
+import { portOf } from "./options.ts";
 import type { ClusterState } from "./state.ts";
 
 /** The part of the cluster state that routing reads. */
@@ -32,10 +33,15 @@ export function copyRoutingState({ solo, ok, options, myself, nodes, slots }: Ro
   };
 }
 
-/** The properties of a request that affect routing. */
-export interface RouteRequest {
+interface Redirectable {
   /** Slot of the first key. */
   readonly slot: number;
+  /** True if the client uses TLS, and so needs the TLS port. Default: as tls-cluster. */
+  readonly isTls?: boolean;
+}
+
+/** The properties of a request that affect routing. */
+export interface RouteRequest extends Redirectable {
   /** True if another key is in a different slot. */
   readonly crossSlot: boolean;
   /** True if there are at least two different keys. */
@@ -113,7 +119,7 @@ function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteReques
     if (missing === 0) return undefined;
     if (present > 0) return { type: "tryAgain" };
     const node = state.nodes.get(target);
-    return node === undefined ? undefined : redirect(state, "ask", slot, node);
+    return node === undefined ? undefined : redirect(state, "ask", request, node);
   }
   if (!request.asking) return undefined;
   if (request.multipleKeys && request.countKeys().missing > 0) return { type: "tryAgain" };
@@ -133,7 +139,7 @@ export function servesAsking({ ok, slots, myself }: RoutingState, slot: number):
 function routeStable(state: RoutingState, owner: ClusterNode, request: RouteRequest): Verdict {
   if (owner === state.myself) return HERE;
   const mayRead = (request.readonly || request.shardPubsub) && !request.write;
-  return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", request.slot, owner);
+  return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", request, owner);
 }
 
 function isReplicaOf({ myself }: RoutingState, { id }: ClusterNode): boolean {
@@ -141,8 +147,7 @@ function isReplicaOf({ myself }: RoutingState, { id }: ClusterNode): boolean {
 }
 
 /** The properties of a blocked client's request that affect routing. */
-export interface BlockedRequest {
-  readonly slot: number;
+export interface BlockedRequest extends Redirectable {
   /**
    * True if the keys are in different slots. Possible only if the client blocked before the node joined a
    * cluster (solo mode, see solo.ts).
@@ -156,21 +161,24 @@ export interface BlockedRequest {
  * Routes a blocked client after a topology change. The client stays blocked as long as its key can still
  * appear on this node.
  */
-export function routeBlocked(
-  state: ClusterState,
-  { slot, crossSlot, mayRead }: BlockedRequest,
-): FinalVerdict {
+export function routeBlocked(state: ClusterState, request: BlockedRequest): FinalVerdict {
+  const { slot, crossSlot, mayRead } = request;
   if (state.solo) return HERE;
   if (crossSlot) return { type: "crossSlot" };
   if (!state.ok) return { type: "down" };
   const owner = state.slots.owner(slot);
   if (owner === state.myself || state.slots.importing.has(slot)) return HERE;
   if (owner === undefined) return { type: "unbound" };
-  return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", slot, owner);
+  return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", request, owner);
 }
 
-function redirect(state: RoutingState, type: "moved" | "ask", slot: number, node: ClusterNode): FinalVerdict {
-  return { type, slot, host: preferredEndpoint(state, node) ?? "", port: node.port };
+function redirect(
+  state: RoutingState,
+  type: "moved" | "ask",
+  { slot, isTls }: Redirectable,
+  node: ClusterNode,
+): FinalVerdict {
+  return { type, slot, host: preferredEndpoint(state, node) ?? "", port: portOf(state.options, node, isTls) };
 }
 
 /** Returns the host that clients should connect to. Undefined means the host of their current connection. */

@@ -114,6 +114,7 @@ export interface Client {
   readonly localAddress: string;
   /** True for a Unix socket connection. Both addresses are then the socket path with port 0. */
   readonly isUnixSocket: boolean;
+  readonly isTls: boolean;
   readonly kind: ClientKind;
   readonly createdAtMs: number;
   readonly lastActiveAtMs: number;

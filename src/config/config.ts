@@ -22,6 +22,12 @@ import { splitWords } from "../resp/words.ts";
 /** Called after a change. Throwing a ConfigError rolls back the whole CONFIG SET. */
 type Watcher<V> = (value: V) => void;
 
+/**
+ * Validates the new values of a CONFIG SET, and may throw a ConfigError. Returns the function that applies them,
+ * which runs only if the whole request succeeds.
+ */
+type Preparer = (hasChanged: boolean) => () => void;
+
 /** The reason why a CONFIG SET is rejected. */
 class SetError extends Error {
   override readonly name = "SetError";
@@ -94,7 +100,7 @@ export class Config implements Configuration {
   readonly userLines = new UserLines();
   /** Every value that a `requirepass` line has set, including those that later lines override. */
   readonly loadedPasswords: string[] = [];
-  readonly #commitListeners = new Map<Name, () => void>();
+  readonly #preparers = new Map<Name, Preparer>();
 
   /**
    * @param file absolute path of the configuration file, if any
@@ -166,9 +172,9 @@ export class Config implements Configuration {
     this.#watchers.set(name, watchers);
   }
 
-  /** Runs `listener` after a CONFIG SET has changed the directive, for an effect that cannot be rolled back. */
-  onCommitted(name: Name, listener: () => void): void {
-    this.#commitListeners.set(name, listener);
+  /** Runs `prepare` once for each CONFIG SET that names any of the directives. For effects without rollback. */
+  onSet(names: readonly Name[], prepare: Preparer): void {
+    for (const name of names) this.#preparers.set(name, prepare);
   }
 
   /** Sets a directive at startup. Throws ConfigError. */
@@ -200,8 +206,23 @@ export class Config implements Configuration {
       });
   }
 
+  /** The plain port or, if there is none, the TLS port. */
+  get clientPort(): number {
+    return this.number("port") || this.number("tls-port");
+  }
+
+  /** The client port that other cluster nodes connect to. */
+  get clusterPort(): number {
+    return this.number(this.flag("tls-cluster") ? "tls-port" : "port");
+  }
+
+  /** The client port that a replica or a sentinel announces. */
+  get replicationPort(): number {
+    return (this.flag("tls-replication") && this.number("tls-port")) || this.number("port");
+  }
+
   get busPort(): number {
-    return this.number("cluster-port") || this.number("port") + BUS_OFFSET;
+    return this.number("cluster-port") || this.clusterPort + BUS_OFFSET;
   }
 
   get isClusterByDefault(): boolean {
@@ -209,12 +230,13 @@ export class Config implements Configuration {
   }
 
   /**
-   * Called after the last line. A node with only a Unix socket cannot join a cluster, so it is standalone.
+   * Called after the last line. A node with only a Unix socket, or with only a TLS port but without
+   * `tls-cluster`, cannot join a cluster, so it is standalone.
    */
   finishLoading(): void {
-    const hasTcp = this.number("port") !== 0 && this.value("bind").length > 0;
-    if (this.isClusterByDefault && !hasTcp && this.text("unixsocket") !== "")
-      this.record("cluster-enabled", ["no"]);
+    const hasTcp = this.clusterPort !== 0 && this.value("bind").length > 0;
+    const hasOtherListener = this.text("unixsocket") !== "" || this.number("tls-port") !== 0;
+    if (this.isClusterByDefault && !hasTcp && hasOtherListener) this.record("cluster-enabled", ["no"]);
   }
 
   /** Returns an error message if the directives conflict. Called at the end of startup. */
@@ -227,8 +249,13 @@ export class Config implements Configuration {
       return this.isClusterByDefault ? withClusterModeHint(reason) : reason;
     }
     if (this.number("cluster-write-acks") > 0 && !this.flag("cluster-enabled")) return ACKS_WITHOUT_CLUSTER;
-    const port = this.number("port");
-    const cause = port === 0 ? "port 0" : this.value("bind").length === 0 ? "an empty bind" : undefined;
+    const port = this.clusterPort;
+    if (this.flag("cluster-enabled") && port === 0 && this.clientPort !== 0)
+      return this.flag("tls-cluster")
+        ? "tls-cluster requires tls-port"
+        : "port 0: a cluster node with only a TLS port requires tls-cluster yes";
+    const cause =
+      this.clientPort === 0 ? "port 0" : this.value("bind").length === 0 ? "an empty bind" : undefined;
     if (cause !== undefined && this.flag("cluster-enabled"))
       return `${cause}: cluster mode requires a TCP port and a bind address`;
     if (cause !== undefined && this.text("unixsocket") === "")
@@ -311,10 +338,13 @@ export class Config implements Configuration {
       const setting = next[i];
       if (setting !== undefined) this.#settings.set(name, setting);
     }
+    const commits = new Map<Preparer, () => void>();
     for (const [i, { name, spelling }] of resolved.entries()) {
-      if (isSame(next[i], before[i])) continue;
+      const hasChanged = !isSame(next[i], before[i]);
+      const prepare = this.#preparers.get(name);
       try {
-        this.#notifyWatchers(name);
+        if (prepare !== undefined && !commits.has(prepare)) commits.set(prepare, prepare(hasChanged));
+        if (hasChanged) this.#notifyWatchers(name);
       } catch (error) {
         for (const [j, other] of resolved.entries())
           this.#settings.set(other.name, before[j] ?? defaultOf(other.name));
@@ -323,8 +353,7 @@ export class Config implements Configuration {
         throw error;
       }
     }
-    for (const [i, { name }] of resolved.entries())
-      if (!isSame(next[i], before[i])) this.#commitListeners.get(name)?.();
+    for (const commit of commits.values()) commit();
   }
 
   /** Returns the directive's complete lines for CONFIG REWRITE. */

@@ -2,7 +2,6 @@
 // `slotmesh check-config` show these texts.
 import type { Name } from "./directives.ts";
 
-const NO_TLS = "TLS is not supported";
 const ONE_THREAD = "a single thread serves all clients";
 const NO_SYSTEM_TUNING = "slotmesh does not change kernel or allocator settings";
 const SET_BY_RUNTIME = "the JavaScript runtime controls this socket option";
@@ -25,7 +24,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "protected-mode": "accept only local clients while no password is set",
   maxclients: "maximum number of client connections; the open file limit may reduce it",
   "max-new-connections-per-cycle": "connections are accepted as they arrive",
-  "max-new-tls-connections-per-cycle": NO_TLS,
+  "max-new-tls-connections-per-cycle": "the runtime accepts the connections",
   requirepass: "password of the default user",
   "proto-max-bulk-len":
     "maximum size of an argument, and of a string built by `APPEND`, `SETRANGE`, `SETBIT` or `BITFIELD`",
@@ -176,7 +175,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "cluster-announce-client-ipv6": "cluster-announce-ip applies to both clients and nodes",
   "cluster-announce-port": "client port announced to clients and other nodes; 0 = the value of port",
   "cluster-announce-bus-port": "cluster bus port announced to other nodes; 0 = the actual bus port",
-  "cluster-announce-tls-port": NO_TLS,
+  "cluster-announce-tls-port": "TLS port announced to other nodes and to clients; 0 = `tls-port`",
   "cluster-preferred-endpoint-type":
     "endpoint type in redirects and CLUSTER SLOTS: ip, hostname or unknown-endpoint",
   "cluster-migration-barrier":
@@ -226,24 +225,25 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "aof-timestamp-enabled": "write timestamp annotations to the AOF",
   "aof-disable-auto-gc": "keep obsolete AOF files after a rewrite",
 
-  "tls-port": NO_TLS,
-  "tls-cluster": NO_TLS,
-  "tls-replication": NO_TLS,
-  "tls-auth-clients": NO_TLS,
-  "tls-cert-file": NO_TLS,
-  "tls-key-file": NO_TLS,
-  "tls-key-file-pass": NO_TLS,
-  "tls-client-cert-file": NO_TLS,
-  "tls-client-key-file": NO_TLS,
-  "tls-client-key-file-pass": NO_TLS,
-  "tls-ca-cert-file": NO_TLS,
-  "tls-ca-cert-dir": NO_TLS,
-  "tls-dh-params-file": NO_TLS,
-  "tls-ciphers": NO_TLS,
-  "tls-ciphersuites": NO_TLS,
-  "tls-protocols": NO_TLS,
-  "tls-prefer-server-ciphers": NO_TLS,
-  "tls-session-caching": NO_TLS,
-  "tls-session-cache-size": NO_TLS,
-  "tls-session-cache-timeout": NO_TLS,
+  "tls-port": "TLS port for clients; 0 = none",
+  "tls-cluster": "use TLS for the cluster bus, MIGRATE and slot migration",
+  "tls-replication": "use TLS to the master; on a sentinel, to all instances",
+  "tls-auth-clients": "whether clients must present a certificate",
+  "tls-auth-clients-user": "`CN` authenticates a client as the user that its certificate names",
+  "tls-cert-file": "PEM certificate, followed by any intermediate certificates",
+  "tls-key-file": "PEM private key",
+  "tls-key-file-pass": "passphrase of `tls-key-file`",
+  "tls-client-cert-file": "certificate for outbound connections, if different",
+  "tls-client-key-file": "private key of `tls-client-cert-file`",
+  "tls-client-key-file-pass": "passphrase of `tls-client-key-file`",
+  "tls-ca-cert-file": "CAs that verify clients and other nodes",
+  "tls-ca-cert-dir": "directory of PEM files with such CAs",
+  "tls-dh-params-file": "Diffie-Hellman parameters (Node only)",
+  "tls-ciphers": "cipher list for TLS 1.2 (Bun and Node)",
+  "tls-ciphersuites": "cipher suites for TLS 1.3 (Node only)",
+  "tls-protocols": "allowed versions; empty = `TLSv1.2 TLSv1.3`",
+  "tls-prefer-server-ciphers": "use the server's cipher order (Bun and Node)",
+  "tls-session-caching": "let clients resume TLS sessions (always on under Deno)",
+  "tls-session-cache-size": "with TLS, only the default is accepted: sessions are stored in tickets",
+  "tls-session-cache-timeout": "seconds for which a session can be resumed (Bun and Node)",
 };

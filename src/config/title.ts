@@ -3,7 +3,7 @@ import type { Config } from "./config.ts";
 
 const VARIABLES = {
   title: ({ program }) => program ?? "slotmesh",
-  "listen-addr": (config) => `${config.value("bind")[0] ?? "*"}:${config.number("port")}`,
+  "listen-addr": (config) => `${config.value("bind")[0] ?? "*"}:${config.clientPort}`,
   "server-mode": ({ mode }) => (mode === "standalone" ? "" : `[${mode}]`),
   port: (config) => config.text("port"),
   "tls-port": (config) => config.text("tls-port"),

@@ -346,7 +346,9 @@ export function replaceFile(name: string, data: string | Uint8Array, isDurable =
     const temporary = temporaryOf(path);
     const bytes = typeof data === "string" ? new TextEncoder().encode(data) : data;
     try {
-      const file = fs.openSync(temporary, "w", 0o644);
+      // A file with passwords must not become readable by other users.
+      const mode = fs.statSync(path, { throwIfNoEntry: false })?.mode ?? 0o644;
+      const file = fs.openSync(temporary, "w", mode & 0o777);
       try {
         for (let at = 0; at < bytes.length;) at += fs.writeSync(file, bytes, at);
         if (isDurable) syncFile(file);

@@ -33,6 +33,7 @@ import { limitClients } from "./connections/limit.ts";
 import { Ports } from "./connections/ports.ts";
 import { ReplyBarrier } from "./connections/reply-barrier.ts";
 import { ReplyOutput } from "./connections/reply-output.ts";
+import { NodeTls } from "./connections/tls.ts";
 import { NodeAccessControl } from "./access/access-control.ts";
 import { ActiveExpiry } from "./writes/active-expiry.ts";
 import { Changes } from "./writes/changes.ts";
@@ -135,6 +136,8 @@ export class Node {
   readonly replyBarrier = new ReplyBarrier();
   readonly clients: Clients;
   readonly ports: Ports;
+  readonly tlsPorts: Ports;
+  readonly tls: NodeTls;
   readonly acl: NodeAccessControl;
   readonly status: NodeStatus;
   readonly cron: Cron;
@@ -221,6 +224,13 @@ export class Node {
     const users = configuredUsers(config, commands);
     const clients = (this.clients = new Clients({ config, log, replyBarrier, requests, stats, users }));
     const ports = (this.ports = new Ports({ config, directory, domain, log }));
+    const tls = (this.tls = new NodeTls(config, log));
+    const tlsOptions = tls.listenOptions({
+      clientAuth: () => config.value("tls-auth-clients"),
+      pending: clients.handshakes,
+      admit: () => clients.admitHandshake(),
+    });
+    const tlsPorts = (this.tlsPorts = new Ports({ config, directory, domain, log }, tlsOptions));
 
     // access
     const acl = (this.acl = new NodeAccessControl({ users, clients, table, args, memory, config, log }));
@@ -315,7 +325,7 @@ export class Node {
     const stream = new MasterStream({ backlog, clients, dispatcher, log, memory, role, state });
     const replicating = { ...shared, aof, master, persistence, stats };
     const loading = { ...replicating, databases, frame, functions, keyspace };
-    const replica = new ReplicationReplica({ ...replicating, stream }, loading);
+    const replica = new ReplicationReplica({ ...replicating, stream, tls }, loading);
     const sides = { ...shared, master, replica };
     const transitions = new RoleTransitions({ ...sides, blockedClients, databases, memory, scripting });
     const failover = new CoordinatedFailover({ ...sides, pauses, transitions, waiters });
@@ -329,7 +339,7 @@ export class Node {
 
     // migration
     const deleting = { keyspace, changes, feed, pauses, frame, snapshots };
-    const migration = new NodeMigration({ ...deleting, gates, blockedClients, blocking, logs });
+    const migration = new NodeMigration({ ...deleting, gates, blockedClients, blocking, logs, tls });
     this.migration = migration;
     const keysInFlight = (admission.keysInFlight = migration.inFlight);
     const exportTracker = (this.exportTracker = new ExportTracker(deleting));
@@ -338,9 +348,9 @@ export class Node {
     this.importInvalidations = importInvalidations;
     const importing = { cron, eviction, blocking, dispatcher, exportTracker, importInvalidations };
     const importStaging = (this.importStaging = new ImportStaging({ ...deleting, ...importing }));
-    const source = { config, keys, changes, pauses, scripting, snapshots, exportTracker };
+    const source = { config, tls, keys, changes, pauses, scripting, snapshots, exportTracker };
     const target = { clients, pauses, waiters, importStaging };
-    const slotMigrations = new NodeSlotMigrations({ config, log, blockedClients, source, target });
+    const slotMigrations = new NodeSlotMigrations({ config, tls, log, blockedClients, source, target });
     this.slotMigrations = slotMigrations;
     eviction.reclaimers.push(slotDeletions, importStaging);
     for (const event of [controlRecord, state.controlRecordReceived])
@@ -361,7 +371,7 @@ export class Node {
     const clusterEffects = new ClusterEffects({ ...notified, ...roleChanges, slotEffects });
     const clusterParts = { backlog, config, directory, isDurable, keys, log, memory, pubsub, role, table };
     const cluster = clusterEnabled
-      ? domain.within(() => new Cluster({ ...clusterParts, slotEffects, effects: clusterEffects }))
+      ? domain.within(() => new Cluster({ ...clusterParts, tls, slotEffects, effects: clusterEffects }))
       : undefined;
     this.cluster = pubsub.cluster = slotStats.cluster = state.cluster = cluster;
     for (const event of [frame.stalled, state.changed, migration.settledWhilePaused])
@@ -377,16 +387,16 @@ export class Node {
     clients.bus = aof.bus = cluster?.bus;
     if (cluster !== undefined) slotMigrations.attach(cluster);
     this.sentinel =
-      sentinelRole && new sentinelRole.Sentinel({ config, isDurable, log, pubsub, status, users });
+      sentinelRole && new sentinelRole.Sentinel({ config, isDurable, log, pubsub, status, tls, users });
 
     // lifecycle; SHUTDOWN and INFO use it
-    const finalSave = { conditions, keys, changes, frame, scripting, persistence, aof, slotDeletions };
+    const finalSave = { tls, conditions, keys, changes, frame, scripting, persistence, aof, slotDeletions };
     this.shutdown = new Shutdown({ ...finalSave, config, log, pauses, replication, cluster, keysInFlight });
     this.shutdown.finished.on(() => this.onShutdown());
     status.failed.on((cause) => logCrash({ config, log, memory, table, clients }, cause));
     // Tasks run in the order of registration.
     cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.nowMs) }, tracking);
-    cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag);
+    cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag, tls);
     cron.addBackground(lazyFree(keys), expiry, eviction, slotDeletions, disownedKeys);
     cron.addBackground(importInvalidations, importStaging, slotStats, defrag, idleMemory);
 
@@ -397,7 +407,7 @@ export class Node {
     const counters = { stats, keys, changes, eviction, defrag, tracking, pubsub, migration };
     const series = { config, table, stats, keys };
     const info = new Info(config, {
-      ...processSections(config, shutdown),
+      ...processSections(config, tls, shutdown),
       ...peerSections({ config, clients, blockedClients, tracking, replication, cluster, sentinel }),
       ...seriesSections(series),
       Memory: () => memoryFields(memoryUsage.memoryStats(), config, functions),
@@ -411,7 +421,7 @@ export class Node {
     const actions = { log, status, conditions, role, backlog, blockedClients, snapshots, databases };
     this.admin = {
       ...memoryUsage,
-      ...configAdmin({ config, log, reply, users, ports, metrics, blockedClients }),
+      ...configAdmin({ config, log, reply, users, ports, tlsPorts, metrics, blockedClients }),
       ...controlAdmin({ log, clients, pauses, blockedClients, scripting, shutdown }),
       slowlog,
       latencyMonitor,
@@ -458,7 +468,7 @@ export class Node {
     // startup
     const recovery = { config, frame, persistence, aof, replication, slotDeletions, cluster };
     const loadStep = (us?: number): boolean => recoverStep({ ...recovery, admin: this.admin }, us);
-    const services = { cron, clients, ports, metrics, replication, cluster, sentinel };
+    const services = { cron, clients, ports, tlsPorts, metrics, replication, cluster, sentinel };
     this.#startup = { ...services, config, status, conditions, stats, loadStep };
   }
 
@@ -469,7 +479,7 @@ export class Node {
   }
 
   get port(): number {
-    return this.config.number("port");
+    return this.config.clientPort;
   }
 
   get isStopped(): boolean {
@@ -492,6 +502,7 @@ export class Node {
     this.pauses.stop();
     this.faults.stop();
     this.ports.stop();
+    this.tlsPorts.stop();
     this.metrics.stop();
     this.migration.stop();
     this.slotMigrations.stop();

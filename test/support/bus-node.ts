@@ -1,10 +1,11 @@
 // A minimal cluster node for tests: only the cluster state machine and the cluster bus, without a keyspace or
 // a client port. It can join a cluster of real servers.
+import { connect } from "../../src/io/sockets.ts";
 import { createMachine, type ClusterMachine } from "../../src/cluster/machine.ts";
 import { DEFAULT_OPTIONS, type ClusterOptions } from "../../src/cluster/options.ts";
 import type { Answer, ClusterRequest } from "../../src/cluster/requests/request.ts";
 import { ClusterBus } from "../../src/cluster/bus/bus.ts";
-import { BusPort, sockets } from "../../src/server/cluster/sockets.ts";
+import { BusPort, busSockets } from "../../src/server/cluster/sockets.ts";
 
 export class BusNode {
   readonly machine: ClusterMachine;
@@ -16,7 +17,10 @@ export class BusNode {
     const saved = { nodes: [], currentEpoch: 0, lastVoteEpoch: 0, leaving: new Map() };
     const all = { ...DEFAULT_OPTIONS, ...options };
     this.machine = createMachine(saved, Math.random, all, keyspace, Date.now());
-    this.#bus = new ClusterBus(this.machine, sockets, { save: () => undefined, execute: () => {} });
+    this.#bus = new ClusterBus(this.machine, busSockets(connect), {
+      save: () => undefined,
+      execute: () => {},
+    });
     this.#port = new BusPort(this.#bus);
   }
 

@@ -1,6 +1,7 @@
 // A low-level Redis client for tests. It can send arbitrary bytes, and returns each reply both as raw bytes
 // and as a parsed tree.
 import { connect, type Socket } from "node:net";
+import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import {
   type Argument,
   encodeRequest,
@@ -17,7 +18,9 @@ export interface ConnectOptions {
   /** Path of a Unix socket, used instead of the host and port. */
   readonly path?: string;
   readonly protocol?: 2 | 3;
-  readonly password?: string;
+  readonly password?: string | undefined;
+  readonly username?: string | undefined;
+  readonly tls?: ConnectionOptions | undefined;
 }
 
 /** Default timeout for a reply. */
@@ -64,14 +67,16 @@ export class Client {
   }
 
   static async open(port: number, options: ConnectOptions = {}): Promise<Client> {
-    const { path, host = "127.0.0.1" } = options;
-    const socket = connect(path === undefined ? { port, host } : { path });
+    const { path, host = "127.0.0.1", tls, username } = options;
+    const address = path === undefined ? { port, host } : { path };
+    const socket = tls === undefined ? connect(address) : connectTls({ ...address, ...tls });
     await new Promise<void>((resolve, reject) => {
-      socket.once("connect", resolve);
+      socket.once(tls === undefined ? "connect" : "secureConnect", resolve);
       socket.once("error", reject);
     });
     const client = new Client(socket);
-    if (options.password !== undefined) await client.ok("AUTH", options.password);
+    if (options.password !== undefined)
+      await client.ok("AUTH", ...(username === undefined ? [] : [username]), options.password);
     if (options.protocol === 3) await client.reply("HELLO", 3);
     return client;
   }

@@ -9,6 +9,7 @@ import { freePort, untilFree } from "./ports.ts";
 import { type Child, run, spawn } from "./process.ts";
 import { type Runtime, slotmesh, TESTED_RUNTIME } from "./runtimes.ts";
 import { tempDir } from "./temp.ts";
+import type { TestCertificate } from "./tls.ts";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 export { MAIN } from "./runtimes.ts";
@@ -20,6 +21,10 @@ export interface StartOptions {
   readonly dir?: string;
   /** Passed to the server as `requirepass`, and used for the readiness check and by `connect`. */
   readonly password?: string;
+  /** The user for the readiness check and for `connect`. With a user, `password` is not `requirepass`. */
+  readonly username?: string;
+  /** Makes `port` a TLS port. There is no plain port unless the flags have one. */
+  readonly tls?: TestCertificate;
   /** Lines of a configuration file, which is passed as the first argument. */
   readonly config?: readonly string[];
   /** Hard limit on open files, including sockets. */
@@ -44,7 +49,7 @@ export class Server {
     readonly dir: string,
     readonly child: Child,
     private readonly scope: Scope,
-    private readonly password?: string,
+    private readonly access: ConnectOptions = {},
   ) {}
 
   get address(): string {
@@ -52,20 +57,15 @@ export class Server {
   }
 
   async connect(options: ConnectOptions = {}): Promise<Client> {
-    const password = options.password ?? this.password;
-    const client = await Client.open(this.port, {
-      ...options,
-      ...(password === undefined ? {} : { password }),
-    });
+    const client = await Client.open(this.port, { ...this.access, ...options });
     this.scope.defer(() => client.close());
     return client;
   }
 
   /** Pings the server once. Throws if it is not ready or if a different process listens on its port. */
   async ping(): Promise<void> {
-    const client = await Client.open(this.port);
+    const client = await Client.open(this.port, this.access);
     try {
-      if (this.password !== undefined) await client.ok("AUTH", this.password);
       const pong = await client.ask("PING");
       if (pong !== "PONG") throw new Error(`PING: ${JSON.stringify(pong)}`);
       const [, pid] = /^process_id:(\d+)/m.exec(await client.text("INFO", "server")) ?? [];
@@ -143,13 +143,13 @@ export async function start(
   options: StartOptions,
 ): Promise<Server> {
   const dir = options.dir ?? tempDir(scope);
+  const { username, password, tls } = options;
   for (let attempt = 1; ; attempt++) {
     const port = options.port ?? (await freePort());
     const settings = {
-      ...flags,
-      port,
+      ...(tls === undefined ? { ...flags, port } : { port: 0, ...tls.flags, ...flags, "tls-port": port }),
       dir,
-      ...(options.password === undefined ? {} : { requirepass: options.password }),
+      ...(password === undefined || username !== undefined ? {} : { requirepass: password }),
     };
     const args = Object.entries(settings).flatMap(([flag, value]) => [`--${flag}`, String(value)]);
     const file = join(dir, "server.conf");
@@ -160,7 +160,7 @@ export async function start(
     const around = options.groupByPort === true ? [...group, ...limit] : limit;
     const whole = [...around, ...command, ...(options.config === undefined ? [] : [file]), ...args];
     const child = spawn(scope, whole, { cwd: dir });
-    const server = new Server(name, port, dir, child, scope, options.password);
+    const server = new Server(name, port, dir, child, scope, { username, password, tls: tls?.pem });
     try {
       await untilReady(server);
       return server;

@@ -1,5 +1,6 @@
 // Builds the replies of the read-only CLUSTER subcommands as plain data. The command handlers encode them as
 // RESP.
+import { portOf } from "../options.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { type Field, renderFields } from "../../resp/info-fields.ts";
 import { describeNode } from "../nodes-conf.ts";
@@ -95,12 +96,12 @@ export interface SlotEntry extends SlotRange {
   readonly nodes: readonly Endpoint[];
 }
 
-export function listSlots(state: State): SlotEntry[] {
-  if (state.solo) return [{ start: 0, end: SLOT_COUNT - 1, nodes: [endpointOf(state, state.myself)] }];
+export function listSlots(state: State, isTls?: boolean): SlotEntry[] {
+  if (state.solo) return [{ start: 0, end: SLOT_COUNT - 1, nodes: [endpointOf(state, state.myself, isTls)] }];
   const entries: SlotEntry[] = [];
   for (const owner of state.nodes.values()) {
     if (owner.slotCount === 0) continue;
-    const nodes = serversOf(state, owner).map((node) => endpointOf(state, node));
+    const nodes = serversOf(state, owner).map((node) => endpointOf(state, node, isTls));
     for (const range of slotRanges(owner.slots)) entries.push({ ...range, nodes });
   }
   return entries.toSorted((a, b) => a.start - b.start);
@@ -125,12 +126,17 @@ function offsetOf(state: State, node: ClusterNode): number {
   return node === state.myself ? state.replication.offset : node.replicationOffset;
 }
 
-function endpointOf(state: State, node: ClusterNode): Endpoint {
+function endpointOf(state: State, node: ClusterNode, isTls?: boolean): Endpoint {
   const { preferredEndpoint: preferred } = state.options;
   const metadata: [string, string][] = [];
   if (preferred !== "ip") metadata.push(["ip", node.ip]);
   if (preferred !== "hostname" && node.hostname !== "") metadata.push(["hostname", node.hostname]);
-  return { host: preferredEndpoint(state, node), port: node.port, id: node.id, metadata };
+  return {
+    host: preferredEndpoint(state, node),
+    port: portOf(state.options, node, isTls),
+    id: node.id,
+    metadata,
+  };
 }
 
 export interface ShardNode {
@@ -212,11 +218,11 @@ export function listLinks(state: State): LinkEntry[] {
 }
 
 /** Returns the CLUSTER REPLICAS reply: one CLUSTER NODES line per replica. */
-export function listReplicas(state: State, id: string): string[] | Refusal {
+export function listReplicas(state: State, id: string, isTls?: boolean): string[] | Refusal {
   const node = state.nodes.get(id);
   if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
   if (isReplica(node)) return refuse("The specified node is not a master");
-  return state.replicasOf(node).map((replica) => describeNode(state, replica));
+  return state.replicasOf(node).map((replica) => describeNode(state, replica, isTls));
 }
 
 export function countReports(state: State, id: string, nowMs: number): number | Refusal {

@@ -32,7 +32,7 @@ export function info(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 export function nodes(ctx: Context, _args: Args, reply: Reply): void {
-  reply.verbatim("txt", describeNodes(clusterOf(ctx).state));
+  reply.verbatim("txt", describeNodes(clusterOf(ctx).state, ctx.client.isTls));
 }
 
 export function myId(ctx: Context, _args: Args, reply: Reply): void {
@@ -40,7 +40,7 @@ export function myId(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 export function replicas(ctx: Context, args: Args, reply: Reply): void {
-  const found = listReplicas(clusterOf(ctx).state, args.latin1(2));
+  const found = listReplicas(clusterOf(ctx).state, args.latin1(2), ctx.client.isTls);
   if ("error" in found) throw new ReplyError(found.error);
   reply.array(found.length);
   for (const line of found) reply.bulk(line);
@@ -81,7 +81,7 @@ export function keysInSlot(ctx: Context, args: Args, reply: Reply): void {
 
 export function slots(ctx: Context, _args: Args, reply: Reply): void {
   const { state } = clusterOf(ctx);
-  const entries = listSlots(state);
+  const entries = listSlots(state, ctx.client.isTls);
   const ownHost = state.solo ? localHostOf(ctx) : "";
   reply.array(entries.length);
   for (const entry of entries) {
@@ -134,15 +134,15 @@ export function shards(ctx: Context, _args: Args, reply: Reply): void {
     for (const node of shard.nodes) {
       const { ip, endpoint } = node;
       const known = { ip: ip === "" ? ownHost : ip, endpoint: endpoint === "" ? ownHost : endpoint };
-      writeShardNode({ ...node, ...known }, reply);
+      writeShardNode({ ...node, ...known }, state.options.isTls, reply);
     }
   }
 }
 
-function writeShardNode(node: ShardNode, reply: Reply): void {
+function writeShardNode(node: ShardNode, isTlsCluster: boolean, reply: Reply): void {
   const ports = [
-    ["port", node.port],
-    ["tls-port", node.otherPort],
+    ["port", isTlsCluster ? node.otherPort : node.port],
+    ["tls-port", isTlsCluster ? node.port : node.otherPort],
   ] as const;
   const nonZeroPorts = ports.filter(([, port]) => port !== 0);
   const hasHostname = node.hostname !== "";

@@ -47,9 +47,9 @@ export class NodeAccessControl implements AccessControl {
     this.file = new NodeAclFile(users, config, log);
     users.onChanged = (changed) => this.#updateClients(changed);
     config.watch("acllog-max-len", (count) => (this.denials.maxLength = count));
-    config.onCommitted("requirepass", () =>
-      users.set(DEFAULT_USER, passwordRules(config.text("requirepass"))),
-    );
+    config.onSet(["requirepass"], (hasChanged) => () => {
+      if (hasChanged) users.set(DEFAULT_USER, passwordRules(config.text("requirepass")));
+    });
     if (isRequirepassOverridden(users, config.text("requirepass")))
       log.warn("requirepass has no effect, because a 'user default' line sets the default user's passwords");
   }

@@ -1,4 +1,5 @@
 // Runs the cluster state machine: connects it to the bus, saves nodes.conf, and passes requests to it.
+import type { NodeTls } from "../connections/tls.ts";
 import { createMachine, type ClusterMachine } from "../../cluster/machine.ts";
 import type { SubscriptionKey } from "../../cluster/bus/interest.ts";
 import { TYPES } from "../../cluster/bus/layout.ts";
@@ -23,8 +24,9 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { ClusterBus } from "../../cluster/bus/bus.ts";
 import { SignedTransport } from "../../cluster/bus/signed/transport.ts";
-import { BusPort, sockets } from "./sockets.ts";
+import { BusPort, busSockets } from "./sockets.ts";
 import type { ClusterEffects } from "./effects.ts";
+import { clusterOptionsOf, OPTION_DIRECTIVES } from "./options.ts";
 import { NodesFile } from "./nodes-file.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { Config } from "../../config/config.ts";
@@ -38,6 +40,7 @@ import { SlotRouting, type SlotRoutingParts } from "./slot-routing.ts";
 interface ClusterParts extends SlotRoutingParts {
   readonly backlog: Backlog;
   readonly config: Config;
+  readonly tls: NodeTls;
   readonly directory: string;
   readonly log: Log;
   readonly role: NodeRole;
@@ -47,28 +50,6 @@ interface ClusterParts extends SlotRoutingParts {
   /** False if nodes.conf need not outlive the process. */
   readonly isDurable: boolean;
 }
-
-/** Directives that the state machine's options depend on. */
-const DIRECTIVES = [
-  "port",
-  "cluster-solo",
-  "cluster-node-timeout",
-  "cluster-announce-ip",
-  "cluster-announce-hostname",
-  "cluster-announce-port",
-  "cluster-announce-bus-port",
-  "cluster-preferred-endpoint-type",
-  "cluster-migration-barrier",
-  "cluster-allow-replica-migration",
-  "cluster-require-full-coverage",
-  "cluster-replica-validity-factor",
-  "cluster-replica-no-failover",
-  "cluster-fast-fail",
-  "cluster-write-acks",
-  "cluster-allow-reads-when-down",
-  "cluster-allow-pubsubshard-when-down",
-  "repl-ping-replica-period",
-] as const;
 
 /** Retry interval after a failed save of nodes.conf. */
 const RETRY_MS = 1000;
@@ -109,10 +90,14 @@ export class Cluster implements ClusterApi {
       interest: () => parts.pubsub.interest,
     };
     const saved = this.#readSaved();
-    this.#machine = createMachine(saved, randomFraction, this.#options(), keyspace, nowMs());
+    const options = (): ClusterOptions => clusterOptionsOf(config, this.#busPortNumber);
+    this.#machine = createMachine(saved, randomFraction, options(), keyspace, nowMs());
     this.routing = new SlotRouting(parts, this.#machine.state, this.#machine.serveHere);
     const signer = { sign: hmac, isSame: isSameSecret, randomBytes };
-    const transport = new SignedTransport(sockets, signer);
+    const transport = new SignedTransport(
+      busSockets((...target) => parts.tls.connect("tls-cluster", ...target)),
+      signer,
+    );
     this.bus = new ClusterBus(this.#machine, transport, {
       save: (when) =>
         when === "soon"
@@ -126,8 +111,8 @@ export class Cluster implements ClusterApi {
       this.bus.renewLinks();
     });
     config.watch("cluster-link-sendbuf-limit", (bytes) => (this.bus.sendLimitBytes = bytes));
-    for (const name of DIRECTIVES) {
-      config.onChange(name, () => this.bus.feed({ type: "configured", options: this.#options() }));
+    for (const name of OPTION_DIRECTIVES) {
+      config.onChange(name, () => this.bus.feed({ type: "configured", options: options() }));
     }
   }
 
@@ -137,7 +122,8 @@ export class Cluster implements ClusterApi {
 
   /** Rejects with a StartError if the bus port cannot be opened. */
   listen(hosts: readonly string[]): Promise<void> {
-    return this.#busPort.listen(hosts, this.#busPortNumber);
+    const { config, tls } = this.parts;
+    return this.#busPort.listen(hosts, this.#busPortNumber, config.flag("tls-cluster") ? tls : undefined);
   }
 
   /** Throws StartError if nodes.conf cannot be written. If `isLoading`, `loaded` must follow. */
@@ -320,33 +306,6 @@ export class Cluster implements ClusterApi {
     this.#saveError = undefined;
     this.bus.feed({ type: "saved" });
     return undefined;
-  }
-
-  #options(): ClusterOptions {
-    const { config } = this.parts;
-    return {
-      port: config.number("port"),
-      otherPort: 0,
-      busPort: this.#busPortNumber,
-      announceIp: config.text("cluster-announce-ip"),
-      announcePort: config.number("cluster-announce-port"),
-      announceOtherPort: 0,
-      announceBusPort: config.number("cluster-announce-bus-port"),
-      hostname: config.text("cluster-announce-hostname"),
-      preferredEndpoint: config.value("cluster-preferred-endpoint-type"),
-      nodeTimeoutMs: config.number("cluster-node-timeout"),
-      requireFullCoverage: config.flag("cluster-require-full-coverage"),
-      migrationBarrier: config.number("cluster-migration-barrier"),
-      allowReplicaMigration: config.flag("cluster-allow-replica-migration"),
-      validityFactor: config.number("cluster-replica-validity-factor"),
-      replicationPingPeriodSec: config.number("repl-ping-replica-period"),
-      allowReadsWhenDown: config.flag("cluster-allow-reads-when-down"),
-      allowPubsubShardWhenDown: config.flag("cluster-allow-pubsubshard-when-down"),
-      fastFail: config.flag("cluster-fast-fail"),
-      writeAcks: config.number("cluster-write-acks"),
-      noFailover: config.flag("cluster-replica-no-failover"),
-      solo: config.flag("cluster-solo"),
-    };
   }
 }
 

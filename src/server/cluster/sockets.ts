@@ -5,8 +5,9 @@ import type { ReplicationFacts } from "../../cluster/state.ts";
 import type { BusConnection, BusConnectionUser, Transport } from "../../cluster/bus/transport.ts";
 import { every, nowMs, soon, type Timer } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
-import { connect, isRefused, openSockets, type Listener } from "../../io/sockets.ts";
+import { isRefused, openSockets, type Listener } from "../../io/sockets.ts";
 import { listenOnAll } from "../../io/serving/listen.ts";
+import type { NodeTls } from "../connections/tls.ts";
 
 const CONNECT_TIMEOUT_MS = 5_000;
 /** Limit of concurrent unknown peers. It is high because all nodes of a new cluster connect at once. */
@@ -16,7 +17,9 @@ const SOCKETS_PER_UNKNOWN_PEER = 8;
 /** Limit of unknown peers when all sockets are in use. */
 const MIN_UNKNOWN_PEERS = 4;
 
-export const sockets: Transport = {
+type Connect = (ip: string, port: number, timeoutMs: number) => Promise<BusConnection>;
+
+export const busSockets = (connect: Connect): Transport => ({
   nowMs,
   soon,
   connect: (ip, port, done) => {
@@ -28,13 +31,15 @@ export const sockets: Transport = {
     return openSockets.isAtLimit;
   },
   get maxUnknownPeers() {
-    if (openSockets.isAtLimit) return MIN_UNKNOWN_PEERS;
-    return Math.max(
-      MIN_UNKNOWN_PEERS,
-      Math.min(MAX_UNKNOWN_PEERS, Math.floor(openSockets.limit / SOCKETS_PER_UNKNOWN_PEER)),
-    );
+    return maxUnknownPeers();
   },
-};
+});
+
+function maxUnknownPeers(): number {
+  if (openSockets.isAtLimit) return MIN_UNKNOWN_PEERS;
+  const share = Math.floor(openSockets.limit / SOCKETS_PER_UNKNOWN_PEER);
+  return Math.max(MIN_UNKNOWN_PEERS, Math.min(MAX_UNKNOWN_PEERS, share));
+}
 
 /** The listeners and the tick timer of a bus. */
 export class BusPort {
@@ -48,8 +53,12 @@ export class BusPort {
   ) {}
 
   /** Opens the port on each address of `bind`. Rejects with a StartError. */
-  async listen(hosts: readonly string[], port: number): Promise<void> {
-    this.#listeners = await listenOnAll(hosts, port);
+  async listen(hosts: readonly string[], port: number, tls?: NodeTls): Promise<void> {
+    const pending = { count: 0 };
+    const admit = (): boolean => pending.count < maxUnknownPeers();
+    // A peer always needs a certificate: `tls-auth-clients` applies only to the client port.
+    const options = tls && { tls: tls.listenOptions({ clientAuth: () => "yes", pending, admit }) };
+    this.#listeners = await listenOnAll(hosts, port, options);
   }
 
   /** @param beforeTick called before each tick except the first */

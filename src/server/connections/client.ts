@@ -30,6 +30,8 @@ export interface ClientHost {
   readonly dispatcher: { receive(client: ClientConnection, chunk: Uint8Array): void };
   beforeRepliesSent(client: ClientConnection, byteCount: number): void;
   onRepliesSent(client: ClientConnection, byteCount: number): void;
+  /** Returns the enabled user that the verified certificate names, if `tls-auth-clients-user` is set. */
+  certificateUser(connection: Connection): User | undefined;
   remove(client: ClientConnection): void;
 }
 
@@ -217,8 +219,9 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   resetUser(): void {
     const { users } = this.host;
-    this.user = users.default;
-    this.#hasLoggedIn = !users.requiresAuthentication;
+    const certified = this.host.certificateUser(this.connection);
+    this.user = certified ?? users.default;
+    this.#hasLoggedIn = certified !== undefined || !users.requiresAuthentication;
     this.updateAuthGate();
   }
 
@@ -268,6 +271,10 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   get isUnixSocket(): boolean {
     return this.connection.path !== undefined;
+  }
+
+  get isTls(): boolean {
+    return this.connection.isTls;
   }
 
   get address(): string {

@@ -1,11 +1,12 @@
 // The registry of a node's clients. Accepts or rejects new connections and applies the configured limits.
-import type { Users } from "../../acl/users.ts";
+import type { User, Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { nowMs } from "../../io/clock.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { openSockets, type Connection, type ConnectionHandler } from "../../io/sockets.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
 import { TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import { Emitter } from "../base/emitter.ts";
 import { NEEDS_ACKS } from "../base/gates.ts";
@@ -42,6 +43,8 @@ export class Clients implements ClientHost {
   dispatcher!: ClientHost["dispatcher"];
   /** The links of the cluster bus count towards `maxclients`. */
   bus: { readonly connectionCount: number } | undefined;
+  /** Unfinished TLS handshakes also count towards `maxclients`. */
+  readonly handshakes = { count: 0 };
   /** Overrides PEAK_RESET_MS. */
   peakResetMs: number | undefined;
   monitorCount = 0;
@@ -95,6 +98,20 @@ export class Clients implements ClientHost {
     this.#applyLimits(client);
     client.setGate(NEEDS_ACKS, this.parts.replyBarrier.acks.hasCondition);
     return client;
+  }
+
+  /** Returns false if a TLS connection must be closed before its handshake. */
+  admitHandshake(): boolean {
+    if (!this.#isFull) return true;
+    this.parts.stats.totals.rejectedConnections++;
+    return false;
+  }
+
+  certificateUser({ tls }: Connection): User | undefined {
+    const name = tls?.peerCommonName;
+    if (!name || this.parts.config.value("tls-auth-clients-user") === "off") return undefined;
+    const user = this.users.get(fromUnicode(name));
+    return user?.rules.isEnabled === true ? user : undefined;
   }
 
   /** Creates the client for the connection to this node's master. Its input is not limited. */
@@ -173,11 +190,14 @@ export class Clients implements ClientHost {
     client.inputLimit = this.parts.config.number("client-query-buffer-limit");
   }
 
+  get #isFull(): boolean {
+    const count = this.#all.size + this.handshakes.count + (this.bus?.connectionCount ?? 0);
+    return count >= this.parts.config.number("maxclients") || openSockets.isAtLimit;
+  }
+
   #rejectionReply(connection: Connection): string | undefined {
     const { config } = this.parts;
-    const maxClients = config.number("maxclients") - (this.bus?.connectionCount ?? 0);
-    if (this.#all.size >= maxClients || openSockets.isAtLimit)
-      return config.flag("cluster-enabled") ? MAX_CLUSTER_CLIENTS_REPLY : MAX_CLIENTS_REPLY;
+    if (this.#isFull) return config.flag("cluster-enabled") ? MAX_CLUSTER_CLIENTS_REPLY : MAX_CLIENTS_REPLY;
     const isProtected = config.flag("protected-mode") && this.users.default.rules.isPasswordless;
     return isProtected && !isLocal(connection) ? PROTECTED_MODE_REPLY : undefined;
   }

@@ -1,8 +1,9 @@
-// The client listeners: `port` on the `bind` addresses, and the Unix socket. CONFIG SET can rebind the TCP
+// The listeners of one port on the `bind` addresses, and the Unix socket. CONFIG SET can rebind the TCP
 // listeners; established connections stay open.
 import { absolute } from "../../io/disk.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
 import type { Accept, Listener } from "../../io/sockets.ts";
+import type { TlsListenOptions } from "../../io/tls/acceptor.ts";
 import type { ListenOptions } from "../../io/transport/transport.ts";
 import type { Config } from "../../config/config.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -30,7 +31,11 @@ export class Ports {
   /** Settles when the latest rebind has ended. */
   #lastRebind: Promise<void> = Promise.resolve();
 
-  constructor(private readonly parts: PortsParts) {}
+  /** @param tls makes the listeners accept only TLS */
+  constructor(
+    private readonly parts: PortsParts,
+    private readonly tls?: TlsListenOptions,
+  ) {}
 
   /** Opens the configured listeners. Connections wait until `serve`. Rejects with a StartError. */
   async open(): Promise<void> {
@@ -79,7 +84,7 @@ export class Ports {
   async #listen(settings: BindSettings): Promise<void> {
     const { hosts, port } = settings;
     const listeners = await this.parts.domain.within(() =>
-      port === 0 || hosts.length === 0 ? [] : listenOnAll(hosts, port, this.#options),
+      port === 0 || hosts.length === 0 ? [] : listenOnAll(hosts, port, { ...this.#options, tls: this.tls }),
     );
     if (this.#isStopped) return this.#close(listeners);
     this.#listeners = listeners;

@@ -7,6 +7,7 @@ import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import { connectionOf } from "../connections/client.ts";
+import type { Ports } from "../connections/ports.ts";
 import { rewriteConfiguration } from "../../config/rewrite.ts";
 import { DiskError, readBeforeRewrite } from "../../io/disk.ts";
 import { rewriteFile } from "../../io/files/rewrite-file.ts";
@@ -16,22 +17,28 @@ import type { Parts } from "./parts.ts";
 
 interface ConfigParts extends Parts<"config" | "log" | "reply" | "ports" | "blockedClients"> {
   readonly metrics: MetricsPort;
+  readonly tlsPorts: Ports;
   readonly users: Users;
 }
 
 type Answer = Parameters<Administration["configure"]>[2];
 
-/** The error for each directive whose listener cannot be opened. */
-const LISTEN_ERRORS: Readonly<Record<string, string>> = {
-  port: "Unable to listen on this port. Check server logs.",
-  "metrics-port": "Unable to listen on this port. Check server logs.",
-  bind: "Failed to bind to specified addresses.",
-};
+const PORT_NAMES = ["metrics-port", "port", "tls-port"] as const;
+type PortName = (typeof PORT_NAMES)[number];
 
-interface ListenAddresses {
+const PORT_ERROR = "Unable to listen on this port. Check server logs.";
+const BIND_ERROR = "Failed to bind to specified addresses.";
+
+interface Address {
   readonly hosts: readonly string[];
   readonly port: number;
-  readonly metricsPort: number;
+}
+
+/** A listener whose address changes. */
+interface Move {
+  readonly name: PortName;
+  readonly from: Address;
+  readonly to: Address;
 }
 
 export function configAdmin(
@@ -61,25 +68,18 @@ function rewrite({ config, log, users }: ConfigParts, includesDefaults: boolean)
 /** Sets all pairs or none. `answer` writes the reply, now or later. */
 function configure(parts: ConfigParts, client: Client, pairs: ConfigPairs, answer: Answer): void {
   const { config, log, blockedClients } = parts;
-  const before: ListenAddresses = {
-    hosts: config.value("bind"),
-    port: config.number("port"),
-    metricsPort: config.number("metrics-port"),
-  };
   const isLocalClient = isLocal(connectionOf(client).connection);
-  const next: ListenAddresses = {
-    hosts: config.valueAfter("bind", pairs, isLocalClient),
-    port: config.valueAfter("port", pairs, isLocalClient),
-    metricsPort: config.valueAfter("metrics-port", pairs, isLocalClient),
-  };
+  const moves = movesOf(parts, pairs, isLocalClient);
   const set = (): ConfigSetError | undefined => {
     const refused = config.set(pairs, isLocalClient);
     if (refused === undefined)
       for (const warning of config.ignoredDirectiveWarnings(pairs.map(([name]) => name))) log.warn(warning);
     return refused;
   };
-  if (JSON.stringify(next) === JSON.stringify(before)) return answer(parts.reply, set());
-  const argument = pairs.map(([name]) => name.toLowerCase()).find((name) => name in LISTEN_ERRORS)!;
+  if (moves.length === 0) return answer(parts.reply, set());
+  const argument = pairs
+    .map(([name]) => name.toLowerCase())
+    .find((name) => name === "bind" || moves.some((move) => move.name === name))!;
   if (client.cannotBlock)
     return answer(parts.reply, { argument, reason: "this directive cannot be changed inside MULTI" });
   const connection = connectionOf(client);
@@ -96,26 +96,41 @@ function configure(parts: ConfigParts, client: Client, pairs: ConfigPairs, answe
     if (refused === undefined) return respond();
     // Another directive is invalid, so restore the listeners.
     const onReverted = contained(() => respond(refused));
-    rebind(parts, next, before).then(onReverted, failed(refused));
+    rebind(parts, reversed(moves)).then(onReverted, failed(refused));
   });
-  rebind(parts, before, next).then(onRebound, failed({ argument, reason: LISTEN_ERRORS[argument] }));
+  rebind(parts, moves).then(
+    onRebound,
+    failed({ argument, reason: argument === "bind" ? BIND_ERROR : PORT_ERROR }),
+  );
 }
 
-/** Moves the listeners. On failure, keeps the old ones and rejects. */
-async function rebind(
-  { metrics, ports }: ConfigParts,
-  from: ListenAddresses,
-  to: ListenAddresses,
-): Promise<void> {
-  const hostsChanged = from.hosts.join(" ") !== to.hosts.join(" ");
-  const rebindMetrics = async ({ hosts, metricsPort }: ListenAddresses): Promise<void> => {
-    if (hostsChanged || from.metricsPort !== to.metricsPort) await metrics.move(hosts, metricsPort);
-  };
-  await rebindMetrics(to);
-  try {
-    if (hostsChanged || from.port !== to.port) await ports.rebind(to.hosts, to.port);
-  } catch (error) {
-    await rebindMetrics(from);
-    throw error;
+/** Listeners that close come first, so that another listener can take over their port. */
+function movesOf({ config }: ConfigParts, pairs: ConfigPairs, isLocalClient: boolean): readonly Move[] {
+  const hosts = config.valueAfter("bind", pairs, isLocalClient);
+  return PORT_NAMES.map((name) => ({
+    name,
+    from: { hosts: config.value("bind"), port: config.number(name) },
+    to: { hosts, port: config.valueAfter(name, pairs, isLocalClient) },
+  }))
+    .filter(({ from, to }) => JSON.stringify(from) !== JSON.stringify(to))
+    .toSorted((a, b) => Math.sign(a.to.port) - Math.sign(b.to.port));
+}
+
+const reversed = (moves: readonly Move[]): readonly Move[] =>
+  moves.map(({ name, from, to }) => ({ name, from: to, to: from })).toReversed();
+
+/** Moves the listeners. On failure, restores the old ones and rejects. */
+async function rebind({ metrics, ports, tlsPorts }: ConfigParts, moves: readonly Move[]): Promise<void> {
+  const apply = ({ name, to: { hosts, port } }: Move): Promise<void> =>
+    name === "metrics-port"
+      ? metrics.move(hosts, port)
+      : (name === "port" ? ports : tlsPorts).rebind(hosts, port);
+  for (const [index, move] of moves.entries()) {
+    try {
+      await apply(move);
+    } catch (error) {
+      for (const undo of reversed(moves.slice(0, index))) await apply(undo);
+      throw error;
+    }
   }
 }

@@ -1,6 +1,7 @@
 // Implements `auto-failover-on-shutdown`: before a master shuts down, it fails over to its best replica, so
 // clients wait for milliseconds instead of the node timeout. The master sends CLUSTER FAILOVER, which a
 // redis-server replica understands too. If that replica does not take over, the master asks the next one.
+import type { NodeTls } from "../connections/tls.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import { isBarredFromFailover, isMaster, isSuspectedOrFailed, type ClusterNode } from "../../cluster/node.ts";
 import type { Config } from "../../config/config.ts";
@@ -37,6 +38,7 @@ function failoverCandidates(state: Readonly<ClusterState>, links: readonly Repli
 
 export interface FailoverParts {
   readonly config: Config;
+  readonly tls: NodeTls;
   readonly log: Log;
   readonly replication: NodeReplication;
   readonly cluster: { readonly state: Readonly<ClusterState> } | undefined;
@@ -87,7 +89,7 @@ export class ShutdownFailover {
       this.end();
       this.#askNext();
     };
-    const link: PeerLink = new PeerLink(config, candidate, ATTEMPT_TIMEOUT_MS, {
+    const link: PeerLink = new PeerLink(this.parts, candidate, ATTEMPT_TIMEOUT_MS, {
       connected: () => link.request("CLUSTER", "FAILOVER"),
       onLine: (line) => line.startsWith("-") && fail(line.slice(1)),
       closed: fail,

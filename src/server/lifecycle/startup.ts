@@ -25,6 +25,7 @@ export interface StartupParts {
   readonly cron: Cron;
   readonly clients: Clients;
   readonly ports: Ports;
+  readonly tlsPorts: Ports;
   readonly metrics: MetricsPort;
   readonly replication: NodeReplication;
   readonly cluster: Cluster | undefined;
@@ -66,9 +67,14 @@ async function run(parts: StartupParts, onServing: () => void): Promise<void> {
   });
 }
 
-async function listen({ cluster, config, metrics, ports }: StartupParts): Promise<void> {
+async function listen({ cluster, config, metrics, ports, tlsPorts }: StartupParts): Promise<void> {
   const hosts = config.value("bind");
-  const opening = [ports.open(), cluster?.listen(hosts), metrics.move(hosts, config.number("metrics-port"))];
+  const opening = [
+    ports.open(),
+    tlsPorts.rebind(hosts, config.number("tls-port")),
+    cluster?.listen(hosts),
+    metrics.move(hosts, config.number("metrics-port")),
+  ];
   // Wait for all listeners, so that none opens after the node was stopped because of another.
   for (const result of await Promise.allSettled(opening))
     if (result.status === "rejected") throw result.reason;
@@ -80,7 +86,7 @@ function serve(parts: StartupParts): boolean {
   const isLoaded = sentinel !== undefined || parts.loadStep(FIRST_LOAD_US);
   conditions.isStarting.value = !isLoaded;
   cluster?.start(!isLoaded);
-  ports.serve((connection) => clients.accept(connection));
+  for (const each of [ports, parts.tlsPorts]) each.serve((connection) => clients.accept(connection));
   replication.start();
   if (isLoaded) cluster?.loaded();
   sentinel?.start();

@@ -3,6 +3,12 @@
 import { RespClient, type Target } from "../../client/resp-client.ts";
 import type { Config } from "../../config/config.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
+import type { NodeTls } from "../connections/tls.ts";
+
+interface PeerLinkParts {
+  readonly config: Config;
+  readonly tls: NodeTls;
+}
 
 interface PeerListener {
   connected(): void;
@@ -13,11 +19,22 @@ interface PeerListener {
 }
 
 export class PeerLink extends RespClient<string> {
-  constructor(config: Config, peer: { ip: string; port: number }, timeoutMs: number, listener: PeerListener) {
+  constructor(
+    { config, tls }: PeerLinkParts,
+    peer: { ip: string; port: number },
+    timeoutMs: number,
+    listener: PeerListener,
+  ) {
     const [username, password] = [config.text("masteruser"), config.text("masterauth")].map((text) =>
       text === "" ? undefined : bytesOf(text),
     );
-    const target: Target = { host: peer.ip, port: peer.port, username, password };
+    const target: Target = {
+      host: peer.ip,
+      port: peer.port,
+      username,
+      password,
+      tls: tls.contextFor("tls-cluster"),
+    };
     super(target, {
       read: (reader) => reader.nextLine(),
       connectTimeoutMs: timeoutMs,

@@ -152,7 +152,12 @@ export class BlockedKeys implements Blocking {
         const mayRead = client.readsReplica && !isWrite;
         const allKeys = want.target === undefined ? all : [...all, want.target];
         const crossSlot = allKeys.some((other) => keys.slotOf(other) !== slot);
-        const error = this.hooks.cluster?.errorForBlockedClient({ slot, crossSlot, mayRead });
+        const error = this.hooks.cluster?.errorForBlockedClient({
+          slot,
+          crossSlot,
+          mayRead,
+          isTls: client.isTls,
+        });
         if (error !== undefined) blockedClients.unblockWithError(client, error);
       }
     }

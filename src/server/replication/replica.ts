@@ -1,4 +1,5 @@
 // The replica side: runs the state machine of src/replication/replica.ts on a socket to the master.
+import type { NodeTls } from "../connections/tls.ts";
 import type { Client } from "../../commands/context.ts";
 import { nowMs } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
@@ -29,6 +30,7 @@ interface ReplicaParts {
   readonly backlog: Backlog;
   readonly conditions: Conditions;
   readonly config: Config;
+  readonly tls: NodeTls;
   readonly log: Log;
   readonly master: ReplicationMaster;
   readonly persistence: NodePersistence;
@@ -38,7 +40,10 @@ interface ReplicaParts {
   readonly stream: MasterStream;
 }
 
-const CLOSED = { type: "closed", reason: "the connection was closed" } as const;
+const closedEvent = ({ tls }: Connection): ReplicaEvent => ({
+  type: "closed",
+  reason: tls?.closeReason ?? "the connection was closed",
+});
 
 export class ReplicationReplica {
   readonly machine: ReplicaMachine;
@@ -85,7 +90,7 @@ export class ReplicationReplica {
         return persistence.isLoading;
       },
       get port() {
-        return config.number("replica-announce-port") || config.number("port");
+        return config.number("replica-announce-port") || config.replicationPort;
       },
       get announceIp() {
         return bytesIfSet(config.text("replica-announce-ip"));
@@ -222,7 +227,12 @@ export class ReplicationReplica {
       if (attempt === this.#attempt) this.feed({ type: "closed", reason: reasonOf(error) });
     });
     const opened = contained((connection: Connection) => this.#opened(attempt, connection));
-    connect(host, port, this.parts.config.number("repl-timeout") * 1000).then(opened, refused);
+    connect(
+      host,
+      port,
+      this.parts.config.number("repl-timeout") * 1000,
+      this.parts.tls.contextFor("tls-replication"),
+    ).then(opened, refused);
   }
 
   #opened(attempt: number, connection: Connection): void {
@@ -235,11 +245,11 @@ export class ReplicationReplica {
         if (isCurrent()) this.feed({ type: "received", bytes });
       },
       closed: () => {
-        if (isCurrent()) this.feed(CLOSED);
+        if (isCurrent()) this.feed(closedEvent(connection));
       },
     };
     this.#connection = connection;
-    this.feed(connection.isClosed ? CLOSED : { type: "connected" });
+    this.feed(connection.isClosed ? closedEvent(connection) : { type: "connected" });
   }
 
   #disconnect(): void {

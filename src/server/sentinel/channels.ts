@@ -4,22 +4,31 @@ import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import type { SentinelEvent } from "../../sentinel/events.ts";
 import type { ChannelId } from "../../sentinel/link.ts";
+import type { NodeTls } from "../connections/tls.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;
 
 export class Channels {
   readonly #clients = new Map<ChannelId, RespClient<ReplyValue>>();
 
-  constructor(private readonly emit: (event: SentinelEvent) => void) {}
+  constructor(
+    private readonly tls: NodeTls,
+    private readonly emit: (event: SentinelEvent) => void,
+  ) {}
 
   open(channel: ChannelId, host: string, port: number): void {
-    const target = { host, port };
-    const client = new RespClient(target, {
+    const target = { host, port, tls: this.tls.contextFor("tls-replication") };
+    const client: RespClient<ReplyValue> = new RespClient(target, {
       read: (reader) => reader.next(byteText), // master names are bytes, and hello messages must match them
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       connected: (localIp) => this.emit({ type: "connected", channel, localIp }),
       onReply: (value) => this.emit({ type: "replied", channel, value }),
-      closed: () => {
+      closed: ({ cause }) => {
+        this.tls.logIfTlsError(cause, host, port);
+        // In TLS 1.3, a server rejects the client's certificate only after the client's handshake has ended.
+        const reason = client.tlsCloseReason;
+        if (reason !== undefined)
+          this.tls.logFailure({ kind: "rejected", reason, remoteAddress: host, remotePort: port });
         this.#clients.delete(channel);
         this.emit({ type: "closed", channel });
       },

@@ -1,5 +1,6 @@
 // Runs the Sentinel state machine on sockets, a timer, the configuration file and the operator's scripts. The
 // node serves the sentinel's clients.
+import type { NodeTls } from "../connections/tls.ts";
 import type { Users } from "../../acl/users.ts";
 import { every, nowMs, type Timer } from "../../io/clock.ts";
 import { startScript, type Script } from "../../io/children.ts";
@@ -34,6 +35,7 @@ const TICK_MS = 50;
 
 export interface SentinelParts {
   readonly config: Config;
+  readonly tls: NodeTls;
   readonly log: Log;
   readonly users: Users;
   readonly pubsub: NodePubSub;
@@ -45,7 +47,7 @@ export interface SentinelParts {
 export class Sentinel implements SentinelApi {
   readonly state: SentinelState;
   readonly #machine: SentinelMachine;
-  readonly #channels = new Channels((event) => this.#feed(event));
+  readonly #channels: Channels;
   readonly #scripts = new Map<number, Script>();
   readonly #file: string;
   #timer: Timer | undefined;
@@ -58,6 +60,7 @@ export class Sentinel implements SentinelApi {
         "Sentinel needs config file on disk to save state: run 'slotmesh sentinel <file>'",
       );
     this.#file = config.file;
+    this.#channels = new Channels(parts.tls, (event) => this.#feed(event));
     this.state = readState(config);
     this.#machine = new SentinelMachine(this.state, randomFraction, nowMs());
   }
@@ -183,7 +186,7 @@ export function readState(config: Config, refuse: ConfigErrorHandler = throwConf
   const words = lines.map((line) => line.words.slice(1));
   const environment = {
     get port() {
-      return config.number("port");
+      return config.replicationPort;
     },
     get password() {
       return config.text("requirepass");

@@ -10,6 +10,8 @@ import {
 import { configure } from "../../../src/config/start.ts";
 import { NO_PASSWORD } from "../../../src/resp/errors.ts";
 import type { ReplyValue } from "../../../src/resp/reply-reader.ts";
+import { Log } from "../../../src/io/serving/log.ts";
+import { NodeTls } from "../../../src/server/connections/tls.ts";
 import { PeerLink } from "../../../src/server/migration/peer-link.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -114,7 +116,8 @@ test("a peer link sends the bytes of a masterauth that is not ASCII", async () =
   const server = startScriptedServer(scope, () => "-WRONGPASS no\r\n");
   const config = configure(["--masterauth", "gr\xc3\xbcn"]);
   const { promise, resolve } = Promise.withResolvers<string>();
-  const link = new PeerLink(config, { ip: server.host, port: server.port }, 5000, {
+  const tls = new NodeTls(config, new Log(undefined, Date.now));
+  const link = new PeerLink({ config, tls }, { ip: server.host, port: server.port }, 5000, {
     connected() {},
     onLine() {},
     closed: resolve,

@@ -288,7 +288,6 @@ describe("configuration at startup", () => {
     ["rename-command GET", "Bad directive or wrong number of arguments"],
     ["rename-comand GET x", "Bad directive or wrong number of arguments: did you mean 'rename-command'?"],
     ["syslog-enabled yes", "slotmesh does not support 'syslog-enabled': only its default, 'no', is accepted"],
-    ["tls-cluster yes", "slotmesh does not support 'tls-cluster': only its default, 'no', is accepted"],
   ])("%s", (line, reason) => {
     expect(failure(() => fromFile(line))).toBe(
       `Reading the configuration file c.conf, at line 1\n>>> '${line}'\n${reason}`,

@@ -6,6 +6,9 @@ const GAUGES = `
 uptime_in_seconds
 process_id
 io_threads_active
+tls_server_cert_expires_in_days
+tls_client_cert_expires_in_days
+tls_ca_cert_expires_in_days
 connected_clients
 blocked_clients
 maxclients max_clients

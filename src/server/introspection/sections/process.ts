@@ -13,14 +13,17 @@ import {
 import { randomHex } from "../../../io/random.ts";
 import { runtime } from "../../../io/runtime.ts";
 import { serviceManager } from "../../../io/service-manager.ts";
+import { expiryFields } from "../../../io/tls/expiry.ts";
 import { fromUnicode } from "../../../resp/byte-text.ts";
 import { REDIS_VERSION } from "../../../resp/compatibility.ts";
 import type { Field } from "../../../resp/info-fields.ts";
+import type { NodeTls } from "../../connections/tls.ts";
 import type { Sections } from "../info.ts";
 
 /** @param shutdown `remainingMs` is how long a shutdown in progress may still wait for replicas */
 export function processSections(
   config: Config,
+  tls: NodeTls,
   shutdown: { readonly remainingMs: number | undefined },
 ): Sections<"Server" | "CPU" | "Modules"> {
   const startedAtMs = nowMs();
@@ -48,7 +51,7 @@ export function processSections(
       ["process_id", processId],
       ["process_supervised", supervisor],
       ["run_id", runId],
-      ["tcp_port", config.number("port")],
+      ["tcp_port", config.clientPort],
       ["server_time_usec", Math.floor(us)],
       ["uptime_in_seconds", uptime],
       ["uptime_in_days", Math.floor(uptime / 86400)],
@@ -58,6 +61,7 @@ export function processSections(
       ["executable", fromUnicode(executable)],
       ["config_file", fromUnicode(config.file ?? "")],
       ["io_threads_active", 0],
+      ...expiryFields(tls.context),
       ...(remainingMs === undefined ? [] : [["shutdown_in_milliseconds", remainingMs] as const]),
     ];
   };

@@ -9,6 +9,7 @@
 // On separate connections:
 //   CLUSTER SYNCSLOTS OUTCOME id source start end ...   +TAKEN epoch, or +NEVER: the source keeps the slots
 //   CLUSTER SYNCSLOTS EXPORT id target start end ...    asks the source to start; +OK or an error
+import type { NodeTls } from "../../connections/tls.ts";
 import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
 import type { NodeId } from "../../../cluster/bus/message.ts";
 import {
@@ -75,6 +76,7 @@ const IMPORT_PHASES: Readonly<Record<ImportPhase, SlotMigrationPhase>> = {
 
 interface SlotMigrationsParts {
   readonly config: Config;
+  readonly tls: NodeTls;
   readonly log: Log;
   readonly blockedClients: BlockedClients;
   readonly source: SlotSourceParts;
@@ -136,7 +138,7 @@ export class NodeSlotMigrations implements SlotMigrations {
       this.parts.blockedClients.unblockWithError(connection, new ReplyError(`ERR ${message}`));
     };
     const words = rangeWords(ranges);
-    const link = new PeerLink(this.parts.config, source, state.options.nodeTimeoutMs, {
+    const link = new PeerLink(this.parts, source, state.options.nodeTimeoutMs, {
       connected: () => link.request("CLUSTER", "SYNCSLOTS", "EXPORT", id, state.myself.id, ...words),
       onLine: (line) => {
         if (line.startsWith("-")) return refuse(line.slice(1));

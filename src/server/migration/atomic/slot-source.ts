@@ -1,5 +1,6 @@
 // The source side of an atomic slot migration: executes the effects of migration/slot-export.ts. Sends a
 // snapshot of the slots, followed by all their later changes.
+import type { NodeTls } from "../../connections/tls.ts";
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { rangeWords, type SlotRange } from "../../../cluster/bus/slot-bitmap.ts";
 import { transferStatusOf, checkCanExport } from "../../../cluster/requests/ownership-transfer.ts";
@@ -41,6 +42,7 @@ const TOO_SLOW =
 
 export interface SlotSourceParts {
   readonly config: Config;
+  readonly tls: NodeTls;
   readonly keys: Keys;
   readonly changes: Changes;
   readonly exportTracker: ExportTracker;
@@ -200,7 +202,7 @@ export class SlotSource {
     const node = this.cluster.state.nodes.get(this.spec.target);
     const closed = (reason: string): void => this.#feed({ type: "closed", reason });
     if (node === undefined) return soon(() => closed("the target is no longer a known node"));
-    const link = new PeerLink(this.parts.config, node, this.cluster.state.options.nodeTimeoutMs, {
+    const link = new PeerLink(this.parts, node, this.cluster.state.options.nodeTimeoutMs, {
       connected: () => this.#feed({ type: "connected" }),
       onLine: (line) => {
         this.times.ackedAtMs = nowMs();

@@ -1,5 +1,6 @@
 // The source side of MIGRATE. It blocks only its own client and writes to its keys (keys-in-flight.ts). When
 // the target has replied, the acknowledged keys are deleted together, as by DEL.
+import type { NodeTls } from "../../connections/tls.ts";
 import type { Client } from "../../../commands/context.ts";
 import type { MigrateRequest, Migration } from "../../../commands/migration.ts";
 import type { MovingKeys } from "../../../engine/moving-keys.ts";
@@ -19,7 +20,7 @@ import { Emitter } from "../../base/emitter.ts";
 import { KeysInFlight } from "./keys-in-flight.ts";
 import { TargetLinks } from "./target-links.ts";
 import { RestoreEncoder } from "./restore-encoder.ts";
-import { type Outcome, Transfer } from "./transfer.ts";
+import { type Outcome, Transfer, type TransferHost } from "./transfer.ts";
 
 /** Idle request writers kept for reuse. */
 const SPARE_WRITERS = 4;
@@ -27,6 +28,7 @@ const SPARE_WRITERS = 4;
 interface MigrationParts {
   readonly keyspace: KeyspaceParts;
   readonly logs: Logs;
+  readonly tls: NodeTls;
   readonly changes: Changes;
   readonly gates: Gates;
   readonly feed: KeyFeed;
@@ -65,7 +67,8 @@ export class NodeMigration implements Migration {
     const { database } = client;
     this.parts.blockedClients.block(connection, 0, {});
     this.inFlight.add(request.keys);
-    const host = {
+    const host: TransferHost = {
+      connect: (...target) => this.parts.tls.connect("tls-cluster", ...target),
       links: this.#links,
       deadlines: this.#deadlines,
       createEncoder: (isSelected: boolean) => {

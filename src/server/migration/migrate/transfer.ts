@@ -3,7 +3,7 @@
 import type { MigrateRequest } from "../../../commands/migration.ts";
 import { nowMs, soon } from "../../../io/clock.ts";
 import { contained } from "../../../io/fault-domain.ts";
-import { connect, isRefused, type Connection } from "../../../io/sockets.ts";
+import { isRefused, type Connection } from "../../../io/sockets.ts";
 import { RestoreReplies } from "../../../migration/replies.ts";
 import {
   CANNOT_CONNECT_TO_TARGET,
@@ -26,6 +26,7 @@ const targetError = (text: string): ReplyError =>
 export interface TransferHost {
   readonly links: TargetLinks;
   readonly deadlines: Deadlines;
+  connect(host: string, port: number, timeoutMs: number): Promise<Connection>;
   createEncoder(isSelected: boolean): RestoreEncoder;
   /** Runs `encoder.step()`. Throws OUT_OF_MEMORY. */
   encodeStep(encoder: RestoreEncoder): EncodedRequests | undefined;
@@ -87,7 +88,7 @@ export class Transfer implements Deadline {
       else if (connection.isClosed) this.#end({ acknowledged: [], error: CANNOT_CONNECT_TO_TARGET });
       else this.#use(this.host.links.add(this.#target, connection));
     });
-    connect(host, port, timeoutMs).then(opened, failed);
+    this.host.connect(host, port, timeoutMs).then(opened, failed);
   }
 
   #use(link: TargetLink): void {

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { Buffer } from "node:buffer";
 import { Deadlines } from "../../../../src/io/deadlines.ts";
-import type { Connection, ConnectionHandler } from "../../../../src/io/sockets.ts";
+import { connect, type Connection, type ConnectionHandler } from "../../../../src/io/sockets.ts";
 import type { MigrateRequest } from "../../../../src/commands/migration.ts";
 import type { RestoreEncoder } from "../../../../src/server/migration/migrate/restore-encoder.ts";
 import type { TargetLink, TargetLinks } from "../../../../src/server/migration/migrate/target-links.ts";
@@ -58,6 +58,7 @@ function startTransfer(blocks: Uint8Array[], socket = new Socket()): Fixture {
   const host = {
     links: { take: () => link, release: () => {}, close: () => {} } as unknown as TargetLinks,
     deadlines: new Deadlines(),
+    connect,
     createEncoder: () => ({}) as RestoreEncoder,
     encodeStep: () => ({ blocks, setupCount: 0, restoreCount: 1 }),
     releaseEncoder: () => {},
