@@ -396,8 +396,8 @@ export function mayBeReplaced(state: Readonly<ClusterState>): boolean {
  */
 export function updateAddress(step: StepContext, sender: ClusterNode, link: Link, header: Header): boolean {
   const address = senderAddress(link, header);
-  const hasSamePorts = sender.port === address.port && sender.otherPort === address.otherPort;
-  if (sender.ip === address.ip && hasSamePorts && sender.busPort === address.busPort) return false;
+  if (sender.ip === address.ip && sender.port === address.port && sender.busPort === address.busPort)
+    return false;
   if (address.ip === "") return false;
   const isReached = link.id === sender.link;
   if (!isReached) step.dropLink(sender);
@@ -409,4 +409,14 @@ export function updateAddress(step: StepContext, sender: ClusterNode, link: Link
   if (!isReached) openLink(step, sender);
   if (step.state.masterOf(step.state.myself) === sender) replicateFromMaster(step);
   return true;
+}
+
+/**
+ * Updates the sender's second client port, which neither nodes.conf nor CLUSTER MEET provides. A PONG counts
+ * too, because the peer on a shared link may never need to send a PING.
+ */
+export function updateOtherPort(step: StepContext, sender: ClusterNode, header: Header): void {
+  if (sender.otherPort === header.otherPort) return;
+  sender.otherPort = header.otherPort;
+  if (step.state.masterOf(step.state.myself) === sender) replicateFromMaster(step);
 }

@@ -5,7 +5,7 @@ import { byteText } from "../resp/byte-text.ts";
 import { handleAuthAck, handleElectionDenied } from "./failover/election.ts";
 import { handleAuthRequest } from "./failover/voting.ts";
 import { handleFail, clearFailureIfNeeded } from "./failure.ts";
-import { applyClaims, applyHeader, handleUpdate, updateAddress } from "./claims.ts";
+import { applyClaims, applyHeader, handleUpdate, updateAddress, updateOtherPort } from "./claims.ts";
 import { recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
 import { applyExtensions, applyGossip } from "./gossip/gossip-section.ts";
@@ -173,6 +173,7 @@ function handleHeartbeat(
   const sender = link.inbound ? known : identify(step, link, known, header, body.type);
   if (sender === undefined) return;
   if (body.type === "ping") updateAddress(step, sender, link, header);
+  updateOtherPort(step, sender, header);
   // Two slotmesh nodes share one link for both directions. On such a link, the peer's own PING counts as a
   // PONG, unless this node is waiting for the reply to a PING.
   const isAnswer = body.type === "pong" || (link.isShareable && sender.pingSentAtMs === 0);

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { managed } from "../support/cluster-cli.ts";
+import { untilAgreed } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePorts } from "../support/ports.ts";
 import { RUNTIMES } from "../support/runtimes.ts";
@@ -40,10 +41,15 @@ test("redis-cli --tls creates, reshards and fails over a mixed TLS-only cluster 
   const idOf = (server: Server) => cli(server, "CLUSTER MYID");
   const untilReply = (server: Server, request: string, text: string) =>
     eventually(async () => (await cli(server, request)).includes(text), 30_000, `${request}: ${text}`);
-  const untilConsistent = () => until(() => cluster("check", bun.address));
+  const members = [bun, deno, redis];
+  const untilConsistent = () =>
+    untilAgreed(
+      members.map(({ port }) => port),
+      undefined,
+      { ...options, tls: tls.pem },
+    );
 
-  const masters = [bun, deno, redis];
-  await cluster("create", ...masters.map(({ address }) => address));
+  await cluster("create", ...members.map(({ address }) => address));
   const pairs = [
     [node, redis],
     [redisReplica, bun],
@@ -58,9 +64,8 @@ test("redis-cli --tls creates, reshards and fails over a mixed TLS-only cluster 
       "--cluster-master-id",
       await idOf(master),
     );
+    members.push(replica);
     await untilReply(replica, "INFO replication", "master_link_status:up");
-    for (const each of masters)
-      await untilReply(each, `CLUSTER REPLICAS ${await idOf(master)}`, replica.address);
   }
   for (const server of servers) await untilReply(server, "CLUSTER INFO", "cluster_state:ok");
   // The tag "06S" hashes to slot 0, and "b" to slot 3300.
@@ -84,11 +89,8 @@ test("redis-cli --tls creates, reshards and fails over a mixed TLS-only cluster 
 
   for (const [replica, master] of pairs) {
     await untilConsistent();
-    // An election fails if a voter has a newer epoch than the replica, so the request may need a retry.
-    await until(
-      async () =>
-        /^master$/m.test(await cli(replica, "ROLE")) || void (await cli(replica, "CLUSTER FAILOVER")),
-    );
+    expect(await cli(replica, "CLUSTER FAILOVER")).toBe("OK");
+    await untilReply(replica, "INFO replication", "role:master");
     await untilReply(master, "INFO replication", "master_link_status:up");
   }
   await untilConsistent();

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { readJournal } from "../../src/io/journal.ts";
 import type { Scope } from "./cleanup.ts";
-import { Client } from "./client.ts";
+import { Client, type ConnectOptions } from "./client.ts";
 import { eventually } from "./eventually.ts";
 import { parseInfo } from "./info.ts";
 import { freePorts } from "./ports.ts";
@@ -71,8 +71,11 @@ export function viewOf(nodes: readonly NodeLine[]): string {
     .join("\n");
 }
 
-export async function nodesOf(port: number, password?: string): Promise<NodeLine[]> {
-  const client = await Client.open(port, password === undefined ? {} : { password });
+/** A password, or all connection options. */
+type Access = string | ConnectOptions;
+
+export async function nodesOf(port: number, access?: Access): Promise<NodeLine[]> {
+  const client = await Client.open(port, typeof access === "string" ? { password: access } : access);
   try {
     return parseNodes(await client.text("CLUSTER", "NODES"));
   } finally {
@@ -87,11 +90,11 @@ export async function nodesOf(port: number, password?: string): Promise<NodeLine
 export async function untilAgreed(
   ports: readonly number[],
   timeoutMs = AGREE_MS,
-  password?: string,
+  access?: Access,
 ): Promise<NodeLine[]> {
   let last = "";
   const agreed = async (): Promise<NodeLine[] | false> => {
-    const views = await Promise.all(ports.map((port) => nodesOf(port, password)));
+    const views = await Promise.all(ports.map((port) => nodesOf(port, access)));
     const texts = views.map(viewOf);
     last = texts.join("\n--\n");
     const isWhole = views.every(

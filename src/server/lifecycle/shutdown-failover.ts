@@ -76,7 +76,7 @@ export class ShutdownFailover {
   }
 
   #askNext(): void {
-    const { config, log, replication } = this.parts;
+    const { log, replication } = this.parts;
     // Recompute the candidates: a replica that has switched masters meanwhile would replace the wrong master.
     const candidate = failoverCandidates(this.state, replication.master.replicas).find(
       (replica) => !this.#asked.has(replica),
