@@ -22,6 +22,7 @@ import { run as refill } from "./refill.ts";
 import { run as reshard } from "./reshard.ts";
 import { run as runtimes } from "./runtimes.ts";
 import { run as scripts } from "./scripts.ts";
+import { run as security } from "./security.ts";
 import { run as sentinel } from "./sentinel.ts";
 import { run as start } from "./start.ts";
 import { run as table } from "./table.ts";
@@ -53,6 +54,12 @@ export const CASES: Readonly<Record<string, Case>> = {
     run: wire,
     seconds: 180,
     topic: "SET and GET throughput",
+    needs: ["redis-server", "redis-benchmark"],
+  },
+  security: {
+    run: security,
+    seconds: 180,
+    topic: "CPU time of ACL checks and TLS",
     needs: ["redis-server", "redis-benchmark"],
   },
   commands: {
