@@ -1,6 +1,6 @@
 // Parses the proxy's YAML file: Twemproxy's format with additional settings. An invalid or missing setting
 // stops startup with an error that names its line.
-import { isMap, isScalar, isSeq, LineCounter, type Pair, parseDocument, type Scalar } from "yaml";
+import { isMap, LineCounter, parseDocument } from "yaml";
 import { runtimeName } from "../../io/runtime.ts";
 import {
   DISTRIBUTIONS,
@@ -10,10 +10,9 @@ import {
 } from "../routing/distribution.ts";
 import { HASH_NAMES } from "../routing/hashes.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
-import { parseMemory } from "../../config/kinds.ts";
-import { nearest } from "../../config/nearest.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { type Address, isSameAddress } from "../../client/address.ts";
+import { PoolFields, textOf } from "./pool-fields.ts";
 
 export interface ListenSettings extends Address {
   /** Permissions of the Unix socket file. 0 = the system's default. */
@@ -72,38 +71,9 @@ export interface PoolSettings {
 /** Ketama omits this port from a server's name. */
 const MEMCACHED_PORT = 11_211;
 
-const MIN_OUTPUT_LIMIT_BYTES = 1_048_576;
 const MAX_SERVER_WEIGHT = 2_147_483_647;
 
-const DEFAULTS = {
-  hash: "fnv1a_64",
-  hash_tag: "",
-  distribution: "ketama",
-  redis: true,
-  redis_auth: "",
-  redis_db: 0,
-  timeout: 0,
-  preconnect: false,
-  client_connections: 0,
-  client_output_limit: "512mb",
-  server_connections: 1,
-  auto_eject_hosts: false,
-  server_failure_limit: 2,
-  server_retry_timeout: 30_000,
-  sentinel_user: "",
-  sentinel_auth: "",
-  fan_out: false,
-  stats_port: 0,
-  workers: 1,
-  read_from: "master",
-  backlog: 512,
-  tcpkeepalive: false,
-  reuseport: false,
-} as const;
-
 const READERS = ["master", "replica", "any"] as const;
-const LISTS = ["servers", "sentinels", "cluster"] as const;
-const KNOWN = ["listen", ...LISTS, ...Object.keys(DEFAULTS)];
 
 /** A pool rejects the settings that have no effect in its mode. */
 const CLUSTER_ONLY_SETTINGS = ["read_from"] as const;
@@ -115,8 +85,6 @@ const NON_CLUSTER_SETTINGS = [
   "auto_eject_hosts",
   "redis_db",
 ] as const;
-
-type Values = { -readonly [Name in keyof typeof DEFAULTS]: string | number | boolean };
 
 /** Throws a StartError that names `file` and the line. */
 export function readSettings(text: string, file: string): readonly PoolSettings[] {
@@ -137,7 +105,7 @@ export function readSettings(text: string, file: string): readonly PoolSettings[
     fail({ range: syntaxError.pos }, syntaxError.message.split("\n")[0]!.replace(/ at line .*$/, ""));
   if (!isMap(document.contents) || document.contents.items.length === 0)
     return fail(document.contents, "the file defines no pool");
-  const pools = document.contents.items.map((pair) => new PoolReader(pair, fail).read());
+  const pools = document.contents.items.map((pair) => new PoolReader(new PoolFields(pair, fail)).read());
   for (const [i, { listen, name }] of pools.entries()) {
     const other = pools.slice(0, i).find((pool) => isSameAddress(pool.listen, listen));
     if (other !== undefined)
@@ -146,183 +114,90 @@ export function readSettings(text: string, file: string): readonly PoolSettings[
   return pools;
 }
 
-type Fail = (node: unknown, reason: string) => never;
-
-/** Returns a node's text before YAML gives it a type: to Twemproxy, `007` and `null` are plain text. */
-function textOf(node: unknown): string {
-  return isScalar(node) && typeof node.value !== "string" ? (node.source ?? String(node)) : String(node);
-}
-
-/** Converts a scalar to the type of its setting. Quotes make no difference, as in Twemproxy. */
-function valueOf(name: string, scalar: Scalar): string | number | boolean {
-  const kind = typeof DEFAULTS[name as keyof typeof DEFAULTS];
-  const text = textOf(scalar);
-  if (kind === "number" && /^\d+$/.test(text)) return Number(text);
-  if (kind === "boolean" && (text === "true" || text === "false")) return text === "true";
-  return typeof scalar.value === kind ? (scalar.value as string | number | boolean) : text;
-}
-
 class PoolReader {
-  readonly #name: string;
-  readonly #values: Values = { ...DEFAULTS };
-  readonly #nodes = new Map<string, unknown>();
-  readonly #lists = new Map<string, readonly { readonly text: string; readonly node: unknown }[]>();
-
-  constructor(
-    private readonly pair: Pair,
-    private readonly fail: Fail,
-  ) {
-    this.#name = textOf(pair.key);
-    const { value } = pair;
-    if (!isMap(value)) return fail(pair.key, `the pool ${this.#name} has no settings`);
-    for (const setting of value.items) this.#set(setting);
-  }
+  constructor(private readonly fields: PoolFields) {}
 
   read(): PoolSettings {
-    const values = this.#values;
-    if (!this.#flag("redis"))
-      this.#refuse("redis", "memcached pools are not supported: 'redis' must be true");
+    const { fields } = this;
+    if (!fields.flag("redis"))
+      fields.refuse("redis", "memcached pools are not supported: 'redis' must be true");
     const [sentinels, cluster] = (["sentinels", "cluster"] as const).map((name) =>
-      this.#list(name).map(({ text, node }) => this.#address(text, node)),
+      fields.list(name).map(({ text, node }) => this.#address(text, node)),
     ) as [Address[], Address[]];
     for (const name of cluster.length > 0 ? NON_CLUSTER_SETTINGS : CLUSTER_ONLY_SETTINGS) {
-      if (!this.#nodes.has(name)) continue;
+      if (!fields.has(name)) continue;
       const reason = cluster.length > 0 ? "cannot be combined with 'cluster'" : "requires 'cluster'";
-      this.#refuse(name, `'${name}' ${reason}`);
+      fields.refuse(name, `'${name}' ${reason}`);
     }
-    if (cluster.length > 0 && this.#nodes.has("hash_tag") && values.hash_tag !== "{}")
-      this.#refuse("hash_tag", "'hash_tag' must be '{}' in a pool with 'cluster'");
+    if (cluster.length > 0 && fields.has("hash_tag") && fields.text("hash_tag") !== "{}")
+      fields.refuse("hash_tag", "'hash_tag' must be '{}' in a pool with 'cluster'");
     for (const [name, needed] of [
       ["sentinel_auth", "sentinels"],
       ["sentinel_user", "sentinel_auth"],
     ] as const)
-      if (this.#nodes.has(name) && !this.#nodes.has(needed))
-        this.#refuse(name, `'${name}' requires '${needed}'`);
+      if (fields.has(name) && !fields.has(needed)) fields.refuse(name, `'${name}' requires '${needed}'`);
     return {
-      name: this.#name,
+      name: fields.name,
       listen: this.#listen(),
       spread: {
-        hash: this.#oneOf("hash", HASH_NAMES),
-        distribution: this.#oneOf("distribution", DISTRIBUTIONS),
+        hash: fields.oneOf("hash", HASH_NAMES),
+        distribution: fields.oneOf("distribution", DISTRIBUTIONS),
         hashTag: this.#hashTag(),
       },
       shards: cluster.length > 0 ? [] : this.#shards(sentinels.length > 0),
       sentinels,
-      sentinelUser: String(values.sentinel_user),
-      sentinelPassword: String(values.sentinel_auth),
+      sentinelUser: fields.text("sentinel_user"),
+      sentinelPassword: fields.text("sentinel_auth"),
       cluster,
-      readFrom: this.#oneOf("read_from", READERS),
-      password: String(values.redis_auth),
-      database: this.#number("redis_db"),
-      statsPort: this.#number("stats_port"),
+      readFrom: fields.oneOf("read_from", READERS),
+      password: fields.text("redis_auth"),
+      database: fields.number("redis_db"),
+      statsPort: fields.number("stats_port"),
       workerCount: this.#workers(),
-      maxClients: this.#number("client_connections"),
-      outputLimitBytes: this.#memory("client_output_limit"),
-      timeoutMs: this.#number("timeout"),
-      preconnects: this.#flag("preconnect"),
-      keepsAlive: this.#flag("tcpkeepalive"),
-      connectionCount: this.#number("server_connections", 1),
-      ejectsShards: this.#flag("auto_eject_hosts"),
-      failureLimit: Math.max(1, this.#number("server_failure_limit")), // 0 acts like 1
-      retryAfterMs: this.#number("server_retry_timeout"),
-      fansOut: this.#flag("fan_out"),
+      maxClients: fields.number("client_connections"),
+      outputLimitBytes: fields.memory("client_output_limit"),
+      timeoutMs: fields.number("timeout"),
+      preconnects: fields.flag("preconnect"),
+      keepsAlive: fields.flag("tcpkeepalive"),
+      connectionCount: fields.number("server_connections", 1),
+      ejectsShards: fields.flag("auto_eject_hosts"),
+      failureLimit: Math.max(1, fields.number("server_failure_limit")), // 0 acts like 1
+      retryAfterMs: fields.number("server_retry_timeout"),
+      fansOut: fields.flag("fan_out"),
     };
   }
 
-  #set({ key, value }: Pair): void {
-    const name = textOf(key);
-    if (!KNOWN.includes(name)) {
-      const suggested = nearest(
-        name,
-        KNOWN.map((known) => known.replaceAll("_", "-")),
-      )?.replaceAll("-", "_");
-      this.fail(
-        key,
-        `unknown setting '${name}'${suggested === undefined ? "" : `: did you mean '${suggested}'?`}`,
-      );
-    }
-    this.#nodes.set(name, value);
-    if ((LISTS as readonly string[]).includes(name)) {
-      if (!isSeq(value) || !value.items.every((item) => isScalar(item)))
-        this.fail(key, `'${name}' must be a list of plain values, one per line`);
-      else
-        this.#lists.set(
-          name,
-          value.items.map((node) => ({ text: textOf(node), node })),
-        );
-    } else if (!isScalar(value) || (value.value === null && value.source === ""))
-      this.fail(key, `'${name}' has no value`);
-    else if (name !== "listen") this.#values[name as keyof Values] = valueOf(name, value);
-  }
-
-  #list(name: (typeof LISTS)[number]): readonly { readonly text: string; readonly node: unknown }[] {
-    return this.#lists.get(name) ?? [];
-  }
-
-  #refuse(name: string, reason: string): never {
-    return this.fail(this.#nodes.get(name) ?? this.pair.key, reason);
-  }
-
-  #number(name: keyof Values, min = 0): number {
-    const value = this.#values[name];
-    if (typeof value === "number" && Number.isSafeInteger(value) && value >= min) return value;
-    return this.#refuse(name, `'${name}' must be an integer of at least ${min}, not '${value}'`);
-  }
-
-  #memory(name: keyof Values): number {
-    const bytes = Number(parseMemory(String(this.#values[name])));
-    if (bytes >= MIN_OUTPUT_LIMIT_BYTES && Number.isSafeInteger(bytes)) return bytes;
-    return this.#refuse(
-      name,
-      `'${name}' must be a size of at least 1mb, such as '512mb', not '${this.#values[name]}'`,
-    );
-  }
-
   #workers(): number {
-    const count = this.#number("workers", 1);
-    if (count > 1 && runtimeName !== "Bun") this.#refuse("workers", "multiple 'workers' require Bun");
+    const count = this.fields.number("workers", 1);
+    if (count > 1 && runtimeName !== "Bun") this.fields.refuse("workers", "multiple 'workers' require Bun");
     if (count > 1 && this.#listen().path !== undefined)
-      this.#refuse("workers", "multiple 'workers' require a TCP port: they cannot share a Unix socket");
+      this.fields.refuse("workers", "multiple 'workers' require a TCP port: they cannot share a Unix socket");
     return count;
   }
 
-  #flag(name: keyof Values): boolean {
-    const value = this.#values[name];
-    if (typeof value === "boolean") return value;
-    if (value === "yes" || value === "no") return value === "yes";
-    return this.#refuse(name, `'${name}' must be true or false, not '${value}'`);
-  }
-
-  #oneOf<Word extends string>(name: keyof Values, words: readonly Word[]): Word {
-    const value = this.#values[name];
-    return (
-      words.find((word) => word === value) ??
-      this.#refuse(name, `'${name}' must be one of ${words.join(", ")}`)
-    );
-  }
-
   #hashTag(): string {
-    const value = String(this.#values.hash_tag);
+    const value = this.fields.text("hash_tag");
     if (value.length === 0 || value.length === 2) return value;
     if (fromUnicode(value).length === 2) return fromUnicode(value); // Twemproxy counts bytes
-    return this.#refuse("hash_tag", "'hash_tag' must be two characters, such as '{}'");
+    return this.fields.refuse("hash_tag", "'hash_tag' must be two characters, such as '{}'");
   }
 
   #listen(): ListenSettings {
-    const node = this.#nodes.get("listen");
-    if (node === undefined) return this.#refuse("listen", `the pool ${this.#name} has no 'listen' address`);
-    const isShared = this.#flag("reuseport");
-    if (isShared && runtimeName !== "Bun") this.#refuse("reuseport", "'reuseport' requires Bun");
+    const node = this.fields.node("listen");
+    if (node === undefined)
+      return this.fields.refuse("listen", `the pool ${this.fields.name} has no 'listen' address`);
+    const isShared = this.fields.flag("reuseport");
+    if (isShared && runtimeName !== "Bun") this.fields.refuse("reuseport", "'reuseport' requires Bun");
     const options = {
-      backlog: Math.max(1, this.#number("backlog")), // the kernel treats 0 as 1, but some runtimes use 511
-      isShared: isShared || Number(this.#values.workers) > 1,
+      backlog: Math.max(1, this.fields.number("backlog")), // the kernel treats 0 as 1, but some runtimes use 511
+      isShared: isShared || Number(this.fields.text("workers")) > 1,
     };
     const text = textOf(node);
     if (!text.startsWith("/")) return { ...this.#address(text, node), mode: 0, ...options };
     // The permissions follow the last space, so only a path with permissions can contain a space.
     const [, path = "", mode = "0"] = /^(\/.*) ([0-7]+)$/.exec(text) ?? /^(\/[^ ]*)$/.exec(text) ?? [];
     if (path === "" || parseInt(mode, 8) > 0o777)
-      this.fail(
+      this.fields.fail(
         node,
         `'${text}' must be a socket path with optional permissions, such as '/run/proxy.sock 0666'`,
       );
@@ -331,21 +206,21 @@ class PoolReader {
 
   #address(text: string, node: unknown): Address {
     const [, host = "", port = ""] = /^(.+):(\d+)$/.exec(text) ?? [];
-    if (host === "" || Number(port) > 65_535) this.fail(node, `'${text}' must be 'host:port'`);
+    if (host === "" || Number(port) > 65_535) this.fields.fail(node, `'${text}' must be 'host:port'`);
     return { host: host.replace(/^\[(.*)\]$/, "$1"), port: Number(port) };
   }
 
   #shards(usesSentinels: boolean): readonly ShardSettings[] {
-    const lines = this.#list("servers");
-    if (lines.length === 0) this.#refuse("servers", `the pool ${this.#name} has no 'servers'`);
+    const lines = this.fields.list("servers");
+    if (lines.length === 0) this.fields.refuse("servers", `the pool ${this.fields.name} has no 'servers'`);
     const shards = lines.map(({ text, node }) =>
       usesSentinels ? this.#sentinelShard(text, node) : this.#shard(text, node),
     );
     if (shards.reduce((sum, { weight }) => sum + weight, 0) > MAX_TOTAL_WEIGHT)
-      this.#refuse("servers", `the sum of the server weights must not exceed ${MAX_TOTAL_WEIGHT}`);
+      this.fields.refuse("servers", `the sum of the server weights must not exceed ${MAX_TOTAL_WEIGHT}`);
     for (const [i, { name }] of shards.entries()) {
       if (shards.findIndex((shard) => shard.name === name) !== i)
-        this.fail(lines[i]!.node, `duplicate server name '${name}'`);
+        this.fields.fail(lines[i]!.node, `duplicate server name '${name}'`);
     }
     return shards;
   }
@@ -354,7 +229,8 @@ class PoolReader {
   #shard(text: string, node: unknown): ShardSettings {
     if (text.startsWith("/")) return this.#unixShard(text, node);
     const [, hostPort = "", weight = "", name] = /^(\S+:\d+):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
-    if (hostPort === "") this.fail(node, `'${text}' must be 'host:port:weight name' (the name is optional)`);
+    if (hostPort === "")
+      this.fields.fail(node, `'${text}' must be 'host:port:weight name' (the name is optional)`);
     const address = this.#address(hostPort, node);
     const defaultName = address.port === MEMCACHED_PORT ? hostPort.replace(/:\d+$/, "") : hostPort;
     return { name: name ?? defaultName, weight: this.#weight(weight, node), address };
@@ -362,7 +238,7 @@ class PoolReader {
 
   #unixShard(text: string, node: unknown): ShardSettings {
     const [, path = "", weight = "", name] = /^(\/.*?):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
-    if (path === "") this.fail(node, `'${text}' must be '/path:weight name' (the name is optional)`);
+    if (path === "") this.fields.fail(node, `'${text}' must be '/path:weight name' (the name is optional)`);
     // Twemproxy omits the port from the default name, but keeps the colon.
     return {
       name: name ?? `${path}:`,
@@ -375,7 +251,7 @@ class PoolReader {
   #sentinelShard(text: string, node: unknown): ShardSettings {
     const [, master = "", weight = "1"] = /^([^\s:]+)(?::(\d+))?$/.exec(text) ?? [];
     if (master === "")
-      this.fail(
+      this.fields.fail(
         node,
         `'${text}' must be a Sentinel master name with an optional weight, such as 'mymaster' or 'mymaster:2'`,
       );
@@ -386,6 +262,6 @@ class PoolReader {
     const weight = Number(text);
     return weight >= 1 && weight <= MAX_SERVER_WEIGHT
       ? weight
-      : this.fail(node, `a weight must be between 1 and ${MAX_SERVER_WEIGHT}, not ${text}`);
+      : this.fields.fail(node, `a weight must be between 1 and ${MAX_SERVER_WEIGHT}, not ${text}`);
   }
 }

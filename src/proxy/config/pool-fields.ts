@@ -1,0 +1,146 @@
+// The YAML settings of one pool: their names, defaults and types. Each error names the line of its setting.
+import { isMap, isScalar, isSeq, type Pair, type Scalar } from "yaml";
+import { parseMemory } from "../../config/kinds.ts";
+import { nearest } from "../../config/nearest.ts";
+
+const MIN_OUTPUT_LIMIT_BYTES = 1_048_576;
+
+const DEFAULTS = {
+  hash: "fnv1a_64",
+  hash_tag: "",
+  distribution: "ketama",
+  redis: true,
+  redis_auth: "",
+  redis_db: 0,
+  timeout: 0,
+  preconnect: false,
+  client_connections: 0,
+  client_output_limit: "512mb",
+  server_connections: 1,
+  auto_eject_hosts: false,
+  server_failure_limit: 2,
+  server_retry_timeout: 30_000,
+  sentinel_user: "",
+  sentinel_auth: "",
+  fan_out: false,
+  stats_port: 0,
+  workers: 1,
+  read_from: "master",
+  backlog: 512,
+  tcpkeepalive: false,
+  reuseport: false,
+} as const;
+
+const LISTS = ["servers", "sentinels", "cluster"] as const;
+const KNOWN = ["listen", ...LISTS, ...Object.keys(DEFAULTS)];
+
+type Values = { -readonly [Name in keyof typeof DEFAULTS]: string | number | boolean };
+
+export type Fail = (node: unknown, reason: string) => never;
+
+/** Returns a node's text before YAML gives it a type: to Twemproxy, `007` and `null` are plain text. */
+export function textOf(node: unknown): string {
+  return isScalar(node) && typeof node.value !== "string" ? (node.source ?? String(node)) : String(node);
+}
+
+/** Converts a scalar to the type of its setting. Quotes make no difference, as in Twemproxy. */
+function valueOf(name: string, scalar: Scalar): string | number | boolean {
+  const kind = typeof DEFAULTS[name as keyof typeof DEFAULTS];
+  const text = textOf(scalar);
+  if (kind === "number" && /^\d+$/.test(text)) return Number(text);
+  if (kind === "boolean" && (text === "true" || text === "false")) return text === "true";
+  return typeof scalar.value === kind ? (scalar.value as string | number | boolean) : text;
+}
+
+export class PoolFields {
+  readonly name: string;
+  readonly #values: Values = { ...DEFAULTS };
+  readonly #nodes = new Map<string, unknown>();
+  readonly #lists = new Map<string, readonly { readonly text: string; readonly node: unknown }[]>();
+
+  constructor(
+    private readonly pair: Pair,
+    readonly fail: Fail,
+  ) {
+    this.name = textOf(pair.key);
+    const { value } = pair;
+    if (!isMap(value)) return fail(pair.key, `the pool ${this.name} has no settings`);
+    for (const setting of value.items) this.#set(setting);
+  }
+
+  #set({ key, value }: Pair): void {
+    const name = textOf(key);
+    if (!KNOWN.includes(name)) {
+      const suggested = nearest(
+        name,
+        KNOWN.map((known) => known.replaceAll("_", "-")),
+      )?.replaceAll("-", "_");
+      this.fail(
+        key,
+        `unknown setting '${name}'${suggested === undefined ? "" : `: did you mean '${suggested}'?`}`,
+      );
+    }
+    this.#nodes.set(name, value);
+    if ((LISTS as readonly string[]).includes(name)) {
+      if (!isSeq(value) || !value.items.every((item) => isScalar(item)))
+        this.fail(key, `'${name}' must be a list of plain values, one per line`);
+      else
+        this.#lists.set(
+          name,
+          value.items.map((node) => ({ text: textOf(node), node })),
+        );
+    } else if (!isScalar(value) || (value.value === null && value.source === ""))
+      this.fail(key, `'${name}' has no value`);
+    else if (name !== "listen") this.#values[name as keyof Values] = valueOf(name, value);
+  }
+
+  list(name: (typeof LISTS)[number]): readonly { readonly text: string; readonly node: unknown }[] {
+    return this.#lists.get(name) ?? [];
+  }
+
+  refuse(name: string, reason: string): never {
+    return this.fail(this.#nodes.get(name) ?? this.pair.key, reason);
+  }
+
+  number(name: keyof Values, min = 0): number {
+    const value = this.#values[name];
+    if (typeof value === "number" && Number.isSafeInteger(value) && value >= min) return value;
+    return this.refuse(name, `'${name}' must be an integer of at least ${min}, not '${value}'`);
+  }
+
+  memory(name: keyof Values): number {
+    const bytes = Number(parseMemory(String(this.#values[name])));
+    if (bytes >= MIN_OUTPUT_LIMIT_BYTES && Number.isSafeInteger(bytes)) return bytes;
+    return this.refuse(
+      name,
+      `'${name}' must be a size of at least 1mb, such as '512mb', not '${this.#values[name]}'`,
+    );
+  }
+
+  flag(name: keyof Values): boolean {
+    const value = this.#values[name];
+    if (typeof value === "boolean") return value;
+    if (value === "yes" || value === "no") return value === "yes";
+    return this.refuse(name, `'${name}' must be true or false, not '${value}'`);
+  }
+
+  oneOf<Word extends string>(name: keyof Values, words: readonly Word[]): Word {
+    const value = this.#values[name];
+    return (
+      words.find((word) => word === value) ??
+      this.refuse(name, `'${name}' must be one of ${words.join(", ")}`)
+    );
+  }
+
+  has(name: string): boolean {
+    return this.#nodes.has(name);
+  }
+
+  node(name: string): unknown {
+    return this.#nodes.get(name);
+  }
+
+  text(name: keyof Values): string {
+    return String(this.#values[name]);
+  }
+}
