@@ -3,6 +3,7 @@ import { type FilterableClients, killClients, listedClients } from "../commands/
 import { libraryFields, setClientName, setLibraryInfo } from "../commands/connection/clients.ts";
 import type { Args } from "../engine/args.ts";
 import { nowMs } from "../io/clock.ts";
+import { bytesOf } from "../resp/byte-text.ts";
 import type { Reply } from "../resp/reply.ts";
 import type { ProxyClient } from "./client.ts";
 import type { Pool } from "./pool.ts";
@@ -22,7 +23,7 @@ function describe(client: ProxyClient): string {
     ["ssub", subscriptions.shard.size],
     ["multi", transaction.queuedCount],
     ["omem", connection.queuedBytes],
-    ["user", "default"],
+    ["user", client.user.name],
     ["resp", profile.protocol],
     ...libraryFields(client),
   ];
@@ -33,7 +34,7 @@ function flagsOf(client: ProxyClient): string {
   let flags = "";
   if (client.kind === "pubsub") flags += "P";
   if (client.transaction.isOpen) flags += "x";
-  if (client.isBlocking) flags += "b";
+  if (client.blockedRequest !== undefined) flags += "b";
   return flags === "" ? "N" : flags;
 }
 
@@ -55,8 +56,8 @@ export const CLIENT_SUBCOMMANDS: Readonly<Record<string, Writer>> = {
     setLibraryInfo(client, args);
     reply.ok();
   },
-  info: (client, _args, reply) => reply.verbatim("txt", describe(client)),
+  info: (client, _args, reply) => reply.verbatim("txt", bytesOf(describe(client))),
   list: ({ pool }, args, reply) =>
-    reply.verbatim("txt", listedClients(args, clientsOf(pool)).map(describe).join("")),
-  kill: (client, args, reply) => killClients(args, clientsOf(client.pool), client, reply),
+    reply.verbatim("txt", bytesOf(listedClients(args, clientsOf(pool)).map(describe).join(""))),
+  kill: (client, args, reply) => killClients(args, clientsOf(client.pool), client, reply, client.pool.users),
 };

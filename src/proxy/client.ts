@@ -1,4 +1,5 @@
 // A client connection of the proxy. Routes each request by its keys, and sends the replies in request order.
+import type { User } from "../acl/users.ts";
 import { flagBit } from "../commands/flags.ts";
 import type { ClientKind } from "../commands/context.ts";
 import { findKeys } from "../commands/getkeys.ts";
@@ -11,6 +12,8 @@ import { encodeRequest } from "../resp/encode.ts";
 import { NO_AUTH, ReplyError, subscribedModeError, TOO_MANY_CLIENTS } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import { formatClientAddress, formatServerAddress } from "../io/serving/addresses.ts";
+import { resetUser } from "./access/authentication.ts";
+import { refusalOf } from "./access/permissions.ts";
 import { Backpressure, BACKPRESSURE_BYTES } from "./backpressure.ts";
 import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
 import { sendIfAllowed, split } from "./fan-out.ts";
@@ -34,6 +37,7 @@ const PUBSUB_OUTPUT_LIMIT_BYTES = 33_554_432;
 
 export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   readonly createdAtMs = nowMs();
+  user!: User;
   name = "";
   libraryName = "";
   libraryVersion = "";
@@ -47,8 +51,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   bufferedReplyBytes = 0;
   /** Input is suspended until this reply is complete. */
   #awaited: PendingReply | undefined;
-  /** True while `#awaited` belongs to a blocking command. */
-  isBlocking = false;
+  /** The blocking request that `#awaited` belongs to, if any. */
+  blockedRequest: Uint8Array | undefined;
   /** True while the next request waits for all pending replies, because it must not overtake them. */
   #isDraining = false;
   #latest: PendingReply | undefined;
@@ -75,7 +79,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     readonly connection: Connection,
     readonly pool: Pool,
   ) {
-    this.isAuthenticated = pool.settings.password === "";
+    resetUser(this);
     this.#set = pool.set;
     this.profile = { protocol: 2, database: pool.settings.database };
     this.links = this.#set.linksOf(this.profile, id);
@@ -89,7 +93,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (!this.#isInputSuspended) this.#run();
     if (!this.#isInputSuspended || this.#input.bufferedBytes <= MAX_INPUT_BYTES) return;
     // Keep reading from a blocked client: if its disconnect went unnoticed, a popped element would be lost.
-    if (!this.isBlocking) this.connection.pauseInput();
+    if (this.blockedRequest === undefined) this.connection.pauseInput();
     else if (this.#input.bufferedBytes > BACKPRESSURE_BYTES) this.connection.close();
   }
 
@@ -167,7 +171,6 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if ((this.#set !== pool.set || this.#revision !== pool.set.revision) && !this.transaction.isActive) {
       if (this.#pendingReplies.count > 0) return this.#postpone();
       this.#set = pool.set;
-      if (pool.settings.password === "") this.isAuthenticated = true;
       this.#refreshLinks();
     }
     const { table, routes } = pool.commands;
@@ -180,6 +183,10 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (!table.acceptsCount(id, count)) return this.transaction.reject(wrongArity(table, id), id);
     const flags = table.flags[id]!;
     if (!this.isAuthenticated && (flags & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);
+    if (this.user.isRestricted) {
+      const refusal = refusalOf(this.user, pool.commands.builtInId[id]!, args);
+      if (refusal !== undefined) return this.transaction.reject(refusal, id);
+    }
     if (this.isInSubscribedMode && table.rows[id]!.command.whileSubscribed !== true)
       return this.replyError(subscribedModeError(table.rows[id]!.fullName));
     const isBlocking = (flags & flagBit.blocking) !== 0;
@@ -337,7 +344,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     const link = this.dedicatedLink(partition);
     link.isBlocking = isBlocking;
     if (isBlocking) this.connection.resumeInput();
-    const pendingReply = this.reserveDedicatedReply(isBlocking);
+    const pendingReply = this.reserveDedicatedReply();
+    if (isBlocking) this.blockedRequest = bytes;
     if (redirects === undefined) return link.send(pendingReply, bytes);
     const retryContext = {
       redirects,
@@ -348,10 +356,9 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   /** Reserves a reply that arrives on a dedicated connection, and suspends input until then. */
-  reserveDedicatedReply(isBlocking = false): PendingReply {
+  reserveDedicatedReply(): PendingReply {
     const pendingReply = this.reserveReply();
     this.#awaited = pendingReply;
-    this.isBlocking = isBlocking;
     return pendingReply;
   }
 
@@ -415,7 +422,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
    */
   ended(): void {
     this.#hasInputEnded = true;
-    if (this.isBlocking) this.connection.close();
+    if (this.blockedRequest !== undefined) this.connection.close();
     else if (!this.#isInputSuspended) this.finish();
   }
 
@@ -462,7 +469,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     let wasSuspended = this.#isBackpressured;
     if (this.#awaited === pendingReply) {
       this.#awaited = undefined;
-      this.isBlocking = false;
+      this.blockedRequest = undefined;
       wasSuspended = true;
     }
     if (this.#isDraining && pendingReplies.count === 0) {

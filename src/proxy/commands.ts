@@ -3,7 +3,7 @@
 import { commandTable, families } from "../commands/families.ts";
 import { family } from "../commands/family.ts";
 import type { Command } from "../commands/row.ts";
-import { CommandTable } from "../commands/table.ts";
+import { CommandTable, UNKNOWN } from "../commands/table.ts";
 import { learnedRows } from "./routing/learned-rows.ts";
 import { type Route, routeOf } from "./routing/route.ts";
 import { readReply } from "../resp/reply-reader.ts";
@@ -18,6 +18,8 @@ interface Routes {
 export interface ProxyCommands {
   readonly table: CommandTable;
   readonly routes: Routes;
+  /** The ID in the built-in table, which ACL rules refer to. UNKNOWN for a command learned from a shard. */
+  readonly builtInId: Int16Array;
   /** 1 for the commands in `BARRIER_COMMANDS`. */
   readonly isBarrier: Uint8Array;
   readonly localHandlers: readonly (LocalHandler | undefined)[];
@@ -34,6 +36,7 @@ function commandsOf(table: CommandTable): ProxyCommands {
   const isBarrier = Uint8Array.from(table.rows, ({ fullName }) => (BARRIER_COMMANDS.has(fullName) ? 1 : 0));
   return {
     table,
+    builtInId: Int16Array.from(table.rows, ({ fullName }) => commandTable.named(fullName)?.id ?? UNKNOWN),
     isBarrier,
     routes: { of, onlyKey },
     localHandlers: table.rows.map(({ fullName }) => localHandler(fullName)),

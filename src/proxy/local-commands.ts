@@ -1,21 +1,24 @@
 // The commands that the proxy handles itself instead of routing them by key, such as connection commands.
 import { setClientName } from "../commands/connection/clients.ts";
-import { constantTimeEquals } from "../commands/connection/session.ts";
 import type { Args } from "../engine/args.ts";
 import { REDIS_VERSION } from "../resp/compatibility.ts";
 import type { Merge } from "./routing/merge.ts";
 import {
   HELLO_NO_AUTH,
-  NO_PASSWORD,
   NO_SUCH_PROTOCOL,
   NOT_IN_TRANSACTION,
   PROTOCOL_NOT_INTEGER,
   ReplyError,
-  SYNTAX,
-  WRONG_PASSWORD,
   wrongArgumentCount,
 } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
+import {
+  ACL_NOT_SUPPORTED,
+  ACL_SUBCOMMANDS,
+  auth,
+  authenticate,
+  resetUser,
+} from "./access/authentication.ts";
 import { CLIENT_SUBCOMMANDS, type Writer } from "./client-commands.ts";
 import { sendToAllShards } from "./fan-out.ts";
 import type { ProxyClient } from "./client.ts";
@@ -57,20 +60,6 @@ function ping(client: ProxyClient, args: Args, reply: Reply): void {
   else reply.simple("PONG");
 }
 
-function auth(client: ProxyClient, args: Args, reply: Reply): void {
-  if (args.count > 3) throw SYNTAX;
-  if (args.count === 2 && client.pool.settings.password === "") throw NO_PASSWORD;
-  authenticate(client, args.count === 3 ? args.text(1) : "default", args.bytes(args.count - 1));
-  reply.ok();
-}
-
-function authenticate(client: ProxyClient, user: string, given: Uint8Array): void {
-  const { password } = client.pool.settings;
-  const isValid = password === "" || constantTimeEquals(new TextEncoder().encode(password), given);
-  if (user !== "default" || !isValid) throw WRONG_PASSWORD;
-  client.isAuthenticated = true;
-}
-
 function hello(client: ProxyClient, args: Args, reply: Reply): void {
   const version = args.count > 1 ? args.integer(1) : BigInt(client.profile.protocol);
   if (version === undefined) throw PROTOCOL_NOT_INTEGER;
@@ -78,7 +67,7 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
   for (let i = 2; i < args.count; i++) {
     const more = args.count - 1 - i;
     if (more >= 2 && args.is(i, "AUTH")) {
-      authenticate(client, args.text(i + 1), args.bytes(i + 2));
+      authenticate(client, args.latin1(i + 1), args.view(i + 2));
       i += 2;
     } else if (more >= 1 && args.is(i, "SETNAME")) {
       setClientName(client, args.bytes(i + 1));
@@ -128,7 +117,7 @@ function reset(client: ProxyClient): void {
   client.transaction.reset();
   unsubscribeAll(client);
   client.name = "";
-  client.isAuthenticated = settings.password === "";
+  resetUser(client);
   client.changeProfile({ protocol: 2, database: settings.database });
   client.reply((reply) => reply.simple("RESET"));
 }
@@ -156,6 +145,7 @@ const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalH
   ["info", replying(info)],
   ["scan", scan],
   ...Object.entries(CLIENT_SUBCOMMANDS).map(([name, write]) => [`client|${name}`, replying(write)] as const),
+  ...Object.entries(ACL_SUBCOMMANDS).map(([name, write]) => [`acl|${name}`, replying(write)] as const),
   ["script|load", onAllShards("any")],
   ["script|exists", onAllShards("every")],
   ["randomkey", outsideTransaction(randomKey)],
@@ -178,5 +168,10 @@ const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalH
   ],
 ]);
 
+function fallbackHandler(fullName: string): LocalHandler | undefined {
+  if (fullName.startsWith("acl|")) return (client) => client.transaction.abortWith(ACL_NOT_SUPPORTED);
+  return fullName.endsWith("|help") ? forwardToFirstShard : undefined;
+}
+
 export const localHandler = (fullName: string): LocalHandler | undefined =>
-  LOCAL_HANDLERS.get(fullName) ?? (fullName.endsWith("|help") ? forwardToFirstShard : undefined);
+  LOCAL_HANDLERS.get(fullName) ?? fallbackHandler(fullName);

@@ -1,4 +1,5 @@
 // A pool is one listening address, its clients, and the shards behind it.
+import { Users } from "../acl/users.ts";
 import { KeyPositions } from "../commands/getkeys.ts";
 import { Args } from "../engine/args.ts";
 import { isTetheredChild } from "../io/children.ts";
@@ -12,6 +13,8 @@ import { formatAddress } from "../io/serving/addresses.ts";
 import { listenOnAll, listenOnPath } from "../io/serving/listen.ts";
 import type { ListenSettings, PoolSettings } from "./config/settings.ts";
 import type { Log } from "../io/serving/log.ts";
+import { applyUsers } from "./access/user-changes.ts";
+import { ACL_ENVIRONMENT } from "./config/users.ts";
 import { ProxyClient } from "./client.ts";
 import { commandsWith, knownCommands, type ProxyCommands } from "./commands.ts";
 import { PubSubHub } from "./pubsub-hub.ts";
@@ -46,6 +49,7 @@ export class Pool {
   /** The databases that all shards are known to have. */
   readonly databases = new Set<number>();
   readonly clients = new Set<ProxyClient>();
+  readonly users = new Users(ACL_ENVIRONMENT);
   readonly #stats: StatsServer;
   readonly #buffer = new GrowingBytes();
   readonly #reply = new Reply(this.#buffer);
@@ -59,17 +63,14 @@ export class Pool {
   #failedCount = 0;
 
   constructor(
-    settings: PoolSettings,
+    public settings: PoolSettings,
     private readonly log: Log,
     workerCounters: (pool: string) => Promise<readonly StatsTree[]>,
   ) {
+    this.users.replaceAll(settings.users);
     this.#stats = new StatsServer(this, () => workerCounters(this.settings.name));
     this.set = this.#createShardSet(settings);
     this.hub = new PubSubHub(this.set);
-  }
-
-  get settings(): PoolSettings {
-    return this.set.settings;
   }
 
   get port(): number {
@@ -100,8 +101,24 @@ export class Pool {
     for (const listener of this.#listeners) listener.serve((connection) => this.#accept(connection));
   }
 
-  /** Switches to new shards once their addresses are known. Clients stay connected. */
+  /**
+   * Switches to new shards once their addresses are known. The users change at the same moment, so that the
+   * users of one configuration never reach the shards of another.
+   */
   async reconfigure(settings: PoolSettings): Promise<void> {
+    const before = this.set;
+    const next = canKeepShards(this.settings, settings) ? before : await this.#locateShards(settings);
+    if (this.#hasStopped) return next.stop();
+    this.settings = settings;
+    applyUsers(this.users, settings.users, this.clients, this.log);
+    if (next === before) return;
+    this.set = next;
+    this.databases.clear();
+    this.hub.reroute(next);
+    before.retire();
+  }
+
+  async #locateShards(settings: PoolSettings): Promise<ShardSet> {
     const before = this.set;
     const next = this.#createShardSet(settings);
     // The sentinels may be unreachable, so keep the known master addresses until they report others.
@@ -109,11 +126,7 @@ export class Pool {
       for (const shard of next.shards)
         shard.address ??= before.shards.find(({ name }) => name === shard.name)?.address;
     await waitUntilLocated(next);
-    if (this.#hasStopped) return next.stop();
-    this.set = next;
-    this.databases.clear();
-    this.hub.reroute(this.set);
-    before.retire();
+    return next;
   }
 
   #createShardSet(settings: PoolSettings): ShardSet {
@@ -209,6 +222,12 @@ export class Pool {
     this.clients.add(client);
     return client;
   }
+}
+
+/** True if the settings differ at most in how clients authenticate. */
+function canKeepShards(before: PoolSettings, next: PoolSettings): boolean {
+  const [a, b] = [before, next].map((settings) => JSON.stringify({ ...settings, users: undefined }));
+  return a === b;
 }
 
 /** Rejects with a StartError. */

@@ -57,10 +57,7 @@ export class Proxy {
     this.pools = pools;
     for (const [pool, listeners] of moved) pool.replaceListeners(listeners);
     for (const pool of before) if (!pools.includes(pool)) pool.stop();
-    for (const [i, pool] of pools.entries()) {
-      const settings = all[i]!;
-      if (JSON.stringify(settings) !== JSON.stringify(pool.settings)) await pool.reconfigure(settings);
-    }
+    await Promise.all(pools.map((pool, i) => pool.reconfigure(all[i]!)));
   }
 
   stop(): void {

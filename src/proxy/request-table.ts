@@ -1,8 +1,8 @@
 // The current request, shared by all clients of a pool. The argv table has the engine's layout, so `Args` and
 // the command table can read it.
 import { STATE_ARGC, STATE_ARGV } from "../../assembly/abi.ts";
-import type { ArgsMemory } from "../engine/args.ts";
-import type { RequestMemory } from "../resp/decoder.ts";
+import { Args, type ArgsMemory } from "../engine/args.ts";
+import { Decoder, type RequestMemory } from "../resp/decoder.ts";
 
 const ARGC = STATE_ARGC >>> 2;
 const ARGV = STATE_ARGV >>> 2;
@@ -35,4 +35,16 @@ export class RequestTable implements RequestMemory, ArgsMemory {
     this.u32 = larger;
     return true;
   }
+}
+
+/** Returns the arguments of one complete request that the proxy has already accepted. */
+export function decodeRequest(request: Uint8Array): Args {
+  const table = new RequestTable();
+  const decoder = new Decoder();
+  table.bytes = request;
+  decoder.trusted = true;
+  decoder.resume(0);
+  decoder.next(table, request.length);
+  table.count = decoder.argc;
+  return new Args(table);
 }

@@ -1,13 +1,14 @@
 // Runs `slotmesh proxy`: command line, signals, configuration reloads and worker processes.
 import { onParentExit, isTetheredChild } from "../io/children.ts";
 import { every, nowMs } from "../io/clock.ts";
-import { DiskError, refuseSpecialFile, versionOf } from "../io/disk.ts";
+import { DiskError, refuseSpecialFile } from "../io/disk.ts";
 import { allowOpenFiles } from "../io/open-files.ts";
 import { exit, ignoreSignals, onSignal, ownCommand, printError, processId } from "../io/process.ts";
 import { runtime } from "../io/runtime.ts";
 import { openSockets } from "../io/sockets.ts";
 import { readSettingsFile } from "./config/file.ts";
 import type { PoolSettings } from "./config/settings.ts";
+import { WatchedFiles } from "./config/watched-files.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import { Log } from "../io/serving/log.ts";
 import { VERSION } from "../config/version.ts";
@@ -17,7 +18,7 @@ import { serveCounters, Workers } from "./workers.ts";
 const USAGE_ERROR = "expected one configuration file and an optional --port: see slotmesh proxy --help";
 /** Ignored, because Twemproxy's operators send these signals to control its log. */
 const TWEMPROXY_SIGNALS = ["SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU"] as const;
-const CONFIG_POLL_INTERVAL_MS = 500;
+const CONFIG_POLL_INTERVAL_MS = 250;
 /** The requested open-file limit, and the part of it that is reserved for shard and sentinel connections. */
 const MAX_OPEN_FILES = 65_536;
 const RESERVED_FILES = 128;
@@ -34,23 +35,25 @@ export async function runProxy(args: readonly string[]): Promise<void> {
   try {
     const { file, port } = parseArguments(args);
     limitClients();
-    let loadedVersion = versionOf(file);
-    await proxy.apply(poolsOf(file, port));
+    const watched = new WatchedFiles();
+    watched.add(file);
+    await proxy.apply(poolsOf(file, port, watched));
     log.notice(`slotmesh ${VERSION}, ${runtime}, proxy, PID: ${processId}`);
     if (!isWorker) {
       logPools(proxy, log);
       workers.start(Math.max(...proxy.pools.map(({ settings }) => settings.workerCount)) - 1);
     }
     const reload = (): void => {
-      loadedVersion = versionOf(file);
+      watched.clear();
+      watched.add(file);
       void reloadConfig(proxy, log, () => {
         refuseSpecialFile(file); // reading a pipe would block
-        return poolsOf(file, port);
+        return poolsOf(file, port, watched);
       });
     };
     onSignal("SIGHUP", reload);
     every(CONFIG_POLL_INTERVAL_MS, () => {
-      if (versionOf(file) !== loadedVersion) reload();
+      if (watched.poll()) reload();
     });
   } catch (error) {
     printError(`slotmesh: ${reasonOf(error)}\n`);
@@ -119,8 +122,8 @@ function parseArguments(args: readonly string[]): {
 }
 
 /** Reads the pools. `port` overrides the port of the only pool. Throws a StartError or a DiskError. */
-function poolsOf(file: string, port: number | undefined): readonly PoolSettings[] {
-  const pools = readSettingsFile(file);
+function poolsOf(file: string, port: number | undefined, watched: WatchedFiles): readonly PoolSettings[] {
+  const pools = readSettingsFile(file, (path) => watched.add(path));
   if (port === undefined) return pools;
   const [only, another] = pools;
   if (only === undefined || another !== undefined)

@@ -1,6 +1,7 @@
 // Implements MULTI, EXEC and WATCH. All keys of a transaction must be in one partition. The proxy queues the
 // commands and sends them together at EXEC, so they cannot interleave with other clients' requests on a
 // shared connection. WATCH uses a dedicated connection.
+import type { UserRules } from "../acl/user-rules.ts";
 import { flagBit } from "../commands/flags.ts";
 import { after } from "../io/clock.ts";
 import { encodeRequest } from "../resp/encode.ts";
@@ -14,6 +15,7 @@ import {
   TRANSACTION_ABORTED,
   WATCH_INSIDE_MULTI,
 } from "../resp/errors.ts";
+import { refusalOfEncoded } from "./access/permissions.ts";
 import type { ProxyClient } from "./client.ts";
 import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
 import { ASKING, MAX_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirecting-request.ts";
@@ -39,6 +41,8 @@ export class Transaction {
   /** Undefined until a command has determined the partition. */
   #partition: number | undefined;
   #watch: Watch | undefined;
+  /** The user's rules at MULTI. */
+  #rules: UserRules | undefined;
 
   constructor(private readonly client: ProxyClient) {}
 
@@ -60,6 +64,7 @@ export class Transaction {
   begin(): void {
     if (this.isOpen) throw NESTED_MULTI;
     this.isOpen = true;
+    this.#rules = this.client.user.rules;
     this.client.reply((reply) => reply.ok());
   }
 
@@ -69,7 +74,7 @@ export class Transaction {
     this.client.replyError(error);
   }
 
-  /** Rejects an unknown command or a wrong argument count. A rejected EXEC also discards the transaction. */
+  /** Rejects an unknown, malformed or denied request. A rejected EXEC also discards the transaction. */
   reject(error: ReplyError, id: number): void {
     if (this.client.pool.commands.table.rows[id]?.fullName !== "exec") return this.abortWith(error);
     this.reset();
@@ -111,11 +116,11 @@ export class Transaction {
     const requests = this.#requests;
     const partition = this.#partition ?? this.#watch?.partition ?? 0;
     const watch = this.#watch;
-    const isAborted = this.#isAborted;
+    const error = this.#isAborted ? TRANSACTION_ABORTED : this.#recheckPermissions();
     this.#close();
-    if (isAborted) {
+    if (error !== undefined) {
       this.unwatch();
-      throw TRANSACTION_ABORTED;
+      throw error;
     }
     const { client } = this;
     this.#watch = undefined;
@@ -136,6 +141,17 @@ export class Transaction {
     new TransactionAttempt(client, requests, client.reserveDedicatedReply(), () => true, true).send(
       watch.link,
     );
+  }
+
+  /** Returns the error for EXEC if a reload has revoked the permission for a queued command. */
+  #recheckPermissions(): ReplyError | undefined {
+    const { user } = this.client;
+    if (user.rules === this.#rules) return undefined;
+    for (const request of this.#requests) {
+      const refusal = refusalOfEncoded(user, request);
+      if (refusal !== undefined) return abortedBy(refusal);
+    }
+    return undefined;
   }
 
   discard(): void {

@@ -14,7 +14,7 @@ import type { ClientKind } from "../context.ts";
 export interface FilterableClient {
   readonly id: number;
   readonly kind: ClientKind;
-  readonly user?: User;
+  readonly user: User;
   readonly address: string;
   readonly localAddress: string;
   /** Closes the connection after the pending replies have been sent. */
@@ -84,7 +84,7 @@ export function killClients<Client extends FilterableClient>(
   clients: FilterableClients<Client>,
   me: Client,
   reply: Reply,
-  users?: Users,
+  users: Users,
 ): void {
   const isOldForm = args.count === 3;
   const filter = isOldForm ? { address: args.latin1(2), skipMe: false } : readKillFilter(args, users);
@@ -98,7 +98,7 @@ export function killClients<Client extends FilterableClient>(
   reply.ok();
 }
 
-function readKillFilter(args: Args, users: Users | undefined): KillFilter {
+function readKillFilter(args: Args, users: Users): KillFilter {
   const filter: KillFilter = { skipMe: true };
   for (let i = 2; i < args.count; i += 2) {
     if (i + 1 >= args.count) throw SYNTAX;
@@ -114,8 +114,8 @@ function readKillFilter(args: Args, users: Users | undefined): KillFilter {
       filter.localAddress = args.latin1(i + 1);
     } else if (args.is(i, "USER")) {
       const user = args.latin1(i + 1);
-      filter.user = users?.get(user);
-      if (filter.user === undefined && user !== "default") throw new ReplyError(`ERR No such user '${user}'`);
+      filter.user = users.get(user);
+      if (filter.user === undefined) throw new ReplyError(`ERR No such user '${user}'`);
     } else if (args.is(i, "SKIPME") && (args.is(i + 1, "YES") || args.is(i + 1, "NO"))) {
       filter.skipMe = args.is(i + 1, "YES");
     } else {

@@ -50,13 +50,6 @@ export function auth(ctx: Context, args: Args, reply: Reply): void {
   reply.ok();
 }
 
-/** Compares two passwords in constant time, so that timing does not reveal where they differ. */
-export function constantTimeEquals(wanted: Uint8Array, given: Uint8Array): boolean {
-  let difference = wanted.length ^ given.length;
-  for (let i = 0; i < given.length; i++) difference |= given[i]! ^ wanted[i % wanted.length]!;
-  return difference === 0;
-}
-
 export function hello(ctx: Context, args: Args, reply: Reply): void {
   const { client } = ctx;
   redactAfter(ctx, args, "AUTH", 2);

@@ -3,13 +3,17 @@ import { readByteText } from "../../io/disk.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { decodeFile } from "../../config/file-text.ts";
 import { describeInvisibleMargin, describeLookalike } from "../../config/lookalikes.ts";
+import type { SettingsSource } from "./pool-fields.ts";
 import { type PoolSettings, readSettings } from "./settings.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 
 const TRAILING_COMMENT = /(?:^|[ \t])#.*/s;
 
 /** Throws StartError and DiskError. */
-export function readSettingsFile(file: string): readonly PoolSettings[] {
+export function readSettingsFile(
+  file: string,
+  onDependency?: SettingsSource["onDependency"],
+): readonly PoolSettings[] {
   const lines = decodeFile(readByteText(file)).split(/\r*\n|\r/);
   const firstFinding = (describe: (line: string) => string | undefined): string | undefined => {
     const findings = lines.map((line) => describe(line.replace(TRAILING_COMMENT, "")));
@@ -19,7 +23,7 @@ export function readSettingsFile(file: string): readonly PoolSettings[] {
   const invisible = firstFinding(describeInvisibleMargin);
   if (invisible !== undefined) throw new StartError(invisible);
   try {
-    return readSettings(toUnicode(lines.join("\n")), file);
+    return readSettings(toUnicode(lines.join("\n")), file, onDependency);
   } catch (error) {
     // YAML often reports the consequence of such a character on another line.
     const lookalike = error instanceof StartError ? firstFinding(describeLookalike) : undefined;

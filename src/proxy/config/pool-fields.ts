@@ -2,6 +2,7 @@
 import { isMap, isScalar, isSeq, type Pair, type Scalar } from "yaml";
 import { parseMemory } from "../../config/kinds.ts";
 import { nearest } from "../../config/nearest.ts";
+import { absolute, directoryOf } from "../../io/disk.ts";
 
 const MIN_OUTPUT_LIMIT_BYTES = 1_048_576;
 
@@ -10,7 +11,9 @@ const DEFAULTS = {
   hash_tag: "",
   distribution: "ketama",
   redis: true,
+  redis_user: "",
   redis_auth: "",
+  acl_file: "",
   redis_db: 0,
   timeout: 0,
   preconnect: false,
@@ -32,11 +35,18 @@ const DEFAULTS = {
 } as const;
 
 const LISTS = ["servers", "sentinels", "cluster"] as const;
-const KNOWN = ["listen", ...LISTS, ...Object.keys(DEFAULTS)];
+const KNOWN = ["listen", "users", ...LISTS, ...Object.keys(DEFAULTS)];
 
 type Values = { -readonly [Name in keyof typeof DEFAULTS]: string | number | boolean };
 
-export type Fail = (node: unknown, reason: string) => never;
+export interface SettingsSource {
+  /** The path of the YAML file. */
+  readonly file: string;
+  /** Receives the path of each further file whose change should reload the configuration. */
+  onDependency(path: string): void;
+}
+
+type Fail = (node: unknown, reason: string) => never;
 
 /** Returns a node's text before YAML gives it a type: to Twemproxy, `007` and `null` are plain text. */
 export function textOf(node: unknown): string {
@@ -52,6 +62,9 @@ function valueOf(name: string, scalar: Scalar): string | number | boolean {
   return typeof scalar.value === kind ? (scalar.value as string | number | boolean) : text;
 }
 
+/** Also true for an unquoted password that starts with `!`, which YAML reads as the tag of an empty value. */
+const isBlank = ({ type, source }: Scalar): boolean => type === "PLAIN" && source === "";
+
 export class PoolFields {
   readonly name: string;
   readonly #values: Values = { ...DEFAULTS };
@@ -61,6 +74,7 @@ export class PoolFields {
   constructor(
     private readonly pair: Pair,
     readonly fail: Fail,
+    readonly source: SettingsSource,
   ) {
     this.name = textOf(pair.key);
     const { value } = pair;
@@ -75,12 +89,15 @@ export class PoolFields {
         name,
         KNOWN.map((known) => known.replaceAll("_", "-")),
       )?.replaceAll("-", "_");
+      // After a mistyped separator, the key includes the value, which may be a password.
+      const shown = name.replace(/([ \t:=]).*/s, "$1...");
       this.fail(
         key,
-        `unknown setting '${name}'${suggested === undefined ? "" : `: did you mean '${suggested}'?`}`,
+        `unknown setting '${shown}'${suggested === undefined ? "" : `: did you mean '${suggested}'?`}`,
       );
     }
     this.#nodes.set(name, value);
+    if (name === "users") return;
     if ((LISTS as readonly string[]).includes(name)) {
       if (!isSeq(value) || !value.items.every((item) => isScalar(item)))
         this.fail(key, `'${name}' must be a list of plain values, one per line`);
@@ -89,8 +106,7 @@ export class PoolFields {
           name,
           value.items.map((node) => ({ text: textOf(node), node })),
         );
-    } else if (!isScalar(value) || (value.value === null && value.source === ""))
-      this.fail(key, `'${name}' has no value`);
+    } else if (!isScalar(value) || isBlank(value)) this.fail(key, `'${name}' has no value`);
     else if (name !== "listen") this.#values[name as keyof Values] = valueOf(name, value);
   }
 
@@ -138,6 +154,12 @@ export class PoolFields {
 
   node(name: string): unknown {
     return this.#nodes.get(name);
+  }
+
+  /** Resolves a path against the directory of the YAML file. */
+  path(name: keyof Values): string {
+    if (this.text(name) === "") this.refuse(name, `'${name}' has no value`);
+    return absolute(this.text(name), directoryOf(this.source.file));
   }
 
   text(name: keyof Values): string {

@@ -1,6 +1,6 @@
 // Parses the proxy's YAML file: Twemproxy's format with additional settings. An invalid or missing setting
 // stops startup with an error that names its line.
-import { isMap, LineCounter, parseDocument } from "yaml";
+import { isMap, LineCounter, parseDocument, type YAMLError } from "yaml";
 import { runtimeName } from "../../io/runtime.ts";
 import {
   DISTRIBUTIONS,
@@ -12,7 +12,9 @@ import { HASH_NAMES } from "../routing/hashes.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { type Address, isSameAddress } from "../../client/address.ts";
-import { PoolFields, textOf } from "./pool-fields.ts";
+import type { UserDefinitions } from "../../acl/users.ts";
+import { PoolFields, type SettingsSource, textOf } from "./pool-fields.ts";
+import { readUsers } from "./users.ts";
 
 export interface ListenSettings extends Address {
   /** Permissions of the Unix socket file. 0 = the system's default. */
@@ -42,8 +44,11 @@ export interface PoolSettings {
   readonly cluster: readonly Address[];
   /** The cluster nodes that serve read-only commands. */
   readonly readFrom: (typeof READERS)[number];
-  /** The password that clients must send, and that the proxy sends to the shards. Empty = none. */
+  /** Credentials for the shards. An empty password skips AUTH; an empty user is the default user. */
+  readonly user: string;
   readonly password: string;
+  /** The users that clients authenticate as. */
+  readonly users: UserDefinitions;
   readonly database: number;
   /** Processes that share the port. */
   readonly workerCount: number;
@@ -87,7 +92,11 @@ const NON_CLUSTER_SETTINGS = [
 ] as const;
 
 /** Throws a StartError that names `file` and the line. */
-export function readSettings(text: string, file: string): readonly PoolSettings[] {
+export function readSettings(
+  text: string,
+  file: string,
+  onDependency: SettingsSource["onDependency"] = () => {},
+): readonly PoolSettings[] {
   const lines = new LineCounter();
   const document = parseDocument(text.replace(/\r(?!\n)/g, "\n"), {
     lineCounter: lines,
@@ -101,17 +110,25 @@ export function readSettings(text: string, file: string): readonly PoolSettings[
     throw new StartError(`${file}${at}: ${reason}`);
   };
   const [syntaxError] = document.errors;
-  if (syntaxError !== undefined)
-    fail({ range: syntaxError.pos }, syntaxError.message.split("\n")[0]!.replace(/ at line .*$/, ""));
+  if (syntaxError !== undefined) fail({ range: syntaxError.pos }, describeSyntaxError(syntaxError));
   if (!isMap(document.contents) || document.contents.items.length === 0)
     return fail(document.contents, "the file defines no pool");
-  const pools = document.contents.items.map((pair) => new PoolReader(new PoolFields(pair, fail)).read());
+  const pools = document.contents.items.map((pair) =>
+    new PoolReader(new PoolFields(pair, fail, { file, onDependency })).read(),
+  );
   for (const [i, { listen, name }] of pools.entries()) {
     const other = pools.slice(0, i).find((pool) => isSameAddress(pool.listen, listen));
     if (other !== undefined)
       fail(undefined, `the pools ${other.name} and ${name} have the same 'listen' address`);
   }
   return pools;
+}
+
+/** Omits the source text that the parser quotes, because it may be a password. */
+function describeSyntaxError({ code, message }: YAMLError): string {
+  if (code === "TAG_RESOLVE_FAILED") return "a value that starts with '!' must be in quotes";
+  if (code === "BAD_DQ_ESCAPE") return "invalid escape sequence in double quotes";
+  return message.replace(/(?: at line |(?<=\w): |\n).*/s, "");
 }
 
 class PoolReader {
@@ -136,6 +153,8 @@ class PoolReader {
       ["sentinel_user", "sentinel_auth"],
     ] as const)
       if (fields.has(name) && !fields.has(needed)) fields.refuse(name, `'${name}' requires '${needed}'`);
+    if (fields.has("redis_user") && fields.text("redis_auth") === "")
+      fields.refuse("redis_user", "'redis_user' requires 'redis_auth'");
     return {
       name: fields.name,
       listen: this.#listen(),
@@ -150,7 +169,9 @@ class PoolReader {
       sentinelPassword: fields.text("sentinel_auth"),
       cluster,
       readFrom: fields.oneOf("read_from", READERS),
+      user: fields.text("redis_user"),
       password: fields.text("redis_auth"),
+      users: readUsers(fields),
       database: fields.number("redis_db"),
       statsPort: fields.number("stats_port"),
       workerCount: this.#workers(),

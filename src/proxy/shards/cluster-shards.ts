@@ -147,7 +147,9 @@ export class ClusterShards implements ShardSet, Redirects {
 
   #create(name: string, address: Address | undefined): Shard {
     const now = (): number => this.#clock.nowMs;
-    return new Shard({ name, weight: 1, address }, this.settings, now, () => this.refreshTopology());
+    return new Shard({ name, weight: 1, address }, this.settings, this.log, now, () =>
+      this.refreshTopology(),
+    );
   }
 
   /** Requests the slot map. Rotates through the nodes, and prefers responsive ones. */

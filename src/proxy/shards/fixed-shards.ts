@@ -38,7 +38,7 @@ export class FixedShards implements ShardSet {
     this.#distribution = new Distribution(shards, spread, md5, randomFraction);
     this.#retries = shards.map(() => undefined);
     const now = (): number => this.#clock.nowMs;
-    this.shards = shards.map((shard, i) => new Shard(shard, settings, now, () => this.#eject(i)));
+    this.shards = shards.map((shard, i) => new Shard(shard, settings, log, now, () => this.#eject(i)));
     for (const [i, shard] of this.shards.entries()) shard.masterChangeListeners.add(() => this.#readmit(i)); // the new master may be healthy
     this.#discovery = sentinels.length === 0 ? undefined : new SentinelDiscovery(settings, this.shards, log);
     if (preconnects) for (const shard of this.shards) shard.link({ protocol: 2, database }, 0).open();

@@ -9,10 +9,10 @@ import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { addressText, connectTo, type Address } from "../../client/address.ts";
-import { isNoPasswordError } from "../../client/resp-client.ts";
+import { isNoPasswordError, type Target } from "../../client/resp-client.ts";
 import { Fifo } from "./fifo.ts";
 import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";
-import { errorText, isError, ReplyCollector } from "./reply-collector.ts";
+import { errorText, isError, ReplyCollector, withoutArguments } from "./reply-collector.ts";
 
 export interface ReplyReceiver {
   /** Receives the next part of the reply in [from, to). The bytes are valid only during the call. */
@@ -51,16 +51,20 @@ export interface Counts {
   responseBytes: number;
 }
 
+/** How to connect to a server, apart from its address. */
+export type ConnectOptions = Omit<Target, keyof Address>;
+
 /** The shard, as a link sees it. */
 export interface Destination {
   readonly name: string;
   /** Undefined until Sentinel has reported the address. */
   readonly address: Address | undefined;
-  readonly password: string;
+  readonly connectOptions: ConnectOptions;
   readonly connectTimeoutMs: number;
   readonly counts: Counts;
   onSuccess(): void;
   onFailure(): void;
+  logHandshakeFailure(reason: string): void;
 }
 
 /** Minimum delay between a failed connection attempt and the next attempt. */
@@ -246,9 +250,9 @@ export class Link {
 
   #handshakeRequests(): readonly (readonly Part[])[] {
     const { protocol, database, readsReplicas } = this.profile;
-    const { password } = this.destination;
+    const { username, password } = this.destination.connectOptions;
     return [
-      ...(password === "" ? [] : [["AUTH", password]]),
+      ...(password === undefined ? [] : [["AUTH", ...(username === undefined ? [] : [username]), password]]),
       ...(protocol === 3 ? [["HELLO", 3]] : []),
       ...(database === 0 ? [] : [["SELECT", database]]),
       ...(readsReplicas === true ? [["READONLY"]] : []),
@@ -262,8 +266,9 @@ export class Link {
     const receiver = new ReplyCollector((reply) => {
       if (this.#connection === undefined) return; // the connection was lost
       if (!isError(reply)) return this.#handshake(outbox, more);
-      const reason = errorText(reply);
+      const reason = withoutArguments(errorText(reply));
       if (request[0] === "AUTH" && isNoPasswordError(reason)) return this.#handshake(outbox, more);
+      if (request[0] === "AUTH") this.destination.logHandshakeFailure(reason);
       this.#failConnect(request[0] === "SELECT" ? new ReplyError(reason) : this.#error(reason));
     });
     this.#write(outbox, bytes, 0, bytes.length, receiver);

@@ -48,3 +48,6 @@ export const sendRequest = (link: Link, request: Uint8Array): Promise<Uint8Array
   new Promise((resolve) => link.send(new ReplyCollector(resolve), request));
 
 export const ignoreReply: ReplyReceiver = { take: () => {}, fail: () => {} };
+
+/** Removes the arguments that an "unknown command" error quotes. For AUTH, they include the password. */
+export const withoutArguments = (error: string): string => error.replace(/, with args beginning with.*/s, "");

@@ -6,6 +6,7 @@ import { addressText, type Address, isSameAddress } from "../../client/address.t
 import { every, monotonicMs, type Timer } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
+import { withoutArguments } from "./reply-collector.ts";
 import type { Shard } from "./shard.ts";
 
 const CONNECT_TIMEOUT_MS = 1000;
@@ -112,7 +113,7 @@ class SentinelClient {
       isAuthOptional: true,
       closed: ({ kind, reason }) => {
         this.close();
-        if (kind === "connect" || kind === "auth") this.#reportIfNew(reason);
+        if (kind === "connect" || kind === "auth") this.#reportIfNew(withoutArguments(reason));
       },
     };
     const subscriber = new RespClient(this.target, {

@@ -1,9 +1,10 @@
 // One backend server of a pool: its address, connections and statistics.
 import { after } from "../../io/clock.ts";
+import type { Log } from "../../io/serving/log.ts";
 import type { StatsTree } from "../stats-tree.ts";
 import type { PoolSettings, ShardSettings } from "../config/settings.ts";
 import type { Address } from "../../client/address.ts";
-import type { Counts, Destination, ConnectionProfile } from "./link.ts";
+import type { ConnectOptions, Counts, Destination, ConnectionProfile } from "./link.ts";
 import { Link } from "./link.ts";
 
 /** Used if the pool has no `timeout`. */
@@ -12,6 +13,8 @@ const NO_LONGER_MASTER = "this node is no longer the master; the command may hav
 const MASTER_CHANGED = "the master changed; the previous master may have executed the command";
 /** A demoted master that is still alive redirects its pending requests within this time. */
 const DEMOTION_GRACE_MS = 1000;
+/** Any request can cause a handshake, so failures are logged at a limited rate. */
+const HANDSHAKE_LOG_INTERVAL_MS = 10_000;
 
 export class Shard implements Destination {
   readonly name: string;
@@ -32,6 +35,7 @@ export class Shard implements Destination {
   ejectedAtMs = 0;
   /** Number of failures since the last reply. */
   #failures = 0;
+  #handshakeLoggedAtMs = -Infinity;
   readonly masterChangeListeners = new Set<() => void>();
   /** By connection profile. */
   readonly #sharedLinks = new Map<string, readonly Link[]>();
@@ -41,6 +45,7 @@ export class Shard implements Destination {
   constructor(
     settings: ShardSettings,
     readonly pool: PoolSettings,
+    private readonly log: Log,
     private readonly nowMs: () => number,
     private readonly onFailureLimit: () => void,
   ) {
@@ -48,8 +53,9 @@ export class Shard implements Destination {
     this.address = settings.address;
   }
 
-  get password(): string {
-    return this.pool.password;
+  get connectOptions(): ConnectOptions {
+    const { user, password } = this.pool;
+    return { username: user || undefined, password: password || undefined };
   }
 
   get connectTimeoutMs(): number {
@@ -116,6 +122,12 @@ export class Shard implements Destination {
   onFailure(): void {
     if (++this.#failures === this.pool.failureLimit) this.onFailureLimit();
     if (this.#failures >= this.pool.failureLimit) this.#failures = 0;
+  }
+
+  logHandshakeFailure(reason: string): void {
+    if (this.nowMs() - this.#handshakeLoggedAtMs < HANDSHAKE_LOG_INTERVAL_MS) return;
+    this.#handshakeLoggedAtMs = this.nowMs();
+    this.log.warn(`Pool ${this.pool.name}: cannot use shard ${this.name}: ${reason}`);
   }
 
   /** Called when the shard leaves the pool. Pending requests still complete. */

@@ -3,6 +3,7 @@
 import { type Failure, RespClient } from "../../client/resp-client.ts";
 import { after, type Timer } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
+import { withoutArguments } from "./reply-collector.ts";
 import type { Shard } from "./shard.ts";
 
 export const TOPIC_KINDS = ["channel", "pattern", "shard"] as const;
@@ -77,9 +78,9 @@ export class SubscriberLink {
   readonly #reconnect = (): void => {
     this.#disconnect();
     if (this.#isClosed || TOPIC_KINDS.every((kind) => this.#subscriptions[kind].size === 0)) return;
-    const { address, password } = this.shard;
+    const { address, connectOptions } = this.shard;
     if (address === undefined) return this.abort("its address is unknown");
-    const target = { ...address, password: password || undefined };
+    const target = { ...address, ...connectOptions };
     const client: RespClient<Uint8Array> = new RespClient(target, {
       read: (reader) => reader.nextEncoded(),
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
@@ -105,7 +106,7 @@ export class SubscriberLink {
     this.#disconnect();
     if (this.#isClosed) return;
     this.#retry = after(RETRY_MS, this.#reconnect);
-    if (kind === "auth") this.onFailure(reason);
+    if (kind === "auth") this.onFailure(withoutArguments(reason));
     else if (kind === "connect" || kind === "timeout")
       this.onFailure(`ERR shard ${this.shard.name}: ${reason}`);
   }

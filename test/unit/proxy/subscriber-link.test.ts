@@ -1,5 +1,6 @@
 // Tests SubscriberLink, the proxy's Pub/Sub connection to a shard, when the shard's master changes.
 import { expect, test } from "bun:test";
+import { Log } from "../../../src/io/serving/log.ts";
 import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { SubscriberLink } from "../../../src/proxy/shards/subscriber-link.ts";
 import { Shard } from "../../../src/proxy/shards/shard.ts";
@@ -19,7 +20,13 @@ test("the link does not subscribe to a master that was replaced while the link w
   }
   const [first, second] = ports.map((port) => ({ host: "127.0.0.1", port }));
   const [settings] = readSettings("a:\n  listen: 127.0.0.1:1\n  servers: [127.0.0.1:1:1]\n", "proxy.yml");
-  const shard = new Shard({ name: "one", weight: 1, address: first }, settings!, Date.now, () => {});
+  const shard = new Shard(
+    { name: "one", weight: 1, address: first },
+    settings!,
+    new Log(undefined, Date.now),
+    Date.now,
+    () => {},
+  );
   const link = new SubscriberLink(
     shard,
     () => {},

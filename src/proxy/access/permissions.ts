@@ -1,0 +1,60 @@
+// Checks a request against the rules of a pool's user. A shard sees only the proxy's own user, so this check
+// also refuses the requests whose effects the proxy cannot determine.
+import type { User } from "../../acl/users.ts";
+import { requestDenied } from "../../commands/acl/denials.ts";
+import { commandTable } from "../../commands/families.ts";
+import { PermissionCheck } from "../../commands/permissions.ts";
+import { readSort } from "../../commands/sort/request.ts";
+import { type Row, UNKNOWN } from "../../commands/table.ts";
+import type { Args } from "../../engine/args.ts";
+import { ReplyError, SYNTAX } from "../../resp/errors.ts";
+import { decodeRequest } from "../request-table.ts";
+import { hasUnambiguousKeys } from "./key-options.ts";
+
+const unenforceable = (what: string): ReplyError =>
+  new ReplyError(
+    `NOPERM the proxy cannot enforce this user's permissions ${what}: this requires a user with '~* &* +@all'`,
+  );
+const SCRIPT_DENIED = unenforceable("inside a script or function");
+const LEARNED_COMMAND_DENIED = unenforceable("for a command that only the shards know");
+
+const permissions = new PermissionCheck(commandTable);
+/** By command ID: true for SORT and SORT_RO, whose patterns name keys that no key spec can locate. */
+const hasPatterns = commandTable.rows.map(
+  ({ command }) => command.keys?.some(({ begin }) => begin === "unknown") === true,
+);
+
+/**
+ * Returns the error for a restricted user's request, or undefined if the request is allowed.
+ * @param id the ID in the built-in command table, or UNKNOWN
+ */
+export function refusalOf(user: User, id: number, args: Args): ReplyError | undefined {
+  if (id === UNKNOWN) return LEARNED_COMMAND_DENIED;
+  const row = commandTable.rows[id]!;
+  const denial = permissions.denial(user, id, args);
+  if (denial !== undefined) return requestDenied(denial, row);
+  const { runs, findKeys } = row.command;
+  if (runs !== undefined) return SCRIPT_DENIED;
+  if (findKeys !== undefined && !hasUnambiguousKeys(findKeys, args)) return SYNTAX;
+  return hasPatterns[id] ? sortRefusalOf(user, row, args) : undefined;
+}
+
+/** Checks a queued or blocked request again, after the user's rules have changed. */
+export function refusalOfEncoded(user: User, request: Uint8Array): ReplyError | undefined {
+  if (!user.isRestricted) return undefined;
+  const args = decodeRequest(request);
+  return refusalOf(user, commandTable.resolveArgs(args), args);
+}
+
+function sortRefusalOf(user: User, { id, command }: Row, args: Args): ReplyError | undefined {
+  try {
+    readSort(args, command.flags.includes("write"), (option) => {
+      if (!permissions.canReadAllKeys(user, id, args))
+        throw new ReplyError(`ERR ${option} option of SORT denied due to insufficient ACL permissions.`);
+    });
+    return undefined;
+  } catch (error) {
+    if (error instanceof ReplyError) return error;
+    throw error;
+  }
+}
