@@ -2,7 +2,6 @@
 import type { User } from "../acl/users.ts";
 import { flagBit } from "../commands/flags.ts";
 import type { ClientKind } from "../commands/context.ts";
-import { findKeys } from "../commands/getkeys.ts";
 import { notFound, wrongArity } from "../commands/refusal.ts";
 import { UNKNOWN } from "../commands/table.ts";
 import { nowMs } from "../io/clock.ts";
@@ -19,6 +18,7 @@ import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
 import { sendIfAllowed, split } from "./fan-out.ts";
 import { ProxyInput } from "./input.ts";
 import type { Pool } from "./pool.ts";
+import { commonPartition } from "./routing/common-partition.ts";
 import { Fifo } from "./shards/fifo.ts";
 import { type ReplyReceiver, type ConnectionProfile, type Link, deliverReply } from "./shards/link.ts";
 import { Outbox } from "./shards/outbox.ts";
@@ -78,6 +78,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     readonly id: number,
     readonly connection: Connection,
     readonly pool: Pool,
+    readonly certificateUser: User | undefined,
   ) {
     resetUser(this);
     this.#set = pool.set;
@@ -238,18 +239,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
 
   /** Returns the common partition of the request's keys, or 0 without keys. Throws a CROSSSLOT ReplyError. */
   partitionOfKeys(id: number): number {
-    const { args, commands, keyPositions } = this.pool;
-    // A malformed request is forwarded, so that a shard replies with the error.
-    if (!findKeys(commands.table, id, args, keyPositions) || keyPositions.count === 0) return 0;
-    const partition = this.partitionOfArg(keyPositions.position(0));
-    for (let n = 1; n < keyPositions.count; n++) {
-      if (this.partitionOfArg(keyPositions.position(n)) === partition) continue;
-      const [first, other] = [keyPositions.position(0), keyPositions.position(n)].map((index) =>
-        args.latin1(index).slice(0, 128),
-      );
-      throw new ReplyError(`CROSSSLOT the keys '${first}' and '${other}' belong to different shards`);
-    }
-    return partition;
+    return commonPartition(this.pool.commands.table, id, this.pool.args, this);
   }
 
   get kind(): ClientKind {

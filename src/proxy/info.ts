@@ -9,6 +9,7 @@ import { REDIS_VERSION } from "../resp/compatibility.ts";
 import { renderSections, type Section } from "../resp/info-fields.ts";
 import type { Reply } from "../resp/reply.ts";
 import { VERSION } from "../config/version.ts";
+import { poolExpiryFields } from "./access/certificates.ts";
 import type { ProxyClient } from "./client.ts";
 import type { Pool } from "./pool.ts";
 import { addressText } from "../client/address.ts";
@@ -24,6 +25,7 @@ const sectionsOf = (pool: Pool): readonly Section[] => [
       ["process_id", processId],
       ["tcp_port", pool.port],
       ["uptime_in_seconds", Math.floor((nowMs() - pool.startedAtMs) / 1000)],
+      ...poolExpiryFields(pool.settings),
     ],
   ],
   ["Clients", [["connected_clients", pool.clients.size]]],

@@ -1,6 +1,5 @@
 // A pool is one listening address, its clients, and the shards behind it.
 import { Users } from "../acl/users.ts";
-import { KeyPositions } from "../commands/getkeys.ts";
 import { Args } from "../engine/args.ts";
 import { isTetheredChild } from "../io/children.ts";
 import { after, monotonicMs, nowMs, pause } from "../io/clock.ts";
@@ -13,6 +12,9 @@ import { formatAddress } from "../io/serving/addresses.ts";
 import { listenOnAll, listenOnPath } from "../io/serving/listen.ts";
 import type { ListenSettings, PoolSettings } from "./config/settings.ts";
 import type { Log } from "../io/serving/log.ts";
+import type { TlsListenOptions } from "../io/tls/acceptor.ts";
+import { handshakeFailureLogger } from "../io/tls/failure-log.ts";
+import { certificateUserOf } from "./access/authentication.ts";
 import { applyUsers } from "./access/user-changes.ts";
 import { ACL_ENVIRONMENT } from "./config/users.ts";
 import { ProxyClient } from "./client.ts";
@@ -45,11 +47,11 @@ export class Pool {
   readonly hub: PubSubHub;
   readonly requests = new RequestTable();
   readonly args = new Args(this.requests);
-  readonly keyPositions = new KeyPositions();
   /** The databases that all shards are known to have. */
   readonly databases = new Set<number>();
   readonly clients = new Set<ProxyClient>();
   readonly users = new Users(ACL_ENVIRONMENT);
+  readonly pendingHandshakes = { count: 0 };
   readonly #stats: StatsServer;
   readonly #buffer = new GrowingBytes();
   readonly #reply = new Reply(this.#buffer);
@@ -80,7 +82,7 @@ export class Pool {
   /** Rejects with a StartError if listening fails. */
   async start(): Promise<void> {
     const { listen, statsPort } = this.settings;
-    this.#listeners = await listenTo(listen);
+    this.#listeners = await this.listenTo(listen);
     if (statsPort !== 0 && !isTetheredChild()) await this.#stats.start(statsPort);
     await Promise.race([
       new Promise<void>((onDiscovered) => this.#discoverCommands(onDiscovered)),
@@ -88,6 +90,29 @@ export class Pool {
     ]);
     await waitUntilLocated(this.set);
     this.#serve();
+  }
+
+  /** Rejects with a StartError. */
+  async listenTo(listen: ListenSettings): Promise<readonly Listener[]> {
+    const { host, port, path, mode } = listen;
+    if (path !== undefined) return [await listenOnPath(path, path, mode, listen)];
+    return listenOnAll([host], port, { ...listen, tls: this.settings.listenerTls && this.#tlsOptions() });
+  }
+
+  /** Each handshake uses the current settings. A reload cannot turn TLS on or off. */
+  #tlsOptions(): TlsListenOptions {
+    const current = (): PoolSettings => this.settings;
+    return {
+      get context() {
+        return current().listenerTls!.context;
+      },
+      clientAuth: () => current().listenerTls!.clientAuth,
+      pending: this.pendingHandshakes,
+      admit: () => !this.#isFull,
+      failed: handshakeFailureLogger((level, text) =>
+        this.log.write(level, `Pool ${current().name}: ${text}`),
+      ),
+    };
   }
 
   /** Existing clients stay connected. */
@@ -109,7 +134,8 @@ export class Pool {
     const before = this.set;
     const next = canKeepShards(this.settings, settings) ? before : await this.#locateShards(settings);
     if (this.#hasStopped) return next.stop();
-    this.settings = settings;
+    // Shards that are kept continue to use their own TLS contexts.
+    this.settings = { ...next.settings, ...clientSettingsOf(settings) };
     applyUsers(this.users, settings.users, this.clients, this.log);
     if (next === before) return;
     this.set = next;
@@ -211,31 +237,34 @@ export class Pool {
     link.send(receiver, COMMAND);
   }
 
+  get #isFull(): boolean {
+    const { maxClients } = this.settings;
+    return (
+      openSockets.isAtLimit ||
+      (maxClients > 0 && this.clients.size + this.pendingHandshakes.count >= maxClients)
+    );
+  }
+
   #accept(connection: Connection): ProxyClient | undefined {
-    const { maxClients, keepsAlive } = this.settings;
-    if (openSockets.isAtLimit || (maxClients > 0 && this.clients.size >= maxClients)) {
+    if (this.#isFull) {
       connection.send(errorBytes(TOO_MANY_CLIENTS));
       return undefined;
     }
-    if (keepsAlive) connection.keepAlive(KEEP_ALIVE_S);
-    const client = new ProxyClient(++this.acceptedCount, connection, this);
+    if (this.settings.keepsAlive) connection.keepAlive(KEEP_ALIVE_S);
+    const user = certificateUserOf(connection, this.settings, this.users);
+    const client = new ProxyClient(++this.acceptedCount, connection, this, user);
     this.clients.add(client);
     return client;
   }
 }
 
-/** True if the settings differ at most in how clients authenticate. */
-function canKeepShards(before: PoolSettings, next: PoolSettings): boolean {
-  const [a, b] = [before, next].map((settings) => JSON.stringify({ ...settings, users: undefined }));
-  return a === b;
+/** The settings that do not affect the shards. */
+function clientSettingsOf({ users, listenerTls }: PoolSettings): Partial<PoolSettings> {
+  return { users, listenerTls };
 }
 
-/** Rejects with a StartError. */
-export async function listenTo(listen: ListenSettings): Promise<readonly Listener[]> {
-  const { host, port, path, mode } = listen;
-  return path === undefined
-    ? listenOnAll([host], port, listen)
-    : [await listenOnPath(path, path, mode, listen)];
+function canKeepShards(before: PoolSettings, next: PoolSettings): boolean {
+  return JSON.stringify({ ...before, ...clientSettingsOf(next) }) === JSON.stringify(next);
 }
 
 /** Waits for the shards' addresses, but with a timeout, because discovery may never succeed. */

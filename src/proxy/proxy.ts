@@ -5,7 +5,11 @@ import type { StatsTree } from "./stats-tree.ts";
 import type { PoolSettings } from "./config/settings.ts";
 import { isSameAddress } from "../client/address.ts";
 import type { Log } from "../io/serving/log.ts";
-import { listenTo, Pool } from "./pool.ts";
+import { StartError } from "../io/serving/start-error.ts";
+import { reloadChangedCertificates } from "./access/certificates.ts";
+import { Pool } from "./pool.ts";
+
+const usesTls = ({ listenerTls }: PoolSettings): boolean => listenerTls !== undefined;
 
 export class Proxy {
   pools: readonly Pool[] = [];
@@ -22,7 +26,7 @@ export class Proxy {
     return Object.fromEntries(this.pools.map((pool) => [pool.settings.name, pool.counters()]));
   }
 
-  /** Calls run one at a time. If listening fails, rejects with a StartError and changes nothing. */
+  /** Calls run one at a time. On failure, rejects with a StartError and changes nothing. */
   apply(all: readonly PoolSettings[]): Promise<void> {
     return this.#changes.run(() => this.#apply(all));
   }
@@ -41,8 +45,10 @@ export class Proxy {
           (pool) => pool.settings.name === settings.name && !all.some((other) => listensAt(pool, other)),
         );
         const known = sameAddress ?? sameName;
+        if (known !== undefined && usesTls(known.settings) !== usesTls(settings))
+          throw new StartError(`changing 'tls' of the pool ${settings.name} requires a restart`);
         if (sameAddress === undefined && sameName !== undefined)
-          moved.set(sameName, await listenTo(settings.listen));
+          moved.set(sameName, await sameName.listenTo(settings.listen));
         const pool = known ?? new Pool(settings, this.log, this.workerCounters);
         pools.push(pool);
         if (known !== undefined) continue;
@@ -58,6 +64,10 @@ export class Proxy {
     for (const [pool, listeners] of moved) pool.replaceListeners(listeners);
     for (const pool of before) if (!pools.includes(pool)) pool.stop();
     await Promise.all(pools.map((pool, i) => pool.reconfigure(all[i]!)));
+  }
+
+  reloadChangedCertificates(): void {
+    for (const { settings } of this.pools) reloadChangedCertificates(settings, this.log);
   }
 
   stop(): void {

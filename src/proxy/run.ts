@@ -19,6 +19,7 @@ const USAGE_ERROR = "expected one configuration file and an optional --port: see
 /** Ignored, because Twemproxy's operators send these signals to control its log. */
 const TWEMPROXY_SIGNALS = ["SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU"] as const;
 const CONFIG_POLL_INTERVAL_MS = 250;
+const CERTIFICATE_POLL_INTERVAL_MS = 1000;
 /** The requested open-file limit, and the part of it that is reserved for shard and sentinel connections. */
 const MAX_OPEN_FILES = 65_536;
 const RESERVED_FILES = 128;
@@ -52,6 +53,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
       });
     };
     onSignal("SIGHUP", reload);
+    every(CERTIFICATE_POLL_INTERVAL_MS, () => proxy.reloadChangedCertificates());
     every(CONFIG_POLL_INTERVAL_MS, () => {
       if (watched.poll()) reload();
     });
@@ -92,9 +94,14 @@ function logPools(proxy: Proxy, log: Log): void {
     const shards = names.length === 0 ? "a cluster" : names.join(", ");
     const [endpoint, flag] = path === undefined ? [`port ${port}`, `-p ${port}`] : [path, `-s ${path}`];
     log.notice(
-      `Pool ${settings.name}: listening on ${endpoint}, proxying to ${shards}. Try: redis-cli ${flag} set key value`,
+      `Pool ${settings.name}: listening on ${endpoint}, proxying to ${shards}. Try: redis-cli ${flag}${tlsFlagsOf(settings)} set key value`,
     );
   }
+}
+
+function tlsFlagsOf({ listenerTls }: PoolSettings): string {
+  if (listenerTls === undefined) return "";
+  return ` --tls --cacert FILE${listenerTls.clientAuth === "yes" ? " --cert FILE --key FILE" : ""}`;
 }
 
 function reasonOf(error: unknown): string {

@@ -14,6 +14,7 @@ import {
 } from "../io/serving/http-response.ts";
 import { listenOnAll } from "../io/serving/listen.ts";
 import { VERSION } from "../config/version.ts";
+import { poolExpiryFields } from "./access/certificates.ts";
 import type { Pool } from "./pool.ts";
 import type { Shard } from "./shards/shard.ts";
 import { sendRequest } from "./shards/reply-collector.ts";
@@ -90,6 +91,7 @@ export class StatsServer {
       version: VERSION,
       uptime: Math.floor((nowMs() - pool.startedAtMs) / 1000),
       timestamp: Math.floor(nowMs() / 1000),
+      ...Object.fromEntries(poolExpiryFields(pool.settings)),
       ...aggregateStats([pool.counters(), ...(await this.workerCounters())]),
     };
     const text = `${JSON.stringify(counters)}\n`;

@@ -2,23 +2,37 @@
 import { DEFAULT_USER, type User, type Users } from "../../acl/users.ts";
 import { writeHelp } from "../../commands/help.ts";
 import type { Args } from "../../engine/args.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
+import type { Connection } from "../../io/sockets.ts";
+import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import { NO_PASSWORD, ReplyError, SYNTAX, WRONG_PASSWORD } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
+import type { PoolTls } from "../config/tls.ts";
 
 export interface AuthClient {
   readonly pool: { readonly users: Users };
+  /** Determined once, because a later configuration may no longer trust the certificate's CA. */
+  readonly certificateUser: User | undefined;
   user: User;
   isAuthenticated: boolean;
 }
 
 type Subcommand = (client: AuthClient, args: Args, reply: Reply) => void;
 
-/** Assigns the user of a new connection. */
+/** Assigns the user of a new connection: the user that its certificate names, or the default user. */
 export function resetUser(client: AuthClient): void {
-  const { users } = client.pool;
-  client.user = users.default;
-  client.isAuthenticated = !users.requiresAuthentication;
+  const { pool, certificateUser } = client;
+  const isCertified = certificateUser?.rules.isEnabled === true && !certificateUser.isDeleted;
+  client.user = isCertified ? certificateUser : pool.users.default;
+  client.isAuthenticated = isCertified || !pool.users.requiresAuthentication;
+}
+
+export function certificateUserOf(
+  { tls }: Connection,
+  { listenerTls }: PoolTls,
+  users: Users,
+): User | undefined {
+  const name = listenerTls?.usesCommonName === true ? tls?.peerCommonName : undefined;
+  return name === undefined ? undefined : users.get(fromUnicode(name));
 }
 
 /** Throws a ReplyError on failure. The client then keeps its user. */

@@ -2,7 +2,7 @@
 import type { User, UserDefinitions, Users } from "../../acl/users.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { type Subscriptions, TOPIC_KINDS } from "../shards/subscriber-link.ts";
-import { type AuthClient, resetUser } from "./authentication.ts";
+import type { AuthClient } from "./authentication.ts";
 import { refusalOfEncoded } from "./permissions.ts";
 
 interface Client extends AuthClient {
@@ -29,7 +29,7 @@ export function applyUsers(
   }
   for (const client of clients) {
     if (!client.isAuthenticated) {
-      resetUser(client);
+      client.isAuthenticated = !users.requiresAuthentication;
       continue;
     }
     const reason = lostAccessOf(client, formerlyPasswordless);

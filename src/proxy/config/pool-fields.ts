@@ -3,6 +3,7 @@ import { isMap, isScalar, isSeq, type Pair, type Scalar } from "yaml";
 import { parseMemory } from "../../config/kinds.ts";
 import { nearest } from "../../config/nearest.ts";
 import { absolute, directoryOf } from "../../io/disk.ts";
+import { TLS_DEFAULTS, type TlsSettingName } from "./tls-names.ts";
 
 const MIN_OUTPUT_LIMIT_BYTES = 1_048_576;
 
@@ -32,12 +33,13 @@ const DEFAULTS = {
   backlog: 512,
   tcpkeepalive: false,
   reuseport: false,
+  ...TLS_DEFAULTS,
 } as const;
 
 const LISTS = ["servers", "sentinels", "cluster"] as const;
 const KNOWN = ["listen", "users", ...LISTS, ...Object.keys(DEFAULTS)];
 
-type Values = { -readonly [Name in keyof typeof DEFAULTS]: string | number | boolean };
+type Values = Record<keyof typeof DEFAULTS | TlsSettingName, string | number | boolean>;
 
 export interface SettingsSource {
   /** The path of the YAML file. */
@@ -146,6 +148,11 @@ export class PoolFields {
       words.find((word) => word === value) ??
       this.refuse(name, `'${name}' must be one of ${words.join(", ")}`)
     );
+  }
+
+  /** The settings that the file contains. */
+  get names(): readonly string[] {
+    return [...this.#nodes.keys()];
   }
 
   has(name: string): boolean {

@@ -14,6 +14,7 @@ import { StartError } from "../../io/serving/start-error.ts";
 import { type Address, isSameAddress } from "../../client/address.ts";
 import type { UserDefinitions } from "../../acl/users.ts";
 import { PoolFields, type SettingsSource, textOf } from "./pool-fields.ts";
+import { type PoolTls, readTls } from "./tls.ts";
 import { readUsers } from "./users.ts";
 
 export interface ListenSettings extends Address {
@@ -30,7 +31,7 @@ export interface ShardSettings extends WeightedShard {
   readonly address: Address | undefined;
 }
 
-export interface PoolSettings {
+export interface PoolSettings extends PoolTls {
   readonly name: string;
   readonly listen: ListenSettings;
   readonly spread: DistributionOptions;
@@ -91,7 +92,7 @@ const NON_CLUSTER_SETTINGS = [
   "redis_db",
 ] as const;
 
-/** Throws a StartError that names `file` and the line. */
+/** Also loads the ACL files and certificates. Throws a StartError that names `file` and the line. */
 export function readSettings(
   text: string,
   file: string,
@@ -150,6 +151,7 @@ class PoolReader {
       fields.refuse("hash_tag", "'hash_tag' must be '{}' in a pool with 'cluster'");
     for (const [name, needed] of [
       ["sentinel_auth", "sentinels"],
+      ["sentinel_tls", "sentinels"],
       ["sentinel_user", "sentinel_auth"],
     ] as const)
       if (fields.has(name) && !fields.has(needed)) fields.refuse(name, `'${name}' requires '${needed}'`);
@@ -185,6 +187,7 @@ class PoolReader {
       failureLimit: Math.max(1, fields.number("server_failure_limit")), // 0 acts like 1
       retryAfterMs: fields.number("server_retry_timeout"),
       fansOut: fields.flag("fan_out"),
+      ...readTls(fields),
     };
   }
 
@@ -215,6 +218,7 @@ class PoolReader {
     };
     const text = textOf(node);
     if (!text.startsWith("/")) return { ...this.#address(text, node), mode: 0, ...options };
+    if (this.fields.flag("tls")) this.fields.refuse("tls", "'tls' cannot be used with a Unix socket");
     // The permissions follow the last space, so only a path with permissions can contain a space.
     const [, path = "", mode = "0"] = /^(\/.*) ([0-7]+)$/.exec(text) ?? /^(\/[^ ]*)$/.exec(text) ?? [];
     if (path === "" || parseInt(mode, 8) > 0o777)
@@ -260,6 +264,8 @@ class PoolReader {
   #unixShard(text: string, node: unknown): ShardSettings {
     const [, path = "", weight = "", name] = /^(\/.*?):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
     if (path === "") this.fields.fail(node, `'${text}' must be '/path:weight name' (the name is optional)`);
+    if (this.fields.flag("redis_tls"))
+      this.fields.fail(node, "'redis_tls' cannot be used with a Unix socket");
     // Twemproxy omits the port from the default name, but keeps the colon.
     return {
       name: name ?? `${path}:`,

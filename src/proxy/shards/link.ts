@@ -4,12 +4,14 @@
 import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Connection } from "../../io/sockets.ts";
+import { TlsError } from "../../io/tls/errors.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { addressText, connectTo, type Address } from "../../client/address.ts";
-import { isNoPasswordError, type Target } from "../../client/resp-client.ts";
+import { isNoPasswordError } from "../../client/resp-client.ts";
+import type { ConnectOptions } from "./connect-options.ts";
 import { Fifo } from "./fifo.ts";
 import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";
 import { errorText, isError, ReplyCollector, withoutArguments } from "./reply-collector.ts";
@@ -50,9 +52,6 @@ export interface Counts {
   responses: number;
   responseBytes: number;
 }
-
-/** How to connect to a server, apart from its address. */
-export type ConnectOptions = Omit<Target, keyof Address>;
 
 /** The shard, as a link sees it. */
 export interface Destination {
@@ -200,7 +199,7 @@ export class Link {
 
   /** Starts connecting, or returns the reason why no attempt is possible now. */
   #connect(): ReplyError | undefined {
-    const { address } = this.destination;
+    const { address, connectOptions } = this.destination;
     if (this.#hasEnded) return this.#error("the connection was closed");
     if (address === undefined) return this.#error("its address is unknown");
     if (this.#failure !== undefined && this.nowMs() < this.#failure.untilMs) return this.#failure.error;
@@ -214,9 +213,10 @@ export class Link {
       if (this.#queued !== attempt) return;
       this.#counts.failed++;
       this.destination.onFailure();
+      if (reason instanceof TlsError) this.destination.logHandshakeFailure(reason.message);
       this.#failConnect(this.#error(fromUnicode(reasonOf(reason))));
     });
-    connectTo(address, this.destination.connectTimeoutMs).then(opened, refused);
+    connectTo({ ...address, ...connectOptions }, this.destination.connectTimeoutMs).then(opened, refused);
     return undefined;
   }
 
@@ -241,11 +241,26 @@ export class Link {
         if (this.#connection !== connection) return;
         if (hasEnded) this.#counts.lost++;
         else this.#counts.failed++;
-        if (this.pendingCount > 0) this.destination.onFailure();
-        this.close("the connection was lost; the command may have been executed");
+        if (this.pendingCount === 0) this.close();
+        else this.#onInterrupted(connection);
       },
     };
     this.#handshake(new Outbox(connection, () => false, SHARD_BUFFER_BYTES), this.#handshakeRequests());
+  }
+
+  /** Called when the connection closes while requests are pending. */
+  #onInterrupted({ tls, path }: Connection): void {
+    this.destination.onFailure();
+    // In TLS 1.3, a shard rejects the proxy's certificate only after the connection is established.
+    if (tls?.closeReason !== undefined) {
+      this.destination.logHandshakeFailure(tls.closeReason);
+      return this.#failConnect(this.#error(`${tls.closeReason}; the command may have been executed`));
+    }
+    if (tls === undefined && path === undefined && this.#counts.responses === 0)
+      this.destination.logHandshakeFailure(
+        "the connection closed before any reply; a TLS port requires 'redis_tls: true'",
+      );
+    this.close("the connection was lost; the command may have been executed");
   }
 
   #handshakeRequests(): readonly (readonly Part[])[] {

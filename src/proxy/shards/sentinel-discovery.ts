@@ -6,6 +6,7 @@ import { addressText, type Address, isSameAddress } from "../../client/address.t
 import { every, monotonicMs, type Timer } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
+import { connectOptionsOf } from "./connect-options.ts";
 import { withoutArguments } from "./reply-collector.ts";
 import type { Shard } from "./shard.ts";
 
@@ -23,15 +24,15 @@ export class SentinelDiscovery {
 
   /** Starts polling. */
   constructor(
-    { sentinels, sentinelUser, sentinelPassword }: PoolSettings,
+    { sentinels, sentinelUser, sentinelPassword, sentinelTls }: PoolSettings,
     private readonly shards: readonly Shard[],
     private readonly log: Log,
   ) {
     const names = shards.map(({ name }) => name);
-    const login = { username: sentinelUser || undefined, password: sentinelPassword || undefined };
+    const options = connectOptionsOf(sentinelUser, sentinelPassword, sentinelTls);
     this.#sentinels = sentinels.map(
       (sentinel) =>
-        new SentinelClient({ ...sentinel, ...login }, names, log, this.#onMasterAddress.bind(this)),
+        new SentinelClient({ ...sentinel, ...options }, names, log, this.#onMasterAddress.bind(this)),
     );
     const poll = (): void => this.#sentinels.forEach((client) => client.poll());
     poll();
@@ -111,9 +112,9 @@ class SentinelClient {
       read: (reader) => reader.next(),
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       isAuthOptional: true,
-      closed: ({ kind, reason }) => {
+      closed: ({ kind, reason, cause }) => {
         this.close();
-        if (kind === "connect" || kind === "auth") this.#reportIfNew(withoutArguments(reason));
+        if (cause !== undefined || kind === "auth") this.#reportIfNew(withoutArguments(reason));
       },
     };
     const subscriber = new RespClient(this.target, {

@@ -4,7 +4,8 @@ import type { Log } from "../../io/serving/log.ts";
 import type { StatsTree } from "../stats-tree.ts";
 import type { PoolSettings, ShardSettings } from "../config/settings.ts";
 import type { Address } from "../../client/address.ts";
-import type { ConnectOptions, Counts, Destination, ConnectionProfile } from "./link.ts";
+import { type ConnectOptions, connectOptionsOf } from "./connect-options.ts";
+import type { Counts, Destination, ConnectionProfile } from "./link.ts";
 import { Link } from "./link.ts";
 
 /** Used if the pool has no `timeout`. */
@@ -54,8 +55,7 @@ export class Shard implements Destination {
   }
 
   get connectOptions(): ConnectOptions {
-    const { user, password } = this.pool;
-    return { username: user || undefined, password: password || undefined };
+    return connectOptionsOf(this.pool.user, this.pool.password, this.pool.shardTls);
   }
 
   get connectTimeoutMs(): number {

@@ -2,6 +2,7 @@
 // reconnects and subscribes again. Messages published in the meantime are lost.
 import { type Failure, RespClient } from "../../client/resp-client.ts";
 import { after, type Timer } from "../../io/clock.ts";
+import { TlsError } from "../../io/tls/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { withoutArguments } from "./reply-collector.ts";
 import type { Shard } from "./shard.ts";
@@ -102,12 +103,14 @@ export class SubscriberLink {
     }
   }
 
-  #onClosed({ kind, reason }: Failure): void {
+  #onClosed({ kind, reason, cause }: Failure): void {
     this.#disconnect();
     if (this.#isClosed) return;
     this.#retry = after(RETRY_MS, this.#reconnect);
+    const isTlsFailure = cause instanceof TlsError || (kind === "closed" && cause !== undefined);
+    if (isTlsFailure || kind === "auth") this.shard.logHandshakeFailure(withoutArguments(reason));
     if (kind === "auth") this.onFailure(withoutArguments(reason));
-    else if (kind === "connect" || kind === "timeout")
+    else if (kind === "connect" || kind === "timeout" || isTlsFailure)
       this.onFailure(`ERR shard ${this.shard.name}: ${reason}`);
   }
 }
