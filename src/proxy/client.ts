@@ -1,7 +1,7 @@
 // A client connection of the proxy. Routes each request by its keys, and sends the replies in request order.
+import type { User } from "../acl/users.ts";
 import { flagBit } from "../commands/flags.ts";
 import type { ClientKind } from "../commands/context.ts";
-import { findKeys } from "../commands/getkeys.ts";
 import { notFound, wrongArity } from "../commands/refusal.ts";
 import { UNKNOWN } from "../commands/table.ts";
 import { nowMs } from "../io/clock.ts";
@@ -11,11 +11,14 @@ import { encodeRequest } from "../resp/encode.ts";
 import { NO_AUTH, ReplyError, subscribedModeError, TOO_MANY_CLIENTS } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import { formatClientAddress, formatServerAddress } from "../io/serving/addresses.ts";
+import { resetUser } from "./access/authentication.ts";
+import { refusalOf } from "./access/permissions.ts";
 import { Backpressure, BACKPRESSURE_BYTES } from "./backpressure.ts";
 import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
 import { sendIfAllowed, split } from "./fan-out.ts";
 import { ProxyInput } from "./input.ts";
 import type { Pool } from "./pool.ts";
+import { commonPartition } from "./routing/common-partition.ts";
 import { Fifo } from "./shards/fifo.ts";
 import { type ReplyReceiver, type ConnectionProfile, type Link, deliverReply } from "./shards/link.ts";
 import { Outbox } from "./shards/outbox.ts";
@@ -34,6 +37,7 @@ const PUBSUB_OUTPUT_LIMIT_BYTES = 33_554_432;
 
 export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   readonly createdAtMs = nowMs();
+  user!: User;
   name = "";
   libraryName = "";
   libraryVersion = "";
@@ -47,8 +51,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   bufferedReplyBytes = 0;
   /** Input is suspended until this reply is complete. */
   #awaited: PendingReply | undefined;
-  /** True while `#awaited` belongs to a blocking command. */
-  isBlocking = false;
+  /** The blocking request that `#awaited` belongs to, if any. */
+  blockedRequest: Uint8Array | undefined;
   /** True while the next request waits for all pending replies, because it must not overtake them. */
   #isDraining = false;
   #latest: PendingReply | undefined;
@@ -74,8 +78,9 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     readonly id: number,
     readonly connection: Connection,
     readonly pool: Pool,
+    readonly certificateUser: User | undefined,
   ) {
-    this.isAuthenticated = pool.settings.password === "";
+    resetUser(this);
     this.#set = pool.set;
     this.profile = { protocol: 2, database: pool.settings.database };
     this.links = this.#set.linksOf(this.profile, id);
@@ -89,7 +94,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (!this.#isInputSuspended) this.#run();
     if (!this.#isInputSuspended || this.#input.bufferedBytes <= MAX_INPUT_BYTES) return;
     // Keep reading from a blocked client: if its disconnect went unnoticed, a popped element would be lost.
-    if (!this.isBlocking) this.connection.pauseInput();
+    if (this.blockedRequest === undefined) this.connection.pauseInput();
     else if (this.#input.bufferedBytes > BACKPRESSURE_BYTES) this.connection.close();
   }
 
@@ -167,7 +172,6 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if ((this.#set !== pool.set || this.#revision !== pool.set.revision) && !this.transaction.isActive) {
       if (this.#pendingReplies.count > 0) return this.#postpone();
       this.#set = pool.set;
-      if (pool.settings.password === "") this.isAuthenticated = true;
       this.#refreshLinks();
     }
     const { table, routes } = pool.commands;
@@ -180,6 +184,10 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (!table.acceptsCount(id, count)) return this.transaction.reject(wrongArity(table, id), id);
     const flags = table.flags[id]!;
     if (!this.isAuthenticated && (flags & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);
+    if (this.user.isRestricted) {
+      const refusal = refusalOf(this.user, pool.commands.builtInId[id]!, args);
+      if (refusal !== undefined) return this.transaction.reject(refusal, id);
+    }
     if (this.isInSubscribedMode && table.rows[id]!.command.whileSubscribed !== true)
       return this.replyError(subscribedModeError(table.rows[id]!.fullName));
     const isBlocking = (flags & flagBit.blocking) !== 0;
@@ -231,18 +239,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
 
   /** Returns the common partition of the request's keys, or 0 without keys. Throws a CROSSSLOT ReplyError. */
   partitionOfKeys(id: number): number {
-    const { args, commands, keyPositions } = this.pool;
-    // A malformed request is forwarded, so that a shard replies with the error.
-    if (!findKeys(commands.table, id, args, keyPositions) || keyPositions.count === 0) return 0;
-    const partition = this.partitionOfArg(keyPositions.position(0));
-    for (let n = 1; n < keyPositions.count; n++) {
-      if (this.partitionOfArg(keyPositions.position(n)) === partition) continue;
-      const [first, other] = [keyPositions.position(0), keyPositions.position(n)].map((index) =>
-        args.latin1(index).slice(0, 128),
-      );
-      throw new ReplyError(`CROSSSLOT the keys '${first}' and '${other}' belong to different shards`);
-    }
-    return partition;
+    return commonPartition(this.pool.commands.table, id, this.pool.args, this);
   }
 
   get kind(): ClientKind {
@@ -337,7 +334,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     const link = this.dedicatedLink(partition);
     link.isBlocking = isBlocking;
     if (isBlocking) this.connection.resumeInput();
-    const pendingReply = this.reserveDedicatedReply(isBlocking);
+    const pendingReply = this.reserveDedicatedReply();
+    if (isBlocking) this.blockedRequest = bytes;
     if (redirects === undefined) return link.send(pendingReply, bytes);
     const retryContext = {
       redirects,
@@ -348,10 +346,9 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   /** Reserves a reply that arrives on a dedicated connection, and suspends input until then. */
-  reserveDedicatedReply(isBlocking = false): PendingReply {
+  reserveDedicatedReply(): PendingReply {
     const pendingReply = this.reserveReply();
     this.#awaited = pendingReply;
-    this.isBlocking = isBlocking;
     return pendingReply;
   }
 
@@ -415,7 +412,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
    */
   ended(): void {
     this.#hasInputEnded = true;
-    if (this.isBlocking) this.connection.close();
+    if (this.blockedRequest !== undefined) this.connection.close();
     else if (!this.#isInputSuspended) this.finish();
   }
 
@@ -462,7 +459,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     let wasSuspended = this.#isBackpressured;
     if (this.#awaited === pendingReply) {
       this.#awaited = undefined;
-      this.isBlocking = false;
+      this.blockedRequest = undefined;
       wasSuspended = true;
     }
     if (this.#isDraining && pendingReplies.count === 0) {
