@@ -1,4 +1,5 @@
 // ACL LOG: the latest denied requests and failed authentications.
+import { bytesOf, byteText } from "../resp/byte-text.ts";
 
 export type DenialContext = "toplevel" | "multi" | "lua";
 
@@ -30,7 +31,8 @@ export class DenialLog {
   /** Oldest first. */
   #entries: DenialEntry[] = [];
 
-  add(event: DenialEvent): void {
+  add({ username, clientInfo, ...rest }: DenialEvent): void {
+    const event = { ...rest, username: truncated(username), clientInfo: truncated(clientInfo) };
     const entries = this.#entries;
     const previous = entries.slice(-MERGE_WITHIN_ENTRIES).findLast((entry) => isRepetition(entry, event));
     entries.push({ ...event, count: (previous?.count ?? 0) + 1 });
@@ -47,6 +49,9 @@ export class DenialLog {
     this.#entries = [];
   }
 }
+
+/** Returns a copy, because a slice would keep the whole original string in memory. */
+const truncated = (text: string): string => byteText(bytesOf(text.slice(0, MAX_LOGGED_NAME_BYTES)));
 
 function isRepetition(a: DenialEvent, b: DenialEvent): boolean {
   const isSame = (["reason", "context", "object", "username"] as const).every(

@@ -55,7 +55,7 @@ describe("an invalid command line is rejected with Redis's message", () => {
   test.each([
     [["--hz", "--port", "7000"]],
     [["--port", "7000", "extra"]],
-    [['--requirepass "a b']],
+    [['--logfile "a b']],
     [["--save", "", " 1"]],
     [["--list-max-ziplist-entries", "1", "2"]],
     [["--replicaof", "host"]],

@@ -52,7 +52,14 @@ export class InProcess {
   readonly rdb: Rdb;
   /** Number of requests that the engine passed back to a TypeScript handler. */
   fallbackCount = 0;
-  readonly client = { id: 1, name: "", database: 0, protocol: 2 as const, cannotBlock: true };
+  readonly client = {
+    id: 1,
+    name: "",
+    database: 0,
+    protocol: 2 as const,
+    cannotBlock: true,
+    user: { isRestricted: false },
+  };
   readonly #args: Args;
   readonly #arena: ReplyArena;
   readonly #requests: RequestArena;

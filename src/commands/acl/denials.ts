@@ -35,6 +35,9 @@ export function scriptCallDenied({ reason }: Denial): string {
   return `ERR The user executing the script can't ${IN_SCRIPT[reason]}`;
 }
 
+export const sortPatternDenied = (option: "BY" | "GET"): ReplyError =>
+  new ReplyError(`ERR ${option} option of SORT denied due to insufficient ACL permissions.`);
+
 /** Returns the name of the denied command, key or channel. */
 export function deniedName({ reason, index }: Denial, { fullName }: Row, args: Args): string {
   if (reason === "command") return fullName;

@@ -3,8 +3,9 @@
 import { EVENT_DEL, EVENT_SORTSTORE, TYPE_SET } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Elements } from "../../engine/elements.ts";
-import { ReplyError, SORT_BY_IN_CLUSTER, SORT_GET_IN_CLUSTER } from "../../resp/errors.ts";
+import { SORT_BY_IN_CLUSTER, SORT_GET_IN_CLUSTER } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
+import { sortPatternDenied } from "../acl/denials.ts";
 import type { Context } from "../context.ts";
 import { inGivenOrder, sortElements } from "./order.ts";
 import { lookUp } from "./pattern.ts";
@@ -37,7 +38,7 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
 function checkPattern({ client: { user }, server }: Context, args: Args, option: "BY" | "GET"): void {
   if (server.requiresSameSlot) throw option === "BY" ? SORT_BY_IN_CLUSTER : SORT_GET_IN_CLUSTER;
   if (user.isRestricted && !server.acl.permissions.canReadAllKeys(user, server.table.resolveArgs(args), args))
-    throw new ReplyError(`ERR ${option} option of SORT denied due to insufficient ACL permissions.`);
+    throw sortPatternDenied(option);
 }
 
 /**

@@ -1,7 +1,7 @@
 // Checks a request against the rules of a pool's user. A shard sees only the proxy's own user, so this check
 // also refuses the requests whose effects the proxy cannot determine.
 import type { User } from "../../acl/users.ts";
-import { requestDenied } from "../../commands/acl/denials.ts";
+import { requestDenied, sortPatternDenied } from "../../commands/acl/denials.ts";
 import { commandTable } from "../../commands/families.ts";
 import { PermissionCheck } from "../../commands/permissions.ts";
 import { readSort } from "../../commands/sort/request.ts";
@@ -49,8 +49,7 @@ export function refusalOfEncoded(user: User, request: Uint8Array): ReplyError | 
 function sortRefusalOf(user: User, { id, command }: Row, args: Args): ReplyError | undefined {
   try {
     readSort(args, command.flags.includes("write"), (option) => {
-      if (!permissions.canReadAllKeys(user, id, args))
-        throw new ReplyError(`ERR ${option} option of SORT denied due to insufficient ACL permissions.`);
+      if (!permissions.canReadAllKeys(user, id, args)) throw sortPatternDenied(option);
     });
     return undefined;
   } catch (error) {

@@ -1,11 +1,6 @@
 // Applies a node's users to its clients: authenticates them, checks their requests, logs the denials, and
 // disconnects clients that have lost their user or a subscribed channel.
-import {
-  type DenialContext,
-  type DenialEvent,
-  DenialLog,
-  MAX_LOGGED_NAME_BYTES,
-} from "../../acl/denial-log.ts";
+import { type DenialContext, type DenialEvent, DenialLog } from "../../acl/denial-log.ts";
 import { DEFAULT_USER, passwordRules, type User, type Users } from "../../acl/users.ts";
 import { deniedName, requestDenied } from "../../commands/acl/denials.ts";
 import { describeClient } from "../../commands/connection/clients.ts";
@@ -58,8 +53,7 @@ export class NodeAccessControl implements AccessControl {
     const connection = connectionOf(client);
     const user = this.users.authenticate(name, password);
     if (user !== undefined) return connection.logIn(user);
-    const username = name.slice(0, MAX_LOGGED_NAME_BYTES);
-    this.#record(connection, { reason: "auth", object: this.parts.args.latin1(0), username });
+    this.#record(connection, { reason: "auth", object: this.parts.args.latin1(0), username: name });
     throw WRONG_PASSWORD;
   }
 

@@ -129,6 +129,17 @@ test("passwords appear in no log, even if their request is invalid", () => {
   expect(shown.join()).not.toContain("hunter2");
 });
 
+test("ACL LOG keeps only the start of long names", () => {
+  const { admin, user } = withUser("+@all");
+  const long = "x".repeat(100_000);
+  for (const request of [`CLIENT SETNAME ${long}`, `GET ${long}`, `AUTH ${long} pw`]) run(user, request);
+  expect(
+    run(admin, "ACL LOG")
+      .match(/\$\d{3,}/g)
+      ?.join(" "),
+  ).toBe("$16384 $16384 $16384 $16384");
+});
+
 describe("the ACL file", () => {
   function withFile(content: string | Buffer, directives = {}) {
     const dir = tempDir(scope);
