@@ -11,6 +11,8 @@ import { CommandLink, ReplyTimeout } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
 import { type NodeLine, type NodeView, signatureOf, viewOf } from "./node-view.ts";
 import { OperatorError } from "./operator-error.ts";
+import { connectionHint } from "./connection-hints.ts";
+import { redisCliFor } from "./redis-cli.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;
 /** Default request timeout. A node that takes longer is considered stalled. */
@@ -27,6 +29,12 @@ export class NodeReplyError extends OperatorError {
   ) {
     super(`${where} rejected ${request}: ${reply}`);
   }
+}
+
+/** A rejection handler for an optional request, which a node may not know or may deny to the user. */
+export function ignoreErrorReply(error: unknown): undefined {
+  if (error instanceof NodeReplyError) return undefined;
+  throw error;
 }
 
 /** Converts the error of a failed request to an OperatorError that names the node. */
@@ -46,6 +54,15 @@ export class LiveNode {
 
   /** Connects and reads the node's view. Rejects with an OperatorError if either step fails. */
   static async open(target: Target, replyTimeoutMs = REPLY_TIMEOUT_MS): Promise<LiveNode> {
+    try {
+      return await LiveNode.#open(target, replyTimeoutMs);
+    } catch (error) {
+      if (error instanceof OperatorError) error.message += connectionHint(error.message, target);
+      throw error;
+    }
+  }
+
+  static async #open(target: Target, replyTimeoutMs: number): Promise<LiveNode> {
     const connectTimeoutMs = Math.min(CONNECT_TIMEOUT_MS, replyTimeoutMs);
     const link = await CommandLink.open(target, connectTimeoutMs, replyTimeoutMs).catch((error: unknown) => {
       throw failureOf(error, target, "AUTH");
@@ -188,7 +205,7 @@ export class LiveCluster {
     const isAgreed = others.every((view) => liveSignatureOf(view) === liveSignatureOf(first!));
     if (first === undefined) return "no node responds";
     if (isAgreed && [first, ...others].every(isSatisfied)) return first;
-    return `the nodes do not agree about the cluster: see redis-cli --cluster check ${this.entry.address}`;
+    return `the nodes do not agree about the cluster: see ${redisCliFor(this.entry.target)} --cluster check ${this.entry.address}`;
   }
 
   /**

@@ -25,10 +25,16 @@ export interface ClusterStatus {
   readonly nodes: readonly NodeLine[];
   /** Statistics by node ID, or an error message for a node that does not respond. */
   readonly stats: ReadonlyMap<string, NodeStats | string>;
+  /** By node ID, the users that differ from those of most nodes. Omits nodes that reject ACL LIST. */
+  readonly differingUsers: ReadonlyMap<string, readonly string[]>;
 }
 
 export class StatusCollector {
   #view: NodeView;
+  /** The latest comparison of users, and the ACL LIST replies that it is valid for. */
+  #comparison: { readonly key: string; readonly result: ClusterStatus["differingUsers"] } | undefined;
+  /** Connections on which ACL LIST failed. Each further attempt would be recorded in the node's ACL LOG. */
+  readonly #withoutAcl = new WeakSet<LiveNode>();
 
   constructor(private readonly cluster: LiveCluster) {
     this.#view = cluster.entry.initialView;
@@ -50,7 +56,29 @@ export class StatusCollector {
       nodes.map(async (line) => [line.id, await this.#statsOf(line).catch(reasonOf)] as const),
     );
     const unreachable = nodes.filter(({ slots }, i) => slots.length > 0 && typeof stats[i]![1] === "string");
-    return { isOk: isOk && unreachable.length === 0, unreachable, nodes, stats: new Map(stats) };
+    const responding = stats.filter(([, own]) => typeof own !== "string").map(([id]) => id);
+    const differingUsers = await this.#compareUsers(responding.toSorted().map((id) => this.cluster.node(id)));
+    return {
+      isOk: isOk && unreachable.length === 0,
+      unreachable,
+      nodes,
+      stats: new Map(stats),
+      differingUsers,
+    };
+  }
+
+  async #compareUsers(nodes: readonly LiveNode[]): Promise<ClusterStatus["differingUsers"]> {
+    const readable = (): LiveNode[] => nodes.filter((node) => !this.#withoutAcl.has(node));
+    const lists = await Promise.all(
+      readable().map((node) => node.text("ACL", "LIST").catch(() => void this.#withoutAcl.add(node))),
+    );
+    if (new Set(lists.filter(Boolean)).size <= 1) return new Map();
+    const key = JSON.stringify([readable().map(({ id }) => id), lists]);
+    if (this.#comparison?.key !== key) {
+      const { findDifferingUsers } = await import("./users/drift.ts"); // loads the whole command table
+      this.#comparison = { key, result: await findDifferingUsers(readable()) };
+    }
+    return this.#comparison.result;
   }
 
   /**

@@ -1,7 +1,7 @@
 // Dispatches every subcommand except `server` and `sentinel`, which main.ts handles directly to keep their
 // startup fast. Each subcommand's code is imported on demand.
 import { exists } from "../io/disk.ts";
-import { exit, exitAtEnd, print, printError } from "../io/process.ts";
+import { canSetProcessTitle, exit, exitAtEnd, print, printError, setProcessTitle } from "../io/process.ts";
 import { runtime } from "../io/runtime.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import { suggestion } from "../config/nearest.ts";
@@ -31,6 +31,7 @@ const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = 
   rebalance: operate("rebalance"),
   "add-node": operate("add-node"),
   drain: operate("drain"),
+  acl: async (args) => (await import("./acl/run.ts")).runAcl(args),
   chaos: async (args) => (await import("./chaos/run.ts")).runChaos(args),
   status: async (args) => (await import("./status/run.ts")).runStatus(args),
   "check-config": check,
@@ -49,6 +50,8 @@ export async function runCommand(args: readonly string[]): Promise<void> {
   if (!isRunnable(command)) return exitUnknownCommand(toUnicode(command));
   const asksForHelp =
     rest.includes("--help") || rest.includes("-h") || (rest[0] === "help" && !exists("help"));
+  if (canSetProcessTitle && rest.some((arg) => /^--pass(=|$)/.test(arg)))
+    setProcessTitle(`slotmesh ${command}`); // hides the password from ps
   return asksForHelp ? print(helpOf(command)) : await RUN[command](rest);
 }
 

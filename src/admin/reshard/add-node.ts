@@ -7,22 +7,31 @@ import { resolveHost } from "../../io/dns.ts";
 import { copyFunctions } from "../functions.ts";
 import type { NodeLine, NodeView } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
-import { findNode, isAlive, type LiveCluster, LiveNode, namesOf, parseAddress } from "../live-cluster.ts";
+import {
+  findNode,
+  isAlive,
+  type LiveCluster,
+  type LiveNode,
+  namesOf,
+  parseAddress,
+} from "../live-cluster.ts";
 import type { Dialogue, Options } from "./operation.ts";
 import { mastersOf, TOLERANCE } from "./rebalance.ts";
 import { placeReplicas } from "./replicas.ts";
 import { SlotMoves } from "./slot-moves.ts";
 import { type Survey, surveyCluster } from "./survey.ts";
+import { NO_COPY, openNewNode, planUserCopy } from "../users/copy.ts";
 
 const POLL_INTERVAL_MS = 50;
 
 export async function addNode(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
   const { replicaOf } = options;
   const entry = cluster.entry.target;
-  const node = await LiveNode.open({ ...entry, ...parseAddress(options.node, entry.host) });
+  const node = await openNewNode({ ...entry, ...parseAddress(options.node, entry.host) });
   const before = await surveyCluster(cluster, options.by, dialogue);
   const isNew = !before.nodes.some(({ id }) => id === node.id);
   if (isNew) await requireEmpty(node);
+  const users = isNew ? await planUserCopy(cluster.entry, node, replicaOf !== undefined) : NO_COPY;
   cluster.add(node);
   const survey = isNew ? await surveyWithNode(before, node) : before;
   const line = survey.nodes.find(({ id }) => id === node.id)!;
@@ -36,7 +45,8 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
     }
     const master = await masterFor(survey, line, replicaOf);
     const plan = `${node.address} becomes a replica of ${survey.nameOf(master)}.`;
-    if (!(await dialogue.confirm(plan, "Add it?"))) return;
+    if (!(await dialogue.confirm([...users.plan, plan].join("\n"), "Add it?"))) return;
+    await users.run(dialogue);
     if (isNew) await meet(cluster, before, node, dialogue);
     return replicate(node, master, survey, dialogue);
   }
@@ -49,7 +59,8 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   const question = isNew ? `Add ${node.address} and give it ${moves.size}?` : `Give it ${moves.size}?`;
   if (!isNew && moves.isEmpty)
     return dialogue.printLine(`${moves.text}\n${node.address} already has its share of the slots.`);
-  if (!(await dialogue.confirm(moves.text, question))) return;
+  if (!(await dialogue.confirm([...users.plan, moves.text].join("\n"), question))) return;
+  await users.run(dialogue);
   if (isNew) {
     await copyFunctions(cluster.entry, node, (why) => dialogue.printLine(why));
     await meet(cluster, before, node, dialogue);

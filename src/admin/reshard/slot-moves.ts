@@ -12,6 +12,7 @@ import { type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster
 import { splitIntoBatches, type Master, planMoves, type SlotMove, sumOf } from "./slot-plan.ts";
 import { exportsOf, type Survey } from "./survey.ts";
 import { count, countOf, duration, moveText, planText, progressText, rangesText } from "./texts.ts";
+import { redisCliFor } from "../redis-cli.ts";
 
 /** A batch of this size takes a few seconds, which bounds the work that is repeated after a failure. */
 export const MAX_KEYS_PER_BATCH = 100_000;
@@ -72,7 +73,8 @@ export class SlotMoves {
       ({ source, target, slots }) =>
         `reshard ${node.address} --cluster-from ${source} --cluster-to ${target} --cluster-slots ${slots.length} --cluster-yes`,
     );
-    const lines = wrapCommands(commands).map((command) => `\n  redis-cli --cluster ${command}`);
+    const redisCli = redisCliFor(this.cluster.entry.target);
+    const lines = wrapCommands(commands).map((command) => `\n  ${redisCli} --cluster ${command}`);
     return new OperatorError(
       `${node.address} does not support CLUSTER MIGRATESLOTS; it may be a redis-server. Nothing was changed. ` +
         `Use redis-cli to move the slots key by key:${lines.join("")}`,

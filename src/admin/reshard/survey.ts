@@ -10,6 +10,7 @@ import { exportsIn, type Job } from "./jobs.ts";
 import { isAlive, type LiveCluster, type LiveNode, namesOf, NodeReplyError } from "../live-cluster.ts";
 import type { Dialogue, Measure } from "./operation.ts";
 import { loadOf } from "./slot-plan.ts";
+import { redisCliFor } from "../redis-cli.ts";
 
 const POLL_INTERVAL_MS = 100;
 
@@ -72,7 +73,7 @@ async function untilNoMigrations(cluster: LiveCluster, dialogue: Dialogue): Prom
         const [open] = (await viewOf(node)).myself.openSlots;
         if (open !== undefined)
           throw new OperatorError(
-            `slot ${open} of ${nameOf(id)} has an unfinished key-by-key migration: see redis-cli --cluster fix ${node.address}`,
+            `slot ${open} of ${nameOf(id)} has an unfinished key-by-key migration: see ${redisCliFor(cluster.entry.target)} --cluster fix ${node.address}`,
           );
         const jobs = (await exportsOf(node)) ?? [];
         return jobs

@@ -45,12 +45,26 @@ const CONNECTION_FLAGS = {
   host: { value: "host", about: "host of that node (default: 127.0.0.1)" },
   user: {
     value: "name",
-    about: "ACL user to authenticate as, on redis-server nodes (default: the default user)",
+    about: "ACL user to authenticate as (default: the default user)",
   },
   pass: {
     value: "password",
     about: "password; prefer the REDISCLI_AUTH environment variable, which ps does not show",
   },
+  tls: { about: "connect with TLS" },
+  cacert: {
+    value: "file",
+    about: "CA certificate that verifies the nodes (default: the runtime's root CAs)",
+  },
+  cacertdir: { value: "path", about: "directory of CA certificates that verify the nodes" },
+  cert: { value: "file", about: "client certificate, for nodes that require one" },
+  key: { value: "file", about: "private key of the client certificate" },
+  sni: { value: "name", about: "TLS server name to send; every node's certificate must match it" },
+} as const satisfies Record<string, Flag>;
+
+const CONFIRMATION_FLAGS = {
+  "dry-run": { about: "show the plan without changing anything" },
+  yes: { about: "do not ask for confirmation; required in scripts" },
 } as const satisfies Record<string, Flag>;
 
 const RESHARD_FLAGS = {
@@ -65,8 +79,7 @@ const RESHARD_FLAGS = {
     about:
       "relative share of a master, as in 8001=2; 0 moves all its slots away; repeatable (default weight: 1)",
   },
-  "dry-run": { about: "show the plan without changing anything" },
-  yes: { about: "do not ask for confirmation; required in scripts" },
+  ...CONFIRMATION_FLAGS,
 } as const satisfies Record<string, Flag>;
 
 const SERVER_EXITS = {
@@ -171,6 +184,19 @@ export const COMMANDS = {
     flags: RESHARD_FLAGS,
     exits: RESHARD_EXITS,
   },
+  acl: {
+    summary: "apply an ACL file to every node of a running cluster",
+    synopsis: "apply users.acl [host:port] [--dry-run] [--yes]",
+    words: {
+      apply:
+        "create, change and delete users to match the file; the default user changes only if the file has it",
+    },
+    flags: { ...CONNECTION_FLAGS, ...CONFIRMATION_FLAGS },
+    exits: {
+      ...RESHARD_EXITS,
+      1: "the file was rejected, the plan was not confirmed, or a node could not be reached, changed or saved",
+    },
+  },
   chaos: {
     summary: "inject node and network faults into a running `slotmesh cluster`",
     synopsis: "<fault> <port>... | heal | --for <seconds>",
@@ -230,6 +256,7 @@ export type Operation = (typeof OPERATIONS)[number];
 /** Subcommands that act on a running cluster. They also accept a prefix: `slotmesh cluster drain`. */
 export const RUNNING_CLUSTER_COMMANDS = [
   "status",
+  "acl",
   "chaos",
   ...OPERATIONS,
 ] as const satisfies readonly CommandName[];

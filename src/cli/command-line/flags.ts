@@ -76,4 +76,10 @@ export class Flags {
   value(flag: string): string | undefined {
     return this.all(flag).at(-1);
   }
+
+  /** Like `value`, but decoded as UTF-8. */
+  text(flag: string): string | undefined {
+    const value = this.value(flag);
+    return value === undefined ? undefined : toUnicode(value);
+  }
 }

@@ -1,20 +1,16 @@
 // Parses the command lines of `slotmesh rebalance`, `add-node` and `drain`.
-import { environment } from "../../io/process.ts";
-import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { MEASURES, type Options } from "../../admin/reshard/operation.ts";
 import type { Operation } from "../command-line/commands.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
-import { parseAddress } from "../../admin/live-cluster.ts";
+import { readEntry } from "../command-line/connection.ts";
+import { type Confirmation, readConfirmation } from "../dialogue.ts";
 
-export interface CommandOptions extends Options {
+export interface CommandOptions extends Options, Confirmation {
   /** The node to connect to first. Any node of the cluster will do. */
   readonly entry: Target;
-  /** True with `--yes`: do not ask for confirmation. */
-  readonly skipsConfirmation: boolean;
-  /** True with `--dry-run`: only show the plan. */
-  readonly isDryRun: boolean;
 }
 
 /**
@@ -30,26 +26,13 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
       operation,
       wantsNode ? "expected exactly one node" : `unexpected argument ${toUnicode(flags.words[0]!)}`,
     );
-  const replicaOf = flags.value("replica-of");
   return {
     entry: readEntry(flags),
     node: toUnicode(node),
     by: MEASURES.find((known) => known === flags.value("by")) ?? "slots",
     weights: new Map(flags.all("weight").map(readWeight)),
-    replicaOf: replicaOf === undefined ? undefined : toUnicode(replicaOf),
-    skipsConfirmation: flags.has("yes"),
-    isDryRun: flags.has("dry-run"),
-  };
-}
-
-/** Returns the first node's address and credentials. Throws an OperatorError if the port is invalid. */
-export function readEntry(flags: Flags): Target {
-  const host = toUnicode(flags.value("host") ?? "127.0.0.1");
-  const password = flags.value("pass") ?? fromUnicode(environment("REDISCLI_AUTH"));
-  return {
-    ...parseAddress(toUnicode(flags.value("port") ?? "8001"), host),
-    username: flags.value("user"),
-    password: password === "" ? undefined : bytesOf(password),
+    replicaOf: flags.text("replica-of"),
+    ...readConfirmation(flags),
   };
 }
 

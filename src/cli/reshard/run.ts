@@ -3,7 +3,7 @@
 import { exit, printError } from "../../io/process.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { addNode } from "../../admin/reshard/add-node.ts";
-import { TerminalDialogue } from "./dialogue.ts";
+import { TerminalDialogue } from "../dialogue.ts";
 import { drain } from "../../admin/reshard/drain.ts";
 import { LiveCluster } from "../../admin/live-cluster.ts";
 import type { Operation } from "../command-line/commands.ts";

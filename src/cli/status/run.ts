@@ -2,11 +2,10 @@
 import { pause } from "../../io/clock.ts";
 import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
 import { onOutputClosed, replaceScreen } from "../../io/terminal.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
-import { LiveCluster, parseAddress } from "../../admin/live-cluster.ts";
-import { readEntry } from "../reshard/options.ts";
+import { LiveCluster } from "../../admin/live-cluster.ts";
+import { readEntry } from "../command-line/connection.ts";
 import { StatusCollector } from "../../admin/status.ts";
 import { statusJson, statusTable } from "./texts.ts";
 
@@ -20,10 +19,7 @@ export async function runStatus(args: readonly string[]): Promise<void> {
     const flags = new Flags("status", args);
     const [address, ...more] = flags.words;
     if (more.length > 0) throw usageError("status", "expected at most one address");
-    const entry = readEntry(flags);
-    const target =
-      address === undefined ? entry : { ...entry, ...parseAddress(toUnicode(address), entry.host) };
-    const cluster = await LiveCluster.connect(target, REPLY_TIMEOUT_MS);
+    const cluster = await LiveCluster.connect(readEntry(flags, address), REPLY_TIMEOUT_MS);
     const collector = new StatusCollector(cluster);
     const [textOf, show] = flags.has("json") ? [statusJson, print] : [statusTable, replaceScreen];
     onOutputClosed(() => exit(0));

@@ -21,7 +21,7 @@ const roleOf = ({ masterId }: NodeLine): "master" | "replica" =>
 
 const slotsOf = (nodes: readonly NodeLine[]): number => countSlots(nodes.flatMap(({ slots }) => slots));
 
-export function statusTable({ isOk, unreachable, nodes, stats }: ClusterStatus): string {
+export function statusTable({ isOk, unreachable, nodes, stats, differingUsers }: ClusterStatus): string {
   const nameOf = namesOf(nodes);
   const inOrder = nodes.toSorted((a, b) => a.ip.localeCompare(b.ip) || a.port - b.port);
   const rows = inOrder.map((line) => {
@@ -47,6 +47,9 @@ export function statusTable({ isOk, unreachable, nodes, stats }: ClusterStatus):
       if (typeof own === "string") return inColour(`${text.trimEnd()}  ${own}`, "red");
       return text.replace(roleOf(line), (role) => inColour(role, ROLE_COLOURS[roleOf(line)]));
     }),
+    ...Array.from(differingUsers, ([id, names]) =>
+      inColour(`users differ on ${nameOf(id)}: ${names.join(", ")} (see slotmesh acl --help)`, "yellow"),
+    ),
     "",
   ].join("\n");
 }
@@ -72,7 +75,7 @@ const jsonStats = (stats: NodeStats): Readonly<Record<string, number | boolean |
   isFollowing: stats.isReplicating,
 });
 
-export function statusJson({ isOk, unreachable, nodes, stats }: ClusterStatus): string {
+export function statusJson({ isOk, unreachable, nodes, stats, differingUsers }: ClusterStatus): string {
   const each = nodes.map((line) => {
     const { id, ip: host, port, masterId, slots } = line;
     const own = stats.get(id);
@@ -84,6 +87,7 @@ export function statusJson({ isOk, unreachable, nodes, stats }: ClusterStatus): 
       masterId,
       slots: slots.map(({ start, end }) => [start, end]),
       ...(typeof own === "object" ? jsonStats(own) : { failure: own }),
+      differingUsers: differingUsers.get(id),
     };
   });
   return `${JSON.stringify({ state: isOk ? "ok" : "fail", unreachableSlots: slotsOf(unreachable), nodes: each })}\n`;

@@ -1,17 +1,29 @@
-// Terminal interaction for the resharding commands: the plan and its confirmation prompt, the progress bar,
+// Terminal interaction for commands that change a cluster: the plan and its confirmation prompt, the progress bar,
 // and Ctrl-C handling.
-import { after, nowMs } from "../../io/clock.ts";
-import { exit, isIgnored, onSignal, print } from "../../io/process.ts";
-import { readLine, replaceLine, terminalWidth } from "../../io/terminal.ts";
-import { INTERRUPTED } from "../command-line/commands.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
-import type { Dialogue } from "../../admin/reshard/operation.ts";
-import type { CommandOptions } from "./options.ts";
+import { after, nowMs } from "../io/clock.ts";
+import { exit, isIgnored, onSignal, print } from "../io/process.ts";
+import { readLine, replaceLine, terminalWidth } from "../io/terminal.ts";
+import { INTERRUPTED } from "./command-line/commands.ts";
+import { OperatorError } from "../admin/operator-error.ts";
+import type { Dialogue } from "../admin/reshard/operation.ts";
+import type { Flags } from "./command-line/flags.ts";
 
 /** Maximum time that the cleanup may delay the exit after Ctrl-C. */
 const CLEANUP_TIMEOUT_MS = 1000;
 /** Interval between progress lines when the output is not a terminal. */
 const PROGRESS_INTERVAL_MS = 10_000;
+
+export interface Confirmation {
+  /** True with `--yes`: do not ask for confirmation. */
+  readonly skipsConfirmation: boolean;
+  /** True with `--dry-run`: only show the plan. */
+  readonly isDryRun: boolean;
+}
+
+export const readConfirmation = (flags: Flags): Confirmation => ({
+  skipsConfirmation: flags.has("yes"),
+  isDryRun: flags.has("dry-run"),
+});
 
 export class TerminalDialogue implements Dialogue {
   interruptMessage: (() => string) | undefined = () => "Nothing was changed.";
@@ -19,7 +31,7 @@ export class TerminalDialogue implements Dialogue {
   #hasBar = false;
   #printedAtMs = nowMs();
 
-  constructor(private readonly options: CommandOptions) {
+  constructor(private readonly options: Confirmation) {
     onSignal("SIGINT", () => this.#onInterrupt());
     onSignal("SIGTERM", () => this.#onInterrupt());
     if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.#onInterrupt());

@@ -1,0 +1,15 @@
+// Suggests the command-line flag that fixes a failed connection attempt.
+import type { Target } from "../client/resp-client.ts";
+
+/** Returns text to append to the error message, or an empty string. */
+export function connectionHint(message: string, { tls, password }: Target): string {
+  if (/\b(NOAUTH|WRONGPASS)\b/.test(message))
+    return ` (${password === undefined ? "set" : "check"} the password in REDISCLI_AUTH, and the user in --user)`;
+  const isClosed = /closed the connection|no connection to/.test(message);
+  if (tls === undefined)
+    return isClosed || /RESP2|TLS/.test(message) ? " (if the port uses TLS, pass --tls)" : "";
+  if (message.includes("signed by an unknown CA")) return " (pass the cluster's CA with --cacert)";
+  if (/does not speak TLS|timed out/.test(message)) return " (if the port does not use TLS, omit --tls)";
+  const mayNeedCertificate = isClosed || message.includes("client certificate");
+  return mayNeedCertificate ? " (check the client certificate in --cert and --key)" : "";
+}

@@ -1,0 +1,96 @@
+// Copies a cluster's users to a node that joins it. Neither the cluster bus nor replication propagates users.
+import { DEFAULT_USER } from "../../acl/users.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
+import { ignoreErrorReply, LiveNode, NodeReplyError } from "../live-cluster.ts";
+import { OperatorError } from "../operator-error.ts";
+import type { Dialogue } from "../reshard/operation.ts";
+import { displayed } from "./definitions.ts";
+import { changesBetween, type UserChange } from "./differences.ts";
+import { canRun, REPLICATION_COMMANDS } from "./login.ts";
+import { isCorrupted, NodeUsers, readPeerLogin, unsavedWarning } from "./node-users.ts";
+
+export interface UserCopy {
+  /** Lines for the plan that the operator confirms. */
+  readonly plan: readonly string[];
+  run(dialogue: Dialogue): Promise<void>;
+}
+
+export const NO_COPY: UserCopy = { plan: [], run: async () => {} };
+
+/** Connects to a new node. If the node does not have the operator's user yet, connects as the default user. */
+export async function openNewNode(target: Target): Promise<LiveNode> {
+  try {
+    return await LiveNode.open(target);
+  } catch (error) {
+    if (!(error instanceof NodeReplyError) || target.username === undefined) throw error;
+    return await LiveNode.open({ ...target, username: DEFAULT_USER }).catch(() => Promise.reject(error));
+  }
+}
+
+/** Rejects with an OperatorError if the new node could not work with the cluster's users. */
+export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: boolean): Promise<UserCopy> {
+  const source = await NodeUsers.read(entry).catch((error: unknown) => {
+    if (error instanceof NodeReplyError) return error;
+    throw error;
+  });
+  if (source instanceof NodeReplyError) {
+    if (node.target.username !== entry.target.username) throw source; // the new node needs the operator's user
+    const isDenied = source.reply.startsWith("NOPERM");
+    return isDenied
+      ? { ...NO_COPY, plan: [`Warning: the users are not copied: ${source.message}`] }
+      : NO_COPY;
+  }
+  const warnings = await checkPeerLogin(source, node, isReplica);
+  // A node without ACL can join a cluster that has only the default user.
+  const reading = NodeUsers.read(node);
+  const target = await (source.users.size === 1 ? reading.catch(ignoreErrorReply) : reading);
+  const changes =
+    target &&
+    changesBetween(target.users, source.users, (name) => source.hasName(name) && target.hasName(name));
+  if (target === undefined || !changes?.length) return { ...NO_COPY, plan: warnings };
+  const binary = changes.find(({ name, wanted }) =>
+    isCorrupted(toUnicode(`${name} ${wanted?.words.join(" ")}`)),
+  );
+  if (binary !== undefined)
+    throw new OperatorError(
+      `the user ${displayed(binary.name)} is not valid UTF-8: create it on ${node.address} first`,
+    );
+  return {
+    plan: [
+      `${node.address} receives the users of ${entry.address}:`,
+      ...changes.map(({ text }) => `  ${text}`),
+      ...warnings,
+    ],
+    run: (dialogue) => copy(target, changes, entry.target, dialogue),
+  };
+}
+
+async function checkPeerLogin({ users }: NodeUsers, node: LiveNode, isReplica: boolean): Promise<string[]> {
+  const login = await readPeerLogin(node);
+  if (login === undefined || canRun(users, login, REPLICATION_COMMANDS)) return [];
+  const problem = `${node.address} cannot replicate as the user ${displayed(login.name)}: set its masteruser and masterauth as on the other nodes`;
+  if (isReplica) throw new OperatorError(problem);
+  return [`Warning: ${problem}.`];
+}
+
+async function copy(
+  target: NodeUsers,
+  changes: readonly UserChange[],
+  { username, password = "" }: Target,
+  dialogue: Dialogue,
+): Promise<void> {
+  const { node } = target;
+  dialogue.interruptMessage = () =>
+    `Interrupted: ${node.address} may have some of the users. Run the same command again to resume.`;
+  // The connection may use the default user, so switch to the operator's user before the default user changes.
+  for (const change of changes) if (change.name !== DEFAULT_USER) await target.apply(change);
+  if (username !== undefined) await node.ask("AUTH", username, password);
+  for (const change of changes) if (change.name === DEFAULT_USER) await target.apply(change);
+  try {
+    if (!(await target.save())) dialogue.printLine(unsavedWarning([node.address]));
+  } catch (error) {
+    if (!(error instanceof NodeReplyError)) throw error;
+    dialogue.printLine(`Warning: the users were not saved: ${error.message}`);
+  }
+}

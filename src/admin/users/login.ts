@@ -1,0 +1,56 @@
+// Predicts whether credentials are accepted, and which commands they may run.
+import type { UserRules } from "../../acl/user-rules.ts";
+import { DEFAULT_USER } from "../../acl/users.ts";
+import type { Target } from "../../client/resp-client.ts";
+import type { Config } from "../../config/config.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { environment } from "./definitions.ts";
+
+/** Credentials as byte strings. */
+export interface Login {
+  readonly name: string;
+  /** Empty if there is no password. */
+  readonly password: string;
+}
+
+/** The users of a running node, of a configuration or of an ACL file. */
+export interface UserLookup {
+  get(name: string): { readonly rules: UserRules } | undefined;
+}
+
+/** The commands that a replica sends to its master. */
+export const REPLICATION_COMMANDS = ["psync", "replconf"] as const;
+
+export const defaultLogin = (config: Config): Login => ({
+  name: DEFAULT_USER,
+  password: config.text("requirepass"),
+});
+
+/** Returns the credentials that a node presents to other nodes. Without `masterauth`, a node sends no AUTH. */
+export const peerLogin = (masteruser: string, masterauth: string): Login => ({
+  name: masteruser === "" || masterauth === "" ? DEFAULT_USER : masteruser,
+  password: masterauth,
+});
+
+export const configuredPeerLogin = (config: Config): Login =>
+  peerLogin(config.text("masteruser"), config.text("masterauth"));
+
+export function isAccepted(users: UserLookup, { name, password }: Login): boolean {
+  const rules = users.get(name)?.rules;
+  if (rules?.isEnabled !== true) return false;
+  return rules.isPasswordless || rules.passwordHashes.has(environment.hashPassword(bytesOf(password)));
+}
+
+/** True if the user may run the command, with all its subcommands. */
+export function isAllowed(users: UserLookup, name: string, command: string): boolean {
+  const selectors = users.get(name)?.rules.selectors ?? [];
+  const { ids } = environment.catalog.commands.get(command)!;
+  return ids.every((id) => selectors.some(({ commands }) => commands.allowed[id] === 1));
+}
+
+export const canRun = (users: UserLookup, login: Login, commands: readonly string[]): boolean =>
+  isAccepted(users, login) && commands.every((command) => isAllowed(users, login.name, command));
+
+/** Always names the user, because a server rejects `AUTH password` if its default user needs no password. */
+export const credentialsOf = ({ name, password }: Login): Pick<Target, "username" | "password"> =>
+  password === "" ? {} : { username: bytesOf(name), password: bytesOf(password) };

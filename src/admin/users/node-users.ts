@@ -1,0 +1,86 @@
+// Reads, changes and saves the users of one running node.
+import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
+import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
+import { ignoreErrorReply, type LiveNode, NodeReplyError } from "../live-cluster.ts";
+import { OperatorError } from "../operator-error.ts";
+import {
+  type Definitions,
+  displayed,
+  type HasName,
+  parseUserLines,
+  replacementRules,
+} from "./definitions.ts";
+import type { UserChange } from "./differences.ts";
+import { type Login, peerLogin } from "./login.ts";
+
+const textsOf = (reply: ReplyValue): string[] =>
+  Array.isArray(reply) ? reply.map((each) => fromUnicode(String(each))) : [];
+
+export class NodeUsers {
+  private constructor(
+    readonly node: LiveNode,
+    /** The users at the time of `read`. */
+    readonly users: Definitions,
+    readonly hasName: HasName,
+  ) {}
+
+  /** Rejects with a NodeReplyError if the node has no ACL, or denies ACL LIST. */
+  static async read(node: LiveNode): Promise<NodeUsers> {
+    const users = parseUserLines(textsOf(await node.ask("ACL", "LIST")));
+    const names = await ruleNamesOf(node).catch(ignoreErrorReply);
+    return new NodeUsers(node, users, (name) => names?.has(name) ?? true);
+  }
+
+  /** Changes one user atomically. */
+  async apply({ name, wanted }: UserChange): Promise<void> {
+    const { node, hasName } = this;
+    if (wanted !== undefined)
+      await node.ask("ACL", "SETUSER", ...[name, ...replacementRules(wanted, hasName)].map(bytesOf));
+    else if ((await node.ask("ACL", "DELUSER", bytesOf(name))) !== 1)
+      throw new OperatorError(`${node.address} did not find the user ${displayed(name)}`);
+  }
+
+  /** Saves to the ACL file, or else to the configuration file. Returns false if the node has neither. */
+  async save(): Promise<boolean> {
+    return (
+      (await this.#trySave(["ACL", "SAVE"], "not configured to use an ACL file")) ||
+      (await this.#trySave(["CONFIG", "REWRITE"], "without a config file"))
+    );
+  }
+
+  async #trySave(request: readonly string[], noFileError: string): Promise<boolean> {
+    try {
+      await this.node.ask(...request);
+      return true;
+    } catch (error) {
+      if (error instanceof NodeReplyError && error.reply.includes(noFileError)) return false;
+      throw error;
+    }
+  }
+}
+
+/** Returns the node's commands and categories. */
+async function ruleNamesOf(node: LiveNode): Promise<ReadonlySet<string>> {
+  const list = async (...category: string[]): Promise<string[]> =>
+    textsOf(await node.ask("ACL", "CAT", ...category)).map((name) => name.toLowerCase());
+  const categories = await list();
+  const commands = await Promise.all(categories.map((name) => list(name)));
+  return new Set([...categories.map((name) => `@${name}`), ...commands.flat()]);
+}
+
+/** Returns the node's `masteruser` and `masterauth`, or undefined if they cannot be read. */
+export async function readPeerLogin(node: LiveNode): Promise<Login | undefined> {
+  const fields = fieldsOf(
+    await node.ask("CONFIG", "GET", "masteruser", "masterauth").catch(ignoreErrorReply),
+  );
+  const [name, password] = [fields.get("masteruser"), fields.get("masterauth")];
+  if (typeof name !== "string" || typeof password !== "string" || isCorrupted(name + password))
+    return undefined;
+  return peerLogin(fromUnicode(name), fromUnicode(password));
+}
+
+/** Replies are decoded as UTF-8, which replaces invalid bytes. */
+export const isCorrupted = (text: string): boolean => text.includes("\ufffd");
+
+export const unsavedWarning = (addresses: readonly string[]): string =>
+  `Warning: a restart loses the users of ${addresses.join(", ")}: there is no aclfile or configuration file to save them in.`;

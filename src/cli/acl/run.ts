@@ -1,0 +1,37 @@
+// The entry point of `slotmesh acl apply`.
+import { LiveCluster } from "../../admin/live-cluster.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import { applyUsers } from "../../admin/users/apply.ts";
+import { parseUsersFile } from "../../admin/users/definitions.ts";
+import { decodeFile } from "../../config/file-text.ts";
+import { DiskError, pathAndReasonOf, readByteText } from "../../io/disk.ts";
+import { exit, printError } from "../../io/process.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
+import { readEntry } from "../command-line/connection.ts";
+import { Flags, usageError } from "../command-line/flags.ts";
+import { readConfirmation, TerminalDialogue } from "../dialogue.ts";
+
+/** Request timeout. A node that takes longer is reported as failed. */
+const REPLY_TIMEOUT_MS = 10_000;
+
+/** @param args the arguments after `acl`, as byte strings (one character per byte) */
+export async function runAcl(args: readonly string[]): Promise<void> {
+  try {
+    const flags = new Flags("acl", args);
+    const [action, file, address, ...more] = flags.words;
+    if (action !== "apply" || file === undefined || more.length > 0)
+      throw usageError("acl", "expected apply, an ACL file and at most one address");
+    const entry = readEntry(flags, address);
+    const path = toUnicode(file);
+    const users = parseUsersFile(decodeFile(readByteText(path)), path);
+    const options = readConfirmation(flags);
+    const dialogue = new TerminalDialogue(options);
+    const cluster = await LiveCluster.connect(entry, REPLY_TIMEOUT_MS);
+    await applyUsers(cluster, users, dialogue, options.skipsConfirmation && !options.isDryRun);
+    exit(0); // standard input may still be open
+  } catch (error) {
+    if (!(error instanceof OperatorError || error instanceof DiskError)) throw error;
+    printError(`slotmesh acl: ${pathAndReasonOf(error)}\n`);
+    exit(1);
+  }
+}
