@@ -1,12 +1,5 @@
 // Derives from a node's configuration how a client reaches the node.
 import type { Config } from "../config/config.ts";
-import { bytesOf } from "../resp/byte-text.ts";
-
-/** Returns a node's `requirepass`, or undefined if it has none. */
-export function passwordOf(config: Config): Uint8Array | undefined {
-  const text = config.text("requirepass");
-  return text === "" ? undefined : bytesOf(text);
-}
 
 /** Returns the host at which clients and peers reach a node. */
 export function reachableHost(config: Config): string {

@@ -1,14 +1,16 @@
 // Writes and reads the configuration files of locally started sentinels and of the servers that they monitor.
+import { DEFAULT_USER } from "../acl/users.ts";
 import { readByteText, replaceFile } from "../io/disk.ts";
-import { bytesOf, byteText } from "../resp/byte-text.ts";
+import { bytesOf } from "../resp/byte-text.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
+import type { Login } from "./users/login.ts";
 
 export interface MonitoredMaster {
   /** The name under which sentinels monitor the master. */
   readonly name: string;
   readonly host: string;
   readonly port: number;
-  readonly password: Uint8Array | undefined;
+  readonly login: Login;
 }
 
 /** Returns the conventional name `mymaster` for the first master, then `mymaster2`, `mymaster3` and so on. */
@@ -26,9 +28,10 @@ export function sentinelFile(
   sentinels: number,
   downAfterMs: number,
 ): string {
-  const lines = masters.flatMap(({ name, host, port, password }) => [
+  const lines = masters.flatMap(({ name, host, port, login }) => [
     `monitor ${name} ${host} ${port} ${majorityOf(sentinels)}`,
-    ...(password === undefined ? [] : [`auth-pass ${name} ${quoteIfNeeded(byteText(password))}`]),
+    ...(login.name === DEFAULT_USER ? [] : [`auth-user ${name} ${quoteIfNeeded(login.name)}`]),
+    ...(login.password === "" ? [] : [`auth-pass ${name} ${quoteIfNeeded(login.password)}`]),
     `down-after-milliseconds ${name} ${downAfterMs}`,
     `failover-timeout ${name} ${FAILOVER_TIMEOUT_MS}`,
   ]);

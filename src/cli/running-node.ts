@@ -1,12 +1,10 @@
 // The state that the `slotmesh cluster` process keeps for each node process that it starts.
 import type { Child } from "../io/children.ts";
+import type { Member } from "./cluster/formation.ts";
 import type { RestartLimiter } from "./cluster/restarts.ts";
 
-export interface RunningNode {
-  readonly port: number;
-  readonly password: Uint8Array | undefined;
+export interface RunningNode extends Member {
   readonly logPath: string;
-  readonly command: readonly string[];
   readonly restarts: RestartLimiter;
   child: Child;
   /**

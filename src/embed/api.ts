@@ -33,8 +33,44 @@ export declare class StartError extends Error {
   override readonly name = "StartError";
 }
 
+/** ACL rules by user name, as in `ACL SETUSER`: `{ app: "on >secret ~app:* +@all" }`. */
+export type AclUsers = Readonly<Record<string, string>>;
+
+/** Options for authentication and encryption. */
+export interface SecurityOptions {
+  /**
+   * ACL users of every master and replica. Sentinels require no authentication. The default user stays open
+   * unless it is listed, as in `default: "off"`. In that case, `startCluster` and `startSentinels` add the user
+   * `slotmesh-internal` for replication and their own commands. Default: only the default user.
+   */
+  readonly users?: AclUsers | undefined;
+  /**
+   * Uses TLS for all connections, with a throwaway CA and certificates. A client certificate is optional unless
+   * `tls-auth-clients` is set. Default: false.
+   */
+  readonly tls?: boolean | undefined;
+}
+
+/** A CA certificate, and a client certificate with its key. */
+export interface TlsCredentials {
+  /** The CA certificate that verifies the nodes. */
+  readonly ca: string;
+  /** A client certificate with the common name `slotmesh-client`. */
+  readonly cert: string;
+  /** The private key of the client certificate. */
+  readonly key: string;
+}
+
+/** The certificates for clients. Both properties are absent without the `tls` option. */
+export interface TlsAccess {
+  /** PEM texts, for the TLS options of a client library: `new Redis(server.url, { tls: server.tls })`. */
+  readonly tls?: TlsCredentials;
+  /** Absolute file paths, for `redis-cli --tls --cacert`, `--cert` and `--key`. */
+  readonly tlsFiles?: TlsCredentials;
+}
+
 /** Options for `startServer`. */
-export interface ServerOptions {
+export interface ServerOptions extends SecurityOptions {
   /** TCP port for clients, from 1 to 65535. Default: a free port. */
   readonly port?: number | undefined;
   /**
@@ -96,6 +132,8 @@ export interface BreakableNode {
   readonly host: string;
   /** TCP port for clients. */
   readonly port: number;
+  /** `redis://host:port`, or `rediss://host:port` with TLS. It has no credentials. */
+  readonly url: string;
   /** Absolute path of the node's directory, which contains `node.log`. */
   readonly dir: string;
   /**
@@ -169,7 +207,7 @@ export interface EmbeddedClock {
 }
 
 /** A single server that runs in this process. Returned by `startServer`. */
-export interface EmbeddedServer extends BreakableNode {
+export interface EmbeddedServer extends BreakableNode, TlsAccess {
   /** The clock of all embedded nodes, which tests can advance. */
   readonly clock: EmbeddedClock;
   /** `port` as an array, for code that accepts either a server or a cluster. */
@@ -192,7 +230,7 @@ export interface EmbeddedServer extends BreakableNode {
 export declare function startServer(options?: ServerOptions): Promise<EmbeddedServer>;
 
 /** Options for `startCluster`. */
-export interface ClusterOptions {
+export interface ClusterOptions extends SecurityOptions {
   /** Number of masters, from 1 to 1000. Default: 3. */
   readonly masters?: number | undefined;
   /** Number of replicas per master, from 0 to 1000. Default: 1. */
@@ -312,7 +350,7 @@ export interface SlotMove {
 export type ClusterPredicate = (cluster: EmbeddedCluster) => boolean | Promise<boolean>;
 
 /** A cluster that runs in this process. Returned by `startCluster`. */
-export interface EmbeddedCluster {
+export interface EmbeddedCluster extends TlsAccess {
   /** The clock of all embedded nodes, which tests can advance. */
   readonly clock: EmbeddedClock;
   /** Host address of all nodes. */
@@ -322,6 +360,8 @@ export interface EmbeddedCluster {
    * `addNode`.
    */
   readonly ports: number[];
+  /** The `url` of each node, in the order of `ports`. */
+  readonly urls: string[];
   /** All nodes, including stopped ones, in the order of `ports`. */
   readonly nodes: ClusterMember[];
   /**
@@ -349,8 +389,9 @@ export interface EmbeddedCluster {
   fill(count: number): Promise<readonly string[]>;
   /**
    * Returns the cluster to the state of a fresh start, for the next test. Deletes keys, function libraries
-   * and cached scripts, undoes `CONFIG SET` and injected faults, and clears statistics. Blocking commands time
-   * out. Clients that use Pub/Sub, `MONITOR`, `CLIENT TRACKING`, `MULTI` or `WATCH` are disconnected.
+   * and cached scripts, undoes `CONFIG SET`, changes to users and injected faults, and clears statistics and
+   * `ACL LOG`. Blocking commands time out. Clients that use Pub/Sub, `MONITOR`, `CLIENT TRACKING`,
+   * `MULTI` or `WATCH` are disconnected.
    *
    * Idle clients normally stay connected. In the following cases, `reset` restarts all nodes, which disconnects every
    * client:
@@ -358,6 +399,7 @@ export interface EmbeddedCluster {
    * - Slots have moved, or nodes were added or removed.
    * - A script is still running.
    * - `CONFIG SET` has changed a node's address, its directory, or the password that it started with.
+   * - The default user has changed, and started disabled or with a password.
    *
    * Rejects with an Error if the cluster was stopped, or does not become healthy again.
    */
@@ -431,7 +473,7 @@ export interface EmbeddedCluster {
 export declare function startCluster(options?: ClusterOptions): Promise<EmbeddedCluster>;
 
 /** Options for `startSentinels`. */
-export interface SentinelsOptions {
+export interface SentinelsOptions extends SecurityOptions {
   /** Number of sentinels, from 1 to 1000. The quorum is a majority of them. Default: 3. */
   readonly sentinels?: number | undefined;
   /**
@@ -485,7 +527,7 @@ export interface WatchedMaster extends BreakableNode {
  * Sentinels and the masters and replicas that they monitor, all in this process. Returned by
  * `startSentinels`.
  */
-export interface EmbeddedSentinels {
+export interface EmbeddedSentinels extends TlsAccess {
   /** The clock of all embedded nodes, which tests can advance. */
   readonly clock: EmbeddedClock;
   /**

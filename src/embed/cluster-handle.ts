@@ -2,7 +2,14 @@
 // handle is the public object that the library returns to its caller.
 import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
 import { isReplica } from "../cluster/node.ts";
-import type { ClusterCondition, ClusterMember, ClusterPredicate, EmbeddedCluster, SlotRange } from "./api.ts";
+import type {
+  ClusterCondition,
+  ClusterMember,
+  ClusterPredicate,
+  EmbeddedCluster,
+  SlotRange,
+  TlsAccess,
+} from "./api.ts";
 import {
   ArgumentError,
   invalid,
@@ -68,13 +75,16 @@ export function findMember(members: readonly Member[], name: string, handle: unk
   throw invalid(name, "one of cluster.nodes", handle);
 }
 
-export function createClusterHandle(cluster: Cluster): EmbeddedCluster {
+export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefined): EmbeddedCluster {
   const nodeOf = (name: string, value: unknown): EmbeddedNode =>
     findMember(cluster.members, name, value).node;
   const state = {
     host: cluster.members[0]!.handle.host,
     get ports() {
       return cluster.members.map((member) => member.handle.port);
+    },
+    get urls() {
+      return cluster.members.map((member) => member.handle.url);
     },
     nodes: cluster.handles,
   };
@@ -106,7 +116,7 @@ export function createClusterHandle(cluster: Cluster): EmbeddedCluster {
     events: () => cluster.events(),
     stop: () => cluster.stop(),
   };
-  const handle: EmbeddedCluster = createRootHandle(state, methods);
+  const handle: EmbeddedCluster = createRootHandle(Object.assign(state, access), methods);
   return handle;
 }
 

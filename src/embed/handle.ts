@@ -24,7 +24,7 @@ const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
 const PATTERN_OPTIONS = ["command", "key", "times"] as const;
 
-type Address = Pick<BreakableNode, "host" | "port" | "dir">;
+type Address = Pick<BreakableNode, "host" | "port" | "url" | "dir">;
 
 /**
  * Creates a handle from public state and methods.
@@ -60,7 +60,7 @@ export function createRootHandle<State extends object, Methods extends { stop():
   return Object.assign(createHandle(state, {}), methods, { clock, [Symbol.asyncDispose]: methods.stop });
 }
 
-export const addressOf = ({ host, port, dir }: EmbeddedNode): Address => ({ host, port, dir });
+export const addressOf = ({ host, port, url, dir }: EmbeddedNode): Address => ({ host, port, url, dir });
 
 export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Address> {
   return {

@@ -23,12 +23,13 @@ import { prepareClock } from "./clock.ts";
 import { createClusterHandle, createMember, type Member } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";
 import { addressOf, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
-import { makeWorkDirectory, startNode } from "./node-start.ts";
+import { certificatesFor, makeWorkDirectory, startNode } from "./node-start.ts";
 import { untilStopped, type EmbeddedNode } from "./node.ts";
 import { type Members, startMembers, startUnjoinedNode } from "./members.ts";
 import { READY_TIMEOUT_MS, untilHealthy } from "./readiness.ts";
 import { startSentinelDeployment } from "./sentinels.ts";
 import { readClusterOptions, readSentinelsOptions, readServerOptions } from "./start-options.ts";
+import { withPeerAccess } from "./users.ts";
 
 export { StartError } from "../io/serving/start-error.ts";
 export type * from "./api.ts";
@@ -38,11 +39,11 @@ export function startServer(options: ServerOptions = {}): Promise<EmbeddedServer
 }
 
 export function startCluster(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
-  return start(() => launchCluster(readClusterOptions(options)));
+  return start(() => launchCluster(withPeerAccess(readClusterOptions(options))));
 }
 
 export function startSentinels(options: SentinelsOptions = {}): Promise<EmbeddedSentinels> {
-  return start(() => launchSentinels(readSentinelsOptions(options)));
+  return start(() => launchSentinels(withPeerAccess(readSentinelsOptions(options))));
 }
 
 /** Runs `launch`, and reports an invalid option or an unusable path as a StartError. */
@@ -57,15 +58,32 @@ async function start<Handle>(launch: () => Promise<Handle>): Promise<Handle> {
 }
 
 async function launchServer(options: ServerOptions): Promise<EmbeddedServer> {
-  const node = await startNode(options);
+  const isTemporary = options.dir === undefined;
+  const dir = isTemporary ? makeWorkDirectory() : absolute(options.dir);
+  let node: EmbeddedNode | undefined;
   try {
-    const link = await CommandLink.open(node.target, options.timeoutMs ?? READY_TIMEOUT_MS);
+    const certificates = await certificatesFor(options, dir);
+    node = await startNode({
+      ...options,
+      certificates,
+      port: options.port,
+      dir,
+      isTemporary,
+      ownsDir: isTemporary,
+    });
+    // Do not authenticate: `users` may have disabled the default user.
+    const link = await CommandLink.open(
+      { ...node.target, password: undefined },
+      options.timeoutMs ?? READY_TIMEOUT_MS,
+    );
     link.close();
+    const state = { ...addressOf(node), ports: [node.port] satisfies [number], ...certificates?.access };
+    return createRootHandle(state, nodeMethods(node));
   } catch (error) {
-    await node.close();
+    await node?.close();
+    if (isTemporary) removeDirectory(dir);
     throw error;
   }
-  return createRootHandle({ ...addressOf(node), ports: [node.port] satisfies [number] }, nodeMethods(node));
 }
 
 async function launchCluster(options: ClusterOptions): Promise<EmbeddedCluster> {
@@ -81,11 +99,12 @@ async function launchCluster(options: ClusterOptions): Promise<EmbeddedCluster> 
   };
   try {
     const dirs = makeNodeDirectories(dir, masters * (1 + replicas));
-    const started = await startMembers(dirs, masters, options);
+    const shared = { ...options, certificates: await certificatesFor(options, dir) };
+    const started = await startMembers(dirs, masters, shared);
     nodes.push(...started.nodes);
     await untilJoined(started, { masters, replicas, timeoutMs });
     const startExtraNode = (): Promise<Member> => {
-      const member = startUnjoinedNode(`${dir}/node-${dirs.length + added.length + 1}`, options).then(
+      const member = startUnjoinedNode(`${dir}/node-${dirs.length + added.length + 1}`, shared).then(
         (node) => {
           nodes.push(node);
           return createMember(node);
@@ -94,7 +113,8 @@ async function launchCluster(options: ClusterOptions): Promise<EmbeddedCluster> 
       added.push(member);
       return member;
     };
-    return createClusterHandle(new Cluster(nodes.map(createMember), startExtraNode, stop));
+    const cluster = new Cluster(nodes.map(createMember), startExtraNode, stop);
+    return createClusterHandle(cluster, shared.certificates?.access);
   } catch (error) {
     await stop().catch(() => {}); // report the start error, not a cleanup error
     throw error;
@@ -109,8 +129,9 @@ async function launchSentinels(options: SentinelsOptions): Promise<EmbeddedSenti
   try {
     const dirs = makeNodeDirectories(dir, masters * (1 + replicas) + sentinels);
     const shape = { masters, replicas, sentinels, timeoutMs };
-    const watched = await startSentinelDeployment(nodes, dirs, { ...options, ...shape });
-    return createRootHandle(watched, { stop });
+    const certificates = await certificatesFor(options, dir);
+    const watched = await startSentinelDeployment(nodes, dirs, { ...options, ...shape, certificates });
+    return createRootHandle({ ...watched, ...certificates?.access }, { stop });
   } catch (error) {
     await stop().catch(() => {}); // report the start error, not a cleanup error
     throw error;

@@ -15,8 +15,9 @@ import type { ClusterOptions, Directives } from "./api.ts";
 import {
   MAX_PORT_ATTEMPTS,
   configOf,
-  withMasterAuth,
   makeNode,
+  nodeConfig,
+  type SharedOptions,
   randomPort,
   startNode,
 } from "./node-start.ts";
@@ -31,9 +32,11 @@ export interface Members {
   readonly areNew: boolean;
 }
 
+type MemberOptions = ClusterOptions & SharedOptions;
+
 const memberDirectives = ({ config = {} }: ClusterOptions): Directives => ({
   "cluster-solo": false,
-  ...withMasterAuth(config),
+  ...config,
   "cluster-enabled": true,
 });
 
@@ -41,12 +44,13 @@ const memberDirectives = ({ config = {} }: ClusterOptions): Directives => ({
  * Starts an additional node that has not met any other node yet. Rejects with a StartError if it cannot
  * start.
  */
-export const startUnjoinedNode = (dir: string, options: ClusterOptions): Promise<EmbeddedNode> =>
+export const startUnjoinedNode = (dir: string, options: MemberOptions): Promise<EmbeddedNode> =>
   startNode({
+    ...options,
+    port: undefined,
     dir,
     config: memberDirectives(options),
     isTemporary: options.dir === undefined,
-    onCrash: options.onCrash,
   });
 
 /**
@@ -56,7 +60,7 @@ export const startUnjoinedNode = (dir: string, options: ClusterOptions): Promise
 export async function startMembers(
   dirs: readonly string[],
   masters: number,
-  options: ClusterOptions,
+  options: MemberOptions,
 ): Promise<Members> {
   const { port } = options;
   const isDurable = options.dir !== undefined;
@@ -65,7 +69,7 @@ export async function startMembers(
     const ports =
       port === undefined ? await freePorts(dirs.length, directives) : dirs.map((_, i) => port + i);
     const configure = (i: number): Config =>
-      configOf({ ...directives, port: ports[i]!, dir: dirs[i]! }, isDurable);
+      nodeConfig({ ...options, config: directives }, ports[i]!, dirs[i]!, isDurable);
     const configs = dirs.map((_, i) => configure(i));
     const files = configs.map(nodesFile);
     const areNew = areUnused(dirs, files);
@@ -133,7 +137,7 @@ async function isFree(bind: readonly string[], port: number): Promise<boolean> {
 function writeInitialNodesConfs(configs: readonly Config[], masters: number, isDurable: boolean): void {
   const addresses = configs.map((config) => ({
     ip: reachableHost(config),
-    port: config.number("port"),
+    port: config.clusterPort,
     otherPort: 0,
     busPort: config.busPort,
   }));

@@ -7,6 +7,7 @@ import type { ClientConnection } from "../server/connections/client.ts";
 import type { Config } from "../config/config.ts";
 import { DIRECTIVES, type Name } from "../config/directives.ts";
 import type { Node } from "../server/node.ts";
+import type { UsersSnapshot } from "./users.ts";
 
 /** The value of each directive, as CONFIG GET shows it. */
 export type Settings = ReadonlyMap<Name, string>;
@@ -14,7 +15,13 @@ export type Settings = ReadonlyMap<Name, string>;
 /**
  * Directives that can only be restored by a restart, because they change listening sockets or file locations.
  */
-const RESTART_DIRECTIVES: ReadonlySet<Name> = new Set<Name>(["port", "bind", "metrics-port", "dir"]);
+const RESTART_DIRECTIVES: ReadonlySet<Name> = new Set<Name>([
+  "port",
+  "tls-port",
+  "bind",
+  "metrics-port",
+  "dir",
+]);
 /**
  * Maximum number of rounds in `unblockClients`. A client may have pipelined several blocking commands, and
  * each round unblocks only the current command. A client that still has input after the last round is
@@ -114,6 +121,10 @@ export function restoreSettings(node: Node, settings: Settings): boolean {
   return changed().length === 0;
 }
 
+export function restoreUsers(node: Node, users: UsersSnapshot): void {
+  inDomain(node, () => users.restore(node.acl.users));
+}
+
 /**
  * Disconnects clients that have subscriptions, a transaction or similar connection state. A client library
  * notices a disconnect, as after a restart, but would not notice state that was dropped silently.
@@ -181,5 +192,6 @@ export function resetStatistics(node: Node): void {
     node.admin.resetStatistics();
     node.admin.slowlog.reset();
     node.latencyMonitor.reset();
+    node.acl.denials.reset();
   });
 }

@@ -6,23 +6,35 @@ import {
   makeTemporaryDirectory,
   pathAndReasonOf,
   readByteText,
-  removeDirectory,
 } from "../io/disk.ts";
 import { expand } from "../io/glob.ts";
 import { randomFraction } from "../io/random.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
+import { reachableHost } from "../admin/node-address.ts";
 import { Config } from "../config/config.ts";
 import { FatalConfigError, type Line } from "../config/lines.ts";
 import { applyLines } from "../config/parse.ts";
 import { PortInUseError, StartError } from "../io/serving/start-error.ts";
 import { configure } from "../config/start.ts";
 import { Node } from "../server/node.ts";
-import type { Directives, DirectiveValue, OnCrash, ServerOptions } from "./api.ts";
+import type { AclUsers, Directives, DirectiveValue, ServerOptions } from "./api.ts";
 import { EmbeddedNode } from "./node.ts";
+import { EmbeddedTls } from "./tls.ts";
+import { userLines } from "./users.ts";
 
-export interface NodeOptions extends ServerOptions {
-  /** True if the caller removes `dir` after the node stops, so writes to it need not be durable. */
-  readonly isTemporary?: boolean | undefined;
+/** The options that all nodes of a handle share. */
+export interface SharedOptions extends Pick<ServerOptions, "config" | "users" | "onCrash"> {
+  readonly certificates: EmbeddedTls | undefined;
+}
+
+export interface NodeOptions extends SharedOptions {
+  /** Default: a free port. */
+  readonly port: number | undefined;
+  readonly dir: string;
+  /** True if `dir` is removed after the node stops, so writes to it need not be durable. */
+  readonly isTemporary: boolean;
+  /** True if the node itself removes `dir`. Default: false. */
+  readonly ownsDir?: boolean;
 }
 
 /** Random ports and their bus ports are chosen below the operating system's ephemeral port range. */
@@ -37,19 +49,24 @@ export const randomPort = (): number => LOWEST_PORT + Math.floor(randomFraction(
  * unusable.
  */
 export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
-  const ownsDir = options.dir === undefined;
-  const dir = ownsDir ? makeWorkDirectory() : absolute(options.dir);
-  try {
-    if (!ownsDir) makeDirectory(dir);
-    const isDurable = !ownsDir && options.isTemporary !== true;
-    return await startOnFreePort(options.port, (port) => {
-      const make = (): Node => makeNode(configOf({ ...options.config, port, dir }, isDurable), isDurable);
-      return new EmbeddedNode(make(), make, dir, ownsDir, options.onCrash);
-    });
-  } catch (error) {
-    if (ownsDir) removeDirectory(dir);
-    throw error;
-  }
+  const { dir, ownsDir = false, isTemporary } = options;
+  makeDirectory(dir);
+  return await startOnFreePort(options.port, (port) => {
+    const make = (): Node => {
+      options.certificates?.restoreFiles();
+      return makeNode(nodeConfig(options, port, dir, !isTemporary), !isTemporary);
+    };
+    return new EmbeddedNode(make(), make, dir, ownsDir, options.onCrash);
+  });
+}
+
+/** Returns the certificates for the `tls` option, or undefined if the option is not set. */
+export async function certificatesFor(
+  { tls, config }: ServerOptions,
+  dir: string,
+): Promise<EmbeddedTls | undefined> {
+  if (tls !== true) return undefined;
+  return await EmbeddedTls.create(dir, reachableHost(configOf({ ...config, port: LOWEST_PORT }, false)));
 }
 
 /**
@@ -59,11 +76,13 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
 export async function startSentinelNode(
   dir: string,
   file: string,
-  onCrash: OnCrash | undefined,
+  { certificates, onCrash }: SharedOptions,
 ): Promise<EmbeddedNode> {
   const role = await import("../server/sentinel/role.ts");
   return await startOnFreePort(undefined, (port) => {
-    const flags = ["--port", String(port), "--dir", dir, "--logfile", "node.log", "--bind", "127.0.0.1"];
+    const own = { port, dir, logfile: "node.log", bind: "127.0.0.1" };
+    const directives = Object.entries(certificates?.directives(port, own) ?? own);
+    const flags = directives.flatMap(([name, value]) => [`--${name}`, String(value)]);
     const make = (): Node =>
       new Node(configure([file, ...flags].map(fromUnicode), undefined, "sentinel"), false, role);
     return new EmbeddedNode(make(), make, dir, false, onCrash);
@@ -93,13 +112,15 @@ async function startOnFreePort(
 export const makeNode = (config: Config, isDurable: boolean): Node =>
   withStartError(() => new Node(config, isDurable));
 
-/**
- * Makes the value of `requirepass` the default for `masterauth`, so that a node can authenticate to its
- * master whenever it is a replica.
- */
-export function withMasterAuth(config: Directives): Directives {
-  const password = config["requirepass"];
-  return password === undefined ? config : { masterauth: String(password), ...config };
+/** Builds the configuration of a master or a replica. Throws like `configOf`. */
+export function nodeConfig(
+  { config, users, certificates }: SharedOptions,
+  port: number,
+  dir: string,
+  isDurable: boolean,
+): Config {
+  const directives = { ...config, port, dir };
+  return configOf(certificates?.directives(port, directives) ?? directives, isDurable, users);
 }
 
 /** Directives that apply to a whole process. An embedded node rejects them. */
@@ -109,14 +130,14 @@ const PROCESS_DIRECTIVES = ["daemonize", "pidfile", "supervised"] as const;
  * Builds a node's configuration from directives. Throws a StartError if they are invalid.
  * @param isDurable false for a temporary directory, where snapshots are disabled by default
  */
-export function configOf(directives: Directives, isDurable: boolean): Config {
+export function configOf(directives: Directives, isDurable: boolean, users: AclUsers = {}): Config {
   const config = new Config();
   const merged = { logfile: "node.log", ...(isDurable ? {} : { save: "" }), ...directives };
   const lines = Object.entries<DirectiveValue>(merged).map(([name, value]): Line => {
     const words = [name, ...wordsOf(value)].map(fromUnicode);
     return { text: words.join(" "), words, where: "the options" };
   });
-  withStartError(() => applyLines(config, lines, { read: readByteText, expand }));
+  withStartError(() => applyLines(config, [...lines, ...userLines(users)], { read: readByteText, expand }));
   const conflict = config.conflict();
   if (conflict !== undefined) throw new StartError(conflict);
   const unsupported = PROCESS_DIRECTIVES.find((name) => !config.isDefault(name));

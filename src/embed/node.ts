@@ -7,7 +7,9 @@ import { printError } from "../io/process.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import { socketsReleased } from "../io/sockets.ts";
 import { writeBatch } from "../io/write-batch.ts";
-import { passwordOf, reachableHost } from "../admin/node-address.ts";
+import { reachableHost } from "../admin/node-address.ts";
+import { credentialsOf, type Login } from "../admin/users/login.ts";
+import { formatAddress } from "../io/serving/addresses.ts";
 import type { Target } from "../client/resp-client.ts";
 import type { Cluster } from "../server/cluster/cluster.ts";
 import { logStartupError } from "../server/lifecycle/startup-errors.ts";
@@ -15,6 +17,7 @@ import type { Node } from "../server/node.ts";
 import type { OnCrash } from "./api.ts";
 import { trackNode } from "./clock.ts";
 import { DataFiles } from "./data-files.ts";
+import { libraryLogin } from "./users.ts";
 
 /** Interval for polling whether a shutdown has finished. */
 const POLL_INTERVAL_MS = 1;
@@ -96,18 +99,26 @@ export class EmbeddedNode {
     return this.node.domain;
   }
 
-  get password(): Uint8Array | undefined {
-    return passwordOf(this.node.config);
+  get #isTlsOnly(): boolean {
+    return this.node.config.number("port") === 0;
+  }
+
+  get url(): string {
+    return `${this.#isTlsOnly ? "rediss" : "redis"}://${formatAddress(this.host, this.port)}`;
+  }
+
+  get login(): Login {
+    return libraryLogin(this.node.acl.users, this.node.config);
   }
 
   /**
-   * The address and password for a client connection. Throws an Error if the node is stopped or paused,
+   * The address and credentials for a client connection. Throws an Error if the node is stopped or paused,
    * because such a node would not reply.
    */
   get target(): Target {
-    const { host, port, password } = this;
+    const { host, port, login } = this;
     if (this.running.domain.isPaused) throw new Error(`the node on port ${port} is paused: resume it first`);
-    return { host, port, password };
+    return { host, port, ...credentialsOf(login), tls: this.#isTlsOnly ? this.node.tls.context : undefined };
   }
 
   /** Stops the node immediately, without saving. */

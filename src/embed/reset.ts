@@ -15,12 +15,14 @@ import {
   releaseRequests,
   resetStatistics,
   restoreSettings,
+  restoreUsers,
   type Settings,
   settingsOf,
   unblockClients,
 } from "./node-reset.ts";
 import type { EmbeddedNode } from "./node.ts";
 import { READY_TIMEOUT_MS } from "./readiness.ts";
+import { UsersSnapshot } from "./users.ts";
 
 /** If the cluster is not healthy within this time after an in-place reset, all nodes are restarted. */
 const IN_PLACE_TIMEOUT_MS = 10_000;
@@ -29,6 +31,7 @@ interface InitialState {
   readonly node: EmbeddedNode;
   readonly nodesConf: string;
   readonly settings: Settings;
+  readonly users: UsersSnapshot;
 }
 
 export class ClusterReset {
@@ -49,6 +52,7 @@ export class ClusterReset {
       node,
       nodesConf: node.cluster.nodesConf,
       settings: settingsOf(node.running.config),
+      users: new UsersSnapshot(node.running.acl.users),
     }));
     this.#topology = this.#describeTopology();
   }
@@ -70,6 +74,7 @@ export class ClusterReset {
   /** @returns false if the nodes have to restart */
   async #resetInPlace(): Promise<boolean> {
     if (!this.#isIntact) return false;
+    if (this.#initial.some(({ node, users }) => users.needsRestart(node.running.acl.users))) return false;
     if (!this.#initial.every(({ node, settings }) => restoreSettings(node.running, settings))) return false;
     const ports = this.members.map(({ node }) => node.port);
     for (const node of this.#running) disconnectStatefulClients(node, ports);
@@ -82,6 +87,7 @@ export class ClusterReset {
   }
 
   async #flush(timeoutMs: number): Promise<void> {
+    for (const { node, users } of this.#initial) restoreUsers(node.running, users);
     for (const node of this.#running) flushData(node);
     await this.untilOk(timeoutMs);
   }

@@ -8,7 +8,7 @@ import { masterName, sentinelFile } from "../admin/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
 import type { EmbeddedSentinels, SentinelsOptions, WatchedMaster } from "./api.ts";
 import { addressOf, createHandle, createNodeHandle, nodeMethods } from "./handle.ts";
-import { withMasterAuth, startNode, startSentinelNode } from "./node-start.ts";
+import { type SharedOptions, startNode, startSentinelNode } from "./node-start.ts";
 import type { EmbeddedNode } from "./node.ts";
 
 const POLL_INTERVAL_MS = 5;
@@ -43,16 +43,21 @@ function createMasterHandle(
 export async function startSentinelDeployment(
   nodes: EmbeddedNode[],
   dirs: readonly string[],
-  options: SentinelsOptions & ResolvedOptions,
+  options: SentinelsOptions & SharedOptions & ResolvedOptions,
 ): Promise<Pick<EmbeddedSentinels, "masters" | "sentinels">> {
-  const { masters, replicas, sentinels: count, timeoutMs, config = {}, onCrash, port } = options;
+  const { masters, replicas, sentinels: count, timeoutMs, config, port } = options;
   const deadlineMs = nowMs() + timeoutMs;
-  const shared = withMasterAuth(config);
   const start = async (i: number, master?: EmbeddedNode): Promise<EmbeddedNode> => {
     const replicaof = master === undefined ? {} : { replicaof: [master.host, master.port] };
-    const directives = { ...shared, "cluster-enabled": false, ...replicaof };
+    const directives = { ...config, "cluster-enabled": false, ...replicaof };
     const own = port === undefined ? undefined : port + i;
-    const node = await startNode({ port: own, dir: dirs[i], isTemporary: true, config: directives, onCrash });
+    const node = await startNode({
+      ...options,
+      port: own,
+      dir: dirs[i]!,
+      isTemporary: true,
+      config: directives,
+    });
     nodes.push(node);
     return node;
   };
@@ -63,11 +68,11 @@ export async function startSentinelDeployment(
     replicaNodes.push(await start(masters + i, masterNodes[i % masters]));
   await Promise.all(replicaNodes.map((node) => untilLinked(node, deadlineMs)));
 
-  const watched = masterNodes.map(({ host, port: own, password: secret }, i) => ({
+  const watched = masterNodes.map(({ host, port: own, login }, i) => ({
     name: masterName(i),
     host,
     port: own,
-    password: secret,
+    login,
   }));
   const { downAfterMs = 500 } = options;
   const text = sentinelFile(watched, count, downAfterMs);
@@ -75,7 +80,7 @@ export async function startSentinelDeployment(
   for (let i = 0; i < count; i++) {
     const dir = dirs[masters * (1 + replicas) + i]!;
     replaceFile(`${dir}/sentinel.conf`, bytesOf(text), false);
-    const node = await startSentinelNode(dir, `${dir}/sentinel.conf`, onCrash);
+    const node = await startSentinelNode(dir, `${dir}/sentinel.conf`, options);
     nodes.push(node);
     sentinels.push(node);
   }

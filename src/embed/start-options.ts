@@ -13,6 +13,8 @@ import {
   readString,
   readTimeout,
 } from "./arguments.ts";
+import { MANAGED_DIRECTIVES } from "./tls.ts";
+import { readUsers } from "./users.ts";
 
 const MAX_COUNT = 1000;
 
@@ -23,6 +25,11 @@ const READERS = {
   port: (value: unknown) => readInteger("port", value, 1, 65_535),
   dir: (value: unknown) => readString("dir", value),
   config: readDirectives,
+  users: readUsers,
+  tls: (value: unknown) => {
+    if (typeof value !== "boolean") throw invalid("tls", "a boolean", value);
+    return value;
+  },
   downAfterMs: (value: unknown) => readInteger("downAfterMs", value, 1, Number.MAX_SAFE_INTEGER),
   timeoutMs: readTimeout,
   onCrash: (value: unknown) => {
@@ -41,14 +48,35 @@ function read<N extends Name>(method: string, value: unknown, names: readonly N[
       : undefined,
   );
   const given = names.filter((name) => options[name] !== undefined);
-  return Object.fromEntries(given.map((name) => [name, READERS[name](options[name])])) as Values<N>;
+  const values = Object.fromEntries(given.map((name) => [name, READERS[name](options[name])]));
+  refuseConflicts(values);
+  return values as Values<N>;
+}
+
+function refuseConflicts({ config = {}, tls, users = {} }: ServerOptions): void {
+  const names = Object.keys(config).map((name) => name.toLowerCase());
+  const managed = names.find((name) => MANAGED_DIRECTIVES.has(name));
+  if (tls === true && managed !== undefined)
+    throw new ArgumentError(`the tls option sets ${managed}: remove it from config`);
+  if (config["aclfile"] && Object.keys(users).length > 0)
+    throw new ArgumentError("users and config.aclfile cannot be combined: remove one of them");
 }
 
 export const readServerOptions = (value: unknown): ServerOptions =>
-  read("startServer", value, ["port", "dir", "config", "timeoutMs", "onCrash"]);
+  read("startServer", value, ["port", "dir", "config", "users", "tls", "timeoutMs", "onCrash"]);
 
 export const readClusterOptions = (value: unknown): ClusterOptions =>
-  read("startCluster", value, ["masters", "replicas", "port", "dir", "config", "timeoutMs", "onCrash"]);
+  read("startCluster", value, [
+    "masters",
+    "replicas",
+    "port",
+    "dir",
+    "config",
+    "users",
+    "tls",
+    "timeoutMs",
+    "onCrash",
+  ]);
 
 export const readSentinelsOptions = (value: unknown): SentinelsOptions =>
   read("startSentinels", value, [
@@ -57,6 +85,8 @@ export const readSentinelsOptions = (value: unknown): SentinelsOptions =>
     "replicas",
     "port",
     "config",
+    "users",
+    "tls",
     "downAfterMs",
     "timeoutMs",
     "onCrash",

@@ -31,8 +31,10 @@ async function useDetached(node) {
 
 const host = "127.0.0.1";
 
+const urlOf = ({ port }) => `redis://${host}:${port}`;
+
 const server = await startServer();
-assertShows(server, { host, port: server.port, dir: server.dir, ports: [server.port] });
+assertShows(server, { host, port: server.port, url: urlOf(server), dir: server.dir, ports: [server.port] });
 const { advance } = server.clock;
 await advance(1);
 await useDetached({ ...server });
@@ -43,13 +45,14 @@ const stateOf = ({ id, port, dir }, masterPort) => ({
   id,
   host,
   port,
+  url: urlOf({ port }),
   dir,
   role: masterPort === undefined ? "master" : "replica",
   masterPort,
   slots: masterPort === undefined ? [{ start: 0, end: 16_383 }] : [],
 });
 const nodes = [stateOf(master), stateOf(replica, master.port)];
-assertShows(cluster, { host, ports: [master.port, replica.port], nodes });
+assertShows(cluster, { host, ports: [master.port, replica.port], urls: nodes.map(urlOf), nodes });
 assertShows(replica, nodes[1]);
 assert.deepEqual(structuredClone(cluster.nodes), nodes);
 
@@ -71,14 +74,14 @@ await until((passed) => passed === cluster);
 await useDetached(added);
 cluster.nodes.reverse(); // a copy: changing it must not affect the cluster
 await reset();
-assertShows(cluster, { host, ports: [master.port, replica.port], nodes });
+assertShows(cluster, { host, ports: [master.port, replica.port], urls: nodes.map(urlOf), nodes });
 // Jest and Bun wait for a `done` callback if a hook declares a parameter.
 for (const hook of [stop, reset, heal, server.stop, server.restart]) assert.equal(hook.length, 0);
 await stop();
 await assert.rejects(ask(master, "PING"));
 
 const set = await startSentinels({ sentinels: 1 });
-const addressOf = ({ port, dir }) => ({ host, port, dir });
+const addressOf = ({ port, dir }) => ({ host, port, url: urlOf({ port }), dir });
 const [watched] = set.masters;
 const [watchedReplica] = watched.replicas;
 const replicas = [addressOf(watchedReplica)];

@@ -1,5 +1,9 @@
 // Formats what `slotmesh cluster` prints when all nodes are ready: a table, or one line of JSON with
 // `--json`.
+import { DEFAULT_USER } from "../../acl/users.ts";
+import { type CliAccess, redisCliWith } from "../../admin/redis-cli.ts";
+import type { Login } from "../../admin/users/login.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
 import { columns } from "../../admin/table.ts";
 import { inColour } from "../../io/terminal.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
@@ -10,6 +14,10 @@ export interface Announcement {
   readonly plan: ClusterPlan;
   /** The directory that contains the nodes' files. */
   readonly dir: string;
+  /** The files that a client needs. Undefined without TLS. */
+  readonly tls: CliAccess["tls"];
+  /** The credentials for the suggested command. The password is not printed. */
+  readonly login: Login;
   readonly tookMs: number;
   /** Returns the PID of the node on a port, or undefined if this command did not start that node. */
   readonly pidOf: (port: number) => number | undefined;
@@ -17,14 +25,18 @@ export interface Announcement {
 
 export const ROLE_COLOURS = { master: "green", replica: "cyan", sentinel: "yellow" } as const;
 
-export function tableOf({ ready, plan, dir, tookMs, pidOf }: Announcement): string {
+export function tableOf({ ready, plan, dir, tls, login, tookMs, pidOf }: Announcement): string {
   const { headline, rows, summary, next } = ready;
-  const { host, password, sentinelPorts } = plan;
+  const { host } = plan;
   const cells = rows.map(({ port, role, serves }) => [`${port}`, `${pidOf(port) ?? "-"}`, role, serves]);
   const [head = "", ...lines] = columns([["port ", "process", "role", "serves"], ...cells]);
   const retention = plan.dir === undefined ? "removed on exit" : "kept for the next start";
   const where = host === "127.0.0.1" ? "" : `-h ${host} `;
-  const auth = password === undefined || sentinelPorts.length > 0 ? "" : " --askpass";
+  const auth = login.password === "" ? "" : " --askpass";
+  const redisCli = redisCliWith({
+    tls,
+    user: login.name === DEFAULT_USER ? undefined : toUnicode(login.name),
+  });
   return [
     inColour(headline, "bold"),
     inColour(head, "dim"),
@@ -32,17 +44,18 @@ export function tableOf({ ready, plan, dir, tookMs, pidOf }: Announcement): stri
       lines[i]!.replace(role, inColour(role, role === "-" ? "red" : ROLE_COLOURS[role])),
     ),
     `ready in ${(tookMs / 1000).toFixed(2)} s, ${summary}; files in ${dir}, ${retention}`,
-    `next: ${inColour(`redis-cli ${where}${next}${auth}`, "bold")}   (Ctrl-C stops all nodes)`,
+    `next: ${inColour(`${redisCli} ${where}${next}${auth}`, "bold")}   (Ctrl-C stops all nodes)`,
     "",
   ].join("\n");
 }
 
-export function jsonOf({ ready, plan: { host }, dir, pidOf }: Announcement): string {
+export function jsonOf({ ready, plan: { host }, dir, tls, pidOf }: Announcement): string {
   const nodes = ready.rows.map(({ port, role, jsonFields }) => ({
     port,
     pid: pidOf(port),
     role,
     ...jsonFields,
   }));
-  return `${JSON.stringify({ host, dir, nodes })}\n`;
+  const tlsFiles = tls && { ca: tls.caCertFile || undefined, cert: tls.certFile, key: tls.keyFile };
+  return `${JSON.stringify({ host, dir, tlsFiles, nodes })}\n`;
 }

@@ -6,7 +6,7 @@ import { nowMs } from "../../io/clock.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
-import type { Formation, Member, Ready, ReadyNode } from "./formation.ts";
+import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
 import { join, untilHealthy } from "../../admin/join.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../admin/node-directories.ts";
 import { isUnreachable, type NodeLine, type NodeView } from "../../admin/node-view.ts";
@@ -28,13 +28,12 @@ export class ClusterFormation implements Formation {
     return [...own, ...bus];
   }
 
-  prepare(dir: string): readonly Member[] {
-    const { ports, directives, file, password } = this.plan;
+  prepare(dir: string, factory: MemberFactory): readonly Member[] {
+    const { ports, file } = this.plan;
     const dirs = makeNodeDirectories(dir, ports.length);
     return ports.map((port, i) => {
       const own = dirs[i]!;
-      const flags = [...directives, "--port", String(port), "--dir", own];
-      return { port, dir: own, args: ["server", makeNodeConfiguration(own, file), ...flags], password };
+      return factory.server(port, own, makeNodeConfiguration(own, file));
     });
   }
 

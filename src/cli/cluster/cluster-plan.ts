@@ -1,6 +1,7 @@
 // Parses and validates the command line of `slotmesh cluster`: the command's own flags, and the directives
 // that every node is started with.
-import { passwordOf, reachableHost } from "../../admin/node-address.ts";
+import { listenerDirectives } from "../../admin/local-tls.ts";
+import { reachableHost } from "../../admin/node-address.ts";
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
 import { DiskError } from "../../io/disk.ts";
@@ -13,9 +14,9 @@ import { renameCommands } from "../../config/renamed-commands.ts";
 import { DIRECTIVES, findDirective, OTHER_LINES } from "../../config/directives.ts";
 import { FatalConfigError } from "../../config/lines.ts";
 import { suggestion } from "../../config/nearest.ts";
-import { quoteIfNeeded } from "../../resp/words.ts";
 import { configure } from "../../config/start.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { flagsOf, sharedPathFlags, tlsFlags } from "./node-flags.ts";
 
 /** Default distance between the first server's port and the first sentinel's port, as with 6379 and 26379. */
 const SENTINEL_OFFSET = 20_000;
@@ -42,7 +43,10 @@ export interface ClusterPlan {
   readonly isJson: boolean;
   /** The host at which the nodes are reached. */
   readonly host: string;
-  readonly password: Uint8Array | undefined;
+  /** True if the shared configuration sets `masterauth`. */
+  readonly hasMasterAuth: boolean;
+  /** Undefined without TLS. `directives` has the flags of all TLS settings, including those from the file. */
+  readonly tls: { readonly hasCertificate: boolean; readonly directives: readonly string[] } | undefined;
   /** The nodes' `cluster-node-timeout`. */
   readonly nodeTimeoutMs: number;
 }
@@ -54,6 +58,7 @@ const OWN_FLAGS = Object.keys(COMMANDS.cluster.flags) as OwnFlag[];
 const PER_NODE_DIRECTIVES = [
   "cluster-port",
   "cluster-announce-port",
+  "cluster-announce-tls-port",
   "cluster-announce-bus-port",
   "pidfile",
   "unixsocket",
@@ -90,17 +95,13 @@ export function planCluster(args: readonly string[]): ClusterPlan {
       `${nodes} nodes starting at port ${firstPort} need bus ports up to ${lastPort + BUS_OFFSET}; the highest is 65535`,
     );
   }
-  const { config, directives, engine } = readDirectives(rest, firstPort, isCluster);
-  const password = config.text("requirepass");
+  const { config, directives, engine, tls } = readDirectives(rest, firstPort, isCluster, own.has("tls"));
   directives.push(`--cluster-enabled ${isCluster ? "yes" : "no"}`);
   // With `cluster-solo yes`, a node serves every slot until it joins a cluster. Disable that: clients may
   // connect before the cluster is formed, and the node would accept keys of slots that other nodes will own.
   if (isCluster && config.isDefault("cluster-solo")) directives.push("--cluster-solo no");
   // A temporary directory is removed on exit, so snapshots would be useless.
   if (own.get("dir") === undefined && config.isDefault("save")) directives.push('--save ""');
-  // Replicas need the password to authenticate to their masters.
-  if (password !== "" && config.text("masterauth") === "")
-    directives.push(`--masterauth ${quoteIfNeeded(password)}`);
   return {
     sentinelPorts,
     masters,
@@ -112,7 +113,8 @@ export function planCluster(args: readonly string[]): ClusterPlan {
     engine,
     isJson: own.has("json"),
     host: reachableHost(config),
-    password: passwordOf(config),
+    hasMasterAuth: config.text("masterauth") !== "",
+    tls,
     nodeTimeoutMs: config.number("cluster-node-timeout"),
   };
 }
@@ -153,6 +155,7 @@ function separate(args: readonly string[]): { own: ReadonlyMap<OwnFlag, string>;
       continue;
     }
     const isBoolean = !("value" in COMMANDS.cluster.flags[flag]);
+    if (flag === "tls" && value !== undefined) throw new StartError(`--tls takes no value ${SEE_HELP}`);
     const flagValue = isBoolean ? "yes" : (value ?? args[++i]);
     if (flagValue === undefined || flagValue === "")
       throw new StartError(`--${flag} needs a value ${SEE_HELP}`);
@@ -163,8 +166,9 @@ function separate(args: readonly string[]): { own: ReadonlyMap<OwnFlag, string>;
 
 function unknown(arg: string): StartError {
   const known = [...OWN_FLAGS, ...Object.keys(DIRECTIVES)].map((name) => `--${name}`);
-  const hint = suggestion(arg.replace(/[= ].*/s, ""), known);
-  return new StartError(`${arg} is neither a flag of slotmesh cluster nor a directive${hint} ${SEE_HELP}`);
+  const flag = arg.replace(/[= ].*/s, ""); // the value may be a password
+  const hint = suggestion(flag, known);
+  return new StartError(`${flag} is neither a flag of slotmesh cluster nor a directive${hint} ${SEE_HELP}`);
 }
 
 function readCount(
@@ -191,12 +195,14 @@ function readDirectives(
   args: readonly string[],
   port: number,
   isCluster: boolean,
-): { config: Config; directives: string[]; engine: EngineBuild } {
+  hasTlsFlag: boolean,
+): { config: Config; directives: string[] } & Pick<ClusterPlan, "engine" | "tls"> {
   try {
     const { stdin, lines, engine = "release" } = readArguments(args);
     if (stdin)
       throw new StartError("slotmesh cluster cannot read directives from standard input: use a file");
-    const config = configure([...args, "--port", String(port)]);
+    const tls = planTls(args, hasTlsFlag);
+    const config = configure([...args, ...flagsOf(listenerDirectives(port, tls !== undefined))]);
     if (isCluster && !config.flag("cluster-enabled"))
       throw new StartError("the nodes of a cluster need cluster-enabled yes");
     for (const name of DETACHING_DIRECTIVES) {
@@ -213,13 +219,33 @@ function readDirectives(
       }
     }
     refuseRenamed(config, isCluster ? REQUIRED_COMMANDS : [...REQUIRED_COMMANDS, ...SENTINEL_COMMANDS]);
-    const directives = lines.map(argumentOf);
+    const directives = [...lines.map(argumentOf), ...sharedPathFlags(config), ...(tls?.directives ?? [])];
     if (engine !== "release") directives.push(`--engine ${engine}`);
-    return { config, directives, engine };
+    return { config, directives, engine, tls };
   } catch (error) {
     if (error instanceof FatalConfigError || error instanceof DiskError) throw new StartError(error.message);
     throw error;
   }
+}
+
+/** A configuration that enables TLS for any kind of connection implies `--tls`. */
+function planTls(args: readonly string[], hasTlsFlag: boolean): ClusterPlan["tls"] {
+  const given = new Set<string | undefined>();
+  // Errors are reported when the configuration is read again with the final ports.
+  const config = configure(args, undefined, "server", {
+    refuse: () => {},
+    onApplied: (_, name) => void given.add(name),
+  });
+  const isConfigured =
+    config.number("tls-port") !== 0 || config.flag("tls-cluster") || config.flag("tls-replication");
+  if (!hasTlsFlag && !isConfigured) return undefined;
+  const hasCertificate = !config.isDefault("tls-cert-file");
+  const stray = (["tls-key-file", "tls-ca-cert-file", "tls-client-cert-file"] as const).find(
+    (name) => !config.isDefault(name),
+  );
+  if (!hasCertificate && stray !== undefined)
+    throw new StartError(`${stray} needs tls-cert-file: set both, or neither for throwaway certificates`);
+  return { hasCertificate, directives: tlsFlags(config, given) };
 }
 
 function refuseRenamed(config: Config, needed: readonly string[]): void {

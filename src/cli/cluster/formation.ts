@@ -2,6 +2,7 @@
 // a formation. A formation is either a cluster, or masters and replicas with sentinels. The supervisor
 // manages the node processes, which are called members. The formation decides each member's arguments, when
 // the members are ready, and when a stopped member may restart.
+import type { Login } from "../../admin/users/login.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
 
@@ -9,10 +10,18 @@ export interface Member {
   readonly port: number;
   /** Directory for the node's files and log. */
   readonly dir: string;
-  /** Command-line arguments, after the program name. */
-  readonly args: readonly string[];
-  /** The password that clients need. */
-  readonly password: Uint8Array | undefined;
+  /** Returns the command-line arguments for a start, after the program name. Throws a DiskError. */
+  args(): readonly string[];
+  /** Returns the supervisor's current credentials. */
+  login(): Login;
+  /** Returns the settings for a new connection. */
+  target(): Target;
+}
+
+/** Creates members. `file` is the member's own configuration file. */
+export interface MemberFactory {
+  server(port: number, dir: string, file: string): Member;
+  sentinel(port: number, dir: string, file: string): Member;
 }
 
 export interface ReadyNode {
@@ -40,7 +49,7 @@ export interface Formation {
   /**
    * Creates missing directories and files. Returns the processes to start. Throws a StartError or DiskError.
    */
-  prepare(dir: string): readonly Member[];
+  prepare(dir: string, factory: MemberFactory): readonly Member[];
   /**
    * Waits until the nodes are ready after startup. On timeout, rejects with an Error that describes the unmet
    * condition.

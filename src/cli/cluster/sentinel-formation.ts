@@ -1,13 +1,13 @@
 // Defines how `slotmesh cluster --sentinels` starts and checks its nodes: masters and replicas with cluster
 // mode disabled, and sentinels that monitor them. Implements the `Formation` interface (see formation.ts).
-import { exists, makeDirectory, readByteText, replaceFile } from "../../io/disk.ts";
+import { directoryOf, exists, makeDirectory, readByteText, replaceFile } from "../../io/disk.ts";
 import { nowMs, pause } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import { type CommandLink, tryQuery } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
-import type { Formation, Member, Ready, ReadyNode } from "./formation.ts";
+import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../admin/node-directories.ts";
 import { majorityOf, masterName, savedMasters, sentinelFile, setMaster } from "../../admin/sentinel-files.ts";
 import {
@@ -43,35 +43,32 @@ export class SentinelFormation implements Formation {
    * Creates the files of all servers and sentinels. The sentinels' files record failovers from earlier runs,
    * so each server's `replicaof` is derived from those files.
    */
-  prepare(dir: string): readonly Member[] {
-    const { ports, directives, file, host, masters, password } = this.plan;
+  prepare(dir: string, factory: MemberFactory): readonly Member[] {
+    const { ports, sentinelPorts, file, host, masters } = this.plan;
     const dirs = makeNodeDirectories(dir, ports.length);
-    const sentinels = this.plan.sentinelPorts.map((port, i) =>
-      this.#sentinel(`${dir}/sentinel-${i + 1}`, port),
-    );
-    const saved = savedMasters(sentinels.map((sentinel) => readByteText(`${sentinel.dir}/sentinel.conf`)));
+    const sentinelFiles = sentinelPorts.map((_, i) => `${dir}/sentinel-${i + 1}/sentinel.conf`);
+    const saved = savedMasters(sentinelFiles.filter(exists).map(readByteText));
     const servers = ports.map((port, i): Member => {
       const own = dirs[i]!;
       const configuration = makeNodeConfiguration(own, file);
       this.#configurations.set(port, configuration);
       const master = saved.get(masterName(i % masters)) ?? ports[i % masters]!;
       setMaster(configuration, master === port ? undefined : `${host} ${master}`);
-      const flags = [...directives, "--port", String(port), "--dir", own];
-      return { port, dir: own, args: ["server", configuration, ...flags], password };
+      return factory.server(port, own, configuration);
+    });
+    const monitored = this.#names.map((name, i) => ({
+      name,
+      host,
+      port: ports[i]!,
+      login: servers[i]!.login(),
+    }));
+    const sentinels = sentinelFiles.map((path, i) => {
+      makeDirectory(directoryOf(path));
+      if (!exists(path))
+        replaceFile(path, bytesOf(sentinelFile(monitored, sentinelPorts.length, DOWN_AFTER_MS)));
+      return factory.sentinel(sentinelPorts[i]!, directoryOf(path), path);
     });
     return [...servers, ...sentinels];
-  }
-
-  #sentinel(dir: string, port: number): Member {
-    const { sentinelPorts, host, ports, password } = this.plan;
-    const path = `${dir}/sentinel.conf`;
-    makeDirectory(dir);
-    if (!exists(path)) {
-      const monitored = this.#names.map((name, i) => ({ name, host, port: ports[i]!, password }));
-      replaceFile(path, bytesOf(sentinelFile(monitored, sentinelPorts.length, DOWN_AFTER_MS)));
-    }
-    const args = ["sentinel", path, "--bind", host, "--port", String(port), "--dir", dir];
-    return { port, dir, args, password: undefined };
   }
 
   async untilReady(links: readonly CommandLink[], timeoutMs: number): Promise<Ready> {

@@ -18,6 +18,7 @@ import {
   removeDirectory,
 } from "../../io/disk.ts";
 import {
+  canSetProcessTitle,
   exit,
   ignoreSignals,
   isIgnored,
@@ -26,13 +27,14 @@ import {
   print,
   printError,
   SAME_SIGNAL_MS,
+  setProcessTitle,
 } from "../../io/process.ts";
 import { codeOf, reasonOf } from "../../io/reason.ts";
 import { listen, type Listener } from "../../io/sockets.ts";
 import { jsonOf, tableOf } from "./announcement.ts";
 import { ClusterFormation } from "./cluster-formation.ts";
 import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
-import { CommandLink, retryOn, withLink, withLinks } from "../../client/command-link.ts";
+import { CommandLink, isErrorReply, retryOn, withLink, withLinks } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { listenForControl } from "../chaos/control-socket.ts";
 import { CRASH_EXIT_CODE } from "../../server/introspection/crash-report.ts";
@@ -44,6 +46,10 @@ import { RestartLimiter } from "./restarts.ts";
 import type { RunningNode } from "../running-node.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { provideCertificates } from "../../admin/local-tls.ts";
+import { TlsError } from "../../io/tls/errors.ts";
+import { Launcher } from "./launcher.ts";
+import { isSecretFlag } from "./node-flags.ts";
 
 /** Base timeout for the nodes to respond, and then again for them to agree about the topology. */
 const READY_TIMEOUT_MS = 30_000;
@@ -69,6 +75,8 @@ const RETRY_EVERY_MS = 1000;
 export async function runCluster(args: readonly string[]): Promise<never> {
   try {
     const plan = planCluster(args);
+    if (canSetProcessTitle && plan.directives.some(isSecretFlag))
+      setProcessTitle(`slotmesh cluster --port ${plan.ports[0]}`); // hides the passwords from ps
     await new Supervisor(plan).run();
   } catch (error) {
     if (!(error instanceof StartError || error instanceof DiskError)) throw error;
@@ -84,6 +92,7 @@ class Supervisor implements Supervised {
   readonly nodes: RunningNode[] = [];
   readonly #links: CommandLink[] = [];
   readonly #faults = new Faults(this);
+  #launcher: Launcher | undefined;
   #isReady = false;
   #isStopping = false;
   #isStopRequested = false;
@@ -113,7 +122,7 @@ class Supervisor implements Supervised {
     try {
       await this.#checkPorts();
       provideEngine(this.plan.engine);
-      this.#startNodes();
+      await this.#startNodes();
       const ready = await this.#untilReady();
       if (ready !== undefined) {
         const control = await this.#openControlSocket();
@@ -123,6 +132,7 @@ class Supervisor implements Supervised {
       }
     } finally {
       await this.#stopNodes();
+      this.#launcher?.removeSecrets();
       if (this.plan.dir === undefined) removeDirectory(this.#dir);
     }
     if (!this.#isStopRequested) throw new StartError("all nodes have exited");
@@ -167,22 +177,16 @@ class Supervisor implements Supervised {
     }
   }
 
-  #startNodes(): void {
-    for (const { port, dir, args, password } of this.#formation.prepare(this.#dir)) {
-      const logPath = `${dir}/node.log`;
-      const command = [...ownCommand(), ...args];
+  async #startNodes(): Promise<void> {
+    const { tls, host } = this.plan;
+    const certificates =
+      tls?.hasCertificate === false ? await provideCertificates(this.#dir, host) : undefined;
+    this.#launcher = new Launcher(this.plan, certificates);
+    for (const member of this.#formation.prepare(this.#dir, this.#launcher)) {
+      const logPath = `${member.dir}/node.log`;
       const restarts = new RestartLimiter(MAX_RESTARTS, RESTARTS_WITHIN_MS);
-      const child = startChild(command, logPath);
-      const node: RunningNode = {
-        port,
-        password,
-        logPath,
-        command,
-        restarts,
-        child,
-        state: "running",
-        retryUntilMs: 0,
-      };
+      const child = startChild([...ownCommand(), ...member.args()], logPath);
+      const node: RunningNode = { ...member, logPath, restarts, child, state: "running", retryUntilMs: 0 };
       this.nodes.push(node);
       this.#watch(node);
     }
@@ -233,13 +237,10 @@ class Supervisor implements Supervised {
   }
 
   untilReplaced(port: number): Promise<string | undefined> {
-    const { host } = this.plan;
     const others = (): Target[] =>
       this.#isStopping
         ? []
-        : this.nodes
-            .filter(({ state }) => state === "running")
-            .map((each) => ({ host, port: each.port, password: each.password }));
+        : this.nodes.filter(({ state }) => state === "running").map((each) => each.target());
     return this.#formation.untilReplaced(port, others);
   }
 
@@ -248,7 +249,8 @@ class Supervisor implements Supervised {
     if (this.#isStopping) return;
     const { port, logPath } = node;
     try {
-      node.child = startChild(node.command, logPath, undefined, this.#faults.network.activeFaultMessages);
+      const command = [...ownCommand(), ...node.args()];
+      node.child = startChild(command, logPath, undefined, this.#faults.network.activeFaultMessages);
     } catch (error) {
       node.state = "ended";
       const reason = `${logPath}: ${reasonOf(error)}`;
@@ -312,15 +314,15 @@ class Supervisor implements Supervised {
   }
 
   /** Connects to a node, retrying until the node listens or the readiness timeout expires. */
-  async connectTo({ port, password }: RunningNode): Promise<CommandLink> {
-    const { host } = this.plan;
+  async connectTo(node: RunningNode): Promise<CommandLink> {
+    const target = node.target();
     const timeoutMs = this.#readyTimeoutMs();
     const deadlineMs = nowMs() + timeoutMs;
     for (;;) {
       try {
-        return await CommandLink.open({ host, port, password }, timeoutMs);
+        return await CommandLink.open(target, timeoutMs);
       } catch (error) {
-        if (this.#isStopping || nowMs() > deadlineMs) throw error;
+        if (this.#isStopping || isPermanent(error) || nowMs() > deadlineMs) throw error;
         await pause(POLL_MS);
       }
     }
@@ -330,7 +332,8 @@ class Supervisor implements Supervised {
     const { plan } = this;
     const pidOf = (port: number): number | undefined =>
       this.nodes.find((node) => node.port === port)?.child.pid;
-    const announcement = { ready, plan, dir: this.#dir, tookMs, pidOf };
+    const access = { tls: this.#launcher!.clientTls, login: this.nodes.at(-1)!.login() };
+    const announcement = { ...access, ready, plan, dir: this.#dir, tookMs, pidOf };
     print(plan.isJson ? jsonOf(announcement) : tableOf(announcement));
   }
 
@@ -352,6 +355,12 @@ class Supervisor implements Supervised {
     });
     await Promise.all(ending);
   }
+}
+
+/** True if the node rejected the credentials or the certificates, so that a retry cannot succeed. */
+function isPermanent(error: unknown): boolean {
+  if (error instanceof TlsError) return error.kind !== "closed" && error.kind !== "timeout";
+  return isErrorReply(error, "WRONGPASS");
 }
 
 function describe(ending: ExitStatus): string {

@@ -129,6 +129,7 @@ export const COMMANDS = {
         about: "disable cluster mode and monitor the masters with this many sentinels",
       },
       "sentinel-port": { value: "port", about: "port of the first sentinel (default: --port + 20000)" },
+      tls: { about: "use only TLS, with a throwaway CA and certificates unless tls-cert-file is set" },
       json: { about: "print only one line of JSON, when all nodes are ready" },
     },
     takesDirectives: true,

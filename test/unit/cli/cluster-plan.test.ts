@@ -20,7 +20,7 @@ describe("flags", () => {
       ports: [8001, 8002, 8003, 8004, 8005, 8006],
       dir: undefined,
       host: "127.0.0.1",
-      password: undefined,
+      tls: undefined,
     });
     expect(planCluster(["--masters 4", "--dir", "/\xc3\xa9"])).toMatchObject({ masters: 4, dir: "/é" });
     expect(plan("--masters 1 --replicas=0 --port 7000 --dir /d")).toMatchObject({
@@ -56,18 +56,6 @@ describe("flags", () => {
     makeNodeConfiguration(dir, "/etc/c.conf");
     makeNodeConfiguration(dir, undefined);
     expect(readFileSync(path, "utf8")).toBe("hz 20\n");
-  });
-
-  test("requirepass also sets masterauth, unless masterauth is given", () => {
-    const planned = plan("--requirepass secret");
-    expect(planned.password).toEqual(Buffer.from("secret"));
-    expect(planned.directives.join(" ")).toContain("--masterauth secret");
-    expect(plan("--requirepass secret --masterauth other").directives.join(" ")).not.toContain(
-      "--masterauth secret",
-    );
-    const bytes = planCluster(["--requirepass", "\xff 'x'"]);
-    expect(bytes.password).toEqual(Buffer.from("\xff 'x'", "latin1"));
-    expect(bytes.directives).toContain("--masterauth \"\\xff 'x'\"");
   });
 
   test("the host to connect to is derived from bind and cluster-announce-ip", () => {

@@ -48,6 +48,9 @@ test.each([
   ["rebalance", "--weight 8001=-1", /node=number/],
   ["rebalance", "--replicas 1", /unknown flag --replicas/],
   ["drain", "8001 --replica-of 8002", /it belongs to add-node/],
+  ["rebalance", "--cacert ca.crt", /--cacert needs --tls/],
+  ["rebalance", "--tls --cert a.crt", /--cert and --key must be used together/],
+  ["rebalance", "--tls --cacert missing.crt", /--cacert: .*missing.crt/],
 ] as const)("%s %s is rejected with a clear message", (operation, line, message) => {
   expect(() => read(operation, line)).toThrow(message);
   expect(() => read(operation, line)).toThrow(OperatorError);

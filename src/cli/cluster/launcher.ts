@@ -1,0 +1,143 @@
+// Builds the command lines of the processes of `slotmesh cluster`, and the supervisor's connection settings.
+import { DEFAULT_USER } from "../../acl/users.ts";
+import { certificateDirectives, listenerDirectives, type LocalCertificates } from "../../admin/local-tls.ts";
+import type { CliAccess } from "../../admin/redis-cli.ts";
+import { credentialsOf, type Login } from "../../admin/users/login.ts";
+import type { Config } from "../../config/config.ts";
+import { FatalConfigError } from "../../config/lines.ts";
+import { configure } from "../../config/start.ts";
+import { loadTlsContext } from "../../config/tls.ts";
+import { problemOf, remove } from "../../io/disk.ts";
+import { writePrivateFile } from "../../io/files/private-file.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import type { TlsContext } from "../../io/tls/context.ts";
+import { TlsSettingError } from "../../io/tls/settings.ts";
+import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
+import { quoteIfNeeded } from "../../resp/words.ts";
+import { requireReplicationAccess, supervisorLogin } from "./access.ts";
+import type { ClusterPlan } from "./cluster-plan.ts";
+import type { Member } from "./formation.ts";
+import { flagsOf, isSecretFlag } from "./node-flags.ts";
+
+export class Launcher {
+  readonly #certificateFlags: readonly string[];
+  readonly #secretFiles = new Set<string>();
+  /** Undefined without TLS. */
+  readonly #tls: TlsContext | undefined;
+  /** The files that a client needs. Undefined without TLS. */
+  readonly clientTls: CliAccess["tls"];
+
+  /**
+   * Throws a StartError if the TLS directives are invalid.
+   * @param certificates the throwaway certificates, if the configuration has none
+   */
+  constructor(
+    private readonly plan: ClusterPlan,
+    certificates: LocalCertificates | undefined,
+  ) {
+    this.#certificateFlags = certificates === undefined ? [] : flagsOf(certificateDirectives(certificates));
+    if (plan.tls === undefined) return;
+    const config = configure(this.#flags(plan.tls.directives, plan.ports[0]!));
+    this.#tls = withStartError(() => loadTlsContext(config)!);
+    const { caCertFile, caCertDir, certFile, keyFile, clientCertFile, clientKeyFile } = this.#tls.settings;
+    const identity = certificates?.client ?? {
+      certFile: clientCertFile || certFile,
+      keyFile: clientKeyFile || keyFile,
+    };
+    this.clientTls = {
+      ...(config.value("tls-auth-clients") === "yes" ? identity : {}),
+      caCertFile,
+      caCertDir,
+    };
+  }
+
+  /**
+   * Returns a master or a replica. Throws a StartError if its users lock out the supervisor or the replicas.
+   * @param file the node's own configuration file
+   */
+  server(port: number, dir: string, file: string): Member {
+    // The files are read again for each use, because `slotmesh acl apply` and CONFIG REWRITE change them.
+    const load = (flags: readonly string[]): Config => configure([fromUnicode(file), ...flags]);
+    const currentFlags = (): string[] => {
+      const flags = [...this.#flags(this.plan.directives, port), ...flagsOf({ dir })];
+      return [...flags, ...this.#impliedMasterAuth(load(flags))];
+    };
+    const flags = withLastValid(currentFlags);
+    const login = withLastValid(() => supervisorLogin(load(flags())));
+    if (this.plan.replicas > 0) requireReplicationAccess(load(flags()));
+    return this.#member(port, dir, () => ["server", file, ...this.#hideSecrets(flags(), dir)], login);
+  }
+
+  sentinel(port: number, dir: string, file: string): Member {
+    const { host, tls } = this.plan;
+    const flags = [...this.#flags(tls?.directives ?? [], port), ...flagsOf({ bind: host, dir })];
+    const args = (): string[] => ["sentinel", file, ...this.#hideSecrets(flags, dir)];
+    return this.#member(port, dir, args, () => ({ name: DEFAULT_USER, password: "" }));
+  }
+
+  removeSecrets(): void {
+    for (const path of this.#secretFiles) problemOf(() => remove(path));
+  }
+
+  #member(port: number, dir: string, args: Member["args"], login: () => Login): Member {
+    const target: Member["target"] = () => {
+      this.#tls?.reloadIfChanged();
+      return { host: this.plan.host, port, tls: this.#tls, ...credentialsOf(login()) };
+    };
+    return { port, dir, args, login, target };
+  }
+
+  /** The listener flags also override the lines that CONFIG REWRITE saved in a run with or without TLS. */
+  #flags(directives: readonly string[], port: number): string[] {
+    return [
+      ...this.#certificateFlags,
+      ...directives,
+      ...flagsOf(listenerDirectives(port, this.plan.tls !== undefined)),
+    ];
+  }
+
+  /** Replicas authenticate with `requirepass`, unless they have their own credentials. */
+  #impliedMasterAuth(config: Config): string[] {
+    const password = config.text("requirepass");
+    const hasOwn =
+      this.plan.hasMasterAuth || (config.text("masteruser") !== "" && config.text("masterauth") !== "");
+    return password === "" || hasOwn ? [] : [`--masterauth ${quoteIfNeeded(password)}`];
+  }
+
+  /** Moves the flags that contain passwords to a private file, because `ps` shows arguments to every user. */
+  #hideSecrets(flags: readonly string[], dir: string): readonly string[] {
+    const lines = flags.filter(isSecretFlag).map((flag) => `${flag.slice("--".length)}\n`);
+    if (lines.length === 0) return flags;
+    const path = `${dir}/.secrets.conf`;
+    this.#secretFiles.add(path);
+    writePrivateFile(path, bytesOf(lines.join("")));
+    const include = path.replaceAll(/[*?[]/g, "[$&]"); // `include` expands patterns
+    return [...flags.filter((flag) => !isSecretFlag(flag)), ...flagsOf({ include })];
+  }
+}
+
+function withStartError<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof FatalConfigError || error instanceof TlsSettingError)
+      throw new StartError(error.message);
+    throw error;
+  }
+}
+
+/**
+ * Calls `read` now, and returns a function that calls it again. If a file has become invalid in the meantime,
+ * that function returns the previous result, which still applies to the running node.
+ */
+function withLastValid<T>(read: () => T): () => T {
+  let last = withStartError(read);
+  return () => {
+    try {
+      last = withStartError(read);
+    } catch (error) {
+      if (!(error instanceof StartError)) throw error;
+    }
+    return last;
+  };
+}

@@ -1,0 +1,32 @@
+// Converts directives to flags for the processes of `slotmesh cluster`. A flag is a single ASCII argument that
+// contains a directive and its values, such as `--cluster-enabled yes`.
+import { Config } from "../../config/config.ts";
+import { GROUPS, type Name } from "../../config/directives.ts";
+import { absolute } from "../../io/disk.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+import { quoteIfNeeded } from "../../resp/words.ts";
+
+const TLS_NAMES = Object.keys(GROUPS.TLS) as Name[];
+const PATH_NAMES: readonly Name[] = ["aclfile", ...TLS_NAMES.filter((name) => /-(file|dir)$/.test(name))];
+
+export const flagsOf = (directives: Readonly<Record<string, string>>): string[] =>
+  Object.entries(directives).map(([name, value]) => `--${name} ${quoteIfNeeded(fromUnicode(value))}`);
+
+export function isSecretFlag(flag: string): boolean {
+  const name = flag.slice("--".length).split(" ")[0]!.toLowerCase();
+  return name === "user" || new Config().isSecret(name);
+}
+
+/** Makes the paths of shared files absolute. A node would resolve them against its own directory. */
+export function sharedPathFlags(config: Config): string[] {
+  return PATH_NAMES.filter((name) => !config.isDefault(name)).flatMap((name) =>
+    flagsOf({ [name]: absolute(config.path(name), config.path("dir")) }),
+  );
+}
+
+/** Returns the flags that reproduce the given TLS directives, for processes that do not read the shared file. */
+export function tlsFlags(config: Config, given: ReadonlySet<string | undefined>): string[] {
+  const names = TLS_NAMES.filter((name) => given.has(name) && !PATH_NAMES.includes(name));
+  const paths = sharedPathFlags(config).filter((flag) => flag.startsWith("--tls-"));
+  return [...names.flatMap((name) => config.lines(name)).map((line) => `--${line}`), ...paths];
+}
