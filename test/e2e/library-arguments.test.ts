@@ -39,7 +39,7 @@ test.each<[keyof typeof starts, unknown, string]>([
   ["startCluster", { timeoutMs: "soon" }, 'timeoutMs must be a number of 0 or more, not "soon"'],
   ["startCluster", { dir: `${dir}/file/sub` }, `${dir}/file/sub`],
   ["startServer", { maxmemory: "1gb" }, "'maxmemory' is a directive and belongs in config"],
-  ["startServer", { masters: 3 }, "its options are port, dir, config, timeoutMs, onCrash"],
+  ["startServer", { masters: 3 }, "its options are port, dir, config, users, tls, timeoutMs, onCrash"],
   ["startServer", { port: 70_000 }, "port must be a whole number from 1 to 65535, not 70000"],
   ["startServer", { dir: 1 }, "dir must be a string, not 1"],
   ["startServer", { dir: `${dir}/file` }, `${dir}/file`],
