@@ -5,7 +5,7 @@ import { exit, isIgnored, onSignal, print } from "../io/process.ts";
 import { readLine, replaceLine, terminalWidth } from "../io/terminal.ts";
 import { INTERRUPTED } from "./command-line/commands.ts";
 import { OperatorError } from "../admin/operator-error.ts";
-import type { Dialogue } from "../admin/reshard/operation.ts";
+import type { Dialogue } from "../admin/dialogue.ts";
 import type { Flags } from "./command-line/flags.ts";
 
 /** Maximum time that the cleanup may delay the exit after Ctrl-C. */

@@ -15,7 +15,8 @@ import {
   namesOf,
   parseAddress,
 } from "../live-cluster.ts";
-import type { Dialogue, Options } from "./operation.ts";
+import type { Dialogue } from "../dialogue.ts";
+import type { Options } from "./operation.ts";
 import { mastersOf, TOLERANCE } from "./rebalance.ts";
 import { placeReplicas } from "./replicas.ts";
 import { SlotMoves } from "./slot-moves.ts";

@@ -1,4 +1,4 @@
-// The input of a resharding operation (rebalance, add-node, drain), and its interface to the operator.
+// The input of a resharding operation (rebalance, add-node, drain).
 
 /** The quantities that can be balanced across masters. */
 export const MEASURES = ["slots", "keys", "memory"] as const;
@@ -15,16 +15,4 @@ export interface Options {
    * Undefined if the new node is added as a master.
    */
   readonly replicaOf: string | undefined;
-}
-
-export interface Dialogue {
-  /** Returns the message for an interruption at this point. While undefined, interruptions are ignored. */
-  interruptMessage: (() => string) | undefined;
-  /** Runs before an interruption ends the operation. */
-  cleanUp: () => Promise<void>;
-  /** Shows the plan. Returns false for a dry run, and rejects if the operator declines. */
-  confirm(plan: string, question: string): Promise<boolean>;
-  printLine(text: string): void;
-  /** Shows a progress line, which may replace the previous one. */
-  showBar(text: string): void;
 }

@@ -2,7 +2,8 @@
 // Depending on `--by`, load is measured in slots, keys or memory.
 import { OperatorError } from "../operator-error.ts";
 import { findNode, type LiveCluster } from "../live-cluster.ts";
-import type { Dialogue, Options } from "./operation.ts";
+import type { Dialogue } from "../dialogue.ts";
+import type { Options } from "./operation.ts";
 import { SlotMoves } from "./slot-moves.ts";
 import type { Master } from "./slot-plan.ts";
 import { type Survey, surveyCluster } from "./survey.ts";

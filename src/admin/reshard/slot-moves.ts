@@ -6,12 +6,13 @@ import { rangesOf, rangeWords } from "../../cluster/bus/slot-bitmap.ts";
 import { nowMs, pause } from "../../io/clock.ts";
 import { OperatorError } from "../operator-error.ts";
 import { copyFunctions } from "../functions.ts";
-import type { Dialogue } from "./operation.ts";
+import type { Dialogue } from "../dialogue.ts";
 import type { Job } from "./jobs.ts";
 import { type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster.ts";
 import { splitIntoBatches, type Master, planMoves, type SlotMove, sumOf } from "./slot-plan.ts";
 import { exportsOf, type Survey } from "./survey.ts";
-import { count, countOf, duration, moveText, planText, progressText, rangesText } from "./texts.ts";
+import { count, countOf } from "../counts.ts";
+import { duration, moveText, planText, progressText, rangesText } from "./texts.ts";
 import { redisCliFor } from "../redis-cli.ts";
 
 /** A batch of this size takes a few seconds, which bounds the work that is repeated after a failure. */

@@ -8,7 +8,8 @@ import { ALL_SLOTS, countSlots, type NodeLine, type NodeView, viewOf } from "../
 import { OperatorError } from "../operator-error.ts";
 import { exportsIn, type Job } from "./jobs.ts";
 import { isAlive, type LiveCluster, type LiveNode, namesOf, NodeReplyError } from "../live-cluster.ts";
-import type { Dialogue, Measure } from "./operation.ts";
+import type { Dialogue } from "../dialogue.ts";
+import type { Measure } from "./operation.ts";
 import { loadOf } from "./slot-plan.ts";
 import { redisCliFor } from "../redis-cli.ts";
 

@@ -1,23 +1,12 @@
-// Formats the output of the resharding commands: the plan table, the progress bar, counts and durations.
+// Formats the output of the resharding commands: the plan table, the progress bar and durations.
 import { rangesOf, rangeText, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
+import { count, countOf, grouped } from "../counts.ts";
 import { countSlots } from "../node-view.ts";
 import { columns } from "../table.ts";
 import { loadOf, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
 
 /** Compares numerically, so that 9000 sorts before 10000. */
 const byNumber = new Intl.Collator("en", { numeric: true });
-/** Formats a number with thousands separators: `273,107`. */
-export const { format: grouped } = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
-
-/** Formats a count with its noun: `273,107 keys`, `1 key`. */
-export function count(value: number, noun: string): string {
-  return `${grouped(value)} ${noun}${value === 1 ? "" : "s"}`;
-}
-
-/** Formats a part of a total: `68,280 of 273,107 keys`. */
-export function countOf(part: number, whole: number, noun: string): string {
-  return `${grouped(part)} of ${count(whole, noun)}`;
-}
 
 const MAX_RANGES_SHOWN = 6;
 

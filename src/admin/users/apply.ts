@@ -2,8 +2,8 @@
 import { DEFAULT_USER } from "../../acl/users.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { OperatorError } from "../operator-error.ts";
-import type { Dialogue } from "../reshard/operation.ts";
-import { count, countOf } from "../reshard/texts.ts";
+import type { Dialogue } from "../dialogue.ts";
+import { count, countOf } from "../counts.ts";
 import type { Definitions } from "./definitions.ts";
 import { changesBetween, type UserChange } from "./differences.ts";
 import { NodeUsers, unsavedWarning } from "./node-users.ts";

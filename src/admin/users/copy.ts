@@ -4,7 +4,7 @@ import type { Target } from "../../client/resp-client.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { ignoreErrorReply, LiveNode, NodeReplyError } from "../live-cluster.ts";
 import { OperatorError } from "../operator-error.ts";
-import type { Dialogue } from "../reshard/operation.ts";
+import type { Dialogue } from "../dialogue.ts";
 import { displayed } from "./definitions.ts";
 import { changesBetween, type UserChange } from "./differences.ts";
 import { canRun, REPLICATION_COMMANDS } from "./login.ts";

@@ -5,7 +5,8 @@ import { ROLE_COLOURS } from "../cluster/announcement.ts";
 import { countSlots, type NodeLine } from "../../admin/node-view.ts";
 import { namesOf } from "../../admin/live-cluster.ts";
 import { columns } from "../../admin/table.ts";
-import { count, countOf, grouped, rangesText } from "../../admin/reshard/texts.ts";
+import { count, countOf, grouped } from "../../admin/counts.ts";
+import { rangesText } from "../../admin/reshard/texts.ts";
 import type { ClusterStatus, NodeStats } from "../../admin/status.ts";
 
 const MEGABYTE = 2 ** 20;
