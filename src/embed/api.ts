@@ -206,7 +206,7 @@ export interface EmbeddedClock {
   advance(ms: number): Promise<void>;
 }
 
-/** A single server that runs in this process. Returned by `startServer`. Includes `TlsAccess`. */
+/** A single server that runs in this process. Returned by `startServer`. */
 export interface EmbeddedServer extends BreakableNode, TlsAccess {
   /** The clock of all embedded nodes, which tests can advance. */
   readonly clock: EmbeddedClock;

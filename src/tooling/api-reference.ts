@@ -55,9 +55,11 @@ function renderMembers(owner: string, body: string): string[] {
 function render({ doc, code }: Declaration): string {
   const [, kind, name] = /^(\w+) (\w+)/.exec(code)!;
   if (kind === "function" || kind === "type") return `### ${name}\n\n${codeBlock(code)}\n${doc}\n`;
-  const parent = /^\w+ \w+ extends (\w+)/.exec(code)?.[1];
-  const link = parent === "Error" ? "`Error`" : `[${parent}](#${parent?.toLowerCase()})`;
-  const intro = `### ${name}\n\n${doc}${parent === undefined ? "" : ` Extends ${link}.`}\n`;
+  const parents = /^\w+ \w+ extends ([\w, ]+) \{/.exec(code)?.[1]?.split(", ") ?? [];
+  const links = parents.map((parent) =>
+    parent === "Error" ? "`Error`" : `[${parent}](#${parent.toLowerCase()})`,
+  );
+  const intro = `### ${name}\n\n${doc}${links.length === 0 ? "" : ` Extends ${links.join(" and ")}.`}\n`;
   return [intro, ...renderMembers(name!, code.slice(code.indexOf("{") + 1, -1))].join("\n");
 }
 

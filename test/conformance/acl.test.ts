@@ -57,7 +57,7 @@ function selectorRule(random: Random): string {
   return random.weighted([
     [5, () => mixCase(random, `${sign}@${random.pick(aclCategories)}`)],
     [3, () => mixCase(random, sign + random.pick(redis70Rows).fullName)],
-    [1, () => random.pick(["+select|0", "+get|A:1", "+get|a:1", "+publish|b"])],
+    [1, () => random.pick(["+select|0", "+get|A:1", "+get|a:1", "+publish|b", "-module", "+module|list"])],
     [5, () => random.pick(["~", "~", "%R~", "%W~", "%rw~"]) + random.pick(PATTERNS)],
     [2, () => `&${random.pick(PATTERNS)}`],
     [2, () => mixCase(random, random.pick(KEYWORDS))],
@@ -78,7 +78,7 @@ function requestFor({ fullName, command }: Row, word: () => string, extra = 0): 
 
 const isRunnable = ({ command, subcommands }: Row) => subcommands.length === 0 || command.run !== undefined;
 const UNSHARED = new Set(newerRows.map(({ fullName }) => fullName));
-const isShared = (name: string) => !UNSHARED.has(name) && !name.startsWith("module");
+const isShared = (name: string) => !UNSHARED.has(name);
 
 test("every category has the same commands", async () => {
   await expectSame(admins, [["ACL", "CAT"]]);

@@ -22,8 +22,6 @@ export interface UserChange {
 }
 
 const MAX_SHOWN_ITEMS = 8;
-/** Redis 7.0 adds rules for MODULE when it regroups categories. slotmesh lacks the command and cannot compare them. */
-const MODULE_RULE = /^[+-]module(\||$)/;
 
 function commandsOf({ commands }: Selector, hasName: HasName): string[] {
   return [...environment.catalog.commands.values()].flatMap(({ id, name }) => {
@@ -45,7 +43,7 @@ function permissionsOf({ rules, foreignRules }: Definition, hasName: HasName): R
         .flatMap((items) => items.toSorted())
         .join(" "),
     ),
-    rules: foreignRules.filter((rule) => !isIrrelevant(rule, hasName) && !MODULE_RULE.test(rule)),
+    rules: foreignRules.filter((rule) => !isIrrelevant(rule, hasName)),
   };
 }
 
