@@ -58,7 +58,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   security: {
     run: security,
-    seconds: 180,
+    seconds: 150,
     topic: "CPU time of ACL checks and TLS",
     needs: ["redis-server", "redis-benchmark"],
   },

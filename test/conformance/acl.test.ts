@@ -197,12 +197,12 @@ test("invalid ACL requests get the same errors", async () => {
 });
 
 test("a user without permissions may run only the commands that redis-server allows", async () => {
-  await expectSame(admins, [["ACL", "SETUSER", "nobody", "reset", "on", "nopass"]]);
+  await expectSame(admins, [["ACL", "SETUSER", "denied", "reset", "on", "nopass"]]);
   const allowedOn = async (server: typeof pair.servers.ours, rows: readonly Row[]) => {
     const allowed: string[] = [];
     let client = await server.connect();
     for (const row of rows.filter(isRunnable)) {
-      const [, reply] = await client.pipeline([["AUTH", "nobody", "x"], requestFor(row, () => "1")]);
+      const [, reply] = await client.pipeline([["AUTH", "denied", "x"], requestFor(row, () => "1")]);
       if (reply!.raw.includes(`NOPERM this user has no permissions to run the '${row.fullName}' command`))
         continue;
       allowed.push(row.fullName);
