@@ -98,8 +98,13 @@ describe("a configuration file", () => {
     const client = await server.connect();
     expect(await client.ask("CONFIG", "GET", "io-threads")).toEqual(["io-threads", "4"]);
     await client.ok("CONFIG", "SET", "hz", 20, "ACLLOG-max-len", 99);
-    await server.child.waitForOutput("'acllog-max-len' has no effect in slotmesh: the value '99' is ignored");
-    expect(await client.ask("CONFIG", "GET", "acllog-max-len")).toEqual(["acllog-max-len", "99"]);
+    await server.child.waitForOutput(
+      "'cluster-blacklist-ttl' has no effect in slotmesh: the value '99' is ignored",
+    );
+    expect(await client.ask("CONFIG", "GET", "cluster-blacklist-ttl")).toEqual([
+      "cluster-blacklist-ttl",
+      "99",
+    ]);
     expect(server.child.output.match(/has no effect in slotmesh/g)).toHaveLength(3);
   });
 
