@@ -35,5 +35,6 @@ export function loadTlsContext(config: Config): TlsContext | undefined {
   if (!hasTlsPeers && config.number("tls-port") === 0) return undefined;
   const settings = tlsSettingsOf(config);
   requireServerSettings(settings, hasTlsPeers || config.value("tls-auth-clients") !== "no");
-  return new TlsContext(settings);
+  if (config.mode === "cluster" && config.flag("tls-cluster")) return new TlsContext(settings, "cluster");
+  return new TlsContext(settings, config.number("tls-port") === 0 ? "outbound" : "listener");
 }

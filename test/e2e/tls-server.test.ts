@@ -75,11 +75,20 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
 
   test("certificates reload without dropping a connection, and a bad one is refused", async () => {
     const metricsPort = await freePort();
-    const server = await startSlotmesh(scope, { "metrics-port": metricsPort }, { tls, runtime });
+    const server = await startSlotmesh(
+      scope,
+      { "metrics-port": metricsPort, "tls-cluster": "yes" },
+      { tls, runtime },
+    );
     const client = await server.connect();
     const [second, third] = [ca.issue("second"), ca.issue("third", validDays(-1, 7.5))];
     expect(await setCertificate(client, second, third.files.keyFile)).toContain("tls-key-file");
     expect(await setCertificate(client, expired)).toContain("expired");
+    expect(await setCertificate(client, foreign)).toContain("no configured CA has signed");
+    expect(await setCertificate(client, ca.issue("x", { usage: "client" }))).toContain("lacks serverAuth");
+    expect(await setCertificate(client, ca.issue("x", { usage: "server-only" }))).toContain(
+      "lacks clientAuth",
+    );
     expect(await client.ask("CONFIG", "GET", "maxclients")).not.toContain("99");
     expect(await servedName(server)).toBe("node");
     expect(await setCertificate(client, second)).toBe("OK");

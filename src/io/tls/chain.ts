@@ -5,9 +5,9 @@ import type { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, PeerCertificate } from "node:tls";
 import { builtin } from "../runtime.ts";
 import { validityProblemOf } from "./pem-files.ts";
+import { hasPurpose, type Purpose } from "./suitability.ts";
 
 const MAX_CHAIN_LENGTH = 10;
-const PURPOSES = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" } as const;
 
 let runtimeRoots: readonly X509Certificate[] | undefined;
 
@@ -23,14 +23,14 @@ const isSignedBy = (certificate: X509Certificate, issuer: X509Certificate): bool
  */
 export function isChainTrusted(
   peer: PeerCertificate,
-  peerRole: keyof typeof PURPOSES,
+  peerRole: Purpose,
   authorities: readonly X509Certificate[] | undefined,
 ): boolean {
   const roots = authorities ?? (runtimeRoots ??= builtin("node:tls").rootCertificates.map(parse));
   try {
     let link = peer as DetailedPeerCertificate;
     let certificate = parse(link.raw);
-    if (!isCurrent(certificate) || peer.ext_key_usage?.includes(PURPOSES[peerRole]) === false) return false;
+    if (!isCurrent(certificate) || !hasPurpose(certificate, peerRole)) return false;
     for (let length = 0; length < MAX_CHAIN_LENGTH; length++) {
       if (roots.some((root) => isSignedBy(certificate, root))) return true;
       link = link.issuerCertificate;

@@ -8,6 +8,13 @@ import { builtin, runtimeName } from "../runtime.ts";
 import { type Identity, listCaDirectory, readAuthorities, readIdentity } from "./pem-files.ts";
 import { protocolOptionsOf } from "./protocol-options.ts";
 import { TlsSettingError, type TlsSettings } from "./settings.ts";
+import { requireKnownIssuer, requirePurpose } from "./suitability.ts";
+
+/**
+ * What the certificates must be suitable for. A `cluster` node is both a server and a client of peers that trust
+ * the same CAs.
+ */
+export type TlsUse = "outbound" | "listener" | "cluster";
 
 /** Expiry times in Unix milliseconds. A time is undefined if its certificate is not set. */
 export interface TlsExpiry {
@@ -40,8 +47,11 @@ export class TlsContext {
   #refused: { readonly version: string; polls: number } | undefined;
 
   /** Loads and validates the files. Throws a TlsSettingError. */
-  constructor(settings: TlsSettings = {}) {
-    this.#material = load(settings);
+  constructor(
+    settings: TlsSettings = {},
+    private readonly use: TlsUse = "outbound",
+  ) {
+    this.#material = load(settings, this.use);
   }
 
   get settings(): TlsSettings {
@@ -69,7 +79,7 @@ export class TlsContext {
 
   /** Replaces all settings and rereads the files. Throws a TlsSettingError, and then changes nothing. */
   reconfigure(settings: TlsSettings): void {
-    this.#material = load(settings);
+    this.#material = load(settings, this.use);
     this.#refused = undefined;
   }
 
@@ -103,12 +113,17 @@ function versionOfFiles(settings: TlsSettings): string {
   return paths.map((path) => path && versionOf(path)).join(";");
 }
 
-function load(settings: TlsSettings): Material {
+function load(settings: TlsSettings, use: TlsUse): Material {
   const version = versionOfFiles(settings);
   const options = protocolOptionsOf(settings);
   const server = readIdentity(settings, "server");
   const client = readIdentity(settings, "client");
   const authorities = readAuthorities(settings);
+  if (server !== undefined && use !== "outbound") requirePurpose(server, "server");
+  if (server !== undefined && authorities !== undefined && use === "cluster") {
+    requirePurpose(client ?? server, "client");
+    for (const identity of new Set([server, client ?? server])) requireKnownIssuer(identity, authorities);
+  }
   const contextOf = (identity: Identity | undefined): SecureContext => {
     try {
       return builtin("node:tls").createSecureContext({ ...options, ...identity?.pem, ca: authorities?.pem });

@@ -16,7 +16,7 @@ export interface KeyPair {
 export interface CertificateRequest {
   readonly commonName: string;
   /** A server certificate is also valid for client authentication, because nodes connect to each other. */
-  readonly usage: "ca" | "server" | "client";
+  readonly usage: "ca" | "server" | "server-only" | "client";
   /** Host names and IP addresses. */
   readonly hosts?: readonly string[];
   readonly validFromMs: number;
@@ -95,7 +95,10 @@ function extension(extnID: string, value: object, critical = false): x509.Extens
 function usageExtensions({ usage, hosts = [] }: CertificateRequest): x509.Extension[] {
   const isCa = usage === "ca";
   const keyUsage = isCa ? x509.KeyUsageFlags.keyCertSign : x509.KeyUsageFlags.digitalSignature;
-  const purposes = [x509.id_kp_clientAuth, ...(usage === "server" ? [x509.id_kp_serverAuth] : [])];
+  const purposes = [
+    ...(usage === "server-only" ? [] : [x509.id_kp_clientAuth]),
+    ...(usage === "client" ? [] : [x509.id_kp_serverAuth]),
+  ];
   const names = hosts.map(
     (host) =>
       new x509.GeneralName(builtin("node:net").isIP(host) === 0 ? { dNSName: host } : { iPAddress: host }),

@@ -19,6 +19,8 @@ const IDENTITY_KEYS = {
 
 export interface Identity {
   readonly setting: TlsSettingKey;
+  /** The certificate, then its intermediates. */
+  readonly chain: readonly X509Certificate[];
   /** The certificate chain and the decrypted key. */
   readonly pem: { readonly cert: string; readonly key: string };
   readonly expiresAtMs: number;
@@ -98,6 +100,7 @@ export function readIdentity(settings: TlsSettings, role: keyof typeof IDENTITY_
     );
   return {
     setting: certSetting,
+    chain,
     pem: { cert: chain.join("\n"), key: String(key.export({ type: "pkcs8", format: "pem" })) },
     expiresAtMs: Date.parse(leaf.validTo),
   };

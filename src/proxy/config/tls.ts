@@ -95,7 +95,11 @@ function load(
 ): LoadedTls {
   try {
     if (clientAuth !== undefined) requireServerSettings(settings, clientAuth !== "no");
-    return { group, settings, context: new TlsContext(settings) };
+    return {
+      group,
+      settings,
+      context: new TlsContext(settings, clientAuth === undefined ? "outbound" : "listener"),
+    };
   } catch (error) {
     if (!(error instanceof TlsSettingError)) throw error;
     // Repeat the failed reload once the files have been fixed.
