@@ -34,6 +34,7 @@ export function parseAclFile(environment: AclEnvironment, text: string, fileName
     try {
       if (keyword !== "user" || name === undefined || (name === "" && words.join("") === ""))
         errors.push(`${place} should start with user keyword followed by the username.`);
+      else if (words.includes("#")) errors.push(`${place}: a comment must be on its own line.`);
       else if (users.has(name)) errors.push(`WARNING: Duplicate user '${name}' found on line ${index + 1}.`);
       else users.set(name, parseUser(environment, name, words));
     } catch (error) {

@@ -253,6 +253,11 @@ export function namesOf(nodes: readonly NodeLine[]): (id: string) => string {
 
 /** Parses `host:port`, or a port alone with `host` as the default. Throws an OperatorError. */
 export function parseAddress(text: string, host: string): { host: string; port: number } {
+  // The message omits the URL, which may contain a password.
+  if (/:\/\/|@/.test(`${text} ${host}`))
+    throw new OperatorError(
+      "a URL is not a valid address: use host:port, with --tls, --user and REDISCLI_AUTH",
+    );
   const [, name, port] = /^(?:\[?([^\]]*)\]?:)?(\d{1,5})$/.exec(text) ?? [];
   if (port === undefined || Number(port) === 0 || Number(port) > 65_535)
     throw new OperatorError(`${text} is not a valid address: use host:port, or only the port`);

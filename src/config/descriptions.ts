@@ -12,7 +12,7 @@ const LISTPACK = "in the compact listpack encoding";
 export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   bind: "addresses to listen on",
   "bind-source-addr": SET_BY_RUNTIME,
-  port: "TCP port for clients; 0 = listen only on the Unix socket",
+  port: "TCP port for clients; 0 = no unencrypted port",
   "metrics-port": "HTTP port for Prometheus metrics; 0 = disabled",
   "tcp-backlog": "length of the queue of connections that wait to be accepted",
   "tcp-keepalive": "idle time in seconds before TCP keepalive probes are sent; 0 = disabled",

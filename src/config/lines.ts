@@ -56,7 +56,7 @@ export const throwConfigError: ConfigErrorHandler = (error) => {
 
 /** Matches the start of a line whose remainder may contain a password, even if the directive is misspelled. */
 const BEFORE_SECRET =
-  /^(?:user\s+\S+|sentinel\s+(?:auth-pass\s+\S+|sentinel-pass)|[\w-]{0,40}(?:pass|auth|secret)\w{0,8})(?=[\s=:])/i;
+  /^(?:user\s+\S+|sentinel\s+(?:auth-pass\s+\S+|sentinel-pass)|[\w-]{0,40}(?:pas|auth|secret|requirep|mastera)\w{0,8})(?=[\s=:])/i;
 
 /** Like `printable`, for a whole configuration line. Hides passwords, because standard error is often logged. */
 export function printableLine(text: string): string {

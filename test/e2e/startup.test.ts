@@ -97,7 +97,7 @@ describe("a configuration file", () => {
     );
     const client = await server.connect();
     expect(await client.ask("CONFIG", "GET", "io-threads")).toEqual(["io-threads", "4"]);
-    await client.ok("CONFIG", "SET", "hz", 20, "ACLLOG-max-len", 99);
+    await client.ok("CONFIG", "SET", "hz", 20, "CLUSTER-blacklist-ttl", 99);
     await server.child.waitForOutput(
       "'cluster-blacklist-ttl' has no effect in slotmesh: the value '99' is ignored",
     );

@@ -56,7 +56,7 @@ export async function requireOperatorAccess({ node, users }: NodeUsers, wanted: 
   );
   if (loss !== undefined)
     throw new OperatorError(
-      `the file ${loss}, as which this command is connected. Nothing was changed. ` +
+      `the file ${loss}, which this command uses. Nothing was changed. ` +
         "First apply a file that only adds the new user or password, then connect with those credentials (--user, REDISCLI_AUTH).",
     );
 }

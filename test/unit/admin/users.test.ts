@@ -1,5 +1,6 @@
 // Tests the comparison of users from different servers, and the rules that replace a user.
 import { expect, test } from "bun:test";
+import { parseAddress } from "../../../src/admin/live-cluster.ts";
 import { parseUserLines, replacementRules } from "../../../src/admin/users/definitions.ts";
 import { differences } from "../../../src/admin/users/differences.ts";
 
@@ -23,5 +24,11 @@ test("a replacement keeps categories as written, hashes passwords and omits comm
   const rules = replacementRules(define("on >a >b <b +@all -@dangerous +select|0 (~a +waitaof)"), hasName);
   expect(rules.join(" ")).toMatch(
     /^reset resetchannels on \+@all -@dangerous \+select\|0 \(resetchannels ~a \) resetpass #ca9781\w{58}$/,
+  );
+});
+
+test("a URL is rejected as an address without showing its password", () => {
+  expect(() => parseAddress("rediss://admin:secret@127.0.0.1:7001", "")).toThrow(
+    /^a URL is not a valid address(?!.*secret)/,
   );
 });

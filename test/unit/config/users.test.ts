@@ -91,6 +91,8 @@ test.each([
   ["user a >hunter2\naclfile users.acl", "cannot be combined"],
   ['user a ">hunter2', "Unbalanced quotes"],
   ["requirepass hunter2 x", "wrong number of arguments"],
+  ["requirepas hunter2", "did you mean"],
+  ["masterath hunter2", "did you mean"],
   ["requirepassword hunter2", "Bad directive"],
 ])("%p is rejected without showing the password", (text, reason) => {
   const message = failure(() => usersOf(fromFile(text)));

@@ -190,5 +190,6 @@ describe("the ACL file", () => {
 
   test("prevents the start if it is invalid", () => {
     expect(() => withFile("user b hunter2\n")).toThrow("users.acl:1: Syntax error");
+    expect(() => withFile("user b on # note\n")).toThrow("a comment must be on its own line");
   });
 });
