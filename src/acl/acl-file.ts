@@ -15,6 +15,8 @@ export function formatUserLine({ name, rules }: Pick<User, "name" | "rules">): s
   return `user ${name} ${rules.describe().join(" ")}`;
 }
 
+export const splitUserLine = (line: string): string[] => line.replace(/^[ \t]+/, "").split(/[ \t]/);
+
 /** Returns the rules of a user that a file declares. Throws RuleError. */
 export function parseUser(environment: AclEnvironment, name: string, words: readonly string[]): UserRules {
   checkUserName(name);
@@ -29,7 +31,7 @@ export function parseAclFile(environment: AclEnvironment, text: string, fileName
   const errors: string[] = [];
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     if (/^[ \t]*(#|$)/.test(line)) continue;
-    const [keyword, name, ...words] = line.replace(/^[ \t]+/, "").split(/[ \t]/);
+    const [keyword, name, ...words] = splitUserLine(line);
     const place = `${fileName}:${index + 1}`;
     try {
       if (keyword !== "user" || name === undefined || (name === "" && words.join("") === ""))

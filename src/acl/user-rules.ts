@@ -33,6 +33,11 @@ export class UserRules {
     return this.#passwordHashes;
   }
 
+  /** For checks of the configuration. Clients use `Users.authenticate`, which compares in constant time. */
+  hasPassword(password: string): boolean {
+    return this.#passwordHashes.has(this.environment.hashPassword(bytesOf(password)));
+  }
+
   /** The root selector, which has the rules outside parentheses, and then the others. */
   get selectors(): readonly [Selector, ...Selector[]] {
     return this.#selectors;

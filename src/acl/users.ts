@@ -33,8 +33,19 @@ export class User {
     this.isRestricted = !rules.selectors.some((selector) => selector.allowsAll);
   }
 
-  /** True if a client may stay subscribed. A subscribed pattern must equal one of the user's patterns. */
-  canReceive(name: string, isPattern: boolean): boolean {
+  canStaySubscribed(
+    subscriptions: Readonly<Record<"channel" | "pattern" | "shard", Iterable<string>>>,
+  ): boolean {
+    if (!this.isRestricted) return true;
+    const { channel, pattern, shard } = subscriptions;
+    return (
+      [...channel, ...shard].every((name) => this.#canReceive(name, false)) &&
+      [...pattern].every((name) => this.#canReceive(name, true))
+    );
+  }
+
+  /** A subscribed pattern must equal one of the user's patterns. */
+  #canReceive(name: string, isPattern: boolean): boolean {
     const bytes = bytesOf(name);
     return this.#rules.selectors.some(({ channels }) =>
       isPattern ? channels.includes(name, READ_WRITE) : channels.allows(bytes, 0, bytes.length, READ_WRITE),
@@ -89,8 +100,12 @@ export class Users {
   /** Creates or changes a user, as ACL SETUSER does. Throws RuleError, and then changes nothing. */
   set(name: string, words: readonly string[]): void {
     checkUserName(name);
+    this.define(name, (this.get(name)?.rules ?? new UserRules(this.environment)).with(words));
+  }
+
+  /** Creates a user, or replaces its rules in place, so that its clients keep their user. */
+  define(name: string, rules: UserRules): void {
     const user = this.#byName.get(name);
-    const rules = (user?.rules ?? new UserRules(this.environment)).with(words);
     if (user === undefined) return void this.#byName.set(name, new User(name, rules));
     user.rules = rules;
     this.onChanged(new Set([user]));
@@ -110,14 +125,15 @@ export class Users {
     return deleted.size;
   }
 
+  /** Deletes all users except the default user and those in `kept`. */
+  retain(kept: ReadonlyMap<string, unknown>): void {
+    this.delete([...this.#byName.keys()].filter((name) => !kept.has(name)));
+  }
+
   /** Deletes all users and creates the given ones. The default user is changed in place, if it is given. */
   replaceAll(definitions: UserDefinitions): void {
     this.delete([...this.#byName.keys()]);
-    for (const [name, rules] of definitions) {
-      if (name === DEFAULT_USER) this.default.rules = rules;
-      else this.#byName.set(name, new User(name, rules));
-    }
-    this.onChanged(new Set([this.default]));
+    for (const [name, rules] of definitions) this.define(name, rules);
   }
 
   /** Returns the user if it is enabled and accepts the password. */

@@ -4,12 +4,14 @@ import { TlsContext } from "../io/tls/context.ts";
 import {
   type CertificateFiles,
   createDevCertificates,
+  type DevCertificateFiles,
+  devCertificateFiles,
   writeDevCertificates,
 } from "../io/tls/dev-certificates.ts";
 import { TlsSettingError } from "../io/tls/settings.ts";
 import { systemTimeMs } from "../io/tls/system-time.ts";
 
-export type LocalCertificates = Readonly<Record<"server" | "client", CertificateFiles>>;
+export type LocalCertificates = DevCertificateFiles;
 
 /** Certificates that expire sooner are replaced at startup. */
 const MIN_REMAINING_MS = 30 * 86_400_000;
@@ -20,12 +22,7 @@ const MIN_REMAINING_MS = 30 * 86_400_000;
  */
 export async function provideCertificates(dir: string, host: string): Promise<LocalCertificates> {
   const directory = absolute("dev-tls", dir);
-  const filesOf = (role: string): CertificateFiles => ({
-    caCertFile: absolute("ca.crt", directory),
-    certFile: absolute(`${role}.crt`, directory),
-    keyFile: absolute(`${role}.key`, directory),
-  });
-  const kept = { server: filesOf("server"), client: filesOf("client") };
+  const kept = devCertificateFiles(directory);
   const hostFile = absolute("host", directory);
   if (exists(hostFile) && readText(hostFile) === host && Object.values(kept).every(isUsable)) return kept;
   const created = writeDevCertificates(await createDevCertificates([host]), directory);

@@ -14,7 +14,7 @@ import { toUnicode } from "../resp/byte-text.ts";
 import type { Config } from "../config/config.ts";
 import { DESCRIPTIONS } from "../config/descriptions.ts";
 import type { Name } from "../config/directives.ts";
-import { FatalConfigError, type Line, printable, printableLine } from "../config/lines.ts";
+import { FatalConfigError, type Line, printable, redactedLine } from "../config/lines.ts";
 import { NOT_A_SENTINEL } from "../config/parse.ts";
 import { renameCommands } from "../config/renamed-commands.ts";
 import { SYSTEM_SOURCES, configure, type Mode, type Sources } from "../config/start.ts";
@@ -117,11 +117,11 @@ async function examine(
   const config = configure(args, sources, mode, {
     refuse,
     onApplied(line, name) {
-      if (name === undefined) set.set(line.text, { text: printableLine(line.text), place: placeOf(line) });
+      if (name === undefined) set.set(line.text, { text: redactedLine(line.text), place: placeOf(line) });
       else lines.set(name, line);
     },
     onIgnored: (line, note) =>
-      void ignored.set(line.text, { text: printableLine(line.text), place: placeOf(line), note }),
+      void ignored.set(line.text, { text: redactedLine(line.text), place: placeOf(line), note }),
   });
   if (config.isSentinel) findings.subject = "sentinel";
   const withoutEffect = config.ignoredDirectives();
@@ -191,5 +191,5 @@ function table(title: string, entries: readonly Entry[]): readonly string[] {
 
 function describeError({ reason, line }: FatalConfigError): string {
   if (line === undefined) return `  ${reason}`;
-  return `  ${placeOf(line)}: ${printableLine(line.text)}\n      ${reason}`;
+  return `  ${placeOf(line)}: ${redactedLine(line.text)}\n      ${reason}`;
 }

@@ -50,6 +50,8 @@ const SECRETS: ReadonlySet<Name | undefined> = new Set<Name>([
   "tls-client-key-file-pass",
 ]);
 
+export const isSecretDirective = (name: string): boolean => SECRETS.has(findDirective(name));
+
 /**
  * At startup an empty value selects the default of these directives, as when a template's variable is unset.
  */
@@ -327,7 +329,7 @@ export class Config implements Configuration {
   }
 
   isSecret(name: string): boolean {
-    return SECRETS.has(findDirective(name));
+    return isSecretDirective(name);
   }
 
   #set(pairs: ConfigPairs, isLocal: boolean): void {

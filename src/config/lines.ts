@@ -40,7 +40,7 @@ export class FatalConfigError extends Error {
   ): FatalConfigError {
     const reason = lookalike === undefined ? cause : `${cause.replace(/[.?]$/, "")}. ${lookalike}`;
     return new FatalConfigError(
-      `Reading ${line.where}\n>>> '${printableLine(line.text)}'\n${reason}`,
+      `Reading ${line.where}\n>>> '${redactedLine(line.text)}'\n${reason}`,
       reason,
       line,
     );
@@ -59,7 +59,7 @@ const BEFORE_SECRET =
   /^(?:user\s+\S+|sentinel\s+(?:auth-pass\s+\S+|sentinel-pass)|[\w-]{0,40}(?:pas|auth|secret|requirep|mastera)\w{0,8})(?=[\s=:])/i;
 
 /** Like `printable`, for a whole configuration line. Hides passwords, because standard error is often logged. */
-export function printableLine(text: string): string {
+export function redactedLine(text: string): string {
   const start = BEFORE_SECRET.exec(text)?.[0];
   return printable(start === undefined ? text : `${start} (secret)`);
 }

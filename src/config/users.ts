@@ -8,7 +8,7 @@ import { catalogOf } from "../commands/acl/catalog.ts";
 import type { CommandTable } from "../commands/table.ts";
 import { absolute, DiskError, exists, isFile, readByteText } from "../io/disk.ts";
 import { digest } from "../io/hash.ts";
-import { bytesOf, fromUnicode, toUnicode } from "../resp/byte-text.ts";
+import { fromUnicode, toUnicode } from "../resp/byte-text.ts";
 import { onOneLine } from "../resp/words.ts";
 import type { Config } from "./config.ts";
 import { decodeFile } from "./file-text.ts";
@@ -79,7 +79,7 @@ export function declaredUsers(
   for (const [name, line] of lines) {
     try {
       const rules = parseUser(environment, name, line.words.slice(2));
-      users.set(name, name === DEFAULT_USER ? withRequirepass(rules, environment, config) : rules);
+      users.set(name, name === DEFAULT_USER ? withRequirepass(rules, config) : rules);
     } catch (error) {
       if (!(error instanceof RuleError)) throw error;
       refuse(FatalConfigError.at(line, `Error in user declaration: ${printable(error.safeMessage)}`));
@@ -95,12 +95,10 @@ const impliedDefaultUser = (environment: AclEnvironment, config: Config): UserRu
  * CONFIG REWRITE of Redis saves the default user with the password of that time, or with `nopass`. Such a line
  * must not disable a `requirepass` that the operator adds later. A line with its own passwords keeps them.
  */
-function withRequirepass(rules: UserRules, environment: AclEnvironment, config: Config): UserRules {
+function withRequirepass(rules: UserRules, config: Config): UserRules {
   const password = config.text("requirepass");
   if (password === "") return rules;
-  const hashes = rules.passwordHashes;
   const repeatsRequirepass =
-    hashes.size === 1 &&
-    config.loadedPasswords.some((each) => hashes.has(environment.hashPassword(bytesOf(each))));
+    rules.passwordHashes.size === 1 && config.loadedPasswords.some((each) => rules.hasPassword(each));
   return rules.isPasswordless || repeatsRequirepass ? rules.with(passwordRules(password)) : rules;
 }

@@ -99,19 +99,9 @@ export class UsersSnapshot {
 
   /** Deletes added users, and restores the other users without disconnecting their clients. */
   restore(users: Users): void {
-    users.delete(
-      users
-        .all()
-        .map(({ name }) => name)
-        .filter((name) => !this.#rules.has(name)),
-    );
-    for (const [name, words] of this.#rules) {
-      if (!this.#hasChanged(users, name)) continue;
-      users.set(name, []); // creates a deleted user
-      const user = users.get(name)!;
-      user.rules = parseUser(users.environment, name, words); // the `reset` rule would add a payload flag
-      users.onChanged(new Set([user]));
-    }
+    users.retain(this.#rules);
+    for (const [name, words] of this.#rules)
+      if (this.#hasChanged(users, name)) users.define(name, parseUser(users.environment, name, words));
   }
 
   #hasChanged(users: Users, name: string): boolean {

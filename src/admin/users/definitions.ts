@@ -1,6 +1,6 @@
 // User definitions that can be sent to any kind of node. They come from an ACL file or from ACL LIST, and may
 // contain rules that only a newer Redis or Valkey knows. All text is a byte string (resp/byte-text.ts).
-import { parseAclFile, parseUser } from "../../acl/acl-file.ts";
+import { parseAclFile, parseUser, splitUserLine } from "../../acl/acl-file.ts";
 import { RuleError } from "../../acl/rule-error.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
 import { commandTable } from "../../commands/families.ts";
@@ -44,7 +44,7 @@ export function parseUsersFile(text: string, path: string): Definitions {
 export function parseUserLines(lines: readonly string[]): Definitions {
   const users = new Map<string, Definition>();
   for (const line of lines) {
-    const [keyword, name = "", ...words] = line.replace(/^[ \t]+/, "").split(/[ \t]/);
+    const [keyword, name = "", ...words] = splitUserLine(line);
     if (keyword === "user") users.set(name, define(words));
   }
   return users;

@@ -38,7 +38,7 @@ export const configuredPeerLogin = (config: Config): Login =>
 export function isAccepted(users: UserLookup, { name, password }: Login): boolean {
   const rules = users.get(name)?.rules;
   if (rules?.isEnabled !== true) return false;
-  return rules.isPasswordless || rules.passwordHashes.has(environment.hashPassword(bytesOf(password)));
+  return rules.isPasswordless || rules.hasPassword(password);
 }
 
 /** True if the user may run the command, with all its subcommands. */

@@ -1,6 +1,6 @@
 // Converts directives to flags for the processes of `slotmesh cluster`. A flag is a single ASCII argument that
 // contains a directive and its values, such as `--cluster-enabled yes`.
-import { Config } from "../../config/config.ts";
+import { type Config, isSecretDirective } from "../../config/config.ts";
 import { GROUPS, type Name } from "../../config/directives.ts";
 import { absolute } from "../../io/disk.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
@@ -14,7 +14,7 @@ export const flagsOf = (directives: Readonly<Record<string, string>>): string[] 
 
 export function isSecretFlag(flag: string): boolean {
   const name = flag.slice("--".length).split(" ")[0]!.toLowerCase();
-  return name === "user" || new Config().isSecret(name);
+  return name === "user" || isSecretDirective(name);
 }
 
 /** Makes the paths of shared files absolute. A node would resolve them against its own directory. */

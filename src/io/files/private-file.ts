@@ -3,7 +3,12 @@ import { writeFileSync } from "node:fs";
 import { attempt, remove } from "../disk.ts";
 
 /** Creates or replaces a file that only the current user can read. Throws DiskError. */
-export function writePrivateFile(path: string, bytes: Uint8Array): void {
+export function writePrivateFile(path: string, data: string | Uint8Array): void {
+  writeWithMode(path, data, 0o600);
+}
+
+/** Creates or replaces a file with the given permission bits. Throws DiskError. */
+export function writeWithMode(path: string, data: string | Uint8Array, mode: number): void {
   remove(path); // an existing file would keep its permissions
-  attempt(path, () => writeFileSync(path, bytes, { mode: 0o600, flag: "wx" }));
+  attempt(path, () => writeFileSync(path, data, { mode, flag: "wx" }));
 }

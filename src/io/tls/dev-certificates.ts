@@ -1,7 +1,7 @@
 // Throwaway certificates for development and tests.
-import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { attempt, makeDirectory, remove } from "../disk.ts";
+import { makeDirectory } from "../disk.ts";
+import { writePrivateFile, writeWithMode } from "../files/private-file.ts";
 import type { KeyPair } from "./issuer.ts";
 import { systemTimeMs } from "./system-time.ts";
 
@@ -37,23 +37,25 @@ export async function createDevCertificates(hosts: readonly string[] = []): Prom
   };
 }
 
-/** Writes ca.crt, server.crt, server.key, client.crt and client.key. Throws DiskError. */
-export function writeDevCertificates(
-  certificates: DevCertificates,
-  directory: string,
-): Readonly<Record<"server" | "client", CertificateFiles>> {
-  makeDirectory(directory);
-  const write = (name: string, pem: string, mode: number): string => {
-    const path = resolve(directory, name);
-    remove(path); // an existing file would keep its permissions
-    attempt(path, () => writeFileSync(path, pem, { mode, flag: "wx" }));
-    return path;
-  };
-  const caCertFile = write("ca.crt", certificates.ca, 0o644);
-  const filesOf = (role: "server" | "client"): CertificateFiles => ({
-    caCertFile,
-    certFile: write(`${role}.crt`, certificates[role].cert, 0o644),
-    keyFile: write(`${role}.key`, certificates[role].key, 0o600),
+export type DevCertificateFiles = Readonly<Record<"server" | "client", CertificateFiles>>;
+
+export function devCertificateFiles(directory: string): DevCertificateFiles {
+  const filesOf = (role: string): CertificateFiles => ({
+    caCertFile: resolve(directory, "ca.crt"),
+    certFile: resolve(directory, `${role}.crt`),
+    keyFile: resolve(directory, `${role}.key`),
   });
   return { server: filesOf("server"), client: filesOf("client") };
+}
+
+/** Only the current user can read the keys. Throws DiskError. */
+export function writeDevCertificates(certificates: DevCertificates, directory: string): DevCertificateFiles {
+  const files = devCertificateFiles(directory);
+  makeDirectory(directory);
+  writeWithMode(files.server.caCertFile, certificates.ca, 0o644);
+  for (const role of ["server", "client"] as const) {
+    writeWithMode(files[role].certFile, certificates[role].cert, 0o644);
+    writePrivateFile(files[role].keyFile, certificates[role].key);
+  }
+  return files;
 }

@@ -1,7 +1,7 @@
 // Applies configured users to a pool, and disconnects the clients that have lost access.
 import type { User, UserDefinitions, Users } from "../../acl/users.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { type Subscriptions, TOPIC_KINDS } from "../shards/subscriber-link.ts";
+import type { Subscriptions } from "../shards/subscriber-link.ts";
 import type { AuthClient } from "./authentication.ts";
 import { refusalOfEncoded } from "./permissions.ts";
 
@@ -20,13 +20,9 @@ export function applyUsers(
   clients: Iterable<Client>,
   log: Log,
 ): void {
-  const before = users.all();
-  const formerlyPasswordless = new Set(before.filter(({ rules }) => rules.isPasswordless));
-  users.delete(before.map(({ name }) => name).filter((name) => !definitions.has(name)));
-  for (const [name, rules] of definitions) {
-    users.set(name, []); // creates a missing user
-    users.get(name)!.rules = rules;
-  }
+  const formerlyPasswordless = new Set(users.all().filter(({ rules }) => rules.isPasswordless));
+  users.retain(definitions);
+  for (const [name, rules] of definitions) users.define(name, rules);
   for (const client of clients) {
     if (!client.isAuthenticated) {
       client.isAuthenticated = !users.requiresAuthentication;
@@ -45,9 +41,7 @@ function lostAccessOf(
 ): string | undefined {
   if (user.isDeleted || !user.rules.isEnabled) return "was deleted or disabled";
   if (formerlyPasswordless.has(user) && !user.rules.isPasswordless) return "now requires a password";
-  for (const kind of TOPIC_KINDS)
-    for (const name of subscriptions[kind])
-      if (!user.canReceive(name, kind === "pattern")) return "lost a subscribed channel";
+  if (!user.canStaySubscribed(subscriptions)) return "lost a subscribed channel";
   // The shard already has the request. Only closing its connection cancels the request.
   if (blockedRequest !== undefined && refusalOfEncoded(user, blockedRequest) !== undefined)
     return "may no longer run the blocked command";

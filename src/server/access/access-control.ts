@@ -11,7 +11,6 @@ import type { Config } from "../../config/config.ts";
 import type { Args } from "../../engine/args.ts";
 import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { type ReplyError, WRONG_PASSWORD } from "../../resp/errors.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
@@ -83,29 +82,19 @@ export class NodeAccessControl implements AccessControl {
       if (!changed.has(client.user)) continue;
       client.updateAuthGate();
       if (client.user.isDeleted) disconnect(client, "its ACL user was deleted or reloaded");
-      else if (!canStaySubscribed(client)) disconnect(client, "its ACL user lost a subscribed channel");
+      else if (client.subscriptions !== undefined && !client.user.canStaySubscribed(client.subscriptions))
+        disconnect(client, "its ACL user lost a subscribed channel");
     }
   }
 }
 
-function isRequirepassOverridden({ default: { rules }, environment }: Users, password: string): boolean {
-  return (
-    password !== "" &&
-    rules.isEnabled &&
-    !rules.passwordHashes.has(environment.hashPassword(bytesOf(password)))
-  );
+function isRequirepassOverridden({ default: { rules } }: Users, password: string): boolean {
+  return password !== "" && rules.isEnabled && !rules.hasPassword(password);
 }
 
 function contextOf({ isInScript, transaction }: ClientConnection): DenialContext {
   if (isInScript) return "lua";
   return transaction === undefined ? "toplevel" : "multi";
-}
-
-function canStaySubscribed({ user, subscriptions }: ClientConnection): boolean {
-  if (subscriptions === undefined || !user.isRestricted) return true;
-  return Object.entries(subscriptions).every(([kind, names]) =>
-    [...names].every((name) => user.canReceive(name, kind === "pattern")),
-  );
 }
 
 /** The client that made the change still receives its reply. */
