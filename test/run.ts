@@ -74,7 +74,7 @@ const TIMINGS = join(ROOT, "test/timings.json");
 /** The `fast` group omits files that take longer than this. */
 const FAST_FILE_MS = 3000;
 /** Matches the source of a test that starts redis-server or runs redis-cli. */
-const NEEDS_REDIS = /\b(startRedis|startSubject|redisCli)\b|"redis-/;
+const NEEDS_REDIS = /\b(startRedis|startPeer|startSubject|redisCli)\b|"redis-/;
 
 /** Matches the line with which `bun test` introduces the results of a file. */
 const FILE_HEADING = /^test\/\S+:$/;

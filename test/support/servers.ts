@@ -87,18 +87,20 @@ export class Server {
 }
 
 /**
- * Starts a redis-server on a free loopback port, in a temporary directory, with persistence disabled. Like
- * slotmesh, the server starts a full sync at once. Its own default is to wait five seconds.
+ * Default flags of real servers: loopback only, and no persistence. Like slotmesh, the server starts a full
+ * sync at once. Its own default is to wait five seconds.
  */
+export const REDIS_FLAGS: Flags = {
+  bind: "127.0.0.1",
+  save: "",
+  appendonly: "no",
+  "enable-debug-command": "yes",
+  "repl-diskless-sync-delay": 0,
+};
+
+/** Starts a redis-server on a free port, in a temporary directory. */
 export function startRedis(scope: Scope, flags: Flags = {}, options: StartOptions = {}): Promise<Server> {
-  const base = {
-    bind: "127.0.0.1",
-    save: "",
-    appendonly: "no",
-    "enable-debug-command": "yes",
-    "repl-diskless-sync-delay": 0,
-  };
-  return start(scope, "redis-server", ["redis-server"], { ...base, ...flags }, options);
+  return start(scope, "redis-server", ["redis-server"], { ...REDIS_FLAGS, ...flags }, options);
 }
 
 /** Like `startRedis`, but runs `slotmesh server`. */

@@ -3,12 +3,21 @@
 // RESP2 in cluster mode. The long run uses both protocols in both modes. Names in the code call such a
 // sequence a "stream", which is unrelated to Redis streams.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { fileScope } from "../../support/cleanup.ts";
+import { fileScope, type Scope } from "../../support/cleanup.ts";
 import { within } from "../../support/eventually.ts";
+import { hasPeer, type PeerName, startPeer } from "../../support/peers.ts";
 import { Random, pickSeed } from "../../support/random.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
 import type { Argument } from "../../support/resp.ts";
-import { ownAllSlots, type Server, startRedis, startSubject, subjectIsRedis } from "../../support/servers.ts";
+import {
+  type Flags,
+  ownAllSlots,
+  type Server,
+  startRedis,
+  startSlotmesh,
+  startSubject,
+  subjectIsRedis,
+} from "../../support/servers.ts";
 import { compareState } from "./state.ts";
 import type { Generator, Mode, Step } from "./step.ts";
 import { chosenStream, keptSteps, saveStream, shrink } from "./saved-stream.ts";
@@ -23,6 +32,8 @@ export interface ConformanceOptions {
   readonly modes?: readonly Mode[];
   /** True to also compare the whole keyspace after the last step. Default: true. */
   readonly state?: boolean;
+  /** Compares with this peer under `compat-version 8`, instead of with redis-server 7.0. */
+  readonly peer?: PeerName;
 }
 
 const DEFAULT_STEPS = 4000;
@@ -41,16 +52,16 @@ export interface ServerPair {
 const FIRST_NEGATIVE_ADDRESS = 2 ** 31;
 
 /**
- * Starts redis-server and the server under test with the same flags, in a `beforeAll` hook. In cluster mode,
- * each server owns all slots.
+ * Starts redis-server or a peer, and the server under test with the same flags, in a `beforeAll` hook. In
+ * cluster mode, each server owns all slots.
  */
-export function useServerPair(mode: Mode): { readonly servers: ServerPair } {
+export function useServerPair(mode: Mode, peer?: PeerName): { readonly servers: ServerPair } {
   const scope = fileScope();
   let servers: ServerPair | undefined;
   beforeAll(async () => {
     // Use the same diskless sync delay on both servers: slotmesh's default is 0, and Redis's is not.
     const flags = { "cluster-enabled": mode === "cluster" ? "yes" : "no", "repl-diskless-sync-delay": 0 };
-    const [theirs, ours] = await Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
+    const [theirs, ours] = await startBoth(scope, flags, peer);
     if (mode === "cluster") await Promise.all([ownAllSlots(theirs), ownAllSlots(ours)]);
     else if (!subjectIsRedis()) await reserve(ours, FIRST_NEGATIVE_ADDRESS);
     servers = { theirs, ours };
@@ -62,6 +73,18 @@ export function useServerPair(mode: Mode): { readonly servers: ServerPair } {
     },
   };
 }
+
+function startBoth(scope: Scope, flags: Flags, peer?: PeerName): Promise<[theirs: Server, ours: Server]> {
+  if (peer === undefined) return Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
+  return Promise.all([
+    startPeer(scope, peer, flags),
+    subjectIsRedis()
+      ? startPeer(scope, peer, flags)
+      : startSlotmesh(scope, { ...flags, "compat-version": 8 }),
+  ]);
+}
+
+const isMissing = (peer?: PeerName): boolean => peer !== undefined && !hasPeer(peer);
 
 /** Reserves `bytes` of slotmesh's WebAssembly memory, so that the test data is stored at higher addresses. */
 async function reserve(server: Server, bytes: number): Promise<void> {
@@ -76,8 +99,8 @@ export function conformance(name: string, generate: Generator, options: Conforma
   const saved = chosenStream();
   const { modes = ["alone", "cluster"] } = options;
   for (const mode of modes) {
-    describe(`${name}, ${mode}`, () => {
-      const pair = useServerPair(mode);
+    describe.skipIf(isMissing(options.peer))(`${name}, ${mode}`, () => {
+      const pair = useServerPair(mode, options.peer);
       const protocols = [2, 3] as const;
       for (const protocol of modes.length > 1 ? variants(protocols, mode === "alone" ? 1 : 0) : protocols) {
         const title = `${name}, ${mode}, RESP${protocol}`;
@@ -106,14 +129,19 @@ export function conformance(name: string, generate: Generator, options: Conforma
  * Declares a test for each named list of requests. Use it for cases that the random generators rarely
  * produce.
  */
-export function examples(requests: Readonly<Record<string, readonly (readonly Argument[])[]>>): void {
-  const pair = useServerPair("alone");
-  for (const [name, list] of Object.entries(requests)) {
-    const steps = list.map((args) => ({ args }));
-    test.each([2, 3] as const)(`${name}, RESP%d`, async (protocol) => {
-      expect(await runBoth(pair.servers, protocol, steps, "alone", true)).toBeUndefined();
-    });
-  }
+export function examples(
+  requests: Readonly<Record<string, readonly (readonly Argument[])[]>>,
+  peer?: PeerName,
+): void {
+  describe.skipIf(isMissing(peer))("examples", () => {
+    const pair = useServerPair("alone", peer);
+    for (const [name, list] of Object.entries(requests)) {
+      const steps = list.map((args) => ({ args }));
+      test.each([2, 3] as const)(`${name}, RESP%d`, async (protocol) => {
+        expect(await runBoth(pair.servers, protocol, steps, "alone", true)).toBeUndefined();
+      });
+    }
+  });
 }
 
 /** Time limit for shrinking a failed sequence to the steps that cause the failure. */

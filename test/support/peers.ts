@@ -1,0 +1,31 @@
+// Finds and starts the peers: the current releases of Redis and Valkey, which the tests use in addition to
+// redis-server 7.0. `.ci/run` installs them. Tests that need a missing peer are skipped.
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { Scope } from "./cleanup.ts";
+import { type Flags, REDIS_FLAGS, ROOT, type Server, start, type StartOptions } from "./servers.ts";
+
+export const PEERS = ["redis", "valkey"] as const;
+export type PeerName = (typeof PEERS)[number];
+
+/** Contains one installation prefix per peer, named like the peer. */
+const DIRECTORY = process.env["SLOTMESH_PEERS"] ?? join(ROOT, ".peers");
+
+/** Returns the path of one of a peer's programs, such as valkey-cli. */
+export function peerProgram(peer: PeerName, program: "server" | "cli" | "benchmark" | "check-rdb"): string {
+  return join(DIRECTORY, peer, "bin", `${peer}-${program}`);
+}
+
+export function hasPeer(peer: PeerName): boolean {
+  return existsSync(peerProgram(peer, "server"));
+}
+
+/** Like `startRedis`, but starts Redis 8.8 or Valkey 9.1. */
+export function startPeer(
+  scope: Scope,
+  peer: PeerName,
+  flags: Flags = {},
+  options: StartOptions = {},
+): Promise<Server> {
+  return start(scope, `${peer}-server`, [peerProgram(peer, "server")], { ...REDIS_FLAGS, ...flags }, options);
+}
