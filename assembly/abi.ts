@@ -83,6 +83,8 @@ export const STATE_SKIP_CHECKSUM = 248;
 export const STATE_LIST_PACKED_THRESHOLD = 252;
 /** u32: proto-max-bulk-len, the size in bytes up to which a command such as APPEND may grow a string. */
 export const STATE_STRING_MAX = 256;
+/** u32: non-zero if `compat-version` is 8. */
+export const STATE_COMPAT_8 = 260;
 
 // --- Return value of an engine command ---------------------------------------------------------------------
 // n >= 0: success. The reply is in the arena and n is the number of changes (0 = nothing to propagate).

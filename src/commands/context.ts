@@ -13,6 +13,7 @@ import type { Keys } from "../engine/keys.ts";
 import type { Rdb } from "../engine/rdb.ts";
 import type { PsyncRequest } from "../replication/psync.ts";
 import type { LinkState } from "../replication/replica.ts";
+import type { CompatVersion } from "../resp/compatibility.ts";
 import type { Reply, Slice } from "../resp/reply.ts";
 import type { Blocking } from "./blocking.ts";
 import type { Migration, Restores, SlotMigrations } from "./migration.ts";
@@ -182,6 +183,7 @@ export interface Client {
 /** The server's subsystems. Each command family declares the interface that it needs, and is listed here. */
 export interface Server {
   readonly clusterEnabled: boolean;
+  readonly compatVersion: CompatVersion;
   /**
    * True if all keys of a request must be in the same slot, which is the case once the node is part of a
    * cluster.

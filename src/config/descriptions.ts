@@ -114,6 +114,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "stream-node-max-entries": "maximum number of entries per stream node; 0 = no limit",
   "zset-max-listpack-entries": `maximum number of members of a sorted set ${LISTPACK}`,
   "zset-max-listpack-value": `maximum size in bytes of a sorted set member ${LISTPACK}`,
+  "compat-version": "the Redis version to follow where Redis 8 changed a reply: 7.0 or 8",
   "sanitize-dump-payload": "any value is accepted: RDB files and RESTORE payloads are always fully validated",
 
   "slowlog-log-slower-than": "minimum duration in microseconds of a command in the slow log; -1 = disabled",

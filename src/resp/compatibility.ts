@@ -5,3 +5,6 @@
  * version.
  */
 export const REDIS_VERSION = "7.0.15";
+
+/** A value of the `compat-version` directive. */
+export type CompatVersion = "7.0" | "8";

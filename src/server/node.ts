@@ -38,7 +38,7 @@ import { NodeAccessControl } from "./access/access-control.ts";
 import { ActiveExpiry } from "./writes/active-expiry.ts";
 import { Changes } from "./writes/changes.ts";
 import { Defrag } from "./writes/defrag.ts";
-import { watchEncodingLimits } from "./writes/encoding-limits.ts";
+import { watchEngineSettings } from "./writes/engine-settings.ts";
 import { Eviction } from "./writes/eviction.ts";
 import { ExecutionFrame } from "./writes/frame.ts";
 import { IdleMemory, lazyFree } from "./writes/idle-memory.ts";
@@ -244,7 +244,7 @@ export class Node {
     const expiry = new ActiveExpiry({ ...deletions, stats, replicaExpiries });
     const defrag = (this.defrag = new Defrag({ config, memory, keys }));
     const idleMemory = (this.idleMemory = new IdleMemory(memory, config));
-    watchEncodingLimits(config, memory);
+    watchEngineSettings(config, memory);
     config.watch("rdbcompression", (on) => (rdb.compression = on));
 
     // pubsub
@@ -447,6 +447,9 @@ export class Node {
       table,
       clusterEnabled,
       databaseCount,
+      get compatVersion() {
+        return config.value("compat-version") === "8" ? "8" : "7.0";
+      },
       get requiresSameSlot() {
         return router.bindsKeys;
       },

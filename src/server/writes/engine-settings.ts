@@ -1,4 +1,5 @@
-// Copies the size limits of strings and compact encodings from the configuration to the engine's state block.
+// Copies `compat-version` and the size limits of strings and compact encodings from the configuration to the
+// engine's state block.
 import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Config } from "../../config/config.ts";
@@ -18,7 +19,8 @@ const STATE_OFFSETS = [
 
 const INT_MAX = 0x7fffffff;
 
-export function watchEncodingLimits(config: Config, memory: Memory): void {
+export function watchEngineSettings(config: Config, memory: Memory): void {
+  config.watch("compat-version", (version) => memory.setU32(abi.STATE_COMPAT_8, version === "8" ? 1 : 0));
   config.watch("proto-max-bulk-len", (bytes) =>
     memory.setU32(abi.STATE_STRING_MAX, Math.min(bytes, abi.LARGEST_STRING)),
   );
