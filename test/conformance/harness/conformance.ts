@@ -43,6 +43,8 @@ const STEP_MS = 5;
 export interface ServerPair {
   readonly theirs: Server;
   readonly ours: Server;
+  /** Set if `theirs` is a peer instead of redis-server 7.0. */
+  readonly peer?: PeerName | undefined;
 }
 
 /**
@@ -64,7 +66,7 @@ export function useServerPair(mode: Mode, peer?: PeerName): { readonly servers: 
     const [theirs, ours] = await startBoth(scope, flags, peer);
     if (mode === "cluster") await Promise.all([ownAllSlots(theirs), ownAllSlots(ours)]);
     else if (!subjectIsRedis()) await reserve(ours, FIRST_NEGATIVE_ADDRESS);
-    servers = { theirs, ours };
+    servers = { theirs, ours, peer };
   }, 60_000);
   return {
     get servers(): ServerPair {
@@ -180,7 +182,7 @@ export async function runBoth(
     servers.theirs.connect({ protocol }),
     servers.ours.connect({ protocol }),
   ]);
-  const pair = { theirs, ours };
+  const pair = { theirs, ours, peer: servers.peer };
   const withCrashOutput = async (failure: string): Promise<string> =>
     `${failure}${await crashOutput(servers.theirs)}${await crashOutput(servers.ours)}`;
   try {

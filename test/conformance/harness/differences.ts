@@ -1,10 +1,14 @@
-// Lists the replies in which slotmesh intentionally differs from redis-server 7.0.15, each with its reason.
+// Lists the replies in which slotmesh intentionally differs from a reference server, each with its reason.
 // Any other difference that the random conformance tests find is a bug.
+import { type PeerName, PEERS } from "../../support/peers.ts";
 import { plain, type Reply } from "../../support/resp.ts";
+import { withoutDumpFooter } from "./state.ts";
 import type { Mode, Request } from "./step.ts";
 
 export interface IntendedDifference {
   readonly reason: string;
+  /** The only reference to which the difference applies. Default: redis-server 7.0 and both peers. */
+  readonly only?: PeerName | "7.0";
   matches(request: Request, theirs: Reply, ours: Reply, mode: Mode): boolean;
 }
 
@@ -28,6 +32,7 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
   {
     reason:
       "when XADD exhausts the sequence numbers of a millisecond, Redis 7.0 may report an earlier request's error",
+    only: "7.0",
     matches: (request, theirs, ours) =>
       name(request) === "xadd" &&
       plain(theirs.value) === "-ERR Elements are too large to be stored" &&
@@ -39,6 +44,14 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
     matches: (request, theirs, ours) =>
       option(request) === "refcount" && plain(theirs.value) === 1 && plain(ours.value) === 2 ** 31 - 1,
   },
+  ...PEERS.map((peer): IntendedDifference => ({
+    reason:
+      "DUMP declares the oldest RDB version that can hold the value, and a peer declares its own version",
+    only: peer,
+    matches: (request, theirs, ours) =>
+      name(request) === "dump" &&
+      Bun.deepEquals(withoutDumpFooter(theirs.value), withoutDumpFooter(ours.value)),
+  })),
   {
     reason: "LOLWUT draws a different picture; only the reply type is the same",
     matches: (request, theirs, ours) =>
@@ -57,6 +70,10 @@ export function reasonIfIntended(
   theirs: Reply,
   ours: Reply,
   mode: Mode,
+  reference: PeerName | "7.0" = "7.0",
 ): string | undefined {
-  return INTENDED_DIFFERENCES.find((difference) => difference.matches(request, theirs, ours, mode))?.reason;
+  return INTENDED_DIFFERENCES.find(
+    (difference) =>
+      (difference.only ?? reference) === reference && difference.matches(request, theirs, ours, mode),
+  )?.reason;
 }

@@ -1,7 +1,8 @@
 // Compares the whole keyspace of two servers: the keys, and the type, encoding, content and expiry time of
-// each key.
+// each key. A comparison with a peer includes the expiry times of hash fields.
 import type { Client } from "../../support/client.ts";
-import { plain, printable, type Value } from "../../support/resp.ts";
+import type { PeerName } from "../../support/peers.ts";
+import { type Argument, plain, printable, type Value } from "../../support/resp.ts";
 import { maskTimestamps } from "./timestamps.ts";
 import type { Difference, Pair } from "./stream.ts";
 
@@ -11,15 +12,19 @@ import type { Difference, Pair } from "./stream.ts";
  */
 const EXPIRY_TOLERANCE_MS = 30_000;
 
+/** A DUMP payload ends with the RDB version and a checksum. Each peer writes its own version. */
+const DUMP_FOOTER_BYTES = 10;
+
 interface KeyState {
   readonly type: string;
   readonly encoding: string;
   readonly content: string;
-  readonly expiryMs: number;
+  /** The expiry time of the key, followed by those of its hash fields. */
+  readonly expiriesMs: readonly number[];
 }
 
 export async function compareState(pair: Pair): Promise<Difference[]> {
-  const [theirs, ours] = await Promise.all([stateOf(pair.theirs), stateOf(pair.ours)]);
+  const [theirs, ours] = await Promise.all([stateOf(pair.theirs, pair.peer), stateOf(pair.ours, pair.peer)]);
   const differences: Difference[] = [];
   for (const name of new Set([...theirs.keys(), ...ours.keys()])) {
     const [a, b] = [theirs.get(name), ours.get(name)];
@@ -33,16 +38,20 @@ export async function compareState(pair: Pair): Promise<Difference[]> {
 }
 
 /** Returns all keys, except expired keys that have not been deleted yet. */
-export async function keysOf(client: Client): Promise<Buffer[]> {
-  const { value } = await client.reply("KEYS", "*");
-  if (value.kind !== "array") throw new Error(`KEYS *: ${JSON.stringify(plain(value))}`);
+export function keysOf(client: Client): Promise<Buffer[]> {
+  return namesFrom(client, "KEYS", "*");
+}
+
+async function namesFrom(client: Client, command: string, argument: Argument): Promise<Buffer[]> {
+  const { value } = await client.reply(command, argument);
+  if (value.kind !== "array") throw new Error(`${command}: ${JSON.stringify(plain(value))}`);
   return value.items.map((item) => {
-    if (item.kind !== "bulk") throw new Error("KEYS returned an element that is not a bulk string");
+    if (item.kind !== "bulk") throw new Error(`${command} returned an element that is not a bulk string`);
     return item.bytes;
   });
 }
 
-async function stateOf(client: Client): Promise<Map<string, KeyState>> {
+async function stateOf(client: Client, peer?: PeerName): Promise<Map<string, KeyState>> {
   const state = new Map<string, KeyState>();
   for (const key of await keysOf(client)) {
     const [type, encoding, expiry] = await client.pipeline([
@@ -50,21 +59,34 @@ async function stateOf(client: Client): Promise<Map<string, KeyState>> {
       ["OBJECT", "ENCODING", key],
       ["PEXPIRETIME", key],
     ]);
+    const hasFieldExpiries = peer !== undefined && textOf(type?.value) === "hash";
     state.set(key.toString("latin1"), {
       type: textOf(type?.value),
       encoding: textOf(encoding?.value),
-      content: await contentOf(client, textOf(type?.value), key),
-      expiryMs: Number(textOf(expiry?.value)),
+      content: await contentOf(client, textOf(type?.value), key, peer),
+      expiriesMs: [
+        Number(textOf(expiry?.value)),
+        ...(hasFieldExpiries ? await fieldExpiriesMs(client, key) : []),
+      ],
     });
   }
   return state;
+}
+
+/** Returns the expiry times of a hash's fields, sorted by field name. Empty if no field expires. */
+async function fieldExpiriesMs(client: Client, key: Buffer): Promise<number[]> {
+  const names = (await namesFrom(client, "HKEYS", key)).toSorted(Buffer.compare);
+  const timesMs = elements(await client.reply("HPEXPIRETIME", key, "FIELDS", names.length, ...names)).map(
+    Number,
+  );
+  return timesMs.some((atMs) => atMs > 0) ? timesMs : [];
 }
 
 /**
  * Returns a comparable form of a value: the DUMP payload of a string, or the elements of a collection (sorted
  * if the type is unordered).
  */
-async function contentOf(client: Client, type: string, key: Buffer): Promise<string> {
+async function contentOf(client: Client, type: string, key: Buffer, peer?: PeerName): Promise<string> {
   switch (type) {
     case "list":
       return elements(await client.reply("LRANGE", key, 0, -1)).join(" ");
@@ -82,9 +104,15 @@ async function contentOf(client: Client, type: string, key: Buffer): Promise<str
       return JSON.stringify(
         maskTimestamps((await client.reply("XINFO", "STREAM", key, "FULL", "COUNT", "0")).value),
       );
-    default:
-      return textOf((await client.reply("DUMP", key)).value);
+    default: {
+      const { value } = await client.reply("DUMP", key);
+      return textOf(peer === undefined ? value : withoutDumpFooter(value));
+    }
   }
+}
+
+export function withoutDumpFooter(value: Value): Value {
+  return value.kind === "bulk" ? { ...value, bytes: value.bytes.subarray(0, -DUMP_FOOTER_BYTES) } : value;
 }
 
 /** Flattens a reply to the list of its leaf values. */
@@ -117,8 +145,12 @@ function differ(a: KeyState, b: KeyState): string | undefined {
   for (const field of ["type", "encoding", "content"] as const) {
     if (a[field] !== b[field]) return `${field}\n    theirs ${a[field]}\n    ours   ${b[field]}`;
   }
-  const near = a.expiryMs > 0 && b.expiryMs > 0 && Math.abs(a.expiryMs - b.expiryMs) <= EXPIRY_TOLERANCE_MS;
-  return near || a.expiryMs === b.expiryMs
+  return a.expiriesMs.length === b.expiriesMs.length &&
+    a.expiriesMs.every((atMs, i) => isSameExpiry(atMs, b.expiriesMs[i]!))
     ? undefined
-    : `expiry\n    theirs ${a.expiryMs}\n    ours   ${b.expiryMs}`;
+    : `expiry\n    theirs ${a.expiriesMs.join(" ")}\n    ours   ${b.expiriesMs.join(" ")}`;
+}
+
+function isSameExpiry(aMs: number, bMs: number): boolean {
+  return aMs === bMs || (aMs > 0 && bMs > 0 && Math.abs(aMs - bMs) <= EXPIRY_TOLERANCE_MS);
 }

@@ -2,6 +2,7 @@
 // and collects the differences. A step is a request, or a probe that sends several requests (see step.ts).
 // "Stream" in this file means such a sequence, not a Redis stream.
 import { Client } from "../../support/client.ts";
+import type { PeerName } from "../../support/peers.ts";
 import { type Argument, encodeRequest, printable, printRequest, type Reply } from "../../support/resp.ts";
 import { sameBytes } from "./compare.ts";
 import { reasonIfIntended } from "./differences.ts";
@@ -17,6 +18,8 @@ export interface Difference {
 export interface Pair {
   readonly theirs: Client;
   readonly ours: Client;
+  /** Set if `theirs` is connected to a peer instead of redis-server 7.0. */
+  readonly peer?: PeerName | undefined;
 }
 
 /** Number of requests per pipeline. Pipelining also checks that replies keep their order. */
@@ -41,7 +44,7 @@ export async function compareStream(pair: Pair, steps: readonly Step[], mode: Mo
       sendBatch("ours", pair.ours, batch),
     ]);
     for (const [i, request] of batch.entries()) {
-      const difference = compareReplies(request, theirs[i], ours[i], mode);
+      const difference = compareReplies(request, theirs[i], ours[i], mode, pair.peer);
       if (difference !== undefined) {
         const text = `${describe(request, theirs[i], ours[i], difference)}${history(recent, request)}`;
         differences.push({ index: at + i, name: String(request.args[0]).toUpperCase(), text });
@@ -85,11 +88,13 @@ function compareReplies(
   theirs: Reply | undefined,
   ours: Reply | undefined,
   mode: Mode,
+  peer: PeerName | undefined,
 ): string | undefined {
   if (theirs === undefined || ours === undefined)
     return theirs === ours ? undefined : "the connection was closed";
   const verdict = (request.compare ?? sameBytes)(theirs, ours);
-  if (verdict === undefined || reasonIfIntended(request, theirs, ours, mode) !== undefined) return undefined;
+  if (verdict === undefined || reasonIfIntended(request, theirs, ours, mode, peer) !== undefined)
+    return undefined;
   return verdict;
 }
 
