@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { apiReference } from "../../src/tooling/api-reference.ts";
 import { commandReference } from "../../src/tooling/command-reference.ts";
 import { commandTable } from "../../src/commands/families.ts";
+import { differenceTables } from "../../src/tooling/compatibility-reference.ts";
 import { directiveTables } from "../../src/tooling/directive-reference.ts";
 import { ROOT } from "../support/servers.ts";
 import { sourcesBelow } from "../support/sources.ts";
@@ -39,6 +40,10 @@ test("the API reference has every declaration, member and docstring", () => {
 
 test("docs/commands.md is up to date; `bun run docs` regenerates it", () => {
   expect(generatedPart("docs/commands.md")).toEqual(unpadded(commandReference()));
+});
+
+test("docs/compatibility.md is up to date; `bun run docs` regenerates it", () => {
+  expect(generatedPart("docs/compatibility.md")).toEqual(unpadded(differenceTables()));
 });
 
 test("docs/configuration.md is up to date; `bun run docs` regenerates it", () => {

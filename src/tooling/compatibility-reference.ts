@@ -1,0 +1,17 @@
+// Generates the tables of docs/compatibility.md from the table of differences.
+import { type Difference, DIFFERENCES } from "../resp/compatibility.ts";
+import { markdownTable } from "./markdown-table.ts";
+
+const HEAD = ["difference", "example", "`7.0`", "`8`"];
+
+const cellsOf = ({ what, example, v7, v8 }: Difference): string[] => [
+  what,
+  ...[example, v7, v8].map((text) => (text === "" ? "absent" : `\`${text}\``)),
+];
+
+/** Returns the tables as Markdown. Columns are not aligned. */
+export function differenceTables(): string {
+  return Object.entries<readonly Difference[]>(DIFFERENCES)
+    .map(([title, rows]) => `## ${title}\n\n${markdownTable(HEAD, rows.map(cellsOf))}`)
+    .join("\n");
+}
