@@ -1,24 +1,43 @@
-// Formats doubles like C's %.17g, which Redis uses for scores. Seventeen digits identify every double
-// uniquely.
+// Formats doubles in the two notations of Redis: C's %.17g (Redis 7.0), and a short one (Redis 8) whose digits
+// come from grisu.ts. Both identify every double uniquely.
 //
-// The digits are computed by scaling the number by a power of ten and rounding to a 17-digit integer, with
+// The 17 digits are computed by scaling the number by a power of ten and rounding to an integer, with
 // ties to even. Common magnitudes use a 128-bit multiplication; all others use big-integer division.
 import { DIVIDEND, DIVISOR, compareToHalf, divideBig, multiplyFives, setBig, shiftBig } from "./bignum";
 import { FIVES_COUNT, Fives } from "./double";
+import { HIDDEN_BIT, LOG_10_OF_2, lastPower, shortDigits } from "./grisu";
 import { render } from "./integers";
 import { multiply, productHigh } from "./wide";
 
 const DIGITS: i32 = 17;
 const TEN_POW_17: u64 = 100000000000000000;
 const TEN_POW_8: u64 = 100000000;
-const LOG_10_OF_2: f64 = 0.30102999566398119521;
 const SCRATCH: usize = memory.data(24);
 
-/**
- * Writes a double as text at `at` and returns the length. Needs up to 24 bytes (-1.2345678901234567e-308).
- */
+/** The length of the longest text: -123456789012345670000000. */
+export const MAX_DOUBLE_BYTES: i32 = 25;
+/** 2^62 */
+const GREATEST_INTEGER: f64 = 4611686018427387904;
+
+/** Returns true if Redis converts the double to an integer, in a listpack or in a reply of Redis 8. */
+export function isInteger(value: f64): bool {
+  return abs(value) <= GREATEST_INTEGER && trunc(value) == value;
+}
+
+/** Writes a double at `at` like %.17g, and returns the length, which is at most 24. */
 export function renderDouble(value: f64, at: usize): u32 {
   if (abs(value) < <f64>TEN_POW_17 && trunc(value) == value) return renderIntegral(value, at);
+  return renderFloating(value, at, false);
+}
+
+/** Writes a double at `at` like Redis 8, and returns the length. */
+export function renderShortDouble(value: f64, at: usize): u32 {
+  return isInteger(value) ? renderIntegral(value, at) : renderFloating(value, at, true);
+}
+
+/** Writes either notation without a special case for integers: the short form of 100000000 is 1e+8. */
+export function renderFloating(value: f64, at: usize, isShort: bool): u32 {
+  if (value == 0) return renderIntegral(value, at);
   if (abs(value) == Infinity) {
     const isNegative = value < 0;
     if (isNegative) store<u8>(at, 0x2d);
@@ -32,9 +51,9 @@ export function renderDouble(value: f64, at: usize): u32 {
     store<u8>(at + 2, 0x6e);
     return 3;
   }
-  if (value > 0) return renderPositive(value, at);
+  if (value > 0) return renderPositive(value, at, isShort);
   store<u8>(at, 0x2d);
-  return 1 + renderPositive(-value, at + 1);
+  return 1 + renderPositive(-value, at + 1, isShort);
 }
 
 function renderIntegral(value: f64, at: usize): u32 {
@@ -43,12 +62,13 @@ function renderIntegral(value: f64, at: usize): u32 {
   return 2;
 }
 
-function renderPositive(value: f64, at: usize): u32 {
+function renderPositive(value: f64, at: usize, isShort: bool): u32 {
   const bits = reinterpret<u64>(value);
   const biased = <i32>(bits >> 52);
   const fraction = bits & 0xfffffffffffff;
-  const mantissa = biased == 0 ? fraction : fraction | 0x10000000000000;
+  const mantissa = biased == 0 ? fraction : fraction | HIDDEN_BIT;
   const exponent = (biased == 0 ? 1 : biased) - 1075;
+  if (isShort) return formatShort(shortDigits(mantissa, exponent), at);
   // Estimate the decimal exponent from the binary exponent. The estimate is either exact or too low by 1.
   const length = exponent + 64 - <i32>clz(mantissa);
   let first = <i32>floor(<f64>(length - 1) * LOG_10_OF_2);
@@ -109,7 +129,20 @@ function formatDigits(digits: u64, first: i32, at: usize): u32 {
   }
   for (; rest % 10 == 0; rest /= 10) count--;
   render(rest, SCRATCH);
-  if (first < -4 || first >= DIGITS) return formatScientific(count, first, at);
+  if (first < -4 || first >= DIGITS) return formatScientific(count, first, at, true);
+  return formatPlain(count, first, at);
+}
+
+/** Writes the result of `shortDigits`. The limits of plain notation are those of Redis 8. */
+function formatShort(digits: u64, at: usize): u32 {
+  const count = <i32>render(digits, SCRATCH);
+  const first = lastPower + count - 1;
+  const isPlain = lastPower <= 7 && (lastPower >= -6 || abs(first) <= 3);
+  return isPlain ? formatPlain(count, first, at) : formatScientific(count, first, at, false);
+}
+
+/** Writes the `count` digits in SCRATCH without an exponent. */
+function formatPlain(count: i32, first: i32, at: usize): u32 {
   if (first < 0) {
     store<u16>(at, 0x2e30);
     memory.fill(at + 2, 48, -first - 1);
@@ -129,7 +162,7 @@ function formatDigits(digits: u64, first: i32, at: usize): u32 {
 }
 
 /** Writes scientific notation: d.ddde+XX. */
-function formatScientific(count: i32, power: i32, at: usize): u32 {
+function formatScientific(count: i32, power: i32, at: usize, padsExponent: bool): u32 {
   let end = at;
   store<u8>(end++, load<u8>(SCRATCH));
   if (count > 1) {
@@ -139,6 +172,6 @@ function formatScientific(count: i32, power: i32, at: usize): u32 {
   }
   store<u8>(end++, 0x65);
   store<u8>(end++, power < 0 ? 0x2d : 0x2b);
-  if (abs(power) < 10) store<u8>(end++, 48);
+  if (padsExponent && abs(power) < 10) store<u8>(end++, 48);
   return <u32>(end + render(abs(power), end) - at);
 }

@@ -20,7 +20,7 @@ import {
 import { Bucket, bucketAt } from "../table/bucket";
 import { slotOf } from "../base/crc16";
 import { Database } from "../keyspace/database";
-import { renderDouble } from "../base/doubletext";
+import { MAX_DOUBLE_BYTES, renderDouble, renderFloating } from "../base/doubletext";
 import { Element } from "../kinds/element";
 import { beginElements, nextElement } from "../kinds/kind";
 import { Found, beginAll, beginFields, fieldAt, nextEntry, nextField, valueAt } from "../entrylog/cursor";
@@ -31,6 +31,7 @@ import { sha1 } from "../base/sha1";
 import { DIGITS } from "../keyspace/stringvalue";
 import { find } from "../keyspace/slottable";
 import { TableRecord } from "../table/record";
+import { isCompat8 } from "../wire/compat";
 
 const BYTES: u32 = 20;
 /** Digest buffers for the data set, the current key, the current element and the current byte string. */
@@ -39,7 +40,7 @@ const KEY: usize = memory.data(20, 8);
 const ELEMENT: usize = memory.data(20, 8);
 const PIECE: usize = memory.data(20, 8);
 const NUMBER: usize = memory.data(4);
-const SCORE: usize = memory.data(24);
+const SCORE: usize = memory.data(MAX_DOUBLE_BYTES);
 const ID: usize = memory.data(48);
 /** "!!expire!!" */
 const EXPIRES: usize = memory.data<u8>([33, 33, 101, 120, 112, 105, 114, 101, 33, 33]);
@@ -87,6 +88,7 @@ function mixElement(digest: usize, type: u32): void {
   memory.fill(ELEMENT, 0, BYTES);
   mix(ELEMENT, Element.text, Element.textLength);
   if (type == TYPE_HASH) mix(ELEMENT, Element.value, Element.valueLength);
+  else if (isCompat8()) mix(ELEMENT, SCORE, renderFloating(Element.score, SCORE, true));
   else mix(ELEMENT, SCORE, renderDouble(Element.score, SCORE));
   add(digest, ELEMENT, BYTES);
 }

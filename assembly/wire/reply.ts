@@ -5,13 +5,14 @@
 // that it can still fail cleanly when out of memory.
 import { STATE_PROTOCOL, STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../abi";
 import { Bytes } from "../base/bytes";
-import { renderDouble } from "../base/doubletext";
+import { MAX_DOUBLE_BYTES } from "../base/doubletext";
 import { alloc, free, resize, roundUp } from "../heap/heap";
 import { render, width } from "../base/integers";
+import { renderScore } from "./compat";
 import { writeHead } from "./head";
 
 const INITIAL_CAPACITY: u32 = 65536;
-const DOUBLE: usize = memory.data(24);
+const DOUBLE: usize = memory.data(MAX_DOUBLE_BYTES);
 /** Bytes to reserve for a one-line reply, or for the header and the CRLFs of a bulk string. */
 export const MAX_LINE_BYTES: u32 = 32;
 
@@ -130,10 +131,10 @@ export function replyBulkInteger(value: i64): void {
 
 /** Writes a double (in RESP2, a bulk string). Reserve MAX_LINE_BYTES first. */
 export function replyDouble(value: f64): void {
-  if (load<u32>(STATE_PROTOCOL) != 3) return replyBulk(DOUBLE, renderDouble(value, DOUBLE));
+  if (load<u32>(STATE_PROTOCOL) != 3) return replyBulk(DOUBLE, renderScore(value, DOUBLE));
   const at = Reply.end();
   store<u8>(at, 0x2c);
-  const end = at + 1 + renderDouble(value, at + 1);
+  const end = at + 1 + renderScore(value, at + 1);
   store<u16>(end, 0x0a0d);
   Reply.setEnd(end + 2);
 }

@@ -5,6 +5,7 @@
 // Growing linear memory replaces its buffer, and `refresh` then recreates the typed-array views. Never keep a
 // view across an engine call: read the view from this object again.
 import * as abi from "../../assembly/abi.ts";
+import type { CompatVersion } from "../resp/compatibility.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { chosenEngine } from "./binary.ts";
@@ -66,6 +67,18 @@ export class Memory {
     this.bytes = new Uint8Array(buffer);
     this.u32 = new Uint32Array(buffer);
     this.f64 = new Float64Array(buffer);
+  }
+
+  get compatVersion(): CompatVersion {
+    return this.getU32(abi.STATE_COMPAT_8) === 0 ? "7.0" : "8";
+  }
+
+  /** Formats a double in the notation of `compat-version`. */
+  doubleText(value: number): string {
+    const at = this.wasm.scoreText(value);
+    let text = "";
+    for (let i = 1; i <= this.bytes[at]!; i++) text += String.fromCharCode(this.bytes[at + i]!);
+    return text;
   }
 
   getU32(at: number): number {

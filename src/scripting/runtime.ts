@@ -68,7 +68,9 @@ export class ScriptRuntime {
       discard();
     };
     this.sandbox.longRuns.checkProgress = (canSuspend) => parts.host.checkProgress(canSuspend);
-    this.#results = new Results(this.sandbox.lua, parts.reply, limitBytes, (text, isCounted, isTopLevel) => {
+    const { memory } = parts.requests;
+    const { lua } = this.sandbox;
+    this.#results = new Results(lua, memory, parts.reply, limitBytes, (text, isCounted, isTopLevel) => {
       parts.reply.error(text);
       parts.onErrorReturned(text, isCounted, isTopLevel);
     });

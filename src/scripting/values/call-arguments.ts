@@ -2,11 +2,11 @@
 // WebAssembly module). The bytes go into a reusable block of engine memory, and each argument's address and
 // length go into the engine's argv table.
 import { STATE_ARGC } from "../../../assembly/abi.ts";
+import type { Memory } from "../../engine/memory.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { copyWords } from "../../resp/copies.ts";
 import type { Lua } from "../lua/lua.ts";
 import { LUA_TNUMBER, LUA_TSTRING, type Pointer } from "../lua/c-api.ts";
-import { numberText } from "./number-text.ts";
 
 const ARGC = STATE_ARGC >> 2;
 const INITIAL_CAPACITY = 4096;
@@ -28,6 +28,11 @@ const TEXT_LENGTH = 12;
 const TEXT = 16;
 
 export type BadArguments = "none" | "type" | "memory";
+
+function numberText(value: number, memory: Memory): string {
+  if (Object.is(value, -0) && memory.compatVersion === "7.0") return "-0";
+  return Number.isSafeInteger(value) ? String(value) : memory.doubleText(value);
+}
 
 export class CallArguments {
   #block = 0;
@@ -65,7 +70,7 @@ export class CallArguments {
         if (!this.#reserve(length)) return "memory";
         copyWords(u32, text + TEXT, memory.u32, this.#at, length);
       } else if (type === LUA_TNUMBER) {
-        const text = numberText(f64[value >>> 3]!);
+        const text = numberText(f64[value >>> 3]!, memory);
         ({ length } = text);
         if (!this.#reserve(length)) return "memory";
         for (let at = 0; at < length; at++) memory.bytes[this.#at + at] = text.charCodeAt(at);

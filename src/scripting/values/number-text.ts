@@ -12,14 +12,6 @@ const RELIABLE_DIGITS = 15;
 const SMALLEST_NORMAL = 2.2250738585072014e-308;
 
 /**
- * Formats a number with `%.17g`. Used for numeric arguments of `redis.call` and for doubles that scripts
- * return.
- */
-export function numberText(value: number): string {
-  return Number.isSafeInteger(value) && !Object.is(value, -0) ? String(value) : formatG(value, 17);
-}
-
-/**
  * Formats a number with `%.<precision>g`.
  * @param precision significant digits, 1 to 17
  */

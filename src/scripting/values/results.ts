@@ -1,6 +1,7 @@
 // Converts a script's return value to a RESP reply. Numbers are truncated to integers, true becomes 1, and
 // false and nil become null. A table becomes an array that ends at its first nil, unless one of these fields
 // selects another reply type: err, ok, double, big_number, verbatim_string, map or set.
+import type { Memory } from "../../engine/memory.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -9,7 +10,6 @@ import { Values } from "../libraries/values.ts";
 import { LUA_TBOOLEAN, LUA_TNUMBER, LUA_TSTRING, LUA_TTABLE, type Pointer } from "../lua/c-api.ts";
 import type { Lua } from "../lua/lua.ts";
 import { beforeNul, lineText, withoutTrailingBreaks } from "./line-text.ts";
-import { numberText } from "./number-text.ts";
 
 /**
  * Free Lua stack slots required before a nested value is converted. The conversion needs four. Redis keeps
@@ -53,6 +53,7 @@ export class Results {
 
   constructor(
     private readonly lua: Lua,
+    private readonly memory: Memory,
     private readonly reply: Reply,
     private readonly limitBytes: () => number,
     /**
@@ -163,7 +164,7 @@ export class Results {
       const text = lineText(beforeNul(this.#popBytes(L)));
       lua.inServer(L, () => reply.simple(text));
     } else if (this.#pushField(L, "double", LUA_TNUMBER)) {
-      const text = numberText(api.lua_tonumber(L, -1));
+      const text = this.memory.doubleText(api.lua_tonumber(L, -1));
       api.lua_settop(L, -2);
       lua.inServer(L, () => reply.double(text));
     } else if (this.#pushField(L, "big_number", LUA_TSTRING)) {

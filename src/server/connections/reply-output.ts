@@ -1,6 +1,6 @@
 // Manages the reply arena between the requests of a batch: reserves room for each reply, and removes the
 // replies that CLIENT REPLY suppresses.
-import { STATE_COMPAT_8, STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../../assembly/abi.ts";
+import { STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../../assembly/abi.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { errorText } from "../../resp/compatibility.ts";
@@ -28,7 +28,7 @@ export class ReplyOutput {
   /** Writes an error reply, or an OOM error if the text, which may quote the request, does not fit. */
   error(text: string): void {
     try {
-      this.reply.error(errorText(text, this.memory.getU32(STATE_COMPAT_8) === 0 ? "7.0" : "8"));
+      this.reply.error(errorText(text, this.memory.compatVersion));
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error;
       this.reply.error(OUT_OF_MEMORY);
