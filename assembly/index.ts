@@ -58,6 +58,7 @@ export {
   rdbSlotOpen,
 } from "./rdb/slotwriter";
 export { rdbDumpBegin, rdbDumpClose, rdbDumpMore } from "./rdb/dump";
+export { rdbIsReadable, rdbTypeOfByte, rdbVersionOfType } from "./rdb/versions";
 export { rdbLoadKeys } from "./rdb/manykeys";
 export { rdbAdditions, rdbCount } from "./rdb/additions";
 export { rdbClose, rdbFeed, rdbFeedBytes, rdbFeedText, rdbOpen, rdbStore } from "./rdb/load";

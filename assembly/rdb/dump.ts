@@ -8,7 +8,7 @@
 //
 //   dump state (80 bytes plus the key):
 //     | database u32 | slot u32 | key length u32 | started u8 | compression u8 | type u8 | encoding u8 |
-//     | value length u32 | elements u32 | buckets u32 | unused u32 | CRC-64 u64 |
+//     | value length u32 | elements u32 | buckets u32 | RDB version u16 | RDB type u16 | CRC-64 u64 |
 //     | cursor, 40 bytes | key bytes |
 import {
   EXPIRED_ALIVE,
@@ -45,6 +45,8 @@ import { TableRecord } from "../table/record";
 /** Approximate payload size up to which a value is written in one call. */
 const SMALL_BYTES: u32 = 16384;
 
+const VERSION: usize = 28;
+const RDB_TYPE: usize = 30;
 const CRC: usize = 32;
 const CURSOR: usize = 40;
 const KEY: u32 = 80;
@@ -52,11 +54,12 @@ const KEY: u32 = 80;
 /**
  * Writes the DUMP payload of a key in one call if the value is small. `entry` is the heap block that contains
  * the key and its value, and is not modified.
+ * @param version the newest RDB version that the receiver reads
  * @returns RDB_DUMP_WHOLE if the payload is in the output buffer (write.ts); RDB_DUMP_OPEN if the value is
  * too large and needs `rdbDumpBegin`; or REFUSED_OUT_OF_MEMORY
  */
-export function writeSmall(entry: usize): i32 {
-  beginWriting(u32.MAX_VALUE);
+export function writeSmall(entry: usize, version: u32): i32 {
+  beginWriting(u32.MAX_VALUE, version);
   LongText.resume(0, 0, 0);
   const isWritten = reserve(1) && writeHead(entry) && writeMore(SMALL_BYTES);
   const isOpen = isWriting() || LongText.isOpen();
@@ -65,7 +68,7 @@ export function writeSmall(entry: usize): i32 {
   endWriting();
   if (!isWritten) return REFUSED_OUT_OF_MEMORY;
   if (isOpen) return RDB_DUMP_OPEN;
-  return endPayload(0) ? RDB_DUMP_WHOLE : REFUSED_OUT_OF_MEMORY;
+  return endPayload(rdbTypeOf(entry), 0) ? RDB_DUMP_WHOLE : REFUSED_OUT_OF_MEMORY;
 }
 
 /** Writes the type byte and the value, or only the start of a large value. */
@@ -77,10 +80,11 @@ function writeHead(entry: usize): bool {
 /**
  * Starts an incremental dump of a key in the selected database. Does not update the key's access time or
  * delete it if it has expired.
+ * @param version the newest RDB version that the receiver reads
  * @returns 1 with the address of the dump state in STATE_RESULT_PTR, 0 if the key does not exist, or
  * REFUSED_OUT_OF_MEMORY
  */
-export function rdbDumpBegin(slot: u32, key: usize, keyLength: u32): i32 {
+export function rdbDumpBegin(slot: u32, key: usize, keyLength: u32, version: u32): i32 {
   const database = load<u32>(STATE_DB);
   const entry = entryOf(database, slot, key, keyLength);
   if (entry == 0) return 0;
@@ -91,6 +95,7 @@ export function rdbDumpBegin(slot: u32, key: usize, keyLength: u32): i32 {
   store<u32>(dump, slot, 4);
   store<u32>(dump, keyLength, 8);
   store<u8>(dump, <u8>compresses, 13);
+  store<u16>(dump, <u16>version, VERSION);
   Bytes.copy(dump + KEY, key, keyLength);
   Shape.save(dump, entry);
   store<u32>(STATE_RESULT_PTR, <u32>dump);
@@ -161,7 +166,7 @@ export function rdbDumpMore(dump: usize, budget: u32): i32 {
   if (entry == 0 || !Shape.matches(dump, entry)) return RDB_DUMP_GONE;
   const compressed = compresses;
   setRdbCompression(load<u8>(dump, 13) != 0);
-  beginWriting(u32.MAX_VALUE);
+  beginWriting(u32.MAX_VALUE, load<u16>(dump, VERSION));
   const isWritten = load<u8>(dump, 12) == 0 ? begin(dump, entry) : continueWriting(dump, entry, budget);
   const isOpen = isWriting();
   WriteCursor.save(dump + CURSOR);
@@ -173,6 +178,7 @@ export function rdbDumpMore(dump: usize, budget: u32): i32 {
 
 function begin(dump: usize, entry: usize): bool {
   store<u8>(dump, 1, 12);
+  store<u16>(dump, <u16>rdbTypeOf(entry), RDB_TYPE);
   LongText.resume(0, 0, 0);
   return reserve(1) && writeHead(entry);
 }
@@ -185,7 +191,7 @@ function continueWriting(dump: usize, entry: usize, budget: u32): bool {
 /** Adds the current piece to the running checksum. After the last piece, appends the payload's footer. */
 function updateChecksum(dump: usize, isOpen: bool): bool {
   const crc = load<u64>(dump, CRC);
-  if (!isOpen) return endPayload(crc);
+  if (!isOpen) return endPayload(load<u16>(dump, RDB_TYPE), crc);
   store<u64>(dump, crc64(crc, Out.ptr(), Out.length()), CRC);
   return true;
 }

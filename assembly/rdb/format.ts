@@ -1,10 +1,18 @@
 // Constants of Redis's RDB format, and the status codes of the engine's RDB functions. They have no type
 // annotations, so that both AssemblyScript and TypeScript can import this file.
 
-/** The RDB version written to files and DUMP payloads. */
+// RDB versions. Redis and Valkey share versions up to 11. Redis continued with 12, and Valkey with 80, so the
+// version also identifies the dialect.
+/** Redis 7.0's version, which is written whenever it can hold the data. */
 export const RDB_VERSION = 10;
-/** The newest RDB version accepted in files and in a full sync. */
-export const RDB_NEWEST_READ = 12;
+/** Redis 7.2, and Valkey 7.2 and 8: the newest version that both dialects read. */
+export const RDB_VERSION_SHARED = 11;
+/** Redis 7.4: adds hashes with expiring fields. */
+export const RDB_VERSION_FIELD_EXPIRY = 12;
+/** Redis 8.8: adds pending stream entries without a consumer (XNACK). */
+export const RDB_VERSION_NEWEST = 14;
+/** Valkey 9: adds hashes with expiring fields to version 11. */
+export const RDB_VERSION_VALKEY = 80;
 
 // Opcodes, which can appear in place of a value type.
 export const RDB_SLOT_INFO = 244;
@@ -55,6 +63,24 @@ export const RDB_TYPE_STREAM_2 = 19;
 export const RDB_TYPE_SET_LISTPACK = 20;
 /** Like RDB_TYPE_STREAM_2, plus each consumer's last active time. */
 export const RDB_TYPE_STREAM_3 = 21;
+// Hashes with expiring fields, as a table and as a listpack. The release candidates of Redis 7.4 wrote the
+// first two types, which lack the earliest expiry time at the start.
+export const RDB_TYPE_HASH_METADATA_PRE_GA = 22;
+export const RDB_TYPE_HASH_LISTPACK_EX_PRE_GA = 23;
+export const RDB_TYPE_HASH_METADATA = 24;
+export const RDB_TYPE_HASH_LISTPACK_EX = 25;
+/** Like RDB_TYPE_STREAM_3, plus the state of idempotent producers (Redis 8.6). */
+export const RDB_TYPE_STREAM_4 = 26;
+/** Like RDB_TYPE_STREAM_4, plus each group's pending entries without a consumer (Redis 8.8). */
+export const RDB_TYPE_STREAM_5 = 27;
+
+/**
+ * Valkey gives the type bytes above RDB_TYPE_STREAM_3 other meanings than Redis. Such a type has this bit set in
+ * memory, and its low byte is the type byte.
+ */
+export const RDB_VALKEY_TYPE_BIT = 0x100;
+/** Valkey's type 22: a count, then each field, its value and its expiry time (i64 Unix ms, -1 for none). */
+export const RDB_TYPE_HASH_VALKEY = RDB_VALKEY_TYPE_BIT | 22;
 
 /** The node's string is a single element. */
 export const RDB_NODE_PLAIN = 1;

@@ -3,7 +3,7 @@
 // (builder.ts) and stored once it is complete.
 //
 //   load state (64 bytes):
-//     | entry u32 | RDB type u8 | kept u8 | counted u8 | unused u8 | left u64 | read u32 | written u32 |
+//     | entry u32 | RDB type u16 | counted u8 | kept u8 | left u64 | read u32 | written u32 |
 //     | stream load state, 40 bytes (stream/builder.ts) |
 //
 //     entry:    the heap block with the key and the value under construction
@@ -86,10 +86,10 @@ export abstract class Value {
     store<u32>(value, <u32>entry);
   }
   @inline static type(value: usize): u32 {
-    return load<u8>(value, 4);
+    return load<u16>(value, 4);
   }
   @inline static isKept(value: usize): bool {
-    return load<u8>(value, 5) != 0;
+    return load<u8>(value, 7) != 0;
   }
   @inline static isCounted(value: usize): bool {
     return load<u8>(value, 6) != 0;
@@ -169,7 +169,7 @@ export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, 
   }
   Value.setBuilt(value, entry);
   store<u32>(value, type, 4);
-  store<u8>(value, <u8>isKept, 5);
+  store<u8>(value, <u8>isKept, 7);
   memory.fill(value + STREAM_STATE, 0, STREAM_STATE_BYTES);
   if (isBlob(type)) Value.setLeft(value, 1);
   store<u32>(STATE_RESULT_PTR, <u32>value);

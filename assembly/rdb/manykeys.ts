@@ -8,18 +8,20 @@ import { setString } from "../keyspace/access";
 import { RDB_EXPIRE_MS, RDB_SLOT_INFO, RDB_TYPE_STRING, RDB_VALUE_WHOLE } from "./format";
 import { rdbClose, rdbFeed, rdbOpen, rdbStore } from "./load";
 import { Input, readString, textLength, textPtr } from "./read";
+import { rdbTypeOfByte } from "./versions";
 
 /**
  * Loads keys into the selected database, and returns their number in STATE_RESULT_NUMBER.
  * @param liveFromMs the run stops at a key that expires before this time
+ * @param version the RDB version in the header
  * @returns the number of bytes consumed
  */
-export function rdbLoadKeys(ptr: usize, length: u32, liveFromMs: f64): u32 {
+export function rdbLoadKeys(ptr: usize, length: u32, liveFromMs: f64, version: u32): u32 {
   const end = ptr + length;
   let at = ptr;
   let count: u32 = 0;
   while (at < end) {
-    const next = loadKey(at, <u32>(end - at), liveFromMs);
+    const next = loadKey(at, <u32>(end - at), liveFromMs, version);
     if (next == 0) break;
     at = next;
     count++;
@@ -32,7 +34,7 @@ export function rdbLoadKeys(ptr: usize, length: u32, liveFromMs: f64): u32 {
  * Loads one key and returns the address after it. Returns 0 and changes nothing if the host has to handle
  * this key.
  */
-function loadKey(from: usize, length: u32, liveFromMs: f64): usize {
+function loadKey(from: usize, length: u32, liveFromMs: f64, version: u32): usize {
   Input.begin(from, length);
   let type = <u32>load<u8>(Input.take(1));
   let expireAtMs: f64 = 0;
@@ -47,7 +49,8 @@ function loadKey(from: usize, length: u32, liveFromMs: f64): usize {
   if (type >= <u32>RDB_SLOT_INFO || !readString(0)) return 0;
   const key = textPtr;
   const keyLength = textLength;
-  if (type != RDB_TYPE_STRING) return loadCollection(type, key, keyLength, expireAtMs, from + length);
+  if (type != RDB_TYPE_STRING)
+    return loadCollection(rdbTypeOfByte(type, version), key, keyLength, expireAtMs, from + length);
   if (!readString(1)) return 0;
   return setString(key, keyLength, textPtr, textLength, expireAtMs, false) == 1 ? Input.at() : 0;
 }

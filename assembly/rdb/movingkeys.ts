@@ -194,10 +194,11 @@ export function rewindMoving(keys: usize): void {
  * Writes the RESTORE commands for the next batch of keys to the `Record` buffer, and returns their number in
  * STATE_RESULT_NUMBER. Skips keys that no longer exist.
  * @param isAsking true to use RESTORE-ASKING instead of RESTORE
+ * @param version the newest RDB version that the target reads
  * @returns MOVING_ALL, MOVING_MORE, MOVING_LONG (the next key's value is large, so the host must dump it
  * incrementally) or REFUSED_OUT_OF_MEMORY
  */
-export function packMoving(keys: usize, isAsking: bool, replaces: bool): i32 {
+export function packMoving(keys: usize, isAsking: bool, replaces: bool, version: u32): i32 {
   Record.begin();
   let written: u32 = 0;
   let outcome: i32 = MOVING_ALL;
@@ -211,7 +212,7 @@ export function packMoving(keys: usize, isAsking: bool, replaces: bool): i32 {
     Key.setStatus(key, MIGRATE_UNSENT);
     const entry = lookup(slotOf(Key.bytes(key), Key.length(key)), Key.bytes(key), Key.length(key));
     if (entry == 0) continue;
-    const found = writeSmall(entry);
+    const found = writeSmall(entry, version);
     if (found < 0) return found;
     if (found == RDB_DUMP_OPEN) {
       outcome = MOVING_LONG;

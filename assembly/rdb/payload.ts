@@ -3,8 +3,9 @@
 //   | RDB type u8 | value | RDB version u16 | CRC-64 of all preceding bytes u64 |
 import { REFUSED_OUT_OF_MEMORY, STATE_SKIP_CHECKSUM } from "../abi";
 import { lookupByMode } from "../keyspace/access";
-import { RDB_PAYLOAD_DAMAGED, RDB_PAYLOAD_FOOTER, RDB_PAYLOAD_REJECTED, RDB_VERSION } from "./format";
+import { RDB_PAYLOAD_DAMAGED, RDB_PAYLOAD_FOOTER, RDB_PAYLOAD_REJECTED, RDB_VERSION_NEWEST } from "./format";
 import { rdbTypeOf, writeMore, writeValue } from "./value";
+import { rdbIsReadable, rdbTypeOfByte } from "./versions";
 import { Out, beginWriting, endPayload, publishWritten, reserve } from "./write";
 
 /**
@@ -14,12 +15,13 @@ import { Out, beginWriting, endPayload, publishWritten, reserve } from "./write"
  * @returns 1 on success, 0 if the key does not exist, or REFUSED_OUT_OF_MEMORY
  */
 export function rdbDump(key: usize, keyLength: u32, how: u32): i32 {
-  beginWriting(u32.MAX_VALUE);
+  beginWriting(u32.MAX_VALUE, RDB_VERSION_NEWEST);
   const entry = lookupByMode(key, keyLength, how);
   if (entry == 0) return 0;
   if (!reserve(1)) return REFUSED_OUT_OF_MEMORY;
-  Out.byte(rdbTypeOf(entry));
-  if (!writeValue(entry) || !writeMore(u32.MAX_VALUE) || !endPayload(0)) return REFUSED_OUT_OF_MEMORY;
+  const type = rdbTypeOf(entry);
+  Out.byte(type);
+  if (!writeValue(entry) || !writeMore(u32.MAX_VALUE) || !endPayload(type, 0)) return REFUSED_OUT_OF_MEMORY;
   publishWritten();
   return 1;
 }
@@ -32,7 +34,8 @@ export function rdbDump(key: usize, keyLength: u32, how: u32): i32 {
 export function rdbCheckPayload(ptr: usize, size: u32, crc: u64): i32 {
   if (size < <u32>RDB_PAYLOAD_FOOTER) return RDB_PAYLOAD_REJECTED;
   const footer = ptr + size - RDB_PAYLOAD_FOOTER;
-  if (load<u16>(footer) > <u16>RDB_VERSION) return RDB_PAYLOAD_REJECTED;
+  const version = <u32>load<u16>(footer);
+  if (!rdbIsReadable(version)) return RDB_PAYLOAD_REJECTED;
   if (load<u64>(footer, 2) != crc && load<u32>(STATE_SKIP_CHECKSUM) == 0) return RDB_PAYLOAD_REJECTED;
-  return ptr == footer ? RDB_PAYLOAD_DAMAGED : load<u8>(ptr);
+  return ptr == footer ? RDB_PAYLOAD_DAMAGED : rdbTypeOfByte(load<u8>(ptr), version);
 }

@@ -16,7 +16,7 @@
 //
 //   writer (80 bytes):
 //     | database u32 | slot u32 | rank u64 (2^32 when done) | early set: hashtable header, 16 bytes |
-//     | entry being written u32 (0 if none) | unused u32 | cursor in its value, 40 bytes |
+//     | entry being written u32 (0 if none) | RDB version u32 | cursor in its value, 40 bytes |
 import { EVICT_LFU, EVICT_LRU, REFUSED_OUT_OF_MEMORY, STATE_ACCESS_CLOCK } from "../abi";
 import { hashOf } from "../base/siphash";
 import { evictionRule } from "../eviction/rule";
@@ -51,6 +51,7 @@ const SIZE: u32 = 80;
 const RANK: usize = 8;
 const EARLY: usize = 16;
 const ENTRY: usize = 32;
+const VERSION: usize = 36;
 const CURSOR: usize = 40;
 /** A rank greater than that of any key: the scan is finished. */
 const ALL: u64 = 0x100000000;
@@ -99,12 +100,13 @@ abstract class Early {
 }
 
 /** Creates a writer for a slot. Returns its address, or 0 if out of memory. */
-export function rdbSlotOpen(database: u32, slot: u32): usize {
+export function rdbSlotOpen(database: u32, slot: u32, version: u32): usize {
   const writer = alloc(SIZE);
   if (writer == 0) return 0;
   memory.fill(writer, 0, SIZE);
   store<u32>(writer, database);
   store<u32>(writer, slot, 4);
+  store<u32>(writer, version, VERSION);
   return writer;
 }
 
@@ -116,7 +118,7 @@ export function rdbSlotOpen(database: u32, slot: u32): usize {
  * next output) or REFUSED_OUT_OF_MEMORY
  */
 export function rdbSlotMore(writer: usize, budget: u32): i32 {
-  beginWriting(COMPRESS_LIMIT);
+  beginWriting(COMPRESS_LIMIT, load<u32>(writer, VERSION));
   let isWritten = true;
   if (load<u32>(writer, ENTRY) != 0) isWritten = continueWriting(writer, budget);
   else LongText.resume(0, 0, 0);
@@ -131,7 +133,7 @@ export function rdbSlotMore(writer: usize, budget: u32): i32 {
  * RDB_SLOT_LONG if its value is too large for one call or is being written; or REFUSED_OUT_OF_MEMORY
  */
 export function rdbSlotKey(writer: usize, key: usize, length: u32): i32 {
-  beginWriting(COMPRESS_LIMIT);
+  beginWriting(COMPRESS_LIMIT, load<u32>(writer, VERSION));
   publishWritten();
   const entry = dueEntry(writer, key, length);
   if (entry == 0) {
@@ -160,7 +162,7 @@ export function rdbSlotKey(writer: usize, key: usize, length: u32): i32 {
  * @returns the same codes as `rdbSlotMore`
  */
 export function rdbSlotLong(writer: usize, key: usize, length: u32, budget: u32): i32 {
-  beginWriting(COMPRESS_LIMIT);
+  beginWriting(COMPRESS_LIMIT, load<u32>(writer, VERSION));
   LongText.resume(0, 0, 0);
   const entry = dueEntry(writer, key, length);
   return endStep(writer, entry == 0 || writeLong(writer, entry, budget));

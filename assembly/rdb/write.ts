@@ -22,6 +22,7 @@ import {
   RDB_UNCOMPRESSED_LIMIT,
   RDB_VERSION,
 } from "./format";
+import { rdbVersionOfType } from "./versions";
 
 /** Upper bound on the size of a string's header: one byte and two lengths. */
 const HEAD_ROOM: u32 = 16;
@@ -39,6 +40,11 @@ let length: u32 = 0;
 export let compresses: bool = true;
 /** Longest string to compress, in bytes. */
 let compressUpTo: u32 = u32.MAX_VALUE;
+/**
+ * The newest RDB version that the reader of the output understands. A value is written as the oldest type that
+ * holds it, in this version's dialect.
+ */
+export let readerVersion: u32 = RDB_VERSION;
 
 export function setRdbCompression(on: bool): void {
   compresses = on;
@@ -83,8 +89,10 @@ export function shouldCompress(size: u32): bool {
 /**
  * Resets the output buffer.
  * @param upTo the longest string to compress from now on, in bytes
+ * @param version the new `readerVersion`
  */
-export function beginWriting(upTo: u32): void {
+export function beginWriting(upTo: u32, version: u32): void {
+  readerVersion = version;
   length = 0;
   compressUpTo = upTo;
   if (capacity <= KEPT_ROOM) return;
@@ -95,12 +103,13 @@ export function beginWriting(upTo: u32): void {
 
 /**
  * Appends the footer of a DUMP payload: the RDB version and the checksum.
+ * @param type the RDB type of the value
  * @param crc the checksum of the payload's earlier pieces, or 0 if there are none
  * @returns false if out of memory
  */
-export function endPayload(crc: u64): bool {
+export function endPayload(type: u32, crc: u64): bool {
   if (!reserve(RDB_PAYLOAD_FOOTER)) return false;
-  Out.u16(RDB_VERSION);
+  Out.u16(rdbVersionOfType(type));
   Out.u64(crc64(crc, Out.ptr(), Out.length()));
   return true;
 }
@@ -202,7 +211,7 @@ export function writeString(ptr: usize, size: u32): bool {
 
 /** Engine export: encodes one string and exposes it to the host. Returns false if out of memory. */
 export function rdbText(ptr: usize, size: u32): bool {
-  beginWriting(u32.MAX_VALUE);
+  beginWriting(u32.MAX_VALUE, RDB_VERSION);
   if (!writeString(ptr, size)) return false;
   publishWritten();
   return true;

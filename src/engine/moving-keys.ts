@@ -7,6 +7,7 @@ import {
   MOVING_LONG,
   STATE_RESULT_NUMBER,
 } from "../../assembly/abi.ts";
+import { RDB_VERSION_NEWEST } from "../../assembly/rdb/format.ts";
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
 import { recordBytes } from "./record.ts";
@@ -53,8 +54,8 @@ export class MovingKeys {
    * Serializes the RESTORE commands for the next batch of keys into `packed`. Throws OUT_OF_MEMORY.
    * @param isAsking true to use RESTORE-ASKING instead of RESTORE
    */
-  pack(isAsking: boolean, replaces: boolean): Packed {
-    const outcome = orThrow(this.memory.wasm.packMoving(this.block, isAsking, replaces));
+  pack(isAsking: boolean, replaces: boolean, version: number = RDB_VERSION_NEWEST): Packed {
+    const outcome = orThrow(this.memory.wasm.packMoving(this.block, isAsking, replaces, version));
     this.sentCount += this.memory.getF64(STATE_RESULT_NUMBER);
     if (outcome === MOVING_ALL) return "all";
     return outcome === MOVING_LONG ? "long" : "more";

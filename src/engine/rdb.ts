@@ -6,6 +6,7 @@ import {
   STATE_RESULT_NUMBER,
   LARGEST_STRING,
 } from "../../assembly/abi.ts";
+import { RDB_VERSION_NEWEST } from "../../assembly/rdb/format.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { Additions } from "./additions.ts";
@@ -48,6 +49,21 @@ export class Rdb {
 
   set skipsChecksums(skips: boolean) {
     this.memory.setU32(STATE_SKIP_CHECKSUM, skips ? 1 : 0);
+  }
+
+  /** Returns true if the footer of a DUMP payload may have this RDB version. */
+  isReadable(version: number): boolean {
+    return this.memory.wasm.rdbIsReadable(version) !== 0;
+  }
+
+  /** Returns the RDB_TYPE_ constant for a type byte in a file of the given version. */
+  typeOfByte(byte: number, version: number): number {
+    return this.memory.wasm.rdbTypeOfByte(byte, version);
+  }
+
+  /** Returns the version for the footer of a DUMP payload that contains a value of this RDB type. */
+  versionOfType(type: number): number {
+    return this.memory.wasm.rdbVersionOfType(type);
   }
 
   /** Updates the CRC-64 `start` with `bytes`, which may be in linear memory or in a JavaScript buffer. */
@@ -96,17 +112,22 @@ export class Rdb {
    * @param liveFromMs loading also stops at a key that expires before this time
    * @returns the number of bytes consumed and the number of keys loaded
    */
-  loadKeys({ ptr, length }: Slice, database: number, liveFromMs: number): { taken: number; count: number } {
+  loadKeys(
+    { ptr, length }: Slice,
+    database: number,
+    liveFromMs: number,
+    version: number,
+  ): { taken: number; count: number } {
     const { memory } = this;
     memory.database = database;
     let taken = 0;
-    memory.withoutEvents(() => (taken = memory.wasm.rdbLoadKeys(ptr, length, liveFromMs) >>> 0));
+    memory.withoutEvents(() => (taken = memory.wasm.rdbLoadKeys(ptr, length, liveFromMs, version) >>> 0));
     return { taken, count: memory.getF64(STATE_RESULT_NUMBER) };
   }
 
   /** Starts serializing the keys of a slot in steps. Throws OUT_OF_MEMORY. */
-  beginSlot(database: number, slot: number): SlotWriter {
-    return new SlotWriter(this.memory, this.#keys, database, slot);
+  beginSlot(database: number, slot: number, version: number = RDB_VERSION_NEWEST): SlotWriter {
+    return new SlotWriter(this.memory, this.#keys, database, slot, version);
   }
 
   /**
@@ -139,8 +160,8 @@ export class Rdb {
    * key does not exist. Does not count a keyspace hit, update the key's access time or check its expiry: the
    * caller must do that. Throws OUT_OF_MEMORY.
    */
-  beginDump(key: Slice): SteppedDump | undefined {
-    const found = this.memory.wasm.rdbDumpBegin(this.memory.slotOf(key), key.ptr, key.length);
+  beginDump(key: Slice, version: number = RDB_VERSION_NEWEST): SteppedDump | undefined {
+    const found = this.memory.wasm.rdbDumpBegin(this.memory.slotOf(key), key.ptr, key.length, version);
     if (found < 0) throw OUT_OF_MEMORY;
     return found === 0 ? undefined : new SteppedDump(this.memory, this.memory.result().ptr);
   }

@@ -29,9 +29,10 @@ export class SlotWriter {
     private readonly keys: Scratch,
     database: number,
     slot: number,
+    version: number,
   ) {
     this.keyCount = memory.wasm.slotKeys(database, slot) >>> 0;
-    this.#writer = memory.wasm.rdbSlotOpen(database, slot) >>> 0;
+    this.#writer = memory.wasm.rdbSlotOpen(database, slot, version) >>> 0;
     if (this.#writer === 0) throw OUT_OF_MEMORY;
   }
 

@@ -11,7 +11,6 @@ import {
   RDB_TYPE_LIST_QUICKLIST_2,
   RDB_TYPE_SET,
   RDB_TYPE_ZSET_2,
-  RDB_VERSION,
 } from "../../assembly/rdb/format.ts";
 import type { Rdb } from "../engine/rdb.ts";
 import { joinBytes } from "../resp/copies.ts";
@@ -88,7 +87,7 @@ export class RequestSink implements RdbSink {
     const owned = { ...keyInfo, key: keyInfo.key.slice() };
     return new CollectedValue(
       this.keyspace.collection(owned, type),
-      (value) => this.#restore(owned, [Uint8Array.of(type), ...value]),
+      (value) => this.#restore(owned, type, value),
       this.isWanted,
       SPLITTABLE_TYPES.has(type) ? () => this.#splitIntoCommands(owned, type) : undefined,
     );
@@ -114,11 +113,12 @@ export class RequestSink implements RdbSink {
     };
   }
 
-  #restore(keyInfo: RdbKey, value: readonly Uint8Array[]): void {
+  #restore(keyInfo: RdbKey, type: number, pieces: readonly Uint8Array[]): void {
+    const value = [Uint8Array.of(type), ...pieces];
     const { key, expireAtMs = 0 } = keyInfo;
     const footer = new Uint8Array(10);
     const view = new DataView(footer.buffer);
-    view.setUint16(0, RDB_VERSION, true);
+    view.setUint16(0, this.rdb.versionOfType(type), true);
     const summed = [...value, footer.subarray(0, 2)];
     view.setBigUint64(
       2,

@@ -40,6 +40,7 @@ export function codecOf(rdb: Rdb): RdbCodec {
   return {
     longestString: LARGEST_STRING,
     crc64: (crc, bytes) => rdb.crc64(crc, bytes),
+    typeOfByte: (byte, version) => rdb.typeOfByte(byte, version),
     decompress: (packed, length) => rdb.decompress(packed, length),
   };
 }
@@ -102,11 +103,11 @@ export class KeyspaceSink implements RdbSink {
     if (liveFromMs === undefined || bytes.length > MAX_CHUNK_BYTES) return undefined;
     const { ptr, length } = parts.rdb.copyIn(bytes);
     return {
-      take: (fileDatabase, from) => {
+      take: (fileDatabase, from, version) => {
         const database = options.database ?? fileDatabase;
         if (!canStoreKeys(parts, database)) return from;
         const rest = { ptr: ptr + from, length: length - from };
-        const { taken, count } = parts.rdb.loadKeys(rest, database, liveFromMs);
+        const { taken, count } = parts.rdb.loadKeys(rest, database, liveFromMs, version);
         this.keys += count;
         return from + taken;
       },

@@ -21,7 +21,15 @@ import {
   RDB_LENGTH_6,
   RDB_LENGTH_64,
   RDB_MODULE_AUX,
-  RDB_NEWEST_READ,
+  RDB_VERSION_NEWEST,
+  RDB_VERSION_VALKEY,
+  RDB_TYPE_STREAM_4,
+  RDB_TYPE_STREAM_5,
+  RDB_TYPE_HASH_METADATA_PRE_GA,
+  RDB_TYPE_HASH_LISTPACK_EX_PRE_GA,
+  RDB_TYPE_HASH_METADATA,
+  RDB_TYPE_HASH_LISTPACK_EX,
+  RDB_TYPE_HASH_VALKEY,
   RDB_RESIZEDB,
   RDB_SELECTDB,
   RDB_SLOT_INFO,
@@ -109,7 +117,7 @@ export interface RdbPiece {
    * Loads consecutive keys that need no special handling, starting at offset `from`. Returns the offset at
    * which loading stopped.
    */
-  take(database: number, from: number): number;
+  take(database: number, from: number, version: number): number;
 }
 
 /**
@@ -135,6 +143,8 @@ export interface RdbCodec {
   /** Maximum string length in bytes. A longer declared length is rejected without waiting for the data. */
   readonly longestString: number;
   readonly crc64: Checksum;
+  /** Returns the RDB_TYPE_ constant for a type byte, whose meaning depends on the version. */
+  typeOfByte(byte: number, version: number): number;
   /**
    * Decompresses LZF data. Returns undefined if the input is corrupt or does not expand to `length` bytes.
    */
@@ -144,8 +154,6 @@ export interface RdbCodec {
 /** Descriptions of the RDB value types that this server does not support. */
 const UNSUPPORTED_TYPES: Readonly<Record<number, string>> = {
   6: "a module's value", 7: "a module's value",
-  22: "a hash with field expiration", 23: "a hash with field expiration",
-  24: "a hash with field expiration", 25: "a hash with field expiration",
 }; // prettier-ignore
 
 /** RDB types of collections, including legacy encodings. */
@@ -154,6 +162,8 @@ const COLLECTIONS: ReadonlySet<number> = new Set([
   RDB_TYPE_LIST_ZIPLIST, RDB_TYPE_SET_INTSET, RDB_TYPE_ZSET_ZIPLIST, RDB_TYPE_HASH_ZIPLIST, RDB_TYPE_LIST_QUICKLIST,
   RDB_TYPE_HASH_LISTPACK, RDB_TYPE_ZSET_LISTPACK, RDB_TYPE_LIST_QUICKLIST_2, RDB_TYPE_SET_LISTPACK,
   RDB_TYPE_STREAM, RDB_TYPE_STREAM_2, RDB_TYPE_STREAM_3,
+  RDB_TYPE_STREAM_4, RDB_TYPE_STREAM_5, RDB_TYPE_HASH_METADATA_PRE_GA, RDB_TYPE_HASH_LISTPACK_EX_PRE_GA,
+  RDB_TYPE_HASH_METADATA, RDB_TYPE_HASH_LISTPACK_EX, RDB_TYPE_HASH_VALKEY,
 ]); // prettier-ignore
 
 const MISSING = Symbol("incomplete record");
@@ -238,7 +248,7 @@ export class RdbReader {
     try {
       while (!this.done && this.#at < this.#bytes.length) {
         if (piece !== undefined && this.#isBetweenKeys)
-          recordAt = this.#at = piece.take(this.#database, this.#at);
+          recordAt = this.#at = piece.take(this.#database, this.#at, this.version);
         if (this.#at === this.#bytes.length) break;
         this.#record();
         recordAt = this.#at;
@@ -375,20 +385,21 @@ export class RdbReader {
       case RDB_EOF:
         return this.#end();
       default:
-        return this.#entry(opcode);
+        return this.#entry(this.codec.typeOfByte(opcode, this.version));
     }
   }
 
   #head(): void {
     const at = this.#take(HEAD_LENGTH);
     const head = decoder.decode(this.#bytes.subarray(at, at + HEAD_LENGTH));
-    const valkeyVersion = /^VALKEY(\d{3})$/.exec(head)?.[1];
-    if (valkeyVersion !== undefined)
-      throw new RdbError(`RDB version ${Number(valkeyVersion)} of Valkey 9 or later is not supported`);
+    if (head === "VALKEY080") {
+      this.version = RDB_VERSION_VALKEY;
+      return;
+    }
     if (!head.startsWith("REDIS")) throw new RdbError("Wrong signature: this is not an RDB file");
     const digits = head.slice(5);
     const version = /^\d{4}$/.test(digits) ? Number(digits) : 0;
-    if (version < 1 || version > RDB_NEWEST_READ)
+    if (version < 1 || version > RDB_VERSION_NEWEST)
       throw new RdbError(`Can't handle RDB format version ${digits}`);
     this.version = version;
   }

@@ -40,7 +40,7 @@ export function* readLibraries(rdb: Rdb, payload: Uint8Array): Iterable<Uint8Arr
   const length = payload.length - RDB_PAYLOAD_FOOTER;
   const checksumAt = payload.length - RDB_PAYLOAD_CHECKSUM;
   const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
-  if (length < 0 || view.getUint16(length, true) > RDB_VERSION) throw PAYLOAD_REJECTED;
+  if (length < 0 || !rdb.isReadable(view.getUint16(length, true))) throw PAYLOAD_REJECTED;
   const isWhole = view.getBigUint64(checksumAt, true) === rdb.crc64(0n, payload.subarray(0, checksumAt));
   if (!isWhole && !rdb.skipsChecksums) throw PAYLOAD_REJECTED;
   if (length === 0) return;
