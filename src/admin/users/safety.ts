@@ -63,7 +63,7 @@ export async function requireOperatorAccess({ node, users }: NodeUsers, wanted: 
 
 function canMigrateSlots(users: UserLookup, login: Login): boolean {
   const hasAllKeys = users.get(login.name)?.rules.selectors.some(({ keys }) => keys.allowsAll) === true;
-  return hasAllKeys && canRun(users, login, ["cluster|syncslots", "restore"]);
+  return hasAllKeys && canRun(users, login, ["cluster|syncslots"]);
 }
 
 /**
