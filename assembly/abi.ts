@@ -85,6 +85,8 @@ export const STATE_LIST_PACKED_THRESHOLD = 252;
 export const STATE_STRING_MAX = 256;
 /** u32: non-zero if `compat-version` is 8. */
 export const STATE_COMPAT_8 = 260;
+/** u32: 1 under an LRM eviction policy, where reads do not update the access clock. */
+export const STATE_LRM = 264;
 
 // --- Return value of an engine command ---------------------------------------------------------------------
 // n >= 0: success. The reply is in the arena and n is the number of changes (0 = nothing to propagate).

@@ -11,6 +11,7 @@ import {
   EXPIRED_DELETED,
   STATE_HITS,
   STATE_KEEP_EXPIRED,
+  STATE_LRM,
   STATE_MISSES,
   STATE_NOW_MS,
 } from "../abi";
@@ -82,7 +83,7 @@ export function lookupCounted(slot: u32, key: usize, length: u32): usize {
 /** Like `lookupCounted`, and updates the key's LRU/LFU access clock. For commands that read the value. */
 export function lookupRead(slot: u32, key: usize, length: u32): usize {
   const entry = lookupCounted(slot, key, length);
-  if (entry != 0) Entry.touch(entry);
+  if (entry != 0 && load<u32>(STATE_LRM) == 0) Entry.touch(entry);
   return entry;
 }
 

@@ -1,6 +1,6 @@
 // Multi-key commands: MGET, MSET, MSETNX, DEL, UNLINK, EXISTS and TOUCH. The TypeScript host passes only the
 // first key's hash slot, so the slots of the other keys are computed here.
-import { EVENT_DEL, EVENT_SET, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../abi";
+import { EVENT_DEL, EVENT_SET, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, STATE_LRM } from "../abi";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { Database, slotForInsert } from "../keyspace/database";
@@ -95,7 +95,7 @@ export function touch(): i32 {
     const slot = i == 1 ? Args.slot() : slotOf(Args.ptr(i), Args.length(i));
     const entry = lookupCounted(slot, Args.ptr(i), Args.length(i));
     if (entry == 0) continue;
-    Entry.recordAccess(entry);
+    if (load<u32>(STATE_LRM) == 0) Entry.recordAccess(entry);
     found++;
   }
   replyInteger(found);

@@ -128,6 +128,10 @@ export interface ShutdownRequest {
   readonly now: boolean;
   /** True to ignore errors that would otherwise abort the shutdown. */
   readonly force: boolean;
+  /** Fails if the node still owns slots. */
+  readonly safe?: boolean;
+  /** Fails over first, as with `auto-failover-on-shutdown`. */
+  readonly failover?: boolean;
 }
 
 export interface Persistence {

@@ -5,14 +5,8 @@ import type { Configuration, ConfigPairs, ConfigSetError } from "../commands/adm
 import { Glob } from "../resp/glob.ts";
 import { withClusterModeHint } from "../commands/cluster-mode.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../resp/byte-text.ts";
-import {
-  DIRECTIVES,
-  type Directive,
-  type Name,
-  type NameOf,
-  type ValueOf,
-  findDirective,
-} from "./directives.ts";
+import type { Directive } from "./directive.ts";
+import { DIRECTIVES, type Name, type NameOf, type ValueOf, findDirective } from "./directives.ts";
 import { DESCRIPTIONS } from "./descriptions.ts";
 import { UserLines } from "./user-lines.ts";
 import { ConfigError, type Setting, listWords } from "./kinds.ts";

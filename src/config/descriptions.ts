@@ -7,6 +7,11 @@ const NO_SYSTEM_TUNING = "slotmesh does not change kernel or allocator settings"
 const SET_BY_RUNTIME = "the JavaScript runtime controls this socket option";
 const ALWAYS_LAZY = "any value is accepted: large values are always freed incrementally";
 const NO_SYSLOG = "syslog is not supported; the log goes to standard output or to logfile";
+const NO_RDMA = "RDMA is not supported";
+const NO_ARRAYS = "arrays are not supported";
+const NO_IDMP = "idempotent XADD is not supported";
+const ONE_SYNC_LINK = "a full sync uses one connection, and the master buffers the writes";
+const OWN_MIGRATION = "slotmesh has its own protocol for atomic slot migration";
 const LISTPACK = "in the compact listpack encoding";
 
 export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
@@ -37,9 +42,10 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   daemonize: "run in the background as a daemon",
   supervised: "notify systemd or upstart when the server is ready",
   pidfile: "file to write the process ID to",
-  loglevel: "lowest level that is logged: debug, verbose, notice or warning",
+  loglevel: "lowest level that is logged: debug, verbose, notice, warning or nothing",
   logfile: "path of the log file; empty = standard output",
   "log-format": "format of log lines: legacy, logfmt or json",
+  "log-timestamp-format": "format of the time in log lines: legacy, iso8601 or milliseconds",
   "hide-user-data-from-log": "the log never contains keys, values or arguments",
   "syslog-enabled": NO_SYSLOG,
   "syslog-ident": NO_SYSLOG,
@@ -55,8 +61,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "enable-debug-command": "allow the DEBUG command: no, yes or local",
   "enable-module-command": "modules are not supported",
   "shutdown-timeout": "maximum time in seconds that a shutdown waits for lagging replicas",
-  "shutdown-on-sigint": "shutdown options for SIGINT: default, save, nosave, now, force",
-  "shutdown-on-sigterm": "shutdown options for SIGTERM: default, save, nosave, now, force",
+  "shutdown-on-sigint": "shutdown options for SIGINT: default, save, nosave, now, force, safe, failover",
+  "shutdown-on-sigterm": "shutdown options for SIGTERM: default, save, nosave, now, force, safe, failover",
   "ignore-warnings": "slotmesh has no startup checks to suppress",
   "use-exit-on-panic": "a crash always calls exit(), never abort()",
   "watchdog-period": "slotmesh has no software watchdog; use the slow log to find slow commands",
@@ -72,7 +78,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   aof_rewrite_cpulist: ONE_THREAD,
   bgsave_cpulist: ONE_THREAD,
   "jemalloc-bg-thread": NO_SYSTEM_TUNING,
-  "locale-collate": "SORT ALPHA always compares bytes",
+  "locale-collate": "only `C` and `POSIX` are accepted: SORT ALPHA compares bytes",
   "availability-zone": "nodes do not report an availability zone",
   "extended-redis-compatibility": "the server always identifies itself as Redis 7.0",
 
@@ -119,6 +125,12 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
 
   "slowlog-log-slower-than": "minimum duration in microseconds of a command in the slow log; -1 = disabled",
   "slowlog-max-len": "maximum number of entries in the slow log",
+  "slowlog-entry-max-argc": "maximum number of arguments in an entry of SLOWLOG or COMMANDLOG",
+  "slowlog-entry-max-string-len": "maximum length in bytes of an argument in such an entry",
+  "commandlog-request-larger-than": "minimum size in bytes of a request in COMMANDLOG; -1 = disabled",
+  "commandlog-large-request-max-len": "maximum number of large requests in COMMANDLOG",
+  "commandlog-reply-larger-than": "minimum size in bytes of a reply in COMMANDLOG; -1 = disabled",
+  "commandlog-large-reply-max-len": "maximum number of large replies in COMMANDLOG",
   "latency-monitor-threshold":
     "minimum duration in milliseconds of an event that LATENCY records; 0 = disabled",
   "latency-tracking": "record a latency histogram for each command",
@@ -156,7 +168,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "repl-diskless-sync-max-replicas":
     "start a delayed full sync as soon as this many replicas are waiting; 0 = wait for the whole delay",
   "repl-diskless-load":
-    "after a full sync, a replica saves dump.rdb always (disabled), only if it had keys (on-empty-db), or never (swapdb)",
+    "after a full sync, a replica saves dump.rdb always (disabled), only if it had keys (on-empty-db), or never (other values)",
   "dual-channel-replication-enabled": "the RDB transfer and the replication stream share one connection",
   "min-replicas-to-write": "reject writes if fewer replicas than this are online; 0 = disabled",
   "min-replicas-max-lag":
@@ -247,4 +259,45 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "tls-session-caching": "let clients resume TLS sessions (always on under Deno)",
   "tls-session-cache-size": "with TLS, only the default is accepted: sessions are stored in tickets",
   "tls-session-cache-timeout": "seconds for which a session can be resumed (Bun and Node)",
+
+  lookahead: "the keys of a pipeline are always prefetched, 16 requests at a time",
+  "io-threads-always-active": ONE_THREAD,
+  "min-io-threads-avoid-copy-reply": ONE_THREAD,
+  "min-string-size-avoid-copy-reply": "replies are always copied to the output buffer",
+  "min-string-size-avoid-copy-reply-threaded": ONE_THREAD,
+  mptcp: SET_BY_RUNTIME,
+  "repl-mptcp": SET_BY_RUNTIME,
+  "rdma-port": NO_RDMA,
+  "rdma-bind": NO_RDMA,
+  "rdma-completion-vector": NO_RDMA,
+  "rdma-rx-size": NO_RDMA,
+  "gopher-enabled": "the Gopher protocol of Redis 6 is not supported",
+  "tls-auto-reload-interval": "to reload certificates, run `CONFIG SET tls-cert-file`",
+  "debug-context": "crash reports have no custom text",
+  "enable-debug-assert": "`--engine debug` enables the additional assertions",
+  "key-memory-histograms": "INFO has no histograms of key sizes",
+  "hash-seed": "the hash seed cannot be chosen",
+  "import-mode": "a master always expires and evicts keys",
+  "lazyexpire-nested-arbitrary-keys": "keys expire in the same way inside transactions and scripts",
+  "active-defrag-cycle-us": "`active-defrag-cycle-max` limits the time for defragmentation",
+  "array-slice-size": NO_ARRAYS,
+  "array-sparse-kmax": NO_ARRAYS,
+  "array-sparse-kmin": NO_ARRAYS,
+  "stream-idmp-duration": NO_IDMP,
+  "stream-idmp-maxsize": NO_IDMP,
+  "vset-force-single-threaded-execution": "vector sets are not supported",
+  "lua-enable-deprecated-api": "scripts have no `getfenv`, `setfenv` or `newproxy`",
+  "repl-rdb-channel": ONE_SYNC_LINK,
+  "replica-full-sync-buffer-limit": ONE_SYNC_LINK,
+  "rdb-version-check": "an unknown RDB version is always refused",
+  "aof-load-corrupt-tail-max-size": "only an incomplete end of the AOF is truncated (`aof-load-truncated`)",
+  "cluster-compatibility-sample-ratio": "commands are not sampled for cross-slot access",
+  "cluster-config-save-behavior": "the handling of a failed save of nodes.conf is fixed",
+  "cluster-message-gossip-perc": "the number of nodes determines the size of the gossip section",
+  "cluster-ping-interval": "`cluster-node-timeout` determines the ping interval",
+  "cluster-slot-migration-handoff-max-lag-bytes": OWN_MIGRATION,
+  "cluster-slot-migration-max-archived-tasks": "use `cluster-slot-migration-log-max-len`",
+  "cluster-slot-migration-sync-buffer-drain-timeout": OWN_MIGRATION,
+  "cluster-slot-migration-write-pause-timeout": OWN_MIGRATION,
+  "slot-migration-max-failover-repl-bytes": OWN_MIGRATION,
 };

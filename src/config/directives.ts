@@ -9,7 +9,25 @@ import { ADDRESS_LENGTH, hasAddressCharacters } from "../cluster/packet-validati
 import { MEMORY_CEILING } from "../engine/memory.ts";
 import { canSetProcessTitle } from "../io/process.ts";
 import {
-  type Kind,
+  type Directive,
+  type Options,
+  row,
+  START,
+  UNSUPPORTED,
+  UNSUPPORTED_START,
+  IGNORED,
+  IGNORED_START,
+  HIDDEN_UNSUPPORTED,
+  HIDDEN_IGNORED,
+  alias,
+  hiddenAlias,
+  yes,
+  no,
+  count,
+  port,
+  emptyString,
+} from "./directive.ts";
+import {
   INT_MAX,
   LONG_MAX,
   address,
@@ -17,66 +35,32 @@ import {
   choice,
   choices,
   fileName,
-  flag,
+  extendedChoice,
   integer,
   list,
   memory,
   string,
 } from "./kinds.ts";
 import { eventClasses, oomScores, outputLimits, percentiles, savePoints, slotCounts } from "./lists.ts";
+import { PEER_DIRECTIVES } from "./peer-directives.ts";
 import { validateTitleTemplate } from "./title.ts";
 
-export interface Directive<V = unknown> {
-  readonly kind: Kind<V>;
-  /** The default, as the words of a configuration line. */
-  readonly initial: readonly string[];
-  readonly alias?: string;
-  /** `protected`: can change at run time only if `enable-protected-configs` allows it. */
-  readonly change: "runtime" | "start" | "protected";
-  /** True if a change at run time requires a watcher, because no other code reads the value after startup. */
-  readonly watched: boolean;
-  /**
-   * False: a Redis or Valkey directive without effect here, which accepts only its default. `ignored`: also
-   * without effect, but clients cannot observe that, so another value only logs a warning.
-   */
-  readonly supported: boolean | "ignored";
-  /**
-   * Hides the directive or its alias from CONFIG GET patterns: Redis 7.0 hides it too, or it is newer and has
-   * no effect.
-   */
-  readonly hidden?: "row" | "alias";
-}
-
-type Options = Partial<Pick<Directive, "alias" | "change" | "watched" | "supported" | "hidden">>;
-
-function row<V>(kind: Kind<V>, initial: string | readonly string[], options: Options = {}): Directive<V> {
-  const words = typeof initial === "string" ? [initial] : initial;
-  return { kind, initial: words, change: "runtime", watched: false, supported: true, ...options };
-}
-
-const START: Options = { change: "start" };
-const UNSUPPORTED: Options = { supported: false };
-const UNSUPPORTED_START: Options = { supported: false, change: "start" };
-const IGNORED: Options = { supported: "ignored" };
-const IGNORED_START: Options = { supported: "ignored", change: "start" };
 /** Some runtimes cannot set the process title. */
 const TITLE: Options = { supported: canSetProcessTitle ? true : "ignored" };
-const HIDDEN_UNSUPPORTED: Options = { supported: false, hidden: "row" };
-const HIDDEN_IGNORED: Options = { supported: "ignored", hidden: "row" };
-const alias = (name: string): Options => ({ alias: name });
-const hiddenAlias = (name: string): Options => ({ alias: name, hidden: "alias" });
 
-const yes = (options?: Options): Directive<boolean> => row(flag(), "yes", options);
-const no = (options?: Options): Directive<boolean> => row(flag(), "no", options);
-const count = (initial: number, min: number, max: number | bigint, options?: Options): Directive<number> =>
-  row(integer(min, max), String(initial), options);
-const port = (initial: number, options?: Options): Directive<number> => count(initial, 0, 65535, options);
-const emptyString = (options?: Options): Directive<string> => row(string(), "", options);
+const signals = choices(
+  ["default", "save", "nosave", "now", "force"],
+  (words) =>
+    words.includes("save") && words.includes("nosave")
+      ? "shutdown options SAVE and NOSAVE can't be used simultaneously"
+      : undefined,
+  ["safe", "failover"],
+);
 
-const signals = choices(["default", "save", "nosave", "now", "force"], (words) =>
-  words.includes("save") && words.includes("nosave")
-    ? "shutdown options SAVE and NOSAVE can't be used simultaneously"
-    : undefined,
+const bytewiseLocale = string((word) =>
+  /^(|POSIX|C|C\.utf-?8)$/i.test(word)
+    ? undefined
+    : "slotmesh compares strings by bytes: only the locales C and POSIX are accepted",
 );
 
 const hostname = string((word) => {
@@ -118,12 +102,9 @@ const network = {
   timeout: count(0, 0, INT_MAX),
   unixsocket: row(fileName(), "", START),
   unixsocketperm: row(integer(0, 0o777, { octal: true }), "0", START),
-  unixsocketgroup: emptyString({ ...HIDDEN_UNSUPPORTED, change: "start" }),
   "socket-mark-id": count(0, 0, 4294967295, UNSUPPORTED_START),
   "protected-mode": yes(),
   maxclients: count(10000, 1, 4294967295),
-  "max-new-connections-per-cycle": count(10, 1, 1000, HIDDEN_IGNORED),
-  "max-new-tls-connections-per-cycle": count(1, 1, 1000, HIDDEN_IGNORED),
   requirepass: row(anyBytes(), ""),
   "proto-max-bulk-len": row(memory({ min: 1048576 }), "512mb"),
   "client-query-buffer-limit": row(memory({ min: 1048576 }), "1gb"),
@@ -138,12 +119,13 @@ const general = {
   daemonize: no(START),
   supervised: row(choice("upstart", "systemd", "auto", "no"), "no", START),
   pidfile: row(fileName(), "", START),
-  loglevel: row(choice("debug", "verbose", "notice", "warning"), "notice"),
+  loglevel: row(extendedChoice(["debug", "verbose", "notice", "warning"], ["nothing"]), "notice"),
   logfile: row(fileName(), "", START),
   /** From Valkey 8.1, which lacks `json`. */
   "log-format": row(choice("legacy", "logfmt", "json"), "legacy"),
-  "hide-user-data-from-log": yes(HIDDEN_IGNORED),
-  "syslog-enabled": no(UNSUPPORTED_START),
+  /** From Valkey 8.1. */
+  "log-timestamp-format": row(choice("legacy", "iso8601", "milliseconds"), "legacy"),
+  "syslog-enabled": no(IGNORED_START),
   "syslog-ident": row(string(), "redis", IGNORED_START),
   "syslog-facility": row(
     choice("user", "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7"),
@@ -159,7 +141,7 @@ const general = {
   "crash-memcheck-enabled": yes(IGNORED),
   "enable-protected-configs": guarded(),
   "enable-debug-command": guarded(),
-  "enable-module-command": row(choice("no", "yes", "local"), "no", UNSUPPORTED_START),
+  "enable-module-command": row(choice("no", "yes", "local"), "no", IGNORED_START),
   "shutdown-timeout": count(10, 0, INT_MAX),
   "shutdown-on-sigint": row(signals, "default"),
   "shutdown-on-sigterm": row(signals, "default"),
@@ -169,18 +151,15 @@ const general = {
   "disable-thp": yes(IGNORED_START),
   "oom-score-adj": row(choice("no", "yes", "relative", "absolute"), "no", IGNORED),
   "oom-score-adj-values": row(oomScores, ["0", "200", "800"], IGNORED),
-  "io-threads": count(1, 1, 128, IGNORED_START),
+  "io-threads": count(1, 1, 256, IGNORED_START),
   "io-threads-do-reads": no(IGNORED_START),
-  "events-per-io-thread": count(2, 0, INT_MAX, HIDDEN_IGNORED),
-  "prefetch-batch-max-size": count(16, 0, 128, HIDDEN_IGNORED),
   server_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("server-cpulist") }),
   bio_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("bio-cpulist") }),
   aof_rewrite_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("aof-rewrite-cpulist") }),
   bgsave_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("bgsave-cpulist") }),
   "jemalloc-bg-thread": yes(IGNORED),
-  "locale-collate": emptyString(HIDDEN_UNSUPPORTED),
+  "locale-collate": row(bytewiseLocale, "", { hidden: "row" }),
   "availability-zone": emptyString(HIDDEN_UNSUPPORTED),
-  "extended-redis-compatibility": no(HIDDEN_IGNORED),
 };
 
 const keyspace = {
@@ -192,15 +171,18 @@ const keyspace = {
     "0",
   ),
   "maxmemory-policy": row(
-    choice(
-      "volatile-lru",
-      "volatile-lfu",
-      "volatile-random",
-      "volatile-ttl",
-      "allkeys-lru",
-      "allkeys-lfu",
-      "allkeys-random",
-      "noeviction",
+    extendedChoice(
+      [
+        "volatile-lru",
+        "volatile-lfu",
+        "volatile-random",
+        "volatile-ttl",
+        "allkeys-lru",
+        "allkeys-lfu",
+        "allkeys-random",
+        "noeviction",
+      ],
+      ["volatile-lrm", "allkeys-lrm"],
     ),
     "noeviction",
   ),
@@ -245,8 +227,14 @@ const keyspace = {
 };
 
 const monitoring = {
-  "slowlog-log-slower-than": count(10000, -1, LONG_MAX),
-  "slowlog-max-len": count(128, 0, LONG_MAX),
+  "slowlog-log-slower-than": count(10000, -1, LONG_MAX, hiddenAlias("commandlog-execution-slower-than")),
+  "slowlog-max-len": count(128, 0, LONG_MAX, hiddenAlias("commandlog-slow-execution-max-len")),
+  "slowlog-entry-max-argc": count(32, 2, INT_MAX),
+  "slowlog-entry-max-string-len": count(128, 1, LONG_MAX),
+  "commandlog-request-larger-than": count(1048576, -1, LONG_MAX),
+  "commandlog-large-request-max-len": count(128, 0, LONG_MAX),
+  "commandlog-reply-larger-than": count(1048576, -1, LONG_MAX),
+  "commandlog-large-reply-max-len": count(128, 0, LONG_MAX),
   "latency-monitor-threshold": count(0, 0, LONG_MAX),
   "latency-tracking": yes(),
   "latency-tracking-info-percentiles": row(percentiles, ["50", "99", "99.9"]),
@@ -281,9 +269,11 @@ const replication = {
   /** Redis waits 5 seconds for more replicas. In slotmesh, a replica can join a running full sync. */
   "repl-diskless-sync-delay": count(0, 0, INT_MAX),
   "repl-diskless-sync-max-replicas": count(0, 0, INT_MAX),
-  "dual-channel-replication-enabled": no(HIDDEN_IGNORED),
   /** Decides only whether the received RDB is kept as the dump file. Loading is the same. */
-  "repl-diskless-load": row(choice("disabled", "on-empty-db", "swapdb"), "disabled"),
+  "repl-diskless-load": row(
+    extendedChoice(["disabled", "on-empty-db", "swapdb"], ["flushdb", "flush-before-load"]),
+    "disabled",
+  ),
   "min-replicas-to-write": count(0, 0, INT_MAX, alias("min-slaves-to-write")),
   "min-replicas-max-lag": count(10, 0, INT_MAX, alias("min-slaves-max-lag")),
   "propagation-error-behavior": row(choice("ignore", "panic", "panic-on-replicas"), "ignore", UNSUPPORTED),
@@ -328,7 +318,6 @@ const cluster = {
   "cluster-slot-stats-enabled": row(slotCounts, "no"),
   /** From Valkey 9. valkey-cli reads it before it migrates keys; a cluster has one database. */
   "cluster-databases": count(1, 1, INT_MAX, { ...UNSUPPORTED_START, hidden: "row" }),
-  "cluster-blacklist-ttl": count(60, 0, LONG_MAX, HIDDEN_IGNORED),
   "cluster-link-sendbuf-limit": row(memory({ max: 2n ** 64n - 1n }), "0"),
   /** From Valkey 9. */
   "cluster-slot-migration-log-max-len": count(1000, 0, LONG_MAX),
@@ -394,6 +383,7 @@ export const DIRECTIVES = {
   ...cluster,
   ...persistence,
   ...tls,
+  ...PEER_DIRECTIVES,
 };
 
 /** The directives by topic. */
@@ -406,6 +396,7 @@ export const GROUPS = {
   Cluster: cluster,
   Persistence: persistence,
   TLS: tls,
+  "Directives of other Redis and Valkey versions": PEER_DIRECTIVES,
 } satisfies Record<string, object>;
 
 export type Name = keyof typeof DIRECTIVES;

@@ -123,6 +123,8 @@ export interface MemoryOptions {
   readonly tooLargeMessage?: string;
   /** Also accepts a percentage. `5%` is stored as -5. */
   readonly percent?: boolean;
+  /** Also accepts -1. */
+  readonly unlimited?: boolean;
 }
 
 export function memory(options: MemoryOptions = {}): Kind<number> {
@@ -137,6 +139,7 @@ export function memory(options: MemoryOptions = {}): Kind<number> {
         if (share > 100) throw new ConfigError("percentage argument must be less or equal to 100");
         return { value: -share, text: `${share}%` };
       }
+      if (options.unlimited === true && word === "-1") return { value: -1, text: word };
       const bytes = parseMemory(word);
       if (bytes === undefined) throw new ConfigError(`argument must be a ${wanted} value`);
       if (bytes > max && options.tooLargeMessage !== undefined)
@@ -162,10 +165,15 @@ function shortMemory(text: string): string {
 }
 
 export function choice<const W extends string>(...options: readonly W[]): Kind<W> {
+  return extendedChoice(options, []);
+}
+
+/** @param newer values that Redis 7.0 lacks. The error message omits them, so that it matches Redis 7.0. */
+export function extendedChoice<const W extends string>(options: readonly W[], newer: readonly W[]): Kind<W> {
   return {
     parse(words) {
       const word = single(words).toLowerCase();
-      const found = options.find((option) => option === word);
+      const found = [...options, ...newer].find((option) => option === word);
       if (found === undefined) {
         throw new ConfigError(`argument(s) must be one of the following: ${options.join(", ")}`);
       }
@@ -175,16 +183,21 @@ export function choice<const W extends string>(...options: readonly W[]): Kind<W
   };
 }
 
-/** A set of keywords, such as `nosave now`. `validate` returns an error for an invalid combination. */
+/**
+ * A set of keywords, such as `nosave now`. `validate` returns an error for an invalid combination.
+ * @param newer as in `extendedChoice`
+ */
 export function choices<const W extends string>(
   options: readonly W[],
   validate: (words: readonly W[]) => string | undefined,
+  newer: readonly W[] = [],
 ): Kind<readonly W[]> {
+  const all = [...options, ...newer];
   return {
     takesMultipleWords: true,
     parse(words) {
-      const found = words.map((word) => options.find((option) => option === word.toLowerCase()));
-      const known = options.filter((option) => found.includes(option));
+      const found = words.map((word) => all.find((option) => option === word.toLowerCase()));
+      const known = all.filter((option) => found.includes(option));
       if (found.length === 0 || found.includes(undefined)) {
         throw new ConfigError(`argument(s) must be one of the following: ${options.join(", ")}`);
       }

@@ -112,7 +112,8 @@ export const percentiles: Kind<readonly number[]> = {
 
 /** The event classes of `notify-keyspace-events` that `A` includes, in print order. */
 const ALL_EVENTS = "g$lshzxetd";
-const EVENT_CLASSES = `${ALL_EVENTS}nKEm`;
+/** The classes `d` (modules) and `a` (arrays) have no events here. */
+const EVENT_CLASSES = `${ALL_EVENTS}anKEm`;
 
 export const eventClasses: Kind<string> = {
   parse(words): Setting<string> {
@@ -126,7 +127,7 @@ export const eventClasses: Kind<string> = {
     }
     const value = [...EVENT_CLASSES].filter((char) => given.has(char)).join("");
     // With `A`, Redis does not print `n`, although `n` stays enabled.
-    const text = value.startsWith(ALL_EVENTS) ? value.replace(/^.*?d(n?)/, "A") : value;
+    const text = value.startsWith(ALL_EVENTS) ? value.replace(/^.*?da?n?/, "A") : value;
     return { value, text };
   },
   lines: ({ text }) => [`"${text}"`],

@@ -1,13 +1,8 @@
 // Generates the tables of docs/configuration.md from the directive table.
 import { markdownTable } from "./markdown-table.ts";
 import { DESCRIPTIONS } from "../config/descriptions.ts";
-import {
-  type Directive,
-  REJECTED_DIRECTIVES,
-  GROUPS,
-  type Name,
-  OBSOLETE_DIRECTIVES,
-} from "../config/directives.ts";
+import type { Directive } from "../config/directive.ts";
+import { REJECTED_DIRECTIVES, GROUPS, type Name, OBSOLETE_DIRECTIVES } from "../config/directives.ts";
 
 const RUN_TIME: Readonly<Record<Directive["change"], string>> = {
   runtime: "yes",

@@ -5,7 +5,7 @@ import { print, processId } from "../process.ts";
 import { reasonOf } from "../reason.ts";
 import { printableLine } from "../../resp/printable.ts";
 
-const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
+const LEVELS = ["debug", "verbose", "notice", "warning", "nothing"] as const;
 const MARKS: Readonly<Record<LogLevel, string>> = { debug: ".", verbose: "-", notice: "*", warning: "#" };
 const ROLES = { M: "master", S: "replica", X: "sentinel" } as const;
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
@@ -14,8 +14,9 @@ export type LogFormat = "legacy" | "logfmt" | "json";
 
 export class Log {
   format: LogFormat = "legacy";
+  timestampFormat: "legacy" | "iso8601" | "milliseconds" = "legacy";
   /** The lowest level that is logged. */
-  level: LogLevel = "notice";
+  level: LogLevel | "nothing" = "notice";
   role: keyof typeof ROLES = "M";
 
   /** @param file absolute path; undefined for standard output */
@@ -59,14 +60,21 @@ export class Log {
     return `${this.#lineOf(level, printableLine(text))}\n`;
   }
 
+  #timestamp(): string {
+    const now = this.nowMs();
+    if (this.timestampFormat === "milliseconds") return String(Math.floor(now));
+    if (this.timestampFormat === "iso8601") return isoTimeOf(now);
+    return this.format === "legacy" ? timeOf(now) : new Date(now).toISOString();
+  }
+
   #lineOf(level: LogLevel, message: string): string {
     const { format, role } = this;
-    const now = this.nowMs();
-    if (format === "legacy") return `${processId}:${role} ${timeOf(now)} ${MARKS[level]} ${message}`;
+    const timestamp = this.#timestamp();
+    if (format === "legacy") return `${processId}:${role} ${timestamp} ${MARKS[level]} ${message}`;
     const fields = {
       pid: processId,
       role: ROLES[role],
-      timestamp: new Date(now).toISOString(),
+      timestamp,
       level,
       message,
     };
@@ -82,13 +90,26 @@ const OFFSET_CACHE_MS = 900_000;
 let offsetCachedAtMs = -Infinity;
 let utcOffsetMs = 0;
 
-/** Formats local time, for example `22 Nov 2026 13:07:14.123`. */
-function timeOf(ms: number): string {
+function utcOffsetAt(ms: number): number {
   const since = ms - (ms % OFFSET_CACHE_MS);
   if (since !== offsetCachedAtMs) {
     offsetCachedAtMs = since;
     utcOffsetMs = new Date(ms).getTimezoneOffset() * -60_000;
   }
-  const [year, month, day, time] = new Date(ms + utcOffsetMs).toISOString().split(/[-T]/);
-  return `${day} ${MONTHS[Number(month) - 1]} ${year} ${time?.slice(0, -1)}`;
+  return utcOffsetMs;
+}
+
+const localTimeOf = (ms: number): string => new Date(ms + utcOffsetAt(ms)).toISOString().slice(0, -1);
+
+/** Formats local time, for example `22 Nov 2026 13:07:14.123`. */
+function timeOf(ms: number): string {
+  const [year, month, day, time] = localTimeOf(ms).split(/[-T]/);
+  return `${day} ${MONTHS[Number(month) - 1]} ${year} ${time}`;
+}
+
+/** Formats local time, for example `2026-11-22T13:07:14.123+01:00`. */
+function isoTimeOf(ms: number): string {
+  const offsetMs = utcOffsetAt(ms);
+  const hoursAndMinutes = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
+  return `${localTimeOf(ms)}${offsetMs < 0 ? "-" : "+"}${hoursAndMinutes}`;
 }

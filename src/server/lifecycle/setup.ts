@@ -22,5 +22,6 @@ export function openLog(config: Config, directory: string): Log {
   if (error !== undefined) throw new StartError(`cannot open the log file ${logfile}: ${error}`);
   config.watch("loglevel", (level) => (log.level = level));
   config.watch("log-format", (format) => (log.format = format));
+  config.watch("log-timestamp-format", (format) => (log.timestampFormat = format));
   return log;
 }

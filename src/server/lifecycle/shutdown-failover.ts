@@ -49,10 +49,10 @@ export class ShutdownFailover {
   #attempt: { readonly link: PeerLink; readonly timer: Timer } | undefined;
   readonly #asked = new Set<ClusterNode>();
 
-  /** Returns undefined if the option is off or there is no candidate. */
+  /** Returns undefined if there is no candidate. */
   static begin(parts: FailoverParts): ShutdownFailover | undefined {
-    const { cluster, config } = parts;
-    if (cluster === undefined || !config.flag("auto-failover-on-shutdown")) return undefined;
+    const { cluster } = parts;
+    if (cluster === undefined) return undefined;
     const failover = new ShutdownFailover(parts, cluster.state);
     return failover.isOver ? undefined : failover;
   }

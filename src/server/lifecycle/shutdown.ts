@@ -30,7 +30,13 @@ const POLL_INTERVAL_MS = 10;
 export function signalRequest(config: Config, signal: "SIGTERM" | "SIGINT"): ShutdownRequest {
   const words = config.value(signal === "SIGTERM" ? "shutdown-on-sigterm" : "shutdown-on-sigint");
   const save = words.includes("save") ? true : words.includes("nosave") ? false : undefined;
-  return { save, now: words.includes("now"), force: words.includes("force") };
+  return {
+    save,
+    now: words.includes("now"),
+    force: words.includes("force"),
+    safe: words.includes("safe"),
+    failover: words.includes("failover"),
+  };
 }
 
 /** Receives the reason why the shutdown failed, or undefined if the node exits. */
@@ -100,7 +106,9 @@ export class Shutdown {
   #awaitFailover(request: ShutdownRequest, callbacks: ShutdownCallback[]): void {
     const { parts } = this;
     const untilMs = nowMs() + parts.config.number("shutdown-timeout") * 1000;
-    const failover = request.now ? undefined : ShutdownFailover.begin(parts);
+    const failsOver =
+      request.failover === true || (!request.now && parts.config.flag("auto-failover-on-shutdown"));
+    const failover = failsOver ? ShutdownFailover.begin(parts) : undefined;
     if (failover === undefined) return this.#awaitReplicas(request, callbacks, untilMs);
     const isOver = (): boolean => failover.isOver || nowMs() >= untilMs;
     this.#await({ untilMs, callbacks, failover }, isOver, () =>
@@ -110,6 +118,10 @@ export class Shutdown {
 
   #awaitReplicas(request: ShutdownRequest, callbacks: ShutdownCallback[], untilMs: number): void {
     const { parts } = this;
+    if (request.safe === true && !request.force && (parts.cluster?.state.myself.slotCount ?? 0) > 0) {
+      parts.log.warn("Safe shutdown refused: this master still owns slots. Fail over or drain it first.");
+      return this.#cancel(SHUTDOWN_ERROR, callbacks);
+    }
     parts.frame.flushLog();
     // Do not add REPLCONF GETACK to the stream: a replica that shuts down at the same time must have all of
     // it.

@@ -19,6 +19,7 @@ export function logStartupError(config: Config, error: unknown): void {
     if (exists(path) && !isFile(path)) return;
     const log = new Log(path, nowMs);
     log.format = config.value("log-format");
+    log.timestampFormat = config.value("log-timestamp-format");
     if (config.isSentinel) log.role = "X";
     append(path, log.formatLine("warning", `Startup failed: ${describe(error)}`));
   });

@@ -11,6 +11,7 @@ import {
   STATE_LFU,
   STATE_LFU_DECAY_MINUTES,
   STATE_LFU_LOG_FACTOR,
+  STATE_LRM,
 } from "../../../assembly/abi.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
@@ -28,6 +29,7 @@ import type { Config } from "../../config/config.ts";
 const KEYS_PER_STEP = 16;
 const RULES: Readonly<Record<string, number>> = {
   lru: EVICT_LRU,
+  lrm: EVICT_LRU,
   lfu: EVICT_LFU,
   ttl: EVICT_TTL,
   random: EVICT_RANDOM,
@@ -156,6 +158,7 @@ export class Eviction {
     const samples = config.number("maxmemory-samples");
     keys.setEviction(RULES[rule] ?? EVICT_NONE, scope === "volatile", samples);
     memory.setU32(STATE_LFU, rule === "lfu" ? 1 : 0);
+    memory.setU32(STATE_LRM, rule === "lrm" ? 1 : 0);
     this.tick();
   }
 }

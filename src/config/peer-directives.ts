@@ -1,0 +1,78 @@
+// Directives of other Redis and Valkey versions that have no effect in slotmesh. They are listed so that a node
+// starts on the configuration files of those servers.
+import {
+  count,
+  emptyString,
+  HIDDEN_IGNORED,
+  HIDDEN_UNSUPPORTED,
+  no,
+  type Options,
+  port,
+  row,
+  START,
+  yes,
+} from "./directive.ts";
+import { choice, INT_MAX, list, LONG_MAX, memory } from "./kinds.ts";
+
+const HIDDEN_IGNORED_START: Options = { ...HIDDEN_IGNORED, ...START };
+
+export const PEER_DIRECTIVES = {
+  // Connections and threads
+  unixsocketgroup: emptyString({ ...HIDDEN_UNSUPPORTED, change: "start" }),
+  "max-new-connections-per-cycle": count(10, 1, 1000, HIDDEN_IGNORED),
+  "max-new-tls-connections-per-cycle": count(1, 1, 1000, HIDDEN_IGNORED),
+  "events-per-io-thread": count(2, 0, INT_MAX, HIDDEN_IGNORED),
+  "prefetch-batch-max-size": count(16, 0, 128, HIDDEN_IGNORED),
+  lookahead: count(16, 1, INT_MAX, HIDDEN_IGNORED),
+  "io-threads-always-active": no(HIDDEN_IGNORED),
+  "min-io-threads-avoid-copy-reply": count(7, 0, INT_MAX, HIDDEN_IGNORED),
+  "min-string-size-avoid-copy-reply": count(16384, 0, INT_MAX, HIDDEN_IGNORED),
+  "min-string-size-avoid-copy-reply-threaded": count(65536, 0, INT_MAX, HIDDEN_IGNORED),
+  mptcp: no(HIDDEN_IGNORED_START),
+  "repl-mptcp": no(HIDDEN_IGNORED_START),
+  "rdma-port": port(0, HIDDEN_UNSUPPORTED),
+  "rdma-bind": row(list(16, "Too many bind addresses specified."), "", HIDDEN_IGNORED),
+  "rdma-completion-vector": count(-1, -1, 1024, HIDDEN_IGNORED_START),
+  "rdma-rx-size": row(memory(), "1mb", HIDDEN_IGNORED_START),
+  "gopher-enabled": no(HIDDEN_UNSUPPORTED),
+  "tls-auto-reload-interval": count(0, 0, INT_MAX, HIDDEN_UNSUPPORTED),
+
+  // Logging and debugging
+  "hide-user-data-from-log": yes(HIDDEN_IGNORED),
+  "extended-redis-compatibility": no(HIDDEN_IGNORED),
+  "debug-context": emptyString(HIDDEN_IGNORED),
+  "enable-debug-assert": no(HIDDEN_IGNORED_START),
+  "key-memory-histograms": no(HIDDEN_IGNORED),
+
+  // Data and scripts
+  "hash-seed": emptyString({ ...HIDDEN_UNSUPPORTED, ...START }),
+  "import-mode": no(HIDDEN_UNSUPPORTED),
+  "lazyexpire-nested-arbitrary-keys": yes(HIDDEN_IGNORED),
+  "active-defrag-cycle-us": count(500, 0, 100000, HIDDEN_IGNORED),
+  "array-slice-size": count(4096, 256, 65536, HIDDEN_IGNORED),
+  "array-sparse-kmax": count(10, 0, 256, HIDDEN_IGNORED),
+  "array-sparse-kmin": count(5, 0, 256, HIDDEN_IGNORED),
+  "stream-idmp-duration": count(100, 1, 86400, HIDDEN_IGNORED),
+  "stream-idmp-maxsize": count(100, 1, 10000, HIDDEN_IGNORED),
+  "vset-force-single-threaded-execution": no(HIDDEN_IGNORED),
+  "lua-enable-deprecated-api": no({ ...HIDDEN_UNSUPPORTED, ...START, alias: "lua-enable-insecure-api" }),
+
+  // Persistence and replication
+  "dual-channel-replication-enabled": no(HIDDEN_IGNORED),
+  "repl-rdb-channel": yes(HIDDEN_IGNORED),
+  "replica-full-sync-buffer-limit": row(memory(), "0", HIDDEN_IGNORED),
+  "rdb-version-check": row(choice("strict", "relaxed"), "strict", HIDDEN_IGNORED),
+  "aof-load-corrupt-tail-max-size": count(0, 0, LONG_MAX, HIDDEN_IGNORED),
+
+  // Cluster
+  "cluster-blacklist-ttl": count(60, 0, LONG_MAX, HIDDEN_IGNORED),
+  "cluster-compatibility-sample-ratio": count(0, 0, 100, HIDDEN_IGNORED),
+  "cluster-config-save-behavior": row(choice("sync", "best-effort"), "sync", HIDDEN_IGNORED),
+  "cluster-message-gossip-perc": count(10, 1, 100, HIDDEN_IGNORED),
+  "cluster-ping-interval": count(0, 0, LONG_MAX, HIDDEN_IGNORED),
+  "cluster-slot-migration-handoff-max-lag-bytes": row(memory(), "1mb", HIDDEN_IGNORED),
+  "cluster-slot-migration-max-archived-tasks": count(32, 1, INT_MAX, HIDDEN_IGNORED),
+  "cluster-slot-migration-sync-buffer-drain-timeout": count(60000, 0, LONG_MAX, HIDDEN_IGNORED),
+  "cluster-slot-migration-write-pause-timeout": count(10000, 0, LONG_MAX, HIDDEN_IGNORED),
+  "slot-migration-max-failover-repl-bytes": row(memory({ unlimited: true }), "0", HIDDEN_IGNORED),
+};
