@@ -158,7 +158,12 @@ export function readAofFingerprint(path: string): string | undefined {
   try {
     const file = new InputFile(path);
     try {
-      const codec = { longestString: HEAD_BYTES, crc64: () => 0n, decompress: () => undefined };
+      const codec = {
+        longestString: HEAD_BYTES,
+        crc64: () => 0n,
+        decompress: () => undefined,
+        typeOfByte: stop,
+      };
       const head = file.read(HEAD_BYTES) ?? new Uint8Array(0);
       new RdbReader({ aux, string: stop, collection: stop }, codec, false).feed(head);
     } finally {
