@@ -1,7 +1,7 @@
 // Shared implementation of HSCAN, SSCAN and ZSCAN: argument parsing, the reply, and the incremental scan of a
 // hash table.
 //
-//   key cursor [MATCH pattern] [COUNT count]        reply: | next cursor | elements |
+//   key cursor [MATCH pattern] [COUNT count] [NOVALUES | NOSCORES]        reply: | next cursor | elements |
 //
 // The cursor identifies a group of buckets (table/scangroups.ts). Listpacks and intsets are returned whole in
 // one call. COUNT limits the elements visited, not the matches returned. The cursor is validated first, then
@@ -19,6 +19,7 @@ import {
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
   TYPE_HASH,
+  TYPE_SET,
   TYPE_ZSET,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
@@ -48,6 +49,7 @@ let cursor: u64 = 0;
 let pattern: usize = 0;
 let patternLength: u32 = 0;
 let count: i64 = 0;
+let withValues: bool = false;
 let visited: i64 = 0;
 let replyCount: u32 = 0;
 let isComplete: bool = true;
@@ -63,6 +65,10 @@ export abstract class Scan {
   /** Returns true if a member or field matches the MATCH pattern, or if there is no pattern. */
   @inline static matches(ptr: usize, length: u32): bool {
     return pattern == 0 || matchesGlob(pattern, patternLength, ptr, length);
+  }
+  /** Returns true if each field's value or member's score belongs in the reply. */
+  @inline static withValues(): bool {
+    return withValues;
   }
   /** Appends one element to the reply. Returns false if out of memory. */
   static append(ptr: usize, length: u32): bool {
@@ -83,7 +89,7 @@ export function beginScan(type: u32): i32 {
   if (!readCursor(Args.ptr(2), Args.length(2))) return REFUSED_CURSOR;
   entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && Entry.type(entry) != type) return REFUSED_WRONG_TYPE;
-  const refused = entry == 0 ? 0 : readOptions();
+  const refused = entry == 0 ? 0 : readOptions(type);
   if (refused < 0) return refused;
   start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
@@ -135,23 +141,32 @@ function appendChain(first: usize, type: u32): void {
 
 function appendItem(item: usize, type: u32): bool {
   if (!Scan.append(Item.key(item), Item.keyLength(item))) return false;
+  if (!withValues) return true;
   if (type == TYPE_HASH) return Scan.append(Item.value(item), Item.valueLength(item));
-  return type != TYPE_ZSET || Scan.append(SCORE, renderDouble(Item.score(item), SCORE));
+  return Scan.append(SCORE, renderDouble(Item.score(item), SCORE));
 }
 
-function readOptions(): i32 {
+function readOptions(type: u32): i32 {
   pattern = 0;
   count = DEFAULT_COUNT;
-  for (let i: u32 = 3; i < Args.count(); i += 2) {
-    if (i + 1 == Args.count()) return REFUSED_SYNTAX;
-    if (isWord(i, "COUNT")) {
-      if (!parse(Args.ptr(i + 1), Args.length(i + 1))) return REFUSED_NOT_INTEGER;
+  withValues = type != TYPE_SET;
+  for (let i: u32 = 3; i < Args.count(); i++) {
+    const hasValue = i + 1 < Args.count();
+    if (hasValue && isWord(i, "COUNT")) {
+      i++;
+      if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
       count = parsed;
       if (count < 1) return REFUSED_SYNTAX;
-    } else if (isWord(i, "MATCH")) {
-      const isAll = Args.length(i + 1) == 1 && load<u8>(Args.ptr(i + 1)) == STAR;
-      pattern = isAll ? 0 : Args.ptr(i + 1);
-      patternLength = Args.length(i + 1);
+    } else if (hasValue && isWord(i, "MATCH")) {
+      i++;
+      const isAll = Args.length(i) == 1 && load<u8>(Args.ptr(i)) == STAR;
+      pattern = isAll ? 0 : Args.ptr(i);
+      patternLength = Args.length(i);
+    } else if (isWord(i, "NOVALUES")) {
+      if (type != TYPE_HASH) return REFUSED_SYNTAX;
+      withValues = false;
+    } else if (type == TYPE_ZSET && isWord(i, "NOSCORES")) {
+      withValues = false;
     } else return REFUSED_SYNTAX;
   }
   return 0;

@@ -6,7 +6,7 @@ import { elementLength, elementPtr, readText } from "../formats/listpackelement"
 import { Scan, beginScan, endScan, scanTable } from "../keyspace/memberscan";
 import { Pack } from "./pack";
 
-/** ZSCAN key cursor [MATCH pattern] [COUNT count] */
+/** ZSCAN key cursor [MATCH pattern] [COUNT count] [NOSCORES] */
 export function zscan(): i32 {
   const refused = beginScan(TYPE_ZSET);
   if (refused < 0 || Scan.entry() == 0) return refused;
@@ -16,6 +16,7 @@ export function zscan(): i32 {
     readText(at);
     if (!Scan.matches(elementPtr, elementLength)) continue;
     if (!Scan.append(elementPtr, elementLength)) return Scan.fail();
+    if (!Scan.withValues()) continue;
     readText(Pack.scoreOf(at));
     if (!Scan.append(elementPtr, elementLength)) return Scan.fail();
   }

@@ -361,7 +361,8 @@ export const sortedSets = family("sorted-set", [
     since: "2.8.0",
     complexity:
       "O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection..",
-    syntax: "key cursor [MATCH pattern] [COUNT count]",
+    syntax: "key cursor [MATCH pattern] [COUNT count] [NOSCORES ^8.0.0]",
+    history: [["8.0.0", "Added the `NOSCORES` option."]],
     tips: ["nondeterministic_output"],
     summary: "Iterates over the members and scores of a sorted set with a cursor.",
     run: engine.zscan,
