@@ -36,18 +36,22 @@ export interface ConfigSetError {
   readonly reason: string | undefined;
 }
 
-export interface SlowEntry {
+export const COMMAND_LOG_TYPES = ["slow", "large-request", "large-reply"] as const;
+export type CommandLogType = (typeof COMMAND_LOG_TYPES)[number];
+
+export interface CommandLogEntry {
   readonly id: number;
   readonly atSeconds: number;
-  readonly us: number;
+  /** Microseconds in the slow log, otherwise bytes. */
+  readonly value: number;
   readonly args: readonly Uint8Array[];
   readonly address: string;
   readonly clientName: string;
 }
 
-export interface SlowEntries {
+export interface CommandLogEntries {
   readonly length: number;
-  newest(count: number): readonly SlowEntry[];
+  newest(count: number): readonly CommandLogEntry[];
   reset(): void;
 }
 
@@ -211,7 +215,7 @@ export interface Administration {
   readonly isReplica: boolean;
   readonly clients: Clients;
   readonly config: Configuration;
-  readonly slowlog: SlowEntries;
+  readonly commandLogs: Readonly<Record<CommandLogType, CommandLogEntries>>;
   readonly latencyMonitor: LatencyEvents;
   readonly persistence: Persistence;
   readonly appendOnly: AppendOnly;

@@ -96,6 +96,19 @@ export interface ClientBuffers {
   readonly queuedBytes: number;
 }
 
+/** A client's totals since it connected, for CLIENT LIST. */
+export interface ClientTraffic {
+  inputBytes: number;
+  outputBytes: number;
+  /** Chunks read from the socket. */
+  reads: number;
+  /** Decoded requests, and the batches in which they ran. */
+  requests: number;
+  batches: number;
+  /** Executed commands, including those of transactions and scripts. */
+  commands: number;
+}
+
 /** A client connection, as seen by command handlers. */
 export interface Client {
   readonly id: number;
@@ -128,6 +141,7 @@ export interface Client {
   readonly isWaiting: boolean;
   readonly isFinishing: boolean;
   readonly buffers: ClientBuffers;
+  readonly traffic: Readonly<ClientTraffic>;
   /** True if the server is reading from the socket, false while reading is paused. */
   readonly isReading: boolean;
   /** The socket's file descriptor, or -1 if the runtime does not expose it. */
@@ -142,6 +156,7 @@ export interface Client {
   /** The number of commands queued for EXEC (-1 outside MULTI), and the memory that they use. */
   readonly queuedCount: number;
   readonly queuedBytes: number;
+  readonly watchedCount: number;
   /** True if a watched key has changed. */
   readonly isDirty: boolean;
   /** True if the current command was called by a script. */
@@ -165,6 +180,8 @@ export interface Client {
   isMonitor: boolean;
   /** True after READONLY: a cluster replica may serve this client's reads. */
   readsReplica: boolean;
+  /** True after CLIENT CAPA REDIRECT: a standalone replica redirects this client to its master. */
+  followsRedirects: boolean;
   /** True after ASKING: the next request may access a slot that is being imported. */
   asking: boolean;
   /**

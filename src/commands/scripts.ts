@@ -22,7 +22,7 @@ export interface Scripting {
   run(ctx: Context, form: ScriptForm, keyCount: number): void;
   /** Compiles and caches a script, and returns its digest. Throws a ReplyError if it does not compile. */
   load(code: Uint8Array): string;
-  has(digest: Uint8Array): boolean;
+  find(digest: Uint8Array): { readonly code: Uint8Array } | undefined;
   flush(): void;
   /** Stops the running script. Throws a ReplyError if none is running or it cannot be killed. */
   kill(): void;

@@ -190,7 +190,7 @@ export function flushData(node: Node): void {
 export function resetStatistics(node: Node): void {
   inDomain(node, () => {
     node.admin.resetStatistics();
-    node.admin.slowlog.reset();
+    for (const log of Object.values(node.commandLogs)) log.reset();
     node.latencyMonitor.reset();
     node.acl.denials.reset();
   });

@@ -1,12 +1,12 @@
 // Implements the CLIENT subcommands, for the clients of one pool in this process.
 import { type FilterableClients, killClients, listedClients } from "../commands/connection/client-filters.ts";
-import { libraryFields, setClientName, setLibraryInfo } from "../commands/connection/clients.ts";
+import { libraryFields } from "../commands/connection/client-line.ts";
+import { setClientName, setLibraryInfo } from "../commands/connection/clients.ts";
 import type { Args } from "../engine/args.ts";
 import { nowMs } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import type { Reply } from "../resp/reply.ts";
 import type { ProxyClient } from "./client.ts";
-import type { Pool } from "./pool.ts";
 
 function describe(client: ProxyClient): string {
   const { connection, profile, subscriptions, transaction } = client;
@@ -38,9 +38,14 @@ function flagsOf(client: ProxyClient): string {
   return flags === "" ? "N" : flags;
 }
 
-const clientsOf = ({ clients }: Pool): FilterableClients<ProxyClient> => ({
-  all: () => clients,
-  get: (id) => [...clients].find((client) => client.id === id),
+const clientsOf = (caller: ProxyClient): FilterableClients<ProxyClient> => ({
+  all: [...caller.pool.clients],
+  caller,
+  nowMs: nowMs(),
+  users: caller.pool.users,
+  compatVersion: "7.0",
+  flagsOf,
+  databaseOf: ({ profile }) => profile.database,
 });
 
 export type Writer = (client: ProxyClient, args: Args, reply: Reply) => void;
@@ -57,7 +62,7 @@ export const CLIENT_SUBCOMMANDS: Readonly<Record<string, Writer>> = {
     reply.ok();
   },
   info: (client, _args, reply) => reply.verbatim("txt", bytesOf(describe(client))),
-  list: ({ pool }, args, reply) =>
-    reply.verbatim("txt", bytesOf(listedClients(args, clientsOf(pool)).map(describe).join(""))),
-  kill: (client, args, reply) => killClients(args, clientsOf(client.pool), client, reply, client.pool.users),
+  list: (client, args, reply) =>
+    reply.verbatim("txt", bytesOf(listedClients(args, clientsOf(client)).map(describe).join(""))),
+  kill: (client, args, reply) => killClients(args, clientsOf(client), reply),
 };

@@ -59,6 +59,12 @@ export class ScriptRuntime {
         pushRedisApi(lua, L, parts, callArgs);
         adapt(L, lua);
         lua.api.lua_setfield(L, 1, lua.name("redis"));
+        lua.api.lua_createtable(L, 0, 1);
+        lua.register(L, "clock", (at) => {
+          lua.api.lua_pushnumber(at, parts.host.cpuSeconds());
+          return 1;
+        });
+        lua.api.lua_setfield(L, 1, lua.name("os"));
       });
     } catch (error) {
       throw new ReplyError(describeException(error));

@@ -35,6 +35,8 @@ export interface ScriptHost {
    * @param text one character per byte
    */
   log(level: number, text: string): void;
+  /** Returns the CPU time of the process, for `os.clock`. */
+  cpuSeconds(): number;
   /** Returns the SHA-1 digest as 40 hexadecimal digits. */
   sha1(bytes: Uint8Array): string;
 }

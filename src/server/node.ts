@@ -70,7 +70,7 @@ import { NodeFunctions } from "./execution/scripting/functions.ts";
 import { LongScripts } from "./execution/scripting/long-scripts.ts";
 import { NodeScripting } from "./execution/scripting/scripting.ts";
 import { SlotTimer } from "./execution/slot-timer.ts";
-import { Slowlog } from "./execution/slowlog.ts";
+import { createCommandLogs } from "./execution/command-log.ts";
 import { SteppedRestores } from "./execution/stepped-restores.ts";
 import { NodeTransactions } from "./execution/transactions.ts";
 import { NodeAof } from "./persistence/aof/aof.ts";
@@ -85,6 +85,7 @@ import { MasterStream } from "./replication/master-stream.ts";
 import { ReplicationMaster } from "./replication/master.ts";
 import { ReplicationReplica } from "./replication/replica.ts";
 import { NodeReplication } from "./replication/replication.ts";
+import { Redirects } from "./replication/redirects.ts";
 import { RoleTransitions } from "./replication/role-transitions.ts";
 import { ReplicationState } from "./replication/state.ts";
 import { ExportTracker } from "./migration/atomic/export-tracker.ts";
@@ -148,7 +149,7 @@ export class Node {
   readonly gates: Gates;
   readonly faults: RequestFaults;
   readonly transactions: NodeTransactions;
-  readonly slowlog = new Slowlog();
+  readonly commandLogs = createCommandLogs();
   readonly pauses: Pauses;
   readonly feed: KeyFeed;
   readonly latencyMonitor = new LatencyMonitor();
@@ -202,7 +203,7 @@ export class Node {
     const commands = sentinelRole?.sentinelTable(() => this.#requireSentinel()) ?? commandTable;
     const table = renameCommands(commands, config.renames);
     const { args, backlog, changes, keys, latencyMonitor, memory, pushes, rdb, replies, reply } = this;
-    const { replyBarrier, requests, role, slowlog } = this;
+    const { replyBarrier, requests, role, commandLogs } = this;
     this.busPort = config.busPort;
     const directory = (this.directory = openDirectory(config));
     const log = (this.log = openLog(config, directory));
@@ -272,7 +273,7 @@ export class Node {
     const checks = { conditions, eviction, scripting, router, transactions, faults, restores };
     const admission = new Admission({ ...checks, table, clients, tracking });
     const context = new RequestContext({ memory, requests, replies, changes, keys, rdb });
-    const observing = { config, slowlog, latencyMonitor, clients, pushes };
+    const observing = { config, commandLogs, latencyMonitor, clients, pushes };
     const observer = new CommandObserver({ ...observing, table, args, context });
     const output = new ReplyOutput(memory, replies, reply);
     const errors = new RequestErrors({ ...request, output, stats, observer, tracking, transactions });
@@ -326,7 +327,8 @@ export class Node {
     const replicating = { ...shared, aof, master, persistence, stats };
     const loading = { ...replicating, databases, frame, functions, keyspace };
     const replica = new ReplicationReplica({ ...replicating, stream, tls }, loading);
-    const sides = { ...shared, master, replica };
+    const redirects = (admission.redirects = new Redirects({ ...shared, blockedClients, gates }));
+    const sides = { ...shared, master, replica, redirects };
     const transitions = new RoleTransitions({ ...sides, blockedClients, databases, memory, scripting });
     const failover = new CoordinatedFailover({ ...sides, pauses, transitions, waiters });
     const host = { ...shared, aof, cron };
@@ -423,7 +425,7 @@ export class Node {
       ...memoryUsage,
       ...configAdmin({ config, log, reply, users, ports, tlsPorts, metrics, blockedClients }),
       ...controlAdmin({ log, clients, pauses, blockedClients, scripting, shutdown }),
-      slowlog,
+      commandLogs,
       latencyMonitor,
       persistence,
       appendOnly: aof,

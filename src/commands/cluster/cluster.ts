@@ -45,13 +45,13 @@ export function asking(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 export function readOnly(ctx: Context, _args: Args, reply: Reply): void {
-  clusterOf(ctx);
+  if (!ctx.client.followsRedirects) clusterOf(ctx);
   ctx.client.readsReplica = true;
   reply.ok();
 }
 
 export function readWrite(ctx: Context, _args: Args, reply: Reply): void {
-  clusterOf(ctx);
+  if (!ctx.client.followsRedirects) clusterOf(ctx);
   ctx.client.readsReplica = false;
   reply.ok();
 }

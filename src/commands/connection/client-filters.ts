@@ -1,6 +1,10 @@
 // Client filters of CLIENT LIST and CLIENT KILL. Both the server and the proxy use this code.
+// The filters are those of Valkey. An invalid request gets the error of Redis, which has fewer filters.
+import { DATABASE_COUNT } from "../../../assembly/abi.ts";
 import type { User, Users } from "../../acl/users.ts";
 import type { Args } from "../../engine/args.ts";
+import { lowerAscii } from "../../resp/ascii.ts";
+import type { CompatVersion } from "../../resp/compatibility.ts";
 import {
   BAD_CLIENT_ID,
   CLIENT_ID_NOT_POSITIVE,
@@ -10,13 +14,19 @@ import {
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ClientKind } from "../context.ts";
+import type { WithLibrary } from "./client-line.ts";
 
-export interface FilterableClient {
+export interface FilterableClient extends Readonly<WithLibrary> {
   readonly id: number;
   readonly kind: ClientKind;
   readonly user: User;
   readonly address: string;
   readonly localAddress: string;
+  readonly name: string;
+  readonly createdAtMs: number;
+  /** The proxy does not record this time, and rejects the IDLE filter. */
+  readonly lastActiveAtMs?: number;
+  readonly followsRedirects?: boolean;
   /** Closes the connection after the pending replies have been sent. */
   finish(): void;
   /** Closes the connection immediately and logs `reason`. */
@@ -24,10 +34,21 @@ export interface FilterableClient {
 }
 
 export interface FilterableClients<Client extends FilterableClient> {
-  /** Returns all clients in the order in which they connected. */
-  all(): Iterable<Client>;
-  get(id: number): Client | undefined;
+  /** In the order in which they connected. */
+  readonly all: readonly Client[];
+  readonly caller: Client;
+  readonly users: Users;
+  readonly nowMs: number;
+  readonly compatVersion: CompatVersion;
+  flagsOf(client: Client): string;
+  databaseOf(client: Client): number;
 }
+
+type Clients = FilterableClients<FilterableClient>;
+type Filter = (client: FilterableClient) => boolean;
+
+/** The flags of CLIENT LIST in Valkey. Some never occur in slotmesh. */
+const FLAGS = /^[ABEIMNOPRSTUbcdeirtux]*$/;
 
 const KINDS: Readonly<Record<string, ClientKind>> = {
   normal: "normal",
@@ -35,6 +56,7 @@ const KINDS: Readonly<Record<string, ClientKind>> = {
   replica: "replica",
   pubsub: "pubsub",
   master: "master",
+  primary: "master",
 };
 
 function kindAt(args: Args, index: number): ClientKind {
@@ -49,48 +71,29 @@ export function listedClients<Client extends FilterableClient>(
   args: Args,
   clients: FilterableClients<Client>,
 ): readonly Client[] {
-  if (args.count === 2) return [...clients.all()];
-  if (args.count === 4 && args.is(2, "TYPE")) {
-    const kind = kindAt(args, 3);
-    return [...clients.all()].filter((client) => client.kind === kind);
+  const startsWithId = args.count > 3 && args.is(2, "ID");
+  const ids = integersFrom(args, 3);
+  if (startsWithId && ids.length === args.count - 3) {
+    // A plain list of IDs also determines the order.
+    const byId = new Map(clients.all.map((client) => [client.id, client]));
+    return ids.flatMap((id) => byId.get(id) ?? []);
   }
-  if (args.count < 4 || !args.is(2, "ID")) throw SYNTAX;
-  const chosen: Client[] = [];
-  for (let i = 3; i < args.count; i++) {
-    const wanted = args.integer(i);
-    if (wanted === undefined) throw BAD_CLIENT_ID;
-    const client = clients.get(Number(wanted));
-    if (client !== undefined) chosen.push(client);
+  try {
+    return clients.all.filter(readFilters(args, clients, false));
+  } catch (error) {
+    if (!(error instanceof ReplyError) || (args.count === 4 && args.is(2, "TYPE"))) throw error;
+    throw startsWithId ? BAD_CLIENT_ID : SYNTAX;
   }
-  return chosen;
 }
 
-/** The filters of a CLIENT KILL request. */
-interface KillFilter {
-  id?: bigint;
-  kind?: ClientKind;
-  user?: User | undefined;
-  address?: string;
-  localAddress?: string;
-  skipMe: boolean;
-}
-
-/**
- * Executes CLIENT KILL in its old (`ip:port`) or new (filter) form. `me` is the calling client. May throw a
- * ReplyError.
- */
-export function killClients<Client extends FilterableClient>(
-  args: Args,
-  clients: FilterableClients<Client>,
-  me: Client,
-  reply: Reply,
-  users: Users,
-): void {
+/** Executes CLIENT KILL in its old (`ip:port`) or new (filter) form. May throw a ReplyError. */
+export function killClients(args: Args, clients: Clients, reply: Reply): void {
   const isOldForm = args.count === 3;
-  const filter = isOldForm ? { address: args.latin1(2), skipMe: false } : readKillFilter(args, users);
-  const matching = [...clients.all()].filter((client) => matchesFilter(filter, client, me));
+  const matching = clients.all.filter(
+    isOldForm ? hasText("address", args.latin1(2)) : readFilters(args, clients, true),
+  );
   for (const client of matching) {
-    if (client === me) client.finish();
+    if (client === clients.caller) client.finish();
     else client.close("killed by CLIENT KILL");
   }
   if (!isOldForm) return reply.integer(matching.length);
@@ -98,38 +101,106 @@ export function killClients<Client extends FilterableClient>(
   reply.ok();
 }
 
-function readKillFilter(args: Args, users: Users): KillFilter {
-  const filter: KillFilter = { skipMe: true };
-  for (let i = 2; i < args.count; i += 2) {
+/** Combines the filters of a request. If a filter is repeated, the last one counts. */
+function readFilters(args: Args, clients: Clients, skipsCallerByDefault: boolean): Filter {
+  const byName = new Map<string, Filter>();
+  if (skipsCallerByDefault) byName.set("skipme", (client) => client !== clients.caller);
+  for (let i = 2; i < args.count;) {
     if (i + 1 >= args.count) throw SYNTAX;
-    if (args.is(i, "ID")) {
-      const wanted = args.integer(i + 1);
-      if (wanted === undefined || wanted < 1n) throw CLIENT_ID_NOT_POSITIVE;
-      filter.id = wanted;
-    } else if (args.is(i, "TYPE")) {
-      filter.kind = kindAt(args, i + 1);
-    } else if (args.is(i, "ADDR")) {
-      filter.address = args.latin1(i + 1);
-    } else if (args.is(i, "LADDR")) {
-      filter.localAddress = args.latin1(i + 1);
-    } else if (args.is(i, "USER")) {
-      const user = args.latin1(i + 1);
-      filter.user = users.get(user);
-      if (filter.user === undefined) throw new ReplyError(`ERR No such user '${user}'`);
-    } else if (args.is(i, "SKIPME") && (args.is(i + 1, "YES") || args.is(i + 1, "NO"))) {
-      filter.skipMe = args.is(i + 1, "YES");
-    } else {
-      throw SYNTAX;
-    }
+    const word = lowerAscii(args.latin1(i++));
+    const name = word.replace(/^not-(?!skipme|maxage|idle)/, "");
+    const filter = readFilter(name, args, i, clients);
+    byName.set(word, name === word ? filter : (client) => !filter(client));
+    i += name === "id" ? integersFrom(args, i).length : 1;
   }
-  return filter;
+  const filters = [...byName.values()];
+  return (client) => filters.every((filter) => filter(client));
 }
 
-function matchesFilter(filter: KillFilter, client: FilterableClient, me: FilterableClient): boolean {
-  if (filter.skipMe && client === me) return false;
-  if (filter.id !== undefined && filter.id !== BigInt(client.id)) return false;
-  if (filter.kind !== undefined && filter.kind !== client.kind) return false;
-  if (filter.user !== undefined && filter.user !== client.user) return false;
-  if (filter.address !== undefined && filter.address !== client.address) return false;
-  return filter.localAddress === undefined || filter.localAddress === client.localAddress;
+/** @param index the position of the filter's value */
+function readFilter(name: string, args: Args, index: number, clients: Clients): Filter {
+  const text = args.latin1(index);
+  switch (name) {
+    case "addr":
+      return hasText("address", text);
+    case "laddr":
+      return hasText("localAddress", text);
+    case "name":
+      return hasText("name", text);
+    case "lib-name":
+      return hasText("libraryName", text);
+    case "lib-ver":
+      return hasText("libraryVersion", text);
+    case "type":
+      return hasText("kind", kindAt(args, index));
+    case "ip":
+      return ({ address }) => address.replace(/^\[|\]?:\d+$/g, "") === text;
+    case "id":
+      return hasId(integersFrom(args, index));
+    case "maxage":
+      return isOlderThan(args.integer(index), clients);
+    case "idle":
+      return isIdleFor(args.integer(index), clients);
+    case "db":
+      return usesDatabase(args.integer(index), clients);
+    case "flags":
+      return hasFlags(text, clients);
+    case "user":
+      if (clients.users.get(text) === undefined) throw new ReplyError(`ERR No such user '${text}'`);
+      return ({ user }) => user === clients.users.get(text);
+    case "capa":
+      if (/[^r]/.test(text)) throw SYNTAX;
+      return ({ followsRedirects }) => text === "" || followsRedirects === true;
+    case "skipme":
+      if (!args.is(index, "YES") && !args.is(index, "NO")) throw SYNTAX;
+      return (client) => client !== clients.caller || args.is(index, "NO");
+    default:
+      throw SYNTAX;
+  }
+}
+
+/** Returns the consecutive integer arguments that start at `index`. */
+function integersFrom(args: Args, index: number): number[] {
+  const values: number[] = [];
+  for (let i = index; i < args.count; i++) {
+    const value = args.integer(i);
+    if (value === undefined) break;
+    values.push(Number(value));
+  }
+  return values;
+}
+
+/** An empty text does not match a field that is not set. */
+function hasText(field: keyof FilterableClient, text: string): Filter {
+  return (client) => text !== "" && client[field] === text;
+}
+
+function hasId(ids: readonly number[]): Filter {
+  if ((ids[0] ?? 0) < 1) throw CLIENT_ID_NOT_POSITIVE;
+  if (ids.some((id) => id < 1)) throw SYNTAX;
+  const wanted = new Set(ids);
+  return ({ id }) => wanted.has(id);
+}
+
+function isOlderThan(seconds: bigint | undefined, { nowMs, compatVersion }: Clients): Filter {
+  if (seconds !== undefined && seconds > 0)
+    return ({ createdAtMs }) => (nowMs - createdAtMs) / 1000 >= seconds;
+  const reason = seconds === undefined ? "is not an integer or out of range" : "should be greater than 0";
+  throw compatVersion === "8" ? new ReplyError(`ERR maxage ${reason}`) : SYNTAX;
+}
+
+function isIdleFor(seconds: bigint | undefined, { nowMs, caller }: Clients): Filter {
+  if (seconds === undefined || seconds < 1 || caller.lastActiveAtMs === undefined) throw SYNTAX;
+  return ({ lastActiveAtMs = nowMs }) => (nowMs - lastActiveAtMs) / 1000 >= seconds;
+}
+
+function usesDatabase(database: bigint | undefined, clients: Clients): Filter {
+  if (database === undefined || database < 0 || database >= DATABASE_COUNT) throw SYNTAX;
+  return (client) => clients.databaseOf(client) === Number(database);
+}
+
+function hasFlags(text: string, clients: Clients): Filter {
+  if (!FLAGS.test(text)) throw SYNTAX;
+  const flags = [...new Set(text)];
+  return (client) => flags.every((flag) => clients.flagsOf(client).includes(flag));
 }

@@ -1,6 +1,6 @@
 // Handlers for the CLIENT subcommands that inspect and manage connections. Client tracking is in tracking.ts.
 import type { Args } from "../../engine/args.ts";
-import { bytesOf, byteText, fromUnicode } from "../../resp/byte-text.ts";
+import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import {
   BAD_CLIENT_NAME,
   INVALID_PAUSE_MODE,
@@ -13,8 +13,8 @@ import type { Reply } from "../../resp/reply.ts";
 import { integerAt, timeoutAt } from "../arguments.ts";
 import type { Client, Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
-import type { CommandTable } from "../table.ts";
-import { killClients, listedClients } from "./client-filters.ts";
+import { type FilterableClients, killClients, listedClients } from "./client-filters.ts";
+import { describeClient, flagsOf, type WithLibrary } from "./client-line.ts";
 
 /**
  * Returns true if the text is printable ASCII without spaces, so that it cannot break the space-separated
@@ -28,12 +28,6 @@ export function setClientName(client: { name: string }, name: Uint8Array): void 
   client.name = byteText(name);
 }
 
-/** The name and version that a client library reports with CLIENT SETINFO (Redis 7.2). */
-export interface WithLibrary {
-  libraryName: string;
-  libraryVersion: string;
-}
-
 /** Validates and stores the attribute of a CLIENT SETINFO request. */
 export function setLibraryInfo(client: WithLibrary, args: Args): void {
   const field = args.is(2, "LIB-NAME") ? "libraryName" : args.is(2, "LIB-VER") ? "libraryVersion" : undefined;
@@ -43,20 +37,6 @@ export function setLibraryInfo(client: WithLibrary, args: Args): void {
     throw new ReplyError(`ERR ${args.latin1(2)} cannot contain spaces, newlines or special characters.`);
   }
   client[field] = byteText(value);
-}
-
-/**
- * Returns the `lib-name` and `lib-ver` fields of CLIENT LIST. Redis 7.0 lacks these fields, so both are
- * omitted unless the client has set at least one of them.
- */
-export function libraryFields({ libraryName, libraryVersion }: WithLibrary): readonly [string, string][] {
-  const isKnown = libraryName !== "" || libraryVersion !== "";
-  return isKnown
-    ? [
-        ["lib-name", libraryName],
-        ["lib-ver", libraryVersion],
-      ]
-    : [];
 }
 
 export function setInfo(ctx: Context, args: Args, reply: Reply): void {
@@ -83,73 +63,27 @@ export function info(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 const describe = (ctx: Context, client: Client): string =>
-  `${describeClient(client, ctx.server.table, ctx.nowMs)}\n`;
+  `${describeClient(client, ctx.server.table, ctx.nowMs, ctx.server.compatVersion)}\n`;
 
-/** Formats one line of CLIENT LIST as a byte string. */
-export function describeClient(client: Client, table: CommandTable, nowMs: number): string {
-  const row = client.lastCommand < 0 ? undefined : table.rows[client.lastCommand];
-  const { buffers } = client;
-  const fields: readonly (readonly [string, string | number])[] = [
-    ["id", client.id],
-    ["addr", fromUnicode(client.address)],
-    ["laddr", fromUnicode(client.localAddress)],
-    ["fd", client.descriptor],
-    ["name", client.name],
-    ["age", Math.floor((nowMs - client.createdAtMs) / 1000)],
-    ["idle", Math.max(0, Math.floor((nowMs - client.lastActiveAtMs) / 1000))],
-    ["flags", flagsOf(client)],
-    ["db", client.database],
-    ["sub", client.subscriptions?.channel.size ?? 0],
-    ["psub", client.subscriptions?.pattern.size ?? 0],
-    ["ssub", client.subscriptions?.shard.size ?? 0],
-    ["multi", client.queuedCount],
-    ["qbuf", buffers.inputBytes],
-    ["qbuf-free", buffers.inputFreeBytes],
-    ["argv-mem", buffers.argumentBytes],
-    ["multi-mem", client.queuedBytes],
-    ["rbs", buffers.replyCapacityBytes],
-    ["rbp", buffers.replyPeakBytes],
-    ["obl", buffers.replyBytes],
-    ["oll", buffers.queuedBlocks],
-    ["omem", buffers.queuedBytes],
-    ["tot-mem", client.memoryBytes],
-    ["events", `${client.isReading ? "r" : ""}${buffers.queuedBytes > 0 ? "w" : ""}`],
-    ["cmd", row?.fullName ?? "NULL"],
-    ["user", client.user.name],
-    ["redir", client.tracking?.redirect ?? -1],
-    ["resp", client.protocol],
-    ...libraryFields(client),
-  ];
-  return fields.map(([name, value]) => `${name}=${value}`).join(" ");
-}
-
-function flagsOf(client: Client): string {
-  let flags = "";
-  if (client.isMonitor) flags += "O";
-  if (client.kind === "replica") flags += "S";
-  if (client.kind === "master") flags += "M";
-  if (client.kind === "pubsub") flags += "P";
-  if (client.queuedCount >= 0) flags += "x";
-  if (client.isWaiting) flags += "b";
-  if (client.tracking !== undefined) flags += "t";
-  if (client.tracking?.isBroken === true) flags += "R";
-  if (client.tracking?.scope === "broadcast") flags += "B";
-  if (client.isDirty) flags += "d";
-  if (client.isFinishing) flags += "c";
-  if (client.isUnixSocket) flags += "U";
-  if (client.readsReplica) flags += "r";
-  if (client.isNoEvict) flags += "e";
-  if (client.isNoTouch) flags += "T";
-  return flags === "" ? "N" : flags;
+function clientsOf({ server, client: caller, nowMs }: Context): FilterableClients<Client> {
+  return {
+    all: [...server.admin.clients.all()],
+    caller,
+    nowMs,
+    users: server.acl.users,
+    compatVersion: server.compatVersion,
+    flagsOf,
+    databaseOf: ({ database }) => database,
+  };
 }
 
 export function list(ctx: Context, args: Args, reply: Reply): void {
-  const chosen = listedClients(args, ctx.server.admin.clients);
+  const chosen = listedClients(args, clientsOf(ctx));
   reply.verbatim("txt", bytesOf(chosen.map((client) => describe(ctx, client)).join("")));
 }
 
 export function kill(ctx: Context, args: Args, reply: Reply): void {
-  killClients(args, ctx.server.admin.clients, ctx.client, reply, ctx.server.acl.users);
+  killClients(args, clientsOf(ctx), reply);
 }
 
 export function replyMode(ctx: Context, args: Args, reply: Reply): void {
@@ -164,6 +98,12 @@ export function replyMode(ctx: Context, args: Args, reply: Reply): void {
   } else {
     throw SYNTAX;
   }
+}
+
+/** CLIENT CAPA ignores unknown capabilities, so that newer clients can declare them. */
+export function capabilities(ctx: Context, args: Args, reply: Reply): void {
+  for (let i = 2; i < args.count; i++) if (args.is(i, "REDIRECT")) ctx.client.followsRedirects = true;
+  reply.ok();
 }
 
 export function noEvict(ctx: Context, args: Args, reply: Reply): void {
@@ -206,6 +146,7 @@ export function unblock(ctx: Context, args: Args, reply: Reply): void {
 export function help(_ctx: Context, _args: Args, reply: Reply): void {
   const lines = [
     ["CACHING (YES|NO)", "Choose whether the next command's keys are tracked (OPTIN or OPTOUT mode)."],
+    ["CAPA REDIRECT", "Let a standalone replica redirect this connection to its master."],
     ["GETNAME", "Show this connection's name."],
     [
       "GETREDIR",
@@ -216,9 +157,9 @@ export function help(_ctx: Context, _args: Args, reply: Reply): void {
     ["KILL <ip:port>", "Close the connection from this address."],
     [
       "KILL <option> <value> [<option> <value> [...]]",
-      "Close the connections that match all filters: ADDR, LADDR, ID, TYPE (NORMAL|MASTER|REPLICA|PUBSUB), USER, SKIPME (YES|NO).",
+      "Close the connections that match all filters: ADDR, LADDR, ID, TYPE (NORMAL|MASTER|REPLICA|PUBSUB), USER, SKIPME (YES|NO), MAXAGE, IDLE, NAME, FLAGS, LIB-NAME, LIB-VER, DB, CAPA, IP. The prefix NOT- negates a filter.",
     ],
-    ["LIST [TYPE <type> | ID <id> [...]]", "List connections, one per line."],
+    ["LIST [<option> <value> [...]]", "List connections, one per line. The filters are those of KILL."],
     ["NO-EVICT (ON|OFF)", "Exempt this connection from client eviction (maxmemory-clients)."],
     ["NO-TOUCH (ON|OFF)", "Stop this connection's commands from updating the LRU and LFU data of keys."],
     ["PAUSE <timeout> [WRITE|ALL]", "Pause all requests, or only writes, for <timeout> milliseconds."],

@@ -25,6 +25,16 @@ export const clientRow: Command = {
       run: tracking.caching,
     },
     {
+      name: "capa",
+      arity: -3,
+      flags: ["noscript", "loading", "stale", "allow_busy"],
+      since: "8.0.0",
+      complexity: "O(1)",
+      syntax: "capability...",
+      summary: "Declares capabilities of the client, such as following redirects.",
+      run: client.capabilities,
+    },
+    {
       name: "getname",
       arity: 2,
       flags: ["noscript", "loading", "stale"],
@@ -77,7 +87,7 @@ export const clientRow: Command = {
       since: "2.4.0",
       complexity: "O(N) where N is the number of client connections",
       syntax:
-        "filter(ip:port !2.8.12 | new-format([ID client-id:integer ^2.8.12] | [TYPE normal_master_slave_pubsub(NORMAL | MASTER ^3.2.0 | SLAVE | REPLICA ^5.0.0 | PUBSUB) ^2.8.12] | [USER username] | [ADDR ip:port] | [LADDR ip:port ^6.2.0] | [SKIPME yes/no])...)",
+        "filter(ip:port !2.8.12 | new-format([ID client-id:integer ^2.8.12] | [TYPE normal_master_slave_pubsub(NORMAL | MASTER ^3.2.0 | SLAVE | REPLICA ^5.0.0 | PUBSUB) ^2.8.12] | [USER username] | [ADDR ip:port] | [LADDR ip:port ^6.2.0] | [SKIPME yes/no] | [MAXAGE maxage:integer ^7.4.0])...)",
       history: [
         ["2.8.12", "Added new filter format."],
         ["2.8.12", "`ID` option."],

@@ -12,6 +12,7 @@ import {
   help,
   kill,
   load,
+  show,
 } from "./scripting.ts";
 
 const RUNS = ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "may_replicate"] as const;
@@ -148,6 +149,16 @@ export const scriptFamily = family("scripting", [
         tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
         allowedInReplicationStream: true, // a Redis 6 master propagates SCRIPT LOAD
         run: load,
+      },
+      {
+        name: "show",
+        arity: 3,
+        flags: ["noscript", "stale"],
+        since: "8.0.0",
+        complexity: "O(1).",
+        syntax: "sha1",
+        summary: "Returns the source code of a cached script.",
+        run: show,
       },
     ],
   },

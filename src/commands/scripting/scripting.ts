@@ -7,6 +7,7 @@ import {
   NUMKEYS_NEGATIVE,
   NUMKEYS_TOO_MANY,
   NO_SCRIPT_DEBUGGER,
+  ReplyError,
   SCRIPT_DEBUG_MODE,
   SCRIPT_DEBUG_PIPELINED,
   SCRIPT_FLUSH_MODE,
@@ -40,7 +41,14 @@ export function load({ server }: Context, args: Args, reply: Reply): void {
 
 export function exists({ server }: Context, args: Args, reply: Reply): void {
   reply.array(args.count - 2);
-  for (let i = 2; i < args.count; i++) reply.integer(server.scripting.has(args.view(i)) ? 1 : 0);
+  for (let i = 2; i < args.count; i++)
+    reply.integer(server.scripting.find(args.view(i)) === undefined ? 0 : 1);
+}
+
+export function show({ server }: Context, args: Args, reply: Reply): void {
+  const script = server.scripting.find(args.view(2));
+  if (script === undefined) throw new ReplyError("NOSCRIPT No matching script.");
+  reply.bulk(script.code);
 }
 
 export function flush({ server }: Context, args: Args, reply: Reply): void {
@@ -70,6 +78,7 @@ export function help(_ctx: Context, _args: Args, reply: Reply): void {
     ["FLUSH [ASYNC|SYNC]", "Empty the script cache."],
     ["KILL", "Stop the running script, unless it has written data."],
     ["LOAD <script>", "Compile and cache a script without running it."],
+    ["SHOW <sha1>", "Show the source code of a cached script."],
   ] as const;
   writeHelp("SCRIPT", lines, reply);
 }

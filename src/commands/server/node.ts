@@ -1,12 +1,11 @@
-// Handlers for server-wide commands: FLUSHALL, FLUSHDB, TIME, INFO, SHUTDOWN, LOLWUT and SLOWLOG.
+// Handlers for server-wide commands: FLUSHALL, FLUSHDB, TIME, INFO, SHUTDOWN and LOLWUT.
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import { NO_SHUTDOWN, ReplyError, SLOWLOG_COUNT, SYNTAX, subcommandSyntaxError } from "../../resp/errors.ts";
+import { NO_SHUTDOWN, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import type { Context } from "../context.ts";
-import { writeHelp } from "../help.ts";
 import { drawMesh } from "./lolwut.ts";
 
 /**
@@ -47,21 +46,25 @@ export function shutdown(ctx: Context, args: Args, reply: Reply): void {
   let save: boolean | undefined;
   let now = false;
   let force = false;
+  let safe = false;
+  let failover = false;
   let abort = false;
   for (let i = 1; i < args.count; i++) {
     if (args.is(i, "NOSAVE") && save !== true) save = false;
     else if (args.is(i, "SAVE") && save !== false) save = true;
     else if (args.is(i, "NOW")) now = true;
     else if (args.is(i, "FORCE")) force = true;
+    else if (args.is(i, "SAFE")) safe = true;
+    else if (args.is(i, "FAILOVER")) failover = true;
     else if (args.is(i, "ABORT")) abort = true;
     else throw SYNTAX;
   }
   if (abort) {
-    if (save !== undefined || now || force) throw SYNTAX;
+    if (save !== undefined || now || force || safe || failover) throw SYNTAX;
     if (!ctx.server.admin.abortShutdown()) throw NO_SHUTDOWN;
     return reply.ok();
   }
-  const reason = ctx.server.admin.shutdown(ctx.client, { save, now, force });
+  const reason = ctx.server.admin.shutdown(ctx.client, { save, now, force, safe, failover });
   if (reason !== undefined) throw new ReplyError(`ERR ${reason}`);
 }
 
@@ -82,43 +85,4 @@ export function lolwut(ctx: Context, args: Args, reply: Reply): void {
   );
   const image = drawMesh(ctx.nowMs, version, sizes[0], sizes[maxArguments - 1]);
   reply.verbatim("txt", `${image}\nslotmesh ver. ${ctx.server.admin.version}\n`);
-}
-
-export function slowlogGet(ctx: Context, args: Args, reply: Reply): void {
-  if (args.count > 3) {
-    throw subcommandSyntaxError("SLOWLOG", args.latin1(1));
-  }
-  const asked = args.count === 3 ? args.integer(2) : 10n;
-  if (asked === undefined || asked < -1n) throw SLOWLOG_COUNT;
-  const { slowlog } = ctx.server.admin;
-  const entries = slowlog.newest(asked === -1n ? slowlog.length : Number(asked));
-  reply.array(entries.length);
-  for (const entry of entries) {
-    reply.array(6);
-    reply.integer(entry.id);
-    reply.integer(entry.atSeconds);
-    reply.integer(entry.us);
-    reply.array(entry.args.length);
-    for (const arg of entry.args) reply.bulk(arg);
-    reply.bulk(entry.address);
-    reply.bulk(entry.clientName);
-  }
-}
-
-export function slowlogLen(ctx: Context, _args: Args, reply: Reply): void {
-  reply.integer(ctx.server.admin.slowlog.length);
-}
-
-export function slowlogReset(ctx: Context, _args: Args, reply: Reply): void {
-  ctx.server.admin.slowlog.reset();
-  reply.ok();
-}
-
-export function slowlogHelp(_ctx: Context, _args: Args, reply: Reply): void {
-  const lines = [
-    ["GET [<count>]", "Show the <count> newest entries. Default: 10. Use -1 for all."],
-    ["LEN", "Count the entries in the slow log."],
-    ["RESET", "Delete all entries from the slow log."],
-  ] as const;
-  writeHelp("SLOWLOG", lines, reply);
 }

@@ -2,22 +2,13 @@
 // debugging and shutdown.
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt } from "../family.ts";
+import { commandLogRows } from "./command-log-rows.ts";
 import * as config from "./config.ts";
 import { debug } from "./debug.ts";
-import {
-  flushall,
-  flushdb,
-  info,
-  lolwut,
-  shutdown,
-  slowlogGet,
-  slowlogHelp,
-  slowlogLen,
-  slowlogReset,
-  time,
-} from "./node.ts";
+import { flushall, flushdb, info, lolwut, shutdown, time } from "./node.ts";
 import * as latency from "./latency.ts";
 import * as memory from "./memory.ts";
+import { moduleRow } from "./module.ts";
 import { monitor } from "./monitor.ts";
 import { bgrewriteaof, bgsave, lastsave, save } from "./persistence.ts";
 
@@ -342,6 +333,7 @@ export const serverFamily = family("server", [
       },
     ],
   },
+  moduleRow,
   {
     name: "monitor",
     arity: 1,
@@ -372,57 +364,7 @@ export const serverFamily = family("server", [
     summary: "Shuts the server down, saving the dataset if configured or requested.",
     run: shutdown,
   },
-  {
-    name: "slowlog",
-    arity: -2,
-    flags: [],
-    since: "2.2.12",
-    complexity: "Depends on subcommand.",
-    summary: "Groups the subcommands that read and reset the slow log.",
-    subcommands: [
-      {
-        name: "get",
-        arity: -2,
-        flags: ["admin", "loading", "stale"],
-        since: "2.2.12",
-        complexity: "O(N) where N is the number of entries returned",
-        syntax: "[count]",
-        tips: ["request_policy:all_nodes", "nondeterministic_output"],
-        history: [["4.0.0", "Added client IP address, port and name to the reply."]],
-        summary: "Returns the newest slow log entries.",
-        run: slowlogGet,
-      },
-      {
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale"],
-        since: "6.2.0",
-        complexity: "O(1)",
-        summary: "Lists the subcommands of SLOWLOG.",
-        run: slowlogHelp,
-      },
-      {
-        name: "len",
-        arity: 2,
-        flags: ["admin", "loading", "stale"],
-        since: "2.2.12",
-        complexity: "O(1)",
-        tips: ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"],
-        summary: "Counts the entries in the slow log.",
-        run: slowlogLen,
-      },
-      {
-        name: "reset",
-        arity: 2,
-        flags: ["admin", "loading", "stale"],
-        since: "2.2.12",
-        complexity: "O(N) where N is the number of entries in the slowlog",
-        tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
-        summary: "Deletes all entries from the slow log.",
-        run: slowlogReset,
-      },
-    ],
-  },
+  ...commandLogRows,
   {
     name: "time",
     arity: 1,

@@ -284,7 +284,7 @@ export class FunctionEngine {
     });
     return {
       runtime,
-      globals: runtime.sandbox.createSingleGlobal("redis", loadingApi),
+      globals: runtime.sandbox.createApiGlobals(loadingApi),
       references: new Map(),
     };
   }

@@ -36,7 +36,18 @@ import { widenIntegers } from "./wide-integers.ts";
 const REMOVED = ["dofile", "getfenv", "loadfile", "newproxy", "print", "setfenv"];
 
 /** Global library tables. Each one that exists is made read-only. */
-const LIBRARIES = ["bit", "cjson", "cmsgpack", "coroutine", "math", "redis", "string", "struct", "table"];
+const LIBRARIES = [
+  "bit",
+  "cjson",
+  "cmsgpack",
+  "coroutine",
+  "math",
+  "os",
+  "redis",
+  "string",
+  "struct",
+  "table",
+];
 
 /** Permanent slots on the main thread's stack: the real globals table, and the thread that scripts run in. */
 const GLOBALS = 1;
@@ -113,6 +124,7 @@ export class Sandbox {
         api.lua_setfield(L, GLOBALS, lua.name(name));
       } else api.lua_settop(L, -2);
     }
+    this.#aliasApi(L, GLOBALS);
     this.#tables.registerFunctions(L);
     // Reading an undefined global raises an error instead of returning nil.
     api.lua_createtable(L, 0, 2);
@@ -134,19 +146,27 @@ export class Sandbox {
     api.lua_replace(L, LUA_GLOBALSINDEX);
   }
 
+  /** Defines `server`, which is Valkey's name for `redis`, in the table at the stack index `globals`. */
+  #aliasApi(L: Pointer, globals: number): void {
+    const { lua } = this;
+    lua.api.lua_getfield(L, globals, lua.name("redis"));
+    lua.api.lua_setfield(L, globals, lua.name("server"));
+  }
+
   /**
-   * Creates an alternative globals table whose only entry is a read-only table called `name`.
+   * Creates an alternative globals table that contains only a read-only `redis` table and its alias.
    * @param table Lua registry reference to that table
    * @returns a registry reference to the new globals, for `useGlobals`
    */
-  createSingleGlobal(name: string, table: number): number {
+  createApiGlobals(table: number): number {
     const { lua } = this;
     const { api, state } = lua;
-    api.lua_createtable(state, 0, 1);
+    api.lua_createtable(state, 0, 2);
     api.lua_rawgeti(state, LUA_REGISTRYINDEX, table);
     this.#makeStrict(state);
     this.#tables.protect(state);
-    api.lua_setfield(state, -2, lua.name(name));
+    api.lua_setfield(state, -2, lua.name("redis"));
+    this.#aliasApi(state, api.lua_gettop(state));
     this.#makeStrict(state);
     return api.luaL_ref(state, LUA_REGISTRYINDEX);
   }

@@ -3,7 +3,7 @@
 import { type DenialContext, type DenialEvent, DenialLog } from "../../acl/denial-log.ts";
 import { DEFAULT_USER, passwordRules, type User, type Users } from "../../acl/users.ts";
 import { deniedName, requestDenied } from "../../commands/acl/denials.ts";
-import { describeClient } from "../../commands/connection/clients.ts";
+import { describeClient } from "../../commands/connection/client-line.ts";
 import type { AccessControl, Client } from "../../commands/context.ts";
 import { type Denial, PermissionCheck } from "../../commands/permissions.ts";
 import type { CommandTable } from "../../commands/table.ts";
@@ -72,8 +72,8 @@ export class NodeAccessControl implements AccessControl {
   }
 
   #record(client: ClientConnection, event: Pick<DenialEvent, "reason" | "object" | "username">): void {
-    const { table, memory } = this.parts;
-    const clientInfo = describeClient(client, table, memory.nowMs);
+    const { table, memory, config } = this.parts;
+    const clientInfo = describeClient(client, table, memory.nowMs, config.value("compat-version"));
     this.denials.add({ ...event, context: contextOf(client), atMs: memory.nowMs, clientInfo });
   }
 

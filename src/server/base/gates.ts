@@ -23,6 +23,10 @@ export const NEEDS_AUTH = 1;
 export const NEEDS_UNSUBSCRIBED = 2048;
 /** Closed for a replication or AOF stream, which may contain only writes and stream commands. */
 export const NEEDS_NORMAL_CLIENT = 8192;
+/** Closed for a client that follows redirects. Needed by reads and by writes, respectively. */
+const NEEDS_MASTER_TO_READ = 524288;
+export const NEEDS_MASTER_TO_WRITE = 1048576;
+export const REDIRECT_GATES = NEEDS_MASTER_TO_READ | NEEDS_MASTER_TO_WRITE;
 
 /** Closed while all commands, or only writes, are paused. */
 export const NEEDS_UNPAUSED = 64;
@@ -114,6 +118,8 @@ function needsOf(flags: number): number {
     ((flags & flagBit.protected) !== 0 ? NEEDS_PERMISSION : 0) |
     ((flags & flagBit.denyoom) !== 0 ? NEEDS_MEMORY : 0) |
     NEEDS_EVICTION |
+    (writes ? NEEDS_MASTER_TO_WRITE : 0) |
+    ((flags & flagBit.readonly) !== 0 ? NEEDS_MASTER_TO_READ : 0) |
     (writes ? NEEDS_WRITABLE | NEEDS_SNAPSHOT | NEEDS_DISK | NEEDS_KEYS_NOT_IN_FLIGHT : 0) |
     (writes || (flags & flagBit.readonly) !== 0 ? NEEDS_ACKS : 0) |
     ((flags & flagBit.stale) === 0 ? NEEDS_FRESH : 0) |

@@ -1,7 +1,7 @@
 // A client connection: its protocol settings, its input and its state.
 import { STATE_ARGC, STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../../assembly/abi.ts";
 import type { User, Users } from "../../acl/users.ts";
-import type { Client, ClientBuffers, ClientKind } from "../../commands/context.ts";
+import type { Client, ClientBuffers, ClientKind, ClientTraffic } from "../../commands/context.ts";
 import type { SubscriptionKind } from "../../commands/subscriptions.ts";
 import type { TrackingState } from "../../commands/tracking.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
@@ -11,7 +11,7 @@ import { formatClientAddress, formatServerAddress } from "../../io/serving/addre
 import type { Log } from "../../io/serving/log.ts";
 import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
 import { Decoder } from "../../resp/decoder.ts";
-import { NEEDS_AUTH, NEEDS_UNSUBSCRIBED } from "../base/gates.ts";
+import { NEEDS_AUTH, NEEDS_SCRIPT_FLAGS, NEEDS_UNSUBSCRIBED, REDIRECT_GATES } from "../base/gates.ts";
 import { BufferedChunks } from "./buffered-chunks.ts";
 import { type BlockedOn, type ClientState, CLOSED, CLOSING, POSTPONED, READY } from "./client-state.ts";
 import { Input, type RequestBlock } from "./input.ts";
@@ -114,6 +114,14 @@ export class ClientConnection implements Client, ConnectionHandler {
   /** The script's declared keys. Client tracking records these keys, whatever the script reads. */
   scriptKeys: readonly string[] | undefined;
   watchedCount = 0;
+  readonly traffic: ClientTraffic = {
+    inputBytes: 0,
+    outputBytes: 0,
+    reads: 0,
+    requests: 0,
+    batches: 0,
+    commands: 0,
+  };
   /** Total bytes of replies passed to the socket. */
   writtenBytes = 0;
   /** The largest batch of replies since the last reset by the cron. */
@@ -122,8 +130,8 @@ export class ClientConnection implements Client, ConnectionHandler {
   #isMonitor = false;
   /** Input that waits while the client is suspended. A postponed request comes first. */
   readonly #bufferedInput = new BufferedChunks();
-  /** For the slow log: the truncated arguments of a request that is blocked on keys, and its time so far. */
-  pendingSlowlogEntry: { readonly args: readonly Uint8Array[]; readonly us: number } | undefined;
+  /** For the command logs: the arguments of a request that is blocked on keys, and its time so far. */
+  pendingLogEntry: { readonly args: readonly Uint8Array[]; readonly us: number } | undefined;
 
   constructor(
     readonly id: number,
@@ -148,6 +156,8 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   received(chunk: Uint8Array): void {
+    this.traffic.reads++;
+    this.traffic.inputBytes += chunk.length;
     this.host.dispatcher.receive(this, chunk);
   }
 
@@ -234,6 +244,14 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   setGate(gate: number, isClosed: boolean): void {
     this.closedGates = isClosed ? this.closedGates | gate : this.closedGates & ~gate;
+  }
+
+  get followsRedirects(): boolean {
+    return (this.closedGates & REDIRECT_GATES) !== 0;
+  }
+
+  set followsRedirects(value: boolean) {
+    this.setGate(REDIRECT_GATES | NEEDS_SCRIPT_FLAGS, value);
   }
 
   get kind(): ClientKind {
@@ -461,7 +479,7 @@ export class ClientConnection implements Client, ConnectionHandler {
     while (this.state === READY) {
       const chunk = this.#bufferedInput.take();
       if (chunk === undefined) return;
-      this.received(chunk);
+      this.host.dispatcher.receive(this, chunk);
     }
   }
 

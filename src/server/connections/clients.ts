@@ -141,6 +141,7 @@ export class Clients implements ClientHost {
     const { memory } = this.requests;
     stats.totals.writes++;
     stats.totals.outputBytes += byteCount;
+    client.traffic.outputBytes += byteCount;
     client.lastActiveAtMs = memory.nowMs;
     if (client.outputBytes > 0) this.outputLimits.check(client, memory.nowMs);
   }

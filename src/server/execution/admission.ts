@@ -24,6 +24,7 @@ import {
   NEEDS_WRITABLE,
   NEEDS_WRITES_UNPAUSED,
   POSTPONE,
+  REDIRECT_GATES,
 } from "../base/gates.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { RequestFaults } from "./faults.ts";
@@ -61,9 +62,10 @@ interface AdmissionParts extends Parts<"table" | "conditions" | "clients" | "evi
 
 /** In all methods, `closed` is the set of gates that the request needs and that are closed. */
 export class Admission {
-  /** Attached once persistence and migration exist. Each is used only while its gate is closed. */
+  /** Attached once the higher layers exist. Each is used only while its gate is closed. */
   snapshots!: SnapshotGuard;
   keysInFlight!: InFlightGuard;
+  redirects!: { check(closed: number, client: ClientConnection): RouteRejection | undefined };
 
   constructor(private readonly parts: AdmissionParts) {}
 
@@ -82,6 +84,8 @@ export class Admission {
     client: ClientConnection,
   ): RouteRejection | typeof PREPARING | undefined {
     const { conditions, faults, restores, scripting, table } = this.parts;
+    const redirect = (closed & REDIRECT_GATES) === 0 ? undefined : this.redirects.check(closed, client);
+    if (redirect !== undefined) return redirect;
     const { busy } = scripting;
     if (busy !== undefined) return (table.flags[id]! & flagBit.allow_busy) === 0 ? busy : undefined;
     if ((closed & NEEDS_EVICTION) !== 0 && this.lacksMemory(client) && (closed & NEEDS_MEMORY) !== 0)

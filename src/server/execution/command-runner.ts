@@ -134,6 +134,7 @@ export class CommandRunner {
       }
     }
     if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
+    this.#count(client, source.at - source.start, this.parts.replies.length - replyAt);
     const { observer, feed } = this.parts;
     if (requests.memory.u32[EVENT_COUNT] !== 0 || feed.isActive || observer.hasMonitors)
       return this.#propagateAndNotify(client, id, source, status, replyAt);
@@ -169,7 +170,7 @@ export class CommandRunner {
     if (hasEvents) this.#handleEvents(id);
     this.#propagate(client, source, status);
     if (isUnit) changes.endUnit();
-    this.afterCommand(client, id, true);
+    this.afterCommand(client, id);
   }
 
   /** Propagates an engine command according to its return value. */
@@ -191,7 +192,8 @@ export class CommandRunner {
 
   #runHandler(client: ClientConnection, id: number, source: Decoder, replyAt: number): void {
     const { args, reply, context, changes, feed, observer, pushes } = this.parts;
-    const { database } = client;
+    const { database, writtenBytes } = client;
+    const requestBytes = source.at - source.start; // blocking resets the decoder
     if (!client.isExecuting) pushes.begin(client, replyAt);
     this.timer.start(id);
     context.begin(client);
@@ -213,13 +215,23 @@ export class CommandRunner {
     context.end(database, multibulk ? start : at, at);
     if (isUnit) changes.endUnit();
     this.timer.stop(client);
-    this.afterCommand(client, id, false);
+    const replyBytes = client.writtenBytes - writtenBytes + this.parts.replies.length - replyAt;
+    this.#count(client, requestBytes, replyBytes);
+    this.afterCommand(client, id);
+    context.clearRedactions();
   }
 
-  afterCommand(client: ClientConnection, id: number, isEngine: boolean): void {
+  #count(client: ClientConnection, requestBytes: number, replyBytes: number): void {
+    const { observer } = this.parts;
+    client.traffic.commands++;
+    if (requestBytes + replyBytes >= observer.largeBytes)
+      observer.recordSizes(client, requestBytes, replyBytes);
+  }
+
+  afterCommand(client: ClientConnection, id: number): void {
     const { observer, feed, tracking, pushes } = this.parts;
     if (observer.isTimingEachCall) this.timer.stop(client);
-    if (observer.hasMonitors) observer.feedMonitors(client, id, isEngine);
+    if (observer.hasMonitors) observer.feedMonitors(client, id);
     if (tracking.isActive) tracking.afterCommand(client, id);
     if (client.isExecuting) return; // push messages wait for the end of EXEC
     feed.currentClient = undefined;

@@ -60,10 +60,11 @@ export class Dispatcher {
     client.lastActiveAtMs = memory.nowMs;
     timer.restart(client);
     client.isRunning = true;
-    const { decoder, input } = client;
+    const { decoder, input, traffic } = client;
     client.batchStart = decoder.keepFrom;
     // A request that began in an earlier chunk directly precedes this chunk, so prefetching starts there.
     let prefetchedTo = decoder.keepFrom;
+    let requestCount = 0;
     while (client.state === READY) {
       if (decoder.keepFrom === prefetchedTo && input.end - prefetchedTo > PIPELINE_BYTES) {
         memory.u32[DB] = client.database;
@@ -75,6 +76,8 @@ export class Dispatcher {
         this.parts.errors.rejectMalformed(client);
         break;
       }
+      if (requestCount++ === 0) traffic.batches++;
+      traffic.requests++;
       processor.process(client, runner);
       if (blocking.hasReady) this.#serveBlockedClients(client, timer);
       output.ensureCapacity(client);

@@ -51,7 +51,8 @@ export class Exec {
     transactions.discard(client);
     if (isReplySuppressed) this.parts.output.suppressReply(client, replyAt);
     else if (client.replyMode === "skip") client.consumeReplySuppression(); // SKIP is for the next request
-    runner.afterCommand(client, id, true);
+    client.traffic.commands++;
+    runner.afterCommand(client, id);
   }
 
   #runAll(

@@ -1,10 +1,10 @@
-// Feeds requests to the slow log, the latency monitor and MONITOR clients.
+// Feeds requests to the command logs, the latency monitor and MONITOR clients.
 import { DATABASE_COUNT } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { nowMs, nowUs } from "../../io/clock.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { RequestContext } from "./request-context.ts";
-import { truncateArgs, type SlowlogArgs, type Slowlog } from "./slowlog.ts";
+import { type CommandLog, type CommandLogs, type LoggedArgs, truncateArgs } from "./command-log.ts";
 import type { Parts } from "./parts.ts";
 
 /** With a lower slow log threshold, or with the latency monitor on, each call is timed separately. */
@@ -13,19 +13,35 @@ const PER_CALL_TIMING_BELOW_US = 1000;
 /** The address and client name that the slow log shows for a script's commands. */
 const SCRIPT_CALLER = ["?:0", ""] as const;
 
+const LOG_DIRECTIVES = [
+  ["slow", "slowlog-log-slower-than", "slowlog-max-len"],
+  ["large-request", "commandlog-request-larger-than", "commandlog-large-request-max-len"],
+  ["large-reply", "commandlog-reply-larger-than", "commandlog-large-reply-max-len"],
+] as const;
+
 interface ObserverParts extends Parts<"config" | "latencyMonitor" | "clients" | "table" | "args" | "pushes"> {
-  readonly slowlog: Slowlog;
+  readonly commandLogs: CommandLogs;
   readonly context: RequestContext;
 }
 
-export class CommandObserver implements SlowlogArgs {
+export class CommandObserver implements LoggedArgs {
   /** True if consecutive calls must not share a measurement. */
   isTimingEachCall = false;
+  /** A request and its reply that are together smaller than this need no call of `recordSizes`. */
+  largeBytes = 0;
 
   constructor(private readonly parts: ObserverParts) {
-    const { config, latencyMonitor, slowlog } = parts;
-    config.watch("slowlog-log-slower-than", (us) => (slowlog.thresholdUs = us));
-    config.watch("slowlog-max-len", (count) => (slowlog.limit = count));
+    const { config, latencyMonitor, commandLogs } = parts;
+    for (const [type, threshold, maxLength] of LOG_DIRECTIVES) {
+      config.watch(maxLength, (count) => (commandLogs[type].limit = count));
+      config.watch(threshold, (value) => {
+        commandLogs[type].threshold = value < 0 ? Infinity : value;
+        this.largeBytes = Math.min(
+          commandLogs["large-request"].threshold,
+          commandLogs["large-reply"].threshold,
+        );
+      });
+    }
     config.watch("latency-monitor-threshold", (ms) => (latencyMonitor.thresholdMs = ms));
     const updateTiming = (): void => {
       const slowUs = config.number("slowlog-log-slower-than");
@@ -42,26 +58,53 @@ export class CommandObserver implements SlowlogArgs {
 
   /** Records the duration of the call whose arguments are in the argv table. */
   recordDuration(client: ClientConnection, id: number, us: number): void {
-    const { latencyMonitor, slowlog, table } = this.parts;
+    const { latencyMonitor, commandLogs, table } = this.parts;
     const flags = table.flags[id]!;
     if (latencyMonitor.thresholdMs > 0)
       latencyMonitor.record((flags & flagBit.fast) === 0 ? "command" : "fast-command", us / 1000);
-    if (client.isBlockedOnKeys) {
-      client.pendingSlowlogEntry = slowlog.thresholdUs < 0 ? undefined : { args: truncateArgs(this), us };
-      return;
-    }
-    if (!slowlog.isSlow(us) || (flags & flagBit.skip_slowlog) !== 0) return;
-    const [address, name] = client.isInScript ? SCRIPT_CALLER : [client.address, client.name];
-    slowlog.add(this, us, nowMs(), address, name);
+    if (client.isBlockedOnKeys) client.pendingLogEntry = { args: this.#truncatedArgs(), us };
+    else if ((flags & flagBit.skip_slowlog) === 0) this.#record(commandLogs.slow, us, client);
+  }
+
+  /** Records the sizes of the call whose arguments are in the argv table. */
+  recordSizes(client: ClientConnection, requestBytes: number, replyBytes: number): void {
+    const { commandLogs } = this.parts;
+    if (client.isMaster) return;
+    this.#record(commandLogs["large-request"], requestBytes, client);
+    if (!client.isWaiting) this.#record(commandLogs["large-reply"], replyBytes, client);
   }
 
   /** Records a blocking command once it is served. The time spent blocked does not count. */
-  recordUnblocked(client: ClientConnection, extraUs: number): void {
-    const { slowlog } = this.parts;
-    const { args, us } = client.pendingSlowlogEntry ?? { args: [], us: 0 };
-    client.pendingSlowlogEntry = undefined;
-    if (args.length > 0 && slowlog.isSlow(us + extraUs))
-      slowlog.addTruncated(args, us + extraUs, nowMs(), client.address, client.name);
+  recordUnblocked(client: ClientConnection, extraUs: number, replyBytes: number): void {
+    const { commandLogs } = this.parts;
+    if (client.pendingLogEntry === undefined) return;
+    const { args, us } = client.pendingLogEntry;
+    client.pendingLogEntry = undefined;
+    this.#record(commandLogs.slow, us + extraUs, client, args);
+    this.#record(commandLogs["large-reply"], replyBytes, client, args);
+  }
+
+  /** @param args default: the arguments in the argv table */
+  #record(log: CommandLog, value: number, client: ClientConnection, args?: readonly Uint8Array[]): void {
+    if (value < log.threshold) return;
+    const [address, clientName] = client.isInScript ? SCRIPT_CALLER : [client.address, client.name];
+    const atSeconds = Math.floor(nowMs() / 1000);
+    log.add({
+      atSeconds,
+      value: Math.floor(value),
+      args: args ?? this.#truncatedArgs(),
+      address,
+      clientName,
+    });
+  }
+
+  #truncatedArgs(): readonly Uint8Array[] {
+    const { config } = this.parts;
+    return truncateArgs(
+      this,
+      config.number("slowlog-entry-max-argc"),
+      config.number("slowlog-entry-max-string-len"),
+    );
   }
 
   /** Monitors see a command that calls other commands before they see those. */
@@ -70,9 +113,8 @@ export class CommandObserver implements SlowlogArgs {
   }
 
   /** Sends the request that has just run to all monitors, unless it is an admin command. */
-  feedMonitors(client: ClientConnection, id: number, isEngine: boolean): void {
+  feedMonitors(client: ClientConnection, id: number): void {
     if ((this.parts.table.flags[id]! & (flagBit.admin | flagBit.skip_monitor)) !== 0) return;
-    if (isEngine) this.parts.context.begin(client); // clears the previous handler's redactions
     this.#sendToMonitors(client);
   }
 

@@ -31,7 +31,6 @@ export class RequestContext implements Context {
   begin(client: ClientConnection): void {
     this.parts.changes.begin();
     this.#client = client;
-    if (this.#redacted.size > 0) this.#redacted.clear();
   }
 
   /**
@@ -46,6 +45,10 @@ export class RequestContext implements Context {
 
   redact(index: number): void {
     this.#redacted.add(index);
+  }
+
+  clearRedactions(): void {
+    if (this.#redacted.size > 0) this.#redacted.clear();
   }
 
   isRedacted(index: number): boolean {

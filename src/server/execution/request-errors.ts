@@ -38,7 +38,7 @@ export class RequestErrors {
   reject(client: ClientConnection, id: number, refusal: ReplyError): void {
     const { transactions, observer } = this.parts;
     this.replyRejection(client, id, transactions.onRejected(client, id, refusal));
-    if (observer.hasMonitors && transactions.isExec(id)) observer.feedMonitors(client, id, true);
+    if (observer.hasMonitors && transactions.isExec(id)) observer.feedMonitors(client, id);
   }
 
   /** Like `reject`, but leaves the transaction unchanged. */

@@ -107,7 +107,7 @@ export class NodeTransactions implements Transactions {
   onRejected(client: ClientConnection, id: number, refusal: ReplyError): ReplyError {
     if (this.#roles[id] === EXECUTES) {
       this.discard(client);
-      return abortedBy(refusal);
+      return refusal.message.startsWith("REDIRECT ") ? refusal : abortedBy(refusal);
     }
     if (client.transaction !== undefined) client.transaction.isAborted = true;
     return refusal;

@@ -85,7 +85,7 @@ function configure(parts: ConfigParts, client: Client, pairs: ConfigPairs, answe
   const connection = connectionOf(client);
   blockedClients.block(connection, 0, {});
   const respond = (refused?: ConfigSetError): void =>
-    blockedClients.unblockWithReply(connection, (reply) => answer(reply, refused));
+    void blockedClients.unblockWithReply(connection, (reply) => answer(reply, refused));
   const failed = (refused: ConfigSetError): ((error: unknown) => void) =>
     contained((error: unknown) => {
       log.warn(reasonOf(error));

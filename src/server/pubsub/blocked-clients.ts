@@ -59,7 +59,7 @@ export class BlockedClients {
   }
 
   /**
-   * Unblocks a client with a reply.
+   * Unblocks a client with a reply, and returns the size of the reply.
    * @param write may throw a ReplyError, which becomes the reply
    * @param resume called asynchronously; by default it runs the client's later requests
    */
@@ -67,9 +67,9 @@ export class BlockedClients {
     client: ClientConnection,
     write: (reply: Reply) => void,
     resume = () => client.resume(),
-  ): void {
+  ): number {
     const entry = this.#remove(client);
-    if (entry === undefined) return;
+    if (entry === undefined) return 0;
     const { replies, pushes } = this.parts;
     const from = replies.length;
     this.#write(client, write, from);
@@ -79,6 +79,7 @@ export class BlockedClients {
     this.slotStats?.answered(client, entry.isReplySuppressed ? 0 : bytes.length);
     client.unblock();
     soon(resume);
+    return bytes.length;
   }
 
   /** Implements CLIENT UNBLOCK. Returns false if the client is not blocked or cannot time out. */
@@ -94,10 +95,13 @@ export class BlockedClients {
     this.unblockWithReply(client, throwing(error));
   }
 
-  /** Call when the node becomes a replica, where the awaited events no longer occur. */
-  disconnectAll(): void {
+  /**
+   * Call when the node becomes a replica, where the awaited events no longer occur.
+   * @param redirect returns true if it has handled a client, which then stays connected
+   */
+  disconnectAll(redirect: (client: ClientConnection) => boolean): void {
     for (const [client, { handlers }] of this.#entries)
-      if (handlers.timedOut !== undefined) this.unblockForRoleChange(client);
+      if (handlers.timedOut !== undefined && !redirect(client)) this.unblockForRoleChange(client);
   }
 
   /** Replies with an error and closes the client, which waits for an action of a master. */

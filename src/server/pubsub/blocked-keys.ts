@@ -56,7 +56,7 @@ interface BlockedKeysHooks extends Logs {
     begin(client: ClientConnection): void;
     end(database: number, from: number, to: number): void;
   };
-  readonly observer: { recordUnblocked(client: ClientConnection, extraUs: number): void };
+  readonly observer: { recordUnblocked(client: ClientConnection, extraUs: number, replyBytes: number): void };
   readonly keysInFlight: { has(key: Uint8Array): boolean };
   readonly snapshots: { prepare(key: Uint8Array): boolean };
   readonly cluster: { errorForBlockedClient(request: BlockedRequest): ReplyError | undefined } | undefined;
@@ -230,8 +230,12 @@ export class BlockedKeys implements Blocking {
       client.recordLogOffsets(this.hooks); // the pop counts as this client's write
       client.resume();
     };
-    blockedClients.unblockWithReply(client, (reply) => want.take(context, key, reply), resume);
+    const replyBytes = blockedClients.unblockWithReply(
+      client,
+      (reply) => want.take(context, key, reply),
+      resume,
+    );
     context.end(client.database, 0, 0);
-    observer.recordUnblocked(client, monotonicUs() - startUs);
+    observer.recordUnblocked(client, monotonicUs() - startUs, replyBytes);
   }
 }

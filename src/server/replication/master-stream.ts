@@ -41,6 +41,7 @@ export class MasterStream {
     this.#unappliedBytes += bytes.length;
     // The commands must see the keys that the master saw, even those that have expired since.
     memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
+    client.traffic.inputBytes += bytes.length;
     dispatcher.receive(client, bytes);
     memory.setU32(STATE_KEEP_EXPIRED, role.isReplica ? EXPIRED_HIDDEN : EXPIRED_DELETED);
     const error = this.#error ?? (client.isFinishing ? "the replication stream cannot be parsed" : undefined);

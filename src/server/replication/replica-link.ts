@@ -81,6 +81,7 @@ export class ReplicaLink implements ConnectedReplica {
   /** The caller may reuse `bytes` after the call. */
   send(bytes: Uint8Array): void {
     this.#sentBytes += bytes.length;
+    this.client.traffic.outputBytes += bytes.length;
     this.totals.replicationOutputBytes += bytes.length;
     if (this.#buffered !== undefined) this.#buffered.push(bytes.slice());
     else this.client.connection.send(bytes);

@@ -12,6 +12,7 @@ import type { NodeDatabases } from "../persistence/databases.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ReplicationMaster } from "./master.ts";
+import type { Redirects } from "./redirects.ts";
 import type { ReplicationReplica } from "./replica.ts";
 import type { ReplicationState } from "./state.ts";
 
@@ -24,6 +25,7 @@ interface TransitionParts {
   readonly log: Log;
   readonly master: ReplicationMaster;
   readonly memory: Memory;
+  readonly redirects: Redirects;
   readonly replica: ReplicationReplica;
   readonly role: NodeRole;
   readonly scripting: { readonly hasPartialWrites: boolean };
@@ -60,7 +62,7 @@ export class RoleTransitions {
     config.recordMaster({ host, port });
     master.dropReplicas("this node now replicates a different master");
     master.acks.onDemoted();
-    blockedClients.disconnectAll();
+    blockedClients.disconnectAll((client) => this.parts.redirects.redirectBlocked(client));
     state.changed.emit();
     return true;
   }

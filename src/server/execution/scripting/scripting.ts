@@ -7,6 +7,7 @@ import type { ScriptForm, Scripting, RunningFunction } from "../../../commands/s
 import { UNKNOWN } from "../../../commands/table.ts";
 import { readModule } from "../../../engine/wasm-files.ts";
 import { digest } from "../../../io/hash.ts";
+import { cpuSeconds } from "../../../io/process.ts";
 import type { PropagationTarget } from "../../../log/mutation-log.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import { REDIS_VERSION } from "../../../resp/compatibility.ts";
@@ -110,10 +111,6 @@ export class NodeScripting implements Scripting, ScriptHost {
 
   find(sha: Uint8Array): Script | undefined {
     return this.#engine.scripts.find(sha, 0, sha.length);
-  }
-
-  has(sha: Uint8Array): boolean {
-    return this.find(sha) !== undefined;
   }
 
   flush(): void {
@@ -282,6 +279,11 @@ export class NodeScripting implements Scripting, ScriptHost {
 
   log(level: number, text: string): void {
     this.parts.log.write(LEVELS[level]!, toUnicode(text));
+  }
+
+  cpuSeconds(): number {
+    const { user, system } = cpuSeconds();
+    return user + system;
   }
 
   sha1(bytes: Uint8Array): string {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { Histogram } from "../../../../src/server/base/histogram.ts";
 import { humanBytes } from "../../../../src/server/introspection/sections/memory.ts";
-import { Slowlog, type SlowlogArgs } from "../../../../src/server/execution/slowlog.ts";
+
 import { Stats } from "../../../../src/server/base/stats.ts";
 
 describe("histogram", () => {
@@ -89,55 +89,6 @@ describe("stats", () => {
     expect([stats.calls[0], stats.us[0], stats.errors.size, stats.totals.commands]).toEqual([0, 0, 0, 0]);
     expect(stats.latency[0]).toBeUndefined();
     expect(stats.peakMemoryBytes).toBe(500);
-  });
-});
-
-describe("slow log", () => {
-  const request = (...args: string[]): SlowlogArgs => ({
-    count: args.length,
-    view: (index) => Buffer.from(args[index] ?? ""),
-    isRedacted: (index) => args[index] === "secret",
-  });
-  const shown = (log: Slowlog): string[][] =>
-    log.newest(100).map(({ args }) => args.map((arg) => Buffer.from(arg).toString()));
-
-  test("lists the newest entries first, respects the limit and keeps its IDs increasing after a reset", () => {
-    const log = new Slowlog();
-    log.limit = 2;
-    for (const name of ["a", "b", "c"]) log.add(request(name), 1.9, 5999, "ip:1", "me");
-    expect(shown(log)).toEqual([["c"], ["b"]]);
-    expect(log.newest(1)).toEqual([
-      { id: 2, atSeconds: 5, us: 1, args: [Buffer.from("c")], address: "ip:1", clientName: "me" },
-    ]);
-    log.limit = 1;
-    expect(log.length).toBe(1);
-    log.reset();
-    log.add(request("d"), 1, 0, "", "");
-    expect(log.newest(9).map(({ id }) => id)).toEqual([3]);
-    log.limit = 0;
-    log.add(request("e"), 1, 0, "", "");
-    expect(log.length).toBe(0);
-  });
-
-  test("the threshold is inclusive, 0 logs everything and -1 logs nothing", () => {
-    const log = new Slowlog();
-    expect([log.isSlow(9999), log.isSlow(10_000)]).toEqual([false, true]);
-    log.thresholdUs = 0;
-    expect(log.isSlow(0)).toBe(true);
-    log.thresholdUs = -1;
-    expect(log.isSlow(1e9)).toBe(false);
-  });
-
-  test("long requests are truncated and secrets are redacted", () => {
-    const log = new Slowlog();
-    log.add(request(...Array.from({ length: 32 }, () => "x")), 1, 0, "", "");
-    log.add(request(...Array.from({ length: 40 }, () => "x")), 1, 0, "", "");
-    log.add(request("y".repeat(128), "z".repeat(200), "secret"), 1, 0, "", "");
-    const [cut, many, all] = shown(log);
-    expect(all).toHaveLength(32);
-    expect(many?.slice(30)).toEqual(["x", "... (9 more arguments)"]);
-    expect(many).toHaveLength(32);
-    expect(cut).toEqual(["y".repeat(128), `${"z".repeat(128)}... (72 more bytes)`, "(redacted)"]);
   });
 });
 

@@ -1,0 +1,100 @@
+// Formats a client's line of CLIENT LIST, CLIENT INFO and ACL LOG.
+import { fromUnicode } from "../../resp/byte-text.ts";
+import type { CompatVersion } from "../../resp/compatibility.ts";
+import type { Client } from "../context.ts";
+import type { CommandTable } from "../table.ts";
+
+type Field = readonly [name: string, value: string | number];
+
+/** The name and version that a client library reports with CLIENT SETINFO (Redis 7.2). */
+export interface WithLibrary {
+  libraryName: string;
+  libraryVersion: string;
+}
+
+/** Redis 7.0 lacks these fields, so under that version they appear only once the client has set one of them. */
+export function libraryFields(
+  { libraryName, libraryVersion }: WithLibrary,
+  version: CompatVersion = "7.0",
+): readonly Field[] {
+  if (version === "7.0" && libraryName === "" && libraryVersion === "") return [];
+  return [
+    ["lib-name", libraryName],
+    ["lib-ver", libraryVersion],
+  ];
+}
+
+/** Formats one line of CLIENT LIST as a byte string. */
+export function describeClient(
+  client: Client,
+  table: CommandTable,
+  nowMs: number,
+  version: CompatVersion,
+): string {
+  const row = client.lastCommand < 0 ? undefined : table.rows[client.lastCommand];
+  const { buffers, traffic } = client;
+  const inRedis8 = (...fields: Field[]): Field[] => (version === "8" ? fields : []);
+  const fields: readonly Field[] = [
+    ["id", client.id],
+    ["addr", fromUnicode(client.address)],
+    ["laddr", fromUnicode(client.localAddress)],
+    ["fd", client.descriptor],
+    ["name", client.name],
+    ["age", Math.floor((nowMs - client.createdAtMs) / 1000)],
+    ["idle", Math.max(0, Math.floor((nowMs - client.lastActiveAtMs) / 1000))],
+    ["flags", flagsOf(client)],
+    ["db", client.database],
+    ["sub", client.subscriptions?.channel.size ?? 0],
+    ["psub", client.subscriptions?.pattern.size ?? 0],
+    ["ssub", client.subscriptions?.shard.size ?? 0],
+    ["multi", client.queuedCount],
+    ...inRedis8(["watch", client.watchedCount]),
+    ["qbuf", buffers.inputBytes],
+    ["qbuf-free", buffers.inputFreeBytes],
+    ["argv-mem", buffers.argumentBytes],
+    ["multi-mem", client.queuedBytes],
+    ["rbs", buffers.replyCapacityBytes],
+    ["rbp", buffers.replyPeakBytes],
+    ["obl", buffers.replyBytes],
+    ["oll", buffers.queuedBlocks],
+    ["omem", buffers.queuedBytes],
+    ...inRedis8(["omem-shared", 0], ["omem-unshared", buffers.queuedBytes]),
+    ["tot-mem", client.memoryBytes],
+    ["events", `${client.isReading ? "r" : ""}${buffers.queuedBytes > 0 ? "w" : ""}`],
+    ["cmd", row?.fullName ?? "NULL"],
+    ["user", client.user.name],
+    ["redir", client.tracking?.redirect ?? -1],
+    ["resp", client.protocol],
+    ...libraryFields(client, version),
+    ...inRedis8(
+      ["io-thread", 0],
+      ["tot-net-in", traffic.inputBytes],
+      ["tot-net-out", traffic.outputBytes],
+      ["tot-cmds", traffic.commands],
+      ["read-events", traffic.reads],
+      ["avg-pipeline-len-sum", traffic.requests],
+      ["avg-pipeline-len-cnt", traffic.batches],
+    ),
+  ];
+  return fields.map(([name, value]) => `${name}=${value}`).join(" ");
+}
+
+export function flagsOf(client: Client): string {
+  let flags = "";
+  if (client.isMonitor) flags += "O";
+  if (client.kind === "replica") flags += "S";
+  if (client.kind === "master") flags += "M";
+  if (client.kind === "pubsub") flags += "P";
+  if (client.queuedCount >= 0) flags += "x";
+  if (client.isWaiting) flags += "b";
+  if (client.tracking !== undefined) flags += "t";
+  if (client.tracking?.isBroken === true) flags += "R";
+  if (client.tracking?.scope === "broadcast") flags += "B";
+  if (client.isDirty) flags += "d";
+  if (client.isFinishing) flags += "c";
+  if (client.isUnixSocket) flags += "U";
+  if (client.readsReplica) flags += "r";
+  if (client.isNoEvict) flags += "e";
+  if (client.isNoTouch) flags += "T";
+  return flags === "" ? "N" : flags;
+}

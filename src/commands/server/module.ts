@@ -1,0 +1,72 @@
+// The MODULE command. slotmesh has no modules, but clients and tools call MODULE LIST to detect features.
+import { ReplyError } from "../../resp/errors.ts";
+import { writeHelp } from "../help.ts";
+import type { Command } from "../row.ts";
+
+const HELP = [
+  ["LIST", "List the loaded modules. The list is empty: slotmesh does not support modules."],
+] as const;
+
+function refuse(): never {
+  throw new ReplyError("ERR slotmesh does not support modules");
+}
+
+export const moduleRow: Command = {
+  name: "module",
+  arity: -2,
+  flags: [],
+  since: "4.0.0",
+  complexity: "Depends on subcommand.",
+  summary: "Groups the subcommands for modules.",
+  subcommands: [
+    {
+      name: "help",
+      arity: 2,
+      flags: ["loading", "stale"],
+      since: "5.0.0",
+      complexity: "O(1)",
+      summary: "Lists the subcommands of MODULE.",
+      run: (_ctx, _args, reply) => writeHelp("MODULE", HELP, reply),
+    },
+    {
+      name: "list",
+      arity: 2,
+      flags: ["admin", "noscript"],
+      since: "4.0.0",
+      complexity: "O(N) where N is the number of loaded modules.",
+      tips: ["nondeterministic_output_order"],
+      summary: "Returns an empty list.",
+      run: (_ctx, _args, reply) => reply.array(0),
+    },
+    {
+      name: "load",
+      arity: -3,
+      flags: ["admin", "noscript", "no_async_loading"],
+      since: "4.0.0",
+      complexity: "O(1)",
+      syntax: "path [arg...]",
+      summary: "Returns an error: modules are not supported.",
+      run: refuse,
+    },
+    {
+      name: "loadex",
+      arity: -3,
+      flags: ["admin", "noscript", "no_async_loading"],
+      since: "7.0.0",
+      complexity: "O(1)",
+      syntax: "path [CONFIG... configs(name value)] [ARGS args(arg)...]",
+      summary: "Returns an error: modules are not supported.",
+      run: refuse,
+    },
+    {
+      name: "unload",
+      arity: 3,
+      flags: ["admin", "noscript", "no_async_loading"],
+      since: "4.0.0",
+      complexity: "O(1)",
+      syntax: "name",
+      summary: "Returns an error: modules are not supported.",
+      run: refuse,
+    },
+  ],
+};
