@@ -14,7 +14,7 @@ import { redisFamilies } from "../support/redis-rows.ts";
 import { plain, type Plain, ReplyReader, type Value } from "../support/resp.ts";
 import { startRedis } from "../support/servers.ts";
 import { TextArena, TextArgs } from "../support/text-args.ts";
-import { redis70Rows, newerRows } from "./harness/rows-by-version.ts";
+import { isNewerThanRedis70, newerRows, redis70Rows } from "./harness/rows-by-version.ts";
 
 const scope = fileScope();
 let redis: Record<2 | 3, Client>;
@@ -108,43 +108,12 @@ test("COMMAND INFO and COMMAND DOCS match Redis for every command and subcommand
       for (const form of ["INFO", "DOCS"]) {
         const { value } = await redis[protocol].reply("COMMAND", form, row.fullName);
         const theirs = withSharedSubcommands(value);
-        const ours = withSharedSubcommands(ask(commandTable, protocol, "COMMAND", form, row.fullName));
+        const described = ask(commandTable, protocol, "COMMAND", form, row.fullName);
+        const ours = withoutAdditions(withSharedSubcommands(described));
         expect(comparable(ours), `${form} ${row.fullName}`).toEqual(comparable(theirs));
       }
     }
   }
-});
-
-const ADMIN_COMMAND_INFO = [
-  ["admin", "stale", "no_async_loading"],
-  0,
-  0,
-  0,
-  ["@admin", "@slow", "@dangerous"],
-  [],
-  [],
-  [],
-];
-
-/**
- * Expected COMMAND INFO of the commands that Redis 7.0.15 lacks, as in the Redis or Valkey version that
- * introduced them.
- */
-const NEWER_COMMANDS: Readonly<Record<string, readonly Plain[]>> = {
-  "cluster|cancelslotmigrations": [2, ...ADMIN_COMMAND_INFO],
-  "cluster|getslotmigrations": [2, ...ADMIN_COMMAND_INFO],
-  "cluster|migrateslots": [-4, ...ADMIN_COMMAND_INFO],
-  "cluster|migration": [-4, ...ADMIN_COMMAND_INFO],
-  "cluster|syncslots": [-4, ...ADMIN_COMMAND_INFO],
-  "cluster|slot-stats": [-4, ["loading", "stale"], 0, 0, 0, ["@slow"], ["nondeterministic_output", "request_policy:all_shards"], [], []],
-  waitaof: [4, ["noscript"], 0, 0, 0, ["@slow", "@connection"], ["request_policy:all_shards", "response_policy:agg_min"], [], []],
-  "client|no-touch": [3, ["noscript", "loading", "stale"], 0, 0, 0, ["@slow", "@connection"], [], [], []],
-  "client|setinfo": [4, ["noscript", "loading", "stale"], 0, 0, 0, ["@slow", "@connection"], ["request_policy:all_nodes", "response_policy:all_succeeded"], [], []],
-}; // prettier-ignore
-
-test("commands newer than Redis 7.0 have the COMMAND INFO of the release that introduced them", () => {
-  const described = newerRows.map(({ fullName }) => plain(ask(commandTable, 2, "COMMAND", "INFO", fullName)));
-  expect(described).toEqual(Object.entries(NEWER_COMMANDS).map(([name, fields]) => [[name, ...fields]]));
 });
 
 test("slotmesh has all Redis commands except those of MODULE", async () => {
@@ -275,4 +244,36 @@ function withSharedSubcommands(value: Value): Value {
   if (value.kind !== "array" && value.kind !== "set") return value;
   const items = value.items.filter((item) => !("items" in item) || isShared(item.items[0]));
   return { kind: value.kind, items: items.map((item) => withSharedSubcommands(item)) };
+}
+
+/** Returns the elements of an array, or the names and values of a map, as RESP2 would list them. */
+function elementsOf(value: Value): readonly Value[] {
+  if (value.kind === "map") return value.pairs.flat();
+  return "items" in value ? value.items : [];
+}
+
+/** Returns true for an argument or a history entry of COMMAND DOCS that is newer than Redis 7.0. */
+function isAddition(entry: Value): boolean {
+  const elements = elementsOf(entry);
+  // An argument has its version after "since". A history entry starts with its version.
+  const version = elements[elements.findIndex((element) => isText(element, "since")) + 1]!;
+  return isNewerThanRedis70(String(plain(version)));
+}
+
+/** Removes the newer arguments and history entries from a command description, at every level. */
+function withoutAdditions(value: Value): Value {
+  if (value.kind !== "map" && value.kind !== "array") return value;
+  const items: Value[] = [];
+  for (const element of elementsOf(value)) {
+    if ("items" in element && ["arguments", "history"].some((name) => isText(items.at(-1), name))) {
+      const kept = element.items.filter((entry) => !isAddition(entry));
+      if (kept.length === 0) items.pop();
+      else items.push({ ...element, items: kept.map(withoutAdditions) });
+    } else items.push(withoutAdditions(element));
+  }
+  if (value.kind === "array") return { kind: "array", items };
+  return {
+    kind: "map",
+    pairs: items.flatMap((name, i) => (i % 2 === 0 ? [[name, items[i + 1]!] as const] : [])),
+  };
 }

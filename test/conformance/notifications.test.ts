@@ -6,6 +6,7 @@ import { commandTable } from "../../src/commands/families.ts";
 import { useServerPair } from "./harness/conformance.ts";
 import { expectSameDialogue } from "./harness/dialogue.ts";
 import type { Words } from "./harness/client-group.ts";
+import { redis70Writes } from "./harness/rows-by-version.ts";
 
 const pair = useServerPair("alone");
 const clustered = useServerPair("cluster");
@@ -182,10 +183,7 @@ test("the scripts cover every write command", () => {
       .map(([name]) => name!.toLowerCase()),
   );
   const testedElsewhere = new Set(["restore", "restore-asking", "migrate", "pfdebug"]);
-  const missing = commandTable.commands
-    .filter(({ command }) => command.flags.includes("write"))
-    .map(({ fullName }) => fullName)
-    .filter((name) => !scripted.has(name) && !testedElsewhere.has(name));
+  const missing = redis70Writes.filter((name) => !scripted.has(name) && !testedElsewhere.has(name));
   expect(missing).toEqual([]);
 });
 

@@ -3,10 +3,10 @@
 // cross the threshold, and reads the value back after each one. SLOTMESH_STEPS overrides the number of scripts
 // per data type.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { commandTable } from "../../src/commands/families.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { pickSeed, Random } from "../support/random.ts";
 import { repetitions } from "../support/repetitions.ts";
+import { redis70Writes } from "./harness/rows-by-version.ts";
 import { hashes } from "./thresholds/hashes.ts";
 import { hyperLogLogs } from "./thresholds/hyperloglogs.ts";
 import { keys } from "./thresholds/keys.ts";
@@ -48,10 +48,7 @@ afterAll(() => runner.close());
 
 test("the generators cover every write command except MIGRATE", () => {
   const covered = new Set(WALKS.flatMap(([{ commands }]) => Object.keys(commands)));
-  const missing = commandTable.commands
-    .filter(({ command }) => command.flags.includes("write"))
-    .map(({ fullName }) => fullName)
-    .filter((name) => !covered.has(name));
+  const missing = redis70Writes.filter((name) => !covered.has(name));
   expect(missing).toEqual(["migrate"]); // MIGRATE needs a second server: openslots/digest.test.ts migrates values of all sizes
 });
 

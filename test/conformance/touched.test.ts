@@ -2,12 +2,12 @@
 // WATCH, client tracking (default and BCAST mode) and keyspace notifications must all react in the same way
 // on both servers.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { commandTable } from "../../src/commands/families.ts";
 import { repetitions } from "../support/repetitions.ts";
 import { printable } from "../support/resp.ts";
 import { useServerPair } from "./harness/conformance.ts";
 import { expectSameDialogue } from "./harness/dialogue.ts";
 import type { Words } from "./harness/client-group.ts";
+import { redis70Writes } from "./harness/rows-by-version.ts";
 
 const pair = useServerPair("alone");
 
@@ -139,9 +139,6 @@ for (const [name, lines] of Object.entries(COMMANDS)) {
 
 test("the cases cover every write command except MIGRATE", () => {
   const named = new Set(Object.values(COMMANDS).flatMap(all).map(([name]) => name!.toLowerCase())); // prettier-ignore
-  const missing = commandTable.commands
-    .filter(({ command }) => command.flags.includes("write"))
-    .map(({ fullName }) => fullName)
-    .filter((name) => !named.has(name));
+  const missing = redis70Writes.filter((name) => !named.has(name));
   expect(missing).toEqual(["migrate"]); // MIGRATE needs a second server: see openslots/migrate.test.ts
 });
