@@ -185,6 +185,9 @@ export const REFUSED_GEO_RADIUS_STORE = -111;
 /** The search has no centre or no shape. The error text includes the command name as the client sent it. */
 export const REFUSED_GEO_CENTRE = -112;
 export const REFUSED_GEO_SHAPE = -113;
+export const REFUSED_GEO_VERTEX_COUNT = -114;
+export const REFUSED_GEO_VERTICES_MISSING = -115;
+export const REFUSED_GEO_POLYGON_COST = -116;
 /**
  * Longitude or latitude out of range. The code returned is this value minus the longitude's argument index.
  */

@@ -46,6 +46,8 @@ export { databaseTableStats, heapStats, stringSpareBytes, valueTableStats } from
 export { frameMoving, nextMoving, packMoving, skipMoving, rewindMoving } from "./rdb/movingkeys";
 export { dropMoved, isMoving, keepMoving, collectMoving, walkMoving } from "./rdb/movingkeys";
 // RDB serialisation
+export { equal as equalBytes } from "./base/bytes";
+export { xxh3 } from "./base/xxh3";
 export { crc64 } from "./base/crc64";
 export { rdbCheckPayload, rdbDump } from "./rdb/payload";
 export {
@@ -70,10 +72,10 @@ export { rdbText, setRdbCompression } from "./rdb/write";
 export { get, set, setnx, strlen } from "./string/strings";
 export { append, getrange, setrange } from "./string/ranges";
 export { decr, decrby, incr, incrby } from "./string/counters";
-export { del, exists, mget, mset, msetnx, touch } from "./string/manykeys";
+export { checkRoomForPairs, del, exists, mget, mset, msetnx, touch } from "./string/manykeys";
 export { getbit, setbit } from "./bitmap/bits";
 export { bitcount, bitpos } from "./bitmap/range";
-export { bitop } from "./bitmap/operation";
+export { bitop, storeBitop } from "./bitmap/operation";
 export { bitfield, bitfieldRo } from "./bitmap/field";
 export { pfadd, pfcount, pfmerge } from "./hyperloglog/commands";
 export { pfdebug, pfselftest } from "./hyperloglog/debug";

@@ -1,12 +1,10 @@
-// BITOP: bitwise AND, OR, XOR and NOT over strings. Shorter strings are treated as if padded with zeros.
-//
-// The result is computed in pieces that fit in the L1 cache. Each source is combined into the piece in turn,
-// with 16-byte SIMD operations.
+// BITOP: looks up the source strings and stores their combination (combine.ts) in the destination.
 import {
   ENCODING_INT,
   ENCODING_RAW,
   EVENT_DEL,
   EVENT_SET,
+  LEFT_TO_HANDLER,
   REFUSED_BITOP_NOT,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
@@ -21,25 +19,30 @@ import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { alloc, free } from "../heap/heap";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { find, foundHash, insert, removeFound, replaceFound } from "../keyspace/slottable";
+import { AND, ANDOR, DIFF, DIFF1, NOT, ONE, OR, SOURCE, XOR, combine } from "./combine";
 
-const AND: u32 = 0;
-const OR: u32 = 1;
-const XOR: u32 = 2;
-const NOT: u32 = 3;
-const UNKNOWN: u32 = 4;
+const UNKNOWN: u32 = u32.MAX_VALUE;
 
-const PIECE: u32 = 8192;
-/**
- * Size in bytes of the descriptor of one source string:
- *
- *   | ptr u32 | length u32 | 24 bytes for the digits of an integer-encoded string |
- */
-const SOURCE: u32 = 32;
+/** The length of the most recent result, in bytes. */
+let resultLength: u32 = 0;
 
 /** BITOP operation destkey key … */
 export function bitop(): i32 {
   const operation = operationAt(1);
   if (operation == UNKNOWN) return REFUSED_SYNTAX;
+  // The operations of Redis 8 are propagated in another form.
+  if (operation > NOT) return LEFT_TO_HANDLER;
+  const changes = storeBitop();
+  if (changes >= 0) replyInteger(resultLength);
+  return changes;
+}
+
+/**
+ * Runs the current BITOP request, whose operation must be valid, without replying. Returns the number of
+ * changes or a REFUSED_ code.
+ */
+export function storeBitop(): i32 {
+  const operation = operationAt(1);
   const count = Args.count() - 3;
   if (operation == NOT && count != 1) return REFUSED_BITOP_NOT;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
@@ -55,7 +58,11 @@ function operationAt(index: u32): u32 {
   if (isWord(index, "AND")) return AND;
   if (isWord(index, "OR")) return OR;
   if (isWord(index, "XOR")) return XOR;
-  return isWord(index, "NOT") ? NOT : UNKNOWN;
+  if (isWord(index, "NOT")) return NOT;
+  if (isWord(index, "DIFF")) return DIFF;
+  if (isWord(index, "DIFF1")) return DIFF1;
+  if (isWord(index, "ANDOR")) return ANDOR;
+  return isWord(index, "ONE") ? ONE : UNKNOWN;
 }
 
 /**
@@ -82,8 +89,8 @@ function storeCombined(operation: u32, sources: usize, count: u32, length: u32):
   const slot = Args.slot();
   const key = Args.ptr(2);
   const keyLength = Args.length(2);
+  resultLength = length;
   if (length == 0) {
-    replyInteger(0);
     // An empty result deletes the destination. The `del` event fires even if that key has already expired.
     if (find(slot, key, keyLength) == 0) return 0;
     removeFound(slot);
@@ -95,7 +102,6 @@ function storeCombined(operation: u32, sources: usize, count: u32, length: u32):
     Entry.setEncoding(old, ENCODING_RAW);
     combine(operation, Entry.value(old), length, sources, count);
     Events.changed(EVENT_SET, key, keyLength);
-    replyInteger(length);
     return 1;
   }
   const hash = foundHash;
@@ -110,7 +116,6 @@ function storeCombined(operation: u32, sources: usize, count: u32, length: u32):
     return REFUSED_OUT_OF_MEMORY;
   }
   Events.changed(EVENT_SET, key, keyLength);
-  replyInteger(length);
   return 1;
 }
 
@@ -125,88 +130,4 @@ function canOverwriteInPlace(old: usize, length: u32, sources: usize, count: u32
   for (let i: u32 = 2; i < count; i++)
     if (load<u32>(sources + i * SOURCE) == <u32>Entry.value(old)) return false;
   return true;
-}
-
-function combine(operation: u32, to: usize, length: u32, sources: usize, count: u32): void {
-  for (let from: u32 = 0; from < length; from += PIECE)
-    combinePiece(operation, to + from, from, min(PIECE, length - from), sources, count);
-}
-
-function combinePiece(operation: u32, to: usize, from: u32, size: u32, sources: usize, count: u32): void {
-  // The left operand: initially the first source, then the partial result in `to`.
-  let left = Source.bytes(sources, from);
-  let leftSize = Source.size(sources, from, size);
-  if (operation == NOT) invert(to, left, leftSize);
-  else if (count == 1) memory.copy(to, left, leftSize);
-  for (let i: u32 = 1; i < count; i++) {
-    const source = sources + i * SOURCE;
-    const right = Source.bytes(source, from);
-    const rightSize = Source.size(source, from, size);
-    const common = min(leftSize, rightSize);
-    if (operation == AND) Piece.merge(AND, to, left, right, common);
-    else if (operation == OR) Piece.merge(OR, to, left, right, common);
-    else Piece.merge(XOR, to, left, right, common);
-    if (operation == AND) {
-      leftSize = common;
-    } else if (rightSize > common) {
-      memory.copy(to + common, right + common, rightSize - common);
-      leftSize = rightSize;
-    } else if (left != to) {
-      memory.copy(to + common, left + common, leftSize - common);
-    }
-    left = to;
-  }
-  memory.fill(to + leftSize, 0, size - leftSize);
-}
-
-function invert(to: usize, from: usize, length: u32): void {
-  let i: u32 = 0;
-  for (; i + 32 <= length; i += 32) {
-    v128.store(to + i, v128.not(v128.load(from + i)));
-    v128.store(to + i, v128.not(v128.load(from + i, 16)), 16);
-  }
-  for (; i < length; i++) store<u8>(to + i, ~load<u8>(from + i));
-}
-
-abstract class Source {
-  /**
-   * Returns the address of the byte at index `from` of a source, clamped to the end of the string. An address
-   * past the end may be outside WebAssembly memory, and even a zero-length copy from such an address traps.
-   */
-  @inline static bytes(source: usize, from: u32): usize {
-    return <usize>load<u32>(source) + min(from, load<u32>(source, 4));
-  }
-  /** Returns how many of the `size` bytes starting at `from` exist in the source. */
-  @inline static size(source: usize, from: u32, size: u32): u32 {
-    return min(load<u32>(source, 4) - min(from, load<u32>(source, 4)), size);
-  }
-}
-
-abstract class Piece {
-  /**
-   * Combines `left` and `right` into `to`, which may equal `left`. Callers pass a constant `operation` so
-   * that inlining produces a specialized loop.
-   */
-  @inline static merge(operation: u32, to: usize, left: usize, right: usize, length: u32): void {
-    let at = to;
-    let a = left;
-    let b = right;
-    for (const end = to + (length & ~63); at < end; at += 64) {
-      v128.store(at, Piece.one(operation, v128.load(a), v128.load(b)));
-      v128.store(at, Piece.one(operation, v128.load(a, 16), v128.load(b, 16)), 16);
-      v128.store(at, Piece.one(operation, v128.load(a, 32), v128.load(b, 32)), 32);
-      v128.store(at, Piece.one(operation, v128.load(a, 48), v128.load(b, 48)), 48);
-      a += 64;
-      b += 64;
-    }
-    for (const end = to + length; at < end; at++) {
-      const x = <u32>load<u8>(a++);
-      const y = <u32>load<u8>(b++);
-      store<u8>(at, operation == AND ? x & y : operation == OR ? x | y : x ^ y);
-    }
-  }
-  @inline static one(operation: u32, a: v128, b: v128): v128 {
-    if (operation == AND) return v128.and(a, b);
-    return operation == OR ? v128.or(a, b) : v128.xor(a, b);
-  }
 }

@@ -8,6 +8,7 @@ import {
   REFUSED_WRONG_TYPE,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
+import { isCompat8 } from "../wire/compat";
 import { DIGITS } from "../keyspace/stringvalue";
 import { isString, stringBytes, stringLength } from "../table/entry";
 import { lookupRead } from "../keyspace/expiry";
@@ -18,34 +19,26 @@ import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 let first: i64 = 0;
 let last: i64 = 0;
 
+/** The range in the request. */
+let startIndex: i64 = 0;
+let endIndex: i64 = 0;
+let unit: u32 = 0;
+
 /** BITCOUNT key [start end [BYTE | BIT]] */
 export function bitcount(): i32 {
+  const refused = readCountRange();
+  // Redis 7.0 reports an invalid range only if the key is a string.
+  if (refused < 0 && isCompat8()) return refused;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
-  if (entry == 0) {
+  if (entry != 0 && !isString(entry)) return REFUSED_WRONG_TYPE;
+  // Reversed negative indexes select nothing, whatever the unit is.
+  if (entry == 0 || (startIndex < 0 && startIndex > endIndex)) {
     replyInteger(0);
     return 0;
   }
-  if (!isString(entry)) return REFUSED_WRONG_TYPE;
-  const length = stringLength(entry);
-  const count = Args.count();
-  if (count == 2) {
-    selectAll(length);
-  } else {
-    if (count != 4 && count != 5) return REFUSED_SYNTAX;
-    if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-    const start = parsed;
-    if (!parse(Args.ptr(3), Args.length(3))) return REFUSED_NOT_INTEGER;
-    const end = parsed;
-    // This range is empty for any string, so the unit argument is not validated.
-    if (start < 0 && end < 0 && start > end) {
-      replyInteger(0);
-      return 0;
-    }
-    const unit = count == 5 ? unitAt(4) : BYTES;
-    if (unit == NO_UNIT) return REFUSED_SYNTAX;
-    select(start, end, length, unit);
-  }
+  if (refused < 0) return refused;
+  select(stringLength(entry));
   replyInteger(first > last ? 0 : countSelected(stringBytes(entry, DIGITS)));
   return 0;
 }
@@ -55,6 +48,8 @@ export function bitpos(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
   if (<u64>parsed > 1) return REFUSED_BITPOS_VALUE;
   const bit = <u32>parsed;
+  const refused = readPositionRange();
+  if (refused < 0 && isCompat8()) return refused;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry == 0) {
@@ -62,48 +57,73 @@ export function bitpos(): i32 {
     return 0;
   }
   if (!isString(entry)) return REFUSED_WRONG_TYPE;
+  if (refused < 0) return refused;
   const length = stringLength(entry);
-  const count = Args.count();
-  if (count == 3) {
-    selectAll(length);
-  } else {
-    if (count > 6) return REFUSED_SYNTAX;
-    if (!parse(Args.ptr(3), Args.length(3))) return REFUSED_NOT_INTEGER;
-    const start = parsed;
-    const unit = count == 6 ? unitAt(5) : BYTES;
-    if (unit == NO_UNIT) return REFUSED_SYNTAX;
-    if (count > 4 && !parse(Args.ptr(4), Args.length(4))) return REFUSED_NOT_INTEGER;
-    select(start, count > 4 ? parsed : -1, length, unit);
-  }
+  select(length);
   let bitOffset: i64 = -1;
   if (first <= last) {
     bitOffset = findSelected(stringBytes(entry, DIGITS), bit);
     // Without an explicit end, the string counts as padded with zeros, so the first 0 bit is just past its
     // end.
-    if (bitOffset < 0 && bit == 0 && count < 5) bitOffset = (<i64>length) << 3;
+    if (bitOffset < 0 && bit == 0 && Args.count() < 5) bitOffset = (<i64>length) << 3;
   }
   replyInteger(bitOffset);
   return 0;
 }
 
+/** Parses the range of BITCOUNT. Returns 0 or a REFUSED_ code. */
+function readCountRange(): i32 {
+  resetRange();
+  if (Args.count() == 3 || Args.count() > 5) return REFUSED_SYNTAX;
+  if (!readStart(2) || !readEnd(3)) return REFUSED_NOT_INTEGER;
+  return readUnit(4) ? 0 : REFUSED_SYNTAX;
+}
+
+/** Parses the range of BITPOS. Returns 0 or a REFUSED_ code. */
+function readPositionRange(): i32 {
+  resetRange();
+  if (Args.count() > 6) return REFUSED_SYNTAX;
+  if (!readStart(3)) return REFUSED_NOT_INTEGER;
+  if (!readUnit(5)) return REFUSED_SYNTAX;
+  return readEnd(4) ? 0 : REFUSED_NOT_INTEGER;
+}
+
 /** Range units, as log2 of the number of bits per unit. */
 const BITS: u32 = 0;
 const BYTES: u32 = 3;
-const NO_UNIT: u32 = 4;
 
-function unitAt(index: u32): u32 {
-  return isWord(index, "BIT") ? BITS : isWord(index, "BYTE") ? BYTES : NO_UNIT;
+function resetRange(): void {
+  startIndex = 0;
+  endIndex = -1;
+  unit = BYTES;
 }
 
-function selectAll(length: u32): void {
-  first = 0;
-  last = ((<i64>length) << 3) - 1;
+// The next three functions parse an optional argument. They return false if the argument is invalid.
+
+function readStart(index: u32): bool {
+  if (index >= Args.count()) return true;
+  if (!parse(Args.ptr(index), Args.length(index))) return false;
+  startIndex = parsed;
+  return true;
 }
 
-function select(start: i64, end: i64, length: u32, unit: u32): void {
+function readEnd(index: u32): bool {
+  if (index >= Args.count()) return true;
+  if (!parse(Args.ptr(index), Args.length(index))) return false;
+  endIndex = parsed;
+  return true;
+}
+
+function readUnit(index: u32): bool {
+  if (isWord(index, "BIT")) unit = BITS;
+  return unit == BITS || index >= Args.count() || isWord(index, "BYTE");
+}
+
+/** Applies the requested range to a string of `length` bytes. */
+function select(length: u32): void {
   const total = (<i64>length) << (3 - unit);
-  const from = start < 0 ? max(start + total, 0) : min(start, total);
-  const to = min(end < 0 ? max(end + total, 0) : end, total - 1);
+  const from = startIndex < 0 ? max(startIndex + total, 0) : min(startIndex, total);
+  const to = min(endIndex < 0 ? max(endIndex + total, 0) : endIndex, total - 1);
   first = from << unit;
   last = ((to + 1) << unit) - 1;
 }

@@ -3,7 +3,8 @@
 import { STATE_PROTOCOL } from "../abi";
 import { multiply, productHigh } from "../base/wide";
 import { render } from "../base/integers";
-import { Reply, replyBulk } from "../wire/reply";
+import { isCompat8 } from "../wire/compat";
+import { Reply, replyBulk, replyDouble } from "../wire/reply";
 
 export const GEO_ROOM: u32 = 64;
 const TEXT: usize = memory.data(32);
@@ -30,9 +31,10 @@ function writeFixed(value: u64, scale: u64, decimals: u32): u32 {
 
 /**
  * Replies with a coordinate between -180 and 180, with up to 17 decimals: a bulk string in RESP2, a double in
- * RESP3.
+ * RESP3. Under `compat-version 8`, a coordinate is formatted like any other double.
  */
 export function replyCoordinate(value: f64): void {
+  if (isCompat8()) return replyDouble(value);
   const bits = reinterpret<u64>(value);
   const exponent = <i32>((bits >> 52) & 0x7ff);
   // The value is mantissa * 2^(exponent - 1075). Compute mantissa * 10^17 exactly (110 bits), then shift and

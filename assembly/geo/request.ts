@@ -8,14 +8,19 @@ import {
   REFUSED_GEO_RADIUS,
   REFUSED_GEO_RADIUS_NEGATIVE,
   REFUSED_GEO_UNIT,
+  REFUSED_GEO_VERTEX_COUNT,
+  REFUSED_GEO_VERTICES_MISSING,
   REFUSED_GEO_WIDTH,
   REFUSED_NOT_FLOAT,
+  REFUSED_OUT_OF_MEMORY,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
 import { parseDouble, parsedDouble } from "../base/double";
+import { parse, parsed } from "../base/integers";
 import { findScore, foundScore } from "../zset/zset";
 import { decodeScore, isOnMap, latitude, longitude } from "./cells";
-import { Shape } from "./shape";
+import { Polygon } from "./polygon";
+import { BOX, CIRCLE, POLYGON, Shape } from "./shape";
 
 /** The unit that `readUnit` parsed last, in metres. */
 export let unit: f64 = 1;
@@ -69,7 +74,7 @@ export function readCentreMember(index: u32): i32 {
 export function readCircle(index: u32): i32 {
   if (!isNumber(index)) return REFUSED_GEO_RADIUS;
   if (parsedDouble < 0) return REFUSED_GEO_RADIUS_NEGATIVE;
-  Shape.isBox = false;
+  Shape.kind = CIRCLE;
   Shape.radius = parsedDouble;
   return readShapeUnit(index + 1);
 }
@@ -81,8 +86,27 @@ export function readBox(index: u32): i32 {
   if (!isNumber(index + 1)) return REFUSED_GEO_HEIGHT;
   Shape.height = parsedDouble;
   if (Shape.width < 0 || Shape.height < 0) return REFUSED_GEO_BOX_NEGATIVE;
-  Shape.isBox = true;
+  Shape.kind = BOX;
   return readShapeUnit(index + 2);
+}
+
+/** Parses a vertex count and the vertices. The caller must release `Polygon`, also after a refusal. */
+export function readPolygon(index: u32): i32 {
+  if (!parse(Args.ptr(index), Args.length(index)) || parsed != <i64>(<i32>parsed))
+    return REFUSED_GEO_VERTEX_COUNT;
+  if (parsed < 3 || parsed > <i64>((Args.count() - index - 1) / 2)) return REFUSED_GEO_VERTICES_MISSING;
+  const count = <u32>parsed;
+  if (!Polygon.allocate(count)) return REFUSED_OUT_OF_MEMORY;
+  for (let i: u32 = 0; i < count; i++) {
+    const refused = readCoordinates(index + 1 + i * 2);
+    if (refused < 0) return refused;
+    Polygon.setVertex(i, parsedLongitude, parsedLatitude);
+  }
+  Polygon.close();
+  Shape.kind = POLYGON;
+  Shape.longitude = Polygon.centreLongitude;
+  Shape.latitude = Polygon.centreLatitude;
+  return 0;
 }
 
 function readShapeUnit(index: u32): i32 {

@@ -1,4 +1,4 @@
-// GEOSEARCH, GEOSEARCHSTORE, GEORADIUS and GEORADIUSBYMEMBER: find the members within a circle or a box.
+// GEOSEARCH, GEOSEARCHSTORE, GEORADIUS and GEORADIUSBYMEMBER: find the members within a shape.
 //
 // A geohash divides the map into a grid of cells (cells.ts). The search picks a precision at which a cell is
 // about as large as the shape, so the cell of the centre and its eight neighbours cover the shape. A cell's
@@ -12,6 +12,7 @@ import {
   REFUSED_GEO_ANY,
   REFUSED_GEO_CENTRE,
   REFUSED_GEO_COUNT,
+  REFUSED_GEO_POLYGON_COST,
   REFUSED_GEO_RADIUS_STORE,
   REFUSED_GEO_SEARCH_STORE,
   REFUSED_GEO_SHAPE,
@@ -25,7 +26,6 @@ import { slotOf } from "../base/crc16";
 import { lookupRead } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyInteger } from "../wire/reply";
-import { Result, addResult, storeResult } from "../zset/result";
 import {
   Zset,
   cellLength,
@@ -38,9 +38,22 @@ import {
 } from "../zset/zset";
 import { MAX_STEP, cellOfScore, decodeScore, latitude, longitude } from "./cells";
 import { Points, addPoint, sortPoints } from "./points";
+import { Polygon } from "./polygon";
 import { GEO_ROOM, replyCoordinate, replyDistance } from "./reply";
-import { readBox, readCentre, readCentreMember, readCircle } from "./request";
-import { NO_CELL, SEARCHED, Shape, coverShape, distanceWithin, searchedCell } from "./shape";
+import { readBox, readCentre, readCentreMember, readCircle, readPolygon } from "./request";
+import {
+  BOX,
+  CIRCLE,
+  NO_CELL,
+  NO_SHAPE,
+  POLYGON,
+  SEARCHED,
+  Shape,
+  coverShape,
+  distanceWithin,
+  searchedCell,
+} from "./shape";
+import { storePoints } from "./store";
 
 /**
  * Command flags. IS_SEARCH: the command has the GEOSEARCH syntax. STORES: the command can store its result.
@@ -52,12 +65,17 @@ const UNSORTED: u32 = 0;
 const ASCENDING: u32 = 1;
 const DESCENDING: u32 = 2;
 
+/** The option of GEOSEARCH that defines the centre. */
+const NO_CENTRE: u32 = 0;
+const FROM_MEMBER: u32 = 1;
+const FROM_COORDINATES: u32 = 2;
+const FROM_POLYGON: u32 = 3;
+
 // Options of the current request.
 let withDistance: bool = false;
 let withHash: bool = false;
 let withCoordinates: bool = false;
-let hasCentre: bool = false;
-let hasShape: bool = false;
+let centre: u32 = NO_CENTRE;
 let isAny: bool = false;
 let order: u32 = UNSORTED;
 /** The COUNT option; 0 means no limit. */
@@ -110,16 +128,18 @@ function search(source: u32, radius: u32, options: u32, flags: u32): i32 {
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
   if (zset != 0) Zset.open(zset);
   Shape.reset();
-  let refused = radius == 0 ? 0 : readPositionalShape(zset, radius);
-  if (refused < 0) return refused;
-  refused = readOptions(zset, options, flags);
-  if (refused < 0) return refused;
-  refused = checkOptions(flags);
-  if (refused < 0) return refused;
-  if (zset == 0) return finish(0, flags);
+  let status = radius == 0 ? 0 : readPositionalShape(zset, radius);
+  if (status == 0) status = readOptions(zset, options, flags);
+  if (status == 0) status = checkOptions(flags);
+  if (status == 0) status = zset == 0 ? finish(0, flags) : searchMembers(flags);
+  Polygon.release();
+  return status;
+}
+
+function searchMembers(flags: u32): i32 {
   if (!Points.begin()) return REFUSED_OUT_OF_MEMORY;
   const count = findPoints();
-  const done = count < 0 ? REFUSED_OUT_OF_MEMORY : finish(<u32>count, flags);
+  const done = count < 0 ? <i32>count : finish(<u32>count, flags);
   Points.end();
   return done;
 }
@@ -136,14 +156,12 @@ function readOptions(zset: usize, from: u32, flags: u32): i32 {
   const isSearch = (flags & IS_SEARCH) != 0;
   const isStore = (flags & STORES) != 0;
   withDistance = withHash = withCoordinates = isAny = isDistanceStored = false;
-  hasCentre = hasShape = !isSearch;
+  centre = NO_CENTRE;
   order = UNSORTED;
   limit = 0;
   target = isSearch && isStore ? 1 : 0;
-  let isMember = false;
   const count = Args.count();
   for (let i = from; i < count; i++) {
-    let refused = 0;
     if (isWord(i, "WITHDIST")) withDistance = true;
     else if (isWord(i, "WITHHASH")) withHash = true;
     else if (isWord(i, "WITHCOORD")) withCoordinates = true;
@@ -161,35 +179,58 @@ function readOptions(zset: usize, from: u32, flags: u32): i32 {
       target = ++i;
     } else if (isStore && isWord(i, "STOREDIST")) {
       isDistanceStored = true;
-    } else if (isWord(i, "FROMMEMBER") && i + 1 < count && (isMember || !hasCentre)) {
-      i++;
-      if (zset != 0) refused = readCentreMember(i);
-      isMember = hasCentre = true;
-    } else if (isWord(i, "FROMLONLAT") && i + 2 < count && !isMember) {
-      refused = readCentre(i + 1);
-      hasCentre = true;
-      i += 2;
-    } else if (isWord(i, "BYRADIUS") && i + 2 < count && !(hasShape && Shape.isBox)) {
-      refused = readCircle(i + 1);
-      hasShape = true;
-      i += 2;
-    } else if (isWord(i, "BYBOX") && i + 3 < count && (Shape.isBox || !hasShape)) {
-      refused = readBox(i + 1);
-      hasShape = true;
-      i += 3;
     } else {
-      return REFUSED_SYNTAX;
+      const values = readAreaOption(zset, i);
+      if (values < 0) return values;
+      i += values;
     }
-    if (refused < 0) return refused;
   }
   return 0;
 }
 
+/**
+ * Parses a FROM… or BY… option of GEOSEARCH. An option may be repeated, but not combined with its
+ * alternatives. Returns the number of arguments after the keyword, or a REFUSED_ code.
+ */
+function readAreaOption(zset: usize, index: u32): i32 {
+  const first = index + 1;
+  const left = Args.count() - first;
+  let refused: i32 = REFUSED_SYNTAX;
+  let values: u32 = 2;
+  if (isWord(index, "FROMMEMBER") && left >= 1 && canUseCentre(FROM_MEMBER)) {
+    refused = zset == 0 ? 0 : readCentreMember(first);
+    centre = FROM_MEMBER;
+    values = 1;
+  } else if (isWord(index, "FROMLONLAT") && left >= 2 && canUseCentre(FROM_COORDINATES)) {
+    refused = readCentre(first);
+    centre = FROM_COORDINATES;
+  } else if (isWord(index, "BYRADIUS") && left >= 2 && canUseShape(CIRCLE)) {
+    refused = readCircle(first);
+  } else if (isWord(index, "BYBOX") && left >= 3 && canUseShape(BOX)) {
+    refused = readBox(first);
+    values = 3;
+  } else if (isWord(index, "BYPOLYGON") && left >= 2 && canUseShape(POLYGON) && canUseCentre(FROM_POLYGON)) {
+    refused = readPolygon(first);
+    centre = FROM_POLYGON;
+    values = 1 + Polygon.vertexCount() * 2;
+  }
+  return refused < 0 ? refused : <i32>values;
+}
+
+function canUseCentre(option: u32): bool {
+  return centre == NO_CENTRE || centre == option;
+}
+
+function canUseShape(kind: u32): bool {
+  return Shape.kind == NO_SHAPE || Shape.kind == kind;
+}
+
 function checkOptions(flags: u32): i32 {
+  const isSearch = (flags & IS_SEARCH) != 0;
   if (target != 0 && (withDistance || withHash || withCoordinates))
-    return (flags & IS_SEARCH) != 0 ? REFUSED_GEO_SEARCH_STORE : REFUSED_GEO_RADIUS_STORE;
-  if (!hasCentre) return REFUSED_GEO_CENTRE;
-  if (!hasShape) return REFUSED_GEO_SHAPE;
+    return isSearch ? REFUSED_GEO_SEARCH_STORE : REFUSED_GEO_RADIUS_STORE;
+  if (isSearch && centre == NO_CENTRE) return REFUSED_GEO_CENTRE;
+  if (isSearch && Shape.kind == NO_SHAPE) return REFUSED_GEO_SHAPE;
   if (isAny && limit == 0) return REFUSED_GEO_ANY;
   // COUNT without ANY must return the nearest matches, so it implies ASC.
   if (limit != 0 && order == UNSORTED && !isAny) order = ASCENDING;
@@ -198,7 +239,7 @@ function checkOptions(flags: u32): i32 {
 
 /**
  * Collects the members inside the shape and sorts them if requested. Returns the number of members to reply
- * with or store, or -1 if out of memory.
+ * with or store, or a REFUSED_ code.
  */
 function findPoints(): i64 {
   coverShape();
@@ -209,12 +250,13 @@ function findPoints(): i64 {
     // previously searched neighbour. As in redis-server, neighbours are not compared with the centre cell.
     if (cell == NO_CELL || cell == last) continue;
     if (hasEnough()) break;
-    if (!searchCell(cell)) return -1;
+    if (!searchCell(cell)) return REFUSED_OUT_OF_MEMORY;
+    if (Polygon.isTooComplex()) return REFUSED_GEO_POLYGON_COST;
     if (i != 0) last = cell;
   }
   const found = <i64>Points.count();
   const wanted = limit == 0 ? found : min(found, limit);
-  if (order != UNSORTED && !sortPoints(<u32>wanted, order == DESCENDING)) return -1;
+  if (order != UNSORTED && !sortPoints(<u32>wanted, order == DESCENDING)) return REFUSED_OUT_OF_MEMORY;
   return wanted;
 }
 
@@ -234,7 +276,7 @@ function searchCell(cell: u64): bool {
   while (cellScore < end) {
     const metres = distanceWithin(cellScore);
     if (metres >= 0 && !addPoint(metres, cellScore, rank)) return false;
-    if (++rank == all || hasEnough()) break;
+    if (++rank == all || hasEnough() || Polygon.isTooComplex()) break;
     nextCell();
     readCell();
   }
@@ -244,18 +286,8 @@ function searchCell(cell: u64): bool {
 /** Replies with the first `count` points, or stores them in the destination key. */
 function finish(count: u32, flags: u32): i32 {
   if (target == 0) return replyPoints(count);
-  Result.begin();
-  for (let i: u32 = 0; i < count; i++) {
-    seekCell(Points.rank(i));
-    readCell();
-    const score = isDistanceStored ? Points.distance(i) / Shape.unit : Points.score(i);
-    if (addResult(cellMember, cellLength, score)) continue;
-    Result.drop();
-    return REFUSED_OUT_OF_MEMORY;
-  }
   const event = (flags & IS_SEARCH) != 0 ? EVENT_GEOSEARCHSTORE : EVENT_GEORADIUSSTORE;
-  const changes = storeResult(event, target);
-  return changes > 0 ? max(changes, <i32>count) : changes; // count one change per stored member
+  return storePoints(count, target, isDistanceStored, event);
 }
 
 function replyPoints(count: u32): i32 {

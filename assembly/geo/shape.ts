@@ -1,18 +1,33 @@
-// The area of a geospatial search (a circle or a box around a centre), and the choice of geohash cells that
-// cover it.
-import { Area, MAX_STEP, MAX_LATITUDE, cellOf, decodeScore, latitude, longitude, neighbour } from "./cells";
+// The area of a geospatial search (a circle, a box or a polygon), and the choice of geohash cells that cover
+// it.
+import {
+  Area,
+  MAX_STEP,
+  MAX_LATITUDE,
+  MAX_LONGITUDE,
+  cellOf,
+  decodeScore,
+  latitude,
+  longitude,
+  neighbour,
+} from "./cells";
 import { EARTH_RADIUS_M, degrees, distance, meridianDistance, radians } from "./distance";
+import { Polygon, testPoint } from "./polygon";
+
+export const NO_SHAPE: u32 = 0;
+export const CIRCLE: u32 = 1;
+export const BOX: u32 = 2;
+export const POLYGON: u32 = 3;
 
 /** Half the width of the Mercator map, in metres. */
 const MAP_M: f64 = 20037726.37;
 /** (east, north) offsets of the centre cell and its eight neighbours, in search order. */
-
 const CELL_OFFSETS: usize = memory.data<i8>([0, 0, 0, 1, 0, -1, 1, 0, -1, 0, 1, 1, -1, 1, 1, -1, -1, -1]);
 
 export abstract class Shape {
   static longitude: f64 = 0;
   static latitude: f64 = 0;
-  static isBox: bool = false;
+  static kind: u32 = NO_SHAPE;
   /** Dimensions of the shape, in multiples of `unit`. */
   static radius: f64 = 0;
   static width: f64 = 0;
@@ -25,7 +40,7 @@ export abstract class Shape {
   static cell: u64 = 0;
 
   static reset(): void {
-    Shape.isBox = false;
+    Shape.kind = NO_SHAPE;
     Shape.radius = Shape.width = Shape.height = 0;
     Shape.unit = 1;
   }
@@ -42,13 +57,18 @@ let isEastUseless: bool = false;
  */
 export function distanceWithin(score: f64): f64 {
   decodeScore(score);
-  if (!Shape.isBox) {
-    const metres = distance(Shape.longitude, Shape.latitude, longitude, latitude);
+  if (Shape.kind == POLYGON) return testPoint(longitude, latitude) ? distanceTo(longitude, latitude) : -1;
+  if (Shape.kind == CIRCLE) {
+    const metres = distanceTo(longitude, latitude);
     return metres > Shape.radius * Shape.unit ? -1 : metres;
   }
   if (meridianDistance(latitude, Shape.latitude) > (Shape.height * Shape.unit) / 2) return -1;
   if (distance(longitude, latitude, Shape.longitude, latitude) > (Shape.width * Shape.unit) / 2) return -1;
-  return distance(Shape.longitude, Shape.latitude, longitude, latitude);
+  return distanceTo(longitude, latitude);
+}
+
+function distanceTo(x: f64, y: f64): f64 {
+  return distance(Shape.longitude, Shape.latitude, x, y);
 }
 
 /**
@@ -56,8 +76,10 @@ export function distanceWithin(score: f64): f64 {
  * that need not be searched.
  */
 export function coverShape(): void {
-  const halfHeight = Shape.unit * (Shape.isBox ? Shape.height / 2 : Shape.radius);
-  const halfWidth = Shape.unit * (Shape.isBox ? Shape.width / 2 : Shape.radius);
+  if (Shape.kind == POLYGON) return coverPolygon(Polygon.west, Polygon.east, Polygon.south, Polygon.north);
+  const isBox = Shape.kind == BOX;
+  const halfHeight = Shape.unit * (isBox ? Shape.height / 2 : Shape.radius);
+  const halfWidth = Shape.unit * (isBox ? Shape.width / 2 : Shape.radius);
   const up = degrees(halfHeight / EARTH_RADIUS_M);
   // A degree of longitude is shortest at the shape's edge nearest to a pole, so use that latitude.
   const nearPole = Shape.latitude < 0 ? Shape.latitude - up : Shape.latitude + up;
@@ -67,12 +89,44 @@ export function coverShape(): void {
   const south = Shape.latitude - up;
   const north = Shape.latitude + up;
   const corner = sqrt((Shape.width / 2) * (Shape.width / 2) + (Shape.height / 2) * (Shape.height / 2));
-  Shape.step = stepFor((Shape.isBox ? corner : Shape.radius) * Shape.unit);
+  choosePrecision((isBox ? corner : Shape.radius) * Shape.unit, west, east, south, north);
+  markUselessNeighbours(west, east, south, north);
+}
+
+function coverPolygon(west: f64, east: f64, south: f64, north: f64): void {
+  const westMetres = max(distanceTo(west, south), distanceTo(west, north));
+  const eastMetres = max(distanceTo(east, south), distanceTo(east, north));
+  choosePrecision(max(westMetres, eastMetres), west, east, south, north);
+  // A wide polygon can have its centre off the map, or its corners close together across the antimeridian or
+  // a pole. The chosen cells may then miss a part of the polygon, so search the four quarters of the map.
+  const isCentreOnMap = abs(Shape.longitude) < MAX_LONGITUDE && abs(Shape.latitude) < MAX_LATITUDE;
+  if (!isCentreOnMap || !isWithinOneCell(west, east, south, north)) {
+    Shape.step = 1;
+    Shape.cell = 0;
+  }
+  markUselessNeighbours(west, east, south, north);
+}
+
+/** Returns true if no bound is more than one cell away from the centre cell, without wrapping around. */
+function isWithinOneCell(west: f64, east: f64, south: f64, north: f64): bool {
+  Area.read(Shape.cell, Shape.step);
+  return (
+    max(Area.west - west, east - Area.east) <= Area.east - Area.west &&
+    max(Area.south - south, north - Area.north) <= Area.north - Area.south
+  );
+}
+
+/** @param metres the distance from the centre to the farthest point of the shape */
+function choosePrecision(metres: f64, west: f64, east: f64, south: f64, north: f64): void {
+  Shape.step = stepFor(metres);
   setCell();
   if (Shape.step > 1 && !isCovered(west, east, south, north)) {
     Shape.step--;
     setCell();
   }
+}
+
+function markUselessNeighbours(west: f64, east: f64, south: f64, north: f64): void {
   Area.read(Shape.cell, Shape.step);
   const isFine = Shape.step >= 2;
   isSouthUseless = isFine && Area.south < south;

@@ -108,11 +108,16 @@ export function touch(): i32 {
  */
 function checkPairs(): i32 {
   if ((Args.count() & 1) == 0) return REFUSED_ARITY;
+  return checkRoomForPairs(1, Args.count(), false);
+}
+
+/** Returns 0 if the keys and values in the arguments [first, end) fit in memory, or a REFUSED_ code. */
+export function checkRoomForPairs(first: u32, end: u32, mayExpire: bool): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   let small: f64 = 0;
   let large: f64 = 0;
-  for (let i: u32 = 1; i < Args.count(); i += 2) {
-    const size = roundUp(entrySize(Args.length(i), Args.length(i + 1), false));
+  for (let i = first; i < end; i += 2) {
+    const size = roundUp(entrySize(Args.length(i), Args.length(i + 1), mayExpire));
     if (size > LARGE) large += size;
     else small += size;
     small += TABLE_OVERHEAD_BYTES;

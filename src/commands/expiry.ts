@@ -16,6 +16,15 @@ export const PX: TimeUnit = { isSeconds: false, isRelative: true };
 export const EXAT: TimeUnit = { isSeconds: true, isRelative: false };
 export const PXAT: TimeUnit = { isSeconds: false, isRelative: false };
 
+/** Returns the time unit if the argument is EX, PX, EXAT or PXAT. */
+export function unitAt(args: Args, index: number): TimeUnit | undefined {
+  if (args.is(index, "EX")) return EX;
+  if (args.is(index, "PX")) return PX;
+  if (args.is(index, "EXAT")) return EXAT;
+  if (args.is(index, "PXAT")) return PXAT;
+  return undefined;
+}
+
 const MAX = 2n ** 63n - 1n;
 const MIN = -(2n ** 63n);
 /**

@@ -200,6 +200,8 @@ export function finderOf({ keys = [], findKeys: finder }: Command): KeyFinder | 
   for (const { begin, find } of keys) {
     if (begin === "unknown" || find === "unknown" || !("index" in begin)) return undefined;
     if ("range" in find) destination = begin.index;
+    else if (find.keynum[2] !== 1)
+      return undefined; // keys with values, as in MSETEX, follow the spec
     else [countAt, first] = [begin.index + find.keynum[0], begin.index + find.keynum[1]];
   }
   if (countAt === 0) return undefined;
@@ -231,23 +233,6 @@ function leadingInteger(text: string): bigint {
 /** Truncates a 64-bit integer to 32 bits, as Redis does when it stores the value in an int. */
 function asInt(value: bigint): number {
   return Number(BigInt.asIntN(32, value));
-}
-
-/**
- * Returns a finder for a command that overwrites its only key, and also reads it if the option `word` is
- * present (`SET key value GET`).
- */
-export function readWhen(word: string, from: number): KeyFinder {
-  return (words, found) => {
-    for (let at = from; at < words.count; at++) {
-      if (words.is(at, word)) {
-        found.add(1, ["RW", "access", "update"]);
-        return true;
-      }
-    }
-    found.add(1, ["OW", "update"]);
-    return true;
-  };
 }
 
 /**

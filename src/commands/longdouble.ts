@@ -30,6 +30,13 @@ export const ZERO: LongDouble = {
   exponent: MIN_EXPONENT,
 };
 
+export const LARGEST: LongDouble = {
+  kind: "finite",
+  negative: false,
+  significand: 2n ** BigInt(PRECISION) - 1n,
+  exponent: MAX_EXPONENT,
+};
+
 const POWERS_OF_TEN = Array.from({ length: 64 }, (_, n) => 10n ** BigInt(n));
 
 function powerOfTen(n: number): bigint {
@@ -158,6 +165,21 @@ export function addLongDoubles(a: LongDouble, b: LongDouble): LongDouble {
   return nearest(sum < 0n, sum < 0n ? -sum : sum, exponent);
 }
 
+export function negate(value: LongDouble): LongDouble {
+  return value.kind === "nan" ? value : { ...value, negative: !value.negative };
+}
+
+export function isLessThan(a: LongDouble, b: LongDouble): boolean {
+  return a.kind !== "nan" && b.kind !== "nan" && sortKeyOf(a) < sortKeyOf(b);
+}
+
+/** Significands are normalized, so magnitudes sort by exponent and then by significand. */
+function sortKeyOf(value: Exclude<LongDouble, { kind: "nan" }>): bigint {
+  const [exponent, significand] =
+    value.kind === "finite" ? [value.exponent, value.significand] : [MAX_EXPONENT + 1, 0n];
+  return signed(value.negative, (BigInt(exponent - MIN_EXPONENT) << BigInt(PRECISION)) + significand);
+}
+
 /** Formats the number like C's `%.17Lf` (17 decimal places, no exponent), then removes trailing zeros. */
 export function printLongDouble(value: Finite): string {
   const scaled = shiftRounding(value.significand * powerOfTen(DECIMALS), -value.exponent, false);
@@ -168,9 +190,9 @@ export function printLongDouble(value: Finite): string {
   return value.negative && text !== "0" ? `-${text}` : text;
 }
 
-/** Converts bytes to a string with one character per byte, for `parseLongDouble`. */
+/** Converts bytes to text for `parseLongDouble`. Stops at the length that the parser rejects. */
 export function latin1(bytes: Uint8Array): string {
   let text = "";
-  for (const byte of bytes) text += String.fromCharCode(byte);
+  for (const byte of bytes.subarray(0, TEXT_LIMIT)) text += String.fromCharCode(byte);
   return text;
 }

@@ -122,6 +122,8 @@ export interface Command {
   /** ACL categories to add to (`name`) or remove from (`-name`) those that the group and flags imply. */
   readonly categories?: readonly (AclCategory | `-${AclCategory}`)[];
   readonly tips?: readonly string[];
+  /** Options that apply to all keys together. The proxy does not split a request that has one of them. */
+  readonly atomicWith?: readonly string[];
   readonly history?: readonly (readonly [since: string, change: string])[];
   readonly deprecated?: { readonly since: string; readonly replacedBy: string };
   /**

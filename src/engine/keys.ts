@@ -145,6 +145,25 @@ export class Keys {
     orThrow(wasm.setString(at.ptr, at.length, bytes.ptr, bytes.length, expireAtMs, options.plain === true));
   }
 
+  /** Throws OUT_OF_MEMORY unless the keys and values in the arguments [first, end) fit, with expiries. */
+  checkRoomForPairs(first: number, end: number): void {
+    orThrow(this.memory.wasm.checkRoomForPairs(first, end, true));
+  }
+
+  /** Runs the current BITOP request without replying. Returns true if it changed the destination. */
+  storeBitop(): boolean {
+    return orThrow(this.memory.wasm.storeBitop()) !== 0;
+  }
+
+  areEqual(a: Slice, b: Slice): boolean {
+    return a.length === b.length && this.memory.wasm.equalBytes(a.ptr, b.ptr, a.length) !== 0;
+  }
+
+  /** Returns the 64-bit XXH3 hash of a slice. */
+  xxh3({ ptr, length }: Slice): bigint {
+    return BigInt.asUintN(64, this.memory.wasm.xxh3(ptr, length));
+  }
+
   /**
    * Returns the value of a hash field, or undefined if the key or field does not exist. Does not count as an
    * access. Throws WRONG_TYPE.

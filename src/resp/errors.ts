@@ -65,6 +65,19 @@ export const FREQUENCY_NOT_TRACKED = fixed(
 export const BIT_OFFSET = fixed("ERR bit offset is not an integer or out of range");
 export const BIT_VALUE = fixed("ERR bit is not an integer or out of range");
 export const BITPOS_BIT = fixed("ERR The bit argument must be 1 or 0.");
+export const DIGEST_LENGTH = fixed("ERR must be exactly 16 hexadecimal characters");
+export const DELEX_NOT_STRING = fixed("ERR Key should be of string type if conditions are specified");
+export const DELEX_CONDITION = fixed("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+export const MSETEX_NUMKEYS = fixed("ERR invalid numkeys value");
+export const MSETEX_PAIRS = fixed("ERR wrong number of key-value pairs");
+export const BOUNDS_REVERSED = fixed("ERR LBOUND can't be greater than UBOUND");
+export const ENX_WITHOUT_EXPIRY = fixed("ERR ENX flag requires an expiration");
+export const INCREMENT_INFINITE = fixed("ERR BYFLOAT increment cannot be Infinity");
+export const VALUE_INFINITE = fixed("ERR value cannot be Infinity");
+export const APPLIED_INFINITE = fixed("ERR applied increment would be Infinity");
+export const APPLIED_OVERFLOW = fixed("ERR applied increment would overflow");
+export const bitopNeedsTwoSources = (operation: string): ReplyError =>
+  new ReplyError(`ERR BITOP ${operation} must be called with at least two source keys.`);
 export const BITOP_NOT = fixed("ERR BITOP NOT must be called with a single source key.");
 export const FIELD_TYPE = fixed(
   "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.",
@@ -241,6 +254,11 @@ export const GEO_BOX_NEGATIVE = fixed("ERR height or width cannot be negative");
 export const GEO_MEMBER = fixed("ERR could not decode requested zset member");
 export const GEO_COUNT = fixed("ERR COUNT must be > 0");
 export const GEO_ANY = fixed("ERR the ANY argument requires COUNT argument");
+export const GEO_VERTEX_COUNT = fixed("ERR invalid number of vertices");
+export const GEO_VERTICES_MISSING = fixed("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+export const GEO_POLYGON_COST = fixed(
+  "ERR the polygon is too complex for this many members: use fewer vertices",
+);
 const GEO_WITH_CONFLICT = "is not compatible with WITHDIST, WITHHASH and WITHCOORD options";
 export const GEO_SEARCH_STORE = fixed(`ERR GEOSEARCHSTORE ${GEO_WITH_CONFLICT}`);
 export const GEO_RADIUS_STORE = fixed(`ERR STORE option in GEORADIUS ${GEO_WITH_CONFLICT}`);

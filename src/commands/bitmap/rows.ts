@@ -1,7 +1,8 @@
-// Command table entries for the bitmap commands. All of them run in the engine (the WebAssembly module).
+// Command table entries for the bitmap commands. Their work is done in the engine (the WebAssembly module).
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt, keysFrom, withNotes } from "../family.ts";
 import type { KeyFinder } from "../getkeys.ts";
+import { bitop } from "./bitop.ts";
 
 const UNIT_OPTION = [["7.0.0", "Added the `BYTE|BIT` option."]] as const;
 
@@ -71,9 +72,10 @@ export const bitmaps = family("bitmap", [
     keys: [keyAt(2, "OW", "update"), keysFrom(3, -1, 1, "RO", "access")],
     since: "2.6.0",
     complexity: "O(N)",
-    summary: "Combines strings with AND, OR, XOR or NOT and stores the result.",
+    summary: "Combines strings with AND, OR, XOR, NOT, DIFF, DIFF1, ANDOR or ONE and stores the result.",
     syntax: "operation destkey:key key...",
-    run: engine.bitop,
+    run: bitop,
+    shortcut: { run: engine.bitop },
   },
   {
     name: "bitpos",

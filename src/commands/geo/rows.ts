@@ -8,7 +8,9 @@ import type { KeySpec } from "../row.ts";
 const UNIT = "unit(M | KM | FT | MI)";
 const WITH_OPTIONS = "[WITHCOORD] [WITHDIST] [WITHHASH]";
 const ORDER = "[order(ASC | DESC)]";
-const SHAPE = `from(FROMMEMBER member | FROMLONLAT longitude_latitude(longitude:double latitude:double)) by(circle(BYRADIUS radius:double ${UNIT}) | box(BYBOX width:double height:double ${UNIT})) ${ORDER} [count(COUNT count [ANY])]`;
+const POLYGON =
+  "polygon(BYPOLYGON num-vertices:integer vertices(longitude:double latitude:double)...) ^9.0.0";
+const SHAPE = `from(FROMMEMBER member | FROMLONLAT longitude_latitude(longitude:double latitude:double)) by(circle(BYRADIUS radius:double ${UNIT}) | box(BYBOX width:double height:double ${UNIT}) | ${POLYGON}) ${ORDER} [count(COUNT count [ANY])]`;
 const STORE_OPTIONS = "[STORE key] [STOREDIST key]";
 const AROUND_POINT = `key longitude:double latitude:double radius:double ${UNIT} ${WITH_OPTIONS} [count(COUNT count [ANY ^6.2.0])] ${ORDER}`;
 const AROUND_MEMBER = `key member radius:double ${UNIT} ${WITH_OPTIONS} [count(COUNT count [ANY])] ${ORDER}`;
@@ -161,7 +163,7 @@ export const geospatial = family("geo", [
     keys: [keyAt(1, "RO", "access")],
     since: "6.2.0",
     complexity: SEARCH_COMPLEXITY,
-    summary: "Returns the members within a circle or a box.",
+    summary: "Returns the members within a circle, a box or a polygon.",
     syntax: `key ${SHAPE} ${WITH_OPTIONS}`,
     history: [UPPER_UNITS],
     run: engine.geosearch,
@@ -173,7 +175,7 @@ export const geospatial = family("geo", [
     keys: [keyAt(1, "OW", "update"), keyAt(2, "RO", "access")],
     since: "6.2.0",
     complexity: SEARCH_COMPLEXITY,
-    summary: "Stores the members within a circle or a box, with their positions or distances.",
+    summary: "Stores the members within a circle, a box or a polygon, with their positions or distances.",
     syntax: `destination:key source:key ${SHAPE} [STOREDIST]`,
     history: [UPPER_UNITS],
     run: engine.geosearchstore,

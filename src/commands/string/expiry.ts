@@ -1,11 +1,11 @@
 // String commands that also set or change an expiry: SETEX, PSETEX and GETEX.
-import { EVENT_DEL, EVENT_EXPIRE, EVENT_PERSIST, EVENT_SET } from "../../../assembly/abi.ts";
+import { EVENT_EXPIRE, EVENT_PERSIST, EVENT_SET } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
-import { EX, positiveExpiryAt, hasPassed, formatExpiry, PX, type TimeUnit } from "../expiry.ts";
-import { unitAt } from "./set.ts";
+import { EX, positiveExpiryAt, hasPassed, formatExpiry, PX, type TimeUnit, unitAt } from "../expiry.ts";
+import { deleteKey, propagateSet } from "./effects.ts";
 
 function setExpiring(ctx: Context, args: Args, reply: Reply, unit: TimeUnit, command: string): void {
   const expireAtMs = positiveExpiryAt(args, 2, unit, ctx.nowMs, command);
@@ -15,7 +15,7 @@ function setExpiring(ctx: Context, args: Args, reply: Reply, unit: TimeUnit, com
   ctx.notify(EVENT_SET, key);
   ctx.notify(EVENT_EXPIRE, key);
   reply.ok();
-  ctx.propagate("SET", key, value, "PXAT", formatExpiry(expireAtMs));
+  propagateSet(ctx, key, value, { expireAtMs });
 }
 
 export function setex(ctx: Context, args: Args, reply: Reply): void {
@@ -61,9 +61,7 @@ export function getex(ctx: Context, args: Args, reply: Reply): void {
   const expireAtMs = positiveExpiryAt(args, timeIndex, unit, ctx.nowMs, "getex");
   reply.bulk(value); // reply first, because the key may be deleted below
   if (!unit.isRelative && hasPassed(ctx, expireAtMs)) {
-    ctx.keys.delete(key);
-    ctx.notify(EVENT_DEL, key);
-    ctx.propagate("DEL", key);
+    deleteKey(ctx, key);
   } else {
     ctx.keys.setExpire(key, expireAtMs);
     ctx.notify(EVENT_EXPIRE, key);

@@ -2,14 +2,18 @@
 // WebAssembly module).
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt, keysFrom, withNotes } from "../family.ts";
-import { readWhen } from "../getkeys.ts";
+import { delex, delifeq, digest, findDelexKey } from "./comparison.ts";
 import { getex, psetex, setex } from "./expiry.ts";
 import { incrbyfloat } from "./float.ts";
+import { increx } from "./increx.ts";
 import { lcs } from "./lcs-reply.ts";
-import { getdel, getset, set } from "./set.ts";
+import { msetex } from "./msetex.ts";
+import { findSetKey, getdel, getset, set } from "./set.ts";
 
 const RANGE_COMPLEXITY =
   "O(N) where N is the length of the returned string. The complexity is ultimately determined by the returned length, but because creating a substring from an existing string is very cheap, it can be considered O(1) for small strings.";
+
+const EXPIRY = "EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds";
 
 export const strings = family("string", [
   {
@@ -47,6 +51,41 @@ export const strings = family("string", [
     run: engine.decrby,
   },
   {
+    name: "delex",
+    arity: -2,
+    flags: ["write", "fast"],
+    keys: [keyAt(1, "RW", "delete", "variable_flags")],
+    findKeys: findDelexKey,
+    since: "8.4.0",
+    complexity: "O(N) with a condition, where N is the length of the string.",
+    summary: "Deletes a key, optionally only if its value or digest matches or differs.",
+    syntax:
+      "key [condition(IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest:integer | IFDNE ifdne-digest:integer)]",
+    run: delex,
+  },
+  {
+    name: "delifeq",
+    arity: 3,
+    flags: ["write", "fast"],
+    keys: [keyAt(1, "RM", "delete")],
+    since: "9.0.0",
+    complexity: "O(1)",
+    summary: "Deletes a string if it equals a value.",
+    syntax: "key value",
+    run: delifeq,
+  },
+  {
+    name: "digest",
+    arity: 2,
+    flags: ["readonly", "fast"],
+    keys: [keyAt(1, "RO", "access")],
+    since: "8.4.0",
+    complexity: "O(N) where N is the length of the string.",
+    summary: "Returns the 64-bit XXH3 hash of a string in hexadecimal.",
+    syntax: "key",
+    run: digest,
+  },
+  {
     name: "get",
     arity: 2,
     flags: ["readonly", "fast"],
@@ -77,8 +116,7 @@ export const strings = family("string", [
     since: "6.2.0",
     complexity: "O(1)",
     summary: "Returns a string and optionally sets or removes its expiry.",
-    syntax:
-      "key [expiration(EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST)]",
+    syntax: `key [expiration(${EXPIRY} | PERSIST)]`,
     repliesFirst: true,
     run: getex,
   },
@@ -140,6 +178,17 @@ export const strings = family("string", [
     run: incrbyfloat,
   },
   {
+    name: "increx",
+    arity: -2,
+    flags: ["write", "denyoom", "fast"],
+    keys: [keyAt(1, "RW", "access", "update")],
+    since: "8.8.0",
+    complexity: "O(1)",
+    summary: "Adds a number to a value within optional bounds, and sets or removes its expiry.",
+    syntax: `key [increment(BYFLOAT float:double | BYINT integer:integer)] [SATURATE] [LBOUND lowerbound] [UBOUND upperbound] [expiration(${EXPIRY} | PERSIST)] [ENX]`,
+    run: increx,
+  },
+  {
     name: "lcs",
     arity: -3,
     flags: ["readonly"],
@@ -175,6 +224,19 @@ export const strings = family("string", [
     run: engine.mset,
   },
   {
+    name: "msetex",
+    arity: -4,
+    flags: ["write", "denyoom"],
+    keys: [{ flags: ["OW", "update"], begin: { index: 1 }, find: { keynum: [0, 1, 2] } }],
+    since: "8.4.0",
+    complexity: "O(N) where N is the number of keys to set.",
+    summary: "Sets several strings atomically, optionally with a condition and an expiry.",
+    syntax: `numkeys data(key value)... [condition(NX | XX)] [expiration(${EXPIRY} | KEEPTTL)]`,
+    tips: ["request_policy:multi_shard", "response_policy:all_succeeded"],
+    atomicWith: ["NX", "XX"],
+    run: msetex,
+  },
+  {
     name: "msetnx",
     arity: -3,
     flags: ["write", "denyoom"],
@@ -207,17 +269,18 @@ export const strings = family("string", [
         "RW and ACCESS due to the optional `GET` argument",
       ),
     ],
-    findKeys: readWhen("GET", 3),
+    findKeys: findSetKey,
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Sets a key to a string, optionally with a condition and an expiry.",
     syntax:
-      "key value [condition(NX | XX) ^2.6.12] [GET ^6.2.0] [expiration(EX seconds ^2.6.12 | PX milliseconds ^2.6.12 | EXAT unix-time-seconds ^6.2.0 | PXAT unix-time-milliseconds ^6.2.0 | KEEPTTL ^6.0.0)]",
+      "key value [condition(NX | XX | IFEQ ifeq-value ^8.4.0 | IFNE ifne-value ^8.4.0 | IFDEQ ifdeq-digest:integer ^8.4.0 | IFDNE ifdne-digest:integer ^8.4.0) ^2.6.12] [GET ^6.2.0] [expiration(EX seconds ^2.6.12 | PX milliseconds ^2.6.12 | EXAT unix-time-seconds ^6.2.0 | PXAT unix-time-milliseconds ^6.2.0 | KEEPTTL ^6.0.0)]",
     history: [
       ["2.6.12", "Added the `EX`, `PX`, `NX` and `XX` options."],
       ["6.0.0", "Added the `KEEPTTL` option."],
       ["6.2.0", "Added the `GET`, `EXAT` and `PXAT` option."],
       ["7.0.0", "Allowed the `NX` and `GET` options to be used together."],
+      ["8.4.0", "Added the `IFEQ`, `IFNE`, `IFDEQ` and `IFDNE` options."],
     ],
     repliesFirst: true,
     run: set,

@@ -1,76 +1,64 @@
 // Handlers for SET with options, GETSET and GETDEL. SET without options runs in the engine (the WebAssembly
 // module); see `shortcut` in rows.ts.
-import { EVENT_DEL, EVENT_EXPIRE, EVENT_SET } from "../../../assembly/abi.ts";
+import { EVENT_EXPIRE, EVENT_SET } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { SYNTAX } from "../../resp/errors.ts";
 import type { Context } from "../context.ts";
-import { EX, EXAT, positiveExpiryAt, formatExpiry, PX, PXAT, type TimeUnit } from "../expiry.ts";
+import { hasPassed } from "../expiry.ts";
+import type { KeyFinder } from "../getkeys.ts";
+import { hasComparison, isSatisfied } from "./comparison.ts";
+import { deleteKey, propagateSet } from "./effects.ts";
+import { readSetOptions, type SetRequest } from "./set-options.ts";
 
-interface SetOptions {
-  readonly condition: "NX" | "XX" | undefined;
-  readonly get: boolean;
-  readonly keepTtl: boolean;
-  readonly unit: TimeUnit | undefined;
-  /** The argument index of the expiry time. Only valid if `unit` is set. */
-  readonly timeIndex: number;
-}
+const FIRST_OPTION = 3;
+/** A longer request only repeats its options, and may have more arguments than `propagate` can take. */
+const MAX_PROPAGATED_ARGUMENTS = 64;
 
-/** Returns the time unit if the argument is EX, PX, EXAT or PXAT. */
-export function unitAt(args: Args, index: number): TimeUnit | undefined {
-  if (args.is(index, "EX")) return EX;
-  if (args.is(index, "PX")) return PX;
-  if (args.is(index, "EXAT")) return EXAT;
-  if (args.is(index, "PXAT")) return PXAT;
-  return undefined;
-}
-
-/**
- * Parses the options of SET. Conflicting options are rejected. An option may be repeated, and the last expiry
- * time wins.
- */
-function readOptions(args: Args): SetOptions {
-  let condition: SetOptions["condition"];
-  let get = false;
-  let keepTtl = false;
-  let unit: TimeUnit | undefined;
-  let timeIndex = 0;
-  for (let i = 3; i < args.count; i++) {
-    const named = unitAt(args, i);
-    if (args.is(i, "NX") && condition !== "XX") condition = "NX";
-    else if (args.is(i, "XX") && condition !== "NX") condition = "XX";
-    else if (args.is(i, "GET")) get = true;
-    else if (args.is(i, "KEEPTTL") && unit === undefined) keepTtl = true;
-    else if (named !== undefined && !keepTtl && (unit ?? named) === named && i + 1 < args.count) {
-      unit = named;
-      timeIndex = ++i;
-    } else throw SYNTAX;
-  }
-  return { condition, get, keepTtl, unit, timeIndex };
-}
+/** SET overwrites its key. A comparison also reads the value, and GET also returns it. */
+export const findSetKey: KeyFinder = (words, found) => {
+  let at = FIRST_OPTION;
+  while (at < words.count && !words.is(at, "GET")) at++;
+  if (at < words.count) found.add(1, ["RW", "access", "update"]);
+  else found.add(1, [hasComparison(words, FIRST_OPTION) ? "RW" : "OW", "update"]);
+  return true;
+};
 
 export function set(ctx: Context, args: Args, reply: Reply): void {
-  const options = readOptions(args);
-  const expireAtMs =
-    options.unit === undefined
-      ? 0
-      : positiveExpiryAt(args, options.timeIndex, options.unit, ctx.nowMs, "set");
+  const options = readSetOptions(args, FIRST_OPTION, ctx.nowMs, "set");
+  const { get, expireAtMs } = options;
   const key = args.at(1);
-  const value = args.at(2);
-  if (options.get) {
+  if (get) {
     const old = ctx.keys.string(key);
     if (old === undefined) reply.null();
     else reply.bulk(old);
   }
-  if (options.condition !== undefined && ctx.keys.has(key) !== (options.condition === "XX")) {
-    if (!options.get) reply.null();
+  if (!meetsConditions(ctx, args, options)) {
+    if (!get) reply.null();
     return;
   }
-  ctx.keys.setString(key, value, { expireAtMs, keepTtl: options.keepTtl });
+  if (expireAtMs !== 0 && hasPassed(ctx, expireAtMs) && ctx.server.compatVersion === "8") deleteKey(ctx, key);
+  else store(ctx, args, options);
+  if (!get) reply.ok();
+}
+
+function meetsConditions(ctx: Context, args: Args, { condition, comparison, operand }: SetRequest): boolean {
+  if (condition === undefined && comparison === undefined) return true;
+  const key = args.at(1);
+  const exists = ctx.keys.has(key);
+  if (condition === (exists ? "NX" : "XX")) return false;
+  if (comparison === undefined) return true;
+  return exists ? isSatisfied(ctx, comparison, ctx.keys.string(key)!, args, operand) : !comparison.wantsEqual;
+}
+
+function store(ctx: Context, args: Args, options: SetRequest): void {
+  const key = args.at(1);
+  const value = args.at(2);
+  const expires = options.expireAtMs !== 0;
+  ctx.keys.setString(key, value, options);
   ctx.notify(EVENT_SET, key);
-  if (expireAtMs !== 0) ctx.notify(EVENT_EXPIRE, key);
-  if (!options.get) reply.ok();
-  if (expireAtMs !== 0) ctx.propagate("SET", key, value, "PXAT", formatExpiry(expireAtMs));
+  if (expires) ctx.notify(EVENT_EXPIRE, key);
+  if (expires || options.comparison !== undefined || args.count > MAX_PROPAGATED_ARGUMENTS)
+    propagateSet(ctx, key, value, options);
   else if (options.get) propagateWithoutGet(ctx, args);
   else ctx.changed();
 }
@@ -81,7 +69,7 @@ export function set(ctx: Context, args: Args, reply: Reply): void {
  */
 function propagateWithoutGet(ctx: Context, args: Args): void {
   const parts = [args.at(0), args.at(1), args.at(2)];
-  for (let i = 3; i < args.count; i++) if (!args.is(i, "GET")) parts.push(args.at(i));
+  for (let i = FIRST_OPTION; i < args.count; i++) if (!args.is(i, "GET")) parts.push(args.at(i));
   ctx.propagate(...parts);
 }
 
@@ -101,7 +89,5 @@ export function getdel(ctx: Context, args: Args, reply: Reply): void {
   const value = ctx.keys.string(key);
   if (value === undefined) reply.null();
   else reply.bulk(value); // copy the value now: deleting the key frees it
-  if (!ctx.keys.delete(key)) return; // also try if `value` is undefined: a replica hides an expired key from reads, but still stores it
-  ctx.notify(EVENT_DEL, key);
-  ctx.propagate("DEL", key);
+  deleteKey(ctx, key); // also if `value` is undefined: a replica hides an expired key, but still stores it
 }

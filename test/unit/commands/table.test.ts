@@ -3,7 +3,8 @@
 import { expect, test } from "bun:test";
 import { family, keyAt, keysAfter, keysCounted, keysFrom } from "../../../src/commands/family.ts";
 import { flagBit } from "../../../src/commands/flags.ts";
-import { findKeys, KeyPositions, readWhen } from "../../../src/commands/getkeys.ts";
+import { findKeys, KeyPositions } from "../../../src/commands/getkeys.ts";
+import { findSetKey } from "../../../src/commands/string/set.ts";
 import { notFound, wrongArity } from "../../../src/commands/refusal.ts";
 import type { Command } from "../../../src/commands/row.ts";
 import { CommandTable, UNKNOWN } from "../../../src/commands/table.ts";
@@ -20,7 +21,7 @@ const row = (name: string, arity: number, more: Partial<Command> = {}): Command 
 const table = new CommandTable([
   family("string", [
     row("get", 2, { flags: ["readonly", "fast"], keys: [keyAt(1, "RO", "access")] }),
-    row("set", -3, { keys: [keyAt(1, "RW", "variable_flags")], findKeys: readWhen("GET", 3) }),
+    row("set", -3, { keys: [keyAt(1, "RW", "variable_flags")], findKeys: findSetKey }),
     row("mset", -3, { keys: [keysFrom(1, -1, 2, "OW", "update")] }),
     row("rename", 3, { keys: [keyAt(1, "RW", "delete"), keyAt(2, "OW", "update")] }),
     row("zunionstore", -4, { keys: [keyAt(1, "OW"), keysCounted(2, "RO")] }),

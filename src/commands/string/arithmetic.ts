@@ -1,0 +1,82 @@
+// The two number types of INCREX: 64-bit integers and long doubles.
+import { EVENT_INCRBY, EVENT_INCRBYFLOAT } from "../../../assembly/abi.ts";
+import { byteText } from "../../resp/byte-text.ts";
+import { APPLIED_INFINITE, APPLIED_OVERFLOW, type ReplyError } from "../../resp/errors.ts";
+import type { Reply, Slice } from "../../resp/reply.ts";
+import {
+  addLongDoubles,
+  type Finite,
+  isLessThan,
+  LARGEST,
+  latin1,
+  type LongDouble,
+  negate,
+  parseLongDouble,
+  printLongDouble,
+  ZERO,
+} from "../longdouble.ts";
+
+export interface Arithmetic<T> {
+  readonly zero: T;
+  readonly min: T;
+  readonly max: T;
+  readonly event: number;
+  /** True if a result is stored as text even if it is a whole number. */
+  readonly isPlain: boolean;
+  /** Completes the error message "… is not". */
+  readonly expected: string;
+  /** The error for an applied increment that is out of range. */
+  readonly overflow: ReplyError;
+  parse(bytes: Uint8Array, text: Slice): T | undefined;
+  /** The results of `add` and `subtract` may be out of range. */
+  add(a: T, b: T): T;
+  subtract(a: T, b: T): T;
+  isLess(a: T, b: T): boolean;
+  isInRange(value: T): boolean;
+  /** `format` and `write` require a value that is in range. */
+  format(value: T): string;
+  write(reply: Reply, value: T): void;
+}
+
+const CANONICAL_INTEGER = /^(?:0|-?[1-9]\d*)$/;
+const MAX_INTEGER_LENGTH = 20;
+
+export const INTEGERS: Arithmetic<bigint> = {
+  zero: 0n,
+  min: -(2n ** 63n),
+  max: 2n ** 63n - 1n,
+  event: EVENT_INCRBY,
+  isPlain: false,
+  expected: "an integer or out of range",
+  overflow: APPLIED_OVERFLOW,
+  parse(bytes, { ptr, length }) {
+    if (length > MAX_INTEGER_LENGTH) return undefined;
+    const text = byteText(bytes, ptr, ptr + length);
+    if (!CANONICAL_INTEGER.test(text)) return undefined;
+    const value = BigInt(text);
+    return this.isInRange(value) ? value : undefined;
+  },
+  add: (a, b) => a + b,
+  subtract: (a, b) => a - b,
+  isLess: (a, b) => a < b,
+  isInRange: (value) => value >= INTEGERS.min && value <= INTEGERS.max,
+  format: String,
+  write: (reply, value) => reply.integer(value),
+};
+
+export const FLOATS: Arithmetic<LongDouble> = {
+  zero: ZERO,
+  min: negate(LARGEST),
+  max: LARGEST,
+  event: EVENT_INCRBYFLOAT,
+  isPlain: true,
+  expected: "a valid float",
+  overflow: APPLIED_INFINITE,
+  parse: (bytes, { ptr, length }) => parseLongDouble(latin1(bytes.subarray(ptr, ptr + length))),
+  add: addLongDoubles,
+  subtract: (a, b) => addLongDoubles(a, negate(b)),
+  isLess: isLessThan,
+  isInRange: (value) => value.kind === "finite",
+  format: (value) => printLongDouble(value as Finite),
+  write: (reply, value) => reply.double(FLOATS.format(value)),
+};
