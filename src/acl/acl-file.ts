@@ -20,9 +20,8 @@ export const splitUserLine = (line: string): string[] => line.replace(/^[ \t]+/,
 /** Returns the rules of a user that a file declares. Throws RuleError. */
 export function parseUser(environment: AclEnvironment, name: string, words: readonly string[]): UserRules {
   checkUserName(name);
-  // Valkey saves `alldbs` for each user. The rule restricts nothing.
-  const rules = words.map((word) => word.replace(/^(\(?)alldbs$/i, "$1"));
-  return new UserRules(environment).with(rules);
+  if (words.some((word) => /^\(?(db=|resetdbs\)?$)/i.test(word))) throw new RuleError("databases");
+  return new UserRules(environment).with(words);
 }
 
 /** Parses a file. Skips empty lines and `#` comments. `fileName` appears in the errors. */

@@ -1,4 +1,5 @@
 // The commands and categories that ACL rules can name. commands/acl/catalog.ts derives them from the rows.
+import type { CompatVersion } from "../resp/compatibility.ts";
 
 export interface AclCommand {
   /** The id in the command table. */
@@ -23,6 +24,7 @@ export interface AclEnvironment {
   readonly catalog: Catalog;
   /** `acl-pubsub-default`: a new selector starts with all channels. */
   readonly allowsChannelsByDefault: boolean;
+  readonly compatVersion: CompatVersion;
   /** Returns the SHA-256 digest in hexadecimal. */
   hashPassword(password: Uint8Array): string;
 }

@@ -1,6 +1,7 @@
 // The commands that a selector allows, and the rules that change them: `+get`, `-@admin`, `+select|0`.
 import { lowerAscii } from "../resp/ascii.ts";
-import type { AclCommand, Catalog } from "./catalog.ts";
+import type { AclCommand, AclEnvironment, Catalog } from "./catalog.ts";
+import { isPeerOnlyRule } from "./peer-names.ts";
 import { hasSeparator, RuleError } from "./rule-error.ts";
 
 export class CommandSet {
@@ -10,16 +11,19 @@ export class CommandSet {
   readonly #firstArguments = new Map<number, Map<string, string>>();
   /** The rules began with `+@all`, so they also allow the commands of future versions. */
   #isSubtractive = false;
+  /** The rules since the last `@all`, in order, by the name in each rule. */
+  #written = new Map<string, string>();
 
-  constructor(private readonly catalog: Catalog) {
-    this.allowed = new Uint8Array(catalog.commands.size);
+  constructor(private readonly environment: AclEnvironment) {
+    this.allowed = new Uint8Array(environment.catalog.commands.size);
   }
 
   clone(): CommandSet {
-    const copy = new CommandSet(this.catalog);
+    const copy = new CommandSet(this.environment);
     copy.allowed.set(this.allowed);
     copy.#isSubtractive = this.#isSubtractive;
     for (const [id, words] of this.#firstArguments) copy.#firstArguments.set(id, new Map(words));
+    copy.#written = new Map(this.#written);
     return copy;
   }
 
@@ -34,23 +38,35 @@ export class CommandSet {
     if (name === "@all") {
       this.allowed.fill(bit);
       this.#firstArguments.clear();
+      this.#written.clear();
       this.#isSubtractive = bit === 1;
       return;
     }
-    const command = this.catalog.commands.get(name);
-    const named = name.startsWith("@") ? this.catalog.categories.get(name.slice(1)) : command && [command];
-    if (named === undefined) {
+    const { commands, categories } = this.environment.catalog;
+    const command = commands.get(name);
+    const named = name.startsWith("@") ? categories.get(name.slice(1)) : command && [command];
+    if (named !== undefined) {
+      assign(this.allowed, named, bit);
+      for (const { id } of named) this.#firstArguments.delete(id);
+    } else if (!isPeerOnlyRule(rule)) {
       if (bit === 0 || !name.includes("|")) throw new RuleError("unknownName", rule);
-      return this.#allowFirstArgument(rule);
+      this.#allowFirstArgument(rule);
     }
-    assign(this.allowed, named, bit);
-    for (const { id } of named) this.#firstArguments.delete(id);
+    this.#record(name, bit);
+  }
+
+  /** Appends a rule, and drops the earlier rules for the same name and for its subcommands. */
+  #record(name: string, bit: number): void {
+    if (!name.includes("|"))
+      for (const other of this.#written.keys()) if (other.startsWith(`${name}|`)) this.#written.delete(other);
+    this.#written.delete(name);
+    this.#written.set(name, signOf(bit) + name);
   }
 
   /** @param rule `+command|argument` */
   #allowFirstArgument(rule: string): void {
     const bar = rule.lastIndexOf("|");
-    const command = this.catalog.commands.get(lowerAscii(rule.slice(1, bar)));
+    const command = this.environment.catalog.commands.get(lowerAscii(rule.slice(1, bar)));
     const argument = rule.slice(bar + 1);
     if (command === undefined) throw new RuleError("unknownName", rule);
     if (command.name.includes("|")) throw new RuleError("subcommandArgument");
@@ -61,16 +77,25 @@ export class CommandSet {
     this.#firstArguments.set(command.id, words);
   }
 
-  /** Returns rules that produce this set: `+@all` or `-@all`, then categories, then single commands. */
+  /** Returns rules that produce this set. Redis 8 keeps them as written, and Redis 7.0 regroups them. */
   describe(): string[] {
     const base = this.#isSubtractive ? 1 : 0;
-    const rules = [`${signOf(base)}@all`];
+    const written = [...this.#written.values()];
+    // Regrouping would lose the rules for commands that slotmesh lacks.
+    const isVerbatim = this.environment.compatVersion === "8" || written.some(isPeerOnlyRule);
+    return [`${signOf(base)}@all`, ...(isVerbatim ? written : this.#regroup(base))];
+  }
+
+  /** Returns the differences from `base`: first categories, then single commands. */
+  #regroup(base: number): string[] {
+    const { catalog } = this.environment;
+    const rules: string[] = [];
     const described = new Uint8Array(this.allowed.length).fill(base);
-    for (const category of coveringCategories(this.catalog, this.allowed, base)) {
+    for (const category of coveringCategories(catalog, this.allowed, base)) {
       rules.push(`${signOf(1 - base)}@${category}`);
-      assign(described, this.catalog.categories.get(category)!, 1 - base);
+      assign(described, catalog.categories.get(category)!, 1 - base);
     }
-    for (const command of this.catalog.commands.values()) {
+    for (const command of catalog.commands.values()) {
       const bit = this.allowed[command.id]!;
       if (bit !== described[command.id]) {
         rules.push(signOf(bit) + command.name);

@@ -16,6 +16,8 @@ export interface DenialEvent {
 
 export interface DenialEntry extends DenialEvent {
   readonly count: number;
+  readonly id: number;
+  readonly createdAtMs: number;
 }
 
 /** Names are cut to this length, so that a client without permissions cannot fill the memory. */
@@ -30,12 +32,14 @@ export class DenialLog {
   maxLength = 128;
   /** Oldest first. */
   #entries: DenialEntry[] = [];
+  #nextId = 0;
 
   add({ username, clientInfo, ...rest }: DenialEvent): void {
     const event = { ...rest, username: truncated(username), clientInfo: truncated(clientInfo) };
     const entries = this.#entries;
     const previous = entries.slice(-MERGE_WITHIN_ENTRIES).findLast((entry) => isRepetition(entry, event));
-    entries.push({ ...event, count: (previous?.count ?? 0) + 1 });
+    const { id, createdAtMs, count } = previous ?? { id: this.#nextId++, createdAtMs: event.atMs, count: 0 };
+    entries.push({ ...event, id, createdAtMs, count: count + 1 });
     if (previous !== undefined) entries.splice(entries.lastIndexOf(previous), 1);
     else if (entries.length > this.maxLength) entries.splice(0, entries.length - this.maxLength);
   }

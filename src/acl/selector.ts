@@ -24,11 +24,11 @@ export class Selector {
   ) {}
 
   /** Returns a selector without commands and keys. */
-  static create({ catalog, allowsChannelsByDefault }: AclEnvironment): Selector {
+  static create(environment: AclEnvironment): Selector {
     return new Selector(
-      new CommandSet(catalog),
+      new CommandSet(environment),
       new PatternSet(false),
-      new PatternSet(allowsChannelsByDefault),
+      new PatternSet(environment.allowsChannelsByDefault),
     );
   }
 
@@ -43,6 +43,7 @@ export class Selector {
   /** Throws RuleError. */
   apply(word: string): void {
     const keyword = lowerAscii(word);
+    if (keyword === "alldbs") return; // Valkey saves this rule for each selector. It restricts nothing.
     const rule = SYNONYMS.get(keyword) ?? word;
     if (rule === "~*" || keyword === "resetkeys") this.keys = new PatternSet(rule === "~*");
     else if (rule === "&*" || keyword === "resetchannels") this.channels = new PatternSet(rule === "&*");

@@ -47,6 +47,7 @@ export class UserRules {
     const flags = [this.#isEnabled ? "on" : "off"];
     if (this.#isPasswordless) flags.push("nopass");
     if (this.#payloadFlag !== undefined) flags.push(this.#payloadFlag);
+    else if (this.environment.compatVersion === "8") flags.push("sanitize-payload");
     return flags;
   }
 
@@ -77,7 +78,7 @@ export class UserRules {
   /** True if both have the same description, apart from the payload flag, which has no effect. */
   isEquivalentTo(other: UserRules): boolean {
     const [a, b] = [this, other].map((rules) =>
-      rules.describe().filter((rule) => rule !== rules.#payloadFlag),
+      rules.describe().filter((rule) => !/^(skip-)?sanitize-payload$/.test(rule)),
     );
     return a!.join(" ") === b!.join(" ");
   }

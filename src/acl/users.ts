@@ -130,9 +130,9 @@ export class Users {
     this.delete([...this.#byName.keys()].filter((name) => !kept.has(name)));
   }
 
-  /** Deletes all users and creates the given ones. The default user is changed in place, if it is given. */
+  /** Replaces all users. Redis 8 changes existing users in place, and Redis 7.0 only the default user. */
   replaceAll(definitions: UserDefinitions): void {
-    this.delete([...this.#byName.keys()]);
+    this.retain(this.environment.compatVersion === "8" ? definitions : new Map());
     for (const [name, rules] of definitions) this.define(name, rules);
   }
 

@@ -131,6 +131,8 @@ export interface Command {
    * problem.
    */
   readonly failsOnDiskError?: true;
+  /** How `compat-version 8` changes the command: scripts may call it, or it fails when memory is full. */
+  readonly inRedis8?: "scriptable" | "denyoom";
   /** The command does not clear the client's ASKING flag, even if it is rejected. */
   readonly keepsAsking?: true;
   /**

@@ -32,9 +32,96 @@ export const DIFFERENCES = {
   Collections: [],
   Streams: [],
   Server: [],
+  "Connections, ACL and scripts": [
+    {
+      what: "`CLIENT LIST` and `CLIENT INFO` have more fields, such as `watch`, `tot-net-in` and `tot-cmds`",
+      example: "CLIENT INFO",
+      v7: "multi=-1 qbuf",
+      v8: "multi=-1 watch=0",
+    },
+    {
+      what: "`CLIENT KILL` with an invalid `MAXAGE`",
+      example: "CLIENT KILL MAXAGE 0",
+      v7: "ERR syntax error",
+      v8: "ERR maxage should be greater than 0",
+    },
+    {
+      what: "A failed `HELLO` applies none of its options",
+      example: "HELLO 2 SETNAME app x; CLIENT GETNAME",
+      v7: "app",
+      v8: "(nil)",
+    },
+    {
+      what: "Command rules are listed and saved as written",
+      example: "ACL SETUSER u reset on nopass +get -get; ACL GETUSER u",
+      v7: "-@all keys",
+      v8: "-@all -get",
+    },
+    {
+      what: "Users have the flag `sanitize-payload` by default",
+      example: "ACL GETUSER default",
+      v7: "",
+      v8: "sanitize-payload",
+    },
+    {
+      what: "A denied command, key or channel",
+      example: "ACL SETUSER u reset on nopass; AUTH u x; GET k",
+      v7: "NOPERM this user has",
+      v8: "NOPERM User u has",
+    },
+    {
+      what: "A denied call in a script",
+      example: "ACL SETUSER u reset on nopass +eval; AUTH u x; EVAL \"redis.call('ping')\" 0",
+      v7: "ERR The user executing the script",
+      v8: "ERR ACL failure in script",
+    },
+    {
+      what: "`ACL DRYRUN` names the user",
+      example: "ACL SETUSER u reset on nopass; ACL DRYRUN u PING",
+      v7: "This user has",
+      v8: "User u has",
+    },
+    {
+      what: "`ACL LOG` entries have an ID and timestamps",
+      example: "ACL SETUSER u reset on nopass +acl; AUTH u x; PING; ACL LOG 1",
+      v7: "",
+      v8: "entry-id",
+    },
+    {
+      what: "Scripts may call blocking commands and `WAIT`, which return at once",
+      example: "EVAL \"return redis.call('blpop', 'k', 0)\" 0",
+      v7: "not allowed from script",
+      v8: "(nil)",
+    },
+    {
+      what: "`redis.acl_check_cmd` checks the number of arguments",
+      example: "EVAL \"return redis.acl_check_cmd('echo')\" 0",
+      v7: "",
+      v8: "Wrong number of args",
+    },
+    {
+      what: "A script that accesses keys which the node cannot serve gets the reason",
+      example: "EVAL \"redis.call('mget', 'a', 'b')\" 0",
+      v7: "non local key",
+      v8: "don't hash to the same slot",
+      inCluster: true,
+    },
+  ],
   Cluster: [],
   // Handlers throw the 7.0 error. In these rows, `v7` is the start of its text, which `errorText` replaces.
   "Reworded errors": [
+    {
+      what: "`redis.log` with an invalid level",
+      example: 'EVAL "redis.log(9, 1)" 0',
+      v7: "ERR Invalid debug level",
+      v8: "ERR Invalid log level",
+    },
+    {
+      what: "`redis.set_repl` without an argument",
+      example: 'EVAL "redis.set_repl()" 0',
+      v7: "ERR redis.set_repl() requires two arguments",
+      v8: "ERR redis.set_repl() requires one argument",
+    },
     {
       what: "`CLUSTER MEET` with an invalid bus port",
       example: "CLUSTER MEET 127.0.0.1 1 x",

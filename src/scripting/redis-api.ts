@@ -150,6 +150,7 @@ export function pushRedisApi(
       if (problem !== undefined) raise(at, BAD_ARGUMENTS[problem]);
       const verdict = lua.inServer(at, () => host.checkPermission());
       if (verdict === "unknownCommand") raise(at, "ERR Invalid command passed to redis.acl_check_cmd()");
+      if (verdict === "wrongArity") raise(at, "ERR Wrong number of args for redis.acl_check_cmd()");
       api.lua_pushboolean(at, verdict === "allowed" ? 1 : 0);
       return 1;
     },

@@ -3,7 +3,7 @@
 // engine's reply buffer). Error messages start with the error code and use one character per byte.
 import type { Verdict } from "./sandbox/long-runs.ts";
 
-export type PermissionVerdict = "allowed" | "denied" | "unknownCommand";
+export type PermissionVerdict = "allowed" | "denied" | "unknownCommand" | "wrongArity";
 
 export interface ScriptHost {
   /**

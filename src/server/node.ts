@@ -266,7 +266,7 @@ export class Node {
     const declared = new DeclaredFlags({ table, args, scripting, functions });
     const router = new Router(table, requests, args, declared);
     const routing = { gates, router, declared };
-    const transactions = new NodeTransactions({ ...routing, table, requests, args, keys, feed, logs });
+    const transactions = new NodeTransactions({ ...routing, ...request, conditions, keys, feed, logs });
     this.transactions = transactions;
     const restores = new SteppedRestores({ memory, args, keys, rdb, changes });
     const faults = (this.faults = new RequestFaults({ table, memory, gates, router }));

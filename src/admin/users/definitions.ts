@@ -1,6 +1,7 @@
 // User definitions that can be sent to any kind of node. They come from an ACL file or from ACL LIST, and may
 // contain rules that only a newer Redis or Valkey knows. All text is a byte string (resp/byte-text.ts).
 import { parseAclFile, parseUser, splitUserLine } from "../../acl/acl-file.ts";
+import { isPeerOnlyRule } from "../../acl/peer-names.ts";
 import { RuleError } from "../../acl/rule-error.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
 import { commandTable } from "../../commands/families.ts";
@@ -53,8 +54,10 @@ export function parseUserLines(lines: readonly string[]): Definitions {
 function define(all: readonly string[]): Definition {
   const words = all.filter((word) => !/^[><#!]/.test(word));
   const rules = tryParse(all);
-  if (rules !== undefined) return { rules, words, foreignRules: [] };
-  const foreignRules = words.map(ruleIn).filter((rule) => tryParse([rule]) === undefined);
+  if (rules !== undefined) return { rules, words, foreignRules: words.map(ruleIn).filter(isPeerOnlyRule) };
+  const foreignRules = words
+    .map(ruleIn)
+    .filter((rule) => isPeerOnlyRule(rule) || tryParse([rule]) === undefined);
   const rest = tryParse(without(all, (rule) => foreignRules.includes(rule)));
   if (rest !== undefined) return { rules: rest, words, foreignRules };
   const loginRules = all.filter((word) => /^(on|nopass|#[0-9a-f]{64})$/.test(word));

@@ -6,6 +6,13 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { Row } from "../table.ts";
 import type { Denial } from "../permissions.ts";
 
+/** The wording of Redis 8, for clients and scripts. */
+export function denialText({ reason }: Denial, { fullName }: Row, userName: string): string {
+  return reason === "command"
+    ? `User ${userName} has no permissions to run the '${fullName}' command`
+    : `No permissions to access a ${reason}`;
+}
+
 export function requestDenied({ reason }: Denial, { fullName }: Row): ReplyError {
   const action =
     reason === "command" ? `run the '${fullName}' command` : `access one of the ${reason}s used as arguments`;

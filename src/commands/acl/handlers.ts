@@ -134,7 +134,13 @@ export function log(ctx: Context, args: Args, reply: Reply): void {
   const entries = denials.newest(hasArgument(args) ? Number(integerAt(args, 2)) : DEFAULT_LOG_COUNT);
   reply.array(entries.length);
   for (const entry of entries) {
-    reply.map(7);
+    const added = {
+      "entry-id": entry.id,
+      "timestamp-created": entry.createdAtMs,
+      "timestamp-last-updated": entry.atMs,
+    };
+    const integers = ctx.server.compatVersion === "8" ? Object.entries(added) : [];
+    reply.map(7 + integers.length);
     reply.bulk("count");
     reply.integer(entry.count);
     for (const name of ["reason", "context", "object", "username"] as const)
@@ -142,6 +148,10 @@ export function log(ctx: Context, args: Args, reply: Reply): void {
     reply.bulk("age-seconds");
     reply.double(String((ctx.nowMs - entry.atMs) / 1000));
     writeField("client-info", entry.clientInfo, reply);
+    for (const [name, value] of integers) {
+      reply.bulk(name);
+      reply.integer(value);
+    }
   }
 }
 
@@ -158,7 +168,8 @@ export function dryRun(ctx: Context, args: Args, reply: Reply): void {
   if (denial === undefined) return reply.ok();
   const verb = denial.reason === "command" ? "run" : "access";
   const name = deniedName(denial, table.rows[id]!, request);
-  reply.bulk(bytesOf(`This user has no permissions to ${verb} the '${name}' ${denial.reason}`));
+  const subject = ctx.server.compatVersion === "8" ? `User ${user.name}` : "This user";
+  reply.bulk(bytesOf(`${subject} has no permissions to ${verb} the '${name}' ${denial.reason}`));
 }
 
 export function help(_ctx: Context, _args: Args, reply: Reply): void {

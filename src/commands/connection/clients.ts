@@ -24,8 +24,12 @@ const isValidListValue = (text: Uint8Array): boolean => text.every((byte) => byt
 
 /** Validates and sets a client's name. An empty name clears it. */
 export function setClientName(client: { name: string }, name: Uint8Array): void {
+  client.name = parseClientName(name);
+}
+
+export function parseClientName(name: Uint8Array): string {
   if (!isValidListValue(name)) throw BAD_CLIENT_NAME;
-  client.name = byteText(name);
+  return byteText(name);
 }
 
 /** Validates and stores the attribute of a CLIENT SETINFO request. */

@@ -15,7 +15,7 @@ import {
 import { REDIS_VERSION } from "../../resp/compatibility.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { intAt, redactAfter } from "../arguments.ts";
-import { setClientName } from "./clients.ts";
+import { parseClientName } from "./clients.ts";
 import { clusterModeError } from "../cluster-mode.ts";
 import type { Context } from "../context.ts";
 
@@ -56,19 +56,28 @@ export function hello(ctx: Context, args: Args, reply: Reply): void {
   const version = args.count > 1 ? args.integer(1) : BigInt(client.protocol);
   if (version === undefined) throw PROTOCOL_NOT_INTEGER;
   if (version !== 2n && version !== 3n) throw NO_SUCH_PROTOCOL;
+  // Redis 7.0 applies each option as it is read. Redis 8 first validates all, and uses the last of each kind.
+  const isAtomic = ctx.server.compatVersion === "8";
+  let { name } = client;
+  let logIn: (() => void) | undefined;
   for (let i = 2; i < args.count; i++) {
     const more = args.count - 1 - i;
     if (more >= 2 && args.is(i, "AUTH")) {
-      ctx.server.acl.authenticate(client, args.latin1(i + 1), args.view(i + 2));
+      const at = i;
+      logIn = () => ctx.server.acl.authenticate(client, args.latin1(at + 1), args.view(at + 2));
+      if (!isAtomic) logIn();
       i += 2;
     } else if (more >= 1 && args.is(i, "SETNAME")) {
-      setClientName(client, args.bytes(i + 1));
+      name = parseClientName(args.bytes(i + 1));
+      if (!isAtomic) client.name = name;
       i += 1;
     } else {
       throw new ReplyError(`ERR Syntax error in HELLO option '${args.latin1(i)}'`);
     }
   }
+  if (isAtomic) logIn?.();
   if (!client.authenticated) throw HELLO_NO_AUTH;
+  client.name = name;
   client.protocol = version === 3n ? 3 : 2;
   reply.protocol = client.protocol;
   writeHello(ctx, reply);

@@ -93,6 +93,7 @@ export const pubsubFamily = family("pubsub", [
   {
     ...subscribing,
     name: "psubscribe",
+    inRedis8: "denyoom",
     channels: "patterns",
     sentinel: true,
     arity: -2,
@@ -139,6 +140,7 @@ export const pubsubFamily = family("pubsub", [
   {
     ...subscribing,
     name: "ssubscribe",
+    inRedis8: "denyoom",
     channels: "all",
     arity: -2,
     keys: [keysFrom(1, -1, 1, "not_key")],
@@ -151,6 +153,7 @@ export const pubsubFamily = family("pubsub", [
   {
     ...subscribing,
     name: "subscribe",
+    inRedis8: "denyoom",
     channels: "all",
     sentinel: true,
     arity: -2,

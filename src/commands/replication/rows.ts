@@ -73,6 +73,7 @@ export const replicationFamily = family("server", [
 export const waitFamily = family("generic", [
   {
     name: "wait",
+    inRedis8: "scriptable",
     arity: 3,
     flags: ["noscript"],
     since: "3.0.0",
@@ -85,6 +86,7 @@ export const waitFamily = family("generic", [
   },
   {
     name: "waitaof",
+    inRedis8: "scriptable",
     arity: 4,
     flags: ["noscript"],
     since: "7.2.0",

@@ -2,7 +2,7 @@
 // disconnects clients that have lost their user or a subscribed channel.
 import { type DenialContext, type DenialEvent, DenialLog } from "../../acl/denial-log.ts";
 import { DEFAULT_USER, passwordRules, type User, type Users } from "../../acl/users.ts";
-import { deniedName, requestDenied } from "../../commands/acl/denials.ts";
+import { denialText, deniedName, requestDenied, scriptCallDenied } from "../../commands/acl/denials.ts";
 import { describeClient } from "../../commands/connection/client-line.ts";
 import type { AccessControl, Client } from "../../commands/context.ts";
 import { type Denial, PermissionCheck } from "../../commands/permissions.ts";
@@ -11,7 +11,7 @@ import type { Config } from "../../config/config.ts";
 import type { Args } from "../../engine/args.ts";
 import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { type ReplyError, WRONG_PASSWORD } from "../../resp/errors.ts";
+import { ReplyError, WRONG_PASSWORD } from "../../resp/errors.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
 import { NodeAclFile } from "./acl-file.ts";
@@ -65,10 +65,16 @@ export class NodeAccessControl implements AccessControl {
     return denial;
   }
 
-  /** Like `denial`, but returns the error for the client. */
+  /** Like `denial`, but returns the error for the client or for its script. */
   refusal(client: ClientConnection, id: number, args = this.parts.args): ReplyError | undefined {
     const denial = this.denial(client, id, args);
-    return denial === undefined ? undefined : requestDenied(denial, this.parts.table.rows[id]!);
+    if (denial === undefined) return undefined;
+    const { isInScript, user } = client;
+    const row = this.parts.table.rows[id]!;
+    if (this.parts.config.value("compat-version") === "7.0")
+      return isInScript ? new ReplyError(scriptCallDenied(denial)) : requestDenied(denial, row);
+    const prefix = isInScript ? "ERR ACL failure in script:" : "NOPERM";
+    return new ReplyError(`${prefix} ${denialText(denial, row, user.name)}`);
   }
 
   #record(client: ClientConnection, event: Pick<DenialEvent, "reason" | "object" | "username">): void {

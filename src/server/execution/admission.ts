@@ -88,7 +88,7 @@ export class Admission {
     if (redirect !== undefined) return redirect;
     const { busy } = scripting;
     if (busy !== undefined) return (table.flags[id]! & flagBit.allow_busy) === 0 ? busy : undefined;
-    if ((closed & NEEDS_EVICTION) !== 0 && this.lacksMemory(client) && (closed & NEEDS_MEMORY) !== 0)
+    if ((closed & NEEDS_EVICTION) !== 0 && this.lacksMemory(client) && this.#needsMemory(closed, id))
       return errors.OUT_OF_MEMORY;
     const diskError = this.#diskError(closed);
     if (diskError !== undefined) return diskError;
@@ -135,6 +135,12 @@ export class Admission {
 
   wouldReadStale(closed: number): boolean {
     return (closed & NEEDS_FRESH) !== 0 && this.parts.conditions.isStale;
+  }
+
+  #needsMemory(closed: number, id: number): boolean {
+    const { conditions, table } = this.parts;
+    if ((closed & NEEDS_MEMORY) !== 0) return true;
+    return conditions.compatVersion.value === "8" && table.rows[id]!.command.inRedis8 === "denyoom";
   }
 
   #diskError(closed: number): ReplyError | undefined {

@@ -9,7 +9,6 @@ import {
   STATE_SLOT,
   NO_SLOT,
 } from "../../../assembly/abi.ts";
-import { scriptCallDenied } from "../../commands/acl/denials.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { UNKNOWN } from "../../commands/table.ts";
 import { Decoder } from "../../resp/decoder.ts";
@@ -207,10 +206,10 @@ export class ScriptCalls {
     const { table } = this.parts;
     if (!table.acceptsCount(id, argc)) return WRONG_ARITY;
     const flags = table.flags[id]!;
-    if ((flags & flagBit.noscript) !== 0 && !this.parts.scripting.allowsAll) return NOT_ALLOWED;
-    const denial = client.user.isRestricted ? this.parts.acl.denial(client, id) : undefined;
-    if (denial !== undefined) return scriptCallDenied(denial);
-    if ((flags & flagBit.blocking) !== 0 && this.#hasBlockOption())
+    if ((flags & flagBit.noscript) !== 0 && !this.#ignoresNoScript(id)) return NOT_ALLOWED;
+    const denial = client.user.isRestricted ? this.parts.acl.refusal(client, id) : undefined;
+    if (denial !== undefined) return denial.message;
+    if ((flags & flagBit.blocking) !== 0 && !this.#isCompat8 && this.#hasBlockOption())
       return `ERR ${this.parts.args.latin1(0)} command is not allowed with BLOCK option from scripts`;
     const isChecked = closedGates !== 0 && !client.isMaster && !this.hasWritten;
     if (isChecked && this.parts.admission.wouldReadStale(closedGates)) return STALE_FOR_SCRIPT.message;
@@ -227,6 +226,18 @@ export class ScriptCalls {
     return undefined;
   }
 
+  get #isCompat8(): boolean {
+    return this.parts.conditions.compatVersion.value === "8";
+  }
+
+  /** Redis 8 lets scripts call blocking commands, which then return at once. */
+  #ignoresNoScript(id: number): boolean {
+    const { scripting, table } = this.parts;
+    const isScriptable =
+      (table.flags[id]! & flagBit.blocking) !== 0 || table.rows[id]!.command.inRedis8 === "scriptable";
+    return scripting.allowsAll || (isScriptable && this.#isCompat8);
+  }
+
   /** True for XREAD or XREADGROUP with the BLOCK option. */
   #hasBlockOption(): boolean {
     const { args } = this.parts;
@@ -238,7 +249,8 @@ export class ScriptCalls {
     const { requests } = this.parts;
     const router = this.#pinnedRouter ?? this.parts.router;
     const rejection = router.route(id, argc, client);
-    if (rejection !== undefined) return routingErrorText(rejection);
+    if (rejection !== undefined)
+      return routingErrorText(rejection, this.parts.table.rows[id]!.fullName, this.#isCompat8);
     if (!router.bindsKeys) return undefined;
     const slot = requests.memory.u32[SLOT]!;
     if (slot === NO_SLOT || slot === this.#slot || this.#permissions.allowsCrossSlot) return undefined;
@@ -248,8 +260,14 @@ export class ScriptCalls {
   }
 }
 
-function routingErrorText(rejection: RouteRejection): string {
-  if (rejection === POSTPONE || !rejection.message.startsWith("CLUSTERDOWN The cluster is down"))
-    return NON_LOCAL_KEY;
-  return rejection.message.endsWith("read commands") ? DOWN_FOR_WRITES : DOWN;
+function routingErrorText(rejection: RouteRejection, command: string, isCompat8: boolean): string {
+  const text = rejection === POSTPONE ? "" : rejection.message;
+  if (text.startsWith("CLUSTERDOWN The cluster is down"))
+    return text.endsWith("read commands") ? DOWN_FOR_WRITES : DOWN;
+  if (!isCompat8) return NON_LOCAL_KEY;
+  if (text.startsWith("CROSSSLOT"))
+    return `ERR Command '${command}' in script attempted to access keys that don't hash to the same slot`;
+  if (text.startsWith("TRYAGAIN"))
+    return `ERR Unable to execute command '${command}' in script because undeclared keys were accessed during rehashing of the slot`;
+  return text.startsWith("CLUSTERDOWN") ? "ERR Script attempted to access a slot not served" : NON_LOCAL_KEY;
 }

@@ -17,7 +17,9 @@ const ENDS = 2;
 const EXECUTES = 3;
 const ROLES = { refused: REFUSED, ends: ENDS, executes: EXECUTES } as const;
 
-interface TransactionParts extends Parts<"logs" | "table" | "requests" | "args" | "keys" | "gates" | "feed"> {
+interface TransactionParts extends Parts<
+  "logs" | "table" | "requests" | "args" | "keys" | "gates" | "feed" | "conditions"
+> {
   readonly router: Router;
   readonly declared: DeclaredFlags;
 }
@@ -91,7 +93,8 @@ export class NodeTransactions implements Transactions {
   needs(transaction: Transaction, id: number): number {
     const role = this.#roles[id];
     if (role === EXECUTES) return transaction.needs;
-    return role === ENDS ? 0 : NEEDS_MEMORY; // queuing any command uses memory
+    // Redis 7.0 queues no command while memory is full.
+    return role === ENDS || this.parts.conditions.compatVersion.value === "8" ? 0 : NEEDS_MEMORY;
   }
 
   /** Routes the transaction if the request is EXEC. */

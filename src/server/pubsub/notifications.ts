@@ -35,6 +35,7 @@ export class Notifications {
     config: Config,
   ) {
     config.watch("notify-keyspace-events", (classes) => this.#setClasses(classes));
+    config.watch("compat-version", (version) => (pushes.canPrecedeReply = version === "7.0"));
   }
 
   notify({ kind, database, key, replyOffset }: EngineEvent): void {

@@ -266,6 +266,8 @@ export class NodeScripting implements Scripting, ScriptHost {
     const { acl, args, table } = this.parts;
     const id = table.resolveArgs(args);
     if (id === UNKNOWN) return "unknownCommand";
+    if (this.parts.config.value("compat-version") === "8" && !table.acceptsCount(id, args.count))
+      return "wrongArity";
     return acl.permissions.denial(this.calls.client!.user, id, args) === undefined ? "allowed" : "denied";
   }
 
