@@ -25,7 +25,7 @@ import { frequencyOf } from "../table/frequency";
 import { free, sizeOf } from "../heap/heap";
 import { dispose } from "./lazyfree";
 import { externalBytes } from "../kinds/kind";
-import { DIGITS, storePlain, storeString } from "./stringvalue";
+import { DIGITS, storePlain, storeString, stringEncodingOf } from "./stringvalue";
 import { find, foundHash, insert, removeFound, replaceFound, reshapeFound, unlinkFound } from "./slottable";
 
 /** Returns a key's entry, or 0 if the key does not exist. `mode` is a LOOKUP_ constant from abi.ts. */
@@ -45,7 +45,9 @@ export function typeOf(key: usize, length: u32, mode: u32): u32 {
 /** Returns the key's TYPE_ constant + 8 * its ENCODING_ constant, or 0 if the key does not exist. */
 export function typeAndEncodingOf(key: usize, length: u32, mode: u32): u32 {
   const entry = lookupByMode(key, length, mode);
-  return entry == 0 ? 0 : Entry.type(entry) | (Entry.encoding(entry) << 3);
+  return entry == 0
+    ? 0
+    : Entry.type(entry) | ((isString(entry) ? stringEncodingOf(entry) : Entry.encoding(entry)) << 3);
 }
 
 /**

@@ -5,6 +5,7 @@ import { Bytes } from "../base/bytes";
 import { Entry, createEntry, entrySize, canHoldValue, stringBytes, stringLength } from "../table/entry";
 import { NewAddress, resize, roundUp, sizeOf } from "../heap/heap";
 import { parse, parsed } from "../base/integers";
+import { isCompat8 } from "../wire/compat";
 import { dispose } from "./lazyfree";
 import { foundHash, insert, isFound, movedFound, replaceFound } from "./slottable";
 import { createValue } from "./value";
@@ -19,6 +20,15 @@ export const DIGITS: usize = memory.data(24);
  * whichever is more.
  */
 const MAX_DOUBLING_BYTES: u32 = 1048576;
+/** Redis 8 embeds a string only if the key and the value together have at most this many bytes. */
+const EMBSTR_LIMIT_WITH_KEY: u32 = 41;
+
+/** Returns the ENCODING_ constant that OBJECT ENCODING reports for a string. */
+export function stringEncodingOf(entry: usize): u32 {
+  const encoding = Entry.encoding(entry);
+  if (encoding != ENCODING_EMBSTR || !isCompat8()) return encoding;
+  return Entry.keyLength(entry) + Entry.valueLength(entry) > EMBSTR_LIMIT_WITH_KEY ? ENCODING_RAW : encoding;
+}
 
 /**
  * Stores a string value, using the integer encoding if the value is a canonical integer.

@@ -27,8 +27,34 @@ export interface Difference {
 
 /** The differences, by their heading in the documentation. */
 export const DIFFERENCES = {
-  Numbers: [],
-  "Keys and strings": [],
+  Numbers: [
+    {
+      what: "Coordinates in `GEOPOS` and `WITHCOORD`",
+      example: "GEOADD g 1 1 m; GEOPOS g m",
+      v7: "0.99999994039535522 0.99999945914297683",
+      v8: "0.9999999403953552 0.9999994591429768",
+    },
+  ],
+  "Keys and strings": [
+    {
+      what: "`OBJECT ENCODING` of a short string that has over 41 bytes with its key",
+      example: "SET k 01234567890123456789012345678901234567890; OBJECT ENCODING k",
+      v7: "embstr",
+      v8: "raw",
+    },
+    {
+      what: "`SET` with a past expiry time deletes the key at once, with a `del` event",
+      example: "MULTI; SET k v PXAT 1; DBSIZE; EXEC",
+      v7: "OK 1",
+      v8: "OK 0",
+    },
+    {
+      what: "`BITCOUNT` and `BITPOS` validate the range before they look up the key",
+      example: "BITPOS missing 1 x",
+      v7: "-1",
+      v8: "ERR value is not an integer",
+    },
+  ],
   Collections: [],
   Streams: [],
   Server: [],
