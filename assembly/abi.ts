@@ -87,6 +87,9 @@ export const STATE_STRING_MAX = 256;
 export const STATE_COMPAT_8 = 260;
 /** u32: 1 under an LRM eviction policy, where reads do not update the access clock. */
 export const STATE_LRM = 264;
+/** u32 each: set-max-listpack-entries and set-max-listpack-value. */
+export const STATE_SET_MAX_ENTRIES = 268;
+export const STATE_SET_MAX_VALUE = 272;
 
 // --- Return value of an engine command ---------------------------------------------------------------------
 // n >= 0: success. The reply is in the arena and n is the number of changes (0 = nothing to propagate).
@@ -111,6 +114,8 @@ export const REFUSED_OUT_OF_MEMORY = -5;
 export const REFUSED_NO_SUCH_KEY = -6;
 /** The scan cursor is not a valid number. */
 export const REFUSED_CURSOR = -7;
+/** NOVALUES in a scan of a set or a sorted set. */
+export const REFUSED_NOVALUES = -8;
 // Numbers.
 export const REFUSED_NOT_INTEGER = -10;
 export const REFUSED_NOT_FLOAT = -11;
@@ -282,7 +287,7 @@ export const ENCODING_INT = 1;
  */
 export const ENCODING_EMBSTR = 2;
 export const EMBSTR_LIMIT = 44;
-/** The value is a listpack: a small hash, a small sorted set or a single-node list. */
+/** The value is a listpack: a small hash, set or sorted set, or a single-node list. */
 export const ENCODING_LISTPACK = 3;
 /** The value is an intset: a small set of integers. */
 export const ENCODING_INTSET = 4;

@@ -114,8 +114,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "list-max-listpack-size":
     "maximum number of elements per list node, or -1 to -5 for a size limit of 4 to 64 KiB",
   "set-max-intset-entries": "maximum number of members of a set in the compact intset encoding",
-  "set-max-listpack-entries": "as in Redis 7.0, sets have no listpack encoding",
-  "set-max-listpack-value": "as in Redis 7.0, sets have no listpack encoding",
+  "set-max-listpack-entries": `maximum number of members of a set ${LISTPACK}`,
+  "set-max-listpack-value": `maximum size in bytes of a set member ${LISTPACK}`,
   "stream-node-max-bytes": "maximum size in bytes of a stream node; 0 = no limit",
   "stream-node-max-entries": "maximum number of entries per stream node; 0 = no limit",
   "zset-max-listpack-entries": `maximum number of members of a sorted set ${LISTPACK}`,

@@ -52,6 +52,7 @@ export const COPY_IN_CLUSTER = fixed("ERR Copying to another database is not all
 export const MOVE_IN_CLUSTER = fixed("ERR MOVE is not allowed in cluster mode");
 export const SWAPDB_IN_CLUSTER = fixed("ERR SWAPDB is not allowed in cluster mode");
 export const INVALID_CURSOR = fixed("ERR invalid cursor");
+export const NOVALUES_OUTSIDE_HSCAN = fixed("ERR NOVALUES option can only be used in HSCAN");
 const POLICY_NOTE =
   "Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.";
 export const IDLE_TIME_NOT_TRACKED = fixed(

@@ -11,6 +11,8 @@ const STATE_OFFSETS = [
   ["hash-max-listpack-value", abi.STATE_HASH_MAX_VALUE],
   ["hll-sparse-max-bytes", abi.STATE_HLL_SPARSE_MAX_BYTES],
   ["set-max-intset-entries", abi.STATE_SET_MAX_INTSET],
+  ["set-max-listpack-entries", abi.STATE_SET_MAX_ENTRIES],
+  ["set-max-listpack-value", abi.STATE_SET_MAX_VALUE],
   ["stream-node-max-bytes", abi.STATE_STREAM_MAX_BYTES],
   ["stream-node-max-entries", abi.STATE_STREAM_MAX_ENTRIES],
   ["zset-max-listpack-entries", abi.STATE_ZSET_MAX_ENTRIES],
