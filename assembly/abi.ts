@@ -163,6 +163,26 @@ export const REFUSED_LPOS_MAXLEN = -43;
 // Hashes.
 /** HINCRBY: the field's current value is not an integer. */
 export const REFUSED_FIELD_NOT_INTEGER = -50;
+// Hash field expiry. Redis words an invalid `numfields` in three ways, depending on the command.
+export const REFUSED_FIELDS_MISPLACED = -400;
+export const REFUSED_FIELDS_MISSING = -401;
+export const REFUSED_FIELDS_TWICE = -402;
+export const REFUSED_FIELDS_EMPTY = -403;
+export const REFUSED_FIELDS_TOO_FEW = -404;
+export const REFUSED_FIELDS_COUNT = -405;
+export const REFUSED_FIELDS_COUNT_ZERO = -406;
+export const REFUSED_FIELDS_COUNT_INVALID = -407;
+export const REFUSED_FIELDS_COUNT_MISMATCH = -408;
+export const REFUSED_FIELD_TIME_MISSING = -409;
+export const REFUSED_FIELD_TIME_NEGATIVE = -410;
+export const REFUSED_HEXPIRE_CONDITIONS = -411;
+export const REFUSED_HSETEX_CONDITIONS = -412;
+export const REFUSED_HSETEX_EXPIRIES = -413;
+export const REFUSED_HGETEX_EXPIRIES = -414;
+/** The error text includes the command name. */
+export const REFUSED_FIELD_TIME_RANGE = -415;
+/** The error text quotes the argument whose index is in STATE_RESULT_PTR. */
+export const REFUSED_UNKNOWN_ARGUMENT = -416;
 // Sorted sets: conflicting ZADD options, invalid scores and invalid ranges.
 export const REFUSED_ZADD_NX_XX = -60;
 export const REFUSED_ZADD_NX_GT_LT = -61;
@@ -297,6 +317,8 @@ export const ENCODING_INTSET = 4;
  * hash or set, a quicklist for a list, a hash table and a B+tree for a sorted set, or a stream.
  */
 export const ENCODING_RECORD = 5;
+/** The value is a small hash whose listpack also has an expiry time per field. */
+export const ENCODING_LISTPACK_EX = 6;
 
 // --- Treatment of expired keys -----------------------------------------------------------------------------
 /** An expired key is deleted when a command accesses it. */
@@ -400,6 +422,15 @@ export const EVENT_HSET = 0x900;
 export const EVENT_HINCRBY = 0x901;
 export const EVENT_HINCRBYFLOAT = 0x902;
 export const EVENT_HDEL = 0x903;
+export const EVENT_HEXPIRE = 0x904;
+export const EVENT_HPERSIST = 0x905;
+/**
+ * Field expiry, which is always recorded. Each EVENT_FIELD_EXPIRED has a field in place of the key. The key
+ * follows in EVENT_HEXPIRED, or in EVENT_LAST_FIELD_EXPIRED, which has no keyspace notification.
+ */
+export const EVENT_FIELD_EXPIRED = 0x906;
+export const EVENT_HEXPIRED = 0x907;
+export const EVENT_LAST_FIELD_EXPIRED = 0x908;
 export const EVENT_ZADD = 0xa00;
 export const EVENT_ZINCR = 0xa01;
 export const EVENT_ZREM = 0xa02;

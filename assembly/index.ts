@@ -24,6 +24,8 @@ export { clearEvents, takeEvents } from "./keyspace/events";
 export { evict } from "./eviction/evict";
 export { setEviction } from "./eviction/rule";
 export { expireCycle } from "./keyspace/expirecycle";
+export { expireFieldsCycle, expiredFields, resetExpiredFields } from "./hash/expired";
+export { databaseExpiringHashes } from "./keyspace/fieldschedule";
 // Single-key operations for TypeScript command handlers
 export {
   clockOf,
@@ -96,6 +98,9 @@ export { hgetall, hkeys, hvals } from "./hash/whole";
 export { hincrby } from "./hash/counter";
 export { hrandfield } from "./hash/random";
 export { hscan } from "./hash/scan";
+export { hexpire, hexpireat, hgetdel, hgetex, hpersist, hpexpire, hpexpireat } from "./hash/expire";
+export { hexpiretime, hpexpiretime, hpttl, httl } from "./hash/ttl";
+export { hsetex } from "./hash/setex";
 export { llen, lpop, lpush, lpushx, rpop, rpush, rpushx } from "./list/lists";
 export { lpos } from "./list/pos";
 export { lindex, lrange } from "./list/read";

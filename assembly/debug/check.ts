@@ -19,6 +19,9 @@ import { hashOf } from "../base/siphash";
 import { TableRecord } from "../table/record";
 import { checkHeap } from "./checkheap";
 import { checkEntry, updateLimits } from "./checkvalue";
+import { checkQueue, checkScheduled } from "./checkfieldexpiry";
+import { databaseExpiringHashes, slotQueue } from "../keyspace/fieldschedule";
+import { TimedHash } from "../kinds/timedhash";
 
 /** Maximum number of request arguments to check. */
 const ARGUMENTS: u32 = 16;
@@ -83,7 +86,8 @@ function checkNamed(key: usize, length: u32): void {
     for (let matches = Bucket.matches(line, tag); matches != 0; matches &= matches - 1) {
       const index = <u32>ctz(matches);
       const entry = Cell.element(Cell.of(line, index));
-      if (Entry.hasKey(entry, key, length)) checkLocation(entry, slot, hash, Bucket.tag(line, index));
+      if (Entry.hasKey(entry, key, length))
+        checkLocation(Database.selected(), entry, slot, hash, Bucket.tag(line, index));
     }
   }
 }
@@ -92,7 +96,7 @@ function checkNamed(key: usize, length: u32): void {
  * Checks a key's entry (the heap block with the key and its value). Also checks that the key is in the right
  * slot and has the right tag, which is the byte that its bucket stores for fast comparison.
  */
-function checkLocation(entry: usize, slot: u32, hash: u64, tag: u8): void {
+function checkLocation(db: usize, entry: usize, slot: u32, hash: u64, tag: u8): void {
   assert(slotOf(Entry.key(entry), Entry.keyLength(entry)) == slot, "a key is stored in the wrong slot");
   assert((tag & 0x7f) == Bucket.tagOf(hash), "a key's tag does not match its hash");
   assert(
@@ -100,6 +104,7 @@ function checkLocation(entry: usize, slot: u32, hash: u64, tag: u8): void {
     "the expiry bit in a key's tag does not match its entry",
   );
   checkEntry(entry);
+  checkScheduled(entry, Database.index(db), slot);
 }
 
 /** Checks a range of slots of one database. Each call continues where the previous call stopped. */
@@ -126,11 +131,14 @@ export function checkAll(): void {
     const db = Database.at(index);
     if (Database.directory(db) == 0) continue;
     let keys: u32 = 0;
+    let scheduled: u32 = 0;
     let expiring: u32 = 0;
     for (let slot: u32 = 0; slot < <u32>SLOT_COUNT; slot++) {
       keys += checkSlot(db, slot, u32.MAX_VALUE);
+      scheduled += checkQueue(slotQueue(index, slot));
       expiring += TableRecord.spare(Database.slot(db, slot));
     }
+    assert(scheduled == databaseExpiringHashes(index), "a database's count of scheduled hashes is wrong");
     assert(keys == Database.keys(db), "a database's key count is wrong");
     assert(expiring == Database.expiring(db), "a database's count of keys with an expiry is wrong");
   }
@@ -142,6 +150,7 @@ function checkSlot(db: usize, slot: u32, limit: u32): u32 {
   const record = Database.slot(db, slot);
   const count = TableRecord.count(record);
   let seen: u32 = 0;
+  let scheduled: u32 = 0;
   let expiring: u32 = 0;
   for (let i: u32 = 0; i < TableRecord.buckets(record) && seen < limit; i++) {
     const first = bucketAt(record, i);
@@ -151,13 +160,15 @@ function checkSlot(db: usize, slot: u32, limit: u32): u32 {
         const entry = Bucket.entry(line, index);
         const hash = hashOf(Entry.key(entry), Entry.keyLength(entry));
         assert(bucketOf(record, hash) == first, "a key is stored in the wrong bucket");
-        checkLocation(entry, slot, hash, Bucket.tag(line, index));
+        checkLocation(db, entry, slot, hash, Bucket.tag(line, index));
         expiring += u32(Entry.expires(entry));
+        scheduled += u32(TimedHash.hasExpiringField(entry));
         seen++;
       }
     }
   }
   if (seen < limit) {
+    assert(scheduled == checkQueue(slotQueue(Database.index(db), slot)), "a deleted hash is still scheduled");
     assert(seen == count, "a slot's key count is wrong");
     assert(expiring == TableRecord.spare(record), "a slot's count of keys with an expiry is wrong");
   }

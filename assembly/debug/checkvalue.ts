@@ -21,6 +21,7 @@ import {
   TYPE_STREAM,
   TYPE_STRING,
   TYPE_ZSET,
+  ENCODING_LISTPACK_EX,
 } from "../abi";
 import { STREAM_BYTES, Stream } from "../entrylog/stream";
 import { Entry, entrySize } from "../table/entry";
@@ -37,6 +38,11 @@ import { checkListpack, checkPairs } from "./checklistpack";
 import { checkScores, checkSortedPairs } from "./checkzset";
 import { checkStream } from "./checkstream";
 import { checkTable } from "./checktable";
+import { checkItemTimes } from "./checkfieldexpiry";
+import { TIMED_RECORD, TimedHash } from "../kinds/timedhash";
+import { INDEX_BYTES } from "../table/deadlines";
+import { ItemExpiry } from "../table/itemexpiry";
+import { areTriples } from "../rdb/hash/in";
 
 /**
  * Values with up to SMALL elements are fully checked every time. Larger values are fully checked only
@@ -144,8 +150,14 @@ function checkHash(entry: usize): void {
       "a listpack-encoded hash is empty or has too many fields",
     );
   }
+  if (Entry.encoding(entry) == ENCODING_LISTPACK_EX) {
+    const bytes = Entry.valueLength(entry) - INDEX_BYTES;
+    assert(areTriples(value, bytes), "a listpackex is damaged or not in order");
+    const count = checkListpack(value, bytes) / 3;
+    return assertThat(count != 0 && count <= hashEntries, "a listpackex is empty or has too many fields");
+  }
   assert(Entry.encoding(entry) == ENCODING_RECORD, "a hash has an invalid encoding");
-  checkMembers(entry, TABLE_RECORD, 0);
+  checkMembers(entry, TimedHash.is(entry) ? TIMED_RECORD : TABLE_RECORD, 0);
 }
 
 function checkZset(entry: usize): void {
@@ -178,7 +190,10 @@ function checkMembers(entry: usize, recordBytes: u32, payload: u32): void {
   assert(Entry.valueLength(entry) == recordBytes, "a hash table header has the wrong size");
   const count = TableRecord.count(record);
   assert(count != 0, "a collection is empty");
-  if (isDue(count)) checkTable(record, payload, Entry.type(entry) == TYPE_HASH);
+  assert(TimedHash.is(entry) || ItemExpiry.queue(record) == 0, "an untimed collection has expiry times");
+  if (!isDue(count)) return;
+  checkTable(record, payload, Entry.type(entry) == TYPE_HASH);
+  checkItemTimes(record);
 }
 
 function assertThat(condition: bool, message: string): void {

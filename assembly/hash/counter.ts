@@ -14,6 +14,8 @@ import { putField } from "./create";
 import { findField, isHash, readValue, textLength, textPtr } from "./value";
 import { parse, parsed, render } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
+import { KEEP_TIME } from "../base/fieldtime";
+import { LazyExpiry, NO_MEMORY } from "./expired";
 
 const DIGITS: usize = memory.data(24);
 
@@ -22,7 +24,9 @@ export function hincrby(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (!parse(Args.ptr(3), Args.length(3))) return REFUSED_NOT_INTEGER;
   const by = parsed;
-  const entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
+  const found = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
+  const entry = LazyExpiry.beforeWrite(found, Args.ptr(2), Args.length(2));
+  if (entry == NO_MEMORY) return REFUSED_OUT_OF_MEMORY;
   let value: i64 = 0;
   if (entry != 0) {
     if (!isHash(entry)) return REFUSED_WRONG_TYPE;
@@ -52,5 +56,6 @@ function putSum(entry: usize, sum: i64): bool {
     Args.length(2),
     DIGITS,
     length,
+    KEEP_TIME,
   );
 }

@@ -8,6 +8,9 @@ import { initMembers } from "../table/members";
 import { find, removeFound } from "../keyspace/slottable";
 import { TABLE_RECORD } from "../table/record";
 import { createValue } from "../keyspace/value";
+import { Args } from "../wire/args";
+import { INDEX_BYTES } from "../table/deadlines";
+import { MAX_TIME_BYTES } from "../formats/listpackex";
 
 /**
  * Adds a key with an empty hash. The most recent key lookup must have been a miss for this key. The caller
@@ -16,7 +19,7 @@ import { createValue } from "../keyspace/value";
  * @param capacity the number of bytes to reserve for a listpack
  * @returns the key's entry (the heap block with the key and its value), or 0 if out of memory
  */
-export function createHash(slot: u32, key: usize, keyLength: u32, isSmall: bool, capacity: u32): usize {
+function createHash(slot: u32, key: usize, keyLength: u32, isSmall: bool, capacity: u32): usize {
   const encoding = isSmall ? ENCODING_LISTPACK : ENCODING_RECORD;
   const length = isSmall ? LISTPACK_EMPTY : TABLE_RECORD;
   const entry = createValue(slot, key, keyLength, TYPE_HASH, encoding, length, isSmall ? capacity : length);
@@ -29,6 +32,7 @@ export function createHash(slot: u32, key: usize, keyLength: u32, isSmall: bool,
 /**
  * Sets a field, and creates the hash first if `entry` is 0. The most recent key lookup must have been for
  * this key.
+ * @param atMs NEVER or KEEP_TIME
  * @returns false if out of memory; nothing is changed then
  */
 export function putField(
@@ -40,8 +44,9 @@ export function putField(
   fieldLength: u32,
   value: usize,
   length: u32,
+  atMs: u64,
 ): bool {
-  if (entry != 0) return setField(entry, field, fieldLength, value, length) != 0;
+  if (entry != 0) return setField(entry, field, fieldLength, value, length, atMs) != 0;
   const capacity = LISTPACK_EMPTY + elementSize(field, fieldLength) + elementSize(value, length);
   const isSmall = isSmallPair(fieldLength, length, 1);
   const fresh = createHash(slot, key, keyLength, isSmall, capacity);
@@ -49,8 +54,24 @@ export function putField(
   // Reallocating an entry updates the pointer to it at the hash table position that the last lookup saved. No
   // lookup has found the new entry, so it must not be reallocated. `setField` is safe here: a listpack
   // already has enough capacity, and a hashtable's header has a fixed size.
-  if (setField(fresh, field, fieldLength, value, length) != 0) return true;
+  if (setField(fresh, field, fieldLength, value, length, atMs) != 0) return true;
   assert(find(slot, key, keyLength) != 0);
   removeFound(slot);
   return false;
+}
+
+/**
+ * Creates an empty hash sized for the pairs in the arguments `from` to `to` (exclusive). Returns the key's
+ * entry, or 0 if out of memory. The new key is looked up before returning, because moving the entry later
+ * requires the hash table position that a lookup saves.
+ */
+export function createForPairs(from: u32, to: u32, hasTime: bool): usize {
+  let capacity = LISTPACK_EMPTY + (hasTime ? ((to - from) >> 1) * MAX_TIME_BYTES + INDEX_BYTES : 0);
+  let isSmall = true;
+  for (let i = from; i < to && isSmall; i += 2) {
+    isSmall = isSmallPair(Args.length(i), Args.length(i + 1), 1);
+    capacity += elementSize(Args.ptr(i), Args.length(i)) + elementSize(Args.ptr(i + 1), Args.length(i + 1));
+  }
+  if (createHash(Args.slot(), Args.ptr(1), Args.length(1), isSmall, capacity) == 0) return 0;
+  return find(Args.slot(), Args.ptr(1), Args.length(1));
 }

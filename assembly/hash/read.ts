@@ -2,13 +2,15 @@
 import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
 import { Args } from "../wire/args";
 import { lookupRead } from "../keyspace/expiry";
-import { countFields, findField, isHash, readValue, textLength, textPtr } from "./value";
+import { countFields, isHash, readValue, textLength, textPtr } from "./value";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyInteger, replyNull } from "../wire/reply";
 import { Members } from "../prefetch/members";
+import { LazyExpiry } from "./expired";
+import { Live } from "./live";
 
 /** HGET key field */
 export function hget(): i32 {
-  const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
+  const entry = LazyExpiry.beforeRead(lookupRead(Args.slot(), Args.ptr(1), Args.length(1)));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
   return replyFieldOf(entry, 2) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
@@ -16,7 +18,7 @@ export function hget(): i32 {
 /** HMGET key field … */
 export function hmget(): i32 {
   const start = Reply.written();
-  const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
+  const entry = LazyExpiry.beforeRead(lookupRead(Args.slot(), Args.ptr(1), Args.length(1)));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(Args.count() - 2);
@@ -32,24 +34,24 @@ export function hmget(): i32 {
 /** HEXISTS key field */
 export function hexists(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
+  const entry = LazyExpiry.beforeRead(lookupRead(Args.slot(), Args.ptr(1), Args.length(1)));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
-  replyInteger(i64(entry != 0 && findField(entry, Args.ptr(2), Args.length(2)) != 0));
+  replyInteger(i64(entry != 0 && Live.find(entry, Args.ptr(2), Args.length(2)) != 0));
   return 0;
 }
 
 /** HSTRLEN key field */
 export function hstrlen(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
+  const entry = LazyExpiry.beforeRead(lookupRead(Args.slot(), Args.ptr(1), Args.length(1)));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
-  const position: usize = entry == 0 ? 0 : findField(entry, Args.ptr(2), Args.length(2));
+  const position: usize = entry == 0 ? 0 : Live.find(entry, Args.ptr(2), Args.length(2));
   if (position != 0) readValue(entry, position);
   replyInteger(position == 0 ? 0 : textLength);
   return 0;
 }
 
-/** HLEN key */
+/** HLEN key. As in Redis, an expired field counts until it is deleted. */
 export function hlen(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
@@ -63,7 +65,7 @@ export function hlen(): i32 {
  * false if out of memory.
  */
 function replyFieldOf(entry: usize, index: u32): bool {
-  const position: usize = entry == 0 ? 0 : findField(entry, Args.ptr(index), Args.length(index));
+  const position: usize = entry == 0 ? 0 : Live.find(entry, Args.ptr(index), Args.length(index));
   if (position == 0) {
     if (!Reply.reserve(MAX_LINE_BYTES)) return false;
     replyNull();

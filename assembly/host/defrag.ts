@@ -6,7 +6,7 @@
 // Insertions, deletions and table resizes during a pass can cause blocks to be missed; the next pass handles
 // the missed blocks.
 import { ALL_DATABASES, SLOT_COUNT } from "../abi";
-import { relocate } from "../heap/sparse";
+import { copyIfQuarantined } from "../heap/sparse";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
 import { Database } from "../keyspace/database";
@@ -14,6 +14,9 @@ import { isInlineValue, relocateRecord } from "../kinds/kind";
 import { DefragBudget, RELOCATED, relocateBuckets, relocatedLine } from "../kinds/relocation";
 import { isPinned, pinCount } from "../keyspace/pins";
 import { TableRecord } from "../table/record";
+import { FieldSchedule } from "../keyspace/fieldschedule";
+import { TimedHash } from "../kinds/timedhash";
+import { NewAddress, free } from "../heap/heap";
 
 let database: u32 = 0;
 let slot: u32 = 0;
@@ -58,6 +61,7 @@ function defragSlot(db: usize): void {
   for (; bucket < TableRecord.buckets(record); bucket++) {
     if (DefragBudget.left <= 0) return;
     relocateBuckets(record, bucket);
+    FieldSchedule.defrag(database, slot, bucket);
     if (!defragEntries(bucketAt(record, bucket))) return;
   }
   DefragBudget.left--;
@@ -74,8 +78,7 @@ function defragEntries(first: usize): bool {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
       const cell = Cell.of(line, ctz(taken));
       if (currentEntry != 0 && Cell.element(cell) != currentEntry) continue;
-      const current = Cell.element(cell);
-      const entry = pinCount != 0 && isPinned(current) ? current : relocate(current);
+      const entry = relocateEntry(Cell.element(cell));
       Cell.setElement(cell, entry);
       DefragBudget.left--;
       if (isInlineValue(entry)) continue;
@@ -85,6 +88,15 @@ function defragEntries(first: usize): bool {
     }
   }
   return true;
+}
+
+function relocateEntry(entry: usize): NewAddress {
+  if (pinCount != 0 && isPinned(entry)) return entry;
+  const moved = copyIfQuarantined(entry);
+  if (moved == 0) return entry;
+  if (TimedHash.is(entry)) FieldSchedule.onMoved(entry, moved, database);
+  free(entry);
+  return moved;
 }
 
 function isInChain(first: usize, entry: usize): bool {

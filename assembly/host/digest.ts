@@ -32,6 +32,7 @@ import { DIGITS } from "../keyspace/stringvalue";
 import { find } from "../keyspace/slottable";
 import { TableRecord } from "../table/record";
 import { isCompat8 } from "../wire/compat";
+import { NEVER } from "../base/fieldtime";
 
 const BYTES: u32 = 20;
 /** Digest buffers for the data set, the current key, the current element and the current byte string. */
@@ -44,6 +45,8 @@ const SCORE: usize = memory.data(MAX_DOUBLE_BYTES);
 const ID: usize = memory.data(48);
 /** "!!expire!!" */
 const EXPIRES: usize = memory.data<u8>([33, 33, 101, 120, 112, 105, 114, 101, 33, 33]);
+/** "!!hexpire!!" */
+const FIELD_EXPIRES: usize = memory.data<u8>([33, 33, 104, 101, 120, 112, 105, 114, 101, 33, 33]);
 
 /** Maps a TYPE_ constant to Redis's object type number. */
 abstract class RedisType {
@@ -90,6 +93,7 @@ function mixElement(digest: usize, type: u32): void {
   if (type == TYPE_HASH) mix(ELEMENT, Element.value, Element.valueLength);
   else if (isCompat8()) mix(ELEMENT, SCORE, renderFloating(Element.score, SCORE, true));
   else mix(ELEMENT, SCORE, renderDouble(Element.score, SCORE));
+  if (Element.expireAtMs != NEVER) add(ELEMENT, FIELD_EXPIRES, 11);
   add(digest, ELEMENT, BYTES);
 }
 

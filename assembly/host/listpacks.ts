@@ -7,6 +7,7 @@ import {
   STATE_RESULT_NUMBER,
   STATE_RESULT_PTR,
   TYPE_LIST,
+  ENCODING_LISTPACK_EX,
 } from "../abi";
 import { slotOf } from "../base/crc16";
 import { Listpack, listpackCount } from "../formats/listpack";
@@ -26,7 +27,8 @@ const NODE: usize = memory.data(16);
  */
 export function listpackElement(key: usize, length: u32, offset: u32): u32 {
   const entry = find(slotOf(key, length), key, length);
-  if (entry == 0 || Entry.encoding(entry) != ENCODING_LISTPACK) return 0;
+  if (entry == 0) return 0;
+  if (Entry.encoding(entry) != ENCODING_LISTPACK && Entry.encoding(entry) != ENCODING_LISTPACK_EX) return 0;
   const lp = Entry.value(entry);
   const at = offset == 0 ? Listpack.first(lp) : lp + offset;
   if (Listpack.isEnd(at)) return 0;

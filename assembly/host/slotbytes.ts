@@ -6,6 +6,8 @@ import { Database } from "../keyspace/database";
 import { externalBytes } from "../kinds/kind";
 import { Bucket, LINE, bucketAt } from "../table/bucket";
 import { TableRecord } from "../table/record";
+import { slotQueue } from "../keyspace/fieldschedule";
+import { Deadlines } from "../table/deadlines";
 
 /** Number of elements of a large value to measure before extrapolating, as in MEMORY USAGE. */
 const SAMPLES: u32 = 5;
@@ -19,7 +21,8 @@ export function slotBytes(database: u32, slot: u32, from: u32, limit: u32): f64 
   const record = Database.slot(Database.at(database), slot);
   const buckets: u32 = record == 0 ? 0 : TableRecord.buckets(record);
   const to = min(from + limit, buckets);
-  let bytes: f64 = 0;
+  const schedule = slotQueue(database, slot);
+  let bytes: f64 = from == 0 && schedule != 0 ? Deadlines.bytes(schedule) : 0;
   for (let i = from; i < to; i++) {
     for (let line = bucketAt(record, i); line != 0; line = Bucket.next(line)) {
       bytes += LINE;

@@ -27,6 +27,8 @@ import { dispose } from "./lazyfree";
 import { externalBytes } from "../kinds/kind";
 import { DIGITS, storePlain, storeString, stringEncodingOf } from "./stringvalue";
 import { find, foundHash, insert, removeFound, replaceFound, reshapeFound, unlinkFound } from "./slottable";
+import { FieldSchedule } from "./fieldschedule";
+import { TimedHash } from "../kinds/timedhash";
 
 /** Returns a key's entry, or 0 if the key does not exist. `mode` is a LOOKUP_ constant from abi.ts. */
 export function lookupByMode(key: usize, length: u32, mode: u32): usize {
@@ -197,8 +199,11 @@ export function placeIn(database: u32, entry: usize): bool {
   const length = Entry.keyLength(entry);
   const slot = slotOf(key, length);
   const old = lookupWrite(slot, key, length);
-  const done = old != 0 || insert(slot, entry, foundHash);
-  hasReplaced = old != 0;
+  const hasExpiringField = TimedHash.hasExpiringField(entry);
+  let done = !hasExpiringField || FieldSchedule.set(entry, TimedHash.earliest(entry));
+  if (done && old == 0) done = insert(slot, entry, foundHash);
+  if (!done && hasExpiringField) FieldSchedule.remove(entry);
+  hasReplaced = done && old != 0;
   if (hasReplaced) replaceFound(slot, entry);
   store<u32>(STATE_DB, selected);
   return done;

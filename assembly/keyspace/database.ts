@@ -12,6 +12,7 @@
 import { DATABASE_COUNT, SLOT_COUNT, STATE_DB } from "../abi";
 import { alloc } from "../heap/heap";
 import { TableRecord } from "../table/record";
+import { FieldSchedule } from "./fieldschedule";
 
 const RECORD: u32 = 1088;
 /** ALL_DATABASES records of RECORD bytes each. */
@@ -23,6 +24,9 @@ const SWAP: usize = memory.data(1088);
 export abstract class Database {
   @inline static at(index: u32): usize {
     return RECORDS + index * RECORD;
+  }
+  @inline static index(db: usize): u32 {
+    return <u32>(db - RECORDS) / RECORD;
   }
   @inline static selected(): usize {
     return Database.at(load<u32>(STATE_DB));
@@ -96,6 +100,7 @@ export function slotForInsert(db: usize, slot: u32): usize {
  */
 export function detachDirectory(db: usize): usize {
   const directory = Database.directory(db);
+  FieldSchedule.clearDatabase(Database.index(db));
   memory.fill(db, 0, RECORD);
   return directory;
 }
@@ -106,14 +111,16 @@ export function detachSlot(db: usize, slot: u32): u32 {
   const keys = TableRecord.count(record);
   Database.countExpiring(db, slot, -(<i32>Slot.expiring(record)));
   Database.count(db, slot, -(<i32>keys));
+  FieldSchedule.clearSlot(Database.index(db), slot);
   TableRecord.setRoot(record, 0);
   TableRecord.setBuckets(record, 0);
   return keys;
 }
 
-/** Implements SWAPDB by exchanging two database records, which contain all per-database state. */
+/** Implements SWAPDB by exchanging two database records. */
 export function swapDatabases(a: u32, b: u32): void {
   if (a >= <u32>DATABASE_COUNT || b >= <u32>DATABASE_COUNT || a == b) return;
+  FieldSchedule.swapDatabases(a, b);
   memory.copy(SWAP, Database.at(a), RECORD);
   memory.copy(Database.at(a), Database.at(b), RECORD);
   memory.copy(Database.at(b), SWAP, RECORD);

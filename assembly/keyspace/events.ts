@@ -95,14 +95,19 @@ function emitReady(entry: usize): void {
     Events.emit(EVENT_READY + type, Entry.key(entry), Entry.keyLength(entry));
 }
 
+/** Makes room for `count` events with `keyBytes` bytes of keys in total. Returns false if out of memory. */
+export function reserveEvents(count: u32, keyBytes: u32): bool {
+  const needed = listLength + count * (HEAD + 3) + keyBytes;
+  if (needed <= sizeOf(list)) return true;
+  const moved = resize(list, listLength, max(needed, sizeOf(list) * 2));
+  if (moved != 0) list = moved;
+  return moved != 0;
+}
+
 /** Appends an event to the buffer. Returns false if out of memory. */
 export function record(kind: u32, key: usize, length: u32): bool {
+  if (!reserveEvents(1, length)) return false;
   const size = (HEAD + length + 3) & ~3;
-  if (listLength + size > sizeOf(list)) {
-    const moved = resize(list, listLength, max(listLength + size, sizeOf(list) * 2));
-    if (moved == 0) return false;
-    list = moved;
-  }
   const at = list + listLength;
   store<u32>(at, kind | (load<u32>(STATE_DB) << 16));
   store<u32>(at, length, 4);

@@ -33,6 +33,7 @@ import { matchesGlob } from "../base/glob";
 import { parse, parsed } from "../base/integers";
 import { Item } from "../table/item";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
+import { ItemExpiry } from "../table/itemexpiry";
 
 const DEFAULT_COUNT: i64 = 10;
 /**
@@ -134,6 +135,7 @@ function appendChain(first: usize, type: u32): void {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
       visited++;
       const item = Bucket.entry(line, ctz(taken));
+      if (type == TYPE_HASH && ItemExpiry.hasExpired(Entry.value(entry), item)) continue;
       if (Scan.matches(Item.key(item), Item.keyLength(item)) && !appendItem(item, type)) isComplete = false;
     }
   }

@@ -5,6 +5,7 @@ import { ALL_DATABASES, REFUSED_OUT_OF_MEMORY, SLOT_COUNT } from "../abi";
 import { Database, slotForInsert } from "./database";
 import { retireDatabase, retireSlot } from "./lazyfree";
 import { TableRecord } from "../table/record";
+import { FieldSchedule } from "./fieldschedule";
 
 /**
  * Moves a slot's keys to another database, deleting any keys that the destination had in that slot. The only
@@ -24,6 +25,7 @@ export function moveSlot(slot: u32, fromDatabase: u32, toDatabase: u32): i32 {
   const record = slotForInsert(to, slot);
   if (record == 0) return REFUSED_OUT_OF_MEMORY;
   retireSlot(to, slot);
+  FieldSchedule.moveSlot(slot, fromDatabase, toDatabase);
   const keys = <i32>TableRecord.count(moved);
   const expiring = <i32>TableRecord.spare(moved);
   Database.count(from, slot, -keys);

@@ -3,11 +3,20 @@
 // entry stays intact until the last pin is released.
 //
 //   pin: | entry u32, 0 = unused | deleted u32 |
+import { hashOf } from "../base/siphash";
+import { Entry } from "../table/entry";
 
 const MAX_PINS: u32 = 16;
 const PIN: u32 = 8;
 const PINS: usize = memory.data(128);
 const END: usize = PINS + MAX_PINS * PIN;
+
+/**
+ * An incremental dump finds its key by name in each step, and does not pin the entry. The open dumps are counted
+ * by the hash of their key, in u32 counters.
+ */
+const DUMP_COUNTERS: u32 = 64;
+const DUMPS: usize = memory.data(256);
 
 /** Number of pins in use. An entry that is pinned twice counts twice. */
 export let pinCount: u32 = 0;
@@ -59,4 +68,20 @@ export function deferFreeIfPinned(entry: usize): bool {
     isKept = true;
   }
   return isKept;
+}
+
+function dumpCounter(key: usize, length: u32): usize {
+  return DUMPS + ((<u32>hashOf(key, length) % DUMP_COUNTERS) << 2);
+}
+
+/** Call with 1 when an incremental dump of a key opens, and with -1 when it closes. */
+export function countDump(key: usize, length: u32, by: i32): void {
+  const counter = dumpCounter(key, length);
+  store<u32>(counter, load<u32>(counter) + by);
+}
+
+/** Returns true if a snapshot or a dump may be partway through the value, which must then not change. */
+export function isBeingSerialised(entry: usize): bool {
+  if (pinCount != 0 && isPinned(entry)) return true;
+  return load<u32>(dumpCounter(Entry.key(entry), Entry.keyLength(entry))) != 0;
 }

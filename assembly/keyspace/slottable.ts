@@ -13,6 +13,8 @@ import { hashOf } from "../base/siphash";
 import { free } from "../heap/heap";
 import { dispose } from "./lazyfree";
 import { TableRecord } from "../table/record";
+import { FieldSchedule } from "./fieldschedule";
+import { TimedHash } from "../kinds/timedhash";
 
 /** The key's hash and cell, which `find` saves for the operation that follows. */
 export let foundHash: u64 = 0;
@@ -55,7 +57,9 @@ export function insert(slot: u32, entry: usize, hash: u64): bool {
 
 /** Replaces the entry that `find` just found with `entry`, and frees the old entry and its value. */
 export function replaceFound(slot: u32, entry: usize): void {
-  Events.removing(Cell.element(foundCell));
+  const old = Cell.element(foundCell);
+  Events.removing(old);
+  if (TimedHash.is(old)) FieldSchedule.remove(old);
   dispose(exchangeFound(slot, entry));
 }
 
@@ -64,6 +68,7 @@ export function replaceFound(slot: u32, entry: usize): void {
  * blocks of the value.
  */
 export function reshapeFound(slot: u32, entry: usize): void {
+  if (TimedHash.is(entry)) FieldSchedule.onMoved(Cell.element(foundCell), entry);
   free(exchangeFound(slot, entry));
 }
 
@@ -113,6 +118,7 @@ export function unlinkFound(slot: u32): usize {
 export function removeAt(db: usize, slot: u32, first: usize, cell: usize): usize {
   const entry = takeFromChain(first, cell);
   Events.removing(entry);
+  if (TimedHash.is(entry)) FieldSchedule.remove(entry, Database.index(db));
   Database.count(db, slot, -1);
   if (Entry.expires(entry)) Database.countExpiring(db, slot, -1);
   return entry;

@@ -7,6 +7,8 @@
 import { Entry, createEntry, entrySize, canHoldValue } from "../table/entry";
 import { NewAddress, free, roundUp, sizeOf } from "../heap/heap";
 import { foundHash, insert, isFound, movedFound } from "./slottable";
+import { FieldSchedule } from "./fieldschedule";
+import { TimedHash } from "../kinds/timedhash";
 
 /**
  * Creates a key that the last lookup did not find. The caller writes the value bytes.
@@ -79,6 +81,7 @@ function cloneHead(entry: usize, encoding: u32, length: u32): usize {
 function moveTo(entry: usize, fresh: usize): NewAddress {
   assert(isFound(entry), "the entry is not the result of the most recent lookup");
   movedFound(fresh);
+  if (TimedHash.is(entry)) FieldSchedule.onMoved(entry, fresh);
   free(entry);
   return fresh;
 }

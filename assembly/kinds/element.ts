@@ -10,6 +10,8 @@ export abstract class Element {
   /** The field's value, for a hash. */
   static value: usize = 0;
   static valueLength: u32 = 0;
+  /** The field's expiry time (base/fieldtime.ts), for a hash. */
+  static expireAtMs: u64 = 0;
   /** The member's score, for a sorted set. */
   static score: f64 = 0;
 }

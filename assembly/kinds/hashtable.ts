@@ -3,7 +3,7 @@
 // of one field and its value.
 import { TYPE_HASH, TYPE_ZSET } from "../abi";
 import { alloc, free } from "../heap/heap";
-import { copyIfQuarantined } from "../heap/sparse";
+import { copyIfQuarantined, relocate } from "../heap/sparse";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
 import { Item, Length, itemSize } from "../table/item";
@@ -12,7 +12,10 @@ import { MemberIterator, memberBytes } from "../table/memberiterator";
 import { TableRecord } from "../table/record";
 import { movedItem } from "../tree/move";
 import { Element } from "./element";
-import { DefragBudget, RELOCATED, relocateBuckets, relocatedLine } from "./relocation";
+import { DefragBudget, RELOCATED, relocateBuckets, relocatedLine, relocateDeadlines } from "./relocation";
+import { NEVER } from "../base/fieldtime";
+import { ItemExpiry } from "../table/itemexpiry";
+import { Deadlines, INDEX_BYTES, NOT_QUEUED } from "../table/deadlines";
 
 /** The table being iterated, and the position of its next item (0 at the end). */
 let iteratedTable: usize = 0;
@@ -33,31 +36,38 @@ export abstract class HashtableKind {
     if (type != TYPE_HASH) return true;
     Element.value = Item.value(item);
     Element.valueLength = Item.valueLength(item);
+    Element.expireAtMs = ItemExpiry.time(iteratedTable, item);
     return true;
   }
 
   @inline static release(record: usize, budget: u32): bool {
+    ItemExpiry.release(record);
     return releaseMembers(record, budget);
   }
 
   static copy(from: usize, to: usize, type: u32): bool {
     for (let at = MemberIterator.first(from); at != 0; at = MemberIterator.next(from, at)) {
-      if (copyItem(MemberIterator.item(at), to, type) == 0) return false;
+      const atMs = ItemExpiry.time(from, MemberIterator.item(at));
+      const item = copyItem(MemberIterator.item(at), to, type, atMs == NEVER ? 0 : INDEX_BYTES);
+      if (item == 0 || (atMs != NEVER && !ItemExpiry.add(to, item, atMs))) return false;
     }
     return true;
   }
 
   @inline static bytes(record: usize, samples: u32): f64 {
-    return memberBytes(record, samples);
+    const queue = ItemExpiry.queue(record);
+    return memberBytes(record, samples) + (queue == 0 ? 0 : Deadlines.bytes(queue));
   }
 
   @inline static relocate(record: usize, from: u32): u32 {
+    const queue = ItemExpiry.queue(record);
+    if (queue != 0) TableRecord.setSpare(record, <u32>relocate(queue));
     return relocateItems(record, from, 0);
   }
 }
 
 /** Copies an item into the table `to`. Returns the copy, or 0 if out of memory. */
-export function copyItem(item: usize, to: usize, type: u32): usize {
+export function copyItem(item: usize, to: usize, type: u32, padding: u32 = 0): usize {
   const length = Item.keyLength(item);
   let payload: u32 = 0;
   if (type == TYPE_ZSET) {
@@ -67,7 +77,7 @@ export function copyItem(item: usize, to: usize, type: u32): usize {
     payload = Length.size(value) + value;
   }
   const size = itemSize(length, payload);
-  const fresh = alloc(size);
+  const fresh = alloc(size + padding);
   if (fresh == 0) return 0;
   memory.copy(fresh, item, size);
   assert(findMember(to, Item.key(fresh), length) == 0);
@@ -82,9 +92,11 @@ export function copyItem(item: usize, to: usize, type: u32): usize {
  * @param tree a sorted set's B+tree, whose pointers to the items must also be updated; 0 for other types
  */
 export function relocateItems(record: usize, from: u32, tree: usize): u32 {
+  const queue = ItemExpiry.queue(record);
   for (let index = from; index < TableRecord.buckets(record); index++) {
     if (DefragBudget.left <= 0) return index;
     relocateBuckets(record, index);
+    if (queue != 0) relocateDeadlines(queue, index);
     for (let line = bucketAt(record, index); line != 0; line = relocatedLine(line)) {
       for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
         const cell = Cell.of(line, ctz(taken));
@@ -93,6 +105,8 @@ export function relocateItems(record: usize, from: u32, tree: usize): u32 {
         const moved = copyIfQuarantined(item);
         if (moved == 0) continue;
         Cell.setElement(cell, moved);
+        const queuedAt = ItemExpiry.indexOf(record, item);
+        if (queuedAt != NOT_QUEUED) Deadlines.setBlock(queue, queuedAt, moved);
         // `movedItem` searches the tree, which still reads the old item. Free the old item only afterwards.
         if (tree != 0) movedItem(tree, moved);
         free(item);

@@ -11,7 +11,14 @@
 // A key's "entry" is the heap block that contains the key. An inline value, like a string, is stored entirely
 // in the entry. For an external value, the entry contains only a header, called the value's "record". Except
 // for streams, the record has the element count at the offset defined in table/record.ts.
-import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST, TYPE_STREAM, TYPE_ZSET } from "../abi";
+import {
+  ENCODING_LISTPACK,
+  ENCODING_RECORD,
+  TYPE_LIST,
+  TYPE_STREAM,
+  TYPE_ZSET,
+  ENCODING_LISTPACK_EX,
+} from "../abi";
 import { Entry } from "../table/entry";
 import { TableRecord } from "../table/record";
 import { StreamKind } from "./stream";
@@ -20,6 +27,8 @@ import { HashtableKind } from "./hashtable";
 import { QuicklistKind } from "./quicklist";
 import { ListpackKind } from "./listpack";
 import { ZsetKind } from "./zset";
+import { NEVER } from "../base/fieldtime";
+import { Element } from "./element";
 
 /** Type and encoding of the value being iterated. */
 let type: u32 = 0;
@@ -37,7 +46,8 @@ export function beginElements(entry: usize): void {
   const value = Entry.value(entry);
   type = Entry.type(entry);
   encoding = Entry.encoding(entry);
-  if (encoding == ENCODING_LISTPACK) ListpackKind.begin(value);
+  Element.expireAtMs = NEVER;
+  if (encoding == ENCODING_LISTPACK || encoding == ENCODING_LISTPACK_EX) ListpackKind.begin(value);
   else if (encoding != ENCODING_RECORD) IntsetKind.begin(value);
   else if (type == TYPE_LIST) QuicklistKind.begin(value);
   else if (type == TYPE_ZSET) ZsetKind.begin(value);
@@ -47,6 +57,7 @@ export function beginElements(entry: usize): void {
 /** Loads the next element into `Element`. Returns false at the end. */
 export function nextElement(): bool {
   if (encoding == ENCODING_LISTPACK) return ListpackKind.next(type);
+  if (encoding == ENCODING_LISTPACK_EX) return ListpackKind.nextTriple();
   if (encoding != ENCODING_RECORD) return IntsetKind.next();
   if (type == TYPE_LIST) return QuicklistKind.next();
   if (type == TYPE_ZSET) return ZsetKind.next();

@@ -5,6 +5,7 @@ import { render } from "../base/integers";
 import { Listpack } from "../formats/listpack";
 import { elementInteger, elementLength, elementPtr, readElement, readText } from "../formats/listpackelement";
 import { Element } from "./element";
+import { tripleTime } from "../formats/listpackex";
 
 const DIGITS: usize = memory.data(24);
 
@@ -25,6 +26,15 @@ export abstract class ListpackKind {
     Element.value = elementPtr;
     Element.valueLength = elementLength;
     if (type == TYPE_ZSET && parseDouble(elementPtr, elementLength)) Element.score = parsedDouble;
+    return true;
+  }
+
+  /** Like `next`, for a hash with expiry times. */
+  static nextTriple(): bool {
+    if (Listpack.isEnd(at)) return false;
+    Element.expireAtMs = tripleTime(at);
+    ListpackKind.next(TYPE_HASH);
+    at = Listpack.next(at);
     return true;
   }
 }

@@ -46,3 +46,11 @@ export function relocatedLine(line: usize): usize {
   store<u32>(line, <u32>moved, NEXT);
   return moved;
 }
+
+/**
+ * Relocates a part of the priority queue (table/deadlines.ts) of a table's elements. Call it for each bucket of
+ * that table. The queue has at most about two lines per bucket.
+ */
+export function relocateDeadlines(queue: usize, bucket: u32): void {
+  if (bucket * 2 < TableRecord.buckets(queue)) relocateBuckets(queue, bucket * 2);
+}

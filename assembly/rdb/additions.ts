@@ -33,6 +33,8 @@ import {
   textLength,
   textPtr,
 } from "./read";
+import { hasFieldTimes, headCount, readHead } from "./hash/in";
+import { appendFieldCommands } from "./hash/commands";
 
 /** No further element is added to a command once it has reached this many bytes. */
 const MAX_COMMAND_BYTES: u32 = 65536;
@@ -43,12 +45,13 @@ let count: u32 = 0;
 
 /**
  * Decodes the element count at the start of a collection into STATE_RESULT_NUMBER.
- * @returns the number of bytes consumed
+ * @returns the number of bytes consumed, 0 if the input is incomplete, or RDB_PAYLOAD_DAMAGED
  */
-export function rdbCount(ptr: usize, length: u32): u32 {
+export function rdbCount(type: u32, ptr: usize, length: u32): i32 {
   Input.begin(ptr, length);
-  store<f64>(STATE_RESULT_NUMBER, readLength() ? <f64>lengthRead : 0);
-  return <u32>(Input.at() - ptr);
+  if (!readHead(type)) return Input.isDamaged() ? RDB_PAYLOAD_DAMAGED : 0;
+  store<f64>(STATE_RESULT_NUMBER, <f64>headCount);
+  return <i32>(Input.at() - ptr);
 }
 
 /**
@@ -57,8 +60,10 @@ export function rdbCount(ptr: usize, length: u32): u32 {
  * - The number of elements read. STATE_RESULT_NUMBER is the number of bytes consumed.
  * - 0 if the first element is incomplete. STATE_RESULT_NUMBER is the minimum number of missing bytes.
  * - RDB_PAYLOAD_DAMAGED or REFUSED_OUT_OF_MEMORY.
- * @param type RDB_TYPE_HASH, RDB_TYPE_SET, RDB_TYPE_ZSET_2 or RDB_TYPE_LIST_QUICKLIST_2
+ * @param type RDB_TYPE_HASH, RDB_TYPE_SET, RDB_TYPE_ZSET_2 or RDB_TYPE_LIST_QUICKLIST_2; or a hash with
+ * expiring fields, for which the result is several commands
  * @param limit the maximum number of elements (for a list: nodes) to read
+ * @param earliestMs the time at the start of an RDB_TYPE_HASH_METADATA value
  */
 export function rdbAdditions(
   type: u32,
@@ -67,26 +72,35 @@ export function rdbAdditions(
   ptr: usize,
   length: u32,
   limit: u32,
+  earliestMs: f64,
 ): i32 {
   Record.begin();
   if (!Record.reserve(3 * RECORD_HEAD + keyLength)) return REFUSED_OUT_OF_MEMORY;
-  // The argument count is known only at the end, so leave space for the array header.
-  store<u32>(STATE_RECORD_LENGTH, RECORD_HEAD);
-  Record.text(commandNameOf(type));
-  Record.bytes(key, keyLength);
-  count = 2;
+  const hasTimes = hasFieldTimes(type);
+  if (!hasTimes) beginCommand(type, key, keyLength);
   Input.begin(ptr, length);
   let read: i32 = 0;
   let taken = ptr;
-  while (<u32>read < limit && load<u32>(STATE_RECORD_LENGTH) < MAX_COMMAND_BYTES && addElement(type)) {
+  while (<u32>read < limit && load<u32>(STATE_RECORD_LENGTH) < MAX_COMMAND_BYTES) {
+    if (!(hasTimes ? appendFieldCommands(type, <u64>earliestMs, key, keyLength) : addElement(type))) break;
     taken = Input.at();
     read++;
   }
   if (Input.isOutOfMemory()) return REFUSED_OUT_OF_MEMORY;
   if (Input.isDamaged()) return RDB_PAYLOAD_DAMAGED;
   store<f64>(STATE_RESULT_NUMBER, read == 0 ? <f64>Input.wanted() : <f64>(taken - ptr));
-  finishCommand();
+  const start: u32 = hasTimes ? 0 : finishCommand();
+  store<u32>(STATE_RESULT_PTR, load<u32>(STATE_RECORD_PTR) + start);
+  store<u32>(STATE_RESULT_LENGTH, load<u32>(STATE_RECORD_LENGTH) - start);
   return read;
+}
+
+function beginCommand(type: u32, key: usize, keyLength: u32): void {
+  // The argument count is known only at the end, so leave space for the array header.
+  store<u32>(STATE_RECORD_LENGTH, RECORD_HEAD);
+  Record.text(commandNameOf(type));
+  Record.bytes(key, keyLength);
+  count = 2;
 }
 
 function commandNameOf(type: u32): string {
@@ -95,17 +109,16 @@ function commandNameOf(type: u32): string {
   return type == RDB_TYPE_ZSET_2 ? "ZADD" : "RPUSH";
 }
 
-/** Writes the array header directly before the arguments, and sets the result pointer and length. */
-function finishCommand(): void {
+/** Writes the array header directly before the arguments, and returns its offset in the buffer. */
+function finishCommand(): u32 {
   const end = load<u32>(STATE_RECORD_LENGTH);
   store<u32>(STATE_RECORD_LENGTH, 0);
   Record.request(count);
   const head = load<u32>(STATE_RECORD_LENGTH);
   const block = <usize>load<u32>(STATE_RECORD_PTR);
   memory.copy(block + RECORD_HEAD - head, block, head);
-  store<u32>(STATE_RESULT_PTR, <u32>(block + RECORD_HEAD - head));
-  store<u32>(STATE_RESULT_LENGTH, end - RECORD_HEAD + head);
   store<u32>(STATE_RECORD_LENGTH, end);
+  return RECORD_HEAD - head;
 }
 
 /**

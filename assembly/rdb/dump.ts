@@ -41,6 +41,7 @@ import {
   setRdbCompression,
 } from "./write";
 import { TableRecord } from "../table/record";
+import { countDump } from "../keyspace/pins";
 
 /** Approximate payload size up to which a value is written in one call. */
 const SMALL_BYTES: u32 = 16384;
@@ -98,6 +99,7 @@ export function rdbDumpBegin(slot: u32, key: usize, keyLength: u32, version: u32
   store<u16>(dump, <u16>version, VERSION);
   Bytes.copy(dump + KEY, key, keyLength);
   Shape.save(dump, entry);
+  countDump(key, keyLength, 1);
   store<u32>(STATE_RESULT_PTR, <u32>dump);
   return 1;
 }
@@ -200,5 +202,6 @@ function updateChecksum(dump: usize, isOpen: bool): bool {
 export function rdbDumpClose(dump: usize): void {
   const job = WriteCursor.job(dump + CURSOR);
   if (job != 0) free(job);
+  countDump(dump + KEY, load<u32>(dump, 8), -1);
   free(dump);
 }

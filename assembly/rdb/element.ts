@@ -14,11 +14,12 @@ import {
   TYPE_STREAM,
   TYPE_STRING,
   TYPE_ZSET,
+  ENCODING_LISTPACK_EX,
 } from "../abi";
 import { parseDouble, parsedDouble } from "../base/double";
 import { built, buildError, fillBuilt, failCorrupt } from "./builder";
 import { addNode, addToList } from "./listbuilder";
-import { addField, convertHashIfLarge } from "./hashbuilder";
+import { addField, convertHashIfLarge, addTimedField, takeTriples } from "./hash/builder";
 import { takeListpack } from "./listpackbuilder";
 import { addToSet, takeIntset } from "./setbuilder";
 import { addScored, packScored, takeScoredListpack } from "./zsetbuilder";
@@ -70,6 +71,7 @@ import {
   zipmapValueLength,
 } from "../formats/zipmap";
 import { TableRecord } from "../table/record";
+import { isTriplesType, readTimedField, readTriples } from "./hash/in";
 
 const INTEGER: usize = memory.data(8);
 
@@ -122,6 +124,12 @@ export function addElement(type: u32, isKept: bool): bool {
   return checked(failCorrupt());
 }
 
+/** Like `addElement`, for a hash with expiring fields. `earliestMs` is the time in the value's head. */
+export function addTimedElement(type: u32, earliestMs: u64, isKept: bool): bool {
+  if (isTriplesType(type)) return readTriples() && checked(takeTriples(textPtr, textLength));
+  return readTimedField(type, earliestMs) && (!isKept || checked(addTimedField()));
+}
+
 /** Reads the next quicklist node. Its listpack is validated even if the value is not kept. */
 function addListNode(type: u32, isKept: bool): bool {
   let form: u64 = RDB_NODE_PACKED;
@@ -150,7 +158,7 @@ function takeText(type: u32, ptr: usize, length: u32): bool {
     case RDB_TYPE_SET_INTSET:
       return takeIntset(ptr, length);
     case RDB_TYPE_HASH_LISTPACK:
-      return takeListpack(ptr, length, true);
+      return takeListpack(ptr, length, 2);
     case RDB_TYPE_SET_LISTPACK:
       return takeSetListpack(ptr, length);
     case RDB_TYPE_HASH_ZIPMAP:
@@ -219,7 +227,7 @@ export function isBuiltEmpty(): bool {
   if (Entry.type(built) == TYPE_STRING || Entry.type(built) == TYPE_STREAM) return false;
   const value = Entry.value(built);
   const encoding = Entry.encoding(built);
-  if (encoding == ENCODING_LISTPACK) return Listpack.isEmpty(value);
+  if (encoding == ENCODING_LISTPACK || encoding == ENCODING_LISTPACK_EX) return Listpack.isEmpty(value);
   if (encoding == ENCODING_INTSET) return Intset.count(value) == 0;
   return TableRecord.count(value) == 0;
 }

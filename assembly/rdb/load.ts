@@ -10,6 +10,7 @@
 //     kept:     0 if the value is only validated
 //     counted:  0 until the element count has been read
 //     left:     the number of remaining elements, once the count has been read
+//     read, written:  progress in a long string. A hash keeps its earliest expiry time here, as a u64.
 //
 // An element is consumed completely or not at all. If an element is incomplete, the caller must pass its
 // bytes again, followed by more input.
@@ -40,7 +41,7 @@ import { emptyListpack, LISTPACK_EMPTY } from "../formats/listpack";
 import { INTSET_HEAD, Intset } from "../formats/intset";
 import { trackLoaded } from "./loaded";
 import { lzfExpand, lzfRead, lzfWritten } from "../base/lzf";
-import { addElement, isBlob, isBuiltEmpty, convertBuilt, takeBlob } from "./element";
+import { addElement, isBlob, isBuiltEmpty, convertBuilt, takeBlob, addTimedElement } from "./element";
 import {
   RDB_PAYLOAD_DAMAGED,
   RDB_PAYLOAD_OTHER_TYPE,
@@ -70,10 +71,12 @@ import {
 } from "./format";
 import { STREAM_BYTES, Stream } from "../entrylog/stream";
 import { ZSET_RECORD } from "../zset/zset";
-import { Input, lengthRead, rawPacked, rawPtr, rawSize, readLength, readRaw } from "./read";
+import { Input, rawPacked, rawPtr, rawSize, readRaw } from "./read";
 import { STREAM_STATE_BYTES, isStreamWhole, readStreamPart } from "./stream/builder";
 import { WHOLE_TEXT } from "./text";
+import { hasFieldTimes, headCount, headTimeMs, readHead } from "./hash/in";
 
+const EARLIEST_TIME: usize = 16;
 const STREAM_STATE: u32 = 24;
 const VALUE_BYTES: u32 = STREAM_STATE + STREAM_STATE_BYTES;
 
@@ -147,7 +150,7 @@ function typeOf(type: u32): u32 {
     case RDB_TYPE_STREAM_3:
       return TYPE_STREAM;
     default:
-      return 0;
+      return hasFieldTimes(type) ? TYPE_HASH : 0;
   }
 }
 
@@ -234,13 +237,17 @@ export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
 function readNext(value: usize): bool {
   if (Entry.type(Value.built(value)) == TYPE_STREAM) return readNextStreamPart(value);
   if (!Value.isCounted(value)) {
-    if (!readLength()) return false;
-    Value.setLeft(value, lengthRead);
+    if (!readHead(Value.type(value))) return false;
+    Value.setLeft(value, headCount);
+    store<u64>(value, headTimeMs, EARLIEST_TIME);
     return true;
   }
   const type = Value.type(value);
   resumeBuild(Value.built(value));
-  const isRead = isBlob(type) ? takeBlob(type) : addElement(type, Value.isKept(value));
+  let isRead: bool;
+  if (hasFieldTimes(type))
+    isRead = addTimedElement(type, load<u64>(value, EARLIEST_TIME), Value.isKept(value));
+  else isRead = isBlob(type) ? takeBlob(type) : addElement(type, Value.isKept(value));
   Value.setBuilt(value, built);
   if (isRead) Value.setLeft(value, Value.left(value) - 1);
   return isRead;

@@ -6,6 +6,8 @@ import { Item } from "../table/item";
 import { MemberIterator } from "../table/memberiterator";
 import { LongText, writeText } from "./text";
 import { Out } from "./write";
+import { TimesOut } from "./hash/out";
+import { ItemExpiry } from "../table/itemexpiry";
 
 /** The hashtable's header, and the iterator position of the next member or field to write (0 when done). */
 let record: usize = 0;
@@ -33,7 +35,9 @@ export abstract class MembersOut {
   static more(budget: u32): bool {
     while (position != 0 && Out.length() < budget) {
       const item = MemberIterator.item(position);
+      const hasTimes = ItemExpiry.queue(record) != 0;
       if (!isInside) {
+        if (hasTimes && !LongText.isOpen() && !TimesOut.beforeItem(record, item)) return false;
         if (!writeText(Item.key(item), Item.keyLength(item), budget)) return false;
         if (LongText.isOpen()) return true;
       }
@@ -42,6 +46,7 @@ export abstract class MembersOut {
         if (!writeText(Item.value(item), Item.valueLength(item), budget)) return false;
         if (LongText.isOpen()) return true;
       }
+      if (hasTimes && !TimesOut.afterItem(record, item)) return false;
       isInside = false;
       position = MemberIterator.next(record, position);
     }

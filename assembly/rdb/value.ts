@@ -4,6 +4,7 @@
 //   string, listpack, intset   one string with the value's bytes
 //   list                       node count, then the nodes                              nodesout.ts
 //   set, hash                  count, then the members, or the fields and values       membersout.ts
+//   hash with field expiry     depends on the dialect                                  hash/out.ts
 //   sorted set                 count, then the members and scores                      scoredout.ts
 //   stream                     listpack count, the listpacks, metadata and groups      stream/out.ts
 import {
@@ -24,8 +25,6 @@ import { Entry } from "../table/entry";
 import { countMembers } from "../table/members";
 import {
   RDB_NODE_PACKED,
-  RDB_TYPE_HASH,
-  RDB_TYPE_HASH_LISTPACK,
   RDB_TYPE_LIST_QUICKLIST_2,
   RDB_TYPE_SET,
   RDB_TYPE_SET_INTSET,
@@ -40,6 +39,10 @@ import { ScoredOut } from "./scoredout";
 import { StreamOut } from "./stream/out";
 import { LongText, writeText } from "./text";
 import { Out, reserve, writeInteger, writeLength } from "./write";
+import { TimesOut, TriplesOut, rdbTypeOfHash } from "./hash/out";
+import { TimedHash } from "../kinds/timedhash";
+import { countFields } from "../hash/value";
+import { INDEX_BYTES } from "../table/deadlines";
 
 /**
  * The value in progress: NOTHING, TEXT for a value written as one string, or the TYPE_ constant of a large
@@ -48,6 +51,8 @@ import { Out, reserve, writeInteger, writeLength } from "./write";
 let writing: u32 = 0;
 const NOTHING: u32 = TYPE_NONE;
 const TEXT: u32 = TYPE_STRING;
+/** A listpackex that is written field by field. */
+const TRIPLES: u32 = 16;
 /** Address and length of the string when `writing` is TEXT. */
 let text: usize = 0;
 let textLength: u32 = 0;
@@ -63,7 +68,7 @@ export function rdbTypeOf(entry: usize): u32 {
     case TYPE_SET:
       return encoding == ENCODING_INTSET ? RDB_TYPE_SET_INTSET : RDB_TYPE_SET;
     case TYPE_HASH:
-      return encoding == ENCODING_LISTPACK ? RDB_TYPE_HASH_LISTPACK : RDB_TYPE_HASH;
+      return rdbTypeOfHash(entry);
     case TYPE_STREAM:
       return RDB_TYPE_STREAM_2;
     default:
@@ -80,10 +85,16 @@ export function writeValue(entry: usize): bool {
   const type = Entry.type(entry);
   endWriting();
   if (Entry.encoding(entry) == ENCODING_INT) return writeInteger(Entry.integer(entry));
+  if (TimedHash.hasExpiringField(entry) && !TimesOut.beforeHash(entry)) return false;
+  if (TriplesOut.isNeeded(entry)) {
+    writing = TRIPLES;
+    TriplesOut.begin(value);
+    return writeCount(countFields(entry));
+  }
   if (Entry.encoding(entry) != ENCODING_RECORD) {
     if (type == TYPE_LIST && !writeNodeHead()) return false;
     text = value;
-    textLength = Entry.valueLength(entry);
+    textLength = unpaddedLength(entry);
     return writeWhole(0);
   }
   writing = type;
@@ -95,6 +106,10 @@ export function writeValue(entry: usize): bool {
   if (type == TYPE_ZSET) ScoredOut.begin(value, countMembers(value));
   else MembersOut.begin(value, type == TYPE_HASH);
   return writeCount(countMembers(value));
+}
+
+function unpaddedLength(entry: usize): u32 {
+  return Entry.valueLength(entry) - (TimedHash.is(entry) ? INDEX_BYTES : 0);
 }
 
 /** Writes a value that is serialized as a single string. For a long string, performs only the next step. */
@@ -126,6 +141,7 @@ export function isWriting(): bool {
   if (writing == NOTHING) return false;
   if (writing == TEXT) return true;
   if (writing == TYPE_LIST) return NodesOut.isOpen();
+  if (writing == TRIPLES) return TriplesOut.isOpen();
   if (writing == TYPE_STREAM) return StreamOut.isOpen();
   return writing == TYPE_ZSET ? ScoredOut.isOpen() : MembersOut.isOpen();
 }
@@ -138,6 +154,7 @@ export function writeMore(budget: u32): bool {
   if (writing == NOTHING) return true;
   if (writing == TEXT) return writeWhole(budget);
   if (writing == TYPE_LIST) return NodesOut.more(budget);
+  if (writing == TRIPLES) return TriplesOut.more(budget);
   if (writing == TYPE_STREAM) return StreamOut.more(budget);
   return writing == TYPE_ZSET ? ScoredOut.more(budget) : MembersOut.more(budget);
 }
@@ -165,6 +182,7 @@ export abstract class WriteCursor {
     store<u32>(to, LongText.copied(), 8);
     if (isWriting() && writing != TEXT) {
       if (writing == TYPE_LIST) NodesOut.suspend(to + POSITION);
+      else if (writing == TRIPLES) TriplesOut.suspend(to + POSITION);
       else if (writing == TYPE_ZSET) ScoredOut.suspend(to + POSITION);
       else if (writing == TYPE_STREAM) StreamOut.suspend(to + POSITION);
       else MembersOut.suspend(to + POSITION);
@@ -182,11 +200,13 @@ export abstract class WriteCursor {
   static resume(from: usize, entry: usize): void {
     const value = Entry.value(entry);
     writing = Entry.encoding(entry) == ENCODING_RECORD ? Entry.type(entry) : TEXT;
+    if (TriplesOut.isNeeded(entry)) writing = TRIPLES;
     LongText.resume(load<u32>(from), load<u32>(from, 4), load<u32>(from, 8));
     text = value;
-    textLength = Entry.valueLength(entry);
+    textLength = unpaddedLength(entry);
     if (writing == TEXT) return;
     if (writing == TYPE_LIST) NodesOut.resume(from + POSITION, value);
+    else if (writing == TRIPLES) TriplesOut.resume(from + POSITION, value);
     else if (writing == TYPE_ZSET) ScoredOut.resume(from + POSITION, value);
     else if (writing == TYPE_STREAM) StreamOut.resume(from + POSITION, value);
     else MembersOut.resume(from + POSITION, value, writing == TYPE_HASH);

@@ -36,7 +36,7 @@ export function addScored(ptr: usize, length: u32, score: f64): bool {
  * the value being built. Converts the copy to a hashtable plus a tree if it has too many members.
  */
 export function takeScoredListpack(lp: usize, bytes: u32): bool {
-  if (!takeListpack(lp, bytes, true)) return false;
+  if (!takeListpack(lp, bytes, 2)) return false;
   const own = Entry.value(built);
   if (!isInOrder(own)) return failCorrupt();
   return fitsPack(Pack.count(own), 0) || convertToTree();

@@ -4,7 +4,7 @@
 //   | root u32 | count u32 | buckets u32 | spare u32 |
 //
 //   root   address of the buckets (see bucket.ts), or 0 if there are none
-//   spare  for a hash slot, the number of keys with an expiry; a collection may use the field freely
+//   spare  for a hash slot, the number of keys with an expiry; for a hash, see itemexpiry.ts; otherwise 0
 
 /** Size of a record in bytes. */
 export const TABLE_RECORD: u32 = 16;

@@ -8,6 +8,8 @@ import {
   REFUSED_GEO_COORDINATES_AT,
   REFUSED_GEO_SHAPE,
   REFUSED_NO_INPUT_KEYS,
+  REFUSED_FIELD_TIME_RANGE,
+  REFUSED_UNKNOWN_ARGUMENT,
 } from "../../assembly/abi.ts";
 import type { Args } from "../engine/args.ts";
 import type { Memory } from "../engine/memory.ts";
@@ -20,11 +22,15 @@ import {
   noShape,
   wrongArgumentCount,
   subcommandSyntaxError,
+  invalidExpireTime,
+  unknownArgument,
 } from "../resp/errors.ts";
 import { UNKNOWN, type CommandTable } from "./table.ts";
 
 /** Maximum number of bytes quoted from one argument, and from all arguments together. */
 const QUOTED_LIMIT = 128;
+/** Redis quotes an unknown argument completely. This limit keeps the error for a huge argument cheap. */
+const UNKNOWN_ARGUMENT_LIMIT = 65_536;
 
 /** A request's arguments as raw bytes. They are quoted as latin1, which preserves every byte. */
 export interface QuotedArgs {
@@ -66,6 +72,9 @@ export function engineRefusal(
   if (code === REFUSED_SUBCOMMAND_SYNTAX)
     return subcommandSyntaxError(table.rows[id]!.container!.fullName.toUpperCase(), args.latin1(1));
   if (code === REFUSED_NO_INPUT_KEYS) return noInputKeys(table.rows[id]!.fullName);
+  if (code === REFUSED_FIELD_TIME_RANGE) return invalidExpireTime(table.rows[id]!.fullName);
+  if (code === REFUSED_UNKNOWN_ARGUMENT)
+    return unknownArgument(quoted(args.bytes(memory.result().ptr), UNKNOWN_ARGUMENT_LIMIT));
   if (code === REFUSED_GEO_CENTRE) return noCentre(quoted(args.bytes(0), QUOTED_LIMIT));
   if (code === REFUSED_GEO_SHAPE) return noShape(quoted(args.bytes(0), QUOTED_LIMIT));
   if (code > REFUSED_GEO_COORDINATES_AT) return refusalWithArguments(code, memory, args) ?? refusal(code);

@@ -4,6 +4,7 @@
 import { REFUSED_OUT_OF_MEMORY, STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Memory } from "./memory.ts";
+import { RDB_TYPE_HASH_METADATA } from "../../assembly/rdb/format.ts";
 
 /**
  * Maximum number of bytes copied into WebAssembly linear memory per engine call, unless a single element is
@@ -19,10 +20,12 @@ export class Additions {
   needed = 1;
   /** Number of unread elements; undefined until the element count has been read. */
   #left: number | undefined;
+  /** The field expiry times of RDB_TYPE_HASH_METADATA are relative to this time, which starts the value. */
+  #earliestMs = 0;
 
   /**
    * @param type RDB type of the collection (see assembly/rdb/format.ts)
-   * @param onRequest receives each encoded command, and may keep the buffer
+   * @param onRequest receives one or more encoded commands, and may keep the buffer
    * @param refuse called on corrupt input; must throw
    */
   constructor(
@@ -53,7 +56,12 @@ export class Additions {
     let request: Uint8Array | undefined;
     try {
       if (this.#left === undefined) {
-        taken = memory.wasm.rdbCount(ptr + key.length, piece.length) >>> 0;
+        taken = memory.wasm.rdbCount(this.type, ptr + key.length, piece.length);
+        if (taken < 0) this.refuse();
+        this.needed = taken === 0 ? piece.length + 1 : 1;
+        if (taken === 0) return 0;
+        if (this.type === RDB_TYPE_HASH_METADATA)
+          this.#earliestMs = Number(new DataView(piece.buffer, piece.byteOffset).getBigUint64(0, true));
         this.#left = memory.getF64(STATE_RESULT_NUMBER);
       } else {
         const maxCount = Math.min(this.#left, MAX_U32);
@@ -64,6 +72,7 @@ export class Additions {
           ptr + key.length,
           piece.length,
           maxCount,
+          this.#earliestMs,
         );
         if (read === REFUSED_OUT_OF_MEMORY) throw OUT_OF_MEMORY;
         if (read < 0) this.refuse();

@@ -56,6 +56,7 @@ const MODIFYING_ANY_KEY = new Set([
   "dropMoved",
   "evict",
   "expireCycle",
+  "expireFieldsCycle",
   "flushSlot",
   "moveSlot",
   "rdbStore",

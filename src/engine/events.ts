@@ -60,6 +60,9 @@ export const EVENT_NAMES: ReadonlyMap<number, string> = new Map([
   [abi.EVENT_HINCRBY, "hincrby"],
   [abi.EVENT_HINCRBYFLOAT, "hincrbyfloat"],
   [abi.EVENT_HDEL, "hdel"],
+  [abi.EVENT_HEXPIRE, "hexpire"],
+  [abi.EVENT_HPERSIST, "hpersist"],
+  [abi.EVENT_HEXPIRED, "hexpired"],
   [abi.EVENT_ZADD, "zadd"],
   [abi.EVENT_ZINCR, "zincr"],
   [abi.EVENT_ZREM, "zrem"],
@@ -88,3 +91,7 @@ export const EVENT_NAMES: ReadonlyMap<number, string> = new Map([
 /** Returns true if the event means that its key was modified. */
 export const isChange = (kind: number): boolean =>
   kind >= abi.CLASS_CHANGES && (kind & abi.EVENT_NOTIFY_ONLY) === 0;
+
+/** Returns true if the event means that fields of its key have expired. */
+export const isFieldExpiry = (kind: number): boolean =>
+  kind === abi.EVENT_HEXPIRED || kind === abi.EVENT_LAST_FIELD_EXPIRED;

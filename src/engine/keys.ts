@@ -43,7 +43,7 @@ export const TYPE_NAMES: readonly TypeName[] = ["none", "string", "list", "set",
  * listpack.
  */
 const ENCODING_NAMES: readonly string[] = [
-  "raw", "int", "embstr", "listpack", "intset", "hashtable",
+  "raw", "int", "embstr", "listpack", "intset", "hashtable", "listpackex",
 ]; // prettier-ignore
 
 function encodingOf(shape: number): string | undefined {
@@ -176,14 +176,14 @@ export class Keys {
   }
 
   /**
-   * Sets a hash field, creating the hash if necessary. Throws WRONG_TYPE or OUT_OF_MEMORY before making any
-   * change.
+   * Sets a hash field and keeps its expiry, creating the hash if necessary. Returns true if the field has an
+   * expiry. Throws WRONG_TYPE or OUT_OF_MEMORY before making any change.
    */
-  setField(key: Bytes, field: Slice, value: Bytes): void {
+  setField(key: Bytes, field: Slice, value: Bytes): boolean {
     const at = this.#keys.copyIn(key);
     const bytes = this.#values.copyIn(value);
     const { wasm } = this.memory;
-    orThrow(wasm.setField(at.ptr, at.length, field.ptr, field.length, bytes.ptr, bytes.length));
+    return orThrow(wasm.setField(at.ptr, at.length, field.ptr, field.length, bytes.ptr, bytes.length)) === 1;
   }
 
   /**
@@ -543,6 +543,32 @@ export class Keys {
   /** Returns the number of keys with an expiry in a database. */
   expiring(database: number = this.memory.database): number {
     return this.memory.wasm.databaseExpiring(database) >>> 0;
+  }
+
+  /** Returns the number of hashes in a database that have a field with an expiry. */
+  expiringHashes(database: number): number {
+    return this.memory.wasm.databaseExpiringHashes(database) >>> 0;
+  }
+
+  /** True if any database, including the staging databases, has a hash field with an expiry. */
+  get hasExpiringFields(): boolean {
+    for (let database = 0; database < abi.ALL_DATABASES; database++)
+      if (this.expiringHashes(database) > 0) return true;
+    return false;
+  }
+
+  /** Deletes up to `budget` expired hash fields in any database. Returns true if more may be due. */
+  expireFields(budget: number): boolean {
+    return this.memory.wasm.expireFieldsCycle(budget) !== 0;
+  }
+
+  /** Number of hash fields that have expired since `resetExpiredFields`. */
+  get expiredFields(): number {
+    return this.memory.wasm.expiredFields();
+  }
+
+  resetExpiredFields(): void {
+    this.memory.wasm.resetExpiredFields();
   }
 
   /** Returns the estimated average TTL of the keys with an expiry, in milliseconds. */

@@ -11,6 +11,9 @@ import {
   RDB_TYPE_LIST_QUICKLIST_2,
   RDB_TYPE_SET,
   RDB_TYPE_ZSET_2,
+  RDB_TYPE_HASH_LISTPACK_EX,
+  RDB_TYPE_HASH_METADATA,
+  RDB_TYPE_HASH_VALKEY,
 } from "../../assembly/rdb/format.ts";
 import type { Rdb } from "../engine/rdb.ts";
 import { joinBytes } from "../resp/copies.ts";
@@ -30,6 +33,13 @@ const SPLITTABLE_TYPES: ReadonlySet<number> = new Set([
   RDB_TYPE_LIST_QUICKLIST_2,
   RDB_TYPE_SET,
   RDB_TYPE_ZSET_2,
+]);
+
+/** Hashes with expiring fields are always split, because Redis and Valkey have no RDB type for them in common. */
+const FIELD_EXPIRY_TYPES: ReadonlySet<number> = new Set([
+  RDB_TYPE_HASH_LISTPACK_EX,
+  RDB_TYPE_HASH_METADATA,
+  RDB_TYPE_HASH_VALKEY,
 ]);
 
 /** Placeholder key for a command that creates no key, such as FUNCTION LOAD. */
@@ -85,6 +95,7 @@ export class RequestSink implements RdbSink {
 
   collection(keyInfo: RdbKey, type: number): RdbValue {
     const owned = { ...keyInfo, key: keyInfo.key.slice() };
+    if (FIELD_EXPIRY_TYPES.has(type)) return this.#splitIntoCommands(owned, type);
     return new CollectedValue(
       this.keyspace.collection(owned, type),
       (value) => this.#restore(owned, type, value),

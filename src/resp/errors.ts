@@ -96,6 +96,29 @@ export const HLL_SELFTEST_FAILED = fixed(
 );
 
 // Hashes.
+export const FIELDS_MISPLACED = fixed(
+  "ERR Mandatory argument FIELDS is missing or not at the right position",
+);
+export const FIELDS_MISSING = fixed("ERR missing FIELDS argument");
+export const FIELDS_TWICE = fixed("ERR FIELDS keyword specified multiple times");
+export const FIELDS_EMPTY = fixed("ERR FIELDS requires at least numfields and one field argument");
+export const FIELDS_TOO_FEW = fixed("ERR wrong number of arguments");
+export const FIELDS_COUNT = fixed("ERR Number of fields must be a positive integer");
+export const FIELDS_COUNT_ZERO = fixed("ERR Parameter `numFields` should be greater than 0");
+export const FIELDS_COUNT_INVALID = fixed("ERR invalid number of fields");
+export const FIELDS_COUNT_MISMATCH = fixed(
+  "ERR The `numfields` parameter must match the number of arguments",
+);
+export const FIELD_TIME_MISSING = fixed("ERR missing expire time");
+export const FIELD_TIME_NEGATIVE = fixed("ERR invalid expire time, must be >= 0");
+export const HEXPIRE_CONDITIONS = fixed("ERR Multiple condition flags specified");
+export const HSETEX_CONDITIONS = fixed("ERR Only one of FXX or FNX arguments can be specified");
+export const HSETEX_EXPIRIES = fixed(
+  "ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified",
+);
+export const HGETEX_EXPIRIES = fixed(
+  "ERR Only one of EX, PX, EXAT, PXAT or PERSIST arguments can be specified",
+);
 export const FIELD_NOT_INTEGER = fixed("ERR hash value is not an integer");
 export const FIELD_NOT_FLOAT = fixed("ERR hash value is not a float");
 export const INCREMENT_NOT_FINITE = fixed("ERR value is NaN or Infinity");
@@ -487,6 +510,7 @@ export const noInputKeys = (command: string): ReplyError =>
 export const subcommandSyntaxError = (container: string, subcommand: string): ReplyError =>
   fixed(`ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try ${container} HELP.`);
 /** @param command the full command name, such as `setex` */
+export const unknownArgument = (argument: string): ReplyError => fixed(`ERR unknown argument: ${argument}`);
 export const invalidExpireTime = (command: string): ReplyError =>
   fixed(`ERR invalid expire time in '${command}' command`);
 /**

@@ -19,9 +19,10 @@ export function hincrbyfloat(ctx: Context, args: Args, reply: Reply): void {
   const sum = addLongDoubles(value, increment);
   if (sum.kind !== "finite") throw NOT_FINITE;
   const text = encoder.encode(printLongDouble(sum));
-  ctx.keys.setField(key, field, text);
+  const hasExpiry = ctx.keys.setField(key, field, text);
   reply.bulk(text);
   ctx.notify(EVENT_HINCRBYFLOAT, key);
   // Propagate the result, so that a replica with different floating-point arithmetic stores the same value.
-  ctx.propagate("HSET", key, field, text);
+  if (hasExpiry) ctx.propagate("HSETEX", key, "KEEPTTL", "FIELDS", "1", field, text);
+  else ctx.propagate("HSET", key, field, text);
 }

@@ -3,6 +3,7 @@
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt } from "../family.ts";
 import { hincrbyfloat } from "./float.ts";
+import { fieldExpiryRows } from "./expiry-rows.ts";
 
 const WHOLE_COMPLEXITY = "O(N) where N is the size of the hash.";
 
@@ -146,7 +147,7 @@ export const hashes = family("hash", [
     complexity:
       "O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection..",
     summary: "Iterates over the fields and values of a hash with a cursor.",
-    syntax: "key cursor [MATCH pattern] [COUNT count]",
+    syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES ^7.4.0]",
     tips: ["nondeterministic_output"],
     run: engine.hscan,
   },
@@ -199,4 +200,5 @@ export const hashes = family("hash", [
     tips: ["nondeterministic_output_order"],
     run: engine.hvals,
   },
+  ...fieldExpiryRows,
 ]);

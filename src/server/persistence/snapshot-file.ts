@@ -74,8 +74,8 @@ export class SnapshotFile {
     );
     const replication = options.history?.();
     const { newerThan } = options;
-    // Keys that expire or are evicted meanwhile may be missing, although replicas at this offset have them.
-    const countDropped = (): number => changes.expiredKeys + changes.evictedKeys;
+    // Data that expires or is evicted meanwhile may be missing, although replicas at this offset have it.
+    const countDropped = (): number => changes.expiredKeys + changes.evictedKeys + keys.expiredFields;
     const droppedBefore = countDropped();
     const origin = {
       finalReplId: () => (countDropped() === droppedBefore ? undefined : randomHex(20)),

@@ -1,5 +1,5 @@
-// Deletes expired keys that no client accesses, like Redis's activeExpireCycle. Each cron run starts a cycle
-// with a time budget, and the cycle runs as a background task.
+// Deletes expired keys and hash fields that no client accesses, like Redis's activeExpireCycle. Each cron run
+// starts a cycle with a time budget, and the cycle runs as a background task.
 import { ALL_DATABASES } from "../../../assembly/abi.ts";
 import type { Config } from "../../config/config.ts";
 import type { Keys } from "../../engine/keys.ts";
@@ -12,6 +12,8 @@ import type { ReplicaExpiries } from "./replica-expiries.ts";
 
 /** Bucket lines scanned per step. A step takes some tens of microseconds. */
 const STEP_LINES = 1024;
+/** Hash fields deleted per step. */
+const STEP_FIELDS = 256;
 /** Weight of one step in the moving average of the expired fraction. */
 const SAMPLE_WEIGHT = 0.05;
 /** Fraction of the cron period that a cycle may use, at the lowest effort. */
@@ -46,7 +48,7 @@ export class ActiveExpiry {
   get needsFullRate(): boolean {
     for (let database = 0; database < ALL_DATABASES; database++)
       if (this.parts.keys.expiring(database) > 0) return true;
-    return false;
+    return this.parts.keys.hasExpiringFields;
   }
 
   tick(): void {
@@ -64,6 +66,7 @@ export class ActiveExpiry {
     }
     const startUs = monotonicUs();
     const { expired, examined } = keys.expireCycle(STEP_LINES);
+    const hasDueFields = keys.expireFields(STEP_FIELDS);
     changes.handleEvents();
     const us = monotonicUs() - startUs;
     stats.totals.expireCycleMs += us / 1000;
@@ -71,7 +74,8 @@ export class ActiveExpiry {
     if (examined > 0)
       stats.totals.expiredFraction += (expired / examined - stats.totals.expiredFraction) * SAMPLE_WEIGHT;
     const isWorthwhile =
-      examined > 0 && expired >= examined * (MIN_EXPIRED_FRACTION - this.#effort * EXPIRED_FRACTION_STEP);
+      hasDueFields ||
+      (examined > 0 && expired >= examined * (MIN_EXPIRED_FRACTION - this.#effort * EXPIRED_FRACTION_STEP));
     this.#budgetUs = isWorthwhile ? this.#budgetUs - us : 0;
     if (isWorthwhile && this.#budgetUs <= 0) stats.totals.expireTimeCapCount++;
     return this.#budgetUs > 0;

@@ -9,6 +9,7 @@ import {
   STATE_EVENT_COUNT,
   STATE_RECORD_LENGTH,
   STATE_SLOT,
+  EVENT_FIELD_EXPIRED,
 } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
@@ -17,6 +18,7 @@ import type { PropagationTarget, LogRecord, MutationLog } from "../../log/mutati
 import { encodeAround, encodeRequest, type Part } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
 import { LogUnit } from "./log-unit.ts";
+import { isFieldExpiry } from "../../engine/events.ts";
 
 type RecordPart = string | Slice | Uint8Array;
 
@@ -164,13 +166,19 @@ export class Changes {
     return { ...encodeAround(parts.slice(0, at).map(owned), length, parts.slice(at + 1).map(owned)), blocks };
   }
 
-  /** Drains the engine's key events to the listener, and logs a DEL for each expired or evicted key. */
+  /** Drains the engine's key events to the listener, and logs the deletions by expiry and eviction. */
   handleEvents(): void {
     if (this.memory.u32[EVENT_COUNT] === 0) return;
     const events: EngineEvent[] = [];
+    const expiredFields: Uint8Array[] = [];
     this.memory.takeEvents((event) => events.push(event));
     for (const event of events) {
+      if (event.kind === EVENT_FIELD_EXPIRED) {
+        expiredFields.push(event.key);
+        continue;
+      }
       if (event.kind === EVENT_EXPIRED || event.kind === EVENT_EVICTED) this.#propagateRemoval(event);
+      else if (isFieldExpiry(event.kind)) this.#logDeletion(event, "HDEL", expiredFields.splice(0));
       this.listener(event);
     }
   }
@@ -183,12 +191,16 @@ export class Changes {
     this.listener({ kind, database, slot: this.memory.slot, key: bytes, replyOffset: undefined });
   }
 
-  #propagateRemoval({ kind, database, slot, key }: EngineEvent): void {
-    if (kind === EVENT_EXPIRED) this.expiredKeys++;
+  #propagateRemoval(event: EngineEvent): void {
+    if (event.kind === EVENT_EXPIRED) this.expiredKeys++;
     else this.evictedKeys++;
+    this.#logDeletion(event, "DEL", []);
+  }
+
+  #logDeletion({ database, slot, key }: EngineEvent, command: string, fields: readonly Uint8Array[]): void {
     if (!this.isLogged) return;
     this.flush();
-    this.#unit.append(database, slot, encodeRequest(["DEL", key]), false);
+    this.#unit.append(database, slot, encodeRequest([command, key, ...fields]), false);
   }
 
   /** The following records skip these readers. */

@@ -4,6 +4,7 @@ import { CLASS_MODIFIED, EVENT_EVICTED, EVENT_EXPIRED } from "../../../assembly/
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import type { ClientConnection } from "../connections/client.ts";
+import { isFieldExpiry } from "../../engine/events.ts";
 
 export interface KeyChangeSink {
   readonly hasWatchedKeys: boolean;
@@ -41,7 +42,7 @@ export class KeyFeed implements KeyChangeSink {
 
   onEngineEvent({ kind, database, key }: EngineEvent): void {
     if (!this.hasWatchedKeys) return;
-    const isExpiryOrEviction = kind === EVENT_EXPIRED || kind === EVENT_EVICTED;
+    const isExpiryOrEviction = kind === EVENT_EXPIRED || kind === EVENT_EVICTED || isFieldExpiry(kind);
     this.changed(database, byteText(key), isExpiryOrEviction ? 0 : (this.currentClient?.id ?? 0));
   }
 

@@ -43,7 +43,14 @@ export function seriesSections(
     Keyspace: () =>
       databaseSizes(parts).map(({ database, keys, expires, averageTtlMs }) => [
         `db${database}`,
-        { keys, expires, avg_ttl: Math.floor(averageTtlMs) },
+        {
+          keys,
+          expires,
+          avg_ttl: Math.floor(averageTtlMs),
+          ...(parts.config.text("compat-version") === "8" && {
+            subexpiry: parts.keys.expiringHashes(database),
+          }),
+        },
       ]),
   };
 }

@@ -18,6 +18,7 @@ export function resetStatistics(parts: ResetParts): void {
   stats.reset(memory.usedBytes);
   keys.resetLookups();
   keys.resetLazyFreed();
+  keys.resetExpiredFields();
   defrag.resetStatistics();
   changes.expiredKeys = 0;
   changes.evictedKeys = 0;
@@ -48,6 +49,7 @@ export function statsFields(parts: StatsParts): readonly Field[] {
     ["sync_full", totals.fullSyncs],
     ["sync_partial_ok", totals.partialSyncs],
     ["sync_partial_err", totals.partialSyncsRefused],
+    ["expired_subkeys", parts.keys.expiredFields],
     ["expired_keys", changes.expiredKeys],
     ["expired_stale_perc", (totals.expiredFraction * 100).toFixed(2)],
     ["expired_time_cap_reached_count", totals.expireTimeCapCount],

@@ -1,0 +1,177 @@
+// Deletes expired hash fields: lazily when a command names them, and actively by the schedule.
+//
+// Each deleted field is recorded as an event, followed by one event for the key. The host propagates these
+// events as one HDEL. A read or the active cycle only hides an expired field if the node must keep expired
+// data, if the hash is partly serialised, or if there is no memory for the events.
+import {
+  EVENT_FIELD_EXPIRED,
+  EVENT_HEXPIRED,
+  EVENT_LAST_FIELD_EXPIRED,
+  EXPIRED_DELETED,
+  STATE_DB,
+  STATE_KEEP_EXPIRED,
+} from "../abi";
+import { slotOf } from "../base/crc16";
+import { currentMs, liveFromMs } from "../base/fieldtime";
+import { Listpack } from "../formats/listpack";
+import { NewAddress } from "../heap/heap";
+import { record, reserveEvents } from "../keyspace/events";
+import { hasExpired, lookup } from "../keyspace/expiry";
+import { FieldSchedule } from "../keyspace/fieldschedule";
+import { isBeingSerialised } from "../keyspace/pins";
+import { TimedHash } from "../kinds/timedhash";
+import { Deadlines } from "../table/deadlines";
+import { Entry } from "../table/entry";
+import { Item } from "../table/item";
+import { ItemExpiry } from "../table/itemexpiry";
+import { Args } from "../wire/args";
+import {
+  countFields,
+  fieldTime,
+  findField,
+  finishRemoval,
+  isListpack,
+  readField,
+  removeField,
+  textLength,
+  textPtr,
+} from "./value";
+
+/** Budget cost of visiting a hash, where deleting one field costs 1. */
+const HASH_COST: i32 = 2;
+/** Result of a lookup for writing if an expired field could not be deleted. No entry has this address. */
+export const NO_MEMORY: usize = 1;
+
+let expiredTotal: f64 = 0;
+/** Number of fields deleted from the current hash. */
+let deleted: u32 = 0;
+
+/** Returns `expired_subkeys`. */
+export function expiredFields(): f64 {
+  return expiredTotal;
+}
+
+export function resetExpiredFields(): void {
+  expiredTotal = 0;
+}
+
+export function countAsExpired(fields: u32): void {
+  expiredTotal += fields;
+}
+
+function canDeleteOnRead(entry: usize): bool {
+  return load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_DELETED && !isBeingSerialised(entry);
+}
+
+/** Deletes the field that `findField` has just found. Returns false if out of memory. */
+function expire(entry: usize, position: usize): bool {
+  readField(entry, position);
+  if (!reserveEvents(2, textLength + Entry.keyLength(entry))) return false;
+  record(EVENT_FIELD_EXPIRED, textPtr, textLength);
+  removeField(entry, position);
+  deleted++;
+  return true;
+}
+
+/** Returns false if the field has expired and there is no memory to delete it. */
+function expireIfDue(entry: usize, field: usize, length: u32): bool {
+  const position = findField(entry, field, length);
+  return position == 0 || fieldTime(entry, position) >= liveFromMs() || expire(entry, position);
+}
+
+/** Reports the deleted fields with the event `kind`. Returns the entry, or 0 if the key was deleted. */
+function finish(entry: usize, kind: u32): NewAddress {
+  if (deleted == 0) return entry;
+  countAsExpired(deleted);
+  record(kind, Entry.key(entry), Entry.keyLength(entry));
+  return finishRemoval(slotOf(Entry.key(entry), Entry.keyLength(entry)), entry);
+}
+
+/** As in Redis, a plain lookup that deletes the only field of a hash notifies `del` without `hexpired`. */
+function finishLookup(entry: usize): NewAddress {
+  return finish(entry, deleted == 1 && countFields(entry) == 0 ? EVENT_LAST_FIELD_EXPIRED : EVENT_HEXPIRED);
+}
+
+/**
+ * Lazy expiry. `entry` is the result of the most recent key lookup: a value of any type, or 0. Each function
+ * returns the entry, which may have moved, or 0 if the key no longer exists.
+ */
+export abstract class LazyExpiry {
+  /** For a read of the fields in argument 2 and later. Expired fields may remain. */
+  @inline static beforeRead(entry: usize): NewAddress {
+    return entry != 0 && TimedHash.hasExpiredField(entry) ? expireForRead(entry) : entry;
+  }
+
+  /** For a write that depends on one field. May return NO_MEMORY. */
+  @inline static beforeWrite(entry: usize, field: usize, length: u32): NewAddress {
+    if (entry == 0 || !TimedHash.hasExpiredField(entry)) return entry;
+    deleted = 0;
+    return expireIfDue(entry, field, length) ? finishLookup(entry) : NO_MEMORY;
+  }
+
+  /** For a write that depends on the fields in every `step`th argument. May return NO_MEMORY. */
+  static beforeWriteOfMany(entry: usize, from: u32, to: u32, step: u32): NewAddress {
+    if (entry == 0 || !TimedHash.hasExpiredField(entry)) return entry;
+    const isComplete = expireArguments(entry, from, to, step);
+    const hash = finish(entry, EVENT_HEXPIRED);
+    return isComplete ? hash : NO_MEMORY;
+  }
+}
+
+function expireArguments(entry: usize, from: u32, to: u32, step: u32): bool {
+  deleted = 0;
+  for (let i = from; i < to; i += step) if (!expireIfDue(entry, Args.ptr(i), Args.length(i))) return false;
+  return true;
+}
+
+function expireForRead(entry: usize): NewAddress {
+  if (!canDeleteOnRead(entry)) return entry;
+  expireArguments(entry, 2, Args.count(), 1);
+  return finishLookup(entry);
+}
+
+/**
+ * Deletes up to `limit` expired fields of the hash that the most recent key lookup found. Returns the entry, or
+ * 0 if the key was deleted.
+ */
+export function expireEarliest(entry: usize, limit: u32): NewAddress {
+  deleted = 0;
+  if (!TimedHash.hasExpiredField(entry) || !canDeleteOnRead(entry)) return entry;
+  while (expire(entry, findEarliest(entry)) && deleted < limit && TimedHash.hasExpiredField(entry)) {}
+  return finish(entry, EVENT_HEXPIRED);
+}
+
+function findEarliest(entry: usize): usize {
+  if (isListpack(entry)) return Listpack.first(Entry.value(entry));
+  const queue = ItemExpiry.queue(Entry.value(entry));
+  const item = Deadlines.block(queue, Deadlines.first(queue));
+  return findField(entry, Item.key(item), Item.keyLength(item));
+}
+
+/** Runs one step of active expiry, for at most `budget` fields. Returns true if more may be due. */
+export function expireFieldsCycle(budget: i32): bool {
+  const selected = load<u32>(STATE_DB);
+  let left = budget;
+  while (left > 0) {
+    const entry = FieldSchedule.selectDue(currentMs());
+    if (entry == 0) break;
+    left -= HASH_COST + <i32>visit(entry, left);
+  }
+  store<u32>(STATE_DB, selected);
+  return left <= 0;
+}
+
+/**
+ * Deletes up to `limit` fields of a due hash, and returns their number. A hash that cannot be changed now is
+ * scheduled for the next millisecond, so that it does not block the hashes behind it.
+ */
+function visit(entry: usize, limit: u32): u32 {
+  if (hasExpired(entry)) FieldSchedule.set(entry, currentMs());
+  const key = Entry.key(entry);
+  const length = Entry.keyLength(entry);
+  if (lookup(slotOf(key, length), key, length) == 0) return 0;
+  const hash = expireEarliest(entry, limit);
+  if (hash != 0 && TimedHash.hasExpiringField(hash))
+    FieldSchedule.set(hash, max<u64>(TimedHash.earliest(hash), deleted == 0 ? currentMs() : 0));
+  return deleted;
+}

@@ -1,0 +1,84 @@
+// HSETEX: sets hash fields together with their expiry, optionally under a condition.
+import {
+  EVENT_HDEL,
+  EVENT_HEXPIRE,
+  EVENT_HSET,
+  RECORDED,
+  REFUSED_OUT_OF_MEMORY,
+  REFUSED_WRONG_TYPE,
+} from "../abi";
+import { NEVER } from "../base/fieldtime";
+import { NewAddress } from "../heap/heap";
+import { Events } from "../keyspace/events";
+import { lookupWrite } from "../keyspace/expiry";
+import { Members } from "../prefetch/members";
+import { Args } from "../wire/args";
+import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
+import { prepareForExpiry } from "./convert";
+import { createForPairs } from "./create";
+import { LazyExpiry, NO_MEMORY, countAsExpired } from "./expired";
+import { AS_HDEL, AS_HSETEX, Propagation } from "./propagate";
+import { FNX, FXX, NX, Request, XX, parseOptions } from "./request";
+import { hasRoomForPairs } from "./room";
+import { findField, finishRemoval, isHash, removeField, setField, shrinkHash } from "./value";
+
+/** HSETEX key [NX | XX] [FNX | FXX] [EX | PX | EXAT | PXAT time | KEEPTTL] FIELDS numfields field value … */
+export function hsetex(): i32 {
+  const refused = parseOptions(true);
+  if (refused < 0) return refused;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
+  let entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
+  if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
+  if (Request.has(FNX | FXX)) entry = LazyExpiry.beforeWriteOfMany(entry, Request.from, Request.to, 2);
+  if (entry == NO_MEMORY) return REFUSED_OUT_OF_MEMORY;
+  if (!meetsConditions(entry)) {
+    replyInteger(0);
+    return 0;
+  }
+  const isPast = Request.isPast();
+  entry = writePairs(entry, isPast);
+  if (entry == 0) return REFUSED_OUT_OF_MEMORY;
+  const pairs = (Request.to - Request.from) >> 1;
+  Events.changed(EVENT_HSET, Args.ptr(1), Args.length(1));
+  if (Request.hasTime()) Events.changed(isPast ? EVENT_HDEL : EVENT_HEXPIRE, Args.ptr(1), Args.length(1));
+  if (isPast) {
+    countAsExpired(pairs);
+    finishRemoval(Args.slot(), entry);
+  }
+  replyInteger(1);
+  return RECORDED + pairs;
+}
+
+function meetsConditions(entry: usize): bool {
+  if (entry == 0) return !Request.has(XX | FXX);
+  if (Request.has(NX)) return false;
+  for (let i = Request.from; i < Request.to && Request.has(FNX | FXX); i += 2) {
+    if (Request.has(findField(entry, Args.ptr(i), Args.length(i)) == 0 ? FXX : FNX)) return false;
+  }
+  return true;
+}
+
+/**
+ * Sets and propagates all pairs. With a time in the past, each field is set and then deleted, which leaves the
+ * same encoding as in Redis. Returns the entry, or 0 if out of memory.
+ */
+function writePairs(entry: usize, isPast: bool): NewAddress {
+  if (!Propagation.begin(isPast ? AS_HDEL : AS_HSETEX)) return 0;
+  if (!hasRoomForPairs(entry, Request.from, Request.to, Request.hasTime())) return 0;
+  const atMs = isPast ? NEVER : Request.atMs;
+  let hash = entry != 0 ? entry : createForPairs(Request.from, Request.to, Request.hasTime());
+  if (hash != 0 && Request.hasTime()) hash = prepareForExpiry(hash, atMs);
+  for (let i = Request.from; i < Request.to && hash != 0; i += 2) {
+    Members.prefetch(hash, Request.from, i, 2);
+    hash = setField(hash, Args.ptr(i), Args.length(i), Args.ptr(i + 1), Args.length(i + 1), atMs);
+    Propagation.add(i);
+    if (!isPast) {
+      Propagation.add(i + 1);
+    } else if (hash != 0) {
+      removeField(hash, findField(hash, Args.ptr(i), Args.length(i)));
+      hash = shrinkHash(hash);
+    }
+  }
+  Propagation.end();
+  return hash;
+}
