@@ -15,6 +15,8 @@ export const RDB_VERSION_NEWEST = 14;
 export const RDB_VERSION_VALKEY = 80;
 
 // Opcodes, which can appear in place of a value type.
+/** Redis: data that modules have attached to the next key. */
+export const RDB_KEY_METADATA = 243;
 export const RDB_SLOT_INFO = 244;
 export const RDB_FUNCTION2 = 245;
 export const RDB_FUNCTION_PRE_GA = 246;
@@ -42,6 +44,9 @@ export const RDB_TYPE_ZSET = 3;
 export const RDB_TYPE_HASH = 4;
 /** A count, then members with scores as little-endian doubles. */
 export const RDB_TYPE_ZSET_2 = 5;
+// A module's value, which starts with the 64-bit ID of its type.
+export const RDB_TYPE_MODULE_PRE_GA = 6;
+export const RDB_TYPE_MODULE = 7;
 // A single string that contains the whole value: a zipmap, ziplist, intset or listpack.
 export const RDB_TYPE_HASH_ZIPMAP = 9;
 export const RDB_TYPE_LIST_ZIPLIST = 10;
@@ -73,6 +78,7 @@ export const RDB_TYPE_HASH_LISTPACK_EX = 25;
 export const RDB_TYPE_STREAM_4 = 26;
 /** Like RDB_TYPE_STREAM_4, plus each group's pending entries without a consumer (Redis 8.8). */
 export const RDB_TYPE_STREAM_5 = 27;
+export const RDB_TYPE_ARRAY = 28;
 
 /**
  * Valkey gives the type bytes above RDB_TYPE_STREAM_3 other meanings than Redis. Such a type has this bit set in
@@ -81,6 +87,8 @@ export const RDB_TYPE_STREAM_5 = 27;
 export const RDB_VALKEY_TYPE_BIT = 0x100;
 /** Valkey's type 22: a count, then each field, its value and its expiry time (i64 Unix ms, -1 for none). */
 export const RDB_TYPE_HASH_VALKEY = RDB_VALKEY_TYPE_BIT | 22;
+/** Valkey's opcode 243: the name and the slot ranges of an atomic slot import that is in progress. */
+export const RDB_SLOT_IMPORT = RDB_VALKEY_TYPE_BIT | 243;
 
 /** The node's string is a single element. */
 export const RDB_NODE_PLAIN = 1;
@@ -115,10 +123,8 @@ export const RDB_PAYLOAD_CHECKSUM = 8;
 // abi.ts.
 /** The payload is too short, has a newer RDB version, or has a wrong checksum. */
 export const RDB_PAYLOAD_REJECTED = -101;
-/** The value's data is corrupt, even though the footer is valid. */
+/** The value is corrupt or has an unsupported type, even though the footer is valid. */
 export const RDB_PAYLOAD_DAMAGED = -102;
-/** The value has an unsupported type (a module value). */
-export const RDB_PAYLOAD_OTHER_TYPE = -103;
 
 // Results of loading a value incrementally.
 /** The value is not complete yet. */

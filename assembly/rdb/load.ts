@@ -44,7 +44,6 @@ import { lzfExpand, lzfRead, lzfWritten } from "../base/lzf";
 import { addElement, isBlob, isBuiltEmpty, convertBuilt, takeBlob, addTimedElement } from "./element";
 import {
   RDB_PAYLOAD_DAMAGED,
-  RDB_PAYLOAD_OTHER_TYPE,
   RDB_TYPE_HASH,
   RDB_TYPE_HASH_LISTPACK,
   RDB_TYPE_HASH_ZIPLIST,
@@ -158,11 +157,11 @@ function typeOf(type: u32): u32 {
  * Starts loading a value for `key`. The address of the load state is returned in STATE_RESULT_PTR.
  * @param expireAtMs expiry time, or 0 for none
  * @param isKept false to only validate the value, as far as that is possible without storing its elements
- * @returns 0 on success, RDB_PAYLOAD_DAMAGED, RDB_PAYLOAD_OTHER_TYPE or REFUSED_OUT_OF_MEMORY
+ * @returns 0 on success, RDB_PAYLOAD_DAMAGED or REFUSED_OUT_OF_MEMORY
  */
 export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, isKept: bool): i32 {
   const valueType = typeOf(type);
-  if (valueType == 0) return isModuleType(type) ? RDB_PAYLOAD_OTHER_TYPE : RDB_PAYLOAD_DAMAGED;
+  if (valueType == 0) return RDB_PAYLOAD_DAMAGED;
   const entry = newBuilt(valueType, key, keyLength, expireAtMs);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   const value = alloc(VALUE_BYTES);
@@ -177,11 +176,6 @@ export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, 
   if (isBlob(type)) Value.setLeft(value, 1);
   store<u32>(STATE_RESULT_PTR, <u32>value);
   return 0;
-}
-
-/** Returns true for the RDB types of module values, which are valid in Redis 7.0 but not supported here. */
-function isModuleType(type: u32): bool {
-  return type == 6 || type == 7;
 }
 
 function newBuilt(type: u32, key: usize, keyLength: u32, expireAtMs: f64): usize {

@@ -290,6 +290,8 @@ export type ReplicaSetting =
   | { readonly type: "port"; readonly port: number }
   | { readonly type: "address"; readonly address: string }
   | { readonly type: "capability"; readonly name: string }
+  /** REPLCONF VERSION, which Valkey sends since 8.0. */
+  | { readonly type: "version"; readonly major: number }
   /** REPLCONF RDB-ONLY: the replica wants the RDB but no command stream after it. */
   | { readonly type: "rdbOnly"; readonly on: boolean }
   /** REPLCONF RDB-FILTER-ONLY: the replica wants an RDB without keys. */

@@ -4,11 +4,10 @@
 import {
   RDB_PAYLOAD_CHECKSUM,
   RDB_PAYLOAD_FOOTER,
-  RDB_PAYLOAD_OTHER_TYPE,
   RDB_PAYLOAD_REJECTED,
   RDB_TYPE_STRING,
 } from "../../assembly/rdb/format.ts";
-import { PAYLOAD_DAMAGED, PAYLOAD_OTHER_TYPE, PAYLOAD_REJECTED, ReplyError } from "../resp/errors.ts";
+import { PAYLOAD_DAMAGED, PAYLOAD_REJECTED, ReplyError } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { IncomingValue } from "./incoming.ts";
 import type { Memory } from "./memory.ts";
@@ -119,6 +118,6 @@ export class SteppedRestore {
   }
 }
 
-function refuseRestore(code: number): never {
-  throw code === RDB_PAYLOAD_OTHER_TYPE ? PAYLOAD_OTHER_TYPE : PAYLOAD_DAMAGED;
+function refuseRestore(): never {
+  throw PAYLOAD_DAMAGED;
 }

@@ -19,7 +19,9 @@ import type { Rdb } from "../engine/rdb.ts";
 import { joinBytes } from "../resp/copies.ts";
 import { encodeAround, encodeRequest, type LongRequest, type Part } from "../resp/encode.ts";
 import type { KeyspaceSink } from "./keyspace-sink.ts";
-import { keyText, RdbError, type RdbKey, type RdbSink, type RdbValue } from "./reader.ts";
+import { keyText, RdbError } from "./errors.ts";
+import { payloadFooter } from "./payload.ts";
+import type { RdbKey, RdbSink, RdbValue } from "./reader.ts";
 
 /**
  * Size limit in bytes. Up to this size, a command is joined into one contiguous buffer and a collection
@@ -127,15 +129,7 @@ export class RequestSink implements RdbSink {
   #restore(keyInfo: RdbKey, type: number, pieces: readonly Uint8Array[]): void {
     const value = [Uint8Array.of(type), ...pieces];
     const { key, expireAtMs = 0 } = keyInfo;
-    const footer = new Uint8Array(10);
-    const view = new DataView(footer.buffer);
-    view.setUint16(0, this.rdb.versionOfType(type), true);
-    const summed = [...value, footer.subarray(0, 2)];
-    view.setBigUint64(
-      2,
-      summed.reduce((crc, bytes) => this.rdb.crc64(crc, bytes), 0n),
-      true,
-    );
+    const footer = payloadFooter(this.rdb, value, this.rdb.versionOfType(type));
     const length = value.reduce((sum, bytes) => sum + bytes.length, footer.length);
     const around = encodeAround(["RESTORE", key, expireAtMs], length, ["ABSTTL", "REPLACE"]);
     const blocks = [...value, footer];

@@ -8,15 +8,8 @@ import type { Keys } from "../engine/keys.ts";
 import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
 import { stagingName } from "./staging-databases.ts";
-import {
-  keyText,
-  RdbError,
-  type RdbCodec,
-  type RdbKey,
-  type RdbPiece,
-  type RdbSink,
-  type RdbValue,
-} from "./reader.ts";
+import { keyText, RdbError, UnsupportedDataError } from "./errors.ts";
+import type { RdbCodec, RdbKey, RdbPiece, RdbSink, RdbValue } from "./reader.ts";
 
 export interface KeyspaceParts {
   readonly memory: Memory;
@@ -162,7 +155,9 @@ export function databaseRangeError(
 ): RdbError {
   const cause =
     clusterEnabled === true ? "other databases need 'cluster-enabled no'" : "see the 'databases' directive";
-  return new RdbError(`database ${database} is out of range: this server has ${loadedDatabases} (${cause})`);
+  return new UnsupportedDataError(
+    `database ${database} is out of range: this server has ${loadedDatabases} (${cause})`,
+  );
 }
 
 /** Stores a string with its expiry time and its LRU or LFU data. */

@@ -2,6 +2,7 @@
 // (`RdbSink`). A record is one opcode or key with its data. If a record is incomplete, the reader notes how
 // many bytes are missing, buffers input until they have arrived, and parses the record again from its start.
 // Collections and large strings are the exception: their bytes are streamed to the sink as they arrive.
+import { SLOT_COUNT } from "../../assembly/abi.ts";
 import {
   RDB_AUX,
   RDB_ENCODED,
@@ -16,25 +17,23 @@ import {
   RDB_FUNCTION2,
   RDB_FUNCTION_PRE_GA,
   RDB_IDLE,
+  RDB_KEY_METADATA,
   RDB_LENGTH_14,
   RDB_LENGTH_32,
   RDB_LENGTH_6,
   RDB_LENGTH_64,
   RDB_MODULE_AUX,
-  RDB_VERSION_NEWEST,
-  RDB_VERSION_VALKEY,
-  RDB_TYPE_STREAM_4,
-  RDB_TYPE_STREAM_5,
-  RDB_TYPE_HASH_METADATA_PRE_GA,
-  RDB_TYPE_HASH_LISTPACK_EX_PRE_GA,
-  RDB_TYPE_HASH_METADATA,
-  RDB_TYPE_HASH_LISTPACK_EX,
-  RDB_TYPE_HASH_VALKEY,
   RDB_RESIZEDB,
   RDB_SELECTDB,
+  RDB_SLOT_IMPORT,
   RDB_SLOT_INFO,
   RDB_TYPE_HASH,
   RDB_TYPE_HASH_LISTPACK,
+  RDB_TYPE_HASH_LISTPACK_EX,
+  RDB_TYPE_HASH_LISTPACK_EX_PRE_GA,
+  RDB_TYPE_HASH_METADATA,
+  RDB_TYPE_HASH_METADATA_PRE_GA,
+  RDB_TYPE_HASH_VALKEY,
   RDB_TYPE_HASH_ZIPLIST,
   RDB_TYPE_HASH_ZIPMAP,
   RDB_TYPE_LIST,
@@ -47,28 +46,19 @@ import {
   RDB_TYPE_STREAM,
   RDB_TYPE_STREAM_2,
   RDB_TYPE_STREAM_3,
+  RDB_TYPE_STREAM_4,
+  RDB_TYPE_STREAM_5,
   RDB_TYPE_STRING,
   RDB_TYPE_ZSET,
   RDB_TYPE_ZSET_2,
   RDB_TYPE_ZSET_LISTPACK,
   RDB_TYPE_ZSET_ZIPLIST,
 } from "../../assembly/rdb/format.ts";
-import { byteText } from "../resp/byte-text.ts";
-import { quoteIfNeeded } from "../resp/words.ts";
+import { RdbError, UnsupportedDataError } from "./errors.ts";
+import { parseHeader, RDB_HEADER_BYTES } from "./header.ts";
+import { describeUnsupported, isUnsupportedType, MODULE_ID_BYTES, moduleTypeName } from "./unsupported.ts";
 import { stagingDatabase, stagingName } from "./staging-databases.ts";
 import { type Checksum, STAGING_FIELD } from "./writer.ts";
-
-/** The input is corrupt or truncated, or contains data that this server does not support. */
-export class RdbError extends Error {
-  constructor(text: string) {
-    super(text);
-    this.name = "RdbError";
-  }
-}
-
-/** Formats a key for an error message: escaped, and truncated to 100 bytes. */
-export const keyText = (key: Uint8Array): string =>
-  quoteIfNeeded(byteText(key, 0, Math.min(key.length, 100)));
 
 export interface RdbKey {
   readonly database: number;
@@ -151,11 +141,6 @@ export interface RdbCodec {
   decompress(packed: Uint8Array, length: number): Uint8Array | undefined;
 }
 
-/** Descriptions of the RDB value types that this server does not support. */
-const UNSUPPORTED_TYPES: Readonly<Record<number, string>> = {
-  6: "a module's value", 7: "a module's value",
-}; // prettier-ignore
-
 /** RDB types of collections, including legacy encodings. */
 const COLLECTIONS: ReadonlySet<number> = new Set([
   RDB_TYPE_LIST, RDB_TYPE_SET, RDB_TYPE_ZSET, RDB_TYPE_HASH, RDB_TYPE_ZSET_2, RDB_TYPE_HASH_ZIPMAP,
@@ -168,7 +153,10 @@ const COLLECTIONS: ReadonlySet<number> = new Set([
 
 const MISSING = Symbol("incomplete record");
 const UNEXPECTED_EOF = "unexpected end of file";
-const HEAD_LENGTH = 9;
+/** Size of the ID of a class of key metadata. */
+const METADATA_CLASS_BYTES = 4;
+/** A module's data is a sequence of tagged items. The other tags are for integers. */
+const MODULE_TAGS = { end: 0, float: 3, double: 4, string: 5 } as const;
 /** Strings up to this many bytes are buffered completely. Longer strings are streamed to the sink. */
 const MAX_BUFFERED_STRING_BYTES = 262_144;
 /**
@@ -182,17 +170,6 @@ const NOTHING = new Uint8Array(0);
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** Length of the longest signature (`VALKEY`), in bytes. */
-export const RDB_SIGNATURE_BYTES = 6;
-
-/**
- * Returns true if the bytes start like an RDB of Redis or Valkey, whether or not the RDB's version is
- * supported.
- */
-export function hasRdbSignature(bytes: Uint8Array): boolean {
-  return /^(?:REDIS|VALKEY)/.test(decoder.decode(bytes.subarray(0, RDB_SIGNATURE_BYTES)));
-}
-
 export class RdbReader {
   /** RDB version from the header; 0 until the header has been read. */
   version = 0;
@@ -204,7 +181,7 @@ export class RdbReader {
   /** Buffer with the start of an incomplete record, and the number of bytes in it. */
   #kept: Uint8Array = NOTHING;
   #keptLength = 0;
-  #needed = HEAD_LENGTH;
+  #needed = RDB_HEADER_BYTES;
   /** Total size of the input in bytes; Infinity if unknown. */
   #inputBytes = Infinity;
   /** Number of input bytes that precede `#bytes`. */
@@ -377,11 +354,13 @@ export class RdbReader {
         return this.sink.library?.(code);
       }
       case RDB_FUNCTION_PRE_GA:
-        throw new RdbError(
+        throw new UnsupportedDataError(
           "the RDB contains a function library in the pre-release format of Redis 7.0, which is not supported",
         );
       case RDB_MODULE_AUX:
-        throw new RdbError("the RDB contains module data, and slotmesh does not support modules");
+        throw new UnsupportedDataError(
+          `the RDB contains module data (type ${moduleTypeName(this.#raw(MODULE_ID_BYTES))}), and slotmesh does not support modules`,
+        );
       case RDB_EOF:
         return this.#end();
       default:
@@ -390,27 +369,54 @@ export class RdbReader {
   }
 
   #head(): void {
-    const at = this.#take(HEAD_LENGTH);
-    const head = decoder.decode(this.#bytes.subarray(at, at + HEAD_LENGTH));
-    if (head === "VALKEY080") {
-      this.version = RDB_VERSION_VALKEY;
-      return;
+    this.version = parseHeader(this.#raw(RDB_HEADER_BYTES));
+  }
+
+  /**
+   * The keys that Valkey has imported so far load like any others. A replica needs them if the import succeeds,
+   * and its master deletes them otherwise.
+   */
+  #skipSlotImport(): void {
+    this.#string();
+    const rangeCount = this.#length();
+    if (rangeCount > SLOT_COUNT) throw new RdbError(`a slot import has ${rangeCount} slot ranges`);
+    for (let i = 0; i < 2 * rangeCount; i++) this.#length();
+  }
+
+  /** Advances to the key that the metadata belongs to. */
+  #skipKeyMetadata(): void {
+    for (let classCount = this.#length(); classCount > 0; classCount--) {
+      this.#take(METADATA_CLASS_BYTES);
+      for (let tag = this.#length(); tag !== MODULE_TAGS.end; tag = this.#length()) {
+        if (tag === MODULE_TAGS.string) this.#string();
+        else if (tag === MODULE_TAGS.float) this.#take(4);
+        else if (tag === MODULE_TAGS.double) this.#take(8);
+        else this.#skipInteger();
+      }
     }
-    if (!head.startsWith("REDIS")) throw new RdbError("Wrong signature: this is not an RDB file");
-    const digits = head.slice(5);
-    const version = /^\d{4}$/.test(digits) ? Number(digits) : 0;
-    if (version < 1 || version > RDB_VERSION_NEWEST)
-      throw new RdbError(`Can't handle RDB format version ${digits}`);
-    this.version = version;
+    this.#byte(); // the value's type
+  }
+
+  /** Skips a number in the length encoding, which may use all 64 bits. */
+  #skipInteger(): void {
+    const first = this.#byte();
+    if (first === RDB_LENGTH_64) this.#take(8);
+    else this.#lengthFrom(first);
+  }
+
+  /** Handles a type byte that starts neither a string nor a collection. */
+  #otherEntry(type: number): void {
+    if (type === RDB_SLOT_IMPORT) return this.#skipSlotImport();
+    if (!isUnsupportedType(type, this.version)) throw new RdbError(`unknown value type ${type & 0xff}`);
+    if (type === RDB_KEY_METADATA) this.#skipKeyMetadata();
+    // The end marker and the checksum follow even the shortest value, so the bytes of an ID always exist.
+    const description = describeUnsupported(this.#string(), type, this.#raw(MODULE_ID_BYTES));
+    throw new UnsupportedDataError(`cannot load key ${description}`);
   }
 
   #entry(type: number): void {
-    const unsupported = UNSUPPORTED_TYPES[type];
-    if (type !== RDB_TYPE_STRING && !COLLECTIONS.has(type) && unsupported === undefined)
-      throw new RdbError(`unknown value type ${type}`);
+    if (type !== RDB_TYPE_STRING && !COLLECTIONS.has(type)) return this.#otherEntry(type);
     const key = this.#string();
-    if (unsupported !== undefined)
-      throw new RdbError(`cannot load key ${keyText(key)}: slotmesh does not support ${unsupported}`);
     const length = type === RDB_TYPE_STRING ? this.#largeStringLength() : undefined;
     const value = type === RDB_TYPE_STRING && length === undefined ? this.#string() : undefined;
     const keyInfo: RdbKey = {

@@ -64,6 +64,8 @@ export type ReplicaEvent =
   /** The RDB has been loaded. */
   | { readonly type: "loaded" }
   | { readonly type: "loadFailed"; readonly reason: string }
+  /** The RDB or the stream contains data that this server cannot store. Another sync would probably fail too. */
+  | { readonly type: "unsupported"; readonly reason: string }
   /** The replication stream contained REPLCONF GETACK. */
   | { readonly type: "acknowledge" }
   | { readonly type: "tick" };

@@ -9,6 +9,7 @@ import { encodeRequest, type Part } from "../resp/encode.ts";
 import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sync-replicas.ts";
 import { PayloadReader } from "./payload.ts";
 import { parsePsyncReply } from "./psync.ts";
+import { RDB_CAPABILITY, VALKEY_FORMAT_RELEASE } from "./rdb-support.ts";
 import type { ReplicaEffect, ReplicaEvent, ReplicaContext } from "./replica-events.ts";
 
 type Phase =
@@ -28,13 +29,18 @@ type Phase =
       readonly offset: number;
       payload: PayloadReader;
     }
-  | { readonly name: "online" };
+  | { readonly name: "online"; readonly sinceMs: number };
 
 /** The state of the link, as ROLE and INFO report it. */
 export type LinkState = "none" | "connect" | "connecting" | "handshake" | "sync" | "connected";
 
 const RETRY_FIRST_MS = 100;
 const RETRY_MAX_MS = 1000;
+/** Each attempt after unsupported data costs the master a full sync, so the delay grows faster and further. */
+const BACKOFF_FACTOR = 4;
+const BACKOFF_MAX_MS = 60_000;
+const LOAD_FAILED = "Failed trying to load the MASTER synchronization DB: ";
+const VERSION_REQUEST = "REPLCONF version";
 const ACK_EVERY_MS = 1000;
 /**
  * Silence after which a replica that is not online probes its link. It must be well above the second between a
@@ -61,6 +67,9 @@ export class ReplicaMachine {
    */
   #linkLostReason: string | undefined;
   #retryMs = RETRY_FIRST_MS;
+  /** The delay after the next unsupported data. A link must last for BACKOFF_MAX_MS to reset it. */
+  #backoffMs = RETRY_FIRST_MS;
+  #unsupportedReason: string | undefined;
   #receivedAtMs = 0;
   #ackAtMs = 0;
   #wentDownAtMs = 0;
@@ -113,6 +122,13 @@ export class ReplicaMachine {
     return this.#phase.name === "transfer" ? this.#phase.payload.progress : undefined;
   }
 
+  /** Defined from meeting unsupported data until the link is up again. */
+  get backoff(): { readonly reason: string; readonly retryAtMs: number } | undefined {
+    const reason = this.#unsupportedReason;
+    if (reason === undefined) return undefined;
+    return { reason, retryAtMs: this.#phase.name === "waiting" ? this.#phase.retryAtMs : this.#nowMs };
+  }
+
   step(event: ReplicaEvent, nowMs: number): readonly ReplicaEffect[] {
     this.#nowMs = nowMs;
     this.#effects = [];
@@ -150,8 +166,10 @@ export class ReplicaMachine {
       case "loadFailed":
         // Closing the link aborts a load, which also produces this event. In that case the state is no longer
         // "sync", and the event is ignored.
-        if (this.state === "sync")
-          this.#fail(`Failed trying to load the MASTER synchronization DB: ${event.reason}`, "warning");
+        if (this.state === "sync") this.#fail(LOAD_FAILED + event.reason, "warning");
+        break;
+      case "unsupported":
+        if (this.#hasLink()) this.#backOff(event.reason);
         break;
       case "acknowledge":
         if (this.#phase.name === "online") this.#acknowledge();
@@ -182,6 +200,7 @@ export class ReplicaMachine {
         "warning",
       );
     } else if (phase.name === "online") {
+      if (this.#nowMs - phase.sinceMs >= BACKOFF_MAX_MS) this.#backoffMs = RETRY_FIRST_MS;
       if (this.#nowMs - this.#ackAtMs >= ACK_EVERY_MS) this.#acknowledge();
     } else if (phase.name !== "connecting" && this.#nowMs - this.#receivedAtMs >= PROBE_AFTER_MS) {
       // If the master's machine has restarted, it resets the connection only when it receives something.
@@ -284,13 +303,15 @@ export class ReplicaMachine {
       ...(member === undefined ? [] : ["capa", MEMBER_CAPABILITY + member]),
       ...(masterId === undefined ? [] : ["capa", MASTER_CAPABILITY + masterId]),
     ];
-    ask("REPLCONF capa", "REPLCONF", "capa", "eof", "capa", "psync2", ...own);
+    ask("REPLCONF capa", "REPLCONF", "capa", "eof", "capa", "psync2", "capa", RDB_CAPABILITY, ...own);
+    // Without this, Valkey refuses a full sync of data with expiring hash fields. Redis rejects the option.
+    ask(VERSION_REQUEST, "REPLCONF", "version", `${VALKEY_FORMAT_RELEASE}.0.0`);
     this.#phase = { name: "replconf", pendingReplies };
   }
 
   #onHandshakeReply(pendingReplies: string[], line: string): void {
     const asked = pendingReplies.shift();
-    if (line.startsWith("-")) {
+    if (line.startsWith("-") && asked !== VERSION_REQUEST) {
       if (asked === "AUTH")
         return this.#fail(`Unable to AUTH to MASTER (check masteruser and masterauth): ${line}`, "warning");
       this.#log("notice", `(Non critical) Master does not understand ${asked}: ${line}`);
@@ -367,7 +388,8 @@ export class ReplicaMachine {
   }
 
   #goOnline(): void {
-    this.#phase = { name: "online" };
+    this.#phase = { name: "online", sinceMs: this.#nowMs };
+    this.#unsupportedReason = undefined;
     this.#retryMs = RETRY_FIRST_MS;
     // Acknowledge immediately: after a diskless sync, the master starts the stream only when it receives an
     // ACK.
@@ -383,15 +405,25 @@ export class ReplicaMachine {
     else this.#send("REPLCONF", "ACK", offset, "FACK", syncedOffset);
   }
 
-  #fail(reason: string, level: "notice" | "warning"): void {
+  #fail(reason: string, level: "notice" | "warning", delayMs = this.#retryMs): void {
     if (this.#phase.name === "idle") return;
     this.#log(level, `Replication link to MASTER is down: ${reason}`);
     this.#closeLink();
-    this.#phase = { name: "waiting", retryAtMs: this.#nowMs + this.#retryMs };
+    this.#phase = { name: "waiting", retryAtMs: this.#nowMs + delayMs };
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MAX_MS);
   }
 
+  #backOff(reason: string): void {
+    const delayMs = this.#backoffMs;
+    this.#backoffMs = Math.min(delayMs * BACKOFF_FACTOR, BACKOFF_MAX_MS);
+    this.#unsupportedReason = reason;
+    const context = this.state === "sync" ? LOAD_FAILED : "";
+    this.#fail(`${context}${reason}. Retrying in ${delayMs / 1000} seconds`, "warning", delayMs);
+  }
+
   #reconnect(): void {
+    this.#backoffMs = RETRY_FIRST_MS;
+    this.#unsupportedReason = undefined;
     this.#closeLink();
     this.#retryMs = RETRY_FIRST_MS;
     this.#connect();

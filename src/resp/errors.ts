@@ -310,9 +310,8 @@ export const INVALID_TTL = fixed("ERR Invalid TTL value, must be >= 0");
 export const INVALID_IDLE = fixed("ERR Invalid IDLETIME value, must be >= 0");
 export const INVALID_FREQUENCY = fixed("ERR Invalid FREQ value, must be >= 0 and <= 255");
 export const PAYLOAD_DAMAGED = fixed("ERR Bad data format");
-export const PAYLOAD_OTHER_TYPE = fixed(
-  "ERR the payload contains a module type, and slotmesh does not support modules",
-);
+/** The start of RESTORE's error for a type that slotmesh lacks. The key and the type follow. */
+export const UNSUPPORTED_PAYLOAD_PREFIX = "ERR cannot restore key ";
 
 // MIGRATE.
 export const MIGRATE_KEY_NOT_EMPTY = fixed(

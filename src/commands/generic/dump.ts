@@ -4,13 +4,19 @@ import { EVENT_DEL, EVENT_RESTORE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
 import { LOOKUP_READ, type Keys } from "../../engine/keys.ts";
+import type { IncomingValue } from "../../engine/incoming.ts";
+import type { SteppedRestore } from "../../engine/stepped-restore.ts";
+import { payloadVersion } from "../../rdb/payload.ts";
+import { describeUnsupported, isUnsupportedType } from "../../rdb/unsupported.ts";
 import {
   BUSY_KEY,
   INVALID_FREQUENCY,
   INVALID_IDLE,
   INVALID_TTL,
+  PAYLOAD_DAMAGED,
   ReplyError,
   SYNTAX,
+  UNSUPPORTED_PAYLOAD_PREFIX,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
@@ -45,7 +51,7 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
     ctx.server.restores.take() ??
     ctx.rdb.beginRestore(key, args.at(3), expiryOf(args, options.isAbsolute, ctx.nowMs));
   while (!reading.isDone) reading.step(WHOLE);
-  const value = reading.take();
+  const value = takeValue(ctx, args, reading);
   const { expireAtMs } = reading;
   if (expireAtMs !== 0 && hasPassed(ctx, expireAtMs)) {
     value.abandon();
@@ -64,6 +70,22 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
   if (expireAtMs === 0 || options.isAbsolute) return ctx.changed();
   const rest = Array.from({ length: args.count - 3 }, (_, i) => args.at(i + 3));
   ctx.propagate(args.at(0), key, formatExpiry(expireAtMs), ...rest, "ABSTTL");
+}
+
+/** Returns the decoded value. If slotmesh lacks the value's type, the error names the key and the type. */
+function takeValue({ rdb }: Context, args: Args, reading: SteppedRestore): IncomingValue {
+  try {
+    return reading.take();
+  } catch (error) {
+    if (error !== PAYLOAD_DAMAGED) throw error;
+    const payload = args.view(3);
+    const version = payloadVersion(payload);
+    const type = rdb.typeOfByte(payload[0]!, version);
+    if (!isUnsupportedType(type, version)) throw error;
+    throw new ReplyError(
+      UNSUPPORTED_PAYLOAD_PREFIX + describeUnsupported(args.view(1), type, payload.subarray(1)),
+    );
+  }
 }
 
 /**

@@ -27,6 +27,7 @@ import type { Context, FailoverRequest, ReplicaSetting } from "../context.ts";
 const ADDRESS_LIMIT = 256;
 
 const LARGEST_PORT = 65535;
+const VERSION = /^(\d{1,3})\.\d{1,3}\.\d{1,3}$/;
 
 export function replconf(ctx: Context, args: Args, reply: Reply): void {
   if (args.count % 2 === 0) throw SYNTAX;
@@ -74,6 +75,8 @@ function settingAt(args: Args, index: number): ReplicaSetting {
     if (unknown !== undefined) throw new ReplyError(`ERR Unsupported rdb-filter-only option: ${unknown}`);
     return { type: "withoutKeys", on: true };
   }
+  const major = args.is(index, "VERSION") ? VERSION.exec(args.latin1(value))?.[1] : undefined;
+  if (major !== undefined) return { type: "version", major: Number(major) };
   throw new ReplyError(`ERR Unrecognized REPLCONF option: ${args.latin1(index)}`);
 }
 

@@ -10,25 +10,20 @@ import {
 } from "../../../assembly/rdb/format.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import { codecOf } from "../../rdb/keyspace-sink.ts";
-import { RdbError, RdbReader } from "../../rdb/reader.ts";
+import { RdbError } from "../../rdb/errors.ts";
+import { encodeHeader } from "../../rdb/header.ts";
+import { payloadFooter, payloadVersion } from "../../rdb/payload.ts";
+import { RdbReader } from "../../rdb/reader.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { DAMAGED_FUNCTIONS, FUNCTION_PRE_GA, NOT_A_FUNCTION, PAYLOAD_REJECTED } from "../../resp/errors.ts";
 
-const HEAD = new TextEncoder().encode(`REDIS${String(RDB_VERSION).padStart(4, "0")}`);
+const HEAD = encodeHeader(RDB_VERSION);
 /** The RDB end marker with a zero checksum. The payload's own checksum has already been verified. */
 const END = Uint8Array.of(RDB_EOF, 0, 0, 0, 0, 0, 0, 0, 0);
 
 export function writeLibraries(rdb: Rdb, codes: readonly Uint8Array[]): Uint8Array {
-  const footer = new Uint8Array(RDB_PAYLOAD_FOOTER);
-  const payload = joinBytes([
-    ...codes.flatMap((code) => [Uint8Array.of(RDB_FUNCTION2), rdb.text(code)]),
-    footer,
-  ]);
-  const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
-  const checksumAt = payload.length - RDB_PAYLOAD_CHECKSUM;
-  view.setUint16(payload.length - RDB_PAYLOAD_FOOTER, RDB_VERSION, true);
-  view.setBigUint64(checksumAt, rdb.crc64(0n, payload.subarray(0, checksumAt)), true);
-  return payload;
+  const blocks = codes.flatMap((code) => [Uint8Array.of(RDB_FUNCTION2), rdb.text(code)]);
+  return joinBytes([...blocks, payloadFooter(rdb, blocks, RDB_VERSION)]);
 }
 
 /**
@@ -40,7 +35,7 @@ export function* readLibraries(rdb: Rdb, payload: Uint8Array): Iterable<Uint8Arr
   const length = payload.length - RDB_PAYLOAD_FOOTER;
   const checksumAt = payload.length - RDB_PAYLOAD_CHECKSUM;
   const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
-  if (length < 0 || !rdb.isReadable(view.getUint16(length, true))) throw PAYLOAD_REJECTED;
+  if (length < 0 || !rdb.isReadable(payloadVersion(payload))) throw PAYLOAD_REJECTED;
   const isWhole = view.getBigUint64(checksumAt, true) === rdb.crc64(0n, payload.subarray(0, checksumAt));
   if (!isWhole && !rdb.skipsChecksums) throw PAYLOAD_REJECTED;
   if (length === 0) return;

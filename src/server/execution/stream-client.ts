@@ -2,8 +2,19 @@
 // command that cannot run on this server stops the replay, because the data would diverge.
 import { withClusterModeHint } from "../../commands/cluster-mode.ts";
 import type { Connection } from "../../io/sockets.ts";
+import { keyText } from "../../rdb/errors.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
-import { DATABASE_OUT_OF_RANGE, NOT_IN_STREAM, OUT_OF_MEMORY, SELECT_IN_CLUSTER } from "../../resp/errors.ts";
+import {
+  DATABASE_OUT_OF_RANGE,
+  INVALID_STREAM_ID,
+  NOT_IN_STREAM,
+  OUT_OF_MEMORY,
+  PAYLOAD_DAMAGED,
+  PAYLOAD_REJECTED,
+  SELECT_IN_CLUSTER,
+  SYNTAX,
+  UNSUPPORTED_PAYLOAD_PREFIX,
+} from "../../resp/errors.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
 import { NEEDS_NORMAL_CLIENT } from "../base/gates.ts";
@@ -12,6 +23,8 @@ import { NEEDS_NORMAL_CLIENT } from "../base/gates.ts";
 const IGNORABLE_COMMANDS = new Set(["PUBLISH", "SPUBLISH", "SCRIPT"]);
 
 const NO_DATABASE = "keys for a database that this server does not have";
+const UNKNOWN_OPTION = "a command with an option that slotmesh does not support";
+const UNREADABLE_PAYLOAD = "a RESTORE payload that slotmesh cannot read";
 /** Errors that stop the replay, each with a description of what the stream contains. */
 const FATAL_ERRORS: ReadonlyMap<string, string> = new Map([
   [OUT_OF_MEMORY.message, "more data than fits in this server's memory"],
@@ -22,7 +35,16 @@ const FATAL_ERRORS: ReadonlyMap<string, string> = new Map([
     `${NO_DATABASE} (multiple databases require 'cluster-enabled no')`,
   ],
   [NOT_IN_STREAM.message, "a command that is not a write"],
+  [SYNTAX.message, UNKNOWN_OPTION],
+  [INVALID_STREAM_ID.message, UNKNOWN_OPTION], // XADD takes an unknown option for the ID
+  [PAYLOAD_REJECTED.message, UNREADABLE_PAYLOAD],
+  [PAYLOAD_DAMAGED.message, UNREADABLE_PAYLOAD],
 ]);
+
+function fatalCauseOf(error: string): string | undefined {
+  if (!error.startsWith(UNSUPPORTED_PAYLOAD_PREFIX)) return FATAL_ERRORS.get(error);
+  return `a RESTORE of key ${error.slice(UNSUPPORTED_PAYLOAD_PREFIX.length)}`;
+}
 
 export interface StreamListener {
   /** Called with each error reply. */
@@ -43,13 +65,14 @@ export function createStreamClient(
     listener.stopped(cause);
     client.finish();
   };
-  client.onUnknownCommand = (name) => {
-    if (!IGNORABLE_COMMANDS.has(name.toUpperCase())) stop(`the unknown command '${name}'`);
+  client.onUnknownCommand = (name, firstArgument) => {
+    const detail = firstArgument === undefined ? "" : ` (first argument: ${keyText(firstArgument)})`;
+    if (!IGNORABLE_COMMANDS.has(name.toUpperCase())) stop(`the unknown command '${name}'${detail}`);
     return true;
   };
   client.onError = (text) => {
     listener.failed(toUnicode(text));
-    const cause = FATAL_ERRORS.get(text);
+    const cause = fatalCauseOf(text);
     if (cause !== undefined) stop(cause);
   };
   return client;

@@ -11,7 +11,8 @@ import {
   type KeyspaceSinkOptions,
 } from "../../rdb/keyspace-sink.ts";
 import { stagingDatabase } from "../../rdb/staging-databases.ts";
-import { RdbError, RdbReader, type RdbKey } from "../../rdb/reader.ts";
+import { RdbError } from "../../rdb/errors.ts";
+import { RdbReader, type RdbKey } from "../../rdb/reader.ts";
 import { STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
 import type { Config } from "../../config/config.ts";
 import { cannotLoad, isDataError } from "./load-errors.ts";
@@ -97,6 +98,7 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
   aux(name: string, value: string): void {
     this.#auxFields.set(name, value);
     if (name === "redis-ver") this.options.notice(`Loading RDB produced by version ${value}`);
+    if (name === "valkey-ver") this.options.notice(`Loading RDB produced by Valkey version ${value}`);
     this.#reportHistory();
   }
 

@@ -1,6 +1,6 @@
 // Classifies and formats the errors of loading a data file.
 import { DiskError } from "../../io/disk.ts";
-import { RdbError } from "../../rdb/reader.ts";
+import { RdbError } from "../../rdb/errors.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { onOneLine } from "../../resp/words.ts";
 import { StartError } from "../../io/serving/start-error.ts";

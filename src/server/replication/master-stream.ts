@@ -8,6 +8,7 @@ import { createStreamClient } from "../execution/stream-client.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Backlog } from "../../replication/backlog.ts";
+import type { ReplicaEvent } from "../../replication/replica-events.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { Clients } from "../connections/clients.ts";
 import type { Dispatcher } from "../execution/dispatch.ts";
@@ -33,8 +34,8 @@ export class MasterStream {
 
   constructor(private readonly parts: MasterStreamParts) {}
 
-  /** Runs the commands in `bytes`. Returns the reason if the stream cannot be parsed or run. */
-  apply(connection: Connection, bytes: Uint8Array): string | undefined {
+  /** Runs the commands in `bytes`. Returns the event that ends the link if the stream cannot be parsed or run. */
+  apply(connection: Connection, bytes: Uint8Array): ReplicaEvent | undefined {
     const { dispatcher, memory, role, state } = this.parts;
     const client = (this.client ??= this.#createClient(connection));
     this.#unapplied.push(bytes);
@@ -44,9 +45,10 @@ export class MasterStream {
     client.traffic.inputBytes += bytes.length;
     dispatcher.receive(client, bytes);
     memory.setU32(STATE_KEEP_EXPIRED, role.isReplica ? EXPIRED_HIDDEN : EXPIRED_DELETED);
-    const error = this.#error ?? (client.isFinishing ? "the replication stream cannot be parsed" : undefined);
+    const reason = this.#error;
     this.#error = undefined;
-    if (error !== undefined) return error;
+    if (reason !== undefined) return { type: "unsupported", reason };
+    if (client.isFinishing) return { type: "closed", reason: "the replication stream cannot be parsed" };
     state.streamDatabase = client.database;
     // A transaction counts only when it is complete: after a broken link, it must be sent again from MULTI.
     this.#advanceOffset(client.input.bufferedBytes + (client.transaction?.streamBytes ?? 0));

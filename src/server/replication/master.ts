@@ -9,6 +9,7 @@ import {
   parseReplicaIdentity,
 } from "../../replication/in-sync-replicas.ts";
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
+import { RDB_CAPABILITY } from "../../replication/rdb-support.ts";
 import type { Part } from "../../resp/encode.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { Emitter } from "../base/emitter.ts";
@@ -100,10 +101,14 @@ export class ReplicationMaster {
       case "capability":
         if (fact.name === "eof") link.supportsEof = true;
         if (fact.name === "psync2") link.supportsPsync2 = true;
+        if (fact.name === RDB_CAPABILITY) link.readsEveryVersion = true;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
           link.member = parseReplicaIdentity(fact.name.slice(MEMBER_CAPABILITY.length));
         if (fact.name.startsWith(MASTER_CAPABILITY))
           link.masterId = fact.name.slice(MASTER_CAPABILITY.length);
+        break;
+      case "version":
+        link.valkeyRelease = fact.major;
         break;
       case "rdbOnly":
         link.rdbOnly = fact.on;

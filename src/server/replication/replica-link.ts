@@ -25,6 +25,10 @@ export class ReplicaLink implements ConnectedReplica {
   address = "";
   supportsEof = false;
   supportsPsync2 = false;
+  /** True for a slotmesh replica that reads every RDB version that this node writes. */
+  readsEveryVersion = false;
+  /** The major release in REPLCONF VERSION. */
+  valkeyRelease: number | undefined;
   /** Set if the replica is a slotmesh cluster node. */
   member: ReplicaIdentity | undefined;
   /** The node ID that the replica expects its master to have, if it sent one. */

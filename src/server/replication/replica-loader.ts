@@ -5,7 +5,7 @@
 import { parseControlRecord } from "../../migration/control-records.ts";
 import { nowMs } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
-import type { ReplicaEffect } from "../../replication/replica-events.ts";
+import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-events.ts";
 import { Spool } from "../../io/disk.ts";
 import { stagingDatabase } from "../../rdb/staging-databases.ts";
 import {
@@ -16,6 +16,7 @@ import {
   KeyspaceSink,
 } from "../../rdb/keyspace-sink.ts";
 import { STAGING_STREAM_FIELD, CONTROL_RECORD_FIELD } from "../../rdb/writer.ts";
+import { UnsupportedDataError } from "../../rdb/errors.ts";
 import { RdbReader } from "../../rdb/reader.ts";
 import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { ReceivedBase } from "../persistence/aof/received-base.ts";
@@ -77,12 +78,12 @@ export class ReplicaLoader {
   /** Undefined if the AOF is off. */
   readonly #aofBase: ReceivedBase | undefined;
 
-  /** @param onEnded receives the reason if the load failed */
+  /** @param onEnded receives the result of the load */
   constructor(
     private readonly parts: ReplicaLoaderParts,
     private readonly transfer: Omit<ReplicaEffect & { type: "rdbStart" }, "type">,
     private readonly synced: Pick<SyncedOffset, "reset">,
-    private readonly onEnded: (reason?: string) => void,
+    private readonly onEnded: (event: ReplicaEvent) => void,
   ) {
     const { aof, functions, keyspace, persistence, state, stats } = parts;
     this.#hadData = keyspace.keys.total() > 0 || state.isInSync;
@@ -153,7 +154,7 @@ export class ReplicaLoader {
   }
 
   abandon(): void {
-    this.#fail("the transfer was aborted");
+    this.#fail("loadFailed", "the transfer was aborted");
   }
 
   #onAuxField(name: string, value: string): void {
@@ -225,7 +226,7 @@ export class ReplicaLoader {
     this.synced.reset();
     databases.finishLoad();
     persistence.persistFullSync(!this.#hadData);
-    this.onEnded();
+    this.onEnded({ type: "loaded" });
   }
 
   /** Fails the load if `run` throws because of invalid data, lack of memory or a disk error. */
@@ -234,7 +235,7 @@ export class ReplicaLoader {
       run();
     } catch (error) {
       if (!isDataError(error)) throw error;
-      this.#fail(error.message);
+      this.#fail(error instanceof UnsupportedDataError ? "unsupported" : "loadFailed", error.message);
     }
   }
 
@@ -247,7 +248,7 @@ export class ReplicaLoader {
     this.#spool = undefined;
   }
 
-  #fail(reason: string): void {
+  #fail(type: "loadFailed" | "unsupported", reason: string): void {
     if (this.#isOver) return;
     this.#end();
     const { conditions, databases, frame, state } = this.parts;
@@ -256,6 +257,6 @@ export class ReplicaLoader {
       state.hasHistory = false;
       frame.run(() => databases.discard(false));
     }
-    this.onEnded(reason);
+    this.onEnded({ type, reason });
   }
 }

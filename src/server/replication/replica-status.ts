@@ -92,6 +92,13 @@ function masterLinkFields(machine: ReplicaMachine, offset: number, config: Confi
     const downAtMs = machine.wentDownAtMs;
     fields.push(["master_link_down_since_seconds", downAtMs === 0 ? -1 : seconds(downAtMs)]);
   }
+  const { backoff } = machine;
+  if (backoff !== undefined) {
+    fields.push(
+      ["master_sync_error", fromUnicode(backoff.reason)],
+      ["master_sync_retry_in_seconds", Math.max(0, Math.ceil((backoff.retryAtMs - nowMs()) / 1000))],
+    );
+  }
   fields.push(
     ["slave_priority", config.number("replica-priority")],
     ["slave_read_only", config.flag("replica-read-only") ? 1 : 0],

@@ -199,9 +199,9 @@ export class ReplicationReplica {
       case "disconnect":
         return this.#disconnect();
       case "rdbStart":
-        this.#loader = new ReplicaLoader(this.loaderParts, effect, this.#synced, (reason) => {
+        this.#loader = new ReplicaLoader(this.loaderParts, effect, this.#synced, (event) => {
           this.#loader = undefined;
-          this.feed(reason === undefined ? { type: "loaded" } : { type: "loadFailed", reason });
+          this.feed(event);
         });
         return;
       case "rdbData":
@@ -271,10 +271,10 @@ export class ReplicationReplica {
   #apply(bytes: Uint8Array): void {
     const { backlog, master, state, stream } = this.parts;
     if (this.#connection === undefined) return;
-    const reason = stream.apply(this.#connection, bytes);
-    if (reason !== undefined) {
+    const failure = stream.apply(this.#connection, bytes);
+    if (failure !== undefined) {
       state.hasHistory = false; // the data now differs from the master's, and only a full sync fixes that
-      return this.feed({ type: "closed", reason });
+      return this.feed(failure);
     }
     master.flush();
     // The cluster must learn immediately that this replica has data.

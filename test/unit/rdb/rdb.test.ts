@@ -4,7 +4,8 @@ import fc from "fast-check";
 import { Memory } from "../../../src/engine/memory.ts";
 import { Rdb } from "../../../src/engine/rdb.ts";
 import { codecOf } from "../../../src/rdb/keyspace-sink.ts";
-import { RdbError, type RdbKey, RdbReader, type RdbSink } from "../../../src/rdb/reader.ts";
+import { RdbError } from "../../../src/rdb/errors.ts";
+import { type RdbKey, RdbReader, type RdbSink } from "../../../src/rdb/reader.ts";
 import { rdbLength, RdbWriter } from "../../../src/rdb/writer.ts";
 import { plainCodec, plainCrc64 } from "../../support/rdbcodec.ts";
 

@@ -3,7 +3,7 @@ import type { Context } from "../../../commands/context.ts";
 import type { Functions, RestorePolicy, RunningFunction } from "../../../commands/scripts.ts";
 import type { Rdb } from "../../../engine/rdb.ts";
 import { monotonicMs } from "../../../io/clock.ts";
-import { RdbError } from "../../../rdb/reader.ts";
+import { RdbError } from "../../../rdb/errors.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { Catalogue } from "../../../scripting/functions/catalogue.ts";
 import { FunctionEngine } from "../../../scripting/functions/engine.ts";

@@ -6,7 +6,7 @@ import { checkCanImport } from "../../../cluster/requests/ownership-transfer.ts"
 import { monotonicMs, nowMs, soon } from "../../../io/clock.ts";
 import type { Connection } from "../../../io/sockets.ts";
 import { SlotImport, type ImportEffect, type ImportEvent } from "../../../migration/slot-import.ts";
-import { RdbError } from "../../../rdb/reader.ts";
+import { RdbError } from "../../../rdb/errors.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";

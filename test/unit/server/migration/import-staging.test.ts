@@ -2,7 +2,7 @@
 // cannot see, and all become visible at once when the import is committed.
 import { expect, test } from "bun:test";
 import { IMPORTING_DATABASE } from "../../../../assembly/abi.ts";
-import { RdbError } from "../../../../src/rdb/reader.ts";
+import { RdbError } from "../../../../src/rdb/errors.ts";
 import { Snapshot } from "../../../../src/rdb/snapshot.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
 import type { Node } from "../../../../src/server/node.ts";

@@ -1,0 +1,18 @@
+// The errors of reading an RDB.
+import { byteText } from "../resp/byte-text.ts";
+import { quoteIfNeeded } from "../resp/words.ts";
+
+/** The input is corrupt or truncated, or contains data that this server does not support. */
+export class RdbError extends Error {
+  constructor(text: string) {
+    super(text);
+    this.name = "RdbError";
+  }
+}
+
+/** The input may be intact, but slotmesh cannot store it. Fetching the same data again does not help. */
+export class UnsupportedDataError extends RdbError {}
+
+/** Formats a key for an error message: escaped, and truncated to 100 bytes. */
+export const keyText = (key: Uint8Array): string =>
+  quoteIfNeeded(byteText(key, 0, Math.min(key.length, 100)));

@@ -1,0 +1,36 @@
+// The first nine bytes of an RDB file: `REDIS` and a version of four digits, or `VALKEY` and one of three.
+import { RDB_VERSION_NEWEST, RDB_VERSION_VALKEY } from "../../assembly/rdb/format.ts";
+import { bytesOf, byteText } from "../resp/byte-text.ts";
+import { quoteIfNeeded } from "../resp/words.ts";
+import { RdbError, UnsupportedDataError } from "./errors.ts";
+
+export const RDB_HEADER_BYTES = 9;
+/** Length of the longest signature (`VALKEY`), in bytes. */
+export const RDB_SIGNATURE_BYTES = 6;
+
+const SIGNATURE = /^(?:REDIS|VALKEY)/;
+
+/** Returns true if the bytes start like an RDB, whether or not its version is supported. */
+export function hasRdbSignature(bytes: Uint8Array): boolean {
+  return SIGNATURE.test(byteText(bytes.subarray(0, RDB_SIGNATURE_BYTES)));
+}
+
+export function encodeHeader(version: number): Uint8Array {
+  const signature = version === RDB_VERSION_VALKEY ? "VALKEY" : "REDIS";
+  return bytesOf(signature + String(version).padStart(RDB_HEADER_BYTES - signature.length, "0"));
+}
+
+/** Returns the RDB version. Throws RdbError. */
+export function parseHeader(bytes: Uint8Array): number {
+  const header = byteText(bytes);
+  const signature = SIGNATURE.exec(header)?.[0];
+  if (signature === undefined) throw new RdbError("Wrong signature: this is not an RDB file");
+  const digits = header.slice(signature.length);
+  const version = /^\d+$/.test(digits) ? Number(digits) : 0;
+  const isValkey = signature === "VALKEY";
+  if (isValkey ? version === RDB_VERSION_VALKEY : version >= 1 && version <= RDB_VERSION_NEWEST)
+    return version;
+  throw new UnsupportedDataError(
+    `Can't handle RDB format version ${quoteIfNeeded(digits)}${isValkey ? " of Valkey" : ""}`,
+  );
+}

@@ -1,0 +1,44 @@
+// Names the data that Redis and Valkey can serialize and slotmesh has no type for.
+import {
+  RDB_KEY_METADATA,
+  RDB_LENGTH_64,
+  RDB_TYPE_ARRAY,
+  RDB_TYPE_MODULE,
+  RDB_TYPE_MODULE_PRE_GA,
+  RDB_VERSION_FIELD_EXPIRY,
+} from "../../assembly/rdb/format.ts";
+import { keyText } from "./errors.ts";
+
+/** Size of the ID of a module type, as an RDB length: nine 6-bit characters, then a 10-bit version. */
+export const MODULE_ID_BYTES = 9;
+const NAME_CHARACTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+
+/** Returns the name in the ID of a module type, as TYPE prints it, such as `ReJSON-RL`. */
+export function moduleTypeName(id: Uint8Array): string {
+  if (id.length < MODULE_ID_BYTES || id[0] !== RDB_LENGTH_64) return "unknown";
+  const bits = new DataView(id.buffer, id.byteOffset).getBigUint64(1);
+  let name = "";
+  for (let shift = 58n; shift >= 10n; shift -= 6n) name += NAME_CHARACTERS[Number((bits >> shift) & 63n)];
+  return name;
+}
+
+/** Returns true if the type is valid in this RDB version, but slotmesh cannot store it. */
+export function isUnsupportedType(type: number, version: number): boolean {
+  if (type === RDB_TYPE_MODULE || type === RDB_TYPE_MODULE_PRE_GA) return true;
+  return version > RDB_VERSION_FIELD_EXPIRY && (type === RDB_TYPE_ARRAY || type === RDB_KEY_METADATA);
+}
+
+/**
+ * Returns the end of an error message, such as "k: slotmesh does not support an array".
+ * @param value the start of the serialized value
+ */
+export function describeUnsupported(key: Uint8Array, type: number, value: Uint8Array): string {
+  return `${keyText(key)}: slotmesh does not support ${nameOf(type, value)}`;
+}
+
+function nameOf(type: number, value: Uint8Array): string {
+  if (type === RDB_TYPE_ARRAY) return "an array";
+  if (type === RDB_KEY_METADATA) return "a module's key metadata";
+  const name = moduleTypeName(value);
+  return name === "vectorset" ? "a vector set" : `a module's value (type ${name})`;
+}
