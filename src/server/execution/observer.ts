@@ -10,8 +10,8 @@ import type { Parts } from "./parts.ts";
 /** With a lower slow log threshold, or with the latency monitor on, each call is timed separately. */
 const PER_CALL_TIMING_BELOW_US = 1000;
 
-/** The address and client name that the slow log shows for a script's commands. */
-const SCRIPT_CALLER = ["?:0", ""] as const;
+/** The client address that the command logs show for a script's commands. */
+const SCRIPT_ADDRESS = { "7.0": "?:0", "8": "" } as const;
 
 const LOG_DIRECTIVES = [
   ["slow", "slowlog-log-slower-than", "slowlog-max-len"],
@@ -87,7 +87,9 @@ export class CommandObserver implements LoggedArgs {
   /** @param args default: the arguments in the argv table */
   #record(log: CommandLog, value: number, client: ClientConnection, args?: readonly Uint8Array[]): void {
     if (value < log.threshold) return;
-    const [address, clientName] = client.isInScript ? SCRIPT_CALLER : [client.address, client.name];
+    const [address, clientName] = client.isInScript
+      ? [SCRIPT_ADDRESS[this.parts.config.value("compat-version")], ""]
+      : [client.address, client.name];
     const atSeconds = Math.floor(nowMs() / 1000);
     log.add({
       atSeconds,

@@ -35,7 +35,10 @@ export class Notifications {
     config: Config,
   ) {
     config.watch("notify-keyspace-events", (classes) => this.#setClasses(classes));
-    config.watch("compat-version", (version) => (pushes.canPrecedeReply = version === "7.0"));
+    config.watch(
+      "compat-version",
+      (version) => (pubsub.ownMessagePosition = version === "8" ? "after" : undefined),
+    );
   }
 
   notify({ kind, database, key, replyOffset }: EngineEvent): void {

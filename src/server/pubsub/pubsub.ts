@@ -69,6 +69,8 @@ function isLost(before: SlotOwnership, now: SlotOwnership): boolean {
 }
 
 export class NodePubSub implements PubSub {
+  /** If set, the position of every message that a client's own request causes it to receive. */
+  ownMessagePosition: PushPosition | undefined;
   cluster: PubSubCluster | undefined;
   slotStats: { published(slot: number, bytes: number): void } | undefined;
   readonly #subscribers: Readonly<Record<"channel" | "shard", Map<string, Subscribers>>> = {
@@ -263,7 +265,7 @@ export class NodePubSub implements PubSub {
         to = pushes.length;
       }
       if (client.protocol === protocol) {
-        pushes.enqueue(client, position, from, to);
+        pushes.enqueue(client, this.ownMessagePosition ?? position, from, to);
         continue;
       }
       if (otherFrom < 0) {
@@ -271,7 +273,7 @@ export class NodePubSub implements PubSub {
         pushes.repeat(from + 1, to);
         otherTo = pushes.length;
       }
-      pushes.enqueue(client, position, otherFrom, otherTo);
+      pushes.enqueue(client, this.ownMessagePosition ?? position, otherFrom, otherTo);
     }
     return subscribers.size;
   }

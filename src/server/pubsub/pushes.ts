@@ -26,8 +26,6 @@ const MAX_RETAINED_BYTES = 1_048_576;
 const FLUSH_BYTES = 1_048_576;
 
 export class Pushes {
-  /** False under `compat-version 8`, where a client's own pushes always follow its reply. */
-  canPrecedeReply = true;
   #block = Buffer.alloc(INITIAL_BLOCK_BYTES);
   #length = 0;
   #isBatching = false;
@@ -129,7 +127,7 @@ export class Pushes {
   enqueue(target: ClientConnection, position: PushPosition, from: number, to: number): void {
     if (target === this.#running) {
       const isBefore = position === "before" || (position === "here" && this.replies.length <= this.#replyAt);
-      addRun(isBefore && this.canPrecedeReply ? this.#before : this.#after, from, to);
+      addRun(isBefore ? this.#before : this.#after, from, to);
     } else if (target.isRunning) {
       this.#append(target, [from, to]);
     } else if (this.#isBatching) {

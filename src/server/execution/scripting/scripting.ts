@@ -167,7 +167,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     calls.authorize(client, code.flags, isReadOnly);
     const replyAt = replies.length;
     const { writtenBytes } = client;
-    if (client.tracking !== undefined)
+    if (client.tracking !== undefined && this.parts.config.value("compat-version") === "7.0")
       client.scriptKeys = Array.from({ length: args.number(KEYS_AT - 1)! }, (_, i) =>
         args.latin1(KEYS_AT + i),
       );
