@@ -43,7 +43,7 @@ const clientsOf = (caller: ProxyClient): FilterableClients<ProxyClient> => ({
   caller,
   nowMs: nowMs(),
   users: caller.pool.users,
-  compatVersion: "7.0",
+  compatVersion: caller.pool.settings.compatVersion,
   flagsOf,
   databaseOf: ({ profile }) => profile.database,
 });
@@ -61,6 +61,8 @@ export const CLIENT_SUBCOMMANDS: Readonly<Record<string, Writer>> = {
     setLibraryInfo(client, args);
     reply.ok();
   },
+  // The only capability is `redirect`, and the proxy never redirects a client.
+  capa: (_client, _args, reply) => reply.ok(),
   info: (client, _args, reply) => reply.verbatim("txt", bytesOf(describe(client))),
   list: (client, args, reply) =>
     reply.verbatim("txt", bytesOf(listedClients(args, clientsOf(client)).map(describe).join(""))),

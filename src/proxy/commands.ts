@@ -4,6 +4,7 @@ import { commandTable, families } from "../commands/families.ts";
 import { family } from "../commands/family.ts";
 import type { Command } from "../commands/row.ts";
 import { CommandTable, UNKNOWN } from "../commands/table.ts";
+import { canBeSplit } from "./routing/key-run.ts";
 import { learnedRows } from "./routing/learned-rows.ts";
 import { type Route, routeOf } from "./routing/route.ts";
 import { readReply } from "../resp/reply-reader.ts";
@@ -28,9 +29,7 @@ export interface ProxyCommands {
 function commandsOf(table: CommandTable): ProxyCommands {
   const of = table.rows.map(({ id, command }): Route => {
     const route = routeOf(command);
-    // A command can be split only if its keys extend to the last argument.
-    const canBeSplit = table.hasPlainKeys[id] === 1 && table.lastKey[id] === -1;
-    return route.type === "split" && !canBeSplit ? { type: "whole" } : route;
+    return route.type === "split" && !canBeSplit(table, id) ? { type: "whole" } : route;
   });
   const onlyKey = table.onlyKey.map((key, id) => (of[id]!.type === "whole" ? key : 0));
   const isBarrier = Uint8Array.from(table.rows, ({ fullName }) => (BARRIER_COMMANDS.has(fullName) ? 1 : 0));

@@ -1,6 +1,6 @@
 // Sends a request to several shards, split by key or whole, and merges their replies.
-import { wrongArity } from "../commands/refusal.ts";
 import { joinBytes } from "../resp/copies.ts";
+import { keyRunOf } from "./routing/key-run.ts";
 import { type Merge, Merger } from "./routing/merge.ts";
 import { releaseBuffer } from "./buffer-pool.ts";
 import { type Parts, writeParts } from "./routing/split.ts";
@@ -18,10 +18,9 @@ export function split(client: ProxyClient, id: number, merge: Merge): void {
   const { args, commands, requests } = client.pool;
   const { table } = commands;
   const flags = table.flags[id]!;
-  const run = { first: table.firstKey[id]!, step: table.keyStep[id]! };
-  const count = (args.count - run.first) / run.step;
-  // If a key has no value, no part of the request may run.
-  if (!Number.isInteger(count)) throw wrongArity(table, id);
+  const run = keyRunOf(table, id, args);
+  if (run === undefined) return client.forward(client.partitionOfKeys(id), client.reserveReply(), flags);
+  const count = (run.end - run.first) / run.step;
   /** The part number by partition, and the partition by part number. */
   const partAt: (number | undefined)[] = [];
   const partitions: number[] = [];

@@ -148,6 +148,8 @@ const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalH
   ...Object.entries(ACL_SUBCOMMANDS).map(([name, write]) => [`acl|${name}`, replying(write)] as const),
   ["script|load", onAllShards("any")],
   ["script|exists", onAllShards("every")],
+  ["script|show", onAllShards("first success")],
+  ["module|list", replying((_client, _args, reply) => reply.array(0))],
   ["randomkey", outsideTransaction(randomKey)],
   ["time", forwardToFirstShard],
   ["command", forwardToFirstShard],

@@ -27,6 +27,7 @@ const DEFAULTS = {
   sentinel_user: "",
   sentinel_auth: "",
   fan_out: false,
+  compat_version: "7.0",
   stats_port: 0,
   workers: 1,
   read_from: "master",

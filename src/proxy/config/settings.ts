@@ -1,5 +1,6 @@
 // Parses the proxy's YAML file: Twemproxy's format with additional settings. An invalid or missing setting
 // stops startup with an error that names its line.
+import type { CompatVersion } from "../../resp/compatibility.ts";
 import { isMap, LineCounter, parseDocument, type YAMLError } from "yaml";
 import { runtimeName } from "../../io/runtime.ts";
 import {
@@ -72,6 +73,8 @@ export interface PoolSettings extends PoolTls {
   readonly retryAfterMs: number;
   /** FLUSHALL, KEYS and their like go to all shards. */
   readonly fansOut: boolean;
+  /** Applies to the replies that the proxy writes itself. */
+  readonly compatVersion: CompatVersion;
 }
 
 /** Ketama omits this port from a server's name. */
@@ -187,6 +190,7 @@ class PoolReader {
       failureLimit: Math.max(1, fields.number("server_failure_limit")), // 0 acts like 1
       retryAfterMs: fields.number("server_retry_timeout"),
       fansOut: fields.flag("fan_out"),
+      compatVersion: fields.oneOf("compat_version", ["7.0", "8"]),
       ...readTls(fields),
     };
   }

@@ -1,5 +1,5 @@
 // Merges the RESP replies of several shards into one reply for the proxy's client. Each shard answers one
-// part (a sub-request) of the client's request. If any shard replies with an error, that error is the result.
+// part (a sub-request) of the client's request. An error from any shard is normally the result.
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import { copyBytes } from "../../resp/copies.ts";
@@ -11,6 +11,8 @@ export type Merge =
   | "sum"
   /** The replies are all the same: use the first. */
   | "any"
+  /** Use the first reply that is not an error. */
+  | "first success"
   /** Combine arrays of 0 and 1 with a logical AND per element. */
   | "every"
   /** Concatenate the arrays. */
@@ -65,11 +67,15 @@ export class Merger {
    * @returns the range of the merged reply in `bytes`, valid until `release`
    */
   merge(merge: Merge, keys: Parts): readonly [from: number, to: number] {
-    for (const { from, to } of this.#parts)
-      if (this.bytes[from] === ERROR || this.bytes[from] === LONG_ERROR) return [from, to];
+    if (merge !== "first success")
+      for (const part of this.#parts) if (this.#isError(part)) return [part.from, part.to];
     switch (merge) {
       case "any":
         return [this.#parts[0]!.from, this.#parts[0]!.to];
+      case "first success": {
+        const { from, to } = this.#parts.find((part) => !this.#isError(part)) ?? this.#parts[0]!;
+        return [from, to];
+      }
       case "sum":
         return this.#append(`:${this.#parts.reduce((sum, part) => sum + this.#number(part), 0)}\r\n`);
       case "every":
@@ -86,6 +92,10 @@ export class Merger {
   /** Returns the buffer to the pool. The merger must not be used afterwards. */
   release(): void {
     releaseBuffer(this.#buffer);
+  }
+
+  #isError({ from }: Part): boolean {
+    return this.bytes[from] === ERROR || this.bytes[from] === LONG_ERROR;
   }
 
   #number({ from, to }: Part): number {

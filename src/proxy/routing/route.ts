@@ -27,6 +27,8 @@ export function routeOf({ tips = [], keys = [], flags }: Command): Route {
     tips.find((tip) => tip.startsWith(`${kind}_policy:`))?.split(":")[1];
   const [request, response] = [policy("request"), policy("response")];
   const merge = response === undefined ? undefined : POLICIES[response];
+  // A `special` command needs its own routing. For example, the "key" of CLUSTERSCAN is a cursor.
+  if (request === "special") return { type: "refused" };
   if (keys.length > 0) {
     if (request !== "multi_shard") return { type: "whole" };
     if (response === undefined) return { type: "split", merge: "in order" };

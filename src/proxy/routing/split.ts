@@ -1,9 +1,11 @@
 // Splits a multi-key request, such as MGET or MSET, into parts: one sub-request per destination shard or
-// slot. Each part contains the command name and that destination's keys with their arguments.
+// slot. Each part contains the command name, that destination's keys with their arguments, and the options.
+import { bytesOf } from "../../resp/byte-text.ts";
 import { copyBytes } from "../../resp/copies.ts";
 import { head, headerLength } from "../../resp/encode.ts";
 import type { GrowingBytes } from "../../resp/growing-bytes.ts";
 import { acquireBuffer } from "../buffer-pool.ts";
+import type { KeyRun } from "./key-run.ts";
 
 const CR = 13;
 const LF = 10;
@@ -18,15 +20,7 @@ export interface Words {
   readonly bytes: Uint8Array;
   readonly u32: Uint32Array;
   readonly argv: number;
-}
-
-/**
- * The positions of a request's keys: the index of the first key, and the number of arguments per key,
- * including the key itself.
- */
-export interface KeyRun {
-  readonly first: number;
-  readonly step: number;
+  readonly count: number;
 }
 
 export interface Parts {
@@ -39,25 +33,34 @@ export interface Parts {
 /** Encodes each part as a RESP request in a pooled buffer. The caller must release the buffers. */
 export function writeParts(
   words: Words,
-  { first, step }: KeyRun,
+  { first, step, end, isCounted }: KeyRun,
   { ofKey, keyCounts }: Parts,
 ): readonly GrowingBytes[] {
   const buffers = keyCounts.map((count) => {
     const buffer = acquireBuffer();
-    putHead(buffer, ARRAY, 1 + count * step);
+    putHead(buffer, ARRAY, first + count * step + words.count - end);
     putWord(buffer, words, 0);
+    if (isCounted) putCount(buffer, count);
     return buffer;
   });
   for (let n = 0, at = first; n < ofKey.length; n++) {
     const buffer = buffers[ofKey[n]!]!;
-    for (const end = at + step; at < end; at++) putWord(buffer, words, at);
+    for (const next = at + step; at < next; at++) putWord(buffer, words, at);
   }
+  for (let at = end; at < words.count; at++) for (const buffer of buffers) putWord(buffer, words, at);
   return buffers;
 }
 
 function putWord(buffer: GrowingBytes, { bytes, u32, argv }: Words, index: number): void {
-  const from = u32[argv + index * 2]!;
-  const length = u32[argv + index * 2 + 1]!;
+  putBulk(buffer, bytes, u32[argv + index * 2]!, u32[argv + index * 2 + 1]!);
+}
+
+function putCount(buffer: GrowingBytes, count: number): void {
+  const digits = bytesOf(String(count));
+  putBulk(buffer, digits, 0, digits.length);
+}
+
+function putBulk(buffer: GrowingBytes, bytes: Uint8Array, from: number, length: number): void {
   putHead(buffer, BULK, length);
   buffer.reserve(length + 2);
   buffer.end = copyBytes(bytes, from, from + length, buffer.bytes, buffer.end);
