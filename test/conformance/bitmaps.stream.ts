@@ -9,7 +9,7 @@ import { mangle, mixCase } from "./harness/values.ts";
 /** String lengths in bytes, around the word sizes and around the chunk size of BITOP. */
 const LENGTHS = [0, ...around(1, 8, 16, 32, 44, 64, 256, 8192, 16384, 65536)];
 
-const key = (random: Random): string =>
+export const key = (random: Random): string =>
   random.weighted([
     [12, () => `{b}${random.below(5)}`],
     [1, () => "{b}missing"],

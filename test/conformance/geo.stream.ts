@@ -8,7 +8,7 @@ import { sameBytes } from "./harness/compare.ts";
 import { mangle, mixCase } from "./harness/values.ts";
 
 const KEYS = 4;
-const key = (random: Random): string =>
+export const key = (random: Random): string =>
   random.weighted([
     [20, () => `{g}${random.below(KEYS)}`],
     [1, () => "{g}missing"],
@@ -23,13 +23,19 @@ const member = (random: Random): string =>
   ]);
 
 /**
- * Returns a longitude and latitude: within one town, on a 10-degree grid, anywhere, at the limits, or
+ * No meridian is halfway between two others. The distances to two mirrored points differ only by the rounding
+ * of the sine function, so their order depends on the math library.
+ */
+const MERIDIANS = [-180, -171, -127, -64, -23, 0, 13, 45, 101, 152];
+
+/**
+ * Returns a longitude and latitude: within one town, on a grid, anywhere, at the limits, or
  * occasionally invalid.
  */
-function position(random: Random): [string, string] {
+export function position(random: Random): [string, string] {
   return random.weighted<[string, string]>([
     [8, () => [(13.361 + random.unit() / 10).toFixed(6), (38.115 + random.unit() / 10).toFixed(6)]],
-    [3, () => [String(random.between(-18, 18) * 10), String(random.between(-8, 8) * 10)]],
+    [3, () => [String(random.pick(MERIDIANS)), String(random.between(-8, 8) * 10)]],
     [6, () => [(random.unit() * 360 - 180).toFixed(random.below(12)), (random.unit() * 170 - 85).toFixed(random.below(12))]],
     [1, () => [random.pick(["180", "-180", "179.999999", "0", "-0"]), random.pick(["85.05112878", "-85.05112878", "85.05", "0"])]],
     [0.3, () => [random.pick(["181", "x", "-180.5", "inf", "", "1e2"]), random.pick(["86", "nan", "-85.1", "0x10", "5"])]],
@@ -51,7 +57,7 @@ function withOptions(random: Random): string[] {
   return random.shuffle(options).map((word) => mixCase(random, word));
 }
 
-function order(random: Random): string[] {
+export function order(random: Random): string[] {
   const count = random.pick(["1", "2", "5", "20", "100", random.chance(0.1) ? "0" : "3"]);
   const some = random.pick([[], ["COUNT", count], ["COUNT", count], ["COUNT", count, "ANY"], random.chance(0.05) ? ["ANY"] : []]); // prettier-ignore
   return [...random.pick([[], ["ASC"], ["DESC"]]), ...some];
@@ -59,7 +65,7 @@ function order(random: Random): string[] {
 
 const from = (random: Random): string[] =>
   random.chance(0.5) ? ["FROMLONLAT", ...position(random)] : ["FROMMEMBER", member(random)];
-const by = (random: Random): string[] =>
+export const by = (random: Random): string[] =>
   random.chance(0.6)
     ? ["BYRADIUS", size(random), unit(random)]
     : ["BYBOX", size(random), size(random), unit(random)];

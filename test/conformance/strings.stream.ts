@@ -19,7 +19,7 @@ const BAD_TIMES = [
 ] as const; // prettier-ignore
 
 /** Returns an EX, PX, EXAT or PXAT option for SET or GETEX. */
-function expiry(random: Random): readonly Argument[] {
+export function expiry(random: Random): readonly Argument[] {
   const seconds = farSeconds(random);
   const word = random.pick(["EX", "PX", "EXAT", "PXAT"]);
   const far = { EX: seconds, PX: seconds * 1000, EXAT: 4_000_000_000 + seconds, PXAT: 4e12 + seconds };
@@ -32,7 +32,7 @@ function expiry(random: Random): readonly Argument[] {
   return [mixCase(random, word), given];
 }
 
-function setOptions(random: Random): Argument[] {
+export function setOptions(random: Random): Argument[] {
   const options: Argument[] = [];
   for (let count = random.pick([0, 0, 1, 1, 1, 2, 2, 3, 4]); count > 0; count--) {
     options.push(
@@ -82,7 +82,7 @@ const shortOffset = (random: Random): string =>
 const patch = (random: Random): Argument =>
   random.pick<Argument>(["ab", "x", Buffer.of(0, 255), "0123456789", textOf(random, lengthOf(random, 300))]);
 
-function pairs(random: Random, mode: Mode): Argument[] {
+export function pairs(random: Random, mode: Mode): Argument[] {
   return keys(random, random.between(1, 5), mode).flatMap((name) => [name, value(random)]);
 }
 

@@ -65,3 +65,73 @@ test("GEOADD is propagated as ZADD with geohash scores", () => {
   const { records } = new InProcess().run("GEOADD", "k", "CH", "13.361389", "38.115556", "Palermo");
   expect(records).toEqual([["zadd", "k", "CH", "3479099956230698", "Palermo"]]);
 });
+
+test("BYPOLYGON finds each member of a rectangle once, also if the rectangle spans the map", async () => {
+  await seeded((random) => {
+    const engine = new InProcess();
+    const points = Array.from(
+      { length: 500 },
+      () => [random.between(-180, 179) + 0.5, random.between(-85, 84) + 0.5] as const,
+    );
+    for (const [i, point] of points.entries()) engine.run("GEOADD", "k", ...point, i);
+    const range = (limit: number): number[] =>
+      [-limit, limit]
+        .map((edge) => (random.chance(0.3) ? edge : random.between(-limit, limit)))
+        .toSorted((a, b) => a - b);
+    for (let round = 0; round < 500; round++) {
+      const [west = 0, east = 0, south = 0, north = 0] = [...range(180), ...range(85)];
+      const corners = [west, south, east, south, east, north, west, north];
+      const found = ask(engine, "GEOSEARCH", "k", "BYPOLYGON", 4, ...corners) as string[];
+      const inside = points.flatMap(([x, y], i) =>
+        x > west && x < east && y > south && y < north ? [`${i}`] : [],
+      );
+      expect(found.toSorted(), corners.join(" ")).toEqual(inside.toSorted());
+    }
+  });
+});
+
+const GRID_MEMBERS = 5000;
+
+/** Returns an engine whose key `k` has members between 0 and 1 degrees on both axes. */
+function withGrid(): InProcess {
+  const engine = new InProcess();
+  engine.run(
+    "GEOADD",
+    "k",
+    ...Array.from({ length: GRID_MEMBERS }, (_, i) => [(i % 70) / 70, i / GRID_MEMBERS, i]).flat(),
+  );
+  return engine;
+}
+
+test("BYPOLYGON accepts a detailed outline, and refuses a zigzag whose edges all pass every member", () => {
+  const engine = withGrid();
+  const count = 20_000;
+  const search = (vertex: (i: number) => number[]): unknown =>
+    ask(
+      engine,
+      "GEOSEARCHSTORE",
+      "d",
+      "k",
+      "BYPOLYGON",
+      count,
+      ...[...Array(count).keys()].flatMap(vertex).map((x) => Math.round(x * 100) / 100),
+    );
+  expect(search((i) => [Math.cos, Math.sin].map((axis) => 2 * axis((2 * Math.PI * i) / count)))).toBe(
+    GRID_MEMBERS,
+  );
+  expect(search((i) => [i / count, i % 2])).toStartWith("-ERR the polygon is too complex");
+  expect(ask(engine, "ZCARD", "d")).toBe(GRID_MEMBERS);
+  expect(ask(engine, "GEOSEARCHSTORE", "d", "k", "FROMLONLAT", 0, 0, "BYRADIUS", 500, "km")).toBe(
+    GRID_MEMBERS,
+  );
+});
+
+test("GEOSEARCHSTORE BYPOLYGON propagates its result", () => {
+  const [master, replica] = [withGrid(), new InProcess()];
+  replica.run("SET", "d", "old");
+  const { records } = master.run("GEOSEARCHSTORE", "d", "k", "BYPOLYGON", 3, 0, 0, 1, 0, 0, 1, "STOREDIST");
+  expect(records.map(([name]) => name)).toEqual(["DEL", "ZADD", "ZADD", "ZADD"]);
+  for (const record of records) replica.run(...record);
+  const request = ["ZRANGE", "d", 0, -1, "WITHSCORES"];
+  expect(ask(replica, ...request)).toEqual(ask(master, ...request));
+});
