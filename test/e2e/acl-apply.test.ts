@@ -71,6 +71,7 @@ test("a dry run, an unconfirmed plan and an unsafe file change nothing", async (
     /password of the user peer.*replication.*exit 1/s,
   );
   expect(await apply({ peer: `${ALL} resetkeys` }, ["--dry-run"])).toContain("unable to migrate slots");
+  expect(await apply({ peer: `${ALL} -restore` }, ["--dry-run"])).not.toContain("unable to migrate slots");
   expect(await (await connect(master)).ask("ACL", "USERS")).toEqual(["default", "old", "ops", "peer"]);
 });
 

@@ -72,3 +72,14 @@ test.each(Object.entries(LOCAL_TIMES))("local time in %s", async (TZ, moments) =
   const logged = Array.from(stdout.matchAll(/^\d+:M (.*)\.000 \* $/gm), ([, moment]) => moment);
   expect(logged).toEqual(Object.values(moments));
 });
+
+test("the timestamp can be ISO 8601 with the UTC offset, or milliseconds", () => {
+  const nowMs = Date.UTC(2026, 1, 3, 4, 5, 6, 7);
+  const log = new Log(undefined, () => nowMs);
+  const timestamp = (): string => log.formatLine("notice", "ready").split(" ")[1]!;
+  log.timestampFormat = "iso8601";
+  expect(timestamp()).toMatch(/\.007[+-]\d\d:\d\d$/);
+  expect(Date.parse(timestamp())).toBe(nowMs);
+  log.timestampFormat = "milliseconds";
+  expect(timestamp()).toBe(String(nowMs));
+});

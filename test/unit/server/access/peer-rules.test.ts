@@ -1,0 +1,60 @@
+// Tests ACL rules and files of newer Redis and Valkey versions.
+import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { commandTable } from "../../../../src/commands/families.ts";
+import { isPeerOnlyRule } from "../../../../src/acl/peer-names.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { bareNode, Peer } from "../../../support/node.ts";
+import { tempDir } from "../../../support/temp.ts";
+
+const scope = fileScope();
+
+function nodeWith(rules: string, version = "7.0") {
+  const aclfile = `${tempDir(scope)}/users.acl`;
+  writeFileSync(aclfile, `user app on nopass ~* ${rules}\n`);
+  return bareNode(scope, { aclfile, "compat-version": version });
+}
+
+test("no command is listed as missing although it exists", () => {
+  expect(commandTable.rows.map(({ fullName }) => `+${fullName}`).filter(isPeerOnlyRule)).toEqual([]);
+});
+
+test("rules for missing commands keep their position when they are saved", () => {
+  const peer = new Peer(nodeWith("alldbs +@all +trimslots -@dangerous -@array (+vadd alldbs)"));
+  expect(peer.ask("ACL", "SAVE") + peer.ask("ACL", "LOAD")).toBe("+OK\r\n+OK\r\n");
+  expect(peer.ask("ACL", "LIST")).toContain(
+    "+@all +trimslots -@dangerous -@array (resetchannels -@all +vadd)",
+  );
+});
+
+test.each(["db=0,1", "(+get resetdbs)"])("the database restriction %s is refused, not dropped", (rules) => {
+  expect(() => nodeWith(rules)).toThrow("cannot restrict a user to some databases");
+});
+
+test.each(["7.0", "8"])(
+  "saving a list of commands grants no newer commands under compat-version %s",
+  (version) => {
+    const older = commandTable.rows.filter(
+      ({ command, subcommands }) => subcommands.length === 0 && Number.parseFloat(command.since) <= 7,
+    );
+    const node = nodeWith(older.map(({ fullName }) => `+${fullName}`).join(" "), version);
+    const peer = new Peer(node);
+    expect(peer.ask("ACL", "SAVE") + peer.ask("ACL", "LOAD")).toBe("+OK\r\n+OK\r\n");
+    const { allowed } = node.clients.users.get("app")!.rules.selectors[0].commands;
+    expect(commandTable.rows.filter(({ id }) => allowed[id] === 1)).toEqual(older);
+  },
+);
+
+test.each([
+  ["7.0", true],
+  ["8", false],
+])(
+  "ACL LOAD under compat-version %s disconnects the clients of a remaining user: %p",
+  (version, isClosed) => {
+    const node = nodeWith("+get", version);
+    const app = new Peer(node);
+    app.ask("AUTH", "app", "x");
+    new Peer(node).ask("ACL", "LOAD");
+    expect(app.isClosed).toBe(isClosed);
+  },
+);
