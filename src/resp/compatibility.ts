@@ -17,8 +17,8 @@ export const REDIS_VERSION = "7.0.15";
 export interface Difference {
   /** Markdown. */
   readonly what: string;
-  /** Inline requests for an empty server, separated by "; ". */
-  readonly example: string;
+  /** Inline requests for an empty server, separated by "; ". Without them, the row needs a test of its own. */
+  readonly example?: string;
   readonly v7: string;
   readonly v8: string;
   /** True if the example needs cluster mode. */
@@ -59,6 +59,36 @@ export const DIFFERENCES = {
   Streams: [],
   Server: [],
   "Connections, ACL and scripts": [
+    {
+      what: "A Pub/Sub message that the subscriber's own request causes",
+      v7: "message, reply",
+      v8: "reply, message",
+    },
+    {
+      what: "The keys that `CLIENT TRACKING` records for a script",
+      v7: "declared keys",
+      v8: "keys read",
+    },
+    {
+      what: "A read after `MULTI` while memory is full",
+      v7: "OOM",
+      v8: "QUEUED",
+    },
+    {
+      what: "Subscribing while memory is full",
+      v7: "subscribe",
+      v8: "OOM",
+    },
+    {
+      what: "Clients of a user that still exists after `ACL LOAD`",
+      v7: "disconnected",
+      v8: "connected",
+    },
+    {
+      what: "The client address of a script's command in `SLOWLOG GET`",
+      v7: "?:0",
+      v8: "",
+    },
     {
       what: "`CLIENT LIST` and `CLIENT INFO` have more fields, such as `watch`, `tot-net-in` and `tot-cmds`",
       example: "CLIENT INFO",

@@ -6,7 +6,8 @@ const HEAD = ["difference", "example", "`7.0`", "`8`"];
 
 const cellsOf = ({ what, example, v7, v8 }: Difference): string[] => [
   what,
-  ...[example, v7, v8].map((text) => (text === "" ? "absent" : `\`${text}\``)),
+  example === undefined ? "" : `\`${example}\``,
+  ...[v7, v8].map((text) => (text === "" ? "absent" : `\`${text}\``)),
 ];
 
 /** Returns the tables as Markdown. Columns are not aligned. */

@@ -2,13 +2,13 @@
 import { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { exceptFields, sameShape } from "./harness/compare.ts";
-import type { Compare, Mode, Step } from "./harness/step.ts";
+import type { Compare, Mode, Request } from "./harness/step.ts";
 import { integer, mangle, mixCase, value } from "./harness/values.ts";
 
 /** Compares HELLO replies, ignoring the client ID, which differs between servers. */
 const exceptId = exceptFields("id");
 
-export function connectionStep(random: Random, mode: Mode): Step {
+export function connectionStep(random: Random, mode: Mode): Request {
   const [args, compare] = random.weighted<readonly [readonly Argument[], Compare?]>([
     [10, () => [random.chance(0.5) ? ["PING"] : ["PING", value(random)]]],
     [10, () => [["ECHO", value(random)]]],

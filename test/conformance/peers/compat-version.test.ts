@@ -37,6 +37,7 @@ function checkColumn(column: "v7" | "v8", start: (scope: Scope, flags: Flags) =>
   }
 
   for (const { what, example, v7, v8, inCluster = false } of rows) {
+    if (example === undefined) continue;
     test(what, async () => {
       const [expected, other] = column === "v7" ? [v7, v8] : [v8, v7];
       const reply = await lastReply(await serverFor(inCluster), example);

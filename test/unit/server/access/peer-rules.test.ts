@@ -58,3 +58,9 @@ test.each([
     expect(app.isClosed).toBe(isClosed);
   },
 );
+
+test("PFMERGE without sources needs permission for its destination", () => {
+  const peer = new Peer(nodeWith("resetkeys ~mine +pfmerge"));
+  peer.ask("AUTH", "app", "x");
+  expect(peer.ask("PFMERGE", "mine") + peer.ask("PFMERGE", "other")).toStartWith("+OK\r\n-NOPERM");
+});
