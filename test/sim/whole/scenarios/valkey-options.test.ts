@@ -1,6 +1,7 @@
 // Scenarios for Valkey's redirects and shutdown options.
 import { expect } from "bun:test";
-import { PORT, type Server } from "../server.ts";
+import { PORT } from "../connection.ts";
+import type { Server } from "../server.ts";
 import {
   attachReplica,
   connect,
