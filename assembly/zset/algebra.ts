@@ -17,6 +17,13 @@ import {
 export const AGGREGATE_SUM: u32 = 0;
 export const AGGREGATE_MIN: u32 = 1;
 export const AGGREGATE_MAX: u32 = 2;
+/** Sums the weights of the inputs that contain the member. */
+export const AGGREGATE_COUNT: u32 = 3;
+
+/** Returns the contribution of a member that has `score` in input `index`. */
+function weighted(score: f64, index: u32, aggregate: u32): f64 {
+  return aggregate == AGGREGATE_COUNT ? Sources.weight(index) : score * Sources.weight(index);
+}
 
 /** Combines two scores. The sum of +inf and -inf is 0 instead of NaN. */
 function combine(score: f64, other: f64, aggregate: u32): f64 {
@@ -36,9 +43,8 @@ function seekMember(): usize {
 /** Computes the union of all inputs. Returns false if out of memory. */
 export function unite(aggregate: u32): bool {
   for (let i: u32 = 0; i < Sources.count(); i++) {
-    const weight = Sources.weight(i);
     for (let hasNext = firstSourceMember(i); hasNext; hasNext = nextSourceMember()) {
-      const score = orZero(currentScore * weight);
+      const score = orZero(weighted(currentScore, i, aggregate));
       const item = seekMember();
       if (item != 0) Item.setScore(item, combine(Item.score(item), score, aggregate));
       else if (!addUnsorted(Member.ptr(), Member.length(), score)) return false;
@@ -53,10 +59,10 @@ export function unite(aggregate: u32): bool {
  */
 export function intersect(aggregate: u32): bool {
   for (let hasNext = firstSourceMember(0); hasNext; hasNext = nextSourceMember()) {
-    let score = orZero(currentScore * Sources.weight(0));
+    let score = orZero(weighted(currentScore, 0, aggregate));
     let i: u32 = 1;
     for (; i < Sources.count() && findInSource(i); i++) {
-      score = combine(score, sourceScore * Sources.weight(i), aggregate);
+      score = combine(score, weighted(sourceScore, i, aggregate), aggregate);
     }
     if (i != Sources.count()) continue;
     assert(seekMember() == 0);

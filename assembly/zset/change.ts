@@ -65,6 +65,7 @@ export function changeCost(entry: usize): f64 {
 /**
  * Creates a sorted set with one member. The most recent key lookup must have been a miss for this key.
  * Returns the entry, or 0 if out of memory.
+ * @param expected the number of members for which the encoding is chosen
  */
 export function createZset(
   slot: u32,
@@ -73,8 +74,9 @@ export function createZset(
   member: usize,
   length: u32,
   score: f64,
+  expected: u32 = 1,
 ): usize {
-  if (fitsPack(1, length)) {
+  if (fitsPack(expected, length)) {
     const bytes = LISTPACK_EMPTY + pairSize(member, length, score);
     const entry = createValue(slot, key, keyLength, TYPE_ZSET, ENCODING_LISTPACK, bytes, bytes);
     if (entry == 0) return 0;
@@ -189,6 +191,11 @@ export function addToRecord(record: usize, member: usize, length: u32, score: f6
 export function releaseRecord(record: usize): void {
   while (!releaseTree(Zset.tree(record), RELEASE_BUDGET)) {}
   while (!releaseMembers(record, RELEASE_BUDGET)) {}
+}
+
+/** Converts a listpack that may not have `expected` members, as Redis 8 does before ZADD. See `unpack`. */
+export function expectMembers(entry: usize, expected: u32): NewAddress {
+  return Entry.encoding(entry) != ENCODING_LISTPACK || fitsPack(expected, 0) ? entry : unpack(entry);
 }
 
 /** Converts a listpack to a hashtable plus a tree. Returns 0 if out of memory; nothing is changed then. */

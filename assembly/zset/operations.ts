@@ -16,6 +16,7 @@ import { parse, parsed } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { Zset } from "./zset";
 import {
+  AGGREGATE_COUNT,
   AGGREGATE_MAX,
   AGGREGATE_MIN,
   AGGREGATE_SUM,
@@ -40,12 +41,12 @@ let withScores: bool = false;
 let aggregate: u32 = AGGREGATE_SUM;
 let limit: i64 = 0;
 
-/** ZUNION numkeys key … [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX] [WITHSCORES] */
+/** ZUNION numkeys key … [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX | COUNT] [WITHSCORES] */
 export function zunion(): i32 {
   return reply(UNION);
 }
 
-/** ZINTER numkeys key … [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX] [WITHSCORES] */
+/** ZINTER numkeys key … [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX | COUNT] [WITHSCORES] */
 export function zinter(): i32 {
   return reply(INTERSECTION);
 }
@@ -55,12 +56,12 @@ export function zdiff(): i32 {
   return reply(DIFFERENCE);
 }
 
-/** ZUNIONSTORE destination numkeys key … [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX] */
+/** ZUNIONSTORE destination numkeys key … [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX | COUNT] */
 export function zunionstore(): i32 {
   return computeAndStore(UNION, EVENT_ZUNIONSTORE);
 }
 
-/** ZINTERSTORE destination numkeys key … [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX] */
+/** ZINTERSTORE destination numkeys key … [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX | COUNT] */
 export function zinterstore(): i32 {
   return computeAndStore(INTERSECTION, EVENT_ZINTERSTORE);
 }
@@ -167,6 +168,7 @@ function readAggregate(i: u32): bool {
   if (isWord(i, "SUM")) aggregate = AGGREGATE_SUM;
   else if (isWord(i, "MIN")) aggregate = AGGREGATE_MIN;
   else if (isWord(i, "MAX")) aggregate = AGGREGATE_MAX;
+  else if (isWord(i, "COUNT")) aggregate = AGGREGATE_COUNT;
   else return false;
   return true;
 }

@@ -1,8 +1,24 @@
 // ZCARD, ZSCORE, ZMSCORE, ZRANK, ZREVRANK, ZCOUNT and ZLEXCOUNT.
-import { REFUSED_LEX_RANGE, REFUSED_OUT_OF_MEMORY, REFUSED_SCORE_RANGE, REFUSED_WRONG_TYPE } from "../abi";
-import { Args } from "../wire/args";
+import {
+  REFUSED_ARITY,
+  REFUSED_LEX_RANGE,
+  REFUSED_OUT_OF_MEMORY,
+  REFUSED_SCORE_RANGE,
+  REFUSED_SYNTAX,
+  REFUSED_WRONG_TYPE,
+} from "../abi";
+import { Args, isWord } from "../wire/args";
+import { isCompat8 } from "../wire/compat";
 import { lookupRead } from "../keyspace/expiry";
-import { MAX_LINE_BYTES, Reply, replyArray, replyDouble, replyInteger, replyNull } from "../wire/reply";
+import {
+  MAX_LINE_BYTES,
+  Reply,
+  replyArray,
+  replyDouble,
+  replyInteger,
+  replyNull,
+  replyNullArray,
+} from "../wire/reply";
 import { Zset, findScore, foundScore, rankOfFound } from "./zset";
 import { endRank, firstRank, readScoreBounds, scoreRanks } from "./bounds";
 import { lexRanks, readLexBounds } from "./lex";
@@ -50,25 +66,32 @@ export function zmscore(): i32 {
   return 0;
 }
 
-/** ZRANK key member */
+/** ZRANK key member [WITHSCORE] */
 export function zrank(): i32 {
   return replyRank(false);
 }
 
-/** ZREVRANK key member */
+/** ZREVRANK key member [WITHSCORE] */
 export function zrevrank(): i32 {
   return replyRank(true);
 }
 
 function replyRank(isReverse: bool): i32 {
+  if (Args.count() > 4) return REFUSED_ARITY;
+  const withScore = Args.count() == 4;
+  if (withScore && !isWord(3, "WITHSCORE")) return isCompat8() ? REFUSED_SYNTAX : REFUSED_ARITY;
+  if (withScore && !Reply.reserve(3 * MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const opened = openRead();
   if (opened < 0) return opened;
   if (opened == 0 || !findScore(Args.ptr(2), Args.length(2))) {
-    replyNull();
+    if (withScore) replyNullArray();
+    else replyNull();
     return 0;
   }
   const rank = rankOfFound(Args.ptr(2), Args.length(2));
+  if (withScore) replyArray(2);
   replyInteger(isReverse ? Zset.count() - 1 - rank : rank);
+  if (withScore) replyDouble(foundScore);
   return 0;
 }
 

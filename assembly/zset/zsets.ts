@@ -14,6 +14,7 @@ import {
   REFUSED_ZADD_NX_XX,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
+import { isCompat8 } from "../wire/compat";
 import { parseDouble, parsedDouble } from "../base/double";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
@@ -22,7 +23,15 @@ import { MAX_LINE_BYTES, Reply, replyDouble, replyInteger, replyNull } from "../
 import { find, removeFound } from "../keyspace/slottable";
 import { Members } from "../prefetch/members";
 import { Zset, findScore, foundScore } from "./zset";
-import { addMember, changeCost, changeScore, createZset, memberCost, removeFoundMember } from "./change";
+import {
+  addMember,
+  changeCost,
+  changeScore,
+  createZset,
+  expectMembers,
+  memberCost,
+  removeFoundMember,
+} from "./change";
 
 /** Bit flags for the options of ZADD. */
 const NX: u32 = 1;
@@ -74,12 +83,18 @@ function add(given: u32): i32 {
   // Adding a single pair either succeeds or changes nothing. With several pairs, check memory up front so
   // that the command cannot fail halfway.
   if (Args.count() > first + 2 && !hasRoomForPairs(first)) return REFUSED_OUT_OF_MEMORY;
+  // Redis 8 chooses the encoding by the number of pairs, including duplicates.
+  const expected: u32 = isCompat8() ? (Args.count() - first) >> 1 : 1;
+  if (zset != 0 && isCompat8()) {
+    zset = expectMembers(zset, expected);
+    if (zset == 0) return REFUSED_OUT_OF_MEMORY;
+  }
   let added: i32 = 0;
   let updated: i32 = 0;
   isProcessed = false;
   for (let i = first; i < Args.count(); i += 2) {
     Members.prefetch(zset, first + 1, i + 1, 2);
-    const done = putPair(options, i);
+    const done = putPair(options, i, expected);
     if (done < 0) return done;
     if (done == ADDED) added++;
     else if (done == UPDATED) updated++;
@@ -135,7 +150,7 @@ function hasRoomForPairs(first: u32): bool {
  * Applies the score in argument `i` to the member in the next argument. Returns NOTHING, ADDED, UPDATED or a
  * REFUSED_ code.
  */
-function putPair(options: u32, i: u32): i32 {
+function putPair(options: u32, i: u32, expected: u32): i32 {
   if (Args.count() != i + 2) parseDouble(Args.ptr(i), Args.length(i));
   const score = Args.count() != i + 2 ? parsedDouble : lastScore;
   const member = Args.ptr(i + 1);
@@ -148,7 +163,7 @@ function putPair(options: u32, i: u32): i32 {
   if (!isProcessed) return NOTHING;
   const isNew = zset == 0;
   const done = isNew
-    ? createZset(Args.slot(), Args.ptr(1), Args.length(1), member, length, score)
+    ? createZset(Args.slot(), Args.ptr(1), Args.length(1), member, length, score, expected)
     : addMember(zset, member, length, score);
   if (done == 0) return REFUSED_OUT_OF_MEMORY;
   // Adding the next pair may resize the key's entry, and resizing works only on the entry that was looked up

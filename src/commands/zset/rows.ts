@@ -5,6 +5,9 @@ import { engine } from "../../engine/exports.ts";
 import { blockingMultiPopHandler, blockingPopHandler } from "../blocking.ts";
 import { family, keyAt, keysCounted, keysFrom } from "../family.ts";
 
+const WITH_SCORE = ["7.2.0", "Added the `WITHSCORE` option."] as const;
+const COUNT_AGGREGATE = ["8.8.0", "Added `AGGREGATE COUNT`."] as const;
+
 export const sortedSets = family("sorted-set", [
   {
     name: "zadd",
@@ -90,7 +93,9 @@ export const sortedSets = family("sorted-set", [
     since: "6.2.0",
     complexity:
       "O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number of input sorted sets and M being the number of elements in the resulting sorted set.",
-    syntax: "numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX)] [WITHSCORES]",
+    syntax:
+      "numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX | COUNT ^8.8.0)] [WITHSCORES]",
+    history: [COUNT_AGGREGATE],
     summary: "Returns the intersection of sorted sets, with aggregated scores.",
     run: engine.zinter,
   },
@@ -115,7 +120,8 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number of input sorted sets and M being the number of elements in the resulting sorted set.",
     syntax:
-      "destination:key numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX)]",
+      "destination:key numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX | COUNT ^8.8.0)]",
+    history: [COUNT_AGGREGATE],
     summary: "Stores the intersection of sorted sets, with aggregated scores.",
     run: engine.zinterstore,
   },
@@ -244,12 +250,13 @@ export const sortedSets = family("sorted-set", [
   },
   {
     name: "zrank",
-    arity: 3,
+    arity: -3,
     flags: ["readonly", "fast"],
     keys: [keyAt(1, "RO", "access")],
     since: "2.0.0",
     complexity: "O(log(N))",
-    syntax: "key member",
+    syntax: "key member [WITHSCORE ^7.2.0]",
+    history: [WITH_SCORE],
     summary: "Returns a member's rank, counted from the lowest score.",
     run: engine.zrank,
   },
@@ -344,12 +351,13 @@ export const sortedSets = family("sorted-set", [
   },
   {
     name: "zrevrank",
-    arity: 3,
+    arity: -3,
     flags: ["readonly", "fast"],
     keys: [keyAt(1, "RO", "access")],
     since: "2.0.0",
     complexity: "O(log(N))",
-    syntax: "key member",
+    syntax: "key member [WITHSCORE ^7.2.0]",
+    history: [WITH_SCORE],
     summary: "Returns a member's rank, counted from the highest score.",
     run: engine.zrevrank,
   },
@@ -386,7 +394,9 @@ export const sortedSets = family("sorted-set", [
     since: "6.2.0",
     complexity:
       "O(N)+O(M*log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.",
-    syntax: "numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX)] [WITHSCORES]",
+    syntax:
+      "numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX | COUNT ^8.8.0)] [WITHSCORES]",
+    history: [COUNT_AGGREGATE],
     summary: "Returns the union of sorted sets, with aggregated scores.",
     run: engine.zunion,
   },
@@ -399,7 +409,8 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(N)+O(M log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.",
     syntax:
-      "destination:key numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX)]",
+      "destination:key numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX | COUNT ^8.8.0)]",
+    history: [COUNT_AGGREGATE],
     summary: "Stores the union of sorted sets, with aggregated scores.",
     run: engine.zunionstore,
   },
