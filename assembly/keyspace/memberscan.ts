@@ -15,6 +15,7 @@
 import {
   REFUSED_CURSOR,
   REFUSED_NOT_INTEGER,
+  REFUSED_NOVALUES,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
@@ -23,6 +24,7 @@ import {
   TYPE_ZSET,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
+import { isCompat8 } from "../wire/compat";
 import { Bucket } from "../table/bucket";
 import { NOT_OPEN, closeReply, openReply } from "../wire/deferred";
 import { renderDouble } from "../base/doubletext";
@@ -145,6 +147,7 @@ function appendItem(item: usize, type: u32): bool {
   if (!Scan.append(Item.key(item), Item.keyLength(item))) return false;
   if (!withValues) return true;
   if (type == TYPE_HASH) return Scan.append(Item.value(item), Item.valueLength(item));
+  // Redis 8 also uses the notation of 7.0 here.
   return Scan.append(SCORE, renderDouble(Item.score(item), SCORE));
 }
 
@@ -165,7 +168,7 @@ function readOptions(type: u32): i32 {
       pattern = isAll ? 0 : Args.ptr(i);
       patternLength = Args.length(i);
     } else if (isWord(i, "NOVALUES")) {
-      if (type != TYPE_HASH) return REFUSED_SYNTAX;
+      if (type != TYPE_HASH) return isCompat8() ? REFUSED_NOVALUES : REFUSED_SYNTAX;
       withValues = false;
     } else if (type == TYPE_ZSET && isWord(i, "NOSCORES")) {
       withValues = false;
@@ -174,10 +177,18 @@ function readOptions(type: u32): i32 {
   return 0;
 }
 
-/** Parses a cursor like C's strtoul, stopping at a NUL byte. Returns false if it is not a valid number. */
+/**
+ * Parses a cursor like C's strtoul, stopping at a NUL byte. Returns false if it is not a valid number. Redis
+ * 8 also skips leading white space, and rejects an empty cursor and a canonical negative integer.
+ */
 function readCursor(ptr: usize, length: u32): bool {
-  const end = ptr + length;
+  let end = ptr;
+  while (end < ptr + length && load<u8>(end) != 0) end++;
   let at = ptr;
+  if (isCompat8()) {
+    if (end == ptr || (parse(ptr, <u32>(end - ptr)) && parsed < 0)) return false;
+    while (at < end && (load<u8>(at) == 32 || <u32>load<u8>(at) - 9 < 5)) at++;
+  }
   const sign: u8 = at < end ? load<u8>(at) : 0;
   if (sign == 0x2d || sign == 0x2b) at++;
   const digits = at;
@@ -190,5 +201,5 @@ function readCursor(ptr: usize, length: u32): bool {
   }
   cursor = sign == 0x2d ? 0 - value : value;
   if (at == digits && digits != ptr) return false;
-  return at == end || load<u8>(at) == 0;
+  return at == end;
 }

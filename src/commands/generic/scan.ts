@@ -2,7 +2,8 @@
 import { TYPE_NONE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { TYPE_NAMES, type TypeCode } from "../../engine/keys.ts";
-import { INVALID_CURSOR, SYNTAX } from "../../resp/errors.ts";
+import type { CompatVersion } from "../../resp/compatibility.ts";
+import { INVALID_CURSOR, NOVALUES_OUTSIDE_HSCAN, SYNTAX } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
@@ -39,13 +40,17 @@ export function keys(ctx: Context, args: Args, reply: Reply): void {
 const MAX_CURSOR = 2n ** 64n - 1n;
 /** Matches what C's `strtoul` parses completely, up to a NUL byte. A negative number wraps around. */
 const CURSOR = /^(?:([+-])?(\d+))?(?:\0|$)/;
+/** Redis 8 needs a digit, and skips leading white space. */
+const CURSOR_8 = /^[ \t-\r]*([+-])?(\d+)(?:\0|$)/;
 
 /** Parses a SCAN cursor. Throws a ReplyError if it is invalid. */
-export function cursorAt(args: Args, index: number): bigint {
-  const match = CURSOR.exec(args.latin1(index));
+export function cursorAt(args: Args, index: number, version: CompatVersion = "7.0"): bigint {
+  const match = (version === "8" ? CURSOR_8 : CURSOR).exec(args.latin1(index));
   if (match === null) throw INVALID_CURSOR;
   const value = BigInt(match[2] ?? "0");
   if (value > MAX_CURSOR) throw INVALID_CURSOR;
+  // Redis 8 rejects a negative number only if it is a canonical 64-bit integer.
+  if (version === "8" && /^-[1-9]/.test(match[0]) && value <= 2n ** 63n) throw INVALID_CURSOR;
   return match[1] === "-" ? BigInt.asUintN(64, -value) : value;
 }
 
@@ -57,7 +62,7 @@ interface ScanOptions {
 }
 
 /** Parses the options that follow the SCAN cursor. Throws a ReplyError if they are invalid. */
-export function readOptions(args: Args): ScanOptions {
+export function readOptions(args: Args, version: CompatVersion = "7.0"): ScanOptions {
   let glob: Glob | undefined;
   let count = 10;
   let type: string | undefined;
@@ -69,7 +74,7 @@ export function readOptions(args: Args): ScanOptions {
       count = Number(given);
     } else if (args.is(i, "MATCH") && hasValue) glob = new Glob(args.bytes(i + 1));
     else if (args.is(i, "TYPE") && hasValue) type = args.latin1(i + 1).toLowerCase();
-    else throw SYNTAX;
+    else throw version === "8" && args.is(i, "NOVALUES") ? NOVALUES_OUTSIDE_HSCAN : SYNTAX;
   }
   return { glob, count, type };
 }
@@ -79,8 +84,8 @@ export function readOptions(args: Args): ScanOptions {
  * Expired keys that match the pattern are deleted.
  */
 export function scan(ctx: Context, args: Args, reply: Reply): void {
-  const cursor = cursorAt(args, 1);
-  const { glob, count, type } = readOptions(args);
+  const cursor = cursorAt(args, 1, ctx.server.compatVersion);
+  const { glob, count, type } = readOptions(args, ctx.server.compatVersion);
   const found = new Found();
   const expired: Uint8Array[] = [];
   let lookups = 0;
