@@ -3,6 +3,7 @@
 import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack } from "../formats/listpack";
 import { isListpack } from "../formats/listpackcheck";
 import { elementLength, elementPtr, readElement, textLength } from "../formats/listpackelement";
+import { MAX_LISTPACK_BYTES } from "../set/add";
 import { compare } from "../base/bytes";
 
 /**
@@ -39,6 +40,19 @@ export function checkPairs(lp: usize, capacity: u32, longest: u32, isScored: boo
     at = next;
   }
   return count >> 1;
+}
+
+/** Checks the listpack of a set, including that members are unique. Returns the number of members. */
+export function checkSetListpack(lp: usize, bytes: u32, longest: u32): u32 {
+  const count = checkListpack(lp, bytes);
+  assert(Listpack.bytes(lp) == bytes && bytes <= MAX_LISTPACK_BYTES, "a set's listpack has the wrong size");
+  for (let at = Listpack.first(lp); !Listpack.isEnd(at); at = Listpack.next(at)) {
+    assert(textLength(at) <= longest, "a set member in a listpack is too long");
+    if (count <= MAX_DUPLICATE_CHECK)
+      for (let other = Listpack.first(lp); other < at; other = Listpack.next(other))
+        assert(!isSame(at, other), "a listpack has a duplicate member");
+  }
+  return count;
 }
 
 /**

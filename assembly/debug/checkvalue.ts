@@ -11,7 +11,9 @@ import {
   ENCODING_RAW,
   STATE_HASH_MAX_ENTRIES,
   STATE_HASH_MAX_VALUE,
+  STATE_SET_MAX_ENTRIES,
   STATE_SET_MAX_INTSET,
+  STATE_SET_MAX_VALUE,
   STATE_ZSET_MAX_ENTRIES,
   STATE_ZSET_MAX_VALUE,
   LARGEST_STRING,
@@ -29,12 +31,12 @@ import { sizeOf } from "../heap/heap";
 import { INTSET_HEAD, Intset } from "../formats/intset";
 import { MAX_INLINE_BYTES } from "../list/value";
 import { longestInHash, longestMember } from "../rdb/loaded";
-import { QUICKLIST_BYTES } from "../quicklist/quicklist";
+import { QUICKLIST_BYTES, Quicklist } from "../quicklist/quicklist";
 import { TABLE_RECORD, TableRecord } from "../table/record";
 import { ZSET_RECORD, Zset } from "../zset/zset";
 import { assertBlock } from "./checkheap";
 import { checkQuicklist } from "./checklist";
-import { checkListpack, checkPairs } from "./checklistpack";
+import { checkListpack, checkPairs, checkSetListpack } from "./checklistpack";
 import { checkScores, checkSortedPairs } from "./checkzset";
 import { checkStream } from "./checkstream";
 import { checkTable } from "./checktable";
@@ -59,6 +61,8 @@ let credit: u32 = 0;
 let hashEntries: u32 = 0;
 let hashValue: u32 = 0;
 let setIntegers: u32 = 0;
+let setEntries: u32 = 0;
+let setValue: u32 = 0;
 let zsetEntries: u32 = 0;
 let zsetValue: u32 = 0;
 
@@ -67,6 +71,8 @@ export function updateLimits(): void {
   hashEntries = max(hashEntries, load<u32>(STATE_HASH_MAX_ENTRIES));
   hashValue = max(hashValue, load<u32>(STATE_HASH_MAX_VALUE));
   setIntegers = max(setIntegers, load<u32>(STATE_SET_MAX_INTSET));
+  setEntries = max(setEntries, load<u32>(STATE_SET_MAX_ENTRIES));
+  setValue = max(setValue, load<u32>(STATE_SET_MAX_VALUE));
   zsetEntries = max(zsetEntries, load<u32>(STATE_ZSET_MAX_ENTRIES));
   zsetValue = max(zsetValue, load<u32>(STATE_ZSET_MAX_VALUE));
 }
@@ -119,11 +125,22 @@ function checkList(entry: usize): void {
   }
   assert(Entry.encoding(entry) == ENCODING_RECORD, "a list has an invalid encoding");
   assert(length == QUICKLIST_BYTES, "a quicklist header has the wrong size");
+  assert(
+    Quicklist.nodes(value) <= 1 || Quicklist.isConverted(value),
+    "a list of several nodes is a listpack",
+  );
   if (isDue(TableRecord.count(value))) checkQuicklist(value);
 }
 
 function checkSet(entry: usize): void {
   const value = Entry.value(entry);
+  if (Entry.encoding(entry) == ENCODING_LISTPACK) {
+    const count = checkSetListpack(value, Entry.valueLength(entry), setValue);
+    return assertThat(
+      count != 0 && count <= setEntries,
+      "a listpack-encoded set is empty or has too many members",
+    );
+  }
   if (Entry.encoding(entry) == ENCODING_INTSET) {
     const count = Intset.count(value);
     assert(count != 0 && count <= setIntegers, "an intset is empty or exceeds set-max-intset-entries");

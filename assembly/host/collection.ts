@@ -4,7 +4,6 @@
 //
 //   | length u32 | bytes | padding to 4 bytes | length u32 | ...
 import {
-  ENCODING_INTSET,
   ENCODING_LISTPACK,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_WRONG_TYPE,
@@ -26,11 +25,12 @@ import { Events } from "../keyspace/events";
 import { Entry } from "../table/entry";
 import { lookup, lookupRead, lookupWrite } from "../keyspace/expiry";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
-import { Intset } from "../formats/intset";
 import { WHOLE_TEXT } from "../rdb/text";
 import { hasRoomToPush } from "../list/lists";
 import { List, createList, openList, pushElement } from "../list/value";
-import { countMembers } from "../table/members";
+import { convertBeforeGrowth } from "../list/encoding";
+import { ESTIMATED_OVERHEAD } from "../quicklist/limit";
+import { SetValue } from "../set/value";
 import { find, removeFound } from "../keyspace/slottable";
 import { Zset } from "../zset/zset";
 import { unpack } from "../zset/change";
@@ -61,9 +61,7 @@ export function collectionOf(key: usize, keyLength: u32): i32 {
 }
 
 function countElements(entry: usize): u32 {
-  const value = Entry.value(entry);
-  if (Entry.type(entry) == TYPE_SET)
-    return Entry.encoding(entry) == ENCODING_INTSET ? Intset.count(value) : countMembers(value);
+  if (Entry.type(entry) == TYPE_SET) return SetValue.count(entry);
   if (Entry.type(entry) == TYPE_LIST) {
     openList(entry);
     return List.count();
@@ -139,6 +137,8 @@ export function setList(key: usize, keyLength: u32, elements: usize, bytes: u32)
   if (!isCreated) return REFUSED_OUT_OF_MEMORY;
   for (let at = elements; at < elements + bytes;) {
     const size = load<u32>(at);
+    // Redis fills quicklist nodes here, and converts a single node to a listpack afterwards.
+    if (!convertBeforeGrowth(size + ESTIMATED_OVERHEAD, 1)) return REFUSED_OUT_OF_MEMORY;
     if (!pushElement(at + HEAD, size, false)) return REFUSED_OUT_OF_MEMORY;
     at += (HEAD + size + 3) & ~3;
   }

@@ -12,6 +12,7 @@ import {
 import { slotOf } from "../base/crc16";
 import { Listpack, listpackCount } from "../formats/listpack";
 import { elementLength, elementPtr, readText } from "../formats/listpackelement";
+import { isInlineValue, reportedEncoding } from "../kinds/kind";
 import { find } from "../keyspace/slottable";
 import { Node } from "../quicklist/node";
 import { Quicklist } from "../quicklist/quicklist";
@@ -28,8 +29,10 @@ const NODE: usize = memory.data(16);
 export function listpackElement(key: usize, length: u32, offset: u32): u32 {
   const entry = find(slotOf(key, length), key, length);
   if (entry == 0) return 0;
-  if (Entry.encoding(entry) != ENCODING_LISTPACK && Entry.encoding(entry) != ENCODING_LISTPACK_EX) return 0;
-  const lp = Entry.value(entry);
+  const encoding = reportedEncoding(entry);
+  if (encoding != ENCODING_LISTPACK && encoding != ENCODING_LISTPACK_EX) return 0;
+  const value = Entry.value(entry);
+  const lp = isInlineValue(entry) ? value : Node.listpack(Quicklist.head(value));
   const at = offset == 0 ? Listpack.first(lp) : lp + offset;
   if (Listpack.isEnd(at)) return 0;
   readText(at);

@@ -24,7 +24,7 @@ import { lookup, lookupPeek, lookupForDelete, lookupInspected, lookupRead, looku
 import { frequencyOf } from "../table/frequency";
 import { free, sizeOf } from "../heap/heap";
 import { dispose } from "./lazyfree";
-import { externalBytes } from "../kinds/kind";
+import { externalBytes, reportedEncoding } from "../kinds/kind";
 import { DIGITS, storePlain, storeString, stringEncodingOf } from "./stringvalue";
 import { find, foundHash, insert, removeFound, replaceFound, reshapeFound, unlinkFound } from "./slottable";
 import { FieldSchedule } from "./fieldschedule";
@@ -44,12 +44,15 @@ export function typeOf(key: usize, length: u32, mode: u32): u32 {
   return entry == 0 ? TYPE_NONE : Entry.type(entry);
 }
 
-/** Returns the key's TYPE_ constant + 8 * its ENCODING_ constant, or 0 if the key does not exist. */
+/**
+ * Returns the key's TYPE_ constant + 8 * the ENCODING_ constant that OBJECT ENCODING reports, or 0 if the key
+ * does not exist.
+ */
 export function typeAndEncodingOf(key: usize, length: u32, mode: u32): u32 {
   const entry = lookupByMode(key, length, mode);
   return entry == 0
     ? 0
-    : Entry.type(entry) | ((isString(entry) ? stringEncodingOf(entry) : Entry.encoding(entry)) << 3);
+    : Entry.type(entry) | ((isString(entry) ? stringEncodingOf(entry) : reportedEncoding(entry)) << 3);
 }
 
 /**

@@ -34,10 +34,11 @@ export function createValue(
 
 /**
  * Changes the length of the value found by the last lookup, preserving as much of its contents as fits.
+ * @param isStored false for an entry outside the keyspace, which needs no lookup
  * @returns the entry, which may have moved, or 0 if out of memory (nothing is changed). Shrinking never
  * fails.
  */
-export function resizeValue(entry: usize, length: u32): NewAddress {
+export function resizeValue(entry: usize, length: u32, isStored: bool = true): NewAddress {
   const oldLength = Entry.valueLength(entry);
   if (canHoldValue(entry, length) && (length > oldLength || !isWasteful(entry, length))) {
     Entry.setValueLength(entry, length);
@@ -50,7 +51,9 @@ export function resizeValue(entry: usize, length: u32): NewAddress {
     return entry;
   }
   memory.copy(Entry.value(fresh), Entry.value(entry), min(oldLength, length));
-  return moveTo(entry, fresh);
+  if (isStored) return moveTo(entry, fresh);
+  free(entry);
+  return fresh;
 }
 
 /**

@@ -1,7 +1,7 @@
 // Generic operations on collection values: iterate, free, copy, measure and defragment. Each function
 // dispatches on the value's type and encoding to one of these files:
 //
-//   inline    listpack.ts   a small hash, a small sorted set or a single-node list
+//   inline    listpack.ts   a small hash, set or sorted set, or a single-node list
 //             intset.ts     a small set of integers
 //   external  hashtable.ts  a large hash or set
 //             zset.ts       a large sorted set
@@ -15,12 +15,15 @@ import {
   ENCODING_LISTPACK,
   ENCODING_RECORD,
   TYPE_LIST,
+  TYPE_SET,
   TYPE_STREAM,
   TYPE_ZSET,
   ENCODING_LISTPACK_EX,
 } from "../abi";
 import { Entry } from "../table/entry";
 import { TableRecord } from "../table/record";
+import { Quicklist } from "../quicklist/quicklist";
+import { isCompat8 } from "../wire/compat";
 import { StreamKind } from "./stream";
 import { IntsetKind } from "./intset";
 import { HashtableKind } from "./hashtable";
@@ -62,6 +65,19 @@ export function nextElement(): bool {
   if (type == TYPE_LIST) return QuicklistKind.next();
   if (type == TYPE_ZSET) return ZsetKind.next();
   return HashtableKind.next(type);
+}
+
+/**
+ * Returns the encoding that the value would have in the Redis version of `compat-version`. Redis 7.0 has no
+ * listpack encoding for sets and lists, and Redis 8 has one for longer lists (list/encoding.ts).
+ */
+export function reportedEncoding(entry: usize): u32 {
+  const valueType = Entry.type(entry);
+  const stored = Entry.encoding(entry);
+  if (valueType != TYPE_LIST && valueType != TYPE_SET) return stored;
+  if (!isCompat8()) return stored == ENCODING_LISTPACK ? ENCODING_RECORD : stored;
+  const isQuicklist = valueType == TYPE_LIST && stored == ENCODING_RECORD;
+  return isQuicklist && !Quicklist.isConverted(Entry.value(entry)) ? ENCODING_LISTPACK : stored;
 }
 
 /** Returns true if the whole value is stored in its entry. */

@@ -1,4 +1,4 @@
-// Iterates over a listpack-encoded value: a small hash, a small sorted set or a list node (see kind.ts).
+// Iterates over a listpack-encoded value: a small hash, set or sorted set, or a list node (see kind.ts).
 import { TYPE_HASH, TYPE_ZSET } from "../abi";
 import { parseDouble, parsedDouble } from "../base/double";
 import { render } from "../base/integers";

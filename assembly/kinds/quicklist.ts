@@ -43,6 +43,7 @@ export abstract class QuicklistKind {
       if (clone == 0) return false;
       linkNode(to, clone, 0);
     }
+    Quicklist.setConverted(to, Quicklist.isConverted(from));
     return true;
   }
 

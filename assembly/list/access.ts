@@ -15,6 +15,7 @@ import { Entry } from "../table/entry";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { Listpack } from "../formats/listpack";
 import { elementInteger, elementLength, elementPtr, readElement } from "../formats/listpackelement";
+import { convertAfterShrink } from "./encoding";
 import { List, openList } from "./value";
 import { Reply, replyBulk, replyBulkInteger } from "../wire/reply";
 import { removeFound } from "../keyspace/slottable";
@@ -73,15 +74,15 @@ export function notifyPush(key: usize, keyLength: u32, atFront: bool): void {
  */
 export function notifyPop(slot: u32, key: usize, keyLength: u32, fromFront: bool): void {
   Events.changed(fromFront ? EVENT_LPOP : EVENT_RPOP, key, keyLength);
-  removeIfEmpty(slot, key, keyLength);
+  endRemoval(slot, key, keyLength);
 }
 
 /**
- * Deletes the key and fires `del` if the current list is empty. The most recent key lookup must have been for
- * this key.
+ * Deletes the key and fires `del` if the current list is empty, and otherwise updates its encoding. The most
+ * recent key lookup must have been for this key.
  */
-export function removeIfEmpty(slot: u32, key: usize, keyLength: u32): void {
-  if (List.count() != 0) return;
+export function endRemoval(slot: u32, key: usize, keyLength: u32): void {
+  if (List.count() != 0) return convertAfterShrink();
   removeFound(slot);
   Events.changed(EVENT_DEL, key, keyLength);
 }

@@ -6,6 +6,7 @@ import { canAllocate } from "../heap/heap";
 import { parse, parsed } from "../base/integers";
 import { open, openToRead, openToWrite, replyOne, notifyPop, notifyPush } from "./access";
 import { ELEMENT_OVERHEAD } from "../formats/listpackelement";
+import { convertBeforeGrowth } from "./encoding";
 import { replyFromEnd } from "./read";
 import {
   List,
@@ -56,14 +57,25 @@ function push(atFront: bool, isForExisting: bool): i32 {
   const bytes = bytesToPush();
   if (count > 1 && !hasRoomToPush(bytes)) return REFUSED_OUT_OF_MEMORY;
   if (found == 0 && !createList(Args.slot(), key, keyLength, bytes)) return REFUSED_OUT_OF_MEMORY;
-  for (let i: u32 = 2; i < count + 2; i++) {
-    if (pushElement(Args.ptr(i), Args.length(i), atFront)) continue;
+  if (!pushArguments(atFront)) {
     if (List.count() == 0) removeFound(Args.slot());
     return REFUSED_OUT_OF_MEMORY;
   }
   notifyPush(key, keyLength, atFront);
   replyInteger(List.count());
   return <i32>count;
+}
+
+function pushArguments(atFront: bool): bool {
+  if (List.isListpack()) {
+    let length: u32 = 0;
+    for (let i: u32 = 2; i < Args.count(); i++) length += Args.length(i);
+    if (!convertBeforeGrowth(length, Args.count() - 2)) return false;
+  }
+  for (let i: u32 = 2; i < Args.count(); i++) {
+    if (!pushElement(Args.ptr(i), Args.length(i), atFront)) return false;
+  }
+  return true;
 }
 
 /** Returns an upper bound on the size of a listpack that contains the request's elements. */

@@ -13,6 +13,7 @@ import { lookupWrite } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
 import { open, replyOne, notifyPop, notifyPush } from "./access";
 import { elementLength, readText } from "../formats/listpackelement";
+import { convertBeforeGrowth } from "./encoding";
 import { hasRoomToPush, popMany } from "./lists";
 import { List, createList, endElement, openList, popElement, pushElement } from "./value";
 import { RECORD_HEAD, Record } from "../wire/record";
@@ -73,7 +74,7 @@ function isSameKey(): bool {
 function rotate(ptr: usize, length: u32, fromFront: bool, toFront: bool): i32 {
   if (!hasRoomToPush(length + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   popElement(fromFront);
-  assert(pushElement(ptr, length, toFront));
+  assert(pushPopped(ptr, length, toFront));
   return 0;
 }
 
@@ -97,9 +98,15 @@ function pushMoved(slot: u32, ptr: usize, length: u32, atFront: bool): i32 {
   const found = open(lookupWrite(slot, key, keyLength));
   if (found < 0) return found;
   if (found == 0 && !createList(slot, key, keyLength, length + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  if (pushElement(ptr, length, atFront)) return 0;
+  if (pushPopped(ptr, length, atFront)) return 0;
   if (List.count() == 0) removeFound(slot);
   return REFUSED_OUT_OF_MEMORY;
+}
+
+function pushPopped(ptr: usize, length: u32, atFront: bool): bool {
+  // Redis does not count the length of a popped integer.
+  if (List.isListpack() && !convertBeforeGrowth(parse(ptr, length) ? 0 : length, 1)) return false;
+  return pushElement(ptr, length, atFront);
 }
 
 /** LMPOP numkeys key [key ...] LEFT|RIGHT [COUNT count] */

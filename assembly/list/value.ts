@@ -9,6 +9,7 @@
 // resize the entry, the most recent key lookup must have been for this list's key.
 import { NewAddress } from "../heap/heap";
 import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST } from "../abi";
+import { isCompat8 } from "../wire/compat";
 import { Entry } from "../table/entry";
 import { canAddElement } from "../quicklist/limit";
 import { Node, copyNode, freeNode, spliceNode } from "../quicklist/node";
@@ -60,6 +61,13 @@ export abstract class List {
   @inline static isInline(): bool {
     return Entry.encoding(entry) == ENCODING_LISTPACK;
   }
+  /**
+   * Returns true if OBJECT ENCODING reports `listpack`. Such a list grows in its only chunk, because
+   * encoding.ts has checked the limits.
+   */
+  @inline static isListpack(): bool {
+    return isCompat8() && (List.isInline() || !Quicklist.isConverted(List.value()));
+  }
   /** Returns the address of the inline listpack or of the quicklist header. */
   @inline static value(): usize {
     return Entry.value(entry);
@@ -110,7 +118,7 @@ export function createList(slot: u32, key: usize, keyLength: u32, capacity: u32)
  * Converts the current list from an inline listpack to a quicklist. Returns false if out of memory; nothing
  * is changed then.
  */
-function convertToQuicklist(): bool {
+export function convertToQuicklist(): bool {
   const lp = List.value();
   const count = listpackCount(lp);
   const node: usize = count == 0 ? 0 : copyNode(lp, count);
@@ -131,14 +139,14 @@ export function pushElement(ptr: usize, length: u32, atFront: bool): bool {
   if (List.isInline()) {
     const lp = List.value();
     const size = elementSize(ptr, length);
-    if (fitsInline(lp, size, length)) {
+    if (List.isListpack() ? Listpack.bytes(lp) + size <= MAX_INLINE_BYTES : fitsInline(lp, size, length)) {
       const at = spliceInline(atFront ? LISTPACK_HEAD : Listpack.bytes(lp) - 1, 0, size, 1);
       if (at != 0) writeElement(at, ptr, length);
       return at != 0;
     }
     if (!convertToQuicklist()) return false;
   }
-  return pushQuicklist(List.value(), ptr, length, atFront);
+  return pushQuicklist(List.value(), ptr, length, atFront, List.isListpack());
 }
 
 /**

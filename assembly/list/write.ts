@@ -15,8 +15,10 @@ import { Args, isWord } from "../wire/args";
 import { Events } from "../keyspace/events";
 import { canAllocate } from "../heap/heap";
 import { parse, parsed } from "../base/integers";
-import { openToWrite, removeIfEmpty } from "./access";
-import { insertBeside } from "../quicklist/insert";
+import { openToWrite, endRemoval } from "./access";
+import { convertAfterShrink, convertBeforeGrowth } from "./encoding";
+import { isCompat8 } from "../wire/compat";
+import { insertBeside, isPlain, replaceAcrossNodes } from "../quicklist/insert";
 import { Node } from "../quicklist/node";
 import { compressNode } from "../quicklist/compression";
 import { Listpack, seekElement } from "../formats/listpack";
@@ -27,7 +29,7 @@ import {
   setSearchText,
   writeElement,
 } from "../formats/listpackelement";
-import { canAddElement } from "../quicklist/limit";
+import { canAddElement, needsOwnNode } from "../quicklist/limit";
 import { Range, rangeStart } from "./read";
 import {
   Chunk,
@@ -62,8 +64,10 @@ export function lset(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
   const count = List.count();
   const index = parsed < 0 ? parsed + count : parsed;
+  if (!convertBeforeGrowth(Args.length(3), 1)) return REFUSED_OUT_OF_MEMORY;
   if (index < 0 || index >= <i64>count) return REFUSED_INDEX;
   if (!replaceElement(<u32>index, Args.ptr(3), Args.length(3))) return REFUSED_OUT_OF_MEMORY;
+  convertAfterShrink();
   Events.changed(EVENT_LSET, Args.ptr(1), Args.length(1));
   replyOk();
   return 1;
@@ -77,6 +81,8 @@ function replaceElement(index: u32, ptr: usize, length: u32): bool {
   if (chunk == 0) return false;
   const lp = Chunk.listpack(chunk);
   const at = seekElement(lp, inChunk, Chunk.count(chunk));
+  if (isCompat8() && !List.isListpack() && (needsOwnNode(length) || isPlain(chunk)))
+    return replaceAcrossNodes(List.value(), chunk, <u32>(at - lp), inChunk, ptr, length);
   const to = spliceChunk(chunk, <u32>(at - lp), elementBytes(at), size, 0);
   if (to == 0) return false;
   writeElement(to, ptr, length);
@@ -97,6 +103,7 @@ export function linsert(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToWrite();
   if (found < 0) return found;
+  if (found != 0 && !convertBeforeGrowth(Args.length(4), 1)) return REFUSED_OUT_OF_MEMORY;
   const pivotResult = found == 0 ? 0 : findPivot(Args.ptr(3), Args.length(3));
   if (pivotResult < 0) return pivotResult;
   if (pivotResult == 0) {
@@ -131,11 +138,15 @@ function findPivot(ptr: usize, length: u32): i32 {
 
 function insertAtPivot(ptr: usize, length: u32, after: bool): bool {
   const size = elementSize(ptr, length);
-  const isFull = isInline(pivotChunk) && !canAddElement(Listpack.bytes(List.value()), List.count(), length);
+  const isFull =
+    !List.isListpack() &&
+    isInline(pivotChunk) &&
+    !canAddElement(Listpack.bytes(List.value()), List.count(), length);
   const chunk = writableChunk(pivotChunk, isFull ? u32.MAX_VALUE >> 1 : size);
   if (chunk == 0) return false;
-  if (!isInline(chunk)) return insertBeside(List.value(), chunk, pivotOffset, pivotIndex, ptr, length, after);
-  const at = List.value() + pivotOffset;
+  if (!isInline(chunk) && !List.isListpack())
+    return insertBeside(List.value(), chunk, pivotOffset, pivotIndex, ptr, length, after);
+  const at = Chunk.listpack(chunk) + pivotOffset;
   const to = spliceChunk(chunk, pivotOffset + (after ? elementBytes(at) : 0), 0, size, 1);
   if (to != 0) writeElement(to, ptr, length);
   return to != 0;
@@ -162,7 +173,7 @@ export function lrem(): i32 {
   );
   if (removed > 0) {
     Events.changed(EVENT_LREM, Args.ptr(1), Args.length(1));
-    removeIfEmpty(Args.slot(), Args.ptr(1), Args.length(1));
+    endRemoval(Args.slot(), Args.ptr(1), Args.length(1));
   }
   replyInteger(removed);
   return <i32>removed;
@@ -261,7 +272,7 @@ export function ltrim(): i32 {
     removeElements(0, before);
     removed = before + after;
     Events.changed(EVENT_LTRIM, Args.ptr(1), Args.length(1));
-    removeIfEmpty(Args.slot(), Args.ptr(1), Args.length(1));
+    endRemoval(Args.slot(), Args.ptr(1), Args.length(1));
   }
   replyOk();
   return <i32>removed;

@@ -5,12 +5,13 @@
 //   n >= 0   a node has up to n elements, and at most 8 KiB unless it has a single element
 import { STATE_LIST_PACKED_THRESHOLD, STATE_LIST_MAX_LISTPACK_SIZE } from "../abi";
 import { LISTPACK_EMPTY } from "../formats/listpack";
+import { isCompat8 } from "../wire/compat";
 
 const SAFE_BYTES: u32 = 8192;
 const MAX_ELEMENTS: i32 = 32767;
 /** Estimated encoding overhead of an element in bytes. */
-const OVERHEAD: u32 = 8;
-/** Bytes saved by merging two listpacks, as Redis estimates it. */
+export const ESTIMATED_OVERHEAD: u32 = 8;
+/** Bytes saved by merging two listpacks, as Redis 7.0 estimates it. */
 const MERGED: u32 = 11;
 
 /** Returns the size limit of a node in bytes. */
@@ -30,14 +31,14 @@ export function initialCapacity(bytes: u32): u32 {
 export function canAddElement(bytes: u32, count: u32, length: u32): bool {
   const large = load<u32>(STATE_LIST_PACKED_THRESHOLD);
   if (large != 0 && (length >= large || (count == 1 && isLarge(bytes, large)))) return false;
-  return fits(<u64>bytes + length + OVERHEAD, count + 1);
+  return fits(<u64>bytes + length + ESTIMATED_OVERHEAD, count + 1);
 }
 
 /** Returns true if two nodes with the given sizes and combined element count may be merged. */
 export function canMerge(bytes: u32, otherBytes: u32, count: u32): bool {
   const large = load<u32>(STATE_LIST_PACKED_THRESHOLD);
   if (large != 0 && (isLarge(bytes, large) || isLarge(otherBytes, large))) return false;
-  return fits(<u64>bytes + otherBytes - MERGED, count);
+  return fits(<u64>bytes + otherBytes - (isCompat8() ? LISTPACK_EMPTY : MERGED), count);
 }
 
 /**
@@ -47,6 +48,24 @@ export function canMerge(bytes: u32, otherBytes: u32, count: u32): bool {
  */
 function isLarge(bytes: u32, large: u32): bool {
   return bytes > <u32>LISTPACK_EMPTY + large;
+}
+
+/** Returns true if Redis 8 stores an element of `length` bytes in a node of its own, a "plain" node. */
+export function needsOwnNode(length: u32): bool {
+  const large = load<u32>(STATE_LIST_PACKED_THRESHOLD);
+  return large == 0 ? length > nodeLimit() : length >= large;
+}
+
+/** Returns true if Redis 8 keeps a list of this size as a listpack. */
+export function fitsListpack(bytes: u64, count: u32): bool {
+  // A limit of 0 elements allows one element.
+  return count <= <u32>MAX_ELEMENTS && fits(bytes, count == 1 ? 0 : count);
+}
+
+/** Returns true if a node uses at most half of the configured limit. */
+export function isHalfEmpty(bytes: u32, count: u32): bool {
+  const setting = load<i32>(STATE_LIST_MAX_LISTPACK_SIZE);
+  return setting < 0 ? bytes <= nodeLimit() >> 1 : count <= (<u32>setting) >> 1;
 }
 
 function fits(bytes: u64, count: u32): bool {

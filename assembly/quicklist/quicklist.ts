@@ -1,7 +1,7 @@
 // Quicklist: the encoding of large lists, a doubly linked list of listpack nodes. Its header is stored as the
 // key's value:
 //
-//   | head u32 | element count u32 | tail u32 | node count u32 |
+//   | head u32 | element count u32 | tail u32 | node count, 31 bits | `isConverted`, 1 bit |
 //
 // Insertion, splitting and merging follow Redis's rules, so the same commands produce the same nodes. A few
 // nodes at each end stay uncompressed, so that queue operations need no compression. A node is compressed
@@ -14,6 +14,7 @@ import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack, seekElement, skipElements } fr
 import { ELEMENT_OVERHEAD } from "../formats/listpackelement";
 
 export const QUICKLIST_BYTES: u32 = 16;
+const CONVERTED: u32 = 0x80000000;
 /**
  * Minimum number of nodes at each end that are left uncompressed. list-compress-depth can raise the number.
  */
@@ -38,7 +39,14 @@ export abstract class Quicklist {
     return load<u32>(list, 4);
   }
   @inline static nodes(list: usize): u32 {
-    return load<u32>(list, 12);
+    return load<u32>(list, 12) & ~CONVERTED;
+  }
+  /** Returns false for a list of one node that Redis 8 would store as a listpack (list/encoding.ts). */
+  @inline static isConverted(list: usize): bool {
+    return (load<u32>(list, 12) & CONVERTED) != 0;
+  }
+  @inline static setConverted(list: usize, isConverted: bool): void {
+    store<u32>(list, Quicklist.nodes(list) | (isConverted ? CONVERTED : 0), 12);
   }
   @inline static setHead(list: usize, node: usize): void {
     store<u32>(list, <u32>node);
@@ -50,7 +58,7 @@ export abstract class Quicklist {
     store<u32>(list, Quicklist.count(list) + delta, 4);
   }
   @inline static addNodes(list: usize, delta: i32): void {
-    store<u32>(list, Quicklist.nodes(list) + delta, 12);
+    store<u32>(list, load<u32>(list, 12) + delta, 12);
   }
 }
 
@@ -70,6 +78,7 @@ export function linkNode(list: usize, node: usize, next: usize): void {
   if (next == 0) Quicklist.setTail(list, node);
   else Node.setPrev(next, node);
   Quicklist.addNodes(list, 1);
+  if (Quicklist.nodes(list) > 1) Quicklist.setConverted(list, true);
   Quicklist.addCount(list, <i32>Node.count(node));
 }
 
@@ -121,10 +130,19 @@ export function appendNode(list: usize, node: usize): void {
   compressInterior(list, false);
 }
 
-/** Pushes an element at the head or the tail. Returns false and changes nothing if out of memory. */
-export function pushQuicklist(list: usize, ptr: usize, length: u32, atFront: bool): bool {
+/**
+ * Pushes an element at the head or the tail. Returns false and changes nothing if out of memory.
+ * @param ignoresLimit true to use the existing node even if it is full
+ */
+export function pushQuicklist(
+  list: usize,
+  ptr: usize,
+  length: u32,
+  atFront: bool,
+  ignoresLimit: bool = false,
+): bool {
   let node = atFront ? Quicklist.head(list) : Quicklist.tail(list);
-  if (node == 0 || !canAddElement(Node.bytes(node), Node.count(node), length)) {
+  if (node == 0 || !(ignoresLimit || canAddElement(Node.bytes(node), Node.count(node), length))) {
     node = createNode(initialCapacity(LISTPACK_EMPTY + length + ELEMENT_OVERHEAD), atFront);
     if (node == 0) return false;
     linkNode(list, node, atFront ? Quicklist.head(list) : 0);

@@ -21,14 +21,13 @@ import { built, buildError, fillBuilt, failCorrupt } from "./builder";
 import { addNode, addToList } from "./listbuilder";
 import { addField, convertHashIfLarge, addTimedField, takeTriples } from "./hash/builder";
 import { takeListpack } from "./listpackbuilder";
-import { addToSet, takeIntset } from "./setbuilder";
+import { addToSet, takeIntset, takeSetListpack } from "./setbuilder";
 import { addScored, packScored, takeScoredListpack } from "./zsetbuilder";
 import { Entry } from "../table/entry";
 import { parse, parsed } from "../base/integers";
 import { Intset } from "../formats/intset";
 import { Listpack } from "../formats/listpack";
 import { isListpack } from "../formats/listpackcheck";
-import { elementLength, elementPtr, readText } from "../formats/listpackelement";
 import {
   RDB_NODE_PACKED,
   RDB_NODE_PLAIN,
@@ -180,16 +179,6 @@ function takeString(ptr: usize, length: u32): bool {
     return fillBuilt(ENCODING_INT, INTEGER, 8);
   }
   return fillBuilt(length <= <u32>EMBSTR_LIMIT ? ENCODING_EMBSTR : ENCODING_RAW, ptr, length);
-}
-
-/** Loads a listpack-encoded set, which Redis 7.2 and later write. */
-function takeSetListpack(lp: usize, bytes: u32): bool {
-  if (!isListpack(lp, bytes)) return failCorrupt();
-  for (let at = Listpack.first(lp); !Listpack.isEnd(at); at = Listpack.next(at)) {
-    readText(at);
-    if (!addToSet(elementPtr, elementLength)) return false;
-  }
-  return true;
 }
 
 function takeZipmap(ptr: usize, bytes: u32): bool {

@@ -6,12 +6,19 @@ import { ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
 import { built, fillBuilt, failOutOfMemory, failCorrupt } from "./builder";
 import { appendText } from "./listpackbuilder";
 import { Entry } from "../table/entry";
+import { fitsListpack, needsOwnNode } from "../quicklist/limit";
 import { copyNode, freeNode } from "../quicklist/node";
 import { Listpack, countElements } from "../formats/listpack";
 import { isListpack } from "../formats/listpackcheck";
 import { elementSize } from "../formats/listpackelement";
 import { MAX_INLINE_BYTES, fitsInline } from "../list/value";
-import { QUICKLIST_BYTES, appendNode, emptyQuicklist, pushQuicklist } from "../quicklist/quicklist";
+import {
+  QUICKLIST_BYTES,
+  Quicklist,
+  appendNode,
+  emptyQuicklist,
+  pushQuicklist,
+} from "../quicklist/quicklist";
 
 /** Scratch space for the quicklist header while a listpack is being converted. */
 const RECORD: usize = memory.data(16);
@@ -22,6 +29,7 @@ export function addToList(ptr: usize, length: u32): bool {
     if (fitsInline(Entry.value(built), elementSize(ptr, length), length)) return appendText(ptr, length);
     if (!convertToQuicklist()) return false;
   }
+  if (needsOwnNode(length)) Quicklist.setConverted(Entry.value(built), true);
   return pushQuicklist(Entry.value(built), ptr, length, false) || failOutOfMemory();
 }
 
@@ -29,14 +37,17 @@ export function addToList(ptr: usize, length: u32): bool {
 export function addNode(lp: usize, bytes: u32): bool {
   if (!isListpack(lp, bytes)) return failCorrupt();
   if (Listpack.isEmpty(lp)) return true;
+  const count = countElements(lp);
+  const fits = fitsListpack(bytes, count);
   if (Entry.encoding(built) == ENCODING_LISTPACK) {
     const isFirst = Listpack.isEmpty(Entry.value(built));
-    if (isFirst && bytes <= MAX_INLINE_BYTES) return fillBuilt(ENCODING_LISTPACK, lp, bytes);
+    if (isFirst && fits && bytes <= MAX_INLINE_BYTES) return fillBuilt(ENCODING_LISTPACK, lp, bytes);
     if (!convertToQuicklist()) return false;
   }
-  const node = copyNode(lp, countElements(lp));
+  const node = copyNode(lp, count);
   if (node == 0) return failOutOfMemory();
   appendNode(Entry.value(built), node);
+  if (!fits) Quicklist.setConverted(Entry.value(built), true);
   return true;
 }
 

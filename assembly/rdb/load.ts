@@ -38,7 +38,7 @@ import { Entry, createEntry } from "../table/entry";
 import { alloc, free } from "../heap/heap";
 import { dispose } from "../keyspace/lazyfree";
 import { emptyListpack, LISTPACK_EMPTY } from "../formats/listpack";
-import { INTSET_HEAD, Intset } from "../formats/intset";
+import { createEmptySet } from "../set/add";
 import { trackLoaded } from "./loaded";
 import { lzfExpand, lzfRead, lzfWritten } from "../base/lzf";
 import { addElement, isBlob, isBuiltEmpty, convertBuilt, takeBlob, addTimedElement } from "./element";
@@ -180,11 +180,7 @@ export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, 
 
 function newBuilt(type: u32, key: usize, keyLength: u32, expireAtMs: f64): usize {
   if (type == TYPE_STRING) return createEntry(key, keyLength, type, ENCODING_EMBSTR, 0, 0, expireAtMs);
-  if (type == TYPE_SET) {
-    const set = createEntry(key, keyLength, type, ENCODING_INTSET, INTSET_HEAD, INTSET_HEAD, expireAtMs);
-    if (set != 0) Intset.init(Entry.value(set));
-    return set;
-  }
+  if (type == TYPE_SET) return createEmptySet(key, keyLength, ENCODING_INTSET, expireAtMs);
   if (type == TYPE_ZSET) {
     const set = createEntry(key, keyLength, type, ENCODING_RECORD, ZSET_RECORD, ZSET_RECORD, expireAtMs);
     if (set != 0) memory.fill(Entry.value(set), 0, ZSET_RECORD);

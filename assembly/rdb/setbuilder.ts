@@ -1,66 +1,21 @@
 // Builds a set from its RDB elements. See builder.ts for the shared state and the error convention.
-import { ENCODING_RECORD, ENCODING_INTSET } from "../abi";
-import {
-  built,
-  fillBuilt,
-  growBuilt,
-  failOutOfMemory,
-  failCorrupt,
-  replaceBuilt,
-  siblingOf,
-} from "./builder";
-import { Entry } from "../table/entry";
-import { free } from "../heap/heap";
-import {
-  INTSET_HEAD,
-  Intset,
-  bytesWith,
-  findInteger,
-  insertInteger,
-  integerIndex,
-  isIntset,
-} from "../formats/intset";
-import { SetBuild, addToTable, maxIntsetEntries } from "../set/build";
+import { ENCODING_INTSET, ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
+import { built, failCorrupt, failOutOfMemory, fillBuilt, resumeBuild } from "./builder";
+import { INTSET_HEAD, Intset, isIntset } from "../formats/intset";
+import { Listpack } from "../formats/listpack";
+import { isListpack } from "../formats/listpackcheck";
+import { elementLength, elementPtr, readText } from "../formats/listpackelement";
+import { addMember, changedSet, convertSet, maxMembers } from "../set/add";
 import { Member } from "../set/member";
-import { buildFrom } from "../set/value";
-import { TABLE_RECORD } from "../table/record";
+import { isCompat8 } from "../wire/compat";
 
 /** Adds a member. A duplicate member means that the input is corrupt. */
 export function addToSet(ptr: usize, length: u32): bool {
   Member.fromText(ptr, length);
-  if (Entry.encoding(built) == ENCODING_INTSET) {
-    const set = Entry.value(built);
-    if (Member.isInteger()) {
-      if (findInteger(set, Member.integer())) return failCorrupt();
-      if (Intset.count(set) < maxIntsetEntries()) return addInteger(Member.integer());
-    }
-    if (!convertToHashtable()) return false;
-    Member.fromText(ptr, length);
-  }
-  const added = addToTable(Entry.value(built));
+  const added = addMember(built, false);
+  resumeBuild(changedSet);
   if (added == 1) return true;
   return added == 0 ? failCorrupt() : failOutOfMemory();
-}
-
-/** Inserts an integer at the index that `findInteger` has just determined for it. */
-function addInteger(value: i64): bool {
-  const index = integerIndex;
-  if (!growBuilt(bytesWith(Entry.value(built), value))) return false;
-  insertInteger(Entry.value(built), index, value);
-  return true;
-}
-
-/** Converts the intset to a hashtable. */
-function convertToHashtable(): bool {
-  const fresh = siblingOf(built, ENCODING_RECORD, TABLE_RECORD, TABLE_RECORD);
-  if (fresh == 0) return failOutOfMemory();
-  if (buildFrom(Entry.value(built))) {
-    SetBuild.moveTo(Entry.value(fresh));
-    replaceBuilt(fresh);
-    return true;
-  }
-  free(fresh);
-  return failOutOfMemory();
 }
 
 /**
@@ -71,5 +26,27 @@ export function takeIntset(set: usize, bytes: u32): bool {
   if (bytes == INTSET_HEAD && Intset.count(set) == 0) return true;
   if (!isIntset(set, bytes)) return failCorrupt();
   if (!fillBuilt(ENCODING_INTSET, set, bytes)) return false;
-  return Intset.count(Entry.value(built)) <= maxIntsetEntries() || convertToHashtable();
+  return Intset.count(set) <= maxMembers(ENCODING_INTSET) || convertTo(ENCODING_RECORD);
+}
+
+/**
+ * Validates an untrusted listpack and adds its members one by one, because lookups rely on the canonical
+ * encoding of each element.
+ */
+export function takeSetListpack(lp: usize, bytes: u32): bool {
+  if (!isListpack(lp, bytes)) return failCorrupt();
+  // Redis 8 keeps a listpack even if all its members are integers.
+  if (isCompat8() && !convertTo(ENCODING_LISTPACK)) return false;
+  for (let at = Listpack.first(lp); !Listpack.isEnd(at); at = Listpack.next(at)) {
+    readText(at);
+    if (!addToSet(elementPtr, elementLength)) return false;
+  }
+  return true;
+}
+
+function convertTo(encoding: u32): bool {
+  const converted = convertSet(built, encoding, false);
+  if (converted == 0) return failOutOfMemory();
+  resumeBuild(converted);
+  return true;
 }

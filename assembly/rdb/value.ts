@@ -20,6 +20,8 @@ import {
   TYPE_STRING,
   TYPE_ZSET,
 } from "../abi";
+import { Listpack, listpackCount } from "../formats/listpack";
+import { elementLength, elementPtr, readText } from "../formats/listpackelement";
 import { Quicklist } from "../quicklist/quicklist";
 import { Entry } from "../table/entry";
 import { countMembers } from "../table/members";
@@ -38,7 +40,7 @@ import { NodesOut } from "./nodesout";
 import { ScoredOut } from "./scoredout";
 import { StreamOut } from "./stream/out";
 import { LongText, writeText } from "./text";
-import { Out, reserve, writeInteger, writeLength } from "./write";
+import { Out, reserve, writeInteger, writeLength, writeString } from "./write";
 import { TimesOut, TriplesOut, rdbTypeOfHash } from "./hash/out";
 import { TimedHash } from "../kinds/timedhash";
 import { countFields } from "../hash/value";
@@ -92,6 +94,7 @@ export function writeValue(entry: usize): bool {
     return writeCount(countFields(entry));
   }
   if (Entry.encoding(entry) != ENCODING_RECORD) {
+    if (type == TYPE_SET && Entry.encoding(entry) == ENCODING_LISTPACK) return writeSetListpack(value);
     if (type == TYPE_LIST && !writeNodeHead()) return false;
     text = value;
     textLength = unpaddedLength(entry);
@@ -127,6 +130,16 @@ function writeNodeHead(): bool {
   if (!reserve(2)) return false;
   Out.byte(1);
   Out.byte(RDB_NODE_PACKED);
+  return true;
+}
+
+/** Writes a set listpack member by member, because RDB version 10 has no type for it. */
+function writeSetListpack(lp: usize): bool {
+  if (!writeCount(listpackCount(lp))) return false;
+  for (let at = Listpack.first(lp); !Listpack.isEnd(at); at = Listpack.next(at)) {
+    readText(at);
+    if (!writeString(elementPtr, elementLength)) return false;
+  }
   return true;
 }
 

@@ -5,6 +5,7 @@
 // code are computed on first use and cached, so looking up a member in many sets converts it only once.
 import { hashOf } from "../base/siphash";
 import { parse, parsed, render } from "../base/integers";
+import { elementInteger, elementLength, elementPtr, readElement } from "../formats/listpackelement";
 import { Item } from "../table/item";
 import { MAX_LINE_BYTES, Reply, replyBulk } from "../wire/reply";
 
@@ -31,6 +32,11 @@ export abstract class Member {
   }
   @inline static fromItem(item: usize): void {
     Member.fromText(Item.key(item), Item.keyLength(item));
+  }
+  /** Reads the listpack element at `at`. */
+  static fromElement(at: usize): void {
+    if (readElement(at)) Member.fromInteger(elementInteger);
+    else Member.fromText(elementPtr, elementLength);
   }
   @inline static fromInteger(value: i64): void {
     text = 0;

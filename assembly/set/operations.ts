@@ -1,5 +1,8 @@
 // SINTER, SUNION, SDIFF, their STORE variants, and SINTERCARD. The algorithms are in algebra.ts.
 import {
+  ENCODING_INTSET,
+  ENCODING_LISTPACK,
+  ENCODING_RECORD,
   EVENT_DEL,
   EVENT_SDIFFSTORE,
   EVENT_SINTERSTORE,
@@ -32,6 +35,8 @@ import {
 } from "./algebra";
 import { SetBuild } from "./build";
 import { Sets, gatherSets } from "./gather";
+import { SetValue } from "./value";
+import { replyMembers } from "./walk";
 import { find, removeFound } from "../keyspace/slottable";
 
 /** SINTER key … */
@@ -90,23 +95,24 @@ function replyStreamed(start: u32, operation: u32): i32 {
 /**
  * Applies an operation to the input sets (`Sets`) and builds the result as a temporary set (`SetBuild`). If
  * out of memory, frees the partial result and returns false.
+ * @param encoding the encoding in which the result starts
  */
-function build(operation: u32): bool {
-  SetBuild.begin();
-  if (operation == INTERSECTION) return intersect(INTO_SET, 0);
+function build(operation: u32, encoding: u32): bool {
+  if (!SetBuild.begin(encoding)) return false;
+  if (operation == INTERSECTION) return intersect(INTO_SET, 0) && SetBuild.preferIntset();
   if (operation == UNION) return unite();
   return isFirstSmall() ? subtractEach(INTO_SET) : subtractAll();
 }
 
 function replyBuilt(operation: u32): i32 {
   const start = Reply.written();
-  const isBuilt = build(operation);
+  const isBuilt = build(operation, ENCODING_RECORD);
   Sets.end();
   if (!isBuilt) return REFUSED_OUT_OF_MEMORY;
   let done = Reply.reserve(MAX_LINE_BYTES);
   if (done) {
     replySet(SetBuild.count());
-    done = SetBuild.reply();
+    done = replyMembers(SetBuild.entry());
   }
   SetBuild.drop();
   if (done) return 0;
@@ -114,20 +120,26 @@ function replyBuilt(operation: u32): i32 {
   return REFUSED_OUT_OF_MEMORY;
 }
 
+/** Returns the encoding in which Redis starts a stored result. It determines the order of a listpack. */
+function storedEncoding(operation: u32): u32 {
+  if (operation != INTERSECTION) return ENCODING_INTSET;
+  const smallest = Sets.smallest();
+  return smallest == 0 || SetValue.isIntset(smallest) ? ENCODING_INTSET : ENCODING_LISTPACK;
+}
+
 /** Stores the result of an operation under the key in argument 1. An empty result deletes that key. */
 function storeBuilt(operation: u32, event: u32): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const refused = gatherSets(2, Args.count() - 2);
   if (refused < 0) return refused;
-  const isBuilt = build(operation);
+  const isBuilt = build(operation, storedEncoding(operation));
   Sets.end();
   if (!isBuilt) return REFUSED_OUT_OF_MEMORY;
   const size = SetBuild.count();
   if (size == 0) return storeEmpty();
   const key = Args.ptr(1);
   const length = Args.length(1);
-  const entry = SetBuild.finish(key, length, 0);
-  if (entry == 0) return REFUSED_OUT_OF_MEMORY;
+  const entry = SetBuild.entry();
   // Look up the destination before overwriting it. If the old key has expired, the lookup deletes that key
   // and fires its `expired` event.
   lookupWrite(Args.slot(), key, length);

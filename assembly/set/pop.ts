@@ -4,6 +4,8 @@
 // The members are selected, and the reply and the propagated command are written, before the set is modified.
 // Running out of memory therefore leaves the set unchanged.
 import {
+  ENCODING_INTSET,
+  ENCODING_LISTPACK,
   EVENT_DEL,
   EVENT_SPOP,
   RECORDED,
@@ -19,15 +21,17 @@ import { lookupInspected, lookupWrite } from "../keyspace/expiry";
 import { free } from "../heap/heap";
 import { parse, parsed } from "../base/integers";
 import { Intset, moveInteger } from "../formats/intset";
-import { dispose } from "../keyspace/lazyfree";
+import { Listpack, replaceBytes } from "../formats/listpack";
+import { elementBytes } from "../formats/listpackelement";
+import { isCompat8 } from "../wire/compat";
 import { removeDrawn } from "../table/members";
 import { RECORD_HEAD, Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyNull, replySet } from "../wire/reply";
 import { Sample } from "../heap/sample";
 import { SetBuild } from "./build";
-import { drawSample, drawToken, memberOfToken, tokenAt } from "./draw";
+import { beginDraws, drawSample, drawToken, memberOfToken, tokenAt } from "./draw";
 import { Member, replyMember } from "./member";
-import { SetValue, removeIntegerAt, takeMember } from "./value";
+import { SetValue, takeMember } from "./value";
 import { SetWalk, replyMembers } from "./walk";
 import { isSet, notifyRemoved } from "./sets";
 import { removeFound, replaceFound } from "../keyspace/slottable";
@@ -68,12 +72,12 @@ function popOne(set: usize): i32 {
     replyNull();
     return 0;
   }
-  const token = drawToken(set);
-  memberOfToken(set, token);
+  beginDraws(set, 1);
+  memberOfToken(set, drawToken(set));
   if (!beginRecord(1) || !emitPopped()) return REFUSED_OUT_OF_MEMORY;
   let changed = set;
   if (SetValue.isTable(set)) free(removeDrawn(Entry.value(set)));
-  else changed = removeIntegerAt(set, token - 1);
+  else changed = takeMember(set);
   notifyRemoved(EVENT_SPOP, Args.slot(), changed, Args.ptr(1), Args.length(1));
   return 1 | RECORDED;
 }
@@ -109,6 +113,7 @@ function popSome(set: usize, size: u32): bool {
   const done = emitSample(set);
   if (done) {
     if (SetValue.isTable(set)) removeItems(set);
+    else if (SetValue.isListpack(set)) removeElements(set);
     else removeIntegers(set);
     Events.changed(EVENT_SPOP, Args.ptr(1), Args.length(1));
   }
@@ -129,8 +134,23 @@ function emitSample(set: usize): bool {
 function removeItems(set: usize): void {
   for (let i: u32 = 0; i < Sample.count(); i++) {
     Member.fromItem(Sample.at(i));
-    assert(takeMember(set));
+    assert(takeMember(set) == set);
   }
+}
+
+function removeElements(entry: usize): void {
+  const lp = Entry.value(entry);
+  let to = Listpack.first(lp);
+  for (let at = to; !Listpack.isEnd(at);) {
+    const size = elementBytes(at);
+    if (!Sample.has(<u32>at)) {
+      memory.copy(to, at, size);
+      to += size;
+    }
+    at += size;
+  }
+  replaceBytes(lp, to, <u32>(Listpack.end(lp) - to), 0, -(<i32>Sample.count()));
+  assert(resizeValue(entry, Listpack.bytes(lp)) != 0);
 }
 
 function removeIntegers(entry: usize): void {
@@ -149,36 +169,30 @@ function removeIntegers(entry: usize): void {
  */
 function popMost(set: usize, size: u32, rest: u32): bool {
   if (!drawSample(set, rest)) return false;
-  const fresh = copySample(set);
-  const done = fresh != 0 && emitUnsampled(set, size);
+  const done = splitBySample(set, size);
   Sample.end();
-  if (done) {
-    replaceFound(Args.slot(), fresh);
-    Events.changed(EVENT_SPOP, Args.ptr(1), Args.length(1));
-  } else if (fresh != 0) {
-    dispose(fresh);
-  }
-  return done;
+  if (!done) return false;
+  replaceFound(Args.slot(), SetBuild.entry());
+  Events.changed(EVENT_SPOP, Args.ptr(1), Args.length(1));
+  return true;
 }
 
 /**
- * Creates a copy of the set, with the same key and TTL, that contains only the randomly selected members in
- * `Sample`. Returns the new keyspace entry, or 0 if out of memory.
+ * Copies the members in `Sample` into a new set (`SetBuild`) with the same key and TTL, and emits the `size`
+ * other members. If out of memory, frees the new set and returns false.
  */
-function copySample(set: usize): usize {
-  SetBuild.begin();
-  for (let i: u32 = 0; i < Sample.count(); i++) {
-    memberOfToken(set, Sample.at(i));
-    if (!SetBuild.add()) return 0;
-  }
-  return SetBuild.finish(Args.ptr(1), Args.length(1), Entry.expires(set) ? Entry.expireAt(set) : 0);
-}
-
-function emitUnsampled(set: usize, size: u32): bool {
+function splitBySample(set: usize, size: u32): bool {
   replySet(size);
   if (!beginRecord(size)) return false;
+  const encoding = isCompat8() && !SetValue.isIntset(set) ? ENCODING_LISTPACK : ENCODING_INTSET;
+  if (!SetBuild.begin(encoding, Entry.expires(set) ? Entry.expireAt(set) : 0)) return false;
   for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
-    if (!Sample.has(tokenAt(set, position)) && !emitPopped()) return false;
+    if (Sample.has(tokenAt(set, position))) {
+      if (!SetBuild.add()) return false;
+    } else if (!emitPopped()) {
+      SetBuild.drop();
+      return false;
+    }
   }
   return true;
 }

@@ -11,7 +11,7 @@ import { lookupRead } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyArray, replyNull } from "../wire/reply";
 import { Sample } from "../heap/sample";
-import { drawSample, drawToken, memberOfToken, tokenAt } from "./draw";
+import { beginDraws, drawSample, drawToken, memberOfToken, tokenAt } from "./draw";
 import { replyMember } from "./member";
 import { SetValue } from "./value";
 import { SetWalk, replyMembers } from "./walk";
@@ -54,6 +54,7 @@ function replyRepeated(set: usize, count: i64): bool {
 }
 
 function replyRandom(set: usize, count: u32): bool {
+  beginDraws(set, count);
   for (let i: u32 = 0; i < count; i++) {
     memberOfToken(set, drawToken(set));
     if (!replyMember()) return false;

@@ -1,5 +1,6 @@
 // SADD, SREM, SMOVE, SISMEMBER, SMISMEMBER, SCARD and SMEMBERS.
 import {
+  ENCODING_RECORD,
   EVENT_DEL,
   EVENT_NEW,
   EVENT_SADD,
@@ -9,6 +10,7 @@ import {
   TYPE_SET,
 } from "../abi";
 import { Args } from "../wire/args";
+import { isCompat8 } from "../wire/compat";
 import { slotOf } from "../base/crc16";
 import { Entry, entrySize } from "../table/entry";
 import { Events } from "../keyspace/events";
@@ -18,8 +20,16 @@ import { itemSize } from "../table/item";
 import { TABLE_OVERHEAD_BYTES } from "../string/manykeys";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replySet } from "../wire/reply";
 import { Member } from "./member";
-import { NO_MEMORY } from "./build";
-import { SetValue, addMember, changedSet, createSet, hasMember, takeMember } from "./value";
+import {
+  MAX_LISTPACK_BYTES,
+  NO_MEMORY,
+  addMember,
+  changedSet,
+  convertSet,
+  createSet,
+  maxMembers,
+} from "./add";
+import { SetValue, hasMember, takeMember } from "./value";
 import { replyMembers } from "./walk";
 import { find, removeFound } from "../keyspace/slottable";
 import { Members } from "../prefetch/members";
@@ -47,12 +57,18 @@ export function sadd(): i32 {
   // Adding a single member either succeeds or changes nothing. With several members, check memory up front so
   // that the command cannot fail halfway.
   if (Args.count() > 3 && !hasRoomForMembers(set)) return REFUSED_OUT_OF_MEMORY;
+  // Redis 8 chooses the encoding by the number of arguments, including duplicates.
+  const expected: u32 = isCompat8() ? Args.count() - 2 : 0;
+  if (set != 0 && expected > maxMembers(Entry.encoding(set))) {
+    set = convertSet(set, ENCODING_RECORD, true);
+    if (set == 0) return REFUSED_OUT_OF_MEMORY;
+  }
   let added: i32 = 0;
   for (let i: u32 = 2; i < Args.count(); i++) {
     Members.prefetch(set, 2, i, 1);
     memberAt(i);
     if (set == 0) {
-      if (createSet(slot, key, keyLength) == 0) return REFUSED_OUT_OF_MEMORY;
+      if (!createSet(slot, key, keyLength, expected)) return REFUSED_OUT_OF_MEMORY;
       set = find(slot, key, keyLength);
       added++;
     } else {
@@ -80,12 +96,14 @@ function hasRoomForMembers(set: usize): bool {
     else small += size;
     small += TABLE_OVERHEAD_BYTES;
   }
-  // An intset may grow, or be converted to a hashtable, during the command.
-  if (set != 0 && !SetValue.isTable(set)) {
-    small += <f64>SetValue.count(set) * TABLE_OVERHEAD_BYTES;
+  large += <f64>Args.count() * 8;
+  if (set != 0 && SetValue.isTable(set)) return canAllocate(small, large);
+  // An intset or a listpack may grow, or be converted, during the command.
+  if (set != 0) {
+    small += <f64>SetValue.count(set) * TABLE_OVERHEAD_BYTES + <f64>Entry.valueLength(set) * 2;
     large += <f64>Entry.valueLength(set) * 4;
   }
-  return canAllocate(small, large + <f64>Args.count() * 8);
+  return canAllocate(small, large + min(small + large, <f64>MAX_LISTPACK_BYTES) * 4);
 }
 
 /** SREM key member … */
@@ -100,8 +118,9 @@ export function srem(): i32 {
   for (let i: u32 = 2; i < Args.count() && set != 0 && SetValue.count(set) != 0; i++) {
     Members.prefetch(set, 2, i, 1);
     memberAt(i);
-    if (!takeMember(set)) continue;
-    set = changedSet;
+    const shorter = takeMember(set);
+    if (shorter == 0) continue;
+    set = shorter;
     removed++;
   }
   if (removed != 0) notifyRemoved(EVENT_SREM, slot, set, key, keyLength);
@@ -141,12 +160,11 @@ export function smove(): i32 {
   let added: i32 = 1;
   const wanted = Events.suppressCreated(); // the `new` event must follow the `srem` event
   if (to != 0) added = addMember(to);
-  else if (createSet(toSlot, Args.ptr(2), Args.length(2)) == 0) added = NO_MEMORY;
+  else if (!createSet(toSlot, Args.ptr(2), Args.length(2), 1)) added = NO_MEMORY;
   Events.restoreWanted(wanted);
   if (added == NO_MEMORY) return REFUSED_OUT_OF_MEMORY;
   from = lookupWrite(fromSlot, Args.ptr(1), Args.length(1));
-  assert(takeMember(from));
-  notifyRemoved(EVENT_SREM, fromSlot, changedSet, Args.ptr(1), Args.length(1));
+  notifyRemoved(EVENT_SREM, fromSlot, takeMember(from), Args.ptr(1), Args.length(1));
   if (to == 0) Events.emit(EVENT_NEW, Args.ptr(2), Args.length(2));
   if (added != 0) Events.changed(EVENT_SADD, Args.ptr(2), Args.length(2));
   replyInteger(1);

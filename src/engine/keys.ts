@@ -38,17 +38,14 @@ export type TypeCode = 0 | 1 | 2 | 3 | 4 | 5 | 6;
 /** Type name for each TYPE_ constant. */
 export const TYPE_NAMES: readonly TypeName[] = ["none", "string", "list", "set", "zset", "hash", "stream"];
 
-/**
- * Encoding name for each ENCODING_ constant. A list is always reported as `quicklist`, even if it is a single
- * listpack.
- */
+/** Encoding name for each ENCODING_ constant. */
 const ENCODING_NAMES: readonly string[] = [
   "raw", "int", "embstr", "listpack", "intset", "hashtable", "listpackex",
 ]; // prettier-ignore
 
 function encodingOf(shape: number): string | undefined {
   const [type, encoding] = [shape & 7, shape >> 3];
-  if (type === abi.TYPE_LIST) return "quicklist";
+  if (type === abi.TYPE_LIST && encoding === abi.ENCODING_RECORD) return "quicklist";
   if (type === abi.TYPE_STREAM) return "stream";
   return type === abi.TYPE_ZSET && encoding === abi.ENCODING_RECORD ? "skiplist" : ENCODING_NAMES[encoding];
 }

@@ -31,9 +31,10 @@ function describe(ctx: Context, args: Args, reply: Reply): void {
   if (encoding === undefined || clock === undefined || idle === undefined) throw NO_SUCH_KEY;
   // The length of the DUMP payload without its type, version and checksum (11 bytes).
   const length = (ctx.rdb.dump(key, LOOKUP_NO_TOUCH)?.length ?? 11) - 11;
+  const nodes = encoding === "quicklist" ? describeNodes(ctx, key) : "";
   reply.simple(
     `Value at:0x${key.ptr.toString(16).padStart(12, "0")} refcount:${referencesOf(ctx, key, encoding)} encoding:${encoding} ` +
-      `serializedlength:${length} lru:${clock} lru_seconds_idle:${idle}${describeNodes(ctx, key)}`,
+      `serializedlength:${length} lru:${clock} lru_seconds_idle:${idle}${nodes}`,
   );
 }
 
@@ -59,7 +60,6 @@ export function sdslen(ctx: Context, args: Args, reply: Reply): void {
  */
 function describeNodes(ctx: Context, key: Slice): string {
   const nodes = ctx.keys.listNodes(key);
-  if (nodes.length === 0) return "";
   const { config } = ctx.server.admin;
   const sum = (of: "elements" | "bytes"): number => nodes.reduce((all, node) => all + node[of], 0);
   return (
@@ -92,8 +92,8 @@ export function listpack(ctx: Context, args: Args, reply: Reply): void {
 export function quicklist(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
   if (!ctx.keys.has(key)) throw NO_SUCH_KEY;
+  if (ctx.keys.encoding(key, LOOKUP_NO_TOUCH) !== "quicklist") throw NO_QUICKLIST;
   const nodes = ctx.keys.listNodes(key);
-  if (nodes.length === 0) throw NO_QUICKLIST;
   const lines = nodes.map(({ elements, bytes, compressedBytes }, i) => {
     const compressed = compressedBytes === 0 ? "" : `, compressed to ${compressedBytes}`;
     return ` node ${i}: ${elements} elements, ${bytes} bytes${compressed}\n`;
