@@ -497,6 +497,8 @@ export const MIGRATE_SENT = 1;
 export const MIGRATE_KEPT = 2;
 /** The key was transferred and has been deleted here. */
 export const MIGRATE_DELETED = 3;
+/** The target accepted the key in an earlier round, so it is not sent again. */
+export const MIGRATE_STORED = 4;
 
 // --- Injected faults ---------------------------------------------------------------------------------------
 /** Read from an out-of-bounds address. */

@@ -46,7 +46,7 @@ export { listNode, listpackElement } from "./host/listpacks";
 export { databaseTableStats, heapStats, stringSpareBytes, valueTableStats } from "./host/stats";
 // MIGRATE
 export { frameMoving, nextMoving, packMoving, skipMoving, rewindMoving } from "./rdb/movingkeys";
-export { dropMoved, isMoving, keepMoving, collectMoving, walkMoving } from "./rdb/movingkeys";
+export { dropMoved, isMoving, markMoving, collectMoving, walkMoving } from "./rdb/movingkeys";
 // RDB serialisation
 export { equal as equalBytes } from "./base/bytes";
 export { xxh3 } from "./base/xxh3";

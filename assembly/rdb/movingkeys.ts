@@ -17,8 +17,8 @@ import {
   EVENT_DEL,
   MIGRATE_DELETED,
   MIGRATE_UNSENT,
-  MIGRATE_KEPT,
   MIGRATE_SENT,
+  MIGRATE_STORED,
   MOVING_ALL,
   MOVING_LONG,
   MOVING_MORE,
@@ -209,6 +209,7 @@ export function packMoving(keys: usize, isAsking: bool, replaces: bool, version:
       outcome = MOVING_MORE;
       break;
     }
+    if (Key.status(key) == MIGRATE_STORED) continue;
     Key.setStatus(key, MIGRATE_UNSENT);
     const entry = lookup(slotOf(Key.bytes(key), Key.length(key)), Key.bytes(key), Key.length(key));
     if (entry == 0) continue;
@@ -306,22 +307,23 @@ export function walkMoving(keys: usize, key: usize, status: u32): usize {
   return at;
 }
 
-/** Marks a sent key as not accepted by the target, so that it is not deleted. */
-export function keepMoving(key: usize): void {
-  Key.setStatus(key, MIGRATE_KEPT);
+/** Records the target's answer for a sent key: MIGRATE_KEPT or MIGRATE_STORED. */
+export function markMoving(key: usize, status: u32): void {
+  Key.setStatus(key, status);
 }
 
 /**
- * Deletes the keys that were sent and not marked by `keepMoving`. Returns the number deleted.
- * @param answers the number of sent keys that the target has replied to; at most this many are deleted
+ * Deletes the keys that are MIGRATE_SENT or MIGRATE_STORED. Returns the number deleted.
+ * @param answers the number of sent keys that the target has replied to; only these are deleted
  */
 export function dropMoved(keys: usize, answers: i32): i32 {
   const end = Moving.end(keys);
   let left = answers;
   let count: i32 = 0;
   for (let key = Moving.first(keys); key < end; key = Key.after(key)) {
-    if (Key.status(key) != MIGRATE_SENT) continue;
-    if (left-- == 0) break;
+    const status = Key.status(key);
+    const isTransferred = status == MIGRATE_STORED || (status == MIGRATE_SENT && left-- > 0);
+    if (!isTransferred) continue;
     const slot = slotOf(Key.bytes(key), Key.length(key));
     if (lookup(slot, Key.bytes(key), Key.length(key)) != 0) removeFound(slot);
     else if (!wasDropped(keys, key)) continue; // the key has expired or was evicted

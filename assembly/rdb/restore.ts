@@ -21,7 +21,13 @@ import { Events } from "../keyspace/events";
 import { hasExpired } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
 import { rdbCheckPayload } from "./payload";
-import { RDB_PAYLOAD_CHECKSUM, RDB_PAYLOAD_FOOTER, RDB_TYPE_STRING, RDB_VALUE_WHOLE } from "./format";
+import {
+  RDB_PAYLOAD_CHECKSUM,
+  RDB_PAYLOAD_FOOTER,
+  RDB_TYPE_STRING,
+  RDB_VALUE_WHOLE,
+  RDB_VERSION,
+} from "./format";
 import { rdbClose, rdbFeed, rdbOpen, rdbStore } from "./load";
 import { Input, readString, textLength, textPtr } from "./read";
 import { Record, RECORD_HEAD } from "../wire/record";
@@ -91,6 +97,8 @@ function typeOfPayload(): i32 {
   const ptr = Args.ptr(PAYLOAD);
   const size = Args.length(PAYLOAD);
   if (size < <u32>RDB_PAYLOAD_FOOTER || size > MAX_PAYLOAD_BYTES) return -1;
+  // The handler converts a payload of a newer version for the replicas.
+  if (load<u16>(ptr + size - RDB_PAYLOAD_FOOTER) > <u16>RDB_VERSION) return -1;
   return rdbCheckPayload(ptr, size, crc64(0, ptr, size - RDB_PAYLOAD_CHECKSUM));
 }
 

@@ -45,6 +45,8 @@ export interface Context {
    * than once. Implies `changed(1)`.
    */
   propagate(...parts: readonly (string | Slice | Uint8Array)[]): void;
+  /** Like `propagate`, for RESP-encoded commands. Several commands are propagated as a transaction. */
+  propagateEncoded(requests: readonly Uint8Array[]): void;
   /** Propagates the request to the replicas although it changed no data. Used by PUBLISH and SPUBLISH. */
   relay(): void;
   /**
@@ -328,6 +330,8 @@ export interface Replication {
   readonly master: {
     /** Returns true if the client is one of this server's replicas. */
     isReplica(client: Client): boolean;
+    /** True if a connected replica may not read every RDB version. */
+    readonly hasForeignReplica: boolean;
     applySetting(client: Client, setting: ReplicaSetting): void;
     /** Starts the client's sync. `request` is undefined for SYNC, which gets no status line before the RDB. */
     attach(client: Client, request: PsyncRequest | undefined, reply: Reply): void;

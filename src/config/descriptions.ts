@@ -221,6 +221,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   rdbcompression: "compress long strings in RDB files",
   rdbchecksum: "write a checksum to RDB files and verify it when loading",
   "rdb-del-sync-files": "delete the RDB file after a full sync if the replica has persistence disabled",
+  "rdb-dialect":
+    "whose RDB format holds expiring hash fields in files, and for replicas that announce no version",
   "rdb-key-save-delay": "delay in microseconds per key during a background save, for tests",
   "key-load-delay": "loading cannot be slowed down for tests",
   "loading-process-events-interval-bytes": "clients get replies every few milliseconds during loading",

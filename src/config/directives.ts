@@ -330,6 +330,8 @@ const persistence = {
   rdbcompression: yes(),
   rdbchecksum: yes(START),
   "rdb-del-sync-files": no(),
+  /** slotmesh only. */
+  "rdb-dialect": row(choice("redis", "valkey"), "redis"),
   "rdb-key-save-delay": count(0, -INT_MAX - 1, INT_MAX, { hidden: "row" }),
   "key-load-delay": count(0, -INT_MAX - 1, INT_MAX, HIDDEN_UNSUPPORTED),
   "loading-process-events-interval-bytes": count(2097152, 1024, INT_MAX, HIDDEN_IGNORED),

@@ -2,7 +2,9 @@
 // linear memory (see assembly/rdb/movingkeys.ts). The caller must call `close` to free the block.
 import {
   MIGRATE_DELETED,
+  MIGRATE_KEPT,
   MIGRATE_SENT,
+  MIGRATE_STORED,
   MOVING_ALL,
   MOVING_LONG,
   STATE_RESULT_NUMBER,
@@ -97,8 +99,14 @@ export class MovingKeys {
   keepUnacknowledged(acknowledged: readonly boolean[]): void {
     let sent = 0;
     this.#each(MIGRATE_SENT, (key) => {
-      if (acknowledged[sent++] !== true) this.memory.wasm.keepMoving(key);
+      if (acknowledged[sent++] !== true) this.memory.wasm.markMoving(key, MIGRATE_KEPT);
     });
+  }
+
+  /** Ends a round: after `rewind`, only the keys that the target did not acknowledge are sent again. */
+  settle(acknowledged: readonly boolean[]): void {
+    this.keepUnacknowledged(acknowledged);
+    this.#each(MIGRATE_SENT, (key) => this.memory.wasm.markMoving(key, MIGRATE_STORED));
   }
 
   /**
@@ -116,7 +124,7 @@ export class MovingKeys {
 
   /** Returns copies of the keys that were sent but not deleted. */
   sent(): readonly Uint8Array[] {
-    return this.#copies(MIGRATE_SENT);
+    return [...this.#copies(MIGRATE_STORED), ...this.#copies(MIGRATE_SENT)];
   }
 
   close(): void {

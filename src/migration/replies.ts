@@ -12,6 +12,9 @@ const MINUS = 45;
 /** Maximum line length in bytes. A longer line cannot be a reply to these requests. */
 const MAX_LINE_BYTES = 65_536;
 
+/** The errors for a payload of the other dialect. Valkey sends the second under `rdb-version-check relaxed`. */
+const FOREIGN_PAYLOAD = /^ERR (?:DUMP payload version|Unsupported foreign data type)/;
+
 const NOTHING = new Uint8Array(0);
 
 export class RestoreReplies {
@@ -19,6 +22,8 @@ export class RestoreReplies {
   readonly acknowledged: boolean[] = [];
   /** The first error, without the leading "-". */
   error: string | undefined;
+  /** True if the target could not read the format of a payload. */
+  hasRejectedFormat = false;
   /** Unparsed input: an incomplete line, or everything received before `expect` is called. */
   #rest = NOTHING;
   #setupRepliesLeft = 0;
@@ -96,6 +101,7 @@ export class RestoreReplies {
     const error = this.#setupError ?? refusal;
     this.acknowledged.push(error === undefined);
     this.error ??= error;
+    if (error !== undefined && FOREIGN_PAYLOAD.test(error)) this.hasRejectedFormat = true;
   }
 }
 

@@ -4,6 +4,9 @@ import { bytesOf, byteText } from "../resp/byte-text.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
 import { RdbError, UnsupportedDataError } from "./errors.ts";
 
+/** Redis and Valkey cannot read each other's RDB versions above 11. */
+export type RdbDialect = "redis" | "valkey";
+
 export const RDB_HEADER_BYTES = 9;
 /** Length of the longest signature (`VALKEY`), in bytes. */
 export const RDB_SIGNATURE_BYTES = 6;

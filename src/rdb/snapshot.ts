@@ -60,7 +60,7 @@ export interface SnapshotSource {
   /** Returns the number of keys in a database, and the number of keys with an expiry. */
   sizes(database: number): { readonly keys: number; readonly expires: number };
   /** Starts serializing a slot. Returns undefined if the slot is empty. */
-  begin(database: number, slot: number): SlotSource | undefined;
+  begin(database: number, slot: number, rdbVersion: number): SlotSource | undefined;
 }
 
 interface DatabaseProgress {
@@ -282,7 +282,7 @@ export class Snapshot {
   /** Starts writing a slot. Returns undefined if the slot is empty. */
   #begin(remaining: DatabaseProgress, slot: number): SlotSource | undefined {
     remaining.begun[slot] = 1;
-    const source = this.source.begin(remaining.currentDatabases[slot]!, slot);
+    const source = this.source.begin(remaining.currentDatabases[slot]!, slot, this.writer.version);
     if (source !== undefined) remaining.open.set(slot, source);
     return source;
   }

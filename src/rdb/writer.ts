@@ -16,6 +16,7 @@ import {
   RDB_VERSION,
 } from "../../assembly/rdb/format.ts";
 import { REDIS_VERSION } from "../resp/compatibility.ts";
+import { encodeHeader } from "./header.ts";
 import { stagingName } from "./staging-databases.ts";
 
 /**
@@ -78,14 +79,16 @@ export class RdbWriter {
   /**
    * @param checksum undefined to write the file without a checksum
    * @param write receives each chunk as a view that is valid only during the call
+   * @param version an RDB version that can hold all entries
    */
   constructor(
     private readonly checksum: Checksum | undefined,
     private readonly write: (bytes: Uint8Array) => void,
+    readonly version: number = RDB_VERSION,
   ) {}
 
   head(origin: RdbOrigin): void {
-    this.#put(encoder.encode(`REDIS${String(RDB_VERSION).padStart(4, "0")}`));
+    this.#put(encodeHeader(this.version));
     this.#aux("redis-ver", REDIS_VERSION);
     this.#aux("redis-bits", 64);
     this.#aux("ctime", Math.floor(origin.createdAtMs / 1000));

@@ -184,6 +184,7 @@ export class InProcess {
           },
           swap: (a, b) => this.keys.swap(a, b),
         },
+        replication: { master: { hasForeignReplica: false } } as Server["replication"],
         restores: { take: () => undefined },
         admin: { config: { text: () => "0" } } as unknown as Server["admin"],
       } as Partial<Server> as Server,
@@ -205,6 +206,14 @@ export class InProcess {
       notify: () => {},
       relay: () => {},
       redact: () => {},
+      propagateEncoded: (requests) => {
+        const reader = new ReplyReader();
+        for (const request of requests) {
+          reader.feed(request);
+          const { items } = reader.next()!.value as { items: readonly { bytes?: Buffer }[] };
+          this.#context().propagate(...items.map(({ bytes }) => bytes!));
+        }
+      },
       propagate: (...parts) => {
         this.#changes++;
         this.#isRewritten = true;

@@ -24,6 +24,7 @@ import type { Context } from "../context.ts";
 import { hasPassed, MAX_EXPIRY_MS, formatExpiry } from "../expiry.ts";
 import { keyAt } from "../family.ts";
 import type { Command } from "../row.ts";
+import { propagatePortably } from "./portable-restore.ts";
 
 const MAX_FREQUENCY = 255n;
 
@@ -67,6 +68,7 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
   ctx.notify(EVENT_RESTORE, key);
   if (ctx.client.database === 0) ctx.server.cluster?.noteImport(ctx.keys.slotOf(key));
   reply.ok();
+  if (propagatePortably(ctx, args, expireAtMs)) return;
   if (expireAtMs === 0 || options.isAbsolute) return ctx.changed();
   const rest = Array.from({ length: args.count - 3 }, (_, i) => args.at(i + 3));
   ctx.propagate(args.at(0), key, formatExpiry(expireAtMs), ...rest, "ABSTTL");

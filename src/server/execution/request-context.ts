@@ -96,4 +96,8 @@ export class RequestContext implements Context {
   propagate(...parts: readonly (string | Slice | Uint8Array)[]): void {
     this.parts.changes.propagate(this.parts.memory.database, parts);
   }
+
+  propagateEncoded(requests: readonly Uint8Array[]): void {
+    this.parts.changes.propagateEncoded(this.parts.memory.database, requests);
+  }
 }

@@ -71,6 +71,7 @@ export class SnapshotFile {
     const writer = new RdbWriter(
       hasChecksum ? (crc, bytes) => rdb.crc64(crc, bytes) : undefined,
       options.asRequests === true ? this.#requestWriter() : (bytes) => this.#file.write(bytes),
+      snapshots.oldestVersion(config.value("rdb-dialect")),
     );
     const replication = options.history?.();
     const { newerThan } = options;

@@ -1,6 +1,8 @@
 // The running snapshots. Before a write changes a key, each snapshot that still needs the key writes it. A
 // gate enforces this while any snapshot runs, and postpones writes to values that take several steps.
 import { ALL_DATABASES } from "../../../assembly/abi.ts";
+import { RDB_VERSION, RDB_VERSION_FIELD_EXPIRY, RDB_VERSION_VALKEY } from "../../../assembly/rdb/format.ts";
+import type { RdbDialect } from "../../rdb/header.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import { monotonicUs, soon } from "../../io/clock.ts";
@@ -48,13 +50,22 @@ export class Snapshots {
       databases: () =>
         Array.from({ length: ALL_DATABASES }, (_, i) => i).filter((database) => keys.size(database) > 0),
       sizes: (database) => ({ keys: keys.size(database), expires: keys.expiring(database) }),
-      begin: (database, slot) =>
-        keys.countInSlot(slot, database) === 0 ? undefined : rdb.beginSlot(database, slot),
+      begin: (database, slot, rdbVersion) =>
+        keys.countInSlot(slot, database) === 0 ? undefined : rdb.beginSlot(database, slot, rdbVersion),
     };
   }
 
   get isEmpty(): boolean {
     return this.#active.size === 0;
+  }
+
+  /**
+   * Returns the oldest RDB version that holds the current data. It stays right for a snapshot that starts now,
+   * because each key is written before it changes.
+   */
+  oldestVersion(dialect: RdbDialect): number {
+    if (!this.parts.keys.hasExpiringFields) return RDB_VERSION;
+    return dialect === "valkey" ? RDB_VERSION_VALKEY : RDB_VERSION_FIELD_EXPIRY;
   }
 
   add(snapshot: Snapshot, owner: SnapshotOwner): void {

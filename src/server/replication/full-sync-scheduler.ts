@@ -1,7 +1,8 @@
 // Decides when full syncs start and which replicas share one. A replica joins a running sync while the start
 // of its RDB is still buffered. Otherwise it waits for the next sync, which starts when the running one has
 // been serialized, or earlier if the replica has waited for `URGENT_MS`. A new sync waits for more replicas
-// for `repl-diskless-sync-delay`, or until there are `repl-diskless-sync-max-replicas`.
+// for `repl-diskless-sync-delay`, or until there are `repl-diskless-sync-max-replicas`. Replicas that
+// need different RDB versions get separate syncs.
 import { monotonicUs, nowMs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/write-batch.ts";
 import { randomHex } from "../../io/random.ts";
@@ -10,6 +11,8 @@ import type { SnapshotSource } from "../../rdb/snapshot.ts";
 import { Emitter } from "../base/emitter.ts";
 import { isDataError } from "../persistence/load-errors.ts";
 import { FullSync, type FullSyncOrigin, type FullSyncParts } from "./full-sync.ts";
+import { ReplicaFormats } from "./replica-formats.ts";
+import type { Log } from "../../io/serving/log.ts";
 import type { ReplicaLink } from "./replica-link.ts";
 import type { Config } from "../../config/config.ts";
 import type { Backlog } from "../../replication/backlog.ts";
@@ -31,6 +34,7 @@ interface Waiter {
 interface SchedulerParts extends FullSyncParts {
   readonly backlog: Backlog;
   readonly config: Config;
+  readonly log: Log;
   readonly role: NodeRole;
   readonly scripting: { readonly hasPartialWrites: boolean };
   readonly snapshots: Snapshots;
@@ -39,11 +43,14 @@ interface SchedulerParts extends FullSyncParts {
 export class FullSyncScheduler {
   /** Emitted when there is more RDB data to send. */
   readonly produced = new Emitter();
+  readonly formats: ReplicaFormats;
   readonly #fullSyncs = new Set<FullSync>();
   readonly #waiting = new Map<ReplicaLink, Waiter>();
   #isScheduled = false;
 
-  constructor(private readonly parts: SchedulerParts) {}
+  constructor(private readonly parts: SchedulerParts) {
+    this.formats = new ReplicaFormats(parts);
+  }
 
   get memoryBytes(): number {
     let total = 0;
@@ -55,7 +62,8 @@ export class FullSyncScheduler {
   request(link: ReplicaLink, onStarted: (origin: FullSyncOrigin) => void): void {
     link.phase = "waiting";
     this.#waiting.set(link, { sinceMs: nowMs(), onStarted });
-    if (link.withoutKeys) return this.#begin(new FullSync(this.parts, this.#captureOrigin(NO_KEYS)), [link]);
+    if (link.withoutKeys)
+      return this.#begin(new FullSync(this.parts, this.#captureOrigin(NO_KEYS, link)), [link]);
     for (const fullSync of this.#fullSyncs)
       if (this.#canJoin(fullSync, link)) return this.#begin(fullSync, [link]);
     this.#beginIfDue();
@@ -110,15 +118,23 @@ export class FullSyncScheduler {
     const { config } = this.parts;
     const delayMs = config.number("repl-diskless-sync-delay") * 1000;
     const maxReplicas = config.number("repl-diskless-sync-max-replicas");
-    for (const { sinceMs } of this.#waiting.values()) {
+    // The data may have changed since the replicas asked.
+    for (const link of this.#waiting.keys()) {
+      const refusal = this.formats.refuse(link);
+      if (refusal === undefined) continue;
+      this.#waiting.delete(link);
+      link.client.close(refusal);
+    }
+    for (const [first, { sinceMs }] of this.#waiting) {
       const isDue = nowMs() - sinceMs >= delayMs || (maxReplicas > 0 && this.#waiting.size >= maxReplicas);
       if (!isDue) return;
-      const fullSync = new FullSync(this.parts, this.#captureOrigin(this.parts.snapshots.source));
-      return this.#begin(fullSync, [...this.#waiting.keys()]);
+      const origin = this.#captureOrigin(this.parts.snapshots.source, first);
+      const links = [...this.#waiting.keys()].filter((link) => this.formats.accepts(link, origin.rdbVersion));
+      return this.#begin(new FullSync(this.parts, origin), links);
     }
   }
 
-  #captureOrigin(source: SnapshotSource): FullSyncOrigin {
+  #captureOrigin(source: SnapshotSource, link: ReplicaLink): FullSyncOrigin {
     const { backlog, role, state } = this.parts;
     // A master emits SELECT again for the new reader. A replica cannot insert anything into its stream.
     if (!role.isReplica) backlog.forgetDatabase();
@@ -129,13 +145,15 @@ export class FullSyncScheduler {
       inSyncReplicas: role.isReplica ? undefined : state.commits.inSyncReplicas,
       createdAtMs: nowMs(),
       mark: randomHex(20),
+      rdbVersion: this.formats.versionFor(link),
       source,
     };
   }
 
   /** Returns true if the start of the RDB and the backlog from its offset are both still available. */
   #canJoin(fullSync: FullSync, link: ReplicaLink): boolean {
-    const { replId, offset, inSyncReplicas, source } = fullSync.origin;
+    const { replId, offset, inSyncReplicas, rdbVersion, source } = fullSync.origin;
+    if (!this.formats.accepts(link, rdbVersion)) return false;
     if (isInSync(inSyncReplicas, link.member)) return false; // it may have acknowledged later writes
     if (!fullSync.isJoinable || source === NO_KEYS || replId !== this.parts.state.history.replId)
       return false;
@@ -167,6 +185,7 @@ export class FullSyncScheduler {
         link.client.close(`full SYNC failed: ${error.message}`);
         continue;
       }
+      link.unacknowledgedVersion = fullSync.origin.rdbVersion;
       waiter?.onStarted(fullSync.origin);
     }
     if (fullSync.links.length === 0) this.#drop(fullSync);

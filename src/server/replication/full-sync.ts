@@ -45,6 +45,7 @@ export interface FullSyncOrigin {
   readonly createdAtMs: number;
   /** The EOF mark: 40 random characters. */
   readonly mark: string;
+  readonly rdbVersion: number;
   readonly source: SnapshotSource;
 }
 
@@ -75,6 +76,7 @@ export class FullSync {
     const writer = new RdbWriter(
       (crc, bytes) => rdb.crc64(crc, bytes),
       (bytes) => this.bytes.write(bytes),
+      origin.rdbVersion,
     );
     this.snapshot = new Snapshot(origin.source, writer, {
       createdAtMs,

@@ -11,6 +11,7 @@ import {
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
 import { RDB_CAPABILITY } from "../../replication/rdb-support.ts";
 import type { Part } from "../../resp/encode.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { Emitter } from "../base/emitter.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
@@ -67,6 +68,10 @@ export class ReplicationMaster {
   /** Replicas that have requested a sync, oldest first. */
   get replicas(): readonly ReplicaLink[] {
     return [...this.#links.values()].filter((link) => link.phase !== "handshake");
+  }
+
+  get hasForeignReplica(): boolean {
+    return this.replicas.some((link) => !link.readsEveryVersion);
   }
 
   get fullSyncBytes(): number {
@@ -126,13 +131,15 @@ export class ReplicationMaster {
     const { history } = this.parts.state;
     const client = connectionOf(caller);
     const link = this.#linkOf(client);
+    const backlogRange = backlog.window > 0 ? { start: backlog.start, end: backlog.end } : undefined;
+    const answer = request && answerPsync(request, history, backlogRange);
+    const refusal = answer?.type === "partial" ? undefined : this.parts.fullSyncs.formats.refuse(link);
+    if (refusal !== undefined) throw new ReplyError(refusal);
     this.#closeEarlierLinks(link);
     client.isReplica = true;
     client.onDrained = () => this.#pump(link);
     link.ackAtMs = nowMs();
-    if (request !== undefined) {
-      const backlogRange = backlog.window > 0 ? { start: backlog.start, end: backlog.end } : undefined;
-      const answer = answerPsync(request, history, backlogRange);
+    if (request !== undefined && answer !== undefined) {
       if (answer.type === "partial") {
         stats.totals.partialSyncs++;
         reply.simple(link.supportsPsync2 ? `CONTINUE ${history.replId}` : "CONTINUE");
@@ -210,6 +217,7 @@ export class ReplicationMaster {
     const link = this.#links.get(client.id);
     if (link === undefined || link.phase === "handshake") return;
     link.ackAtMs = nowMs();
+    this.parts.fullSyncs.formats.onAcknowledged(link);
     // Ignore an offset beyond the end of the stream: WAIT must not count data that a replica cannot have.
     const { end } = this.parts.backlog;
     if (offset <= end) link.ackOffset = Math.max(link.ackOffset, offset);
@@ -268,6 +276,7 @@ export class ReplicationMaster {
       this.parts.log.notice(`Connection with replica ${link.ip}:${link.port} lost.`);
     }
     this.parts.fullSyncs.leave(link);
+    this.parts.fullSyncs.formats.onClosed(link);
     link.onClosed(this.parts.backlog);
     this.acks.refresh();
     this.parts.conditions.replicaLagChanged.emit();
@@ -359,6 +368,7 @@ export class ReplicationMaster {
         "Disconnecting timedout replica (streaming sync): nothing received within repl-timeout",
       );
     }
+    if (link.phase === "online") this.parts.fullSyncs.formats.check(link);
     const progressAtMs = link.checkProgress(now);
     if (link.phase === "transferring" && now - progressAtMs > timeoutMs) {
       return link.client.close(

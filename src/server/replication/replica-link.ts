@@ -29,6 +29,8 @@ export class ReplicaLink implements ConnectedReplica {
   readsEveryVersion = false;
   /** The major release in REPLCONF VERSION. */
   valkeyRelease: number | undefined;
+  /** The RDB version of the full sync, until the first acknowledgement. */
+  unacknowledgedVersion: number | undefined;
   /** Set if the replica is a slotmesh cluster node. */
   member: ReplicaIdentity | undefined;
   /** The node ID that the replica expects its master to have, if it sent one. */

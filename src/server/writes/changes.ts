@@ -75,12 +75,25 @@ export class Changes {
   }
 
   propagate(database: number, parts: readonly RecordPart[]): void {
+    if (this.#beginRewrite()) this.#unit.append(database, this.memory.slot, this.#encoded(parts), false);
+  }
+
+  propagateEncoded(database: number, requests: readonly Uint8Array[]): void {
+    if (!this.#beginRewrite()) return;
+    this.flush();
+    const { isClosed } = this.#unit;
+    this.#unit.begin();
+    for (const request of requests) this.#unit.append(database, this.memory.slot, request, false);
+    if (isClosed) this.#unit.end();
+  }
+
+  /** Counts a change whose record replaces the request. Returns true if the record must be logged. */
+  #beginRewrite(): boolean {
     this.#count++;
     this.#isRewritten = true;
     this.handleEvents();
-    if (!this.isLogged) return;
-    this.loggedWrites++;
-    this.#unit.append(database, this.memory.slot, this.#encoded(parts), false);
+    if (this.isLogged) this.loggedWrites++;
+    return this.isLogged;
   }
 
   /** Call after a handler has run. For `from` and `to`, see `propagateVerbatim`. */

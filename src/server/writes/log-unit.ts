@@ -27,6 +27,10 @@ export class LogUnit {
     if (this.#state === "starting") this.#state = "deferred";
   }
 
+  get isClosed(): boolean {
+    return this.#state === "closed";
+  }
+
   /** The unit has a record and has not ended. */
   get hasRecords(): boolean {
     return this.#state === "open" || this.#pending.count > 0;

@@ -237,9 +237,14 @@ export class SlotSource {
     const slotSource: SnapshotSource = {
       databases: () => [0],
       sizes: () => ({ keys: keyCount, expires: 0 }),
-      begin: (database, slot) => (this.#isMigrating[slot] === 1 ? source.begin(database, slot) : undefined),
+      begin: (database, slot, rdbVersion) =>
+        this.#isMigrating[slot] === 1 ? source.begin(database, slot, rdbVersion) : undefined,
     };
-    const writer = new RdbWriter(undefined, (bytes) => this.#rdb.write(bytes));
+    const writer = new RdbWriter(
+      undefined,
+      (bytes) => this.#rdb.write(bytes),
+      snapshots.oldestVersion("redis"),
+    );
     const origin = { createdAtMs: nowMs(), usedMemory: 0, aofBase: false };
     const snapshot = new Snapshot(slotSource, writer, origin);
     this.#snapshot = snapshot;

@@ -1,5 +1,6 @@
 // The source side of MIGRATE. It blocks only its own client and writes to its keys (keys-in-flight.ts). When
 // the target has replied, the acknowledged keys are deleted together, as by DEL.
+import { RDB_VERSION } from "../../../../assembly/rdb/format.ts";
 import type { NodeTls } from "../../connections/tls.ts";
 import type { Client } from "../../../commands/context.ts";
 import type { MigrateRequest, Migration } from "../../../commands/migration.ts";
@@ -71,9 +72,10 @@ export class NodeMigration implements Migration {
       connect: (...target) => this.parts.tls.connect("tls-cluster", ...target),
       links: this.#links,
       deadlines: this.#deadlines,
-      createEncoder: (isSelected: boolean) => {
+      dependsOnDialect: () => this.parts.snapshots.oldestVersion("redis") !== RDB_VERSION,
+      createEncoder: (isSelected: boolean, rdbVersion: number) => {
         const writer = this.#writers.pop() ?? new RequestWriter();
-        return new RestoreEncoder(this.parts.keyspace, writer, database, request, isSelected);
+        return new RestoreEncoder(this.parts.keyspace, writer, database, request, isSelected, rdbVersion);
       },
       // Reading a key may expire it, which is a write.
       encodeStep: (encoder: RestoreEncoder) => this.parts.frame.run(() => encoder.step()),

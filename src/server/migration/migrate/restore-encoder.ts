@@ -29,6 +29,7 @@ export class RestoreEncoder {
    * @param writer empty; reserved for this encoder until its output is sent
    * @param database the source database
    * @param isSelected true if the connection has already selected the target database
+   * @param rdbVersion the newest RDB version that the target reads
    */
   constructor(
     private readonly keyspace: KeyspaceParts,
@@ -36,6 +37,7 @@ export class RestoreEncoder {
     private readonly database: number,
     private readonly request: MigrateRequest,
     isSelected: boolean,
+    private readonly rdbVersion: number,
   ) {
     const { auth, keys } = request;
     keys.rewind();
@@ -57,11 +59,11 @@ export class RestoreEncoder {
     const { keys, replace } = this.request;
     this.keyspace.memory.database = this.database;
     if (this.#dump !== undefined && !this.#continueDump(this.#dump)) return undefined;
-    const packed = keys.pack(this.#isAsking, replace);
+    const packed = keys.pack(this.#isAsking, replace, this.rdbVersion);
     this.writer.raw(keys.packed);
     if (packed === "all")
       return { blocks: this.writer.take(), setupCount: this.#setupCount, restoreCount: keys.sentCount };
-    if (packed === "long") this.#dump = this.keyspace.rdb.beginDump(keys.next);
+    if (packed === "long") this.#dump = this.keyspace.rdb.beginDump(keys.next, this.rdbVersion);
     return undefined;
   }
 

@@ -1,4 +1,5 @@
 // Caches idle connections to MIGRATE targets, because moving a slot takes many MIGRATE commands.
+import { RDB_VERSION_NEWEST } from "../../../../assembly/rdb/format.ts";
 import { every, nowMs, type Timer } from "../../../io/clock.ts";
 import type { Connection } from "../../../io/sockets.ts";
 
@@ -15,6 +16,8 @@ export interface TargetLink {
   readonly connection: Connection;
   /** The database selected on the target, or NO_DATABASE. */
   database: bigint;
+  /** The newest RDB version that the target is assumed to read. */
+  rdbVersion: number;
   idleSinceMs: number;
 }
 
@@ -40,7 +43,13 @@ export class TargetLinks {
 
   /** Registers a new connection as busy. */
   add(target: string, connection: Connection): TargetLink {
-    const link = { target, connection, database: NO_DATABASE, idleSinceMs: 0 };
+    const link = {
+      target,
+      connection,
+      database: NO_DATABASE,
+      rdbVersion: RDB_VERSION_NEWEST,
+      idleSinceMs: 0,
+    };
     this.#busy.add(link);
     return link;
   }

@@ -1,5 +1,7 @@
 // The network exchange of one MIGRATE: connect, encode, send, read the replies. If the connection breaks
-// before any key is acknowledged, it retries once on a new connection.
+// before any key is acknowledged, it retries once on a new connection. If the target rejects the format of a
+// payload, the rejected keys are sent once more in the other dialect, which the connection then remembers.
+import { RDB_VERSION_NEWEST, RDB_VERSION_VALKEY } from "../../../../assembly/rdb/format.ts";
 import type { MigrateRequest } from "../../../commands/migration.ts";
 import { nowMs, soon } from "../../../io/clock.ts";
 import { contained } from "../../../io/fault-domain.ts";
@@ -27,14 +29,16 @@ export interface TransferHost {
   readonly links: TargetLinks;
   readonly deadlines: Deadlines;
   connect(host: string, port: number, timeoutMs: number): Promise<Connection>;
-  createEncoder(isSelected: boolean): RestoreEncoder;
+  /** Returns true if some value is serialized differently for Redis and for Valkey. */
+  dependsOnDialect(): boolean;
+  createEncoder(isSelected: boolean, rdbVersion: number): RestoreEncoder;
   /** Runs `encoder.step()`. Throws OUT_OF_MEMORY. */
   encodeStep(encoder: RestoreEncoder): EncodedRequests | undefined;
   releaseEncoder(encoder: RestoreEncoder): void;
 }
 
 export interface Outcome {
-  /** Whether the target stored each sent key, in order. Keys beyond the array were not stored. */
+  /** Whether the target stored each key of the last round, in order. Keys beyond the array were not stored. */
   readonly acknowledged: readonly boolean[];
   /** The client's reply; undefined for OK. */
   readonly error: ReplyError | undefined;
@@ -49,6 +53,7 @@ export class Transfer implements Deadline {
   #isYielding = false;
   #replies = new RestoreReplies();
   #mayRetry = true;
+  #maySwitchDialect: boolean;
   dueAtMs = Infinity;
   /** Whether any I/O happened since the deadline was set. */
   #hasProgress = false;
@@ -62,6 +67,7 @@ export class Transfer implements Deadline {
     private readonly ended: (outcome: Outcome) => void,
   ) {
     this.#target = `${request.host}:${request.port}`;
+    this.#maySwitchDialect = host.dependsOnDialect();
   }
 
   begin(): void {
@@ -100,7 +106,7 @@ export class Transfer implements Deadline {
       closed: () => this.#onConnectionFailed(connection.unsentBytes > 0 || this.#unsent.length > 0),
     };
     this.#replies = new RestoreReplies();
-    this.#encoder = this.host.createEncoder(link.database === this.request.database);
+    this.#encoder = this.host.createEncoder(link.database === this.request.database, link.rdbVersion);
     this.#encode(this.#encoder, connection);
   }
 
@@ -170,7 +176,22 @@ export class Transfer implements Deadline {
     if (link === undefined) return;
     const { acknowledged, error } = this.#replies;
     link.database = error === undefined ? this.request.database : NO_DATABASE;
+    if (this.#replies.hasRejectedFormat && this.#maySwitchDialect && this.#isLinkReusable)
+      return this.#switchDialect(link);
     this.#end({ acknowledged, error: error === undefined ? undefined : targetError(error) });
+  }
+
+  #switchDialect(link: TargetLink): void {
+    this.#maySwitchDialect = this.#mayRetry = false;
+    this.host.deadlines.end(this);
+    this.request.keys.settle(this.#replies.acknowledged);
+    link.rdbVersion = link.rdbVersion === RDB_VERSION_VALKEY ? RDB_VERSION_NEWEST : RDB_VERSION_VALKEY;
+    this.#use(link);
+  }
+
+  /** If the replies came before everything was sent, a partial command would precede the next one. */
+  get #isLinkReusable(): boolean {
+    return this.#encoder === undefined && !this.#replies.hasSurplus;
   }
 
   #onConnectionFailed(isWriting: boolean, isTimeout = false): void {
@@ -213,9 +234,7 @@ export class Transfer implements Deadline {
     this.host.deadlines.end(this);
     const link = this.#link;
     this.#link = undefined;
-    // If the replies came before everything was sent, a partial command would precede the next one.
-    const isReusable = this.#encoder === undefined && !this.#replies.hasSurplus;
-    if (link !== undefined && !isReusable) this.host.links.close(link);
+    if (link !== undefined && !this.#isLinkReusable) this.host.links.close(link);
     else if (link !== undefined) this.host.links.release(link);
     this.#releaseEncoder();
     this.ended(outcome);

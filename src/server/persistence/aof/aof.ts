@@ -359,8 +359,11 @@ export class NodeAof implements AppendOnly {
     });
     if (problem !== undefined)
       return log.warn(`Cannot use the received RDB as the AOF base: ${problem.reason}`);
-    // A rewrite converts the base to the configured format, and to an RDB version that Redis 7.0 reads.
-    rewriter.isScheduled = !config.flag("aof-use-rdb-preamble") || rdbVersion > RDB_VERSION;
+    const isOldest =
+      rdbVersion <= RDB_VERSION ||
+      rdbVersion === this.parts.snapshotFile.snapshots.oldestVersion(config.value("rdb-dialect"));
+    // A rewrite converts the base to the configured format, and to the oldest RDB version that holds the data.
+    rewriter.isScheduled = !config.flag("aof-use-rdb-preamble") || !isOldest;
     rewriter.lastSucceeded = true;
     rewriter.retries.reset();
   }

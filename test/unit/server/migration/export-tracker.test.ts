@@ -48,7 +48,15 @@ test("a full sync replaces the replica's list of leaving slots with the master's
   master.exportTracker.markLeaving([1, 2, 9], TARGET);
   replica.exportTracker.markLeaving([5], TARGET);
   const [replId, mark] = ["1".repeat(40), "2".repeat(40)];
-  const origin = { replId, mark, offset: 0, database: 0, createdAtMs: 0, source: master.snapshots.source };
+  const origin = {
+    replId,
+    mark,
+    offset: 0,
+    database: 0,
+    rdbVersion: 10,
+    createdAtMs: 0,
+    source: master.snapshots.source,
+  };
   const fullSync = new FullSync(
     { ...master, dataDirectory: { path: master.directory }, state: master.replication.state },
     { ...origin, inSyncReplicas: undefined },
@@ -58,13 +66,8 @@ test("a full sync replaces the replica's list of leaving slots with the master's
   const { state } = replica.replication;
   const keyspace = { ...replica, loadedDatabases: 16 };
   const parts = { ...replica, keyspace, master: replica.replication.master, state };
-  const loader = new ReplicaLoader(
-    parts,
-    { replId, offset: 0, size: undefined },
-    { reset() {} },
-    (reason) => {
-      if (reason !== undefined) throw new Error(reason);
-    },
+  const loader = new ReplicaLoader(parts, { replId, offset: 0, size: undefined }, { reset() {} }, (event) =>
+    expect(event).toEqual({ type: "loaded" }),
   );
   for (const bytes of fullSync.bytes.peekAll(reader)) loader.feed(bytes.slice());
   loader.end();

@@ -53,12 +53,14 @@ function startTransfer(blocks: Uint8Array[], socket = new Socket()): Fixture {
     target: "host:1",
     connection: socket as unknown as Connection,
     database: 0n,
+    rdbVersion: 14,
     idleSinceMs: 0,
   };
   const host = {
     links: { take: () => link, release: () => {}, close: () => {} } as unknown as TargetLinks,
     deadlines: new Deadlines(),
     connect,
+    dependsOnDialect: () => false,
     createEncoder: () => ({}) as RestoreEncoder,
     encodeStep: () => ({ blocks, setupCount: 0, restoreCount: 1 }),
     releaseEncoder: () => {},

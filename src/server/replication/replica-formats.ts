@@ -1,0 +1,105 @@
+// Chooses the RDB version for each replica, and refuses full syncs that a replica cannot load. Valkey and
+// slotmesh announce what they read. Redis does not, so its failure shows only when it asks for a full sync again
+// without having acknowledged the previous one.
+import { RDB_VERSION } from "../../../assembly/rdb/format.ts";
+import type { Config } from "../../config/config.ts";
+import { nowMs } from "../../io/clock.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { VALKEY_FORMAT_RELEASE } from "../../replication/rdb-support.ts";
+import type { Snapshots } from "../persistence/snapshots.ts";
+import type { ReplicaLink } from "./replica-link.ts";
+
+const FIRST_DELAY_MS = 2000;
+const MAX_DELAY_MS = 60_000;
+/** A replica chooses its own address, so the number of remembered addresses needs a limit. */
+const MAX_ADDRESSES = 1024;
+const WARNING_INTERVAL_MS = 60_000;
+
+const TOO_OLD = "the data has expiring hash fields, which the replica's version does not support";
+
+interface ReplicaFormatsParts {
+  readonly config: Config;
+  readonly log: Log;
+  readonly snapshots: Pick<Snapshots, "oldestVersion">;
+}
+
+interface FailedSync {
+  readonly rdbVersion: number;
+  readonly atMs: number;
+  readonly delayMs: number;
+}
+
+const addressOf = ({ ip, port }: ReplicaLink): string => `${ip}:${port}`;
+
+export class ReplicaFormats {
+  /** By address: the last full sync that the replica did not acknowledge. */
+  readonly #failures = new Map<string, FailedSync>();
+  #warnedAtMs = -Infinity;
+
+  constructor(private readonly parts: ReplicaFormatsParts) {}
+
+  /** Returns the version of an RDB of the current data for this replica. */
+  versionFor(link: ReplicaLink): number {
+    const { config, snapshots } = this.parts;
+    if (link.withoutKeys) return RDB_VERSION;
+    const isValkey = link.valkeyRelease !== undefined && !link.readsEveryVersion;
+    return snapshots.oldestVersion(isValkey ? "valkey" : config.value("rdb-dialect"));
+  }
+
+  /** Returns true if the replica can share a transfer that has this version. */
+  accepts(link: ReplicaLink, rdbVersion: number): boolean {
+    return rdbVersion === RDB_VERSION || link.readsEveryVersion || rdbVersion === this.versionFor(link);
+  }
+
+  /** Returns the error reply if the replica must not get a full sync now, and logs the reason. */
+  refuse(link: ReplicaLink): string | undefined {
+    const reason = this.#isTooOld(link) ? TOO_OLD : this.#recentFailure(link);
+    if (reason === undefined) return undefined;
+    this.#warn(`Refusing a full sync with replica ${addressOf(link)}: ${reason}`);
+    // After any other error code, a replica falls back to SYNC.
+    return `NOMASTERLINK Can't SYNC: ${reason}`;
+  }
+
+  /** Called periodically for an online replica, which receives commands that it may not know. */
+  check(link: ReplicaLink): void {
+    if (this.#isTooOld(link)) this.#warn(`The data of replica ${addressOf(link)} may differ: ${TOO_OLD}`);
+  }
+
+  onAcknowledged(link: ReplicaLink): void {
+    if (link.unacknowledgedVersion === undefined) return;
+    link.unacknowledgedVersion = undefined;
+    this.#failures.delete(addressOf(link));
+  }
+
+  onClosed(link: ReplicaLink): void {
+    const { unacknowledgedVersion: rdbVersion = RDB_VERSION, valkeyRelease, port } = link;
+    // A client without a listening port, such as `redis-cli --rdb`, never acknowledges.
+    if (rdbVersion === RDB_VERSION || valkeyRelease !== undefined || port === 0) return;
+    if (this.#failures.size >= MAX_ADDRESSES) this.#failures.clear();
+    const previous = this.#failures.get(addressOf(link));
+    const delayMs = previous === undefined ? FIRST_DELAY_MS : Math.min(previous.delayMs * 2, MAX_DELAY_MS);
+    this.#failures.set(addressOf(link), { rdbVersion, atMs: nowMs(), delayMs });
+  }
+
+  /** Recognizes Valkey 8, and the cluster nodes of slotmesh releases that announced no version. */
+  #isTooOld(link: ReplicaLink): boolean {
+    const { member, valkeyRelease } = link;
+    const isOld = valkeyRelease === undefined ? member !== undefined : valkeyRelease < VALKEY_FORMAT_RELEASE;
+    return isOld && this.versionFor(link) !== RDB_VERSION;
+  }
+
+  #recentFailure(link: ReplicaLink): string | undefined {
+    const failure = this.#failures.get(addressOf(link));
+    if (failure === undefined || failure.rdbVersion !== this.versionFor(link)) return undefined;
+    const seconds = Math.ceil((failure.atMs + failure.delayMs - nowMs()) / 1000);
+    if (seconds <= 0) return undefined;
+    return `the data needs RDB version ${failure.rdbVersion}, which the replica did not load. Next attempt in ${seconds} seconds`;
+  }
+
+  /** A refused replica asks again every second. */
+  #warn(text: string): void {
+    if (nowMs() - this.#warnedAtMs < WARNING_INTERVAL_MS) return;
+    this.#warnedAtMs = nowMs();
+    this.parts.log.warn(text);
+  }
+}
