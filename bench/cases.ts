@@ -12,6 +12,7 @@ import { run as elements } from "./elements.ts";
 import { run as drops } from "./drops.ts";
 import { run as eviction } from "./eviction.ts";
 import { run as expiry } from "./expiry.ts";
+import { run as fields } from "./field-expiry.ts";
 import { run as heap } from "./heap.ts";
 import { run as memory } from "./memory.ts";
 import { run as migration, runOwnershipTransfer as handover } from "./migration.ts";
@@ -61,6 +62,12 @@ export const CASES: Readonly<Record<string, Case>> = {
     seconds: 150,
     topic: "CPU time of ACL checks and TLS",
     needs: ["redis-server", "redis-benchmark"],
+  },
+  fields: {
+    run: fields,
+    seconds: 240,
+    topic: "CPU time and memory of hash field expiry, compared with Redis 8 and Valkey",
+    needs: ["redis-benchmark"],
   },
   commands: {
     run: commands,

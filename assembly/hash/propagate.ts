@@ -1,10 +1,10 @@
-// Builds the command that is propagated for a `Request` (request.ts). The command has an absolute time, no
-// conditions, and only the fields that changed. Its arguments are in the order that Redis and Valkey both accept.
+// Builds the command that is propagated for a `Request` (request.ts). The command has an absolute time and
+// only the fields that changed. It uses only the options, and the order, that Redis and Valkey both accept.
 import { STATE_RECORD_LENGTH, STATE_RECORD_PTR } from "../abi";
 import { KEEP_TIME } from "../base/fieldtime";
 import { Args } from "../wire/args";
 import { RECORD_HEAD, Record } from "../wire/record";
-import { Request } from "./request";
+import { Request, GT, NX, XX } from "./request";
 
 export const AS_HDEL: u32 = 0;
 export const AS_HPERSIST: u32 = 1;
@@ -54,10 +54,11 @@ export abstract class Propagation {
 /** Writes everything that precedes the last `count` arguments. */
 function writeHead(count: u32): void {
   if (command == AS_HDEL) return writeNameAndKey("HDEL", count);
+  const keepsCondition = command == AS_HPEXPIREAT && popcnt(Request.conditions) == 1;
   if (command == AS_HPERSIST) {
     writeNameAndKey("HPERSIST", count + 2);
   } else if (command == AS_HPEXPIREAT) {
-    writeNameAndKey("HPEXPIREAT", count + 3);
+    writeNameAndKey("HPEXPIREAT", count + 3 + u32(keepsCondition));
   } else if (Request.hasTime()) {
     writeNameAndKey("HSETEX", count + 4);
     Record.text("PXAT");
@@ -68,6 +69,7 @@ function writeHead(count: u32): void {
     writeNameAndKey("HSETEX", count + 2);
   }
   if (Request.hasTime()) Record.integer(Request.atMs);
+  if (keepsCondition) Record.text(conditionName());
   Record.text("FIELDS");
   Record.integer(command == AS_HSETEX ? count >> 1 : count);
 }
@@ -76,4 +78,10 @@ function writeNameAndKey(name: string, laterArguments: u32): void {
   Record.request(2 + laterArguments);
   Record.text(name);
   Record.bytes(Args.ptr(1), Args.length(1));
+}
+
+function conditionName(): string {
+  if (Request.has(NX)) return "NX";
+  if (Request.has(XX)) return "XX";
+  return Request.has(GT) ? "GT" : "LT";
 }

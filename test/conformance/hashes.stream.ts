@@ -16,7 +16,8 @@ type Draw = readonly [args: readonly Argument[], compare?: Compare];
  * Returns a key, usually one of six, so that hashes grow and shrink and commands also hit keys of other
  * types.
  */
-const key = (random: Random): Argument => (random.chance(0.8) ? `h:${random.below(6)}` : anyKey(random));
+export const key = (random: Random): Argument =>
+  random.chance(0.8) ? `h:${random.below(6)}` : anyKey(random);
 
 const BINARY_FIELD = Buffer.from([0, 255, 13, 10]);
 
@@ -33,11 +34,11 @@ function field(random: Random): Argument {
   ]);
 }
 
-const fields = (random: Random): Argument[] =>
+export const fields = (random: Random): Argument[] =>
   Array.from({ length: random.between(1, 5) }, () => field(random));
 
 /** Returns a field value. Most values are short, so that hashes can stay listpacks. */
-const content = (random: Random): Argument =>
+export const content = (random: Random): Argument =>
   random.weighted<Argument>([
     [5, () => integer(random)],
     [3, () => `v${random.below(100)}`],
@@ -107,9 +108,9 @@ function scanOptions(random: Random): Argument[] {
  * Returns a probe that runs a full HSCAN iteration and reports the fields and values found. The hash does not
  * change during the scan.
  */
-function fullScan(random: Random): Probe {
+export function fullScan(random: Random, withValues = true): Probe {
   const name = key(random);
-  const options = scanOptions(random);
+  const options = [...scanOptions(random), ...(withValues ? [] : ["NOVALUES"])];
   return {
     name: `HSCAN ${String(name).slice(0, 40)} ${options.map(String).join(" ")}`,
     find: (client) => allPages(client, name, options),
@@ -126,7 +127,9 @@ async function allPages(client: Client, name: Argument, options: readonly Argume
     if (next?.kind !== "bulk" || page?.kind !== "array") return "malformed HSCAN reply";
     cursor = next.bytes.toString();
     const texts = page.items.map((item) => (item.kind === "bulk" ? item.bytes.toString("latin1") : "?"));
-    for (let i = 0; i < texts.length; i += 2) found.set(texts[i] ?? "", texts[i + 1] ?? "nothing");
+    const width = options.includes("NOVALUES") ? 1 : 2;
+    for (let i = 0; i < texts.length; i += width)
+      found.set(texts[i] ?? "", texts[i + width - 1] ?? "nothing");
   } while (cursor !== "0");
   return JSON.stringify([...found].toSorted());
 }

@@ -19,6 +19,7 @@ import { RequestArena } from "../../src/engine/request-memory.ts";
 import { ReplyError } from "../../src/resp/errors.ts";
 import { Reply } from "../../src/resp/reply.ts";
 import { type Argument, type Reply as Read, ReplyReader } from "./resp.ts";
+import { isFieldExpiry } from "../../src/engine/events.ts";
 
 /** A propagated command. Its arguments are decoded as Latin-1. */
 export type Record = readonly string[];
@@ -242,8 +243,12 @@ export class InProcess {
   }
 
   #settleExpired(): void {
+    const fields: string[] = [];
     this.memory.takeEvents(({ kind, key }) => {
-      if (kind === abi.EVENT_EXPIRED) this.#records.push(["DEL", Buffer.from(key).toString("latin1")]);
+      const name = Buffer.from(key).toString("latin1");
+      if (kind === abi.EVENT_EXPIRED) this.#records.push(["DEL", name]);
+      else if (kind === abi.EVENT_FIELD_EXPIRED) fields.push(name);
+      else if (isFieldExpiry(kind)) this.#records.push(["HDEL", name, ...fields.splice(0)]);
     });
   }
 }

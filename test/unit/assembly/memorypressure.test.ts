@@ -17,9 +17,19 @@ import { type Random, seeded } from "../../support/random.ts";
 import { type Argument, plain } from "../../support/resp.ts";
 import { MemoryPressure } from "../../support/memory-pressure.ts";
 import { repetitions } from "../../support/repetitions.ts";
+import { fieldExpiryStep } from "../../conformance/peers/hashes.stream.ts";
 
 const MIB = 2 ** 20;
-const GENERATORS = [mixedStep, listStep, hashStep, setStep, sortedSetStep, streamStep, sortingStep];
+const GENERATORS = [
+  mixedStep,
+  listStep,
+  hashStep,
+  fieldExpiryStep,
+  setStep,
+  sortedSetStep,
+  streamStep,
+  sortingStep,
+];
 const LIMITS = new Map([
   ["list-max-listpack-size", abi.STATE_LIST_MAX_LISTPACK_SIZE],
   ["list-compress-depth", abi.STATE_LIST_COMPRESS_DEPTH],
@@ -220,6 +230,29 @@ test("a command is atomic when its elements need more size classes than there ar
     }
     expect(pair.refused).toBeGreaterThan(20);
     expect(pair.done).toBeGreaterThan(20);
+  });
+}, 300_000);
+
+test("under memory pressure, the commands that give hash fields an expiry are atomic", async () => {
+  await seeded((random) => {
+    const pair = new EnginePair(random);
+    for (let i = 0; i < repetitions(300, 3000); i++) {
+      const [to, ttl] = [key(random), random.below(20)];
+      const names = list(random, () => random.below(300)).slice(0, 100);
+      const pairs = names.flatMap((name) => [name, word(random).slice(0, 4000)]);
+      pair.run(
+        random.pick<Argument[]>([
+          ["HSET", to, ...pairs],
+          ["HSETEX", to, "EX", ttl, "FIELDS", names.length, ...pairs],
+          ["HEXPIRE", to, ttl, "FIELDS", names.length, ...names],
+          ["HGETEX", to, "EX", ttl, "FIELDS", names.length, ...names],
+          [random.pick(["HPERSIST", "HGETDEL"]), to, "FIELDS", names.length, ...names],
+          [random.pick(["RENAME", "COPY"]), key(random), to],
+        ]),
+      );
+      if (i % 100 === 99) pair.flushAndMeasure();
+    }
+    expect(Math.min(pair.refused, pair.done)).toBeGreaterThan(20);
   });
 }, 300_000);
 
