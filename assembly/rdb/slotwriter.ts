@@ -298,7 +298,7 @@ function writeChain(writer: usize, first: usize, mayContainPassed: bool): bool {
       const key = Entry.key(entry);
       const length = Entry.keyLength(entry);
       if ((mayContainPassed && isPassed(writer, key, length)) || Early.take(writer, key, length)) continue;
-      if (!writeEntry(entry)) return false;
+      if (!writeEntry(entry) || !writeMore(u32.MAX_VALUE)) return false;
     }
   }
   return true;
