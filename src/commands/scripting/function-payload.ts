@@ -26,6 +26,12 @@ export function writeLibraries(rdb: Rdb, codes: readonly Uint8Array[]): Uint8Arr
   return joinBytes([...blocks, payloadFooter(rdb, blocks, RDB_VERSION)]);
 }
 
+/** Replaces the footer. Redis and Valkey reject each other's versions, although they store libraries alike. */
+export function withOldestVersion(rdb: Rdb, payload: Uint8Array): Uint8Array {
+  const body = payload.subarray(0, -RDB_PAYLOAD_FOOTER);
+  return joinBytes([body, payloadFooter(rdb, [body], RDB_VERSION)]);
+}
+
 /**
  * Yields the source code of each library. Throws a ReplyError if the payload is corrupt or contains anything
  * but libraries. The libraries before the corrupt part are yielded first, so that an error in loading one of

@@ -1,5 +1,7 @@
 // Handlers for FCALL and the FUNCTION subcommands. They parse the arguments and write the replies. The server
 // loads and runs the functions through the `Functions` interface.
+import { RDB_VERSION } from "../../../assembly/rdb/format.ts";
+import { payloadVersion } from "../../rdb/payload.ts";
 import type { Args } from "../../engine/args.ts";
 import {
   BAD_KEY_COUNT,
@@ -20,7 +22,7 @@ import { FLAGS } from "../../scripting/shebang.ts";
 import type { Context } from "../context.ts";
 import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
-import { readLibraries, writeLibraries } from "./function-payload.ts";
+import { readLibraries, withOldestVersion, writeLibraries } from "./function-payload.ts";
 import type { RestorePolicy, RunningFunction } from "../scripts.ts";
 
 const ENGINE = "LUA";
@@ -78,8 +80,10 @@ export function restore(ctx: Context, args: Args, reply: Reply): void {
   if (args.count > 4) throw subcommandSyntaxError("FUNCTION", args.latin1(1));
   const policy = args.count === 4 ? POLICIES.find((known) => args.is(3, known.toUpperCase())) : "append";
   if (policy === undefined) throw FUNCTION_POLICY;
-  ctx.server.functions.restore(readLibraries(ctx.rdb, args.bytes(2)), policy, ctx.client.kind !== "master");
-  ctx.changed();
+  const payload = args.bytes(2);
+  ctx.server.functions.restore(readLibraries(ctx.rdb, payload), policy, ctx.client.kind !== "master");
+  if (payloadVersion(payload) <= RDB_VERSION) ctx.changed();
+  else ctx.propagate("FUNCTION", "RESTORE", withOldestVersion(ctx.rdb, payload), policy);
   reply.ok();
 }
 
