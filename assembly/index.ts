@@ -144,3 +144,4 @@ export {
 export { xpending } from "./stream/pending";
 export { xautoclaim, xclaim } from "./stream/claim";
 export { xinfoconsumers, xinfogroups, xinfostream } from "./stream/info";
+export { rdbVersionForStreams } from "./rdb/stream/type";

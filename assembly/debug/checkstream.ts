@@ -4,13 +4,25 @@
 // An ID tree is a B+tree keyed by stream ID (entrylog/idtree.ts), and a "cell" is one element of a tree node.
 // A stream's index is an ID tree of its listpacks. The "weight" of an index cell is the number of live
 // entries that the cell covers.
+import { compare } from "../base/bytes";
+import { Queued, findQueued, hasTimeIndex, nackedTotal } from "../entrylog/claimorder";
 import { beginAll, nextEntry } from "../entrylog/cursor";
 import { EntryPack, isEntryPack } from "../entrylog/entrypack";
-import { ID_BYTES, INNER_CELL, IdCell, IdNode, IdTree, endCell, findId, nextCell } from "../entrylog/idtree";
+import { groupTotal } from "../entrylog/groups";
+import {
+  ID_BYTES,
+  INNER_CELL,
+  IdCell,
+  IdNode,
+  IdTree,
+  cellAfter,
+  endCell,
+  findId,
+  nextCell,
+} from "../entrylog/idtree";
 import { Name, Names } from "../entrylog/names";
 import { Consumer, Group, Pending, Stream } from "../entrylog/stream";
 import { Listpack } from "../formats/listpack";
-import { compare } from "../base/bytes";
 import { sizeOf } from "../heap/heap";
 import { assertBlock } from "./checkheap";
 import { checkListpack } from "./checklistpack";
@@ -114,14 +126,38 @@ function checkGroup(group: usize): void {
     checkIds(own);
     owned += IdTree.count(own);
   }
-  assert(owned == IdTree.count(pending), "a group's pending count differs from the total of its consumers");
-  for (let cell = endCell(pending, true); cell != 0; cell = nextCell(pending)) {
-    const ms = IdCell.ms(cell);
-    const seq = IdCell.seq(cell);
+  checkIds(Group.nacked(group));
+  checkIds(Group.byTime(group));
+  const nacked = IdTree.count(Group.nacked(group));
+  assert(groupTotal != 0 && nacked <= nackedTotal, "the total of groups or of NACKed IDs is too low");
+  assert(
+    owned + nacked == IdTree.count(pending),
+    "a group's pending count differs from its owned and NACKed IDs",
+  );
+  assert(
+    IdTree.count(Group.byTime(group)) == (hasTimeIndex(group) ? owned : 0),
+    "a group's index by time has the wrong size",
+  );
+  for (let cell = endCell(pending, true); cell != 0; cell = cellAfter(pending, cell))
+    checkPending(group, cell);
+}
+
+function checkPending(group: usize, cell: usize): void {
+  const ms = IdCell.ms(cell);
+  const seq = IdCell.seq(cell);
+  assert(Pending.serial(cell) <= Group.serial(group), "a pending ID's serial exceeds its group's");
+  if (Pending.isNacked(cell)) {
+    assert(Pending.deliveredAt(cell) == 0, "a NACKed ID has a delivery time");
+  } else {
     assert(
       findId(Consumer.pending(Pending.consumer(cell)), ms, seq) != 0,
       "a group's pending ID is missing from its consumer's pending list",
     );
-    findId(pending, ms, seq);
+    if (!hasTimeIndex(group)) return;
   }
+  const queued = findQueued(group, cell);
+  assert(
+    queued != 0 && IdCell.is(Queued.id(queued), ms, seq),
+    "a pending ID is missing from the claim order",
+  );
 }

@@ -77,6 +77,12 @@ export function beginAll(subject: usize): void {
   beginEntries(subject, 0, 0, u64.MAX_VALUE, u64.MAX_VALUE, false);
 }
 
+/** Returns true if the stream has an entry with this ID, and moves the iterator to that entry. */
+export function seekEntry(subject: usize, ms: u64, seq: u64): bool {
+  beginEntries(subject, ms, seq, ms, seq, false);
+  return nextEntry();
+}
+
 /** Makes the current iteration also return deleted entries. */
 export function includeDeleted(): void {
   includesDeleted = true;

@@ -1,12 +1,18 @@
 // Consumer groups of a stream and their pending entries lists (PELs). A pending ID is the ID of an entry that
 // has been delivered but not acknowledged. Each pending ID is stored twice: in the PEL of the consumer that
 // owns it, and in the group's PEL together with a pointer to that consumer. A PEL is a B+tree (idtree.ts).
-import { dropAll, insertId, removeCell } from "./idchange";
+// An ID that XNACK has released stays in the group's PEL without an owner.
 import { canAllocate } from "../heap/heap";
-import { ID_BYTES, IdCell, NODE_BYTES, endCell, findId, seekAfter } from "./idtree";
-import { Names, findName, insertName, nameIndex, removeLastName, removeNameAt } from "./names";
+import { isCompat8 } from "../wire/compat";
+import { dequeue, dropQueues, enqueue } from "./claimorder";
+import { dropAll, insertId, removeCell } from "./idchange";
 import { releaseIds } from "./idrelease";
-import { CONSUMER_BYTES, Consumer, GROUP_BYTES, Group, PENDING, Pending, Stream } from "./stream";
+import { ID_BYTES, IdCell, NODE_BYTES, cellAfter, endCell, findId } from "./idtree";
+import { Names, findName, insertName, nameIndex, removeLastName, removeNameAt } from "./names";
+import { CONSUMER_BYTES, Consumer, GROUP_BYTES, Group, PENDING, Pending, Stream, USES_NACK } from "./stream";
+
+/** Number of groups in all streams that have not been freed yet. */
+export let groupTotal: u32 = 0;
 
 export function findGroup(stream: usize, name: usize, length: u32): usize {
   return findName(Stream.groups(stream), name, length);
@@ -16,6 +22,7 @@ export function findGroup(stream: usize, name: usize, length: u32): usize {
 export function addGroup(stream: usize, name: usize, length: u32, ms: u64, seq: u64, read: i64): usize {
   const group = insertName(Stream.groups(stream), name, length, GROUP_BYTES);
   if (group == 0) return 0;
+  groupTotal++;
   Group.init(group);
   Group.setLast(group, ms, seq);
   Group.setRead(group, read);
@@ -44,33 +51,53 @@ const LARGE: u32 = 32768;
 /**
  * Returns true if there is certainly enough memory to add `count` pending IDs and to create their consumer.
  * @param unordered how many of the IDs may be inserted between existing IDs; each such insertion may split a
- * tree node in both PELs
+ * tree node in both PELs and in the claim order
+ * @param groups the number of groups that the IDs belong to
  */
-export function hasRoomForIds(count: u32, unordered: u32, nameLength: u32): bool {
-  const nodes = <f64>(unordered + 16) * 2 * NODE_BYTES + <f64>count * (2 * ID_BYTES + PENDING) * 1.25;
+export function hasRoomForIds(count: u32, unordered: u32, nameLength: u32, groups: u32): bool {
+  const splits = (<f64>unordered + 12 + 4 * <f64>groups) * 3 * NODE_BYTES;
+  const nodes = splits + <f64>count * (4 * ID_BYTES + PENDING) * 1.5;
   const name = <f64>nameLength + CONSUMER_BYTES + 64;
-  return canAllocate(nodes + (nameLength < LARGE ? name : 0), nameLength < LARGE ? 0 : name + 65536);
+  return nameLength < LARGE
+    ? canAllocate(nodes + name * groups, 0)
+    : canAllocate(nodes, (name + 65536) * groups);
 }
 
 /**
- * Makes an ID pending for a consumer. If the ID is already pending for another consumer, ownership is
- * transferred.
- * @returns the address of the ID's record in the group's PEL, or 0 if out of memory (nothing is changed then)
+ * Makes an ID pending for a consumer, or NACKed if `consumer` is 0, and takes it from its previous owner. The
+ * caller must have checked `hasRoomForIds`.
+ * @returns the ID's cell in the group's PEL; a new cell has a delivery count of 0
  */
-export function deliver(group: usize, consumer: usize, ms: u64, seq: u64): usize {
-  const pending = Group.pending(group);
-  const existing = findId(pending, ms, seq);
-  if (existing != 0 && Pending.consumer(existing) == consumer) return existing;
-  if (insertId(Consumer.pending(consumer), ms, seq) == 0) return 0;
-  if (existing != 0) {
-    removeId(Consumer.pending(Pending.consumer(existing)), ms, seq);
-    Pending.setConsumer(existing, consumer);
-    return existing;
+export function assign(group: usize, consumer: usize, ms: u64, seq: u64, deliveredAtMs: i64): usize {
+  let cell = findId(Group.pending(group), ms, seq);
+  if (cell == 0) cell = addId(Group.pending(group), ms, seq);
+  else dequeue(group, cell);
+  const previous = Pending.consumer(cell);
+  if (previous != consumer) {
+    if (previous != 0) removeId(Consumer.pending(previous), ms, seq);
+    if (consumer != 0) addId(Consumer.pending(consumer), ms, seq);
+    Pending.setConsumer(cell, consumer);
   }
-  const cell = insertId(pending, ms, seq);
-  if (cell == 0) removeId(Consumer.pending(consumer), ms, seq);
-  else Pending.setConsumer(cell, consumer);
+  Pending.setDeliveredAt(cell, deliveredAtMs);
+  const isQueued = enqueue(group, cell);
+  assert(isQueued, "out of memory queueing a pending ID despite the earlier check");
   return cell;
+}
+
+function addId(tree: usize, ms: u64, seq: u64): usize {
+  const cell = insertId(tree, ms, seq);
+  assert(cell != 0, "out of memory adding a pending ID despite the earlier check");
+  return cell;
+}
+
+/**
+ * Increments a delivery count. The greatest count overflows in Redis 7.0, but must not do so once XNACK FATAL
+ * may have set it.
+ */
+export function countDelivery(group: usize, cell: usize): void {
+  const count = Pending.deliveries(cell);
+  if (count >= <u64>i64.MAX_VALUE && (isCompat8() || (Group.flags(group) & USES_NACK) != 0)) return;
+  Pending.setDeliveries(cell, count + 1);
 }
 
 /** Removes an ID from the group's PEL and its owner's PEL. Returns false if the ID was not pending. */
@@ -79,9 +106,16 @@ export function acknowledge(group: usize, ms: u64, seq: u64): bool {
   const cell = findId(pending, ms, seq);
   if (cell == 0) return false;
   const consumer = Pending.consumer(cell);
-  removeCell(pending);
-  removeId(Consumer.pending(consumer), ms, seq);
+  removePending(group, cell);
+  if (consumer != 0) removeId(Consumer.pending(consumer), ms, seq);
   return true;
+}
+
+/** Removes the cell at the cursor from the group's PEL and from the claim order. */
+function removePending(group: usize, cell: usize): void {
+  const pending = Group.pending(group);
+  if (dequeue(group, cell)) findId(pending, IdCell.ms(cell), IdCell.seq(cell));
+  removeCell(pending);
 }
 
 function removeId(tree: usize, ms: u64, seq: u64): void {
@@ -95,12 +129,14 @@ export function dropGroup(stream: usize): void {
   const index = nameIndex;
   const group = Names.at(groups, index);
   dropAll(Group.pending(group));
+  dropQueues(group);
   const consumers = Group.consumers(group);
   while (Names.count(consumers) != 0) {
     dropAll(Consumer.pending(Names.at(consumers, Names.count(consumers) - 1)));
     removeLastName(consumers);
   }
   removeNameAt(groups, index);
+  groupTotal--;
 }
 
 /** Deletes the consumer that `findConsumer` has just found, and removes its IDs from the group's PEL. */
@@ -109,20 +145,11 @@ export function dropConsumer(group: usize): void {
   const index = nameIndex;
   const own = Consumer.pending(Names.at(consumers, index));
   const pending = Group.pending(group);
-  // All PELs share one global iteration position, which `removeId` overwrites. Therefore, find each next ID
-  // with a new search.
-  for (let cell = endCell(own, true); cell != 0; cell = seekAfter(own, lastMs, lastSeq)) {
-    lastMs = IdCell.ms(cell);
-    lastSeq = IdCell.seq(cell);
-    removeId(pending, lastMs, lastSeq);
-  }
+  for (let cell = endCell(own, true); cell != 0; cell = cellAfter(own, cell))
+    removePending(group, findId(pending, IdCell.ms(cell), IdCell.seq(cell)));
   dropAll(own);
   removeNameAt(consumers, index);
 }
-
-/** The iteration position of `dropConsumer`. */
-let lastMs: u64 = 0;
-let lastSeq: u64 = 0;
 
 /**
  * Frees about `budget` heap blocks of a stream's groups. Returns the remaining budget; a positive result
@@ -134,13 +161,16 @@ export function releaseGroups(stream: usize, budget: i32): i32 {
   while (Names.count(groups) != 0 && left > 0) {
     const last = Names.count(groups) - 1;
     left = releaseGroup(Names.at(groups, last), left);
-    if (left > 0) removeLastName(groups);
+    if (left <= 0) break;
+    removeLastName(groups);
+    groupTotal--;
   }
   return left;
 }
 
 function releaseGroup(group: usize, budget: i32): i32 {
   const consumers = Group.consumers(group);
+  dropQueues(group);
   let left = releaseIds(Group.pending(group), budget);
   while (Names.count(consumers) != 0 && left > 0) {
     const last = Names.count(consumers) - 1;

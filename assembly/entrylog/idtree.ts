@@ -194,6 +194,11 @@ export function seekAfter(tree: usize, ms: u64, seq: u64): usize {
   return cell != 0 && IdCell.is(cell, ms, seq) ? nextCell(tree) : cell;
 }
 
+/** Like `nextCell`, for a loop whose body moves the cursor by searching another tree. */
+export function cellAfter(tree: usize, cell: usize): usize {
+  return seekAfter(tree, IdCell.ms(cell), IdCell.seq(cell));
+}
+
 /** Moves the cursor to the last cell at or before an ID. Returns the cell, or 0 if there is none. */
 export function seekUpTo(tree: usize, ms: u64, seq: u64): usize {
   if (IdTree.root(tree) == 0) return 0;

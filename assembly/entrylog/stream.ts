@@ -9,21 +9,24 @@
 //     index:      maps the first ID of each listpack to its address and its number of live entries
 //     unordered:  1 if an entry may follow a deleted entry with a greater ID (XSETID can lower the last ID)
 //
-//   group (64 bytes plus the name):
+//   group (96 bytes plus the name):
 //     | name length u32 | name offset u32 | last delivered ID, 16 bytes | entries read i64 (-1 if unknown) |
-//     | PEL: ID tree, 12 bytes | consumers: names, 8 bytes | request u32 | unused u64 | name |
+//     | PEL: ID tree, 12 bytes | consumers: names, 8 bytes | request u32 | last serial u64 |
+//     | NACKed: ID tree, 12 bytes | by time: ID tree, 12 bytes | flags u32 | unused u32 | name |
 //
 //     request:    sequence number of the last XREADGROUP request that read from the group; detects a
 //                 request that lists the same stream twice
-//     PEL cell:   | ID | delivery time i64 (Unix ms) | delivery count u64 | consumer u32 |
+//     PEL cell:   | ID | delivery time i64 (Unix ms) | delivery count u64 | consumer u32 | serial u64 |
+//                 The consumer is 0 after XNACK. claimorder.ts describes the serial and the last two trees.
 //
-//   consumer (32 bytes plus the name):
+//   consumer (40 bytes plus the name):
 //     | name length u32 | name offset u32 | seen time i64 (Unix ms) |
-//     | PEL: ID tree, 12 bytes | clone u32 | name |
+//     | PEL: ID tree, 12 bytes | clone u32 | active time i64 (Unix ms) | name |
 //
+//     active:     when an ID last became pending for the consumer
 //     clone:      address of this consumer's copy; valid only while the group is being copied
-import { IdTree } from "./idtree";
 import { INDEX_PAYLOAD_BYTES } from "./idrelease";
+import { ID_BYTES, IdTree } from "./idtree";
 
 export const STREAM_BYTES: u32 = 88;
 const GROUPS: usize = 12;
@@ -34,8 +37,12 @@ const FIRST: usize = 48;
 const DELETED: usize = 64;
 const ADDED: usize = 80;
 
+/** Redis's default idempotence settings. slotmesh reports and saves them, but does not deduplicate. */
+export const IDMP_SECONDS: u32 = 100;
+export const IDMP_SIZE: u32 = 100;
+
 /** Payload size in bytes of a cell in a group's PEL. */
-export const PENDING: u32 = 20;
+export const PENDING: u32 = 28;
 
 export abstract class Stream {
   /** Initializes the STREAM_BYTES at `stream` as an empty stream. */
@@ -99,16 +106,27 @@ export abstract class Stream {
   }
 }
 
-export const GROUP_BYTES: u32 = 64;
+export const GROUP_BYTES: u32 = 96;
 const DELIVERED: usize = 8;
 const READ: usize = 24;
 const GROUP_PENDING: usize = 32;
 const CONSUMERS: usize = 44;
 const REQUEST: usize = 52;
+const SERIAL: usize = 56;
+const NACKED: usize = 64;
+const BY_TIME: usize = 76;
+const FLAGS: usize = 88;
+
+/** Group flag: the tree `byTime` is maintained. */
+export const HAS_TIME_INDEX: u32 = 1;
+/** Group flag: the group has or had NACKed IDs. */
+export const USES_NACK: u32 = 2;
 
 export abstract class Group {
   static init(group: usize): void {
     IdTree.init(Group.pending(group), PENDING);
+    IdTree.init(Group.nacked(group), ID_BYTES);
+    IdTree.init(Group.byTime(group), ID_BYTES);
   }
   @inline static lastMs(group: usize): u64 {
     return load<u64>(group, DELIVERED);
@@ -138,22 +156,51 @@ export abstract class Group {
   @inline static setRequest(group: usize, number: u32): void {
     store<u32>(group, number, REQUEST);
   }
+  @inline static serial(group: usize): u64 {
+    return load<u64>(group, SERIAL);
+  }
+  @inline static setSerial(group: usize, serial: u64): void {
+    store<u64>(group, serial, SERIAL);
+  }
+  @inline static flags(group: usize): u32 {
+    return load<u32>(group, FLAGS);
+  }
+  @inline static setFlags(group: usize, flags: u32): void {
+    store<u32>(group, flags, FLAGS);
+  }
+  @inline static nacked(group: usize): usize {
+    return group + NACKED;
+  }
+  @inline static byTime(group: usize): usize {
+    return group + BY_TIME;
+  }
 }
 
-export const CONSUMER_BYTES: u32 = 32;
+export const CONSUMER_BYTES: u32 = 40;
 const SEEN: usize = 8;
 const CONSUMER_PENDING: usize = 16;
 const CLONE: usize = 28;
+const ACTIVE: usize = 32;
+
+/** The active time of a consumer that has never had a pending ID. */
+export const NEVER_ACTIVE: i64 = -1;
 
 export abstract class Consumer {
   static init(consumer: usize): void {
     IdTree.init(Consumer.pending(consumer), 0);
+    Consumer.setActiveAt(consumer, NEVER_ACTIVE);
   }
   @inline static seenAt(consumer: usize): i64 {
     return load<i64>(consumer, SEEN);
   }
   @inline static setSeenAt(consumer: usize, ms: i64): void {
     store<i64>(consumer, ms, SEEN);
+  }
+  @inline static activeAt(consumer: usize): i64 {
+    return load<i64>(consumer, ACTIVE);
+  }
+  @inline static setActiveAt(consumer: usize, ms: i64): void {
+    store<i64>(consumer, ms, ACTIVE);
   }
   @inline static pending(consumer: usize): usize {
     return consumer + CONSUMER_PENDING;
@@ -185,5 +232,14 @@ export abstract class Pending {
   }
   @inline static setConsumer(cell: usize, consumer: usize): void {
     store<u32>(cell, <u32>consumer, 32);
+  }
+  @inline static serial(cell: usize): u64 {
+    return load<u64>(cell, 36);
+  }
+  @inline static setSerial(cell: usize, serial: u64): void {
+    store<u64>(cell, serial, 36);
+  }
+  @inline static isNacked(cell: usize): bool {
+    return Pending.consumer(cell) == 0;
   }
 }

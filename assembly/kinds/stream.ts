@@ -35,6 +35,7 @@ export abstract class StreamKind {
       const group = Names.at(groups, i);
       const consumers = Group.consumers(group);
       bytes += <f64>GROUP_BYTES + idBytes(Group.pending(group), samples);
+      bytes += idBytes(Group.nacked(group), samples) + idBytes(Group.byTime(group), samples);
       for (let j: u32 = 0; j < Names.count(consumers); j++)
         bytes += idBytes(Consumer.pending(Names.at(consumers, j)), samples);
     }

@@ -58,6 +58,8 @@ import {
   RDB_TYPE_STREAM,
   RDB_TYPE_STREAM_2,
   RDB_TYPE_STREAM_3,
+  RDB_TYPE_STREAM_4,
+  RDB_TYPE_STREAM_5,
   RDB_TYPE_STRING,
   RDB_TYPE_ZSET,
   RDB_TYPE_ZSET_2,
@@ -147,6 +149,8 @@ function typeOf(type: u32): u32 {
     case RDB_TYPE_STREAM:
     case RDB_TYPE_STREAM_2:
     case RDB_TYPE_STREAM_3:
+    case RDB_TYPE_STREAM_4:
+    case RDB_TYPE_STREAM_5:
       return TYPE_STREAM;
     default:
       return hasFieldTimes(type) ? TYPE_HASH : 0;

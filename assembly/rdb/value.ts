@@ -30,7 +30,6 @@ import {
   RDB_TYPE_LIST_QUICKLIST_2,
   RDB_TYPE_SET,
   RDB_TYPE_SET_INTSET,
-  RDB_TYPE_STREAM_2,
   RDB_TYPE_STRING,
   RDB_TYPE_ZSET_2,
   RDB_TYPE_ZSET_LISTPACK,
@@ -39,6 +38,7 @@ import { MembersOut } from "./membersout";
 import { NodesOut } from "./nodesout";
 import { ScoredOut } from "./scoredout";
 import { StreamOut } from "./stream/out";
+import { rdbTypeOfStream } from "./stream/type";
 import { LongText, writeText } from "./text";
 import { Out, reserve, writeInteger, writeLength, writeString } from "./write";
 import { TimesOut, TriplesOut, rdbTypeOfHash } from "./hash/out";
@@ -72,7 +72,7 @@ export function rdbTypeOf(entry: usize): u32 {
     case TYPE_HASH:
       return rdbTypeOfHash(entry);
     case TYPE_STREAM:
-      return RDB_TYPE_STREAM_2;
+      return rdbTypeOfStream(Entry.value(entry));
     default:
       return encoding == ENCODING_LISTPACK ? RDB_TYPE_ZSET_LISTPACK : RDB_TYPE_ZSET_2;
   }

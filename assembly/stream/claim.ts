@@ -15,11 +15,10 @@ import {
   REFUSED_SYNTAX,
 } from "../abi";
 import { parse, parsed } from "../base/integers";
-import { beginEntries, nextEntry } from "../entrylog/cursor";
-import { acknowledge, deliver, hasRoomForIds } from "../entrylog/groups";
+import { seekEntry } from "../entrylog/cursor";
+import { acknowledge, assign, countDelivery, hasRoomForIds } from "../entrylog/groups";
 import { IdCell, findId, isIdBefore, seekAfter, seekId } from "../entrylog/idtree";
-import { Name } from "../entrylog/names";
-import { Group, Pending } from "../entrylog/stream";
+import { Consumer, Group, Pending } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeReply, closeWithArray, openReply } from "../wire/deferred";
 import { Record } from "../wire/record";
@@ -28,8 +27,8 @@ import { ID_ROOM, entryRoom, openToRead, replyEntry, replyId, stream } from "./a
 import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseWithArguments } from "./groups";
 import { idMs, idSeq, readId, readStart } from "./id";
 import { IdList } from "./idlist";
-import { requestedGroup, openGroup, refused } from "./pending";
-import { reservePropagation, propagateClaim, propagateSetId } from "./propagate";
+import { openGroup, ownerLength, refused, requestedGroup } from "./pending";
+import { propagateAck, propagateClaim, propagateSetId, reservePropagation } from "./propagate";
 
 const KEY: u32 = 1;
 const GROUP: u32 = 2;
@@ -47,12 +46,6 @@ const SKIPPED: i32 = 0;
 const CLAIMED: i32 = 1;
 /** The entry no longer exists in the stream, so its ID was removed from the pending entries list (PEL). */
 const CLEARED: i32 = 2;
-
-/** Returns true if the stream has an entry with this ID, and moves the iterator (`Found`) to that entry. */
-function seekEntry(ms: u64, seq: u64): bool {
-  beginEntries(stream, ms, seq, ms, seq, false);
-  return nextEntry();
-}
 
 /**
  * Upper bounds that are used to reserve memory for the request: the reply size in bytes, the number of IDs to
@@ -75,7 +68,7 @@ function beginClaims(): void {
  * @param hasEntry true if the stream still has the entry, in which case the iterator (`Found`) is on it
  */
 function expectClaim(cell: usize, hasEntry: bool): void {
-  if (cell != 0) longestName = max(longestName, Name.length(Pending.consumer(cell)));
+  if (cell != 0) longestName = max(longestName, ownerLength(cell));
   replyBytes += isIdOnly || !hasEntry ? ID_ROOM : entryRoom();
   claims++;
 }
@@ -90,7 +83,7 @@ function hasRoomToClaim(): bool {
     replyBytes <= 0xf0000000 &&
     Reply.reserve(<u32>replyBytes) &&
     reservePropagation(Args.length(KEY), Args.length(GROUP), longestName, claims) &&
-    hasRoomForIds(claims, claims, Args.length(CONSUMER))
+    hasRoomForIds(claims, claims, Args.length(CONSUMER), 1)
   );
 }
 
@@ -101,9 +94,10 @@ function hasRoomToClaim(): bool {
  */
 function claim(group: usize, ms: u64, seq: u64, minIdleMs: i64, isForced: bool): i32 {
   const existing = findId(Group.pending(group), ms, seq);
-  if (!seekEntry(ms, seq)) {
+  if (!seekEntry(stream, ms, seq)) {
     if (existing == 0) return SKIPPED;
-    propagateClaim(KEY, GROUP, group, existing, ms, seq);
+    if (Pending.isNacked(existing)) propagateAck(group, ms, seq);
+    else propagateOwner(group, existing);
     assert(acknowledge(group, ms, seq), "a pending ID was not found in the PEL");
     return CLEARED;
   }
@@ -112,20 +106,28 @@ function claim(group: usize, ms: u64, seq: u64, minIdleMs: i64, isForced: bool):
   if (isIdOnly) replyId(ms, seq);
   else assert(replyEntry(), "out of memory for a reply that was already reserved");
   const consumer = consumerFor(group, CONSUMER, KEY);
-  const cell: usize = consumer == 0 ? 0 : deliver(group, consumer, ms, seq);
-  assert(cell != 0, "out of memory adding a pending ID despite the earlier check");
-  Pending.setDeliveredAt(cell, deliveredAt);
+  assert(consumer != 0, "out of memory creating a consumer despite the earlier check");
+  const cell = assign(group, consumer, ms, seq, deliveredAt);
+  Consumer.setActiveAt(consumer, nowMs());
   // An ID that was not pending starts with a delivery count of 1.
   if (existing == 0) Pending.setDeliveries(cell, 1);
   if (deliveries >= 0) Pending.setDeliveries(cell, deliveries);
-  else if (!isIdOnly) Pending.setDeliveries(cell, Pending.deliveries(cell) + 1);
-  propagateClaim(KEY, GROUP, group, cell, ms, seq);
+  else if (!isIdOnly) countDelivery(group, cell);
+  propagateOwner(group, cell);
   return CLAIMED;
+}
+
+/** True if LASTID has advanced the group, and no propagated XCLAIM has carried the new ID yet. */
+let isMoved: bool = false;
+
+function propagateOwner(group: usize, cell: usize): void {
+  propagateClaim(KEY, GROUP, group, cell, IdCell.ms(cell), IdCell.seq(cell));
+  isMoved = false;
 }
 
 /** Returns true if a pending ID has been idle for less than `minIdleMs`. */
 function isTooFresh(cell: usize, minIdleMs: i64): bool {
-  return minIdleMs != 0 && nowMs() - Pending.deliveredAt(cell) < minIdleMs;
+  return minIdleMs != 0 && !Pending.isNacked(cell) && nowMs() - Pending.deliveredAt(cell) < minIdleMs;
 }
 
 /** The FORCE and LASTID options of XCLAIM. */
@@ -188,7 +190,7 @@ export function xclaim(): i32 {
   beginClaims();
   for (let i = IDLE + 1; i < idsEnd; i++) {
     assert(readId(i), "a stream ID that was already validated failed to parse");
-    expectClaim(findId(Group.pending(group), idMs, idSeq), seekEntry(idMs, idSeq));
+    expectClaim(findId(Group.pending(group), idMs, idSeq), seekEntry(stream, idMs, idSeq));
   }
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
@@ -196,7 +198,7 @@ export function xclaim(): i32 {
     Reply.truncate(start);
     return REFUSED_OUT_OF_MEMORY;
   }
-  let isMoved = isIdBefore(Group.lastMs(group), Group.lastSeq(group), lastMs, lastSeq);
+  isMoved = isIdBefore(Group.lastMs(group), Group.lastSeq(group), lastMs, lastSeq);
   if (isMoved) Group.setLast(group, lastMs, lastSeq);
   let claimed: u32 = 0;
   let changes: i32 = 0;
@@ -206,7 +208,6 @@ export function xclaim(): i32 {
     if (outcome == SKIPPED) continue;
     if (outcome == CLAIMED) claimed++;
     changes++;
-    isMoved = false; // the XCLAIM propagated for this ID includes LASTID, so no XGROUP SETID is needed
   }
   if (isMoved) {
     propagateSetId(KEY, GROUP, group);
@@ -273,7 +274,7 @@ function claimFrom(group: usize, startMs: u64, startSeq: u64, minIdleMs: i64, li
   for (; cell != 0 && attempts > 0 && <i64>IdList.count < limit && isCollected; attempts--) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
-    const hasEntry = seekEntry(ms, seq);
+    const hasEntry = seekEntry(stream, ms, seq);
     if (!hasEntry || !isTooFresh(cell, minIdleMs)) {
       expectClaim(cell, hasEntry);
       isCollected = IdList.add(ms, seq);

@@ -1,10 +1,10 @@
 // XINFO STREAM, XINFO GROUPS and XINFO CONSUMERS.
 import {
-  REFUSED_SUBCOMMAND_SYNTAX,
   REFUSED_NOT_INTEGER,
   REFUSED_NO_GROUP_OF_KEY,
   REFUSED_NO_SUCH_KEY,
   REFUSED_OUT_OF_MEMORY,
+  REFUSED_SUBCOMMAND_SYNTAX,
 } from "../abi";
 import { parse, parsed } from "../base/integers";
 import { beginAll, beginEntries, nextEntry } from "../entrylog/cursor";
@@ -12,8 +12,9 @@ import { findGroup } from "../entrylog/groups";
 import { IdCell, IdTree, endCell, findId, nextCell, seekAfter } from "../entrylog/idtree";
 import { UNKNOWN, computeLag, lag } from "../entrylog/lag";
 import { Name, Names } from "../entrylog/names";
-import { Consumer, Group, Pending, Stream } from "../entrylog/stream";
+import { Consumer, Group, IDMP_SECONDS, IDMP_SIZE, NEVER_ACTIVE, Pending, Stream } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
+import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import {
   MAX_LINE_BYTES,
@@ -26,12 +27,13 @@ import {
 } from "../wire/reply";
 import { ID_ROOM, openToRead, replyEntries, replyEntry, replyId, stream } from "./access";
 import { nowMs, refuseWithArguments } from "./groups";
+import { ownerLength, replyOwner } from "./pending";
 
 /** Reply bytes to reserve for one field name. The names are literals of at most 32 characters. */
 const NAME_ROOM: u32 = MAX_LINE_BYTES + 32;
 const NAME: usize = memory.data(32);
 /** Reply bytes to reserve for all fixed-size fields of XINFO STREAM. */
-const FIXED_ROOM: u32 = 12 * NAME_ROOM + 8 * ID_ROOM;
+const FIXED_ROOM: u32 = 18 * NAME_ROOM + 14 * ID_ROOM;
 /** Reply bytes to reserve for the fixed-size fields of a group or consumer, excluding its name. */
 const GROUP_ROOM: u32 = 9 * NAME_ROOM + 6 * ID_ROOM;
 
@@ -43,6 +45,11 @@ function replyName(name: string): void {
   replyBulk(NAME, length);
 }
 
+function replyField(name: string, value: i64): void {
+  replyName(name);
+  replyInteger(value);
+}
+
 /** XINFO STREAM key [FULL [COUNT count]] */
 export function xinfostream(): i32 {
   const refused = openToRead(Args.slot(), Args.ptr(2), Args.length(2));
@@ -51,10 +58,8 @@ export function xinfostream(): i32 {
   if (Args.count() > 3) return replyAll();
   const written = Reply.written();
   if (!Reply.reserve(FIXED_ROOM)) return REFUSED_OUT_OF_MEMORY;
-  replyMap(10);
-  replyCommonFields();
-  replyName("groups");
-  replyInteger(Names.count(Stream.groups(stream)));
+  replyCommonFields(3);
+  replyField("groups", Names.count(Stream.groups(stream)));
   replyName("first-entry");
   if (replyEnd(false)) {
     replyName("last-entry");
@@ -79,8 +84,7 @@ function replyAll(): i32 {
   }
   const written = Reply.written();
   if (Reply.reserve(FIXED_ROOM)) {
-    replyMap(9);
-    replyCommonFields();
+    replyCommonFields(2);
     replyName("entries");
     if (replyFirst(limit) && replyAllGroups(limit)) return 0;
   }
@@ -112,12 +116,12 @@ function replyWholeGroup(group: usize, limit: u64): bool {
   const pending = Group.pending(group);
   const consumers = Group.consumers(group);
   if (!Reply.reserve(GROUP_ROOM + Name.length(group))) return false;
-  replyMap(7);
+  replyMap(isCompat8() ? 8 : 7);
   replyName("name");
   replyBulk(Name.ptr(group), Name.length(group));
   replyPosition(group);
-  replyName("pel-count");
-  replyInteger(IdTree.count(pending));
+  replyField("pel-count", IdTree.count(pending));
+  if (isCompat8()) replyField("nacked-count", IdTree.count(Group.nacked(group)));
   replyName("pending");
   if (!replyPending(pending, 0, limit) || !Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
   replyName("consumers");
@@ -125,13 +129,12 @@ function replyWholeGroup(group: usize, limit: u64): bool {
   for (let i: u32 = 0; i < Names.count(consumers); i++) {
     const consumer = Names.at(consumers, i);
     if (!Reply.reserve(GROUP_ROOM + Name.length(consumer))) return false;
-    replyMap(4);
+    replyMap(isCompat8() ? 5 : 4);
     replyName("name");
     replyBulk(Name.ptr(consumer), Name.length(consumer));
-    replyName("seen-time");
-    replyInteger(Consumer.seenAt(consumer));
-    replyName("pel-count");
-    replyInteger(IdTree.count(Consumer.pending(consumer)));
+    replyField("seen-time", Consumer.seenAt(consumer));
+    if (isCompat8()) replyField("active-time", Consumer.activeAt(consumer));
+    replyField("pel-count", IdTree.count(Consumer.pending(consumer)));
     replyName("pending");
     if (!replyPending(pending, Consumer.pending(consumer), limit)) return false;
   }
@@ -153,11 +156,10 @@ function replyPending(pending: usize, own: usize, limit: u64): bool {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
     const groupCell = own == 0 ? cell : findId(pending, ms, seq);
-    const consumer = Pending.consumer(groupCell);
-    if (!Reply.reserve(4 * MAX_LINE_BYTES + ID_ROOM + Name.length(consumer))) return false;
+    if (!Reply.reserve(4 * MAX_LINE_BYTES + ID_ROOM + ownerLength(groupCell))) return false;
     replyArray(own == 0 ? 4 : 3);
     replyId(ms, seq);
-    if (own == 0) replyBulk(Name.ptr(consumer), Name.length(consumer));
+    if (own == 0) replyOwner(groupCell);
     replyInteger(Pending.deliveredAt(groupCell));
     replyInteger(Pending.deliveries(groupCell));
     count++;
@@ -200,10 +202,8 @@ export function xinfogroups(): i32 {
     replyMap(6);
     replyName("name");
     replyBulk(Name.ptr(group), Name.length(group));
-    replyName("consumers");
-    replyInteger(Names.count(Group.consumers(group)));
-    replyName("pending");
-    replyInteger(IdTree.count(Group.pending(group)));
+    replyField("consumers", Names.count(Group.consumers(group)));
+    replyField("pending", IdTree.count(Group.pending(group)));
     replyPosition(group);
   }
   return 0;
@@ -226,37 +226,41 @@ export function xinfoconsumers(): i32 {
       Reply.truncate(written);
       return REFUSED_OUT_OF_MEMORY;
     }
-    replyMap(3);
+    replyMap(isCompat8() ? 4 : 3);
     replyName("name");
     replyBulk(Name.ptr(consumer), Name.length(consumer));
-    replyName("pending");
-    replyInteger(IdTree.count(Consumer.pending(consumer)));
-    replyName("idle");
-    replyInteger(max(nowMs() - Consumer.seenAt(consumer), 0));
+    replyField("pending", IdTree.count(Consumer.pending(consumer)));
+    replyField("idle", max(nowMs() - Consumer.seenAt(consumer), 0));
+    const activeAt = Consumer.activeAt(consumer);
+    if (isCompat8()) replyField("inactive", activeAt == NEVER_ACTIVE ? -1 : max(nowMs() - activeAt, 0));
   }
   return 0;
 }
 
 /**
- * Writes the seven fields that both forms of XINFO STREAM start with. The caller must have reserved
- * FIXED_ROOM bytes.
+ * Writes the map header and the fields that both forms of XINFO STREAM start with. The caller must have
+ * reserved FIXED_ROOM bytes.
  */
-function replyCommonFields(): void {
+function replyCommonFields(moreFields: u32): void {
+  replyMap((isCompat8() ? 13 : 7) + moreFields);
   const index = Stream.index(stream);
-  replyName("length");
-  replyInteger(Stream.length(stream));
-  replyName("radix-tree-keys");
-  replyInteger(IdTree.count(index));
-  replyName("radix-tree-nodes");
-  replyInteger(radixNodes(index));
+  replyField("length", Stream.length(stream));
+  replyField("radix-tree-keys", IdTree.count(index));
+  replyField("radix-tree-nodes", radixNodes(index));
   replyName("last-generated-id");
   replyId(Stream.lastMs(stream), Stream.lastSeq(stream));
   replyName("max-deleted-entry-id");
   replyId(Stream.deletedMs(stream), Stream.deletedSeq(stream));
-  replyName("entries-added");
-  replyInteger(Stream.added(stream));
+  replyField("entries-added", Stream.added(stream));
   replyName("recorded-first-entry-id");
   replyId(Stream.firstMs(stream), Stream.firstSeq(stream));
+  if (!isCompat8()) return;
+  replyField("idmp-duration", IDMP_SECONDS);
+  replyField("idmp-maxsize", IDMP_SIZE);
+  replyField("pids-tracked", 0);
+  replyField("iids-tracked", 0);
+  replyField("iids-added", 0);
+  replyField("iids-duplicates", 0);
 }
 
 /**

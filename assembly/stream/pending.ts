@@ -41,6 +41,15 @@ export function requestedGroup(): usize {
   return group;
 }
 
+/** Returns the length of the name of a pending ID's consumer. The name is empty for a NACKed ID. */
+export function ownerLength(cell: usize): u32 {
+  return Pending.isNacked(cell) ? 0 : Name.length(Pending.consumer(cell));
+}
+
+export function replyOwner(cell: usize): void {
+  replyBulk(Pending.isNacked(cell) ? cell : Name.ptr(Pending.consumer(cell)), ownerLength(cell));
+}
+
 let startMs: u64 = 0;
 let startSeq: u64 = 0;
 let endMs: u64 = 0;
@@ -161,16 +170,16 @@ function replyRange(group: usize, own: usize, limit: u64, minIdleMs: i64): i32 {
     const seq = IdCell.seq(cell);
     const shown = own == 0 ? cell : findId(pending, ms, seq);
     const idle = nowMs() - Pending.deliveredAt(shown);
-    if (minIdleMs == 0 || idle >= minIdleMs) {
-      const consumer = Pending.consumer(shown);
-      if (!Reply.reserve(4 * MAX_LINE_BYTES + ID_ROOM + Name.length(consumer))) {
+    const isNacked = Pending.isNacked(shown);
+    if (isNacked || minIdleMs == 0 || idle >= minIdleMs) {
+      if (!Reply.reserve(4 * MAX_LINE_BYTES + ID_ROOM + ownerLength(shown))) {
         Reply.truncate(start);
         return REFUSED_OUT_OF_MEMORY;
       }
       replyArray(4);
       replyId(ms, seq);
-      replyBulk(Name.ptr(consumer), Name.length(consumer));
-      replyInteger(max(idle, 0));
+      replyOwner(shown);
+      replyInteger(isNacked ? -1 : max(idle, 0));
       replyInteger(Pending.deliveries(shown));
       count++;
     }

@@ -74,3 +74,12 @@ export function propagateCreateConsumer(keyAt: u32, groupAt: u32, consumerAt: u3
   appendArgument(groupAt);
   appendArgument(consumerAt);
 }
+
+/** Propagates the removal of a pending ID from a group of the stream in argument 1. */
+export function propagateAck(group: usize, ms: u64, seq: u64): void {
+  Record.request(4);
+  Record.text("XACK");
+  appendArgument(1);
+  Record.bytes(Name.ptr(group), Name.length(group));
+  appendId(ms, seq);
+}

@@ -20,9 +20,9 @@ import {
   REFUSED_STREAM_ID,
 } from "../abi";
 import { slotOf } from "../base/crc16";
-import { Found, beginEntries, nextEntry } from "../entrylog/cursor";
-import { deliver, findConsumer, findGroup, hasRoomForIds } from "../entrylog/groups";
-import { IdCell, endCell, findId, isIdBefore, seekAfter, seekId } from "../entrylog/idtree";
+import { Found, beginEntries, nextEntry, seekEntry } from "../entrylog/cursor";
+import { assign, countDelivery, findConsumer, findGroup, hasRoomForIds } from "../entrylog/groups";
+import { IdCell, endCell, isIdBefore, seekAfter, seekId } from "../entrylog/idtree";
 import { UNKNOWN, estimateRead, hasGapFrom } from "../entrylog/lag";
 import { Consumer, Group, Pending, Stream } from "../entrylog/stream";
 import { lookup } from "../keyspace/expiry";
@@ -34,7 +34,7 @@ import { ID_ROOM, open, replyEntry, replyId, stream } from "./access";
 import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseWithArguments } from "./groups";
 import { idMs, idSeq, readId, toNextId } from "./id";
 import { IdList } from "./idlist";
-import { reservePropagation, propagateClaim, propagateCreateConsumer, propagateSetId } from "./propagate";
+import { propagateClaim, propagateCreateConsumer, propagateSetId, reservePropagation } from "./propagate";
 import {
   ReadOptions,
   closeStreams,
@@ -241,7 +241,7 @@ function hasRoomToDeliver(): bool {
   const count = IdList.count + served;
   return (
     reservePropagation(longest, Args.length(ReadOptions.groupAt), nameLength, count) &&
-    hasRoomForIds(count, unorderedCount, nameLength)
+    hasRoomForIds(count, unorderedCount, nameLength, ReadOptions.keys)
   );
 }
 
@@ -264,28 +264,18 @@ function deliverKey(head: u32): u32 {
     const ms = IdList.ms(i);
     const seq = IdList.seq(i);
     if (isPending) {
-      deliverAgain(group, ms, seq);
+      if (seekEntry(stream, ms, seq)) countDelivery(group, assign(group, consumer, ms, seq, nowMs()));
       continue;
     }
     advanceGroup(group, ms, seq);
     if (ReadOptions.isNoAck) continue;
-    const cell = deliver(group, consumer, ms, seq);
-    assert(cell != 0, "out of memory adding a pending ID despite the earlier check");
-    Pending.setDeliveredAt(cell, nowMs());
+    const cell = assign(group, consumer, ms, seq, nowMs());
+    Consumer.setActiveAt(consumer, nowMs());
     Pending.setDeliveries(cell, 1);
     propagateClaim(keyAt, groupAt, group, cell, ms, seq);
   }
   if (!isPending && ReadOptions.isNoAck && end != head + 1) propagateSetId(keyAt, groupAt, group);
   return end;
-}
-
-/** Updates the delivery time and count of a pending ID, unless its entry has been deleted. */
-function deliverAgain(group: usize, ms: u64, seq: u64): void {
-  beginEntries(stream, ms, seq, ms, seq, false);
-  if (!nextEntry()) return;
-  const cell = findId(Group.pending(group), ms, seq);
-  Pending.setDeliveredAt(cell, nowMs());
-  Pending.setDeliveries(cell, Pending.deliveries(cell) + 1);
 }
 
 /** Advances the group's last delivered ID and its entries-read counter to a newly delivered entry. */

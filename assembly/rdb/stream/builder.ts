@@ -2,8 +2,7 @@
 // that reads one part of the stream (see the constants below) at a time into the value under construction
 // (../builder.ts). A part is consumed completely or not at all. The machine's state is stored in the load
 // state of ../load.ts.
-import { IdTree, addWeight, findId, isIdBefore } from "../../entrylog/idtree";
-import { insertId } from "../../entrylog/idchange";
+import { assignSerial, enqueue, findQueued } from "../../entrylog/claimorder";
 import {
   EntryPack,
   copyPack,
@@ -15,6 +14,8 @@ import {
   packLastSeq,
 } from "../../entrylog/entrypack";
 import { addConsumer, addGroup, findConsumer, findGroup } from "../../entrylog/groups";
+import { insertId } from "../../entrylog/idchange";
+import { IdTree, addWeight, findId, isIdBefore } from "../../entrylog/idtree";
 import { estimateRead } from "../../entrylog/lag";
 import { updateFirstId } from "../../entrylog/remove";
 import { Consumer, Group, Pending, Stream } from "../../entrylog/stream";
@@ -22,12 +23,14 @@ import { isListpack } from "../../formats/listpackcheck";
 import { free } from "../../heap/heap";
 import { Entry } from "../../table/entry";
 import { built } from "../builder";
-import { RDB_TYPE_STREAM, RDB_TYPE_STREAM_3 } from "../format";
+import { RDB_TYPE_STREAM, RDB_TYPE_STREAM_3, RDB_TYPE_STREAM_4, RDB_TYPE_STREAM_5 } from "../format";
 import { Input, lengthRead, readLength, readString, textLength, textPtr } from "../read";
 
 /**
  * The states, each named after the next part to read. In order: listpack count, a listpack, stream metadata,
- * group header, a pending ID of the group, consumer count, consumer header, a pending ID of the consumer.
+ * group header, a pending ID of the group, consumer count, consumer header, a pending ID of the consumer,
+ * count of NACKed IDs, a NACKed ID, idempotence settings, producer header, an idempotent ID of the producer,
+ * idempotence counters.
  */
 const PACKS: u32 = 0;
 const PACK: u32 = 1;
@@ -37,12 +40,22 @@ const PENDING: u32 = 4;
 const CONSUMERS: u32 = 5;
 const CONSUMER: u32 = 6;
 const CONSUMER_PENDING: u32 = 7;
-const DONE: u32 = 8;
+const NACKED_COUNT: u32 = 8;
+const NACKED: u32 = 9;
+const IDEMPOTENCE: u32 = 10;
+const PRODUCER: u32 = 11;
+const PRODUCER_ID: u32 = 12;
+const COUNTERS: u32 = 13;
+const DONE: u32 = 14;
+
+/** The greatest IDMP-DURATION and IDMP-MAXSIZE that Redis accepts. */
+const MAX_IDMP_SECONDS: u64 = 86400;
+const MAX_IDMP_SIZE: u64 = 10000;
 
 /**
  * Size in bytes of the stream load state:
  *
- *   | next part u32 | groups left u32 | listpacks or IDs left u64 | consumers left u32 |
+ *   | next part u32 | groups left u32 | listpacks or IDs left u64 | consumers or producers left u32 |
  *   | group u32 | consumer u32 | pending IDs without a consumer so far u32 | unused u64 |
  */
 export const STREAM_STATE_BYTES: u32 = 40;
@@ -156,15 +169,24 @@ export function readStreamPart(state: usize, type: u32, isKept: bool): bool {
     case CONSUMERS:
       if (!readCount()) return false;
       LoadState.setConsumers(state, <u32>lengthRead);
-      if (lengthRead == 0) return endGroup(state);
+      if (lengthRead == 0) return endConsumers(state, type);
       LoadState.setPart(state, CONSUMER);
       return true;
     case CONSUMER:
       return readConsumer(state, type, isKept);
-    default:
+    case CONSUMER_PENDING:
       if (!readConsumerPending(state, isKept)) return false;
       LoadState.setLeft(state, LoadState.left(state) - 1);
-      return LoadState.left(state) != 0 || endConsumer(state);
+      return LoadState.left(state) != 0 || endConsumer(state, type);
+    case NACKED_COUNT:
+      if (!readCount()) return false;
+      if (lengthRead != LoadState.unowned(state)) return failCorrupt();
+      LoadState.setPart(state, NACKED);
+      return lengthRead != 0 || endGroup(state, type);
+    case NACKED:
+      return readNacked(state, isKept) && (LoadState.unowned(state) != 0 || endGroup(state, type));
+    default:
+      return skipIdempotencePart(state);
   }
 }
 
@@ -221,7 +243,7 @@ function readHead(state: usize, stream: usize, type: u32, isKept: bool): bool {
   const length = load<u64>(METADATA);
   if (length != Stream.length(stream)) return failCorrupt();
   LoadState.setGroups(state, <u32>lengthRead);
-  LoadState.setPart(state, lengthRead == 0 ? DONE : GROUP);
+  LoadState.setPart(state, lengthRead == 0 ? partAfterGroups(type) : GROUP);
   if (!isKept) return true;
   const lastMs = load<u64>(METADATA, 8);
   const lastSeq = load<u64>(METADATA, 16);
@@ -271,22 +293,25 @@ function readPending(state: usize, isKept: bool): bool {
   if (cell == 0) return failOutOfMemory();
   Pending.setDeliveredAt(cell, load<i64>(timeAt));
   Pending.setDeliveries(cell, lengthRead);
+  assignSerial(LoadState.group(state), cell);
   return true;
 }
 
 function readConsumer(state: usize, type: u32, isKept: bool): bool {
   if (!readString(0)) return false;
-  const timeAt = Input.take(type == RDB_TYPE_STREAM_3 ? 16 : 8);
+  const hasActiveTime = type >= <u32>RDB_TYPE_STREAM_3;
+  const timeAt = Input.take(hasActiveTime ? 16 : 8);
   if (timeAt == 0 || !readCount()) return false;
   if (isKept) {
     const group = LoadState.group(state);
     if (findConsumer(group, textPtr, textLength) != 0) return failCorrupt();
     const consumer = addConsumer(group, textPtr, textLength, load<i64>(timeAt));
     if (consumer == 0) return failOutOfMemory();
+    Consumer.setActiveAt(consumer, load<i64>(hasActiveTime ? timeAt + 8 : timeAt));
     LoadState.setConsumer(state, consumer);
   }
   LoadState.setLeft(state, lengthRead);
-  if (lengthRead == 0) return endConsumer(state);
+  if (lengthRead == 0) return endConsumer(state, type);
   LoadState.setPart(state, CONSUMER_PENDING);
   return true;
 }
@@ -306,19 +331,73 @@ function readConsumerPending(state: usize, isKept: bool): bool {
   return true;
 }
 
-function endConsumer(state: usize): bool {
+function endConsumer(state: usize, type: u32): bool {
   const left = LoadState.consumers(state) - 1;
   LoadState.setConsumers(state, left);
-  if (left == 0) return endGroup(state);
+  if (left == 0) return endConsumers(state, type);
   LoadState.setPart(state, CONSUMER);
   return true;
 }
 
-function endGroup(state: usize): bool {
-  // Every pending ID of the group must belong to a consumer.
+function endConsumers(state: usize, type: u32): bool {
+  if (type != RDB_TYPE_STREAM_5) return endGroup(state, type);
+  LoadState.setPart(state, NACKED_COUNT);
+  return true;
+}
+
+function readNacked(state: usize, isKept: bool): bool {
+  if (!readRawId()) return false;
+  if (isKept) {
+    const group = LoadState.group(state);
+    const cell = findId(Group.pending(group), ms, seq);
+    if (cell == 0 || Pending.consumer(cell) != 0 || findQueued(group, cell) != 0) return failCorrupt();
+    Pending.setDeliveredAt(cell, 0);
+    if (!enqueue(group, cell)) return failOutOfMemory();
+  }
+  LoadState.setUnowned(state, LoadState.unowned(state) - 1);
+  return true;
+}
+
+function endGroup(state: usize, type: u32): bool {
+  // Every pending ID of the group must belong to a consumer or be NACKed.
   if (LoadState.unowned(state) != 0) return failCorrupt();
   const left = LoadState.groups(state) - 1;
   LoadState.setGroups(state, left);
-  LoadState.setPart(state, left == 0 ? DONE : GROUP);
+  LoadState.setPart(state, left == 0 ? partAfterGroups(type) : GROUP);
   return true;
+}
+
+function partAfterGroups(type: u32): u32 {
+  return type >= <u32>RDB_TYPE_STREAM_4 ? IDEMPOTENCE : DONE;
+}
+
+/** Validates and discards one part of the state with which Redis deduplicates `XADD … IDMP`. */
+function skipIdempotencePart(state: usize): bool {
+  switch (LoadState.part(state)) {
+    case IDEMPOTENCE:
+      if (!readSetting(MAX_IDMP_SECONDS) || !readSetting(MAX_IDMP_SIZE) || !readCount()) return false;
+      LoadState.setConsumers(state, <u32>lengthRead);
+      LoadState.setPart(state, partAfterProducer(state));
+      return true;
+    case PRODUCER:
+      if (!readString(0) || !readCount()) return false;
+      LoadState.setConsumers(state, LoadState.consumers(state) - 1);
+      LoadState.setLeft(state, lengthRead);
+      LoadState.setPart(state, lengthRead == 0 ? partAfterProducer(state) : PRODUCER_ID);
+      return true;
+    case PRODUCER_ID:
+      return readString(0) && readLongId() && countDown(state, partAfterProducer(state));
+    default:
+      for (let counter = 0; counter < 2; counter++) if (!readLength()) return false;
+      LoadState.setPart(state, DONE);
+      return true;
+  }
+}
+
+function readSetting(most: u64): bool {
+  return readLength() && ((lengthRead >= 1 && lengthRead <= most) || failCorrupt());
+}
+
+function partAfterProducer(state: usize): u32 {
+  return LoadState.consumers(state) == 0 ? COUNTERS : PRODUCER;
 }

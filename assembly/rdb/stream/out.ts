@@ -4,22 +4,40 @@
 //   stream:    listpack count, then for each: | master ID as a 16-byte string | listpack |
 //              length, last ID, first ID, greatest deleted ID, entries added
 //              group count, then each group
+//              since type 26: IDMP duration, IDMP size, producer count, each producer, two counters
 //   group:     name, last delivered ID, entries read
 //              pending count, then for each: | raw ID | delivery time i64 | delivery count |
 //              consumer count, then each consumer
-//   consumer:  name, seen time i64, pending count, then for each: | raw ID |
+//              since type 27: NACKed count, then for each, in the order of release: | raw ID |
+//   consumer:  name, seen time i64, since type 21: active time i64, pending count, then for each: | raw ID |
+//   producer:  name, count, then for each: | idempotent ID as a string | ID |
 //
 // Master IDs and raw IDs are 16 bytes, big-endian. All other IDs are written as two RDB lengths.
+//
+// Before type 27 every pending ID needs an owner. NACKed IDs are then written for the consumer with the empty
+// name. Their delivery time is 0, so any consumer can still claim them at once.
+import { Queued } from "../../entrylog/claimorder";
+import { findConsumer } from "../../entrylog/groups";
 import { IdCell, IdTree, endCell, findId, nextCell, seekAfter, seekId } from "../../entrylog/idtree";
 import { Name, Names } from "../../entrylog/names";
-import { Consumer, Group, Pending, Stream } from "../../entrylog/stream";
+import {
+  Consumer,
+  Group,
+  IDMP_SECONDS,
+  IDMP_SIZE,
+  NEVER_ACTIVE,
+  Pending,
+  Stream,
+} from "../../entrylog/stream";
 import { Listpack } from "../../formats/listpack";
+import { RDB_TYPE_STREAM_2, RDB_TYPE_STREAM_5 } from "../format";
 import { LongText, writeText } from "../text";
 import { Out, reserve, writeLong, writeString } from "../write";
+import { rdbTypeOfStream } from "./type";
 
 /**
  * Values of `phase`. Each value names the next part to write: a listpack's master ID, the listpack, a group
- * header, a pending ID of the group, a consumer header, or a pending ID of the consumer.
+ * header, a pending ID of the group, a consumer header, a pending ID of the consumer, or a NACKed ID.
  */
 const PACK_ID: u32 = 0;
 const PACK: u32 = 1;
@@ -27,18 +45,20 @@ const GROUP: u32 = 2;
 const PENDING: u32 = 3;
 const CONSUMER: u32 = 4;
 const CONSUMER_PENDING: u32 = 5;
-const DONE: u32 = 6;
+const NACKED: u32 = 6;
+const DONE: u32 = 7;
 
 const ID: usize = memory.data(16);
 /** Maximum size in bytes of a part, excluding its name or listpack. */
 const HEAD_ROOM: u32 = 96;
 
 let stream: usize = 0;
+let type: u32 = 0;
 let phase: u32 = DONE;
 /** Indexes of the current group and consumer. */
 let group: u32 = 0;
 let consumer: u32 = 0;
-/** The ID under which the current listpack is indexed (its master ID), or the current pending ID. */
+/** The tree key of the current listpack, pending ID or NACKed ID. */
 let ms: u64 = 0;
 let seq: u64 = 0;
 
@@ -46,6 +66,7 @@ export abstract class StreamOut {
   /** Starts writing a stream with its listpack count. Returns false if out of memory. */
   static begin(record: usize): bool {
     stream = record;
+    type = rdbTypeOfStream(record);
     group = 0;
     consumer = 0;
     phase = PACK_ID;
@@ -78,12 +99,13 @@ export abstract class StreamOut {
    * Saves the write position at `to`. The position contains no addresses, so the stream may move in memory
    * before `resume` is called.
    *
-   *   | group u32 | consumer u32 | phase u32 | milliseconds u64 | sequence u64 |
+   *   | group u32 | consumer u32 | phase u16 | RDB type u16 | milliseconds u64 | sequence u64 |
    */
   static suspend(to: usize): void {
     store<u32>(to, group);
     store<u32>(to, consumer, 4);
-    store<u32>(to, phase, 8);
+    store<u16>(to, <u16>phase, 8);
+    store<u16>(to, <u16>type, 10);
     store<u64>(to, ms, 12);
     store<u64>(to, seq, 20);
   }
@@ -92,7 +114,8 @@ export abstract class StreamOut {
     stream = record;
     group = load<u32>(from);
     consumer = load<u32>(from, 4);
-    phase = load<u32>(from, 8);
+    phase = load<u16>(from, 8);
+    type = load<u16>(from, 10);
     ms = load<u64>(from, 12);
     seq = load<u64>(from, 20);
   }
@@ -108,6 +131,7 @@ function writePart(budget: u32): bool {
   if (phase == PACK) return writePack(budget);
   if (phase == GROUP) return writeGroup();
   if (phase == PENDING) return writePending();
+  if (phase == NACKED) return writeNacked();
   return phase == CONSUMER ? writeConsumer() : writeConsumerPending();
 }
 
@@ -119,13 +143,9 @@ function currentConsumer(): usize {
   return Names.at(Group.consumers(currentGroup()), consumer);
 }
 
-function encodeId(): void {
+function writePackId(): bool {
   store<u64>(ID, bswap(ms));
   store<u64>(ID, bswap(seq), 8);
-}
-
-function writePackId(): bool {
-  encodeId();
   if (!writeString(ID, 16)) return false;
   phase = PACK;
   return true;
@@ -179,8 +199,7 @@ function writePending(): bool {
   if (!reserve(HEAD_ROOM)) return false;
   const pending = Group.pending(currentGroup());
   const cell = seekId(pending, ms, seq);
-  encodeId();
-  Out.bytes(ID, 16);
+  writeRawId(cell);
   Out.u64(Pending.deliveredAt(cell));
   writeLong(Pending.deliveries(cell));
   const next = nextCell(pending);
@@ -192,46 +211,100 @@ function writePending(): bool {
 function beginConsumers(): bool {
   if (!reserve(HEAD_ROOM)) return false;
   const count = Names.count(Group.consumers(currentGroup()));
-  writeLong(count);
+  const nacked = IdTree.count(Group.nacked(currentGroup()));
   consumer = 0;
+  if (nacked == 0 || type == RDB_TYPE_STREAM_5) {
+    writeLong(count);
+    return goToConsumer();
+  }
+  const unnamed = unnamedConsumer();
+  writeLong(unnamed == 0 ? count + 1 : count);
+  writeLong(0); // the length of the name
+  if (unnamed == 0) writeTimes(0, NEVER_ACTIVE);
+  else writeTimes(Consumer.seenAt(unnamed), Consumer.activeAt(unnamed));
+  writeLong(unnamed == 0 ? nacked : nacked + IdTree.count(Consumer.pending(unnamed)));
+  return goToNacked(endCell(Group.nacked(currentGroup()), true));
+}
+
+/** Returns the consumer with the empty name, which is the group's first, or 0 if there is none. */
+function unnamedConsumer(): usize {
+  return findConsumer(currentGroup(), ID, 0);
+}
+
+function writeTimes(seenAtMs: i64, activeAtMs: i64): void {
+  Out.u64(seenAtMs);
+  if (type != RDB_TYPE_STREAM_2) Out.u64(activeAtMs);
+}
+
+/** Continues with the consumer at index `consumer`, or with the part that follows the last consumer. */
+function goToConsumer(): bool {
   phase = CONSUMER;
-  if (count == 0) endGroup();
-  return true;
+  if (consumer < Names.count(Group.consumers(currentGroup()))) return true;
+  if (type != RDB_TYPE_STREAM_5) return endGroup();
+  if (!reserve(HEAD_ROOM)) return false;
+  const nacked = Group.nacked(currentGroup());
+  writeLong(IdTree.count(nacked));
+  return goToNacked(endCell(nacked, true));
 }
 
 function writeConsumer(): bool {
   const at = currentConsumer();
   if (!writeString(Name.ptr(at), Name.length(at)) || !reserve(HEAD_ROOM)) return false;
-  Out.u64(Consumer.seenAt(at));
+  writeTimes(Consumer.seenAt(at), Consumer.activeAt(at));
   const own = Consumer.pending(at);
   writeLong(IdTree.count(own));
-  const first = endCell(own, true);
-  if (first == 0) {
-    endConsumer();
-  } else {
-    goTo(first);
-    phase = CONSUMER_PENDING;
+  return goToConsumerPending(endCell(own, true));
+}
+
+/** @param cell 0 after the consumer's last ID */
+function goToConsumerPending(cell: usize): bool {
+  if (cell == 0) {
+    consumer++;
+    return goToConsumer();
   }
+  goTo(cell);
+  phase = CONSUMER_PENDING;
   return true;
+}
+
+function writeRawId(id: usize): void {
+  Out.u64(bswap(IdCell.ms(id)));
+  Out.u64(bswap(IdCell.seq(id)));
 }
 
 function writeConsumerPending(): bool {
   if (!reserve(HEAD_ROOM)) return false;
   const own = Consumer.pending(currentConsumer());
-  seekId(own, ms, seq);
-  encodeId();
-  Out.bytes(ID, 16);
-  const next = nextCell(own);
-  if (next == 0) endConsumer();
-  else goTo(next);
-  return true;
+  writeRawId(seekId(own, ms, seq));
+  return goToConsumerPending(nextCell(own));
 }
 
-function endConsumer(): void {
-  phase = CONSUMER;
-  if (++consumer == Names.count(Group.consumers(currentGroup()))) endGroup();
+/** @param cell 0 after the group's last NACKed ID */
+function goToNacked(cell: usize): bool {
+  if (cell != 0) {
+    goTo(cell);
+    phase = NACKED;
+    return true;
+  }
+  if (type == RDB_TYPE_STREAM_5) return endGroup();
+  const unnamed = unnamedConsumer();
+  return unnamed == 0 ? goToConsumer() : goToConsumerPending(endCell(Consumer.pending(unnamed), true));
 }
 
-function endGroup(): void {
+function writeNacked(): bool {
+  if (!reserve(HEAD_ROOM)) return false;
+  const nacked = Group.nacked(currentGroup());
+  writeRawId(Queued.id(seekId(nacked, ms, seq)));
+  return goToNacked(nextCell(nacked));
+}
+
+function endGroup(): bool {
   phase = ++group == Names.count(Stream.groups(stream)) ? DONE : GROUP;
+  if (phase != DONE || type != RDB_TYPE_STREAM_5) return true;
+  if (!reserve(HEAD_ROOM)) return false;
+  writeLong(IDMP_SECONDS);
+  writeLong(IDMP_SIZE);
+  // No producers, no IDs added, no duplicates.
+  for (let i = 0; i < 3; i++) writeLong(0);
+  return true;
 }
