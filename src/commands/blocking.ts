@@ -71,14 +71,30 @@ export function serveOrBlock(
   timeoutMs: number,
   reply: Reply,
 ): void {
+  const key = firstExisting(ctx, keys, condition.type);
+  if (key !== undefined) return condition.take(ctx, key, reply);
+  if (ctx.client.cannotBlock) return reply.nullArray();
+  // Redis 7.0 serves the client from the key that became ready. Redis 8 checks all keys again.
+  const take: WaitCondition["take"] = (context, ready, laterReply) => {
+    const first =
+      context.server.compatVersion === "8" ? firstExisting(context, keys, condition.type) : undefined;
+    condition.take(context, first ?? ready, laterReply);
+  };
+  ctx.server.blocking.wait(ctx.client, keys, { ...condition, take }, timeoutMs);
+}
+
+/** Returns the first key that exists. Throws WRONG_TYPE if that key does not have the expected type. */
+function firstExisting(
+  ctx: Context,
+  keys: readonly Uint8Array[],
+  expected: TypeCode,
+): Uint8Array | undefined {
   for (const key of keys) {
     const type = ctx.keys.type(key);
-    if (type === TYPE_NONE) continue;
-    if (type !== condition.type) throw WRONG_TYPE;
-    return condition.take(ctx, key, reply);
+    if (type === expected) return key;
+    if (type !== TYPE_NONE) throw WRONG_TYPE;
   }
-  if (ctx.client.cannotBlock) reply.nullArray();
-  else ctx.server.blocking.wait(ctx.client, keys, condition, timeoutMs);
+  return undefined;
 }
 
 /**

@@ -42,7 +42,7 @@ export function scan(client: ProxyClient, args: Args): void {
     return client.transaction.abortWith(
       new ReplyError("ERR the proxy does not support SCAN inside a transaction"),
     );
-  const cursor = cursorAt(args, 1);
+  const cursor = cursorAt(args, 1, client.pool.settings.compatVersion);
   const { slots, shards } = client.shardSet;
   if (slots !== undefined) {
     const stop = slotPositionAt(cursor, slots, nowMs());
@@ -102,7 +102,7 @@ function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void 
 
 /** Lists the keys of slots that have moved since the iteration began. */
 function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, stop: SlotScanPosition): void {
-  const { glob, type, count } = readOptions(args);
+  const { glob, type, count } = readOptions(args, client.pool.settings.compatVersion);
   const pendingReply = client.reserveReply();
   const sendReply = (reply: Uint8Array): void => deliverReply(pendingReply, reply);
   void movedKeys(client, slots, stop, count)

@@ -55,7 +55,84 @@ export const DIFFERENCES = {
       v8: "ERR value is not an integer",
     },
   ],
-  Collections: [],
+  Collections: [
+    {
+      what: "The encoding of a small set of strings",
+      example: "SADD k a; OBJECT ENCODING k",
+      v7: "hashtable",
+      v8: "listpack",
+    },
+    {
+      what: "The encoding of a small list",
+      example: "RPUSH k a; OBJECT ENCODING k",
+      v7: "quicklist",
+      v8: "listpack",
+    },
+    {
+      what: "`DEBUG OBJECT` of a small list",
+      example: "RPUSH k a; DEBUG OBJECT k",
+      v7: "ql_nodes:1",
+      v8: "",
+    },
+    {
+      what: "The encoding after `SADD` or `ZADD` with more arguments than the compact encoding has room for",
+      v7: "by the number of members",
+      v8: "hashtable, skiplist",
+    },
+    {
+      what: "The encoding after `SPOP` leaves a few integers of a hashtable",
+      v7: "intset",
+      v8: "listpack",
+    },
+    {
+      what: "A blocked pop when several of its keys have changed",
+      v7: "uses the key that became ready",
+      v8: "checks all keys in order",
+    },
+    {
+      what: "A negative or empty cursor in the `SCAN` commands",
+      example: "SSCAN k -1",
+      v7: "0",
+      v8: "ERR invalid cursor",
+    },
+    {
+      what: "A cursor with leading white space",
+      example: 'SCAN " 0"',
+      v7: "ERR invalid cursor",
+      v8: "0",
+    },
+    {
+      what: "`NOVALUES` outside `HSCAN`",
+      example: "SCAN 0 NOVALUES",
+      v7: "ERR syntax error",
+      v8: "ERR NOVALUES option",
+    },
+    {
+      what: "`ZRANK` and `ZREVRANK` with an unknown option",
+      example: "ZRANK k a x",
+      v7: "ERR wrong number of arguments",
+      v8: "ERR syntax error",
+    },
+    {
+      what: "A `SORT` weight that is empty, or has leading white space or a NUL byte",
+      example: 'RPUSH k " 1"; SORT k',
+      v7: "1",
+      v8: "ERR One or more scores",
+    },
+    {
+      what: "A subnormal `SORT` weight",
+      example: "RPUSH k 1e-320; SORT k",
+      v7: "ERR One or more scores",
+      v8: "1e-320",
+    },
+    {
+      what: "`SORT` in a cluster with `GET #` or a pattern in the key's slot",
+      example: "RPUSH k 42; SORT k BY {k}*",
+      v7: "ERR BY option",
+      v8: "42",
+      inCluster: true,
+    },
+  ],
   Streams: [],
   Server: [],
   "Connections, ACL and scripts": [
@@ -166,6 +243,20 @@ export const DIFFERENCES = {
   Cluster: [],
   // Handlers throw the 7.0 error. In these rows, `v7` is the start of its text, which `errorText` replaces.
   "Reworded errors": [
+    {
+      what: "`SORT \u2026 BY` with a pattern outside the key's slot",
+      example: "SORT k BY *",
+      v7: "ERR BY option of SORT denied in Cluster mode.",
+      v8: "ERR BY option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.",
+      inCluster: true,
+    },
+    {
+      what: "`SORT \u2026 GET` with a pattern outside the key's slot",
+      example: "SORT k GET *",
+      v7: "ERR GET option of SORT denied in Cluster mode.",
+      v8: "ERR GET option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.",
+      inCluster: true,
+    },
     {
       what: "`redis.log` with an invalid level",
       example: 'EVAL "redis.log(9, 1)" 0',

@@ -44,7 +44,7 @@ const CURSOR = /^(?:([+-])?(\d+))?(?:\0|$)/;
 const CURSOR_8 = /^[ \t-\r]*([+-])?(\d+)(?:\0|$)/;
 
 /** Parses a SCAN cursor. Throws a ReplyError if it is invalid. */
-export function cursorAt(args: Args, index: number, version: CompatVersion = "7.0"): bigint {
+export function cursorAt(args: Args, index: number, version: CompatVersion): bigint {
   const match = (version === "8" ? CURSOR_8 : CURSOR).exec(args.latin1(index));
   if (match === null) throw INVALID_CURSOR;
   const value = BigInt(match[2] ?? "0");
@@ -62,7 +62,7 @@ interface ScanOptions {
 }
 
 /** Parses the options that follow the SCAN cursor. Throws a ReplyError if they are invalid. */
-export function readOptions(args: Args, version: CompatVersion = "7.0"): ScanOptions {
+export function readOptions(args: Args, version: CompatVersion): ScanOptions {
   let glob: Glob | undefined;
   let count = 10;
   let type: string | undefined;

@@ -27,8 +27,9 @@ export function sortElements(ctx: Context, order: SortOrder, elements: Elements)
   return inGivenOrder(elements, false).toSorted(order.isDescending ? (a, b) => -compare(a, b) : compare);
 }
 
-function byNumber(ctx: Context, { by }: SortOrder, elements: Elements): Comparison {
+function byNumber(ctx: Context, { by, isStored }: SortOrder, elements: Elements): Comparison {
   const weights = new Float64Array(elements.count);
+  const parse = weightParser(ctx, isStored);
   let isNumber = true;
   // Look up every weight even after an invalid weight, because each lookup counts as an access to the
   // weight's key.
@@ -36,7 +37,7 @@ function byNumber(ctx: Context, { by }: SortOrder, elements: Elements): Comparis
     const element = elements.at(i);
     const found = by === undefined ? element : lookUp(ctx, by, element);
     if (found === undefined) continue; // a missing weight counts as 0
-    const weight = parseWeight(latin1(ctx.keys.bytesOf(found)));
+    const weight = parse(latin1(ctx.keys.bytesOf(found)));
     if (weight === undefined) isNumber = false;
     else weights[i] = weight;
   }
@@ -70,19 +71,29 @@ function untilZero(bytes: Uint8Array): Uint8Array {
 const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
 const MIN_NORMAL = 2 ** -1022;
 
+function weightParser(ctx: Context, isStored: boolean): (text: string) => number | undefined {
+  // A replayed write has already succeeded once, possibly under the other `compat-version`.
+  if (isStored && ctx.server.keepsExpired) return (text) => parseWeight(text) ?? parseScore(text);
+  return ctx.server.compatVersion === "8" ? parseScore : parseWeight;
+}
+
 /**
- * Parses a weight like C's `strtod`, up to the first NUL byte. Returns undefined if it is not a number or is
- * out of range.
+ * Parses a weight as Redis 7.0 does: like C's `strtod`, up to the first NUL byte. Returns undefined if it is
+ * not a number or is out of range.
  */
 export function parseWeight(bytes: string): number | undefined {
   const text = bytes.replace(/\0[^]*$/, "");
   if (text === "") return 0;
-  const trimmed = text.replace(/^[ \t\n\v\f\r]+/, "");
-  if (!DECIMAL.test(trimmed)) return parseOther(trimmed);
-  const value = Number(trimmed);
-  const isZero = !/[1-9]/.test(trimmed.replace(/e.*$/i, ""));
-  if (isZero) return value;
-  return Number.isFinite(value) && Math.abs(value) >= MIN_NORMAL ? value : undefined;
+  const value = parseScore(text.replace(/^[ \t\n\v\f\r]+/, ""));
+  return value === undefined || value === 0 || Math.abs(value) >= MIN_NORMAL ? value : undefined;
+}
+
+/** Parses a weight as Redis 8 does: like a ZADD score, without surrounding bytes, and possibly subnormal. */
+function parseScore(text: string): number | undefined {
+  if (!DECIMAL.test(text)) return text.includes("\0") ? undefined : parseOther(text);
+  const value = Number(text);
+  const isZero = !/[1-9]/.test(text.replace(/e.*$/i, ""));
+  return isZero || (Number.isFinite(value) && value !== 0) ? value : undefined;
 }
 
 /** Parses infinity and hexadecimal numbers. */
@@ -90,7 +101,8 @@ function parseOther(text: string): number | undefined {
   const read = parseLongDouble(text);
   if (read === undefined || read.kind === "nan") return undefined;
   if (read.kind === "infinite") return read.negative ? -Infinity : Infinity;
-  const size = Number(read.significand) * 2 ** read.exponent;
-  if (read.significand !== 0n && (!Number.isFinite(size) || size < MIN_NORMAL)) return undefined;
+  // Scale in two steps, because the power of two alone may underflow.
+  const size = (Number(read.significand) / 2 ** 63) * 2 ** (read.exponent + 63);
+  if (read.significand !== 0n && (!Number.isFinite(size) || size === 0)) return undefined;
   return read.negative ? -size : size;
 }

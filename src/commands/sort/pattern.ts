@@ -6,6 +6,7 @@
 //   #                      the element itself (GET)
 import { TYPE_HASH, TYPE_STRING } from "../../../assembly/abi.ts";
 import { LOOKUP_READ, LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
+import { byteText } from "../../resp/byte-text.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
@@ -28,6 +29,16 @@ export function readPattern(bytes: Uint8Array): SortPattern {
   // A trailing `->` with no field name is part of the key.
   if (arrow < 0 || arrow + 2 === rest.length) return { prefix, suffix: rest, field: undefined };
   return { prefix, suffix: rest.subarray(0, arrow), field: rest.subarray(arrow + 2) };
+}
+
+/**
+ * Returns true if every key that a pattern can name has the slot of the pattern itself: the pattern has no
+ * glob character, or has a complete hash tag before the first one.
+ */
+export function hasFixedSlot(bytes: Uint8Array): boolean {
+  const text = byteText(bytes);
+  const glob = text.search(/[*?[\\]/);
+  return glob < 0 || /^[^{]*\{[^}]+\}/.test(text.slice(0, glob));
 }
 
 function arrowIn(bytes: Uint8Array): number {

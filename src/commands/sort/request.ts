@@ -45,15 +45,18 @@ export function byBytes(order: SortOrder): SortOrder {
 
 const STAR = 42;
 
-/** @param checkPattern called once per kind of option; throws a ReplyError if the option may not read other keys */
+/**
+ * @param checkPattern throws a ReplyError if the pattern may not read other keys. `isFirst` is true for the
+ * request's first such pattern.
+ */
 export function readSort(
   args: Args,
   canStore: boolean,
-  checkPattern: (option: "BY" | "GET") => void,
+  checkPattern: (option: "BY" | "GET", pattern: Uint8Array, isFirst: boolean) => void,
 ): SortRequest {
   let [offset, limit] = [0, -1];
   let [isUnsorted, isDescending, isAlpha] = [false, false, false];
-  let byPatternCount = 0;
+  let patternCount = 0;
   let by: SortPattern | undefined;
   let store: Slice | undefined;
   const gets: SortPattern[] = [];
@@ -70,10 +73,11 @@ export function readSort(
       by = readPattern(pattern);
       // A pattern without a star gives every element the same weight, which means "do not sort".
       if (!pattern.includes(STAR)) isUnsorted = true;
-      else if (byPatternCount++ === 0) checkPattern("BY");
+      else checkPattern("BY", pattern, patternCount++ === 0);
     } else if (args.is(i, "GET") && left >= 1) {
-      if (gets.length === 0) checkPattern("GET");
-      gets.push(readPattern(args.bytes(++i)));
+      const pattern = args.bytes(++i);
+      checkPattern("GET", pattern, patternCount++ === 0);
+      gets.push(readPattern(pattern));
     } else throw SYNTAX;
   }
   return { offset, limit, isUnsorted, isDescending, isAlpha, by, gets, store, isStored: store !== undefined };

@@ -8,11 +8,18 @@ import type { Reply, Slice } from "../../resp/reply.ts";
 import { sortPatternDenied } from "../acl/denials.ts";
 import type { Context } from "../context.ts";
 import { inGivenOrder, sortElements } from "./order.ts";
-import { lookUp } from "./pattern.ts";
+import { hasFixedSlot, lookUp, readPattern } from "./pattern.ts";
 import { byBytes, readSort, type SortRequest } from "./request.ts";
 
 export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean): void {
-  const request = readSort(args, canStore, (option) => checkPattern(ctx, args, option));
+  // A replayed write has already succeeded once, possibly under the other `compat-version`.
+  const isReplayed = canStore && ctx.server.keepsExpired;
+  const request = readSort(args, canStore, (option, pattern, isFirst) => {
+    // A pattern can name any key. That key may be on another node, or outside the user's key patterns.
+    if (ctx.server.requiresSameSlot && !isReplayed && !isAllowedInCluster(ctx, args.at(1), pattern))
+      throw option === "BY" ? SORT_BY_IN_CLUSTER : SORT_GET_IN_CLUSTER;
+    if (isFirst && !canReadAllKeys(ctx, args)) throw sortPatternDenied(option);
+  });
   const key = args.at(1);
   const { type, count } = ctx.keys.collection(key);
   // A set's iteration order differs between master and replica. A result that is stored or returned to a
@@ -34,11 +41,17 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
   });
 }
 
-/** A pattern can name any key. That key may be on another node, or outside the user's key patterns. */
-function checkPattern({ client: { user }, server }: Context, args: Args, option: "BY" | "GET"): void {
-  if (server.requiresSameSlot) throw option === "BY" ? SORT_BY_IN_CLUSTER : SORT_GET_IN_CLUSTER;
-  if (user.isRestricted && !server.acl.permissions.canReadAllKeys(user, server.table.resolveArgs(args), args))
-    throw sortPatternDenied(option);
+/** Redis 7.0 allows no pattern in a cluster. Redis 8 allows those that stay in the slot of the sorted key. */
+function isAllowedInCluster(ctx: Context, key: Slice, pattern: Uint8Array): boolean {
+  if (ctx.server.compatVersion === "7.0") return false;
+  if (readPattern(pattern) === "element") return true;
+  return hasFixedSlot(pattern) && ctx.keys.slotOf(pattern) === ctx.keys.slotOf(key);
+}
+
+function canReadAllKeys({ client: { user }, server }: Context, args: Args): boolean {
+  return (
+    !user.isRestricted || server.acl.permissions.canReadAllKeys(user, server.table.resolveArgs(args), args)
+  );
 }
 
 /**

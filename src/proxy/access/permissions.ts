@@ -48,8 +48,8 @@ export function refusalOfEncoded(user: User, request: Uint8Array): ReplyError | 
 
 function sortRefusalOf(user: User, { id, command }: Row, args: Args): ReplyError | undefined {
   try {
-    readSort(args, command.flags.includes("write"), (option) => {
-      if (!permissions.canReadAllKeys(user, id, args)) throw sortPatternDenied(option);
+    readSort(args, command.flags.includes("write"), (option, _pattern, isFirst) => {
+      if (isFirst && !permissions.canReadAllKeys(user, id, args)) throw sortPatternDenied(option);
     });
     return undefined;
   } catch (error) {

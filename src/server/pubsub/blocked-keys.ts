@@ -192,8 +192,13 @@ export class BlockedKeys implements Blocking {
     const { database, key, clients } = blockingKey;
     for (const blocked of Array.from(clients)) {
       const { target } = blocked.want;
+      // Redis 8 runs the request again, so any of its keys may serve the client.
+      const sources = memory.compatVersion === "8" ? blocked.keys : [key];
       // Check the key too: MIGRATE may have started on it while a client waited for its target.
-      if (!this.#mayWrite(key) || (target !== undefined && !this.#mayWrite(target))) {
+      if (
+        !sources.every((source) => this.#mayWrite(source)) ||
+        (target !== undefined && !this.#mayWrite(target))
+      ) {
         this.#postponed.add(blockingKey);
         return;
       }
