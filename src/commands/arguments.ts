@@ -1,9 +1,18 @@
 // Helpers that parse request arguments as numbers or strings. Invalid numbers throw the same errors as in
 // Redis.
 import type { Args } from "../engine/args.ts";
-import { NEGATIVE_TIMEOUT, NOT_A_TIMEOUT, NOT_INTEGER, outOfRange, type ReplyError } from "../resp/errors.ts";
+import {
+  NEGATIVE_TIMEOUT,
+  NOT_A_TIMEOUT,
+  NOT_INTEGER,
+  outOfRange,
+  type ReplyError,
+  TIMEOUT_OUT_OF_RANGE,
+} from "../resp/errors.ts";
+import type { Context } from "./context.ts";
 
 const INT_MAX = 2 ** 31 - 1;
+export const INT64_LIMIT = 2n ** 63n;
 const INT_MIN = -(2 ** 31);
 
 /** Parses an argument as a signed 64-bit integer. */
@@ -28,11 +37,17 @@ export function intAt(args: Args, index: number, error?: ReplyError): number {
  * Parses an argument as a timeout in milliseconds. Values above 2^53 are rounded, which is harmless for a
  * timeout.
  */
-export function timeoutAt(args: Args, index: number): number {
+export function timeoutAt(ctx: Context, args: Args, index: number): number {
   const value = args.integer(index);
   if (value === undefined) throw NOT_A_TIMEOUT;
-  if (value < 0n) throw NEGATIVE_TIMEOUT;
-  return Number(value);
+  return checkedTimeoutMs(ctx, value);
+}
+
+/** Redis 7.0 rejects a timeout above 64 bits as negative. Redis 8 requires that its deadline fits in 64 bits. */
+export function checkedTimeoutMs(ctx: Context, ms: bigint): number {
+  if (ctx.server.compatVersion === "8" && INT64_LIMIT - ms <= ctx.nowMs) throw TIMEOUT_OUT_OF_RANGE;
+  if (ms < 0n || ms >= INT64_LIMIT) throw NEGATIVE_TIMEOUT;
+  return Number(ms);
 }
 
 /** Returns the arguments from `index` to the end as latin1 strings (one character per byte). */

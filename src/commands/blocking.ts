@@ -7,7 +7,6 @@ import type { EngineCommand } from "../engine/exports.ts";
 import type { TypeCode } from "../engine/keys.ts";
 import {
   COUNT_NOT_POSITIVE,
-  NEGATIVE_TIMEOUT,
   NOT_A_TIME,
   NUMKEYS_NOT_POSITIVE,
   SYNTAX,
@@ -15,11 +14,10 @@ import {
   type ReplyError,
 } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
+import { checkedTimeoutMs, INT64_LIMIT } from "./arguments.ts";
 import type { Client, Context } from "./context.ts";
 import { ceilOfProduct, parseLongDouble } from "./longdouble.ts";
 import type { Handler } from "./row.ts";
-
-const INT64_LIMIT = 2n ** 63n;
 
 /** The condition that a blocked client waits for, and how to serve the client. */
 export interface WaitCondition {
@@ -48,16 +46,12 @@ export interface Blocking {
   wait(client: Client, keys: readonly Uint8Array[], condition: WaitCondition, timeoutMs: number): void;
 }
 
-/**
- * Parses a timeout in seconds and returns milliseconds; 0 means no timeout. As in Redis, a value that
- * overflows 64 bits is rejected as negative.
- */
-export function timeoutSecondsAt(args: Args, index: number): number {
+/** Parses a timeout in seconds and returns milliseconds; 0 means no timeout. */
+export function timeoutSecondsAt(ctx: Context, args: Args, index: number): number {
   const value = parseLongDouble(args.latin1(index));
   if (value === undefined || value.kind === "nan") throw NOT_A_TIME;
-  const ms = value.kind === "finite" ? ceilOfProduct(value, 1000n) : -1n;
-  if (ms < 0n || ms >= INT64_LIMIT) throw NEGATIVE_TIMEOUT;
-  return Number(ms);
+  if (value.kind === "finite") return checkedTimeoutMs(ctx, ceilOfProduct(value, 1000n));
+  return checkedTimeoutMs(ctx, value.negative ? -INT64_LIMIT : INT64_LIMIT);
 }
 
 /**
@@ -112,7 +106,7 @@ export function blockingPopHandler(type: TypeCode, name: string, { command, part
   };
   return (ctx, args, reply) => {
     const last = args.count - 1;
-    const timeoutMs = timeoutSecondsAt(args, last);
+    const timeoutMs = timeoutSecondsAt(ctx, args, last);
     serveOrBlock(ctx, copyArguments(args, 1, last), condition, timeoutMs, reply);
   };
 }
@@ -143,7 +137,7 @@ export function blockingMultiPopHandler(
 ): Handler {
   return (ctx, args, reply) => {
     const whereAt = findWhereArgument(args, directions);
-    const timeoutMs = timeoutSecondsAt(args, 1);
+    const timeoutMs = timeoutSecondsAt(ctx, args, 1);
     const keys = copyArguments(args, 3, whereAt);
     const how = copyArguments(args, whereAt, args.count);
     const take: WaitCondition["take"] = (context, key) =>

@@ -14,6 +14,7 @@ import {
 import type { Args } from "../engine/args.ts";
 import type { Memory } from "../engine/memory.ts";
 import { refusal, refusalWithArguments } from "../engine/refused.ts";
+import type { CompatVersion } from "../resp/compatibility.ts";
 import {
   ReplyError,
   invalidCoordinates,
@@ -39,7 +40,7 @@ export interface QuotedArgs {
 }
 
 /** Returns the error for a request whose command or subcommand `table.resolve` did not find. */
-export function notFound(table: CommandTable, args: QuotedArgs): ReplyError {
+export function notFound(table: CommandTable, args: QuotedArgs, version: CompatVersion): ReplyError {
   const name = args.bytes(0);
   const container = table.lookup(name, 0, name.length);
   if (container !== UNKNOWN) {
@@ -47,13 +48,13 @@ export function notFound(table: CommandTable, args: QuotedArgs): ReplyError {
     const help = `${quoted(name, QUOTED_LIMIT).replace(/[a-z]+/g, (letters) => letters.toUpperCase())} HELP`;
     return new ReplyError(`ERR unknown subcommand '${subcommand}'. Try ${help}.`);
   }
+  const text = `ERR unknown command '${quoted(name, QUOTED_LIMIT)}'`;
+  if (args.count === 1 && version === "8") return new ReplyError(text);
   let shown = "";
   for (let i = 1; i < args.count && shown.length < QUOTED_LIMIT; i++) {
     shown += `'${quoted(args.bytes(i), QUOTED_LIMIT - shown.length)}' `;
   }
-  return new ReplyError(
-    `ERR unknown command '${quoted(name, QUOTED_LIMIT)}', with args beginning with: ${shown}`,
-  );
+  return new ReplyError(`${text}, with args beginning with: ${shown}`);
 }
 
 export function wrongArity(table: CommandTable, id: number): ReplyError {

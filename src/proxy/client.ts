@@ -180,7 +180,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
       this.connection.abort(); // HTTP, possibly a cross-protocol attack from a web page: send nothing more
       return this.closed();
     }
-    if (id === UNKNOWN) return this.transaction.reject(notFound(table, args), id);
+    if (id === UNKNOWN)
+      return this.transaction.reject(notFound(table, args, this.pool.settings.compatVersion), id);
     if (!table.acceptsCount(id, count)) return this.transaction.reject(wrongArity(table, id), id);
     const flags = table.flags[id]!;
     if (!this.isAuthenticated && (flags & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);

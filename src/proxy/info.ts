@@ -5,7 +5,7 @@ import { nowMs } from "../io/clock.ts";
 import { processId } from "../io/process.ts";
 import { runtime } from "../io/runtime.ts";
 import { bytesOf, fromUnicode } from "../resp/byte-text.ts";
-import { REDIS_VERSION } from "../resp/compatibility.ts";
+import { REDIS_VERSIONS } from "../resp/compatibility.ts";
 import { renderSections, type Section } from "../resp/info-fields.ts";
 import type { Reply } from "../resp/reply.ts";
 import { VERSION } from "../config/version.ts";
@@ -18,7 +18,7 @@ const sectionsOf = (pool: Pool): readonly Section[] => [
   [
     "Server",
     [
-      ["redis_version", REDIS_VERSION],
+      ["redis_version", REDIS_VERSIONS[pool.settings.compatVersion]],
       ["slotmesh_version", VERSION],
       ["redis_mode", "standalone"],
       ["runtime", runtime],

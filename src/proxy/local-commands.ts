@@ -1,7 +1,7 @@
 // The commands that the proxy handles itself instead of routing them by key, such as connection commands.
 import { setClientName } from "../commands/connection/clients.ts";
 import type { Args } from "../engine/args.ts";
-import { REDIS_VERSION } from "../resp/compatibility.ts";
+import { REDIS_VERSIONS } from "../resp/compatibility.ts";
 import type { Merge } from "./routing/merge.ts";
 import {
   HELLO_NO_AUTH,
@@ -81,7 +81,7 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
   reply.map(7);
   for (const [name, value] of [
     ["server", "redis"],
-    ["version", REDIS_VERSION],
+    ["version", REDIS_VERSIONS[client.pool.settings.compatVersion]],
     ["proto", protocol],
     ["id", client.id],
     ["mode", "standalone"],

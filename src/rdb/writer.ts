@@ -15,7 +15,7 @@ import {
   RDB_SELECTDB,
   RDB_VERSION,
 } from "../../assembly/rdb/format.ts";
-import { REDIS_VERSION } from "../resp/compatibility.ts";
+import { REDIS_VERSIONS } from "../resp/compatibility.ts";
 import { encodeHeader } from "./header.ts";
 import { stagingName } from "./staging-databases.ts";
 
@@ -89,7 +89,7 @@ export class RdbWriter {
 
   head(origin: RdbOrigin): void {
     this.#put(encodeHeader(this.version));
-    this.#aux("redis-ver", REDIS_VERSION);
+    this.#aux("redis-ver", REDIS_VERSIONS["7.0"]);
     this.#aux("redis-bits", 64);
     this.#aux("ctime", Math.floor(origin.createdAtMs / 1000));
     this.#aux("used-mem", origin.usedMemory);

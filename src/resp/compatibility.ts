@@ -4,11 +4,8 @@
 /** A value of the `compat-version` directive. */
 export type CompatVersion = "7.0" | "8";
 
-/**
- * The Redis version that slotmesh is compatible with. HELLO, INFO and RDB files report it as the server
- * version.
- */
-export const REDIS_VERSION = "7.0.15";
+/** The server version that HELLO, INFO and scripts report. */
+export const REDIS_VERSIONS: Readonly<Record<CompatVersion, string>> = { "7.0": "7.0.15", "8": "8.8.0" };
 
 /**
  * A reply that Redis 8 changed. `v7` and `v8` are excerpts of the example's last reply, in which spaces
@@ -29,6 +26,30 @@ export interface Difference {
 export const DIFFERENCES = {
   Numbers: [
     {
+      what: "Scores and other doubles have fewer digits",
+      example: "ZINCRBY z 3.3 m",
+      v7: "3.2999999999999998",
+      v8: "3.3",
+    },
+    {
+      what: "Whole numbers up to 2^62 have no exponent",
+      example: "ZINCRBY z 1e18 m",
+      v7: "1e+18",
+      v8: "1000000000000000000",
+    },
+    {
+      what: "Numbers that a script passes to a command or returns as `double`",
+      example: "EVAL \"return redis.call('ECHO', 3.3)\" 0",
+      v7: "3.2999999999999998",
+      v8: "3.3",
+    },
+    {
+      what: "`DEBUG DIGEST` hashes the text of scores",
+      example: "ZADD z 3.3 m; DEBUG DIGEST-VALUE z",
+      v7: "69c90333b328",
+      v8: "9f000126addf",
+    },
+    {
       what: "Coordinates in `GEOPOS` and `WITHCOORD`",
       example: "GEOADD g 1 1 m; GEOPOS g m",
       v7: "0.99999994039535522 0.99999945914297683",
@@ -36,6 +57,19 @@ export const DIFFERENCES = {
     },
   ],
   "Keys and strings": [
+    {
+      what: "`OBJECT REFCOUNT` and `DEBUG OBJECT` of a small integer",
+      example: "SET k 5; OBJECT REFCOUNT k",
+      v7: "2147483647",
+      v8: "1",
+    },
+    {
+      what: "`COPY` to another database in cluster mode",
+      example: "COPY k k DB 1",
+      v7: "ERR Copying to another database",
+      v8: "ERR DB index is out of range",
+      inCluster: true,
+    },
     {
       what: "`OBJECT ENCODING` of a short string that has over 41 bytes with its key",
       example: "SET k 01234567890123456789012345678901234567890; OBJECT ENCODING k",
@@ -134,7 +168,26 @@ export const DIFFERENCES = {
     },
   ],
   Streams: [],
-  Server: [],
+  Server: [
+    {
+      what: "The version in `INFO`, `HELLO` and `redis.REDIS_VERSION`",
+      example: "INFO server",
+      v7: "redis_version:7.0.15",
+      v8: "redis_version:8.8.0",
+    },
+    {
+      what: "An unknown command without arguments",
+      example: "NOSUCH",
+      v7: "with args beginning with:",
+      v8: "",
+    },
+    {
+      what: "A timeout whose deadline overflows 64 bits",
+      example: "BLPOP k 1e16",
+      v7: "ERR timeout is negative",
+      v8: "ERR timeout is out of range",
+    },
+  ],
   "Connections, ACL and scripts": [
     {
       what: "A Pub/Sub message that the subscriber's own request causes",

@@ -298,6 +298,7 @@ export const invalidCoordinates = (longitude: string, latitude: string): ReplyEr
 // Blocking commands.
 export const NOT_A_TIMEOUT = fixed("ERR timeout is not an integer or out of range");
 export const NEGATIVE_TIMEOUT = fixed("ERR timeout is negative");
+export const TIMEOUT_OUT_OF_RANGE = fixed("ERR timeout is out of range");
 export const NOT_A_TIME = fixed("ERR timeout is not a float or out of range");
 export const UNBLOCKED = fixed("UNBLOCKED client unblocked via CLIENT UNBLOCK");
 export const ROLE_CHANGED = fixed(

@@ -67,6 +67,7 @@ export class ScriptEngine {
   run(script: Script, keyAt: number, keyCount: number): ScriptStop | undefined {
     this.#keyAt = keyAt;
     this.#keyCount = keyCount;
+    if (this.#runtime?.isOutdated) this.#runtime = undefined;
     if (this.#runtime === undefined || script.generation !== this.#generation) {
       try {
         script.reference = compile(this.#ensureRuntime(), script.code);

@@ -4,6 +4,7 @@ import { STATE_ARGC } from "../../assembly/abi.ts";
 import type { ReplyArena } from "../engine/arena.ts";
 import type { RequestArena } from "../engine/request-memory.ts";
 import { byteText } from "../resp/byte-text.ts";
+import { REDIS_VERSIONS } from "../resp/compatibility.ts";
 import { LUA_TSTRING, type Pointer } from "./lua/c-api.ts";
 import type { HostFunction, Lua } from "./lua/lua.ts";
 import { REPLICATE_ALL, REPLICATE_AOF, REPLICATE_REPLICAS, type ScriptHost } from "./script-host.ts";
@@ -36,15 +37,13 @@ export interface ApiParts {
   readonly requests: RequestArena;
   readonly replies: ReplyArena;
   readonly host: ScriptHost;
-  /** The value of `redis.REDIS_VERSION`. */
-  readonly version: string;
 }
 
 /** Creates the `redis` table and pushes it. */
 export function pushRedisApi(
   lua: Lua,
   L: Pointer,
-  { requests, replies, host, version }: ApiParts,
+  { requests, replies, host }: ApiParts,
   callArgs: CallArguments,
 ): void {
   const { api } = lua;
@@ -166,6 +165,7 @@ export function pushRedisApi(
     debug: () => 0,
   };
 
+  const version = REDIS_VERSIONS[requests.memory.compatVersion];
   const [major = 0, minor = 0, patch = 0] = version.split(".").map(Number);
   const numbers: Readonly<Record<string, number>> = {
     LOG_DEBUG: DEBUG,

@@ -1,6 +1,7 @@
 // Connects a Lua sandbox to the server. The runtime installs the `redis` API, runs compiled code for the
 // current request and writes the result as the reply. EVAL and FUNCTION each have their own runtime.
 import type { Args } from "../engine/args.ts";
+import type { CompatVersion } from "../resp/compatibility.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import type { Pointer } from "./lua/c-api.ts";
@@ -40,6 +41,7 @@ const callArguments = new WeakMap<RuntimeParts, CallArguments>();
 export class ScriptRuntime {
   readonly sandbox: Sandbox;
   readonly #results: Results;
+  readonly #compatVersion: CompatVersion;
 
   /**
    * Throws a ReplyError if the interpreter cannot be created, for example for lack of memory.
@@ -76,10 +78,16 @@ export class ScriptRuntime {
     this.sandbox.longRuns.checkProgress = (canSuspend) => parts.host.checkProgress(canSuspend);
     const { memory } = parts.requests;
     const { lua } = this.sandbox;
+    this.#compatVersion = memory.compatVersion;
     this.#results = new Results(lua, memory, parts.reply, limitBytes, (text, isCounted, isTopLevel) => {
       parts.reply.error(text);
       parts.onErrorReturned(text, isCounted, isTopLevel);
     });
+  }
+
+  /** True if `compat-version` has changed, so that the `redis` table reports the wrong version. */
+  get isOutdated(): boolean {
+    return this.#compatVersion !== this.parts.requests.memory.compatVersion;
   }
 
   /** Bytes used by Lua values. */

@@ -14,7 +14,7 @@ import { redisFamilies } from "../support/redis-rows.ts";
 import { plain, type Plain, ReplyReader, type Value } from "../support/resp.ts";
 import { startRedis } from "../support/servers.ts";
 import { TextArena, TextArgs } from "../support/text-args.ts";
-import { isNewerThanRedis70, newerRows, redis70Rows } from "./harness/rows-by-version.ts";
+import { isNewerThanRedis70, newerRows, redis70Rows, sameArityRows } from "./harness/rows-by-version.ts";
 
 const scope = fileScope();
 let redis: Record<2 | 3, Client>;
@@ -48,7 +48,7 @@ function ask(table: CommandTable, protocol: 2 | 3, ...words: string[]): Value {
 function run(table: CommandTable, args: TextArgs, reply: Reply): void {
   let id = commandTable.lookup(args.bytes(0), 0, args.bytes(0).length);
   if (args.count > 1) id = commandTable.lookup(args.bytes(1), 0, args.bytes(1).length, id);
-  if (id === UNKNOWN) throw notFound(commandTable, args);
+  if (id === UNKNOWN) throw notFound(commandTable, args, "7.0");
   if (!commandTable.acceptsCount(id, args.count)) throw wrongArity(commandTable, id);
   const handler = commandTable.rows[id]!.command.run as unknown as (
     ...given: [{ server: Pick<Server, "clusterEnabled" | "table"> }, TextArgs, Reply]
@@ -103,7 +103,7 @@ async function expectSame(table: CommandTable, protocol: 2 | 3, ...words: string
 }
 
 test("COMMAND INFO and COMMAND DOCS match Redis for every command and subcommand that both servers have", async () => {
-  for (const row of redis70Rows) {
+  for (const row of sameArityRows) {
     for (const protocol of row.subcommands.length > 0 ? ([3] as const) : ([2, 3] as const)) {
       for (const form of ["INFO", "DOCS"]) {
         const { value } = await redis[protocol].reply("COMMAND", form, row.fullName);
@@ -220,7 +220,7 @@ test("COMMAND GETKEYS returns the same keys as Redis for every slotmesh command"
   for (const request of requests) {
     if (commandTable.named(request[0] ?? "") !== undefined) await expectSameKeys(commandTable, request);
   }
-  for (const { fullName, command, subcommands } of redis70Rows) {
+  for (const { fullName, command, subcommands } of sameArityRows) {
     if (subcommands.length > 0) continue;
     const shortest = Math.max(Math.abs(command.arity), 2);
     for (let count = shortest - 1; count < shortest + 4; count++) {

@@ -5,6 +5,7 @@ import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { bitmapStep } from "./bitmaps.stream.ts";
 import { genericStep } from "./generic.stream.ts";
+import { WIDENED_COMMANDS } from "./harness/rows-by-version.ts";
 import { isProbe, type Mode, type Request, type Step } from "./harness/step.ts";
 import { hashStep } from "./hashes.stream.ts";
 import { hyperLogLogStep } from "./hyperloglogs.stream.ts";
@@ -74,7 +75,7 @@ function drawMixed(random: Random, mode: Mode): Step {
  * Commands whose replies differ from Redis's on purpose (see harness/differences.ts). These commands are left
  * out of transactions, because an intended difference is not recognized inside an EXEC reply.
  */
-const DIFFERING: ReadonlySet<string> = new Set(["object", "lolwut"]);
+const DIFFERING: ReadonlySet<string> = new Set(["object", "lolwut", ...WIDENED_COMMANDS]);
 
 const hasIntendedDifference = ({ args }: Request): boolean => DIFFERING.has(String(args[0]).toLowerCase());
 

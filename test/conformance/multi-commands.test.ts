@@ -10,7 +10,7 @@ import { encodeRequest, printable, type Reply, type Value } from "../support/res
 import { TESTED_RUNTIME } from "../support/runtimes.ts";
 import type { Server } from "../support/servers.ts";
 import { type ServerPair, useServerPair } from "./harness/conformance.ts";
-import { redis70Rows } from "./harness/rows-by-version.ts";
+import { sameArityRows } from "./harness/rows-by-version.ts";
 
 type Words = readonly string[];
 
@@ -138,7 +138,7 @@ function requestsOf({ id, fullName }: Row): string[][] {
  */
 const UNSUPPORTED = TESTED_RUNTIME === "node" ? "memory|purge" : "";
 
-const rows = redis70Rows.filter(
+const rows = sameArityRows.filter(
   ({ fullName, command }) =>
     command.run !== undefined && !EXCLUDED.test(fullName) && fullName !== UNSUPPORTED,
 );

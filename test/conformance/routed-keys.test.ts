@@ -6,7 +6,7 @@ import { beforeAll, expect, test } from "bun:test";
 import { type Random, seeded } from "../support/random.ts";
 import { useServerPair } from "./harness/conformance.ts";
 import { SLOT } from "./harness/migration-cluster.ts";
-import { redis70Rows } from "./harness/rows-by-version.ts";
+import { sameArityRows } from "./harness/rows-by-version.ts";
 
 const pair = useServerPair("cluster");
 
@@ -64,7 +64,7 @@ const word = (random: Random): string =>
     [2, () => random.pick(COUNTS)],
   ]);
 
-const rows = redis70Rows.filter(({ command }) => (command.keys?.length ?? 0) > 0);
+const rows = sameArityRows.filter(({ command }) => (command.keys?.length ?? 0) > 0);
 
 /** An intended difference: redis-server 7.0 reads such a destination of SORT as an option, and finds the wrong key. */
 const hasOptionAsDestination = (words: Words): boolean =>

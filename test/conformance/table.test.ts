@@ -5,11 +5,11 @@ import type { Row } from "../../src/commands/table.ts";
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { conformance } from "./harness/conformance.ts";
-import { redis70Rows } from "./harness/rows-by-version.ts";
+import { sameArityRows } from "./harness/rows-by-version.ts";
 import type { Step } from "./harness/step.ts";
 import { mixCase, value } from "./harness/values.ts";
 
-const leaves = redis70Rows.filter((row) => row.subcommands.length === 0);
+const leaves = sameArityRows.filter((row) => row.subcommands.length === 0);
 /**
  * Commands for which a request can have the wrong number of arguments. This excludes commands that accept any
  * number, such as those with arity -1.
@@ -18,7 +18,7 @@ const withArityErrors = leaves.filter(({ id, fullName }) => {
   const shortest = fullName.split("|").length;
   return commandTable.arity[id]! > 0 || !commandTable.acceptsCount(id, shortest);
 });
-const containers = redis70Rows.filter((row) => row.subcommands.length > 0);
+const containers = sameArityRows.filter((row) => row.subcommands.length > 0);
 
 const wordsOf = (random: Random, row: Row): string[] => mixCase(random, row.fullName).split("|");
 const values = (random: Random, count: number): Argument[] =>

@@ -127,7 +127,7 @@ export function pause(ctx: Context, args: Args, reply: Reply): void {
   if (args.count === 4 && !args.is(3, "WRITE") && !args.is(3, "ALL")) {
     throw INVALID_PAUSE_MODE;
   }
-  const timeoutMs = timeoutAt(args, 2);
+  const timeoutMs = timeoutAt(ctx, args, 2);
   ctx.server.admin.pauseClients(args.is(3, "WRITE") ? "write" : "all", ctx.nowMs + timeoutMs);
   reply.ok();
 }

@@ -12,7 +12,7 @@ import {
   SYNTAX,
   wrongArgumentCount,
 } from "../../resp/errors.ts";
-import { REDIS_VERSION } from "../../resp/compatibility.ts";
+import { REDIS_VERSIONS } from "../../resp/compatibility.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { intAt, redactAfter } from "../arguments.ts";
 import { parseClientName } from "./clients.ts";
@@ -89,7 +89,7 @@ function writeHello({ client, server }: Context, reply: Reply): void {
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
-  reply.bulk(REDIS_VERSION);
+  reply.bulk(REDIS_VERSIONS[server.compatVersion]);
   reply.bulk("proto");
   reply.integer(client.protocol);
   reply.bulk("id");

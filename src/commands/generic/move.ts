@@ -55,8 +55,9 @@ export function renamenx(ctx: Context, args: Args, reply: Reply): void {
   reply.integer(1);
 }
 
-function isDatabase(ctx: Context, index: number): boolean {
-  return index >= 0 && index < ctx.server.databaseCount;
+function isDatabase({ server }: Context, index: number): boolean {
+  const count = server.clusterEnabled && server.compatVersion === "8" ? 1 : server.databaseCount;
+  return index >= 0 && index < count;
 }
 
 function databaseAt(ctx: Context, args: Args, index: number): number {

@@ -7,7 +7,7 @@ import type { Reply, Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 import { type HelpLine, writeHelp } from "../help.ts";
 
-/** Redis shares one object for each integer from 0 to 9999, and reports SHARED_REFERENCES as its refcount. */
+/** Redis 7.0 shares one object for each integer from 0 to 9999, with SHARED_REFERENCES as its refcount. */
 const SHARED_DIGITS = 4;
 const MINUS = 45;
 const SHARED_REFERENCES = 2 ** 31 - 1;
@@ -42,7 +42,9 @@ export function objectReferences(ctx: Context, args: Args, reply: Reply): void {
 
 /** Returns the refcount that Redis would report. slotmesh itself never shares values between keys. */
 export function referencesOf(ctx: Context, key: Slice, encoding: string): number {
-  return encoding === "int" && isShared(ctx, key) ? SHARED_REFERENCES : 1;
+  return encoding === "int" && ctx.server.compatVersion === "7.0" && isShared(ctx, key)
+    ? SHARED_REFERENCES
+    : 1;
 }
 
 /**

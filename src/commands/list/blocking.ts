@@ -13,7 +13,7 @@ import type { Context } from "../context.ts";
 /** BLMOVE source destination LEFT|RIGHT LEFT|RIGHT timeout */
 export function blmove(ctx: Context, args: Args, reply: Reply): void {
   for (const at of [3, 4]) if (!args.is(at, "LEFT") && !args.is(at, "RIGHT")) throw SYNTAX;
-  const timeoutMs = timeoutSecondsAt(args, 5);
+  const timeoutMs = timeoutSecondsAt(ctx, args, 5);
   const [source, target, ...ends] = copyArguments(args, 1, 5) as [Uint8Array, Uint8Array, ...Uint8Array[]];
   // If the client has to block, Redis propagates the directions in lower case. Do the same.
   const waits = ctx.keys.type(source) === TYPE_NONE;
@@ -23,7 +23,7 @@ export function blmove(ctx: Context, args: Args, reply: Reply): void {
 
 /** BRPOPLPUSH source destination timeout */
 export function brpoplpush(ctx: Context, args: Args, reply: Reply): void {
-  const timeoutMs = timeoutSecondsAt(args, 3);
+  const timeoutMs = timeoutSecondsAt(ctx, args, 3);
   const [source, target] = copyArguments(args, 1, 3) as [Uint8Array, Uint8Array];
   move(ctx, source, target, ["RPOPLPUSH", source, target], timeoutMs, reply);
 }

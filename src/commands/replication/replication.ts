@@ -182,7 +182,7 @@ export function wait(ctx: Context, args: Args, reply: Reply): void {
   if (replication.role.name === "slave") throw WAIT_ON_REPLICA;
   const count = args.integer(1); // any 64-bit value; if there are fewer replicas, WAIT times out
   if (count === undefined) throw NOT_INTEGER;
-  replication.waiters.wait(ctx.client, Number(count), timeoutAt(args, 2), reply);
+  replication.waiters.wait(ctx.client, Number(count), timeoutAt(ctx, args, 2), reply);
 }
 
 export function waitaof(ctx: Context, args: Args, reply: Reply): void {
@@ -191,7 +191,7 @@ export function waitaof(ctx: Context, args: Args, reply: Reply): void {
   if (local !== 0n && local !== 1n) throw outOfRange(0, 1);
   const count = args.integer(2);
   if (count === undefined || count < 0n) throw NOT_POSITIVE;
-  const timeoutMs = timeoutAt(args, 3);
+  const timeoutMs = timeoutAt(ctx, args, 3);
   if (replication.role.name === "slave") throw WAITAOF_ON_REPLICA;
   replication.waiters.waitForAof(ctx.client, local === 1n, Number(count), timeoutMs, reply);
 }

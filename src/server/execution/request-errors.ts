@@ -7,7 +7,9 @@ import type { CommandObserver } from "./observer.ts";
 import type { NodeTransactions } from "./transactions.ts";
 import type { Parts } from "./parts.ts";
 
-interface RequestErrorsParts extends Parts<"table" | "args" | "replies" | "output" | "stats" | "tracking"> {
+interface RequestErrorsParts extends Parts<
+  "table" | "args" | "requests" | "replies" | "output" | "stats" | "tracking"
+> {
   readonly observer: CommandObserver;
   readonly transactions: NodeTransactions;
 }
@@ -16,7 +18,7 @@ export class RequestErrors {
   constructor(private readonly parts: RequestErrorsParts) {}
 
   rejectUnknown(client: ClientConnection): void {
-    const { table, args, replies, stats, tracking } = this.parts;
+    const { table, args, requests, replies, stats, tracking } = this.parts;
     // An HTTP request: a web page may have tricked a browser into connecting.
     if (args.is(0, "POST") || args.is(0, "HOST:"))
       return client.close(
@@ -26,7 +28,7 @@ export class RequestErrors {
     if (client.transaction === undefined) client.asking = false;
     else client.transaction.isAborted = true;
     if (tracking.isActive) tracking.onRejected(client, undefined);
-    const refusal = notFound(table, args);
+    const refusal = notFound(table, args, requests.memory.compatVersion);
     client.onError?.(refusal.message);
     stats.recordErrorReply(refusal.message);
     const replyAt = replies.length;

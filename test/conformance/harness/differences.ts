@@ -41,6 +41,7 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
   {
     reason:
       "values are never shared: OBJECT REFCOUNT imitates Redis's shared integers, but not that COPY unshares them",
+    only: "7.0",
     matches: (request, theirs, ours) =>
       option(request) === "refcount" && plain(theirs.value) === 1 && plain(ours.value) === 2 ** 31 - 1,
   },

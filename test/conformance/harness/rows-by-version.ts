@@ -5,6 +5,13 @@ import { commandTable } from "../../../src/commands/families.ts";
 export const redis70Rows = commandTable.rows.filter(({ command }) => !isNewerThanRedis70(command.since));
 export const newerRows = commandTable.rows.filter(({ command }) => isNewerThanRedis70(command.since));
 
+/**
+ * Commands with a fixed arity in Redis 7.0 that have gained an option. Their handlers reject extra arguments,
+ * so a transaction fails at EXEC and not when the command is queued.
+ */
+export const WIDENED_COMMANDS: ReadonlySet<string> = new Set(["zrank", "zrevrank"]);
+export const sameArityRows = redis70Rows.filter(({ fullName }) => !WIDENED_COMMANDS.has(fullName));
+
 /** The names of the write commands of Redis 7.0, without subcommands. */
 export const redis70Writes = commandTable.commands
   .filter(({ command }) => command.flags.includes("write") && !isNewerThanRedis70(command.since))

@@ -7,7 +7,7 @@ import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { seeded } from "../../support/random.ts";
 import type { Plain } from "../../support/resp.ts";
 import { startSlotmesh } from "../../support/servers.ts";
-import { newerRows } from "../harness/rows-by-version.ts";
+import { newerRows, redis70Rows, WIDENED_COMMANDS } from "../harness/rows-by-version.ts";
 
 const WORDS = ["a", "b", "c", "1", "2", "3", "0", "-1", "FIELDS", "IFEQ", "EX", ""];
 
@@ -38,7 +38,8 @@ describe.skipIf(!PEERS.every(hasPeer))("commands newer than Redis 7.0", () => {
   const peerWith = async (name: string): Promise<Client> =>
     (await infoOf(redis, name)) === undefined ? valkey : redis;
 
-  for (const { fullName, command } of newerRows) {
+  const widenedRows = redis70Rows.filter(({ fullName }) => WIDENED_COMMANDS.has(fullName));
+  for (const { fullName, command } of [...newerRows, ...widenedRows]) {
     test(`COMMAND INFO ${fullName}`, async () => {
       const expected = EXCEPTIONS[fullName] ?? (await infoOf(await peerWith(fullName), fullName));
       expect(await infoOf(ours, fullName)).toEqual(expected);

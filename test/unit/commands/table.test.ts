@@ -164,7 +164,7 @@ test("findKeys handles a request with 1000 keys", () => {
   expect(found.flags(999)).toEqual(["OW", "update"]);
 });
 
-const errorText = (...words: string[]): string => notFound(table, new TextArgs(words)).message;
+const errorText = (...words: string[]): string => notFound(table, new TextArgs(words), "7.0").message;
 
 test("errors for unknown commands and wrong arity quote the request", () => {
   expect(errorText("foo")).toBe("ERR unknown command 'foo', with args beginning with: ");

@@ -10,7 +10,6 @@ import { digest } from "../../../io/hash.ts";
 import { cpuSeconds } from "../../../io/process.ts";
 import type { PropagationTarget } from "../../../log/mutation-log.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
-import { REDIS_VERSION } from "../../../resp/compatibility.ts";
 import { NO_SCRIPT, ReplyError } from "../../../resp/errors.ts";
 import { ScriptEngine } from "../../../scripting/engine.ts";
 import type { Script } from "../../../scripting/scripts.ts";
@@ -89,7 +88,6 @@ export class NodeScripting implements Scripting, ScriptHost {
       args,
       reply,
       host: this,
-      version: REDIS_VERSION,
       limitBytes: () => config.number("lua-memory-limit"),
       lua: () => (lua ??= compileLua(readModule("lua"), readModule("lua.allocator"))),
       onErrorReturned: (text, isCounted, isWhole) => {

@@ -15,7 +15,7 @@ import { runtime } from "../../../io/runtime.ts";
 import { serviceManager } from "../../../io/service-manager.ts";
 import { expiryFields } from "../../../io/tls/expiry.ts";
 import { fromUnicode } from "../../../resp/byte-text.ts";
-import { REDIS_VERSION } from "../../../resp/compatibility.ts";
+import { REDIS_VERSIONS } from "../../../resp/compatibility.ts";
 import type { Field } from "../../../resp/info-fields.ts";
 import type { NodeTls } from "../../connections/tls.ts";
 import type { Sections } from "../info.ts";
@@ -35,7 +35,7 @@ export function processSections(
     const uptime = Math.floor((us / 1000 - startedAtMs) / 1000);
     const { remainingMs } = shutdown;
     return [
-      ["redis_version", REDIS_VERSION],
+      ["redis_version", REDIS_VERSIONS[config.value("compat-version")]],
       ["slotmesh_version", VERSION],
       ["redis_git_sha1", "00000000"],
       ["redis_git_dirty", 0],
