@@ -135,7 +135,7 @@ export function changeExpiry(slot: u32, entry: usize, atMs: f64): bool {
  */
 function reshape(entry: usize, key: usize, keyLength: u32, expireAtMs: f64): usize {
   const length = Entry.valueLength(entry);
-  const encoding = Entry.encoding(entry);
+  const encoding = isString(entry) ? stringEncodingOf(entry) : Entry.encoding(entry);
   const fresh = createEntry(key, keyLength, Entry.type(entry), encoding, length, length, expireAtMs);
   if (fresh == 0) return 0;
   memory.copy(Entry.value(fresh), Entry.value(entry), length);

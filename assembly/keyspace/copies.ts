@@ -1,9 +1,10 @@
 // Deep-copies values for the COPY command. A key's "entry" is the heap block that contains the key and its
 // value. A value that is stored entirely in the entry is copied as bytes. Any other value is copied block by
 // block (kinds/kind.ts).
-import { Entry, createEntry } from "../table/entry";
+import { Entry, createEntry, isString } from "../table/entry";
 import { copyRecord, isInlineValue } from "../kinds/kind";
 import { dispose } from "./lazyfree";
+import { stringEncodingOf } from "./stringvalue";
 
 /**
  * Returns a deep copy of an entry under another key name, or 0 if out of memory. The copy is not yet inserted
@@ -11,7 +12,7 @@ import { dispose } from "./lazyfree";
  */
 export function copyOf(entry: usize, key: usize, keyLength: u32): usize {
   const length = Entry.valueLength(entry);
-  const encoding = Entry.encoding(entry);
+  const encoding = isString(entry) ? stringEncodingOf(entry) : Entry.encoding(entry);
   const expireAtMs = Entry.expires(entry) ? Entry.expireAt(entry) : 0;
   const fresh = createEntry(key, keyLength, Entry.type(entry), encoding, length, length, expireAtMs);
   if (fresh == 0) return 0;

@@ -23,7 +23,7 @@ const MAX_DOUBLING_BYTES: u32 = 1048576;
 /** Redis 8 embeds a string only if the key and the value together have at most this many bytes. */
 const EMBSTR_LIMIT_WITH_KEY: u32 = 41;
 
-/** Returns the ENCODING_ constant that OBJECT ENCODING reports for a string. */
+/** Returns the ENCODING_ constant that OBJECT ENCODING reports for a string. RENAME and COPY preserve it. */
 export function stringEncodingOf(entry: usize): u32 {
   const encoding = Entry.encoding(entry);
   if (encoding != ENCODING_EMBSTR || !isCompat8()) return encoding;
