@@ -71,7 +71,7 @@ function wholeSet(random: Random): Probe {
     find: async (client) => {
       const encoding = plain((await client.reply("OBJECT", "ENCODING", name)).value);
       const reply = await client.reply("SMEMBERS", name);
-      const shown = encoding === "hashtable" ? (await membersOf(client, name)).join(" ") : "";
+      const shown = encoding !== "intset" ? (await membersOf(client, name)).join(" ") : "";
       return `${JSON.stringify(encoding)} ${shown === "" ? reply.raw.toString("latin1") : shown}`;
     },
   };
@@ -80,6 +80,9 @@ function wholeSet(random: Random): Probe {
 /** Returns true if an intset can store the member, that is, if it is a 64-bit integer in canonical form. */
 const isInteger = (text: string): boolean =>
   /^-?\d{1,19}$/.test(text) && String(BigInt.asIntN(64, BigInt(text))) === text;
+
+/** The lowest value of set-max-listpack-value in any test. Every integer is at most this long. */
+export const SHORT_BYTES = 20;
 
 const POP_COUNTS = ["0", "1", "2", "3", "5", "8", "10", "11", "20", "100", "9223372036854775807"] as const;
 
@@ -100,9 +103,10 @@ function pop(random: Random): Probe {
       const popped = taken.kind === "bulk" ? [taken.bytes.toString("latin1")] : texts(taken);
       const after = await membersOf(client, name);
       const isRight = JSON.stringify([...popped, ...after].toSorted()) === JSON.stringify(before);
-      // If the set mixes integers and strings, the encoding depends on which members remain, so it is not
-      // compared.
-      const isMixed = new Set(before.map(isInteger)).size > 1;
+      // If the set mixes integers and strings, or has long members, the encoding depends on which members
+      // remain, so it is not compared.
+      const isMixed =
+        new Set(before.map(isInteger)).size > 1 || before.some((text) => text.length > SHORT_BYTES);
       const encoding = isMixed ? "" : plain((await client.reply("OBJECT", "ENCODING", name)).value);
       if (before.length > 0) {
         await client.reply("DEL", name);

@@ -10,15 +10,15 @@ import { integer, key as anyKey, mangle, mixCase } from "./harness/values.ts";
 type Draw = readonly [args: readonly Argument[], compare?: Compare];
 
 /** Returns one of six keys in the same slot, so that multi-key commands do not fail with CROSSSLOT. */
-const ownKey = (random: Random): string => `{z}${random.below(6)}`;
-const key = (random: Random): Argument => (random.chance(0.9) ? ownKey(random) : anyKey(random));
+export const ownKey = (random: Random): string => `{z}${random.below(6)}`;
+export const key = (random: Random): Argument => (random.chance(0.9) ? ownKey(random) : anyKey(random));
 /**
  * Returns a key whose members all have the same score. Lexicographic ranges are undefined if the scores
  * differ.
  */
 const lexKey = (random: Random): string => `{z}lex${random.below(3)}`;
 
-function member(random: Random): string | Buffer {
+export function member(random: Random): string | Buffer {
   return random.weighted<string | Buffer>([
     [50, () => `m${random.below(14)}`],
     [15, () => String(random.between(-3, 300))],
