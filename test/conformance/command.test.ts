@@ -116,11 +116,11 @@ test("COMMAND INFO and COMMAND DOCS match Redis for every command and subcommand
   }
 });
 
-test("slotmesh has all Redis commands except those of MODULE", async () => {
+test("slotmesh has all Redis commands", async () => {
   const theirs = new Set(texts((await redis[2].reply("COMMAND", "LIST")).value));
   const ours = new Set(texts(ask(commandTable, 2, "COMMAND", "LIST")));
   const missing = [...theirs].filter((name) => !ours.has(name));
-  expect(new Set(missing.map((name) => name.split("|")[0]))).toEqual(new Set(["module"]));
+  expect(missing).toEqual([]);
   const extra = [...ours].filter((name) => !theirs.has(name));
   expect(extra.toSorted()).toEqual(newerRows.map(({ fullName }) => fullName).toSorted());
 });

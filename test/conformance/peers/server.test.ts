@@ -89,20 +89,21 @@ describe.skipIf(!hasPeer("valkey"))("Valkey 9.1", () => {
       await group.untilClosed("b");
     }));
 
-  test("a replica redirects the same requests", () =>
-    expectSameDialogue(pair.servers, { a: 2, b: 2, plain: 2 }, async (group) => {
+  test("a replica redirects the same requests", async () => {
+    using silentMaster = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
+    await expectSameDialogue(pair.servers, { a: 2, b: 2, plain: 2 }, async (group) => {
       for (const name of ["a", "b"]) await send(group, name, "CLIENT CAPA redirect");
       await group.block("b", ["BLPOP", "list", "0"]);
       await group.pipeline("a", ["MULTI"], ["GET", "k"]);
-      // Port 0 cannot be connected to, so that no sync interferes.
-      await send(group, "plain", "REPLICAOF 127.0.0.1 0; GET k; SET k v");
+      await send(group, "plain", `REPLICAOF 127.0.0.1 ${silentMaster.port}; GET k; SET k v`);
       await send(
         group,
         "a",
         `EXEC; GET k; DBSIZE; SET k v; PUBLISH c m; EVAL "return 1" 0; EVAL "#!lua\\nreturn 1" 0; MULTI; GET k; EXEC;
         READONLY; GET k; SET k v; RESET; GET k; REPLICAOF NO ONE; SET k v`,
       );
-    }));
+    });
+  });
 });
 
 examples(
@@ -111,7 +112,7 @@ examples(
       `SCRIPT LOAD "return 1"; SCRIPT SHOW E0E1F9FABFC9D4800C877A703B823AC0578FF8DB; SCRIPT SHOW x; SCRIPT SHOW`,
     ),
     "the Lua globals server and os":
-      requests(`EVAL "return {server.call('ping'), server == redis, os.clock() > 0, (pcall(rawset, server, 'x', 1))}" 0;
+      requests(`EVAL "return {server.call('ping'), server == redis, os.clock() > 0, (next(os, next(os))) == nil, (pcall(rawset, server, 'x', 1))}" 0;
       FUNCTION LOAD REPLACE "#!lua name=lib\\nserver.register_function('f', function() return server.call('echo', type(os.clock())) end)";
       FCALL f 0`),
   },
