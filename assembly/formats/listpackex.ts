@@ -20,7 +20,7 @@ function timeElement(triple: usize): usize {
 }
 
 function readTime(element: usize): u64 {
-  readElement(element);
+  assert(readElement(element), "an expiry time is not an integer");
   return elementInteger == 0 ? NEVER : <u64>elementInteger;
 }
 

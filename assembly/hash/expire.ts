@@ -107,7 +107,7 @@ function run(refused: i32, flags: u32): i32 {
     Propagation.end();
     if (Request.isPast()) countAsExpired(changed);
   }
-  if (hash != 0) hash = finishRemoval(Args.slot(), hash);
+  if (hash != 0) finishRemoval(Args.slot(), hash);
   return changed == 0 ? 0 : RECORDED + changed;
 }
 

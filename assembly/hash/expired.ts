@@ -35,6 +35,7 @@ import {
   removeField,
   textLength,
   textPtr,
+  shrinkHash,
 } from "./value";
 
 /** Budget cost of visiting a hash, where deleting one field costs 1. */
@@ -45,6 +46,8 @@ export const NO_MEMORY: usize = 1;
 let expiredTotal: f64 = 0;
 /** Number of fields deleted from the current hash. */
 let deleted: u32 = 0;
+/** True if the last `expireArguments` had to leave an expired field. */
+let isOutOfMemory: bool = false;
 
 /** Returns `expired_subkeys`. */
 export function expiredFields(): f64 {
@@ -84,7 +87,9 @@ function finish(entry: usize, kind: u32): NewAddress {
   if (deleted == 0) return entry;
   countAsExpired(deleted);
   record(kind, Entry.key(entry), Entry.keyLength(entry));
-  return finishRemoval(slotOf(Entry.key(entry), Entry.keyLength(entry)), entry);
+  if (countFields(entry) != 0) return shrinkHash(entry);
+  finishRemoval(slotOf(Entry.key(entry), Entry.keyLength(entry)), entry);
+  return 0;
 }
 
 /** As in Redis, a plain lookup that deletes the only field of a hash notifies `del` without `hexpired`. */
@@ -112,16 +117,17 @@ export abstract class LazyExpiry {
   /** For a write that depends on the fields in every `step`th argument. May return NO_MEMORY. */
   static beforeWriteOfMany(entry: usize, from: u32, to: u32, step: u32): NewAddress {
     if (entry == 0 || !TimedHash.hasExpiredField(entry)) return entry;
-    const isComplete = expireArguments(entry, from, to, step);
+    expireArguments(entry, from, to, step);
     const hash = finish(entry, EVENT_HEXPIRED);
-    return isComplete ? hash : NO_MEMORY;
+    return isOutOfMemory ? NO_MEMORY : hash;
   }
 }
 
-function expireArguments(entry: usize, from: u32, to: u32, step: u32): bool {
+function expireArguments(entry: usize, from: u32, to: u32, step: u32): void {
   deleted = 0;
-  for (let i = from; i < to; i += step) if (!expireIfDue(entry, Args.ptr(i), Args.length(i))) return false;
-  return true;
+  isOutOfMemory = false;
+  for (let i = from; i < to && !isOutOfMemory; i += step)
+    isOutOfMemory = !expireIfDue(entry, Args.ptr(i), Args.length(i));
 }
 
 function expireForRead(entry: usize): NewAddress {
@@ -166,12 +172,12 @@ export function expireFieldsCycle(budget: i32): bool {
  * scheduled for the next millisecond, so that it does not block the hashes behind it.
  */
 function visit(entry: usize, limit: u32): u32 {
-  if (hasExpired(entry)) FieldSchedule.set(entry, currentMs());
+  if (hasExpired(entry)) assert(FieldSchedule.set(entry, currentMs()));
   const key = Entry.key(entry);
   const length = Entry.keyLength(entry);
   if (lookup(slotOf(key, length), key, length) == 0) return 0;
   const hash = expireEarliest(entry, limit);
   if (hash != 0 && TimedHash.hasExpiringField(hash))
-    FieldSchedule.set(hash, max<u64>(TimedHash.earliest(hash), deleted == 0 ? currentMs() : 0));
+    assert(FieldSchedule.set(hash, max<u64>(TimedHash.earliest(hash), deleted == 0 ? currentMs() : 0)));
   return deleted;
 }

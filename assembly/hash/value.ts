@@ -209,7 +209,7 @@ function overwriteValue(entry: usize, at: usize, value: usize, length: u32): New
   return size > oldSize ? hash : resizeValue(hash, total);
 }
 
-/** Removes the field that `findField` has just found. The caller must call `finishRemoval` at the end. */
+/** Removes the field that `findField` has just found. End with `shrinkHash` or `finishRemoval`. */
 export function removeField(entry: usize, position: usize): void {
   const value = Entry.value(entry);
   if (!isListpack(entry)) return removeItem(value, position);
@@ -217,23 +217,20 @@ export function removeField(entry: usize, position: usize): void {
   replaceBytes(value, position, <u32>(skipElements(position, width) - position), 0, -(<i32>width));
 }
 
-/** Releases the space left by removed fields. Never fails. */
+/** Releases the space left by removed fields, and updates the expiry schedule. Never fails. */
 export function shrinkHash(entry: usize): NewAddress {
+  if (TimedHash.is(entry)) unscheduleIfPersistent(entry);
   if (!isListpack(entry)) return entry;
   const length = Listpack.bytes(Entry.value(entry)) + (hasTriples(entry) ? INDEX_BYTES : 0);
   return length == Entry.valueLength(entry) ? entry : resizeValue(entry, length);
 }
 
-/**
- * Shrinks a hash and updates the expiry schedule, or deletes the key if no field is left.
- * @returns the entry, which may have moved, or 0 if the key was deleted
- */
-export function finishRemoval(slot: u32, entry: usize): usize {
-  if (countFields(entry) == 0) {
+/** Like `shrinkHash`, but deletes the key if no field is left. `entry` is invalid afterwards. */
+export function finishRemoval(slot: u32, entry: usize): void {
+  if (countFields(entry) != 0) {
+    assert(shrinkHash(entry) != 0);
+  } else {
     Events.changed(EVENT_DEL, Entry.key(entry), Entry.keyLength(entry));
     removeFound(slot);
-    return 0;
   }
-  if (TimedHash.is(entry)) unscheduleIfPersistent(entry);
-  return shrinkHash(entry);
 }

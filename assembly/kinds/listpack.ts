@@ -33,7 +33,7 @@ export abstract class ListpackKind {
   static nextTriple(): bool {
     if (Listpack.isEnd(at)) return false;
     Element.expireAtMs = tripleTime(at);
-    ListpackKind.next(TYPE_HASH);
+    assert(ListpackKind.next(TYPE_HASH));
     at = Listpack.next(at);
     return true;
   }

@@ -44,14 +44,14 @@ const DIGITS: usize = memory.data(24);
 let count: u32 = 0;
 
 /**
- * Decodes the element count at the start of a collection into STATE_RESULT_NUMBER.
- * @returns the number of bytes consumed, 0 if the input is incomplete, or RDB_PAYLOAD_DAMAGED
+ * Decodes the element count at the start of a collection into STATE_RESULT_NUMBER, which is -1 if the input
+ * is incomplete.
+ * @returns the number of bytes consumed, or RDB_PAYLOAD_DAMAGED
  */
 export function rdbCount(type: u32, ptr: usize, length: u32): i32 {
   Input.begin(ptr, length);
-  if (!readHead(type)) return Input.isDamaged() ? RDB_PAYLOAD_DAMAGED : 0;
-  store<f64>(STATE_RESULT_NUMBER, <f64>headCount);
-  return <i32>(Input.at() - ptr);
+  store<f64>(STATE_RESULT_NUMBER, readHead(type) ? <f64>headCount : -1);
+  return Input.isDamaged() ? RDB_PAYLOAD_DAMAGED : <i32>(Input.at() - ptr);
 }
 
 /**

@@ -58,11 +58,12 @@ export class Additions {
       if (this.#left === undefined) {
         taken = memory.wasm.rdbCount(this.type, ptr + key.length, piece.length);
         if (taken < 0) this.refuse();
-        this.needed = taken === 0 ? piece.length + 1 : 1;
-        if (taken === 0) return 0;
+        const count = memory.getF64(STATE_RESULT_NUMBER);
+        this.needed = count < 0 ? piece.length + 1 : 1;
+        if (count < 0) return 0;
         if (this.type === RDB_TYPE_HASH_METADATA)
           this.#earliestMs = Number(new DataView(piece.buffer, piece.byteOffset).getBigUint64(0, true));
-        this.#left = memory.getF64(STATE_RESULT_NUMBER);
+        this.#left = count;
       } else {
         const maxCount = Math.min(this.#left, MAX_U32);
         const read = memory.wasm.rdbAdditions(

@@ -170,6 +170,12 @@ export const DIFFERENCES = {
   Streams: [],
   Server: [
     {
+      what: "`INFO keyspace` counts the hashes that have expiring fields",
+      example: "SET k v; INFO keyspace",
+      v7: "",
+      v8: "subexpiry=0",
+    },
+    {
       what: "The version in `INFO`, `HELLO` and `redis.REDIS_VERSION`",
       example: "INFO server",
       v7: "redis_version:7.0.15",

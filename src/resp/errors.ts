@@ -510,7 +510,8 @@ export const noInputKeys = (command: string): ReplyError =>
 export const subcommandSyntaxError = (container: string, subcommand: string): ReplyError =>
   fixed(`ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try ${container} HELP.`);
 /** @param command the full command name, such as `setex` */
-export const unknownArgument = (argument: string): ReplyError => fixed(`ERR unknown argument: ${argument}`);
+export const unknownArgument = (argument: string): ReplyError =>
+  fixed(`ERR unknown argument: ${argument.replace(/(?<![\r\n])[\r\n]+$/, "")}`);
 export const invalidExpireTime = (command: string): ReplyError =>
   fixed(`ERR invalid expire time in '${command}' command`);
 /**

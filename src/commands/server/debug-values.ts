@@ -81,7 +81,7 @@ export function listpack(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
   const encoding = ctx.keys.encoding(key, LOOKUP_NO_TOUCH);
   if (encoding === undefined) throw NO_SUCH_KEY;
-  if (encoding !== "listpack") throw NO_LISTPACK;
+  if (!encoding.startsWith("listpack")) throw NO_LISTPACK;
   const elements = ctx.keys.packedElements(key);
   const lines = elements.map(
     ({ offset, bytes, text }) => ` at ${offset}, ${bytes} bytes: ${quote(byteText(text))}\n`,

@@ -1,10 +1,16 @@
 // An in-process engine with the operations that the tests of hash field expiry share.
 import * as abi from "../../../../assembly/abi.ts";
 import type { Checks } from "../../../../src/engine/checked.ts";
-import { InProcess, type Record } from "../../../support/inprocess.ts";
+import { InProcess, type Record, type InProcessOptions } from "../../../support/inprocess.ts";
 import { type Argument, type Plain, plain } from "../../../support/resp.ts";
 
 export class Engine extends InProcess {
+  constructor(options?: InProcessOptions) {
+    super(options);
+    this.memory.setU32(abi.STATE_HASH_MAX_ENTRIES, 128);
+    this.memory.setU32(abi.STATE_HASH_MAX_VALUE, 64);
+  }
+
   ask(...args: readonly Argument[]): Plain {
     return plain(this.run(...args).reply.value);
   }

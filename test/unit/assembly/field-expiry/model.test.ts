@@ -38,7 +38,7 @@ class Run {
     );
     const atMs = this.#nowMs + random.below(random.pick([5, 100, 5000]));
     random.weighted<unknown>([
-      [8, () => this.#set(key, hash, names, random.pick([atMs, atMs, Infinity, undefined]))],
+      [8, () => this.#set(key, hash, names, random.pick([atMs, atMs, Infinity, "keep"] as const))],
       [4, () => this.#expire(key, hash, names, atMs)],
       [4, () => this.#get(key, hash, names)],
       [2, () => this.#increment(key, hash, atMs)],
@@ -74,17 +74,16 @@ class Run {
     for (const name of names) if ((hash.get(name)?.atMs ?? Infinity) < this.#nowMs) hash.delete(name);
   }
 
-  /** @param atMs undefined for KEEPTTL */
-  #set(key: string, hash: Hash, names: readonly string[], atMs: number | undefined): void {
+  #set(key: string, hash: Hash, names: readonly string[], atMs: number | "keep"): void {
     const pairs = names.map(
       (name) => [name, "v".repeat(this.random.below(this.random.pick([9, 60, 900])))] as const,
     );
-    const option = atMs === undefined ? ["KEEPTTL"] : ["PXAT", atMs];
+    const option = atMs === "keep" ? ["KEEPTTL"] : ["PXAT", atMs];
     if (atMs === Infinity) this.#ask("HSET", key, ...pairs.flat());
     else this.#ask("HSETEX", key, ...option, "FIELDS", pairs.length, ...pairs.flat());
     for (const [name, value] of pairs) {
       if (atMs === this.#nowMs) hash.delete(name);
-      else hash.set(name, { value, atMs: atMs ?? hash.get(name)?.atMs ?? Infinity });
+      else hash.set(name, { value, atMs: atMs === "keep" ? (hash.get(name)?.atMs ?? Infinity) : atMs });
     }
   }
 
