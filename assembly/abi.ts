@@ -269,6 +269,24 @@ export const REFUSED_NO_GROUP_OF_KEY = -167;
 export const REFUSED_NO_GROUP_TO_READ = -168;
 export const REFUSED_CLAIM_OPTION = -169;
 export const REFUSED_AUTOCLAIM_MEMORY = -170;
+// Stream commands and options that are newer than Redis 7.0.
+export const REFUSED_IDS_COUNT = -600;
+export const REFUSED_IDS_TOO_FEW = -601;
+export const REFUSED_IDS_MISSING = -602;
+export const REFUSED_NACK_MODE = -603;
+export const REFUSED_NACK_IDS_COUNT = -604;
+export const REFUSED_NACK_IDS_TOO_FEW = -605;
+export const REFUSED_NACK_IDS_MISSING = -606;
+export const REFUSED_NACK_RETRIES = -607;
+export const REFUSED_READ_CLAIM = -608;
+export const REFUSED_MIN_IDLE = -609;
+export const REFUSED_NEGATIVE_MIN_IDLE = -610;
+export const REFUSED_UNBALANCED_GROUP = -611;
+export const REFUSED_GROUP_NEWEST = -612;
+export const REFUSED_SETID_BELOW_DELETED = -613;
+export const REFUSED_IDEMPOTENCE = -614;
+export const REFUSED_TIMEOUT_RANGE = -615;
+export const REFUSED_NACK_OPTION = -616;
 
 // --- Sizes -------------------------------------------------------------------------------------------------
 export const SLOT_COUNT = 16384;

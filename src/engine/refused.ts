@@ -58,6 +58,22 @@ import {
   HLL_NOT_SPARSE,
   GROUP_EXISTS,
   GROUP_GONE,
+  IDS_COUNT,
+  IDS_TOO_FEW,
+  IDS_MISSING,
+  NACK_MODE,
+  NACK_IDS_COUNT,
+  NACK_IDS_TOO_FEW,
+  NACK_IDS_MISSING,
+  NACK_RETRIES,
+  READ_CLAIM,
+  MIN_IDLE,
+  NEGATIVE_MIN_IDLE,
+  UNBALANCED_GROUP,
+  GROUP_NEWEST,
+  SETID_BELOW_DELETED,
+  IDEMPOTENCE,
+  TIMEOUT_OUT_OF_RANGE,
   GROUP_MISSING,
   GROUP_NEEDS_KEY,
   GROUP_READS_LAST,
@@ -118,6 +134,7 @@ import {
   noGroupOfKey,
   noGroupToRead,
   unknownClaimOption,
+  unknownNackOption,
   type ReplyError,
 } from "../resp/errors.ts";
 
@@ -232,6 +249,22 @@ const refusals: readonly (readonly [number, ReplyError])[] = [
   [abi.REFUSED_SETID_TOP, SETID_TOP],
   [abi.REFUSED_SETID_ADDED, SETID_ADDED],
   [abi.REFUSED_NEGATIVE_ADDED, NEGATIVE_ADDED],
+  [abi.REFUSED_IDS_COUNT, IDS_COUNT],
+  [abi.REFUSED_IDS_TOO_FEW, IDS_TOO_FEW],
+  [abi.REFUSED_IDS_MISSING, IDS_MISSING],
+  [abi.REFUSED_NACK_MODE, NACK_MODE],
+  [abi.REFUSED_NACK_IDS_COUNT, NACK_IDS_COUNT],
+  [abi.REFUSED_NACK_IDS_TOO_FEW, NACK_IDS_TOO_FEW],
+  [abi.REFUSED_NACK_IDS_MISSING, NACK_IDS_MISSING],
+  [abi.REFUSED_NACK_RETRIES, NACK_RETRIES],
+  [abi.REFUSED_READ_CLAIM, READ_CLAIM],
+  [abi.REFUSED_MIN_IDLE, MIN_IDLE],
+  [abi.REFUSED_NEGATIVE_MIN_IDLE, NEGATIVE_MIN_IDLE],
+  [abi.REFUSED_UNBALANCED_GROUP, UNBALANCED_GROUP],
+  [abi.REFUSED_GROUP_NEWEST, GROUP_NEWEST],
+  [abi.REFUSED_SETID_BELOW_DELETED, SETID_BELOW_DELETED],
+  [abi.REFUSED_IDEMPOTENCE, IDEMPOTENCE],
+  [abi.REFUSED_TIMEOUT_RANGE, TIMEOUT_OUT_OF_RANGE],
 ];
 
 const byCode = new Map(refusals);
@@ -242,6 +275,7 @@ const errorsWithArguments = new Map<number, (first: string, second: string) => R
   [abi.REFUSED_NO_GROUP_OF_KEY, noGroupOfKey],
   [abi.REFUSED_NO_GROUP_TO_READ, noGroupToRead],
   [abi.REFUSED_CLAIM_OPTION, unknownClaimOption],
+  [abi.REFUSED_NACK_OPTION, unknownNackOption],
 ]);
 
 /**
@@ -249,7 +283,11 @@ const errorsWithArguments = new Map<number, (first: string, second: string) => R
  * undefined for any other code. Call this function right after the failed engine call, whose result fields
  * contain the indexes of the arguments.
  */
-export function refusalWithArguments(code: number, memory: Memory, args: Args): ReplyError | undefined {
+export function refusalWithArguments(
+  code: number,
+  memory: Memory,
+  args: Pick<Args, "latin1">,
+): ReplyError | undefined {
   const { ptr, length } = memory.result();
   return errorsWithArguments.get(code)?.(args.latin1(ptr), args.latin1(length));
 }

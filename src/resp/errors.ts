@@ -230,6 +230,31 @@ export const GROUP_MISSING = fixed("ERR Missing GROUP option for XREADGROUP");
 export const GROUP_READS_LAST = fixed(
   "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.",
 );
+export const IDS_COUNT = fixed("ERR Number of IDs must be a positive integer");
+export const IDS_TOO_FEW = fixed("ERR The `numids` parameter must match the number of arguments");
+export const IDS_MISSING = fixed("ERR IDS option is required");
+export const NACK_MODE = fixed("ERR mode must be SILENT, FAIL, or FATAL");
+export const NACK_IDS_COUNT = fixed("ERR numids must be a positive integer");
+export const NACK_IDS_TOO_FEW = fixed("ERR number of IDs doesn't match numids");
+export const NACK_IDS_MISSING = fixed("ERR syntax error, expected IDS keyword");
+export const NACK_RETRIES = fixed("ERR Invalid RETRYCOUNT value, must be >= 0");
+export const READ_CLAIM = fixed(
+  "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.",
+);
+export const MIN_IDLE = fixed("ERR min-idle-time is not an integer or out of range");
+export const NEGATIVE_MIN_IDLE = fixed("ERR min-idle-time must be a positive integer");
+export const UNBALANCED_GROUP = fixed(
+  "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.",
+);
+export const GROUP_NEWEST = fixed(
+  "ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The + ID would just return an empty result set.",
+);
+export const SETID_BELOW_DELETED = fixed(
+  "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id",
+);
+export const IDEMPOTENCE = fixed(
+  "ERR stream idempotence (IDMP, IDMPAUTO, XCFGSET, XIDMPRECORD) is not supported",
+);
 export const GROUP_GONE = fixed("NOGROUP the consumer group this client was blocked on no longer exists");
 export const STREAM_GONE = fixed("UNBLOCKED the stream key no longer exists");
 export const CLAIM_IDLE = fixed("ERR Invalid min-idle-time argument for XCLAIM");
@@ -538,6 +563,8 @@ export const noGroupOfKey = (group: string, key: string): ReplyError =>
   fixed(`NOGROUP No such consumer group '${upToZero(group)}' for key name '${upToZero(key)}'`);
 export const noGroupToRead = (key: string, group: string): ReplyError =>
   fixed(`${noGroup(key, group).message} in XREADGROUP with GROUP option`);
+export const unknownNackOption = (option: string): ReplyError =>
+  fixed(`ERR Unrecognized XNACK option '${upToZero(option)}'`);
 export const unknownClaimOption = (option: string): ReplyError =>
   fixed(`ERR Unrecognized XCLAIM option '${upToZero(option)}'`);
 
