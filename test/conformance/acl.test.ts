@@ -9,7 +9,7 @@ import { hasPeer } from "../support/peers.ts";
 import { type Random, seeded } from "../support/random.ts";
 import type { Plain } from "../support/resp.ts";
 import { useServerPair } from "./harness/conformance.ts";
-import { newerRows, redis70Rows } from "./harness/rows-by-version.ts";
+import { newerRows, redis70Rows, sameArityRows } from "./harness/rows-by-version.ts";
 import { mixCase } from "./harness/values.ts";
 
 type Words = readonly string[];
@@ -147,7 +147,7 @@ function compareAcl(peer?: "redis"): void {
       const word = () => random.pick([...NAMES, "0", "1", "2", "GET", "SET", "KEYS"]);
       const replies: string[] = [];
       for (let round = 0; round < 30; round++) {
-        const requests = redis70Rows
+        const requests = sameArityRows
           .filter((row) => isRunnable(row) && isComparable(row.fullName))
           .map((row) => requestFor(row, word, random.below(4)))
           // Redis 7.0 checks no key of a PFMERGE without sources, although it writes the destination.

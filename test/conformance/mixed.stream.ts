@@ -6,7 +6,7 @@ import type { Argument } from "../support/resp.ts";
 import { bitmapStep } from "./bitmaps.stream.ts";
 import { genericStep } from "./generic.stream.ts";
 import { WIDENED_COMMANDS } from "./harness/rows-by-version.ts";
-import { isProbe, type Mode, type Request, type Step } from "./harness/step.ts";
+import { type Generator, isProbe, type Mode, type Request, type Step } from "./harness/step.ts";
 import { hashStep } from "./hashes.stream.ts";
 import { hyperLogLogStep } from "./hyperloglogs.stream.ts";
 import { listStep } from "./lists.stream.ts";
@@ -32,15 +32,20 @@ export function geoStepWithoutStoreDist(random: Random, mode: Mode): Step {
   return isStored ? geoStepWithoutStoreDist(random, mode) : step;
 }
 
-function draw(random: Random, mode: Mode): Step {
+/** The generators of the types to which newer releases have added commands. */
+type TypeGenerators = Readonly<
+  Record<"list" | "hash" | "set" | "sortedSet" | "stream" | "string" | "bitmap", Generator>
+>;
+
+function draw(types: TypeGenerators, random: Random, mode: Mode): Step {
   return random.weighted<Step>([
-    [4, () => listStep(random, mode)],
-    [4, () => hashStep(random)],
-    [4, () => setStep(random, mode)],
-    [4, () => sortedSetStep(random)],
-    [4, () => streamStep(random)],
-    [2, () => stringStep(random, mode)],
-    [2, () => bitmapStep(random, mode)],
+    [4, () => types.list(random, mode)],
+    [4, () => types.hash(random, mode)],
+    [4, () => types.set(random, mode)],
+    [4, () => types.sortedSet(random, mode)],
+    [4, () => types.stream(random, mode)],
+    [2, () => types.string(random, mode)],
+    [2, () => types.bitmap(random, mode)],
     [1, () => hyperLogLogStep(random, mode)],
     [1, () => geoStepWithoutStoreDist(random, mode)],
     [1, () => genericStep(random, mode)],
@@ -66,8 +71,8 @@ function onSharedKeys(request: Request): Request {
   return { ...request, args };
 }
 
-function drawMixed(random: Random, mode: Mode): Step {
-  const step = draw(random, mode);
+function drawMixed(types: TypeGenerators, random: Random, mode: Mode): Step {
+  const step = draw(types, random, mode);
   return isProbe(step) || random.chance(0.3) ? step : onSharedKeys(step);
 }
 
@@ -80,10 +85,10 @@ const DIFFERING: ReadonlySet<string> = new Set(["object", "lolwut", ...WIDENED_C
 const hasIntendedDifference = ({ args }: Request): boolean => DIFFERING.has(String(args[0]).toLowerCase());
 
 /** Generates a MULTI/EXEC transaction from requests whose replies must be byte-identical on both servers. */
-function transaction(random: Random, mode: Mode): Step {
+function transaction(types: TypeGenerators, random: Random, mode: Mode): Step {
   const requests: (readonly Argument[])[] = [];
   for (let tries = random.between(1, 8); tries > 0; tries--) {
-    const step = drawMixed(random, mode);
+    const step = drawMixed(types, random, mode);
     if (!isProbe(step) && step.compare === undefined && !hasIntendedDifference(step))
       requests.push(step.args);
   }
@@ -96,6 +101,17 @@ function transaction(random: Random, mode: Mode): Step {
   };
 }
 
-export function mixedStep(random: Random, mode: Mode): Step {
-  return random.chance(0.01) ? transaction(random, mode) : drawMixed(random, mode);
+export function mixOf(types: TypeGenerators): Generator {
+  return (random, mode) =>
+    random.chance(0.01) ? transaction(types, random, mode) : drawMixed(types, random, mode);
 }
+
+export const mixedStep = mixOf({
+  list: listStep,
+  hash: hashStep,
+  set: setStep,
+  sortedSet: sortedSetStep,
+  stream: streamStep,
+  string: stringStep,
+  bitmap: bitmapStep,
+});

@@ -48,11 +48,11 @@ const dependsOnOrder = (step: Step): boolean => isProbe(step) && step.name.endsW
 const mayBeMissingFromAof = (step: Step): boolean =>
   /bitfield .*fail/is.test(isProbe(step) ? step.name : step.args.map(String).join(" "));
 
-function withReloads(reload: Probe, isExcluded: (step: Step) => boolean): Generator {
+function withReloads(generate: Generator, reload: Probe, isExcluded: (step: Step) => boolean): Generator {
   return (random, mode) => {
     if (random.chance(1 / STEPS_PER_RELOAD)) return reload;
-    let step = mixedStep(random, mode);
-    while (isExcluded(step)) step = mixedStep(random, mode);
+    let step = generate(random, mode);
+    while (isExcluded(step)) step = generate(random, mode);
     return step;
   };
 }
@@ -60,5 +60,10 @@ function withReloads(reload: Probe, isExcluded: (step: Step) => boolean): Genera
 // RDB reloads and AOF reloads are tested separately. After DEBUG RELOAD, slotmesh writes a new AOF base file,
 // while redis-server keeps appending to the existing AOF. A later AOF reload would then rebuild the data from
 // a snapshot on one server and from the logged commands on the other.
-export const fromDumpStep = withReloads(FROM_DUMP, dependsOnOrder);
-export const fromAofStep = withReloads(FROM_AOF, (step) => dependsOnOrder(step) || mayBeMissingFromAof(step));
+export const withRdbReloads = (generate: Generator): Generator =>
+  withReloads(generate, FROM_DUMP, dependsOnOrder);
+export const withAofReloads = (generate: Generator): Generator =>
+  withReloads(generate, FROM_AOF, (step) => dependsOnOrder(step) || mayBeMissingFromAof(step));
+
+export const fromDumpStep = withRdbReloads(mixedStep);
+export const fromAofStep = withAofReloads(mixedStep);

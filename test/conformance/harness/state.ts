@@ -51,7 +51,7 @@ async function namesFrom(client: Client, command: string, argument: Argument): P
   });
 }
 
-async function stateOf(client: Client, peer?: PeerName): Promise<Map<string, KeyState>> {
+export async function stateOf(client: Client, peer?: PeerName): Promise<Map<string, KeyState>> {
   const state = new Map<string, KeyState>();
   for (const key of await keysOf(client)) {
     const [type, encoding, expiry] = await client.pipeline([
