@@ -196,6 +196,16 @@ export const DIFFERENCES = {
   ],
   "Connections, ACL and scripts": [
     {
+      what: "`TIME` inside a script",
+      v7: "advances",
+      v8: "is constant",
+    },
+    {
+      what: "User names of `ACL GETUSER` and `ACL DELUSER` in the slow log",
+      v7: "name",
+      v8: "(redacted)",
+    },
+    {
       what: "A Pub/Sub message that the subscriber's own request causes",
       v7: "message, reply",
       v8: "reply, message",

@@ -19,8 +19,12 @@ const DEFAULT_PASSWORD_BITS = 256;
 const MAX_PASSWORD_BITS = 4096;
 const DEFAULT_LOG_COUNT = 10;
 
-export function setUser(ctx: Context, args: Args, reply: Reply): void {
+function redactArguments(ctx: Context, args: Args): void {
   for (let i = 2; i < args.count; i++) ctx.redact(i);
+}
+
+export function setUser(ctx: Context, args: Args, reply: Reply): void {
+  redactArguments(ctx, args);
   try {
     ctx.server.acl.users.set(args.latin1(2), textsFrom(args, 3));
   } catch (error) {
@@ -36,12 +40,14 @@ function setUserError({ kind, rule, message }: RuleError): string {
 }
 
 export function deleteUsers(ctx: Context, args: Args, reply: Reply): void {
+  if (ctx.server.compatVersion === "8") redactArguments(ctx, args);
   const names = textsFrom(args, 2);
   if (names.includes(DEFAULT_USER)) throw new ReplyError("ERR The 'default' user cannot be removed");
   reply.integer(ctx.server.acl.users.delete(names));
 }
 
 export function getUser(ctx: Context, args: Args, reply: Reply): void {
+  if (ctx.server.compatVersion === "8") redactArguments(ctx, args);
   const user = ctx.server.acl.users.get(args.latin1(2));
   if (user === undefined) return reply.null();
   const { flags, passwordHashes, selectors } = user.rules;

@@ -111,6 +111,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   isDirty = false;
   /** True while the current requests are calls from this client's script. */
   isInScript = false;
+  scriptTimeUs: number | undefined;
   /** The script's declared keys. Under `compat-version 7.0`, tracking records them, whatever the script reads. */
   scriptKeys: readonly string[] | undefined;
   watchedCount = 0;

@@ -111,6 +111,7 @@ export class ScriptCalls {
     this.hasWritten = false;
     this.#pinnedRouter = undefined;
     this.#wasAsking = client.asking;
+    client.scriptTimeUs = undefined;
     this.#enter(client, client.database);
   }
 

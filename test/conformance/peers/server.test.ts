@@ -23,6 +23,10 @@ describe.skipIf(!hasPeer("redis"))("Redis 8.8", () => {
 
   test.each([
     [
+      "TIME is constant in a script",
+      `EVAL "local us = redis.call('time')[2] for i = 1, 1e5 do end return us == redis.call('time')[2]" 0`,
+    ],
+    [
       "a client's own messages follow the reply",
       `CONFIG SET notify-keyspace-events KA; SUBSCRIBE c __keyspace@0__:k; PUBLISH c m; SET k v;
       EVAL "return redis.call('del', 'k')" 0; MULTI; PUBLISH c m; SET k v; EXEC`,
@@ -38,8 +42,8 @@ describe.skipIf(!hasPeer("redis"))("Redis 8.8", () => {
     ["CLIENT INFO has the same fields and counts", `WATCH a b; EVAL "redis.call('ping')" 0; CLIENT INFO`],
     [
       "the slow log truncates entries and has no address for a script",
-      `CONFIG SET slowlog-log-slower-than 0 slowlog-entry-max-argc 2 slowlog-entry-max-string-len 3;
-      EVAL "redis.call('ping')" 0; SLOWLOG GET 2`,
+      `CONFIG SET slowlog-log-slower-than 0 slowlog-entry-max-argc 3 slowlog-entry-max-string-len 10;
+      EVAL "redis.call('ping')" 0; ACL DELUSER u; DEL a b c; SLOWLOG GET 4`,
     ],
   ])("%s", (_name, text) =>
     expectSameDialogue(pair.servers, { a: 3 }, (group) => {
