@@ -66,6 +66,11 @@ export class Rdb {
     return this.memory.wasm.rdbVersionOfType(type);
   }
 
+  /** The oldest RDB version that holds every detail of the consumer groups in all databases. */
+  get versionForStreams(): number {
+    return this.memory.wasm.rdbVersionForStreams();
+  }
+
   /** Updates the CRC-64 `start` with `bytes`, which may be in linear memory or in a JavaScript buffer. */
   crc64(start: bigint, bytes: Uint8Array): bigint {
     if (bytes.buffer === this.memory.bytes.buffer) {

@@ -1,7 +1,12 @@
 // The running snapshots. Before a write changes a key, each snapshot that still needs the key writes it. A
 // gate enforces this while any snapshot runs, and postpones writes to values that take several steps.
 import { ALL_DATABASES } from "../../../assembly/abi.ts";
-import { RDB_VERSION, RDB_VERSION_FIELD_EXPIRY, RDB_VERSION_VALKEY } from "../../../assembly/rdb/format.ts";
+import {
+  RDB_VERSION,
+  RDB_VERSION_FIELD_EXPIRY,
+  RDB_VERSION_SHARED,
+  RDB_VERSION_VALKEY,
+} from "../../../assembly/rdb/format.ts";
 import type { RdbDialect } from "../../rdb/header.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Rdb } from "../../engine/rdb.ts";
@@ -64,6 +69,14 @@ export class Snapshots {
    * because each key is written before it changes.
    */
   oldestVersion(dialect: RdbDialect): number {
+    const { versionForStreams } = this.parts.rdb;
+    const preferred =
+      dialect === "valkey" ? Math.min(versionForStreams, RDB_VERSION_SHARED) : versionForStreams;
+    return Math.max(this.requiredVersion(dialect), preferred);
+  }
+
+  /** Like `oldestVersion`, but gives up the consumers' active times and the marks that XNACK leaves. */
+  requiredVersion(dialect: RdbDialect): number {
     if (!this.parts.keys.hasExpiringFields) return RDB_VERSION;
     return dialect === "valkey" ? RDB_VERSION_VALKEY : RDB_VERSION_FIELD_EXPIRY;
   }

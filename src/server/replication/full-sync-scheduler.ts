@@ -129,7 +129,9 @@ export class FullSyncScheduler {
       const isDue = nowMs() - sinceMs >= delayMs || (maxReplicas > 0 && this.#waiting.size >= maxReplicas);
       if (!isDue) return;
       const origin = this.#captureOrigin(this.parts.snapshots.source, first);
-      const links = [...this.#waiting.keys()].filter((link) => this.formats.accepts(link, origin.rdbVersion));
+      const links = [...this.#waiting.keys()].filter(
+        (link) => this.formats.versionFor(link) === origin.rdbVersion,
+      );
       return this.#begin(new FullSync(this.parts, origin), links);
     }
   }
@@ -153,7 +155,7 @@ export class FullSyncScheduler {
   /** Returns true if the start of the RDB and the backlog from its offset are both still available. */
   #canJoin(fullSync: FullSync, link: ReplicaLink): boolean {
     const { replId, offset, inSyncReplicas, rdbVersion, source } = fullSync.origin;
-    if (!this.formats.accepts(link, rdbVersion)) return false;
+    if (rdbVersion !== this.formats.versionFor(link)) return false;
     if (isInSync(inSyncReplicas, link.member)) return false; // it may have acknowledged later writes
     if (!fullSync.isJoinable || source === NO_KEYS || replId !== this.parts.state.history.replId)
       return false;
@@ -185,7 +187,7 @@ export class FullSyncScheduler {
         link.client.close(`full SYNC failed: ${error.message}`);
         continue;
       }
-      link.unacknowledgedVersion = fullSync.origin.rdbVersion;
+      this.formats.onStarted(link, fullSync.origin.rdbVersion);
       waiter?.onStarted(fullSync.origin);
     }
     if (fullSync.links.length === 0) this.#drop(fullSync);

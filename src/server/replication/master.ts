@@ -106,6 +106,7 @@ export class ReplicationMaster {
       case "capability":
         if (fact.name === "eof") link.supportsEof = true;
         if (fact.name === "psync2") link.supportsPsync2 = true;
+        if (fact.name === "rdb-channel-repl") link.isRedis8 = true;
         if (fact.name === RDB_CAPABILITY) link.readsEveryVersion = true;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
           link.member = parseReplicaIdentity(fact.name.slice(MEMBER_CAPABILITY.length));

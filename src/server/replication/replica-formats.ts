@@ -1,7 +1,7 @@
 // Chooses the RDB version for each replica, and refuses full syncs that a replica cannot load. Valkey and
 // slotmesh announce what they read. Redis does not, so its failure shows only when it asks for a full sync again
 // without having acknowledged the previous one.
-import { RDB_VERSION } from "../../../assembly/rdb/format.ts";
+import { RDB_VERSION, RDB_VERSION_NEWEST, RDB_VERSION_SHARED } from "../../../assembly/rdb/format.ts";
 import type { Config } from "../../config/config.ts";
 import { nowMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -20,7 +20,7 @@ const TOO_OLD = "the data has expiring hash fields, which the replica's version 
 interface ReplicaFormatsParts {
   readonly config: Config;
   readonly log: Log;
-  readonly snapshots: Pick<Snapshots, "oldestVersion">;
+  readonly snapshots: Pick<Snapshots, "oldestVersion" | "requiredVersion">;
 }
 
 interface FailedSync {
@@ -42,13 +42,11 @@ export class ReplicaFormats {
   versionFor(link: ReplicaLink): number {
     const { config, snapshots } = this.parts;
     if (link.withoutKeys) return RDB_VERSION;
-    const isValkey = link.valkeyRelease !== undefined && !link.readsEveryVersion;
-    return snapshots.oldestVersion(isValkey ? "valkey" : config.value("rdb-dialect"));
-  }
-
-  /** Returns true if the replica can share a transfer that has this version. */
-  accepts(link: ReplicaLink, rdbVersion: number): boolean {
-    return rdbVersion === RDB_VERSION || link.readsEveryVersion || rdbVersion === this.versionFor(link);
+    if (link.readsEveryVersion) return snapshots.oldestVersion("redis");
+    if (link.valkeyRelease !== undefined) return snapshots.oldestVersion("valkey");
+    const dialect = link.isRedis8 ? "redis" : config.value("rdb-dialect");
+    const triesEveryDetail = link.rdbOnly || (link.isRedis8 && !this.#failures.has(addressOf(link)));
+    return triesEveryDetail ? snapshots.oldestVersion(dialect) : snapshots.requiredVersion(dialect);
   }
 
   /** Returns the error reply if the replica must not get a full sync now, and logs the reason. */
@@ -63,6 +61,16 @@ export class ReplicaFormats {
   /** Called periodically for an online replica, which receives commands that it may not know. */
   check(link: ReplicaLink): void {
     if (this.#isTooOld(link)) this.#warn(`The data of replica ${addressOf(link)} may differ: ${TOO_OLD}`);
+  }
+
+  onStarted(link: ReplicaLink, rdbVersion: number): void {
+    const { log, snapshots } = this.parts;
+    link.unacknowledgedVersion = rdbVersion;
+    if (link.withoutKeys || rdbVersion === RDB_VERSION_NEWEST) return;
+    if (snapshots.oldestVersion("redis") === RDB_VERSION_NEWEST)
+      log.notice(
+        `Replica ${addressOf(link)} gets RDB version ${rdbVersion}, in which entries released by XNACK are ordinary pending entries`,
+      );
   }
 
   onAcknowledged(link: ReplicaLink): void {
@@ -85,7 +93,7 @@ export class ReplicaFormats {
   #isTooOld(link: ReplicaLink): boolean {
     const { member, valkeyRelease } = link;
     const isOld = valkeyRelease === undefined ? member !== undefined : valkeyRelease < VALKEY_FORMAT_RELEASE;
-    return isOld && this.versionFor(link) !== RDB_VERSION;
+    return isOld && this.versionFor(link) > RDB_VERSION_SHARED;
   }
 
   #recentFailure(link: ReplicaLink): string | undefined {

@@ -27,6 +27,8 @@ export class ReplicaLink implements ConnectedReplica {
   supportsPsync2 = false;
   /** True for a slotmesh replica that reads every RDB version that this node writes. */
   readsEveryVersion = false;
+  /** True if the replica has announced a capability that only Redis 8 and later have. */
+  isRedis8 = false;
   /** The major release in REPLCONF VERSION. */
   valkeyRelease: number | undefined;
   /** The RDB version of the full sync, until the first acknowledgement. */

@@ -72,7 +72,7 @@ export class NodeMigration implements Migration {
       connect: (...target) => this.parts.tls.connect("tls-cluster", ...target),
       links: this.#links,
       deadlines: this.#deadlines,
-      dependsOnDialect: () => this.parts.snapshots.oldestVersion("redis") !== RDB_VERSION,
+      dependsOnVersion: () => this.parts.snapshots.oldestVersion("redis") !== RDB_VERSION,
       createEncoder: (isSelected: boolean, rdbVersion: number) => {
         const writer = this.#writers.pop() ?? new RequestWriter();
         return new RestoreEncoder(this.parts.keyspace, writer, database, request, isSelected, rdbVersion);

@@ -1,7 +1,7 @@
 // The network exchange of one MIGRATE: connect, encode, send, read the replies. If the connection breaks
 // before any key is acknowledged, it retries once on a new connection. If the target rejects the format of a
-// payload, the rejected keys are sent once more in the other dialect, which the connection then remembers.
-import { RDB_VERSION_NEWEST, RDB_VERSION_VALKEY } from "../../../../assembly/rdb/format.ts";
+// payload, the rejected keys are sent again in another RDB version, which the connection then remembers.
+import { RDB_VERSION, RDB_VERSION_NEWEST, RDB_VERSION_VALKEY } from "../../../../assembly/rdb/format.ts";
 import type { MigrateRequest } from "../../../commands/migration.ts";
 import { nowMs, soon } from "../../../io/clock.ts";
 import { contained } from "../../../io/fault-domain.ts";
@@ -21,6 +21,8 @@ import { NO_DATABASE, type TargetLink, type TargetLinks } from "./target-links.t
 export const BYTES_PER_ITERATION = 1 << 20;
 /** Bytes per socket write. The part that the socket does not accept is copied. */
 const CHUNK_BYTES = 131_072;
+/** The versions to try, in a cycle. The last one simplifies streams, but keeps the expiry times of fields. */
+const RDB_VERSIONS = [RDB_VERSION_NEWEST, RDB_VERSION_VALKEY, RDB_VERSION];
 
 const targetError = (text: string): ReplyError =>
   new ReplyError(`ERR Target instance replied with error: ${text}`);
@@ -29,8 +31,8 @@ export interface TransferHost {
   readonly links: TargetLinks;
   readonly deadlines: Deadlines;
   connect(host: string, port: number, timeoutMs: number): Promise<Connection>;
-  /** Returns true if some value is serialized differently for Redis and for Valkey. */
-  dependsOnDialect(): boolean;
+  /** Returns true if some value is serialized differently depending on the target's RDB version. */
+  dependsOnVersion(): boolean;
   createEncoder(isSelected: boolean, rdbVersion: number): RestoreEncoder;
   /** Runs `encoder.step()`. Throws OUT_OF_MEMORY. */
   encodeStep(encoder: RestoreEncoder): EncodedRequests | undefined;
@@ -53,7 +55,7 @@ export class Transfer implements Deadline {
   #isYielding = false;
   #replies = new RestoreReplies();
   #mayRetry = true;
-  #maySwitchDialect: boolean;
+  #untriedVersionCount: number;
   dueAtMs = Infinity;
   /** Whether any I/O happened since the deadline was set. */
   #hasProgress = false;
@@ -67,7 +69,7 @@ export class Transfer implements Deadline {
     private readonly ended: (outcome: Outcome) => void,
   ) {
     this.#target = `${request.host}:${request.port}`;
-    this.#maySwitchDialect = host.dependsOnDialect();
+    this.#untriedVersionCount = host.dependsOnVersion() ? RDB_VERSIONS.length - 1 : 0;
   }
 
   begin(): void {
@@ -176,16 +178,17 @@ export class Transfer implements Deadline {
     if (link === undefined) return;
     const { acknowledged, error } = this.#replies;
     link.database = error === undefined ? this.request.database : NO_DATABASE;
-    if (this.#replies.hasRejectedFormat && this.#maySwitchDialect && this.#isLinkReusable)
-      return this.#switchDialect(link);
+    if (this.#replies.hasRejectedFormat && this.#untriedVersionCount > 0 && this.#isLinkReusable)
+      return this.#tryNextVersion(link);
     this.#end({ acknowledged, error: error === undefined ? undefined : targetError(error) });
   }
 
-  #switchDialect(link: TargetLink): void {
-    this.#maySwitchDialect = this.#mayRetry = false;
+  #tryNextVersion(link: TargetLink): void {
+    this.#untriedVersionCount--;
+    this.#mayRetry = false;
     this.host.deadlines.end(this);
     this.request.keys.settle(this.#replies.acknowledged);
-    link.rdbVersion = link.rdbVersion === RDB_VERSION_VALKEY ? RDB_VERSION_NEWEST : RDB_VERSION_VALKEY;
+    link.rdbVersion = RDB_VERSIONS[(RDB_VERSIONS.indexOf(link.rdbVersion) + 1) % RDB_VERSIONS.length]!;
     this.#use(link);
   }
 

@@ -60,7 +60,7 @@ function startTransfer(blocks: Uint8Array[], socket = new Socket()): Fixture {
     links: { take: () => link, release: () => {}, close: () => {} } as unknown as TargetLinks,
     deadlines: new Deadlines(),
     connect,
-    dependsOnDialect: () => false,
+    dependsOnVersion: () => false,
     createEncoder: () => ({}) as RestoreEncoder,
     encodeStep: () => ({ blocks, setupCount: 0, restoreCount: 1 }),
     releaseEncoder: () => {},
