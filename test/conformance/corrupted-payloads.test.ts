@@ -2,10 +2,12 @@
 // slotmesh accepts a payload, redis-server with `sanitize-dump-payload yes` must accept slotmesh's DUMP of
 // that key and compute the same digest.
 import { expect, test } from "bun:test";
+import { payloadVersion } from "../../src/rdb/payload.ts";
 import { mutated } from "../support/fuzz/mutations.ts";
 import { RestoreFuzzer } from "../support/fuzz/restore-fuzzer.ts";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
+import { hasPeer, startPeer } from "../support/peers.ts";
 import { type Random, seeded } from "../support/random.ts";
 import { payload } from "../support/rdbforms.ts";
 import { repetitions } from "../support/repetitions.ts";
@@ -52,6 +54,10 @@ test("every corrupted payload that slotmesh accepts results in a value that Redi
     startRedis(scope, { "sanitize-dump-payload": "yes" }),
   ]);
   const [subject, redis] = await Promise.all([ours.connect(), theirs.connect()]);
+  const newer = hasPeer("redis")
+    ? await startPeer(scope, "redis", { "sanitize-dump-payload": "yes" })
+    : undefined;
+  const redis8 = await newer?.connect();
   await seeded(async (random) => {
     const fuzzer = new RestoreFuzzer(random.below(2 ** 31));
     const values = await redisPayloads(redis, random);
@@ -64,11 +70,16 @@ test("every corrupted payload that slotmesh accepts results in a value that Redi
       const corrupted = i % 2 === 0 ? fuzzer.payload(i) : payload(mutated(random, pick(), pick()));
       const answer = await subject.ask("RESTORE", "k", 0, corrupted, "REPLACE");
       if (answer !== "OK") {
-        expect(String(answer)).toMatch(/Bad data format|does not support modules/);
+        expect(String(answer)).toMatch(/Bad data format|does not support/);
         continue;
       }
       accepted++;
       const again = await dump(subject, "k");
+      if (payloadVersion(again) > 10) {
+        // Only Redis 8 reads this type. It drops fields that have expired, so the digests may differ.
+        if (redis8 !== undefined) expect(await redis8.ask("RESTORE", "k", 0, again, "REPLACE")).toBe("OK");
+        continue;
+      }
       expect(await redis.ask("RESTORE", "k", 0, again, "REPLACE")).toBe("OK");
       const digest = await redis.ask("DEBUG", "DIGEST-VALUE", "k");
       expect(await subject.ask("DEBUG", "DIGEST-VALUE", "k")).toEqual(digest);

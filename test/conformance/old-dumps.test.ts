@@ -4,10 +4,8 @@ import { expect, test } from "bun:test";
 import { copyFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
-import { freePort } from "../support/ports.ts";
-import { run } from "../support/process.ts";
 import { variants } from "../support/repetitions.ts";
-import { MAIN, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
+import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
@@ -34,12 +32,4 @@ test("dump.rdb files from all Redis versions load with the same data", async () 
     expect([file, await digest(server)]).toEqual([file, expected]);
     await server.stop();
   }
-});
-
-test("a file with hash field expiration (Redis 7.4) is rejected, not loaded without the TTLs", async () => {
-  const flags = ["--port", String(await freePort()), "--cluster-enabled", "no"];
-  const cwd = dirWith("field-expiry.rdb");
-  const { code, output } = await run([process.execPath, MAIN, "server", ...flags], { cwd });
-  expect(code).toBe(1);
-  expect(output).toContain("cannot load key hash:3: slotmesh does not support a hash with field expiration");
 });

@@ -3,7 +3,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "./client.ts";
-import type { Argument, Plain } from "./resp.ts";
+import type { Peer } from "./node.ts";
+import { type Argument, plain, type Plain, ReplyReader } from "./resp.ts";
 
 export const PEER_FILES = join(import.meta.dir, "peer-files");
 export const RECORDED_RELEASES = ["redis-7.4", "redis-8.6", "redis-8.8", "valkey-9.1"] as const;
@@ -53,6 +54,17 @@ interface Asker {
   ask(...args: Argument[]): Plain | Promise<Plain>;
 }
 
+/** Parses the replies of an in-process connection. */
+export function withParsedReplies(peer: Peer): Asker {
+  const reader = new ReplyReader();
+  return {
+    ask: (...args) => {
+      reader.feed(Buffer.from(peer.ask(...args), "latin1"));
+      return plain(reader.next()!.value);
+    },
+  };
+}
+
 /** Returns the values and expiry times by key, in a form that is the same for every server. */
 export async function describeData(client: Asker): Promise<Record<string, Plain>> {
   const data: Record<string, Plain> = {};
@@ -66,7 +78,8 @@ export async function describeData(client: Asker): Promise<Record<string, Plain>
 
 async function describeValue(client: Asker, key: string): Promise<Plain> {
   const type = await client.ask("TYPE", key);
-  if (type === "stream") return [await client.ask("XRANGE", key, "-", "+"), await client.ask("XPENDING", key, "g")];
+  if (type === "stream")
+    return [await client.ask("XRANGE", key, "-", "+"), await client.ask("XPENDING", key, "g")];
   if (type !== "hash") return client.ask("DEBUG", "DIGEST-VALUE", key);
   const fields = ((await client.ask("HKEYS", key)) as string[]).toSorted();
   const times = await client.ask("HPEXPIRETIME", key, "FIELDS", fields.length, ...fields);

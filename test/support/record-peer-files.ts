@@ -29,7 +29,8 @@ try {
   const server = await start(scope, release, [resolve(program)], flags, {});
   await ownAllSlots(server);
   const client = await server.connect();
-  const copy = (from: string, to: string): void => cpSync(join(server.dir, from), join(target, to), { recursive: true });
+  const copy = (from: string, to: string): void =>
+    cpSync(join(server.dir, from), join(target, to), { recursive: true });
   rmSync(target, { recursive: true, force: true });
 
   const unsupported: Record<string, string> = {};
@@ -42,10 +43,17 @@ try {
   }
 
   await client.ask("FUNCTION", "LOAD", LIBRARY);
-  for (const [name, preamble] of [["aof-preamble", "yes"], ["aof-commands", "no"]] as const) {
+  for (const [name, preamble] of [
+    ["aof-preamble", "yes"],
+    ["aof-commands", "no"],
+  ] as const) {
     await writeSample(client, "base:");
     await client.ok("CONFIG", "SET", "aof-use-rdb-preamble", preamble, "appendonly", "yes");
-    await eventually(async () => (await client.text("INFO")).includes("aof_rewrite_in_progress:0"), 10_000, "a base file");
+    await eventually(
+      async () => (await client.text("INFO")).includes("aof_rewrite_in_progress:0"),
+      10_000,
+      "a base file",
+    );
     await writeSample(client, "incr:");
     await client.ok("CONFIG", "SET", "appendonly", "no");
     copy("appendonlydir", name);
@@ -56,8 +64,13 @@ try {
   await client.ok("SAVE");
   copy("dump.rdb", "dump.rdb");
   const keys: Record<string, string> = {};
-  for (const key of ((await client.ask("KEYS", "*")) as string[]).toSorted()) keys[key] = await hexOf(client, "DUMP", key);
-  const payloads: RecordedPayloads = { keys, unsupported, functions: await hexOf(client, "FUNCTION", "DUMP") };
+  for (const key of ((await client.ask("KEYS", "*")) as string[]).toSorted())
+    keys[key] = await hexOf(client, "DUMP", key);
+  const payloads: RecordedPayloads = {
+    keys,
+    unsupported,
+    functions: await hexOf(client, "FUNCTION", "DUMP"),
+  };
   writeFileSync(join(target, "payloads.json"), `${JSON.stringify(payloads, undefined, 2)}\n`);
 } finally {
   await scope.close();

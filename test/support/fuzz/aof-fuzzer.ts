@@ -41,6 +41,7 @@ const REQUESTS: readonly (readonly Argument[])[] = [
   ["HSET", "hash", "f", "v", "g", 1.5],
   ["ZADD", "zset", 1, "a", "inf", "b"],
   ["EXEC"],
+  ["HSETEX", "fields", "PXAT", 4_000_000_000_000, "FIELDS", 2, "f", "v", "g", 1],
   ["SET", "expires", "\r\n*1\r\n\0\xff", "PXAT", 4_000_000_000_000],
   ["SELECT", 3],
   ["APPEND", "text", "x".repeat(300)],
@@ -57,21 +58,26 @@ export class AofFuzzer implements Fuzzer {
   readonly #scope = new Scope();
   readonly #node: Node;
   readonly #directory: string;
-  /**
-   * Two intact sets of AOF files. One set has its base file in RDB format, and the other has a base file of
-   * plain commands.
-   */
+  /** Intact sets of AOF files, whose base is an RDB of either dialect, or plain commands. */
   readonly #intactSets: readonly Files[];
 
   constructor(readonly seed: number) {
-    this.#intactSets = ["yes", "no"].map((preamble) => this.#write(preamble));
+    this.#intactSets = [
+      this.#write("yes", "redis"),
+      this.#write("yes", "valkey"),
+      this.#write("no", "redis"),
+    ];
     this.#node = bareNode(this.#scope, { save: "" });
     this.#directory = join(this.#node.directory, "appendonlydir");
     mkdirSync(this.#directory);
   }
 
-  #write(preamble: string): Files {
-    const node = bareNode(this.#scope, { save: "", "aof-use-rdb-preamble": preamble });
+  #write(preamble: string, dialect: string): Files {
+    const node = bareNode(this.#scope, {
+      save: "",
+      "aof-use-rdb-preamble": preamble,
+      "rdb-dialect": dialect,
+    });
     const peer = new Peer(node);
     for (const request of REQUESTS) peer.submit(...request);
     node.aof.begin();

@@ -1,5 +1,6 @@
 // Consistency checks for values that a fuzzer has loaded. All the commands that read a value must agree with
 // each other, both initially and after random commands have modified the value.
+import { EXPIRED_ALIVE } from "../../../assembly/abi.ts";
 import type { InProcess } from "../inprocess.ts";
 import type { Random } from "../random.ts";
 import { type Argument, plain, type Plain, type Value } from "../resp.ts";
@@ -108,7 +109,8 @@ export function checkValue(executor: InProcess, key: Argument): void {
   const type = probe.text("TYPE");
   if (type === "list") checkList(probe);
   else if (type === "set") checkSet(probe);
-  else if (type === "hash") checkHash(probe);
+  // HLEN counts the fields that have expired but are not deleted yet.
+  else if (type === "hash") executor.memory.withExpired(EXPIRED_ALIVE, () => checkHash(probe));
   else if (type === "zset") checkScored(probe);
   else if (type === "stream") checkStream(probe);
   else if (type === "string") probe.same("STRLEN", probe.text("STRLEN"), probe.text("GET")?.length);
@@ -171,6 +173,9 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     (_r, known) => ["HSTRLEN", "k", known],
     (r) => ["HRANDFIELD", "k", some(r), "WITHVALUES"],
     (r) => ["HSCAN", "k", 0, "COUNT", many(r)],
+    (r, known) => ["HEXPIRE", "k", r.pick([0, 1000, 9000]), "FIELDS", 1, known],
+    (_r, known) => ["HPERSIST", "k", "FIELDS", 1, known],
+    (_r, known, text) => ["HSETEX", "k", "EX", 5000, "FIELDS", 2, known, text, text, 1],
     () => ["HKEYS", "k"],
     () => ["HVALS", "k"],
   ],
@@ -224,6 +229,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     (r) => ["XACK", "k", r.pick(["g", "a"]), r.below(40), `${r.below(40)}-1`],
     (r) => ["XCLAIM", "k", r.pick(["g", "a"]), "bob", 0, r.below(40), `${r.below(40)}-1`, "FORCE"],
     (r) => ["XAUTOCLAIM", "k", r.pick(["g", "a"]), "eve", 0, r.below(40), "COUNT", many(r)],
+    (r) => ["XNACK", "k", r.pick(["g", "a"]), "FAIL", "IDS", 2, r.below(40), `${r.below(40)}-1`],
     (r) => ["XPENDING", "k", r.pick(["g", "a"]), "-", "+", 10],
     (r) => ["XGROUP", "DELCONSUMER", "k", r.pick(["g", "a"]), r.pick(["ann", "bob"])],
     (r) => ["XGROUP", "DESTROY", "k", r.pick(["g", "b"])],

@@ -4,6 +4,7 @@
 //   with a proper error or load consistent values.
 // - `RdbChecksumFuzzer` corrupts files after the checksum is computed. The reader must reject every such
 //   file.
+import { encodeHeader } from "../../../src/rdb/header.ts";
 import { codecOf, KeyspaceSink } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
 import { isDataError } from "../../../src/server/persistence/load-errors.ts";
@@ -36,6 +37,8 @@ const OPCODES: readonly (readonly number[])[] = [
   [253, 255, 255, 255, 127],
   [248, 0x81, 0, 255, 255, 255, 255, 255, 255, 255],
   [249, 255],
+  [243, ...text("job"), 1, 5, 9],
+  [243, 1, 1, 2, 3, 4, 2, 7, 5, ...text("meta"), 0],
   [244, 1, 2, 3],
   [245, 0],
   [247, 1, 2, 3],
@@ -118,7 +121,9 @@ export class RdbFileFuzzer implements Fuzzer {
   }
 
   protected body(random: Random): Uint8Array {
-    const parts: Uint8Array[] = [Buffer.from(`REDIS00${random.pick(["10", "11", "12", "09", "05", "03"])}`)];
+    const parts: Uint8Array[] = [
+      Buffer.from(encodeHeader(random.pick([3, 5, 9, 10, 11, 12, 13, 14, 14, 80, 80]))),
+    ];
     const count = random.between(1, 6);
     for (let i = 0; i < count; i++) {
       while (random.chance(0.3)) parts.push(Uint8Array.from(random.pick(OPCODES)));
@@ -133,7 +138,7 @@ export class RdbChecksumFuzzer extends RdbFileFuzzer {
   override file(index: number): Uint8Array {
     const random = new Random(this.seed + index * STRIDE);
     const body = Buffer.concat([this.body(random), Buffer.from([255])]);
-    body.write("REDIS0010"); // force RDB version 10, because old versions have no checksum
+    body.set(encodeHeader(random.pick([10, 14, 80]))); // old versions have no checksum
     const whole = this.withChecksum(body);
     const damaged = Buffer.from(mutated(random, whole, whole));
     // The checksum cannot detect a mutation that changed nothing, zeroed the checksum (which disables

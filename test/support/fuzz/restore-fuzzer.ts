@@ -11,7 +11,7 @@ import { Random } from "../random.ts";
 import { payload, string } from "../rdbforms.ts";
 import { mutated } from "./mutations.ts";
 import { checkValue, useValue } from "./probes.ts";
-import { blobOf, Seeds, withBlob } from "./seeds.ts";
+import { blobOf, Seeds, versionFor, withBlob } from "./seeds.ts";
 import { wrongMembers } from "./wrong-members.ts";
 
 const MARGIN = 256;
@@ -64,7 +64,8 @@ export class RestoreFuzzer implements Fuzzer {
 
   /** Returns the payload for case `index`. */
   payload(index: number): Uint8Array {
-    return this.#framed(this.#value(new Random(this.seed + index * STRIDE)));
+    const random = new Random(this.seed + index * STRIDE);
+    return this.#framed(random, this.#value(random));
   }
 
   /** Runs case `index`. Returns true if the payload was accepted. Throws if a check fails. */
@@ -108,8 +109,7 @@ export class RestoreFuzzer implements Fuzzer {
     // A blob is a listpack, ziplist or intset stored as one RDB string. In most cases, correct the size field
     // in the mutated blob. Otherwise the size check would reject the blob, and its contents would never be
     // parsed.
-    const hasSizeHeader =
-      type === 10 || type === 12 || type === 13 || type === 16 || type === 17 || type === 20;
+    const hasSizeHeader = [10, 12, 13, 16, 17, 20, 23].includes(type);
     if (hasSizeHeader && wrong.length >= 7 && random.chance(0.8)) {
       wrong.writeUInt32LE(wrong.length, 0);
       if (random.chance(0.8)) wrong[wrong.length - 1] = 255;
@@ -145,11 +145,11 @@ export class RestoreFuzzer implements Fuzzer {
   }
 
   #good(random: Random): Uint8Array {
-    return this.#framed(this.#seeds.own(random));
+    return this.#framed(random, this.#seeds.own(random));
   }
 
-  #framed(value: Uint8Array): Uint8Array {
-    return payload(value, 10, (crc, bytes) => this.executor.rdb.crc64(crc, bytes));
+  #framed(random: Random, value: Uint8Array): Uint8Array {
+    return payload(value, versionFor(random, value), (crc, bytes) => this.executor.rdb.crc64(crc, bytes));
   }
 
   #digest(name: string): string {
@@ -163,7 +163,10 @@ export class RestoreFuzzer implements Fuzzer {
   }
 }
 
-const TYPES = [0, 1, 2, 3, 4, 5, 6, 7, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 24, 255];
+const TYPES = [
+  0, 1, 2, 3, 4, 5, 6, 7, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 243,
+  255,
+];
 
 /** Replaces the count or length at the start of the value with a wrong number. */
 function wrongCount(random: Random, value: Uint8Array): Uint8Array {

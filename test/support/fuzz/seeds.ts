@@ -2,6 +2,7 @@
 // various Redis versions write them. Some encodings, such as listpacks, store the whole value as one RDB
 // string, called a blob here. This file also has helpers to extract and replace a blob.
 import type { InProcess } from "../inprocess.ts";
+import { FAR_FUTURE_MS, RECORDED_RELEASES, recordedPayloads } from "../peer-data.ts";
 import type { Random } from "../random.ts";
 import {
   hashForms,
@@ -38,16 +39,35 @@ export class Seeds {
   }
 
   any(random: Random): Uint8Array {
+    if (random.chance(0.3)) return random.pick(NEWER_VALUES);
     return random.pick(random.chance(0.5) ? this.#own : this.#foreign);
   }
 }
 
 const POOL = 200;
 /** RDB types whose value is stored as one string. */
-const BLOBS = new Set([0, 9, 10, 11, 12, 13, 16, 17, 20]);
+const BLOBS = new Set([0, 9, 10, 11, 12, 13, 16, 17, 20, 23]);
 /** Size of a DUMP payload's footer: the RDB version and the checksum. */
 const FOOTER = 10;
 const LONG = 4200;
+
+/** The recorded values whose types Redis 7.0 lacks. */
+const RECORDED_VALUES = RECORDED_RELEASES.flatMap((release) => Object.values(recordedPayloads(release).keys))
+  .map((hex) => Uint8Array.from(Buffer.from(hex, "hex").subarray(0, -FOOTER)))
+  .filter(([type]) => type! > 19);
+/** The pre-release types 22 and 23 are types 24 and 25 without the first eight bytes. */
+const NEWER_VALUES = [
+  ...RECORDED_VALUES,
+  ...RECORDED_VALUES.filter(([type]) => type === 24 || type === 25).map((value) =>
+    Uint8Array.of(value[0]! - 2, ...value.subarray(9)),
+  ),
+];
+
+/** Returns a footer version for a value. Type 22 exists in both dialects. */
+export function versionFor(random: Random, [type = 0]: Uint8Array): number {
+  if (type <= 21) return random.pick([10, 10, 10, 11, 14, 80]);
+  return type === 22 ? random.pick([12, 80]) : 14;
+}
 
 function word(random: Random, index: number): string {
   return random.weighted<string>([
@@ -135,12 +155,20 @@ function ownValue(random: Random, executor: InProcess): Uint8Array {
     [2, () => run("SADD", "seed", ...distinct.map((_, i) => i * random.pick([1, 70_000, 2 ** 33])))],
     [4, () => run("HSET", "seed", ...elements.flatMap((each, i) => [`${i}${each}`, word(random, i)]))],
     [4, () => run("ZADD", "seed", ...distinct.flatMap((each) => [random.pick(SCORES), each]))],
+    [4, () => makeExpiringHash(random, executor, distinct)],
     [6, () => makeStream(random, executor, elements)],
   ]);
   const { value } = executor.run("DUMP", "seed").reply;
   run("DEL", "seed");
   if (value.kind !== "bulk") throw new Error("DUMP returned no payload");
   return value.bytes.subarray(0, value.bytes.length - FOOTER);
+}
+
+function makeExpiringHash(random: Random, executor: InProcess, fields: readonly string[]): void {
+  for (const [i, field] of fields.entries()) {
+    const expiry = random.chance(0.6) ? ["PXAT", FAR_FUTURE_MS + random.below(100_000)] : [];
+    executor.run("HSETEX", "seed", ...expiry, "FIELDS", 1, field, word(random, i));
+  }
 }
 
 /** Creates a stream, usually with consumer groups and sometimes with deleted entries. */
@@ -163,6 +191,7 @@ function makeStream(random: Random, executor: InProcess, elements: readonly stri
         ">",
       );
   }
+  if (random.chance(0.3)) executor.run("XNACK", "seed", "g", "FAIL", "IDS", 2, "3-0", "1-0");
   if (random.chance(0.5)) executor.run("XDEL", "seed", `${random.between(1, elements.length)}`, "2-1");
   if (random.chance(0.2)) executor.run("XTRIM", "seed", "MAXLEN", random.below(5));
 }

@@ -139,13 +139,10 @@ describe("the RDB reader", () => {
     expect(() => read(file([7, ...string("m"), 0]))).toThrow(
       "key m: slotmesh does not support a module's value",
     );
-    expect(() => read(file([22, ...string("h"), 0]))).toThrow(
-      "key h: slotmesh does not support a hash with field expiration",
-    );
     expect(() => read(file([246, 0]))).toThrow("function library");
     expect(() => read(file([247, 1]))).toThrow("modules");
     expect(() => read(file([99]))).toThrow("unknown value type 99");
-    expect(() => read(file([], 13))).toThrow("RDB format version 0013");
+    expect(() => read(file([], 15))).toThrow("RDB format version 0015");
     expect(() => read(Uint8Array.from(ascii("RUBBISH00")))).toThrow("signature");
   });
 

@@ -58,7 +58,7 @@ class Harness {
     this.replicate();
     this.connected();
     this.receive("+PONG\r\n");
-    return this.receive("+OK\r\n+OK\r\n");
+    return this.receive("+OK\r\n+OK\r\n-ERR Unrecognized REPLCONF option: version\r\n");
   }
   online(): void {
     this.handshake();
@@ -103,10 +103,11 @@ describe("a replica", () => {
     expect(harness.receive("+PO")).toEqual([]);
     expect(harness.receive("NG\r\n")).toEqual([
       "send REPLCONF listening-port 7001",
-      "send REPLCONF capa eof capa psync2",
+      "send REPLCONF capa eof capa psync2 capa slotmesh-rdb-14",
+      "send REPLCONF version 9.0.0",
     ]);
     expect(harness.receive("+OK\r\n")).toEqual([]);
-    expect(harness.receive("+OK\r\n")).toEqual(["send PSYNC ? -1"]);
+    expect(harness.receive("+OK\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
     expect(harness.receive(`+FULLRESYNC ${ID} 77\r\n`)).toEqual([]);
     expect(harness.machine.state).toBe("sync");
     expect(harness.receive("\n\n$8\r\nREDI")).toEqual([`rdbStart ${ID} 77 8`, "rdbData REDI"]);
@@ -136,7 +137,8 @@ describe("a replica", () => {
       "send AUTH secret",
       "send REPLCONF listening-port 7001",
       "send REPLCONF ip-address 192.168.1.9",
-      "send REPLCONF capa eof capa psync2",
+      "send REPLCONF capa eof capa psync2 capa slotmesh-rdb-14",
+      "send REPLCONF version 9.0.0",
     ]);
     expect(harness.receive("-WRONGPASS invalid username-password pair\r\n")).toEqual(["disconnect"]);
     expect(harness.machine.state).toBe("connect");
@@ -145,7 +147,7 @@ describe("a replica", () => {
     harness.connected();
     expect(harness.receive("+PONG\r\n")[0]).toBe("send AUTH copier secret");
     // The handshake continues if an old master rejects a REPLCONF option.
-    expect(harness.receive("+OK\r\n-ERR unknown\r\n+OK\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
+    expect(harness.receive("+OK\r\n+OK\r\n-ERR unknown\r\n+OK\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
   });
 
   test("requests a partial resync and adopts the master's new replication ID", () => {
@@ -163,7 +165,7 @@ describe("a replica", () => {
     harness.tickAfter(100);
     harness.connected();
     harness.receive("+PONG\r\n");
-    harness.receive("+OK\r\n+OK\r\n");
+    harness.receive("+OK\r\n+OK\r\n+OK\r\n");
     expect(harness.receive("+CONTINUE\r\n")).toEqual(["partialResync undefined", "send REPLCONF ACK 500"]);
   });
 
@@ -289,7 +291,7 @@ describe("a replica", () => {
     harness.tickAfter(100);
     harness.connected();
     harness.receive("+PONG\r\n");
-    harness.receive("+OK\r\n+OK\r\n");
+    harness.receive("+OK\r\n+OK\r\n+OK\r\n");
     harness.receive(`+FULLRESYNC ${ID} 0\r\n$1\r\nxstream`);
     expect(
       words(harness.machine.step({ type: "loadFailed", reason: "wrong checksum" }, harness.nowMs)),
@@ -356,4 +358,23 @@ test("if the stream buffer overflows during loading, the replica applies the buf
   expect(streamed).toEqual([5, ...Array.from({ length: 7 }, () => BUFFER_LIMIT / 8)]);
   expect(effects.at(-1)?.type).toBe("disconnect");
   expect(harness.machine.state).toBe("connect");
+});
+
+test("unsupported data delays each further sync longer, until a link has lasted for a minute", () => {
+  const harness = new Harness();
+  harness.environment.timeoutMs = Infinity;
+  harness.online();
+  const expectDelay = (delayMs: number): void => {
+    harness.machine.step({ type: "unsupported", reason: "an array" }, harness.nowMs);
+    expect(harness.machine.backoff).toEqual({ reason: "an array", retryAtMs: harness.nowMs + delayMs });
+    expect(harness.tickAfter(delayMs - 1)).toEqual([]);
+    expect(harness.tickAfter(1)).toEqual(["connect 10.0.0.1:7000"]);
+    harness.connected();
+    harness.receive(`+PONG\r\n+OK\r\n+OK\r\n+OK\r\n+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
+    harness.loaded();
+    expect(harness.machine.backoff).toBeUndefined();
+  };
+  for (const delayMs of [100, 400, 1600, 6400, 25_600, 60_000, 60_000]) expectDelay(delayMs);
+  harness.tickAfter(60_000);
+  expectDelay(100);
 });

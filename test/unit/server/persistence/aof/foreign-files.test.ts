@@ -11,8 +11,8 @@ import { encodeRequest } from "../../../../support/resp.ts";
 const scope = fileScope();
 const SCRIPT = "return redis.call('incr', KEYS[1])";
 const SHA = new Bun.CryptoHasher("sha1").update(SCRIPT).digest("hex");
-/** A Valkey 9 RDB file: the header, one AUX field and the end marker, without a checksum. */
-const VALKEY_RDB = Buffer.from(`VALKEY080\xfa\x0avalkey-ver\x059.1.0\xff${"\0".repeat(8)}`, "latin1");
+/** An RDB file of a future Valkey: the header, one AUX field and the end marker, without a checksum. */
+const VALKEY_RDB = Buffer.from(`VALKEY099\xfa\x0avalkey-ver\x059.1.0\xff${"\0".repeat(8)}`, "latin1");
 
 const aofOf = (...requests: readonly (readonly string[])[]): Buffer =>
   Buffer.concat(requests.map(encodeRequest));
@@ -32,14 +32,14 @@ const withBase = (content: Uint8Array | string): Node =>
     "appendonlydir/appendonly.aof.1.base.rdb": content,
   });
 
-test("a Valkey 9 RDB is rejected with an error that names Valkey, as an AOF base, an AOF preamble or dump.rdb", () => {
+test("a future Valkey RDB is rejected with an error that names Valkey, as an AOF base, an AOF preamble or dump.rdb", () => {
   for (const node of [
     withBase(VALKEY_RDB),
     nodeWith({ "appendonly.aof": VALKEY_RDB }),
     nodeWith({ "dump.rdb": VALKEY_RDB }),
   ]) {
     expect(() => loadDump(node)).toThrow(
-      /: RDB version 80 of Valkey 9 or later is not supported\. The file was not modified$/,
+      /: Can't handle RDB format version 099 of Valkey\. The file was not modified$/,
     );
   }
 });
