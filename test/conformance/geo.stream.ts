@@ -26,7 +26,7 @@ const member = (random: Random): string =>
  * No meridian is halfway between two others. The distances to two mirrored points differ only by the rounding
  * of the sine function, so their order depends on the math library.
  */
-const MERIDIANS = [-180, -171, -127, -64, -23, 0, 13, 45, 101, 152];
+const MERIDIANS = [-180, -171, -127, -64, -23, 0, 14, 45, 101, 152];
 
 /**
  * Returns a longitude and latitude: within one town, on a grid, anywhere, at the limits, or

@@ -2,6 +2,7 @@
 import { EVENT_INCRBY, EVENT_INCRBYFLOAT } from "../../../assembly/abi.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { APPLIED_INFINITE, APPLIED_OVERFLOW, type ReplyError } from "../../resp/errors.ts";
+import { integerAt, NOT_INTEGER } from "../../resp/integer.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import {
   addLongDoubles,
@@ -38,7 +39,6 @@ export interface Arithmetic<T> {
   write(reply: Reply, value: T): void;
 }
 
-const CANONICAL_INTEGER = /^(?:0|-?[1-9]\d*)$/;
 const MAX_INTEGER_LENGTH = 20;
 
 export const INTEGERS: Arithmetic<bigint> = {
@@ -50,18 +50,18 @@ export const INTEGERS: Arithmetic<bigint> = {
   expected: "an integer or out of range",
   overflow: APPLIED_OVERFLOW,
   parse(bytes, { ptr, length }) {
-    if (length > MAX_INTEGER_LENGTH) return undefined;
-    const text = byteText(bytes, ptr, ptr + length);
-    if (!CANONICAL_INTEGER.test(text)) return undefined;
-    const value = BigInt(text);
-    return this.isInRange(value) ? value : undefined;
+    const near = integerAt(bytes, ptr, ptr + length);
+    if (near !== NOT_INTEGER && Number.isSafeInteger(near)) return BigInt(near);
+    // The marker for invalid text is itself a valid integer.
+    const text = byteText(bytes, ptr, ptr + Math.min(length, MAX_INTEGER_LENGTH));
+    return near !== NOT_INTEGER || text === String(near) ? BigInt(text) : undefined;
   },
   add: (a, b) => a + b,
   subtract: (a, b) => a - b,
   isLess: (a, b) => a < b,
   isInRange: (value) => value >= INTEGERS.min && value <= INTEGERS.max,
   format: String,
-  write: (reply, value) => reply.integer(value),
+  write: (reply, value) => reply.integer(Number.isSafeInteger(Number(value)) ? Number(value) : value),
 };
 
 export const FLOATS: Arithmetic<LongDouble> = {
