@@ -1,8 +1,9 @@
-// Benchmark: resident memory per collection element, compared with redis-server.
+// Benchmark: resident memory per collection element, compared with redis-server and the installed peers.
 import { Scope } from "../test/support/cleanup.ts";
+import { hasPeer, PEERS } from "../test/support/peers.ts";
 import type { Argument } from "../test/support/resp.ts";
 import { feed } from "./feed.ts";
-import { ourTarget, redisTarget, steadyBytes, type Target } from "./load.ts";
+import { ourTarget, peerTarget, redisTarget, steadyBytes, type Target } from "./load.ts";
 import { selectRows, type Findings, median, type Options, ratio } from "./report.ts";
 
 type Requests = (count: number) => Iterable<readonly Argument[]>;
@@ -34,6 +35,12 @@ const smallHash = (i: number): Argument[] => [
   ]).flat(),
 ];
 
+const smallSet = (i: number): Argument[] => [
+  "SADD",
+  `set:${padded(i, 8)}`,
+  ...Array.from({ length: 5 }, (_, member) => `tag:${(i * 31 + member) % 100_000}`),
+];
+
 const SHAPES: readonly Shape[] = [
   { name: "hash of 1 M", elements: 1e6, requests: each((i) => ["HSET", "h", `field:${padded(i, 10)}`, `value:${padded(i, 10)}`]) },
   { name: "set of 1 M", elements: 1e6, requests: each((i) => ["SADD", "s", `member:${padded(i, 9)}`]) },
@@ -42,6 +49,7 @@ const SHAPES: readonly Shape[] = [
   { name: "list of 1 M, without a pattern", elements: 1e6, requests: each((i) => ["RPUSH", "l", randomHex(i)]) },
   { name: "stream of 1 M", elements: 1e6, requests: each((i) => ["XADD", "x", "*", "field", `value:${padded(i, 10)}`]) },
   { name: "100 000 hashes of 10 fields", elements: 1e5, requests: each(smallHash) },
+  { name: "1 M sets of 5 strings", elements: 1e6, requests: each(smallSet) },
 ]; // prettier-ignore
 
 /**
@@ -64,12 +72,14 @@ async function costOf(target: Target, { requests }: Shape, elements: number): Pr
 export async function run(options: Options): Promise<Findings> {
   const { isQuick, rounds } = options;
   const figures: Record<string, number> = {};
+  const peers = PEERS.filter(hasPeer);
+  const starts = [redisTarget, ourTarget, ...peers.map((peer) => (scope: Scope) => peerTarget(scope, peer))];
   const rows: string[][] = [];
   for (const shape of selectRows(SHAPES, options)) {
     const elements = isQuick ? shape.elements / 10 : shape.elements;
-    const costs: readonly number[][] = [[], []];
+    const costs = starts.map((): number[] => []);
     for (let round = 0; round < rounds; round++) {
-      for (const [i, start] of [redisTarget, ourTarget].entries()) {
+      for (const [i, start] of starts.entries()) {
         const scope = new Scope();
         try {
           costs[i]!.push(await costOf(await start(scope), shape, elements));
@@ -78,16 +88,22 @@ export async function run(options: Options): Promise<Findings> {
         }
       }
     }
-    const [theirs, ours] = costs.map(median);
+    const [theirs, ours, ...ofPeers] = costs.map(median);
     figures[`${shape.name}: ratio`] = ours! / theirs!;
-    rows.push([shape.name, theirs!.toFixed(1), ours!.toFixed(1), ratio(ours!, theirs!)]);
+    rows.push([
+      shape.name,
+      theirs!.toFixed(1),
+      ours!.toFixed(1),
+      ratio(ours!, theirs!),
+      ...ofPeers.map((bytes) => bytes.toFixed(1)),
+    ]);
   }
   return {
     tables: [
       {
         title: "process memory per element",
-        note: `growth of resident memory per element (per hash in the row of small hashes), medians of ${rounds} new servers each, cluster mode on`,
-        columns: ["bytes", "redis-server", "slotmesh", "slotmesh/redis"],
+        note: `growth of resident memory per element (per key in the rows of small collections), medians of ${rounds} new servers each, cluster mode on`,
+        columns: ["bytes", "redis-server", "slotmesh", "slotmesh/redis-server", ...peers],
         rows,
       },
     ],

@@ -1,10 +1,9 @@
 // Benchmark: CPU time of the hash field expiry commands and memory per expiring field, compared with the
 // installed peers (test/support/peers.ts).
 import { Scope } from "../test/support/cleanup.ts";
-import { hasPeer, PEERS, type PeerName, startPeer } from "../test/support/peers.ts";
-import { ownAllSlots } from "../test/support/servers.ts";
+import { hasPeer, PEERS, type PeerName } from "../test/support/peers.ts";
 import { feed } from "./feed.ts";
-import { measure, ourTarget, steadyBytes, type Target } from "./load.ts";
+import { measure, ourTarget, peerTarget, steadyBytes, type Target } from "./load.ts";
 import { type Findings, median, type Options, selectRows, type Table, times } from "./report.ts";
 
 type ServerName = PeerName | "slotmesh";
@@ -43,11 +42,8 @@ function* fields({ fieldsPerHash }: Shape, count: number, stride = 1): Generator
   }
 }
 
-async function start(scope: Scope, name: ServerName): Promise<Target> {
-  if (name === "slotmesh") return ourTarget(scope);
-  const server = await startPeer(scope, name, { "cluster-enabled": "yes" });
-  await ownAllSlots(server);
-  return { name, port: server.port, pid: server.child.pid };
+function start(scope: Scope, name: ServerName): Promise<Target> {
+  return name === "slotmesh" ? ourTarget(scope) : peerTarget(scope, name);
 }
 
 async function withServers(

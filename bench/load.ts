@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import type { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
 import { eventually } from "../test/support/eventually.ts";
+import { type PeerName, startPeer } from "../test/support/peers.ts";
 import { freePort } from "../test/support/ports.ts";
 import { run, spawn } from "../test/support/process.ts";
 import type { Runtime } from "../test/support/runtimes.ts";
@@ -30,6 +31,13 @@ export async function redisTarget(scope: Scope, flags: Flags = {}): Promise<Targ
   const server = await startRedis(scope, { "cluster-enabled": "yes", ...flags });
   await ownAllSlots(server);
   return targetOf("redis-server", server);
+}
+
+/** Starts a peer in cluster mode with all slots assigned. */
+export async function peerTarget(scope: Scope, peer: PeerName): Promise<Target> {
+  const server = await startPeer(scope, peer, { "cluster-enabled": "yes" });
+  await ownAllSlots(server);
+  return targetOf(peer, server);
 }
 
 /** Starts slotmesh in cluster mode with all slots assigned. */
