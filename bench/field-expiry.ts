@@ -83,7 +83,7 @@ async function processorUs(target: Target, shape: Shape, command: string, count:
 const strideOf = (shape: Shape): number => (shape === LARGE ? 1 : shape.fieldsPerHash);
 
 async function measureCpu(servers: readonly ServerName[], options: Options): Promise<Results> {
-  const count = options.isQuick ? 20_000 : 400_000;
+  const count = options.isQuick ? 20_000 : 250_000;
   const results: Results = new Map();
   for (const shape of [SMALL, LARGE]) {
     const rows = selectRows(

@@ -1,7 +1,7 @@
 // Creates hashes. The initial encoding and capacity are chosen to fit the first field-value pairs.
-import { ENCODING_RECORD, ENCODING_LISTPACK, TYPE_HASH } from "../abi";
+import { ENCODING_RECORD, ENCODING_LISTPACK, TYPE_HASH, STATE_HASH_MAX_ENTRIES } from "../abi";
 import { Entry } from "../table/entry";
-import { isSmallPair, setField } from "./value";
+import { isSmallPair, setField, isListpack } from "./value";
 import { LISTPACK_EMPTY, emptyListpack } from "../formats/listpack";
 import { elementSize } from "../formats/listpackelement";
 import { initMembers } from "../table/members";
@@ -11,6 +11,8 @@ import { createValue } from "../keyspace/value";
 import { Args } from "../wire/args";
 import { INDEX_BYTES } from "../table/deadlines";
 import { MAX_TIME_BYTES } from "../formats/listpackex";
+import { toHashtable } from "./convert";
+import { NewAddress } from "../heap/heap";
 
 /**
  * Adds a key with an empty hash. The most recent key lookup must have been a miss for this key. The caller
@@ -74,4 +76,12 @@ export function createForPairs(from: u32, to: u32, hasTime: bool): usize {
   }
   if (createHash(Args.slot(), Args.ptr(1), Args.length(1), isSmall, capacity) == 0) return 0;
   return find(Args.slot(), Args.ptr(1), Args.length(1));
+}
+
+/**
+ * Converts a listpack before a request with more pairs than hash-max-listpack-entries, even if some of them are
+ * duplicates, as Redis 8 does. Returns the entry, or 0 if out of memory.
+ */
+export function convertForPairs(entry: usize, pairs: u32): NewAddress {
+  return isListpack(entry) && pairs > load<u32>(STATE_HASH_MAX_ENTRIES) ? toHashtable(entry) : entry;
 }

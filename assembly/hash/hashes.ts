@@ -3,13 +3,14 @@ import { EVENT_HDEL, EVENT_HSET, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_W
 import { Args } from "../wire/args";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
-import { putField, createForPairs } from "./create";
+import { putField, createForPairs, convertForPairs } from "./create";
 import { countFields, fieldIsNew, findField, isHash, removeField, setField, finishRemoval } from "./value";
 import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
 import { Members } from "../prefetch/members";
 import { NEVER } from "../base/fieldtime";
 import { hasRoomForPairs } from "./room";
 import { LazyExpiry, NO_MEMORY } from "./expired";
+import { isCompat8 } from "../wire/compat";
 
 /** HSET key field value … */
 export function hset(): i32 {
@@ -85,6 +86,7 @@ function setPairs(): i32 {
   } else {
     if (!hasRoomForPairs(entry, 2, Args.count(), false)) return REFUSED_OUT_OF_MEMORY;
     if (entry == 0) entry = createForPairs(2, Args.count(), false);
+    if (entry != 0 && isCompat8()) entry = convertForPairs(entry, pairCount());
     for (let i: u32 = 2; i < Args.count() && entry != 0; i += 2) {
       Members.prefetch(entry, 2, i, 2);
       entry = setField(entry, Args.ptr(i), Args.length(i), Args.ptr(i + 1), Args.length(i + 1), NEVER);

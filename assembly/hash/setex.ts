@@ -15,7 +15,7 @@ import { Members } from "../prefetch/members";
 import { Args } from "../wire/args";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { prepareForExpiry } from "./convert";
-import { createForPairs } from "./create";
+import { createForPairs, convertForPairs } from "./create";
 import { LazyExpiry, NO_MEMORY, countAsExpired } from "./expired";
 import { AS_HDEL, AS_HSETEX, Propagation } from "./propagate";
 import { FNX, FXX, NX, Request, XX, parseOptions } from "./request";
@@ -67,6 +67,7 @@ function writePairs(entry: usize, isPast: bool): NewAddress {
   if (!hasRoomForPairs(entry, Request.from, Request.to, Request.hasTime())) return 0;
   const atMs = isPast ? NEVER : Request.atMs;
   let hash = entry != 0 ? entry : createForPairs(Request.from, Request.to, Request.hasTime());
+  if (hash != 0) hash = convertForPairs(hash, (Request.to - Request.from) >> 1);
   if (hash != 0 && Request.hasTime()) hash = prepareForExpiry(hash, atMs);
   for (let i = Request.from; i < Request.to && hash != 0; i += 2) {
     Members.prefetch(hash, Request.from, i, 2);

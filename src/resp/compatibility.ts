@@ -91,6 +91,13 @@ export const DIFFERENCES = {
   ],
   Collections: [
     {
+      what: "Encoding after an `HSET` that exceeds `hash-max-listpack-entries` only by duplicate fields",
+      example:
+        "CONFIG SET hash-max-listpack-entries 1; HSET h a 1 a 2; CONFIG SET hash-max-listpack-entries 512; OBJECT ENCODING h",
+      v7: "listpack",
+      v8: "hashtable",
+    },
+    {
       what: "The encoding of a small set of strings",
       example: "SADD k a; OBJECT ENCODING k",
       v7: "hashtable",

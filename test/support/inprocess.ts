@@ -209,9 +209,9 @@ export class InProcess {
       redact: () => {},
       propagateEncoded: (requests) => {
         const reader = new ReplyReader();
-        for (const request of requests) {
-          reader.feed(request);
-          const { items } = reader.next()!.value as { items: readonly { bytes?: Buffer }[] };
+        for (const request of requests) reader.feed(request);
+        for (let next = reader.next(); next !== undefined; next = reader.next()) {
+          const { items } = next.value as { items: readonly { bytes?: Buffer }[] };
           this.#context().propagate(...items.map(({ bytes }) => bytes!));
         }
       },

@@ -4,6 +4,7 @@ import { type PeerName, PEERS } from "../../support/peers.ts";
 import { plain, type Reply } from "../../support/resp.ts";
 import { withoutDumpFooter } from "./state.ts";
 import type { Mode, Request } from "./step.ts";
+import { RDB_TYPE_HASH, RDB_TYPE_HASH_LISTPACK_EX } from "../../../assembly/rdb/format.ts";
 
 export interface IntendedDifference {
   readonly reason: string;
@@ -53,6 +54,17 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
       name(request) === "dump" &&
       Bun.deepEquals(withoutDumpFooter(theirs.value), withoutDumpFooter(ours.value)),
   })),
+  {
+    reason: "a listpackex without an expiring field is dumped as a plain hash, which every version reads",
+    only: "redis",
+    matches: (request, { value: theirs }, { value: ours }) =>
+      name(request) === "dump" &&
+      theirs.kind === "bulk" &&
+      ours.kind === "bulk" &&
+      theirs.bytes[0] === RDB_TYPE_HASH_LISTPACK_EX &&
+      theirs.bytes.readBigUInt64LE(1) === 0n &&
+      ours.bytes[0] === RDB_TYPE_HASH,
+  },
   {
     reason: "LOLWUT draws a different picture; only the reply type is the same",
     matches: (request, theirs, ours) =>

@@ -104,6 +104,16 @@ scenario("fields expire during a full sync", async (sim) => {
   expect((await master.info("stats"))["sync_full"]).toBe("1");
 });
 
+scenario("a snapshot keeps hashes whose last expiry was removed", async (sim) => {
+  const server = await startStandalone(sim, 1);
+  await fill(server);
+  await expectSurvivors(sim, server);
+  for (const key of [LARGE, SMALL]) await server.must("HPERSIST", key, "FIELDS", 1, "far");
+  const digest = await server.must("DEBUG", "DIGEST");
+  await server.must("DEBUG", "RELOAD");
+  expect(await server.call("DEBUG", "DIGEST")).toBe(digest);
+});
+
 for (const preamble of ["yes", "no"]) {
   scenario(
     `an AOF with aof-use-rdb-preamble ${preamble} is replayed after its fields have expired`,

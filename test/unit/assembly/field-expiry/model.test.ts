@@ -67,7 +67,10 @@ class Run {
   }
 
   #replicate(records: readonly Record[]): void {
-    for (const record of records) this.replica.replay(...record.map((part) => Buffer.from(part, "latin1")));
+    for (const record of records) {
+      const reply = this.replica.replay(...record.map((part) => Buffer.from(part, "latin1")));
+      expect(String(reply)).not.toStartWith("-ERR");
+    }
   }
 
   #dropExpired(hash: Hash, names: Iterable<string>): void {
@@ -135,7 +138,7 @@ class Run {
       ["COPY", key, to, "REPLACE"],
       ["RESTORE", to, 0, payload, "REPLACE"],
     ]);
-    this.#ask(...request);
+    expect(this.#ask(...request)).toBeOneOf(["OK", 1]);
     this.#model.set(to, structuredClone(hash));
     if (request[0] === "RENAME") hash.clear();
     this.#verify(to);
