@@ -11,7 +11,7 @@ import { peerConnectionStep } from "./connection.stream.ts";
 conformance("connection, Redis 8.8", peerConnectionStep, { state: false, peer: "redis" });
 conformance("programs, Redis 8.8", programStep, { steps: 3000, peer: "redis" });
 
-const requests = (text: string): string[][] => text.split(/;\s+/).map((line) => [...splitWords(line)!]);
+const requests = (text: string) => text.split(/;\s+/).map((line) => splitWords(line)!);
 const send = (group: ClientGroup, name: string, text: string) => group.send(name, ...requests(text));
 
 const HELLO_REPLY = /%7.*?modules.*?\*0/g;
