@@ -48,6 +48,8 @@ export class BigValues extends Keyspace {
       [abi.STATE_HASH_MAX_ENTRIES, random.pick([20, 100_000])],
       [abi.STATE_HASH_MAX_VALUE, 64],
       [abi.STATE_SET_MAX_INTSET, random.pick([20, 100_000])],
+      [abi.STATE_SET_MAX_ENTRIES, random.pick([20, 100_000])],
+      [abi.STATE_SET_MAX_VALUE, 64],
       [abi.STATE_ZSET_MAX_ENTRIES, random.pick([20, 100_000])],
       [abi.STATE_ZSET_MAX_VALUE, 64],
     ] as const;

@@ -28,6 +28,8 @@ const LIMITS: readonly (readonly [number, readonly number[]])[] = [
   [abi.STATE_HASH_MAX_ENTRIES, [128, 0, 1, 7, 512]],
   [abi.STATE_HASH_MAX_VALUE, [64, 0, 3, 1000]],
   [abi.STATE_SET_MAX_INTSET, [512, 0, 3, 20]],
+  [abi.STATE_SET_MAX_ENTRIES, [128, 0, 3, 20]],
+  [abi.STATE_SET_MAX_VALUE, [64, 0, 3, 20]],
   [abi.STATE_ZSET_MAX_ENTRIES, [128, 0, 1, 7]],
   [abi.STATE_ZSET_MAX_VALUE, [64, 0, 3, 1000]],
   [abi.STATE_STREAM_MAX_ENTRIES, [100, 0, 1, 7]],

@@ -36,6 +36,8 @@ const LIMITS = new Map([
   ["hash-max-listpack-entries", abi.STATE_HASH_MAX_ENTRIES],
   ["hash-max-listpack-value", abi.STATE_HASH_MAX_VALUE],
   ["set-max-intset-entries", abi.STATE_SET_MAX_INTSET],
+  ["set-max-listpack-entries", abi.STATE_SET_MAX_ENTRIES],
+  ["set-max-listpack-value", abi.STATE_SET_MAX_VALUE],
   ["zset-max-listpack-entries", abi.STATE_ZSET_MAX_ENTRIES],
   ["zset-max-listpack-value", abi.STATE_ZSET_MAX_VALUE],
   ["hll-sparse-max-bytes", abi.STATE_HLL_SPARSE_MAX_BYTES],
@@ -122,6 +124,7 @@ class EnginePair {
     this.unlimited = new InProcess({ protocol });
     this.#pressure = new MemoryPressure(this.limited.memory, random);
     for (const at of LIMITS.values()) this.#limit(at, 64);
+    this.#limit(abi.STATE_COMPAT_8, random.below(2));
     for (const eventClass of Object.values(EVENT_CLASSES))
       this.limited.memory.enableEvents(eventClass, random.chance(0.5));
   }

@@ -34,6 +34,11 @@ function someMember(random: Random, range: number): string {
   return n % 3 === 0 ? `m${n}` : String(n);
 }
 
+function limitListpacks({ memory }: Keyspace, entries: number, valueBytes: number): void {
+  memory.setU32(abi.STATE_SET_MAX_ENTRIES, entries);
+  memory.setU32(abi.STATE_SET_MAX_VALUE, valueBytes);
+}
+
 function check(space: Keyspace, key: string, model: ReadonlySet<string>): void {
   expect(space.run("scard", key)).toBe(integer(model.size));
   expect(sorted(bulks(space.run("smembers", key)))).toEqual(sorted(model));
@@ -54,6 +59,7 @@ test.each([
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     space.memory.setU32(abi.STATE_SET_MAX_INTSET, 16);
+    limitListpacks(space, 128, 400);
     const model = new Set<string>();
     for (let phase = 0; phase < repetitions(2, 6); phase++) {
       const adds = phase % 2 === 0 ? 0.8 : 0.1;
@@ -98,6 +104,8 @@ test("commands on several sets match a Set model", async () => {
       const difference = new Set([...own].filter((member) => !others.some((set) => set.has(member))));
       random.weighted<void>([
         [1, () => space.memory.setU32(abi.STATE_SET_MAX_INTSET, random.pick([0, 1, 8, 512]))],
+        [1, () => limitListpacks(space, random.pick([0, 1, 8, 128]), random.pick([1, 64, 400]))],
+        [1, () => space.memory.setU32(abi.STATE_COMPAT_8, random.below(2))],
         [1, () => {
           if (own.size === 0 || first === to) return;
           space.keys.rename(bytesOf(first!), bytesOf(to!));
@@ -139,6 +147,7 @@ test("at the memory limit, a set command fails before it changes anything", asyn
   await seeded((random) => {
     const space = new Keyspace(random.seed, 5 * 2 ** 20);
     space.memory.setU32(abi.STATE_SET_MAX_INTSET, 100);
+    limitListpacks(space, 40, 3000);
     const model = new Map<string, Set<string>>();
     const of = (key: string): Set<string> => model.get(key) ?? model.set(key, new Set()).get(key)!;
     let refused = 0;
@@ -218,8 +227,9 @@ test("SSCAN returns every member that exists throughout, while other members are
   });
 });
 
-test("SRANDMEMBER samples uniformly", () => {
+test.each([0, 128])("SRANDMEMBER samples uniformly with set-max-listpack-entries %d", (entries) => {
   const space = new Keyspace(9);
+  limitListpacks(space, entries, 64);
   for (let i = 0; i < 100; i++) space.run("sadd", "s", `m${i}`);
   const drawn = new Map<string, number>();
   for (let i = 0; i < 1000; i++) {

@@ -123,3 +123,16 @@ test("a sorted set command that runs out of memory fails atomically", () =>
     }
     expect(stored("zdiffstore")).toBe(integer(model.size));
   }));
+
+test.each([0, 128])("WITHSCORE, NOSCORES and AGGREGATE COUNT with a listpack limit of %d", (entries) => {
+  const space = new Keyspace(1);
+  space.memory.setU32(abi.STATE_ZSET_MAX_ENTRIES, entries);
+  space.memory.setU32(abi.STATE_ZSET_MAX_VALUE, 64);
+  space.run("zadd", "z", "1.5", "a", "7", "b");
+  space.run("sadd", "s", "a");
+  expect(space.run("zrevrank", "z", "a", "withscore")).toBe("*2\r\n:1\r\n$3\r\n1.5\r\n");
+  expect(space.run("zrank", "z", "c", "withscore")).toBe("*-1\r\n");
+  expect(space.run("zscan", "z", "0", "noscores", "match", "b")).toBe("*2\r\n$1\r\n0\r\n*1\r\n$1\r\nb\r\n");
+  space.run("zunionstore", "u", "2", "z", "s", "weights", "2", "3", "aggregate", "count");
+  expect(space.run("zmscore", "u", "a", "b")).toBe("*2\r\n$1\r\n5\r\n$1\r\n2\r\n");
+});

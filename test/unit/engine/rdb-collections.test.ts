@@ -41,6 +41,8 @@ class Fixture {
       [abi.STATE_HASH_MAX_ENTRIES, 20],
       [abi.STATE_HASH_MAX_VALUE, 64],
       [abi.STATE_SET_MAX_INTSET, 20],
+      [abi.STATE_SET_MAX_ENTRIES, 20],
+      [abi.STATE_SET_MAX_VALUE, 64],
       [abi.STATE_ZSET_MAX_ENTRIES, 20],
       [abi.STATE_ZSET_MAX_VALUE, 64],
     ] as const;

@@ -81,3 +81,9 @@ test("SORT is propagated only if STORE changes the destination", () => {
   expect(space.run("SORT", "none", "STORE", "d").records).toEqual([["SORT", "none", "STORE", "d"]]);
   expect(space.run("SORT", "none", "STORE", "d").records).toEqual([]);
 });
+
+test("a replayed SORT accepts the weights of both compat versions", () => {
+  const space = new InProcess({ keepsExpired: true });
+  space.run("RPUSH", "l", " 1", "1e-320");
+  expect(plain(space.run("SORT", "l", "STORE", "d").reply.value)).toBe(2);
+});
