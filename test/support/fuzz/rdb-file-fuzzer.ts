@@ -37,13 +37,13 @@ const OPCODES: readonly (readonly number[])[] = [
   [253, 255, 255, 255, 127],
   [248, 0x81, 0, 255, 255, 255, 255, 255, 255, 255],
   [249, 255],
-  [243, ...text("job"), 1, 5, 9],
-  [243, 1, 1, 2, 3, 4, 2, 7, 5, ...text("meta"), 0],
   [244, 1, 2, 3],
   [245, 0],
   [247, 1, 2, 3],
   [255],
 ];
+const SLOT_IMPORT = Uint8Array.of(243, ...text("job"), 1, 5, 9);
+const KEY_METADATA = Uint8Array.of(243, 1, 1, 2, 3, 4, 2, 7, 5, ...text("meta"), 0);
 
 export class RdbFileFuzzer implements Fuzzer {
   readonly executor = new InProcess({ protocol: 2 });
@@ -121,13 +121,13 @@ export class RdbFileFuzzer implements Fuzzer {
   }
 
   protected body(random: Random): Uint8Array {
-    const parts: Uint8Array[] = [
-      Buffer.from(encodeHeader(random.pick([3, 5, 9, 10, 11, 12, 13, 14, 14, 80, 80]))),
-    ];
-    const count = random.between(1, 6);
-    for (let i = 0; i < count; i++) {
+    const values = Array.from({ length: random.between(1, 6) }, () => this.#seeds.any(random));
+    // Valkey's version suits only files without Redis's newer types.
+    const isValkey = values.every(([type]) => type! <= 22) && random.chance(0.3);
+    const parts = [encodeHeader(isValkey ? 80 : random.pick([3, 5, 9, 10, 11, 12, 13, 14]))];
+    if (random.chance(isValkey ? 0.3 : 0.05)) parts.push(isValkey ? SLOT_IMPORT : KEY_METADATA);
+    for (const [i, value] of values.entries()) {
       while (random.chance(0.3)) parts.push(Uint8Array.from(random.pick(OPCODES)));
-      const value = this.#seeds.any(random);
       parts.push(value.subarray(0, 1), Uint8Array.from(text(`key${i}`)), value.subarray(1));
     }
     return Buffer.concat(parts);

@@ -10,7 +10,7 @@ test("RESTORE handles corrupt payloads safely", async () => {
 }, 300_000);
 
 test("the RDB loader handles corrupt files safely", async () => {
-  const cases = repetitions(300, 1500);
+  const cases = repetitions(1000, 1500);
   expect(await runFuzzer("file", cases)).toBeGreaterThan(cases / 15);
 }, 300_000);
 
