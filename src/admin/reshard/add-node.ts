@@ -22,6 +22,8 @@ import { placeReplicas } from "./replicas.ts";
 import { SlotMoves } from "./slot-moves.ts";
 import { type Survey, surveyCluster } from "./survey.ts";
 import { NO_COPY, openNewNode, planUserCopy } from "../users/copy.ts";
+import { infoFields } from "../../resp/info-fields.ts";
+import { printableLine } from "../../resp/printable.ts";
 
 const POLL_INTERVAL_MS = 50;
 
@@ -143,7 +145,15 @@ async function replicate(
   await node.ask("CLUSTER", "REPLICATE", master);
   dialogue.interruptMessage = () =>
     `Interrupted: ${node.address} continues to sync with ${nameOf(master)} in the background.`;
-  while (!(await node.text("INFO", "replication")).includes("master_link_status:up"))
+  for (;;) {
+    const fields = infoFields(await node.text("INFO", "replication"));
+    if (fields.get("master_link_status") === "up") break;
+    const error = fields.get("master_sync_error");
+    if (error !== undefined)
+      throw new OperatorError(
+        `${node.address} has joined, but cannot sync with ${nameOf(master)} and keeps retrying: ${printableLine(error)}`,
+      );
     await pause(POLL_INTERVAL_MS);
+  }
   dialogue.printLine(`${node.address} is a replica of ${nameOf(master)} and has finished its full sync.`);
 }

@@ -8,7 +8,7 @@ import { OperatorError } from "../operator-error.ts";
 import { copyFunctions } from "../functions.ts";
 import type { Dialogue } from "../dialogue.ts";
 import type { Job } from "./jobs.ts";
-import { type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster.ts";
+import { ignoreErrorReply, type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster.ts";
 import { splitIntoBatches, type Master, planMoves, type SlotMove, sumOf } from "./slot-plan.ts";
 import { exportsOf, type Survey } from "./survey.ts";
 import { count, countOf } from "../counts.ts";
@@ -58,18 +58,34 @@ export class SlotMoves {
 
   /**
    * Rejects with an OperatorError if a master in the plan does not support atomic slot migration, for example
-   * because it is a redis-server. The error lists equivalent `redis-cli --cluster` commands.
+   * because it is a redis-server, or if a move is between slotmesh and Valkey. The error lists equivalent
+   * `redis-cli --cluster` commands.
    * @param wrapCommands adds the redis-cli commands that must run before or after the `reshard` commands
    */
   async check(wrapCommands: CommandWrapper = (commands) => commands): Promise<void> {
     const ids = new Set(this.#moves.flatMap(({ source, target }) => [source, target]));
+    const valkeyIds = new Set<string>();
     for (const id of ids) {
       const node = this.cluster.node(id);
-      if ((await exportsOf(node)) === undefined) throw this.#unsupportedError(node, wrapCommands);
+      if ((await exportsOf(node)) === undefined)
+        throw this.#unsupportedError(
+          node,
+          "does not support CLUSTER MIGRATESLOTS; it may be a redis-server",
+          wrapCommands,
+        );
+      if (await isValkey(node)) valkeyIds.add(id);
     }
+    const mixed = this.#moves.find(({ source, target }) => valkeyIds.has(source) !== valkeyIds.has(target));
+    if (mixed === undefined) return;
+    const node = this.cluster.node(valkeyIds.has(mixed.source) ? mixed.source : mixed.target);
+    throw this.#unsupportedError(
+      node,
+      "runs Valkey, which migrates slots atomically only to and from Valkey",
+      wrapCommands,
+    );
   }
 
-  #unsupportedError(node: LiveNode, wrapCommands: CommandWrapper): OperatorError {
+  #unsupportedError(node: LiveNode, reason: string, wrapCommands: CommandWrapper): OperatorError {
     const commands = this.#moves.map(
       ({ source, target, slots }) =>
         `reshard ${node.address} --cluster-from ${source} --cluster-to ${target} --cluster-slots ${slots.length} --cluster-yes`,
@@ -77,7 +93,7 @@ export class SlotMoves {
     const redisCli = redisCliFor(this.cluster.entry.target);
     const lines = wrapCommands(commands).map((command) => `\n  ${redisCli} --cluster ${command}`);
     return new OperatorError(
-      `${node.address} does not support CLUSTER MIGRATESLOTS; it may be a redis-server. Nothing was changed. ` +
+      `${node.address} ${reason}. Nothing was changed. ` +
         `Use redis-cli to move the slots key by key:${lines.join("")}`,
     );
   }
@@ -181,4 +197,9 @@ export class SlotMoves {
   #keysOf({ slots }: SlotMove): number {
     return sumOf(slots, this.survey.keys);
   }
+}
+
+async function isValkey(node: LiveNode): Promise<boolean> {
+  const info = await node.text("INFO", "server").catch(ignoreErrorReply);
+  return info?.includes("\nvalkey_version:") === true;
 }
