@@ -2,7 +2,10 @@
 
 /** Returns true for an IPv4 or IPv6 address, and false for anything else, including a hostname. */
 export function isIpAddress(text: string): boolean {
-  if (!text.includes(":")) return isIpv4(text);
+  return isIpv4(text) || isIpv6(text);
+}
+
+export function isIpv6(text: string): boolean {
   const halves = text.split("::");
   if (halves.length > 2) return false;
   let groups = 0;
@@ -19,7 +22,7 @@ export function isIpAddress(text: string): boolean {
   return halves.length === 2 ? groups < 8 : groups === 8;
 }
 
-function isIpv4(text: string): boolean {
+export function isIpv4(text: string): boolean {
   const parts = text.split(".");
   return parts.length === 4 && parts.every((part) => /^(0|[1-9]\d{0,2})$/.test(part) && Number(part) < 256);
 }

@@ -478,6 +478,7 @@ function restoreState(
     for (let slot = start; slot <= end; slot++) state.slots.disown(slot);
   for (const slot of slotsIn(saved.departed ?? [])) state.slots.departed.add(slot);
   if (saved.shardChange !== undefined) restoreShardChange(state, saved.shardChange, nowMs);
+  (state.shardMasterOf(state.myself) ?? state.myself).shardId ??= saved.shardId;
   state.lastVoteEpoch = saved.lastVoteEpoch;
   state.currentEpoch = saved.currentEpoch;
   for (const node of saved.nodes) state.currentEpoch = Math.max(state.currentEpoch, node.configEpoch);
@@ -490,6 +491,7 @@ function restoreNode(state: ClusterState, saved: SavedNode, isSelf: boolean, now
   node.flags = isSelf ? FLAG_MYSELF | (saved.flags & ~FLAG_FAIL) : saved.flags;
   setAddress(node, { ...saved, otherPort: 0 });
   node.hostname = saved.hostname;
+  node.shardId = saved.shardId;
   node.knownSinceMs = 0;
   node.masterId = isReplica(node) && saved.masterId !== null ? intern(saved.masterId) : null;
   node.configEpoch = saved.configEpoch;

@@ -7,6 +7,7 @@ import {
   FLAG_NOFAILOVER,
   FLAG_PFAIL,
   FLAG_REPLICA,
+  type ClientAttributes,
   type GossipEntry,
   type LinkId,
   type NodeId,
@@ -31,6 +32,9 @@ export interface PreferredCandidate {
   readonly nextCandidate?: NodeId;
 }
 
+/** The bus extensions that a peer knows. `redis` is Redis 7.2 and later, or Valkey 7.2. */
+export type BusDialect = "redis7.0" | "redis" | "valkey" | "slotmesh";
+
 export interface ClusterNode {
   /** Node id; a random placeholder during the handshake. */
   id: NodeId;
@@ -42,6 +46,11 @@ export interface ClusterNode {
   otherPort: number;
   busPort: number;
   hostname: string;
+  clientAttributes: ClientAttributes | undefined;
+  /** The shard ID that the node announced or inherited. Read it with `ClusterState.shardIdOf`. */
+  shardId: string | undefined;
+  /** According to the node's last heartbeat. */
+  dialect: BusDialect;
   /** Replica: the id of its master, which may not be a known node yet. */
   masterId: NodeId | null;
   configEpoch: number;
@@ -159,6 +168,9 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     otherPort: 0,
     busPort: 0,
     hostname: "",
+    clientAttributes: undefined,
+    shardId: undefined,
+    dialect: "redis7.0",
     configEpoch: 0,
     slots: NO_SLOTS,
     areSlotsShared: true,

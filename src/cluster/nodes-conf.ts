@@ -20,8 +20,10 @@
 //   failover/successor.ts). `successor-<id> 1` marks the taker that was a replica in this shard, and
 //   `rejoining 1` means that this node has yet to choose its new master. The id is part of the name because
 //   earlier releases skip an unknown variable only if its value is a number.
+// - `shard-<id> 1`: the ID of this node's shard, unless it is the default. Redis 7.0 would take a `shard-id` field
+//   for part of the hostname.
 //
-// The fields that newer Redis versions write after the hostname are ignored.
+// Of the fields that newer servers write after the hostname, only `shard-id` is read.
 import { competingCandidatesOf } from "./failover/write-acks/fencing.ts";
 import {
   FLAG_FAIL,
@@ -36,12 +38,13 @@ import {
   type SlotBitmap,
 } from "./bus/message.ts";
 import { isInHandshake, isReplica, type ClusterNode } from "./node.ts";
-import { BUS_OFFSET, portOf } from "./options.ts";
+import { BUS_OFFSET } from "./options.ts";
 import { rangeText, slotRanges, type SlotRange } from "./bus/slot-bitmap.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { ClusterState } from "./state.ts";
 import type { SavedShardChange } from "./state/failover.ts";
 import { promotedMember } from "./failover/successor.ts";
+import { type ClientOrigin, ipFor, portFor } from "./requests/client-address.ts";
 
 /** Flag names in output order. The protocol uses `slave` for a replica. */
 const FLAG_NAMES = [
@@ -57,14 +60,15 @@ const FLAG_NAMES = [
 const NO_FLAGS = "noflags";
 const SUCCESSOR = "successor-";
 const TAKER = "taker-";
+const SHARD = "shard-";
 
 // --- Writing ---
 
-/** Returns one line of CLUSTER NODES, without the newline. `isTls` selects the port (see `portOf`). */
-export function describeNode(state: ClusterState, node: ClusterNode, isTls?: boolean): string {
+/** Returns one line of CLUSTER NODES, without the newline. */
+export function describeNode(state: ClusterState, node: ClusterNode, client?: ClientOrigin): string {
   const isMyself = node === state.myself;
   const hostname = isMyself ? state.options.hostname : node.hostname;
-  const address = `${node.ip}:${portOf(state.options, node, isTls)}@${node.busPort}${hostname === "" ? "" : `,${hostname}`}`;
+  const address = `${ipFor(node, client)}:${portFor(state.options, node, client)}@${node.busPort}${hostname === "" ? "" : `,${hostname}`}`;
   const flags = flagsText(node.flags);
   const master = isReplica(node) ? state.masterOf(node) : undefined;
   const masterId = (isReplica(node) ? node.masterId : null) ?? "-";
@@ -113,9 +117,9 @@ function openSlots(state: ClusterState): string {
 }
 
 /** Returns the CLUSTER NODES reply. */
-export function describeNodes(state: ClusterState, isTls?: boolean): string {
+export function describeNodes(state: ClusterState, client?: ClientOrigin): string {
   let text = "";
-  for (const node of state.nodes.values()) text += `${describeNode(state, node, isTls)}\n`;
+  for (const node of state.nodes.values()) text += `${describeNode(state, node, client)}\n`;
   return text;
 }
 
@@ -129,7 +133,12 @@ export function formatNodesConf(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) if (!isInHandshake(node)) text += `${describeNode(state, node)}\n`;
   const { currentEpoch, lastVoteEpoch } = state;
-  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${shardChangeText(state)}\n`;
+  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${shardChangeText(state)}${shardIdText(state)}\n`;
+}
+
+function shardIdText(state: ClusterState): string {
+  const { shardId } = state.shardMasterOf(state.myself) ?? state.myself;
+  return shardId === undefined ? "" : ` ${SHARD}${shardId} 1`;
 }
 
 function shardChangeText(state: ClusterState): string {
@@ -167,6 +176,7 @@ export interface SavedNode {
   readonly port: number;
   readonly busPort: number;
   readonly hostname: string;
+  readonly shardId?: string | undefined;
   readonly flags: number;
   readonly masterId: NodeId | null;
   readonly pingSentAtMs: number;
@@ -189,6 +199,8 @@ export interface NodesConf {
   /** The `rivals` variable: other replicas whose elections must end before this node acknowledges writes. */
   readonly competingCandidates?: readonly NodeId[];
   readonly shardChange?: SavedShardChange;
+  /** The ID of this node's shard. */
+  readonly shardId?: string;
 }
 
 /** nodes.conf is corrupt. The node must not start, because it would forget its votes and slots. */
@@ -237,6 +249,7 @@ function readVariable(vars: Variables, line: number, name: string, text: string)
     const value = readNumber(line, text, `variable ${name}`);
     if (name === "currentEpoch" || name === "lastVoteEpoch") vars[name] = value;
     else if (name === "rejoining") change().isRejoining = true;
+    else if (name.startsWith(SHARD)) vars.shardId = readId(line, name.slice(SHARD.length));
     else if (name.startsWith(TAKER)) change().takers.set(readId(line, name.slice(TAKER.length)), value);
     else if (name.startsWith(SUCCESSOR)) change().successor = readId(line, name.slice(SUCCESSOR.length));
   }
@@ -293,6 +306,7 @@ function parseNode(line: number, fields: readonly string[]): SavedNode {
   return {
     id: readId(line, id),
     ...readAddress(line, address),
+    shardId: /,shard-id=([0-9a-f]{40})(?:,|$)/.exec(address ?? "")?.[1],
     flags: readFlags(line, flags),
     masterId: master === "-" ? null : readId(line, master),
     pingSentAtMs: readNumber(line, pingSent, "ping time"),

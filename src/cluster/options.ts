@@ -1,6 +1,7 @@
 // Configuration of the cluster state machine, and the interface through which it queries the keyspace.
 
 import type { Interest } from "./bus/interest.ts";
+import type { ClientAttributes } from "./bus/message.ts";
 
 /** Default offset from the client port to the cluster bus port. */
 export const BUS_OFFSET = 10_000;
@@ -25,8 +26,10 @@ export interface ClusterOptions {
   readonly announceOtherPort: number;
   readonly announceBusPort: number;
   readonly hostname: string;
+  readonly clientAttributes: ClientAttributes | undefined;
   readonly preferredEndpoint: PreferredEndpoint;
   readonly nodeTimeoutMs: number;
+  readonly manualFailoverTimeoutMs: number;
   readonly requireFullCoverage: boolean;
   readonly migrationBarrier: number;
   readonly allowReplicaMigration: boolean;
@@ -60,8 +63,10 @@ export const DEFAULT_OPTIONS: ClusterOptions = {
   announceOtherPort: 0,
   announceBusPort: 0,
   hostname: "",
+  clientAttributes: undefined,
   preferredEndpoint: "ip",
   nodeTimeoutMs: 15_000,
+  manualFailoverTimeoutMs: 5000,
   requireFullCoverage: true,
   migrationBarrier: 1,
   allowReplicaMigration: true,

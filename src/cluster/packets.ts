@@ -6,7 +6,7 @@ import { handleAuthAck, handleElectionDenied } from "./failover/election.ts";
 import { handleAuthRequest } from "./failover/voting.ts";
 import { handleFail, clearFailureIfNeeded } from "./failure.ts";
 import { applyClaims, applyHeader, handleUpdate, updateAddress, updateOtherPort } from "./claims.ts";
-import { recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
+import { broadcastPong, recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
 import { applyExtensions, applyGossip } from "./gossip/gossip-section.ts";
 import { isSlotmeshMessage, KINDS, type ModuleMessage } from "./failover/write-acks/messages.ts";
@@ -20,7 +20,7 @@ import { releaseFence } from "./failover/write-acks/fencing.ts";
 import { claimInbound } from "./links.ts";
 import { handleManualStart, handlePausedMaster } from "./failover/manual-failover.ts";
 import { type Body, type BusMessage, type Header, type InterestBody, type LinkId } from "./bus/message.ts";
-import { hasNoAddress, isInHandshake, type ClusterNode } from "./node.ts";
+import { type BusDialect, hasNoAddress, isInHandshake, type ClusterNode } from "./node.ts";
 import { handleInterest } from "./bus/pubsub.ts";
 import {
   handleCancellation,
@@ -31,6 +31,7 @@ import {
 } from "./requests/reservations.ts";
 import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
+import { applyAttributes, attributesFor, dialectOf } from "./gossip/attributes.ts";
 
 type Heartbeat = Extract<Body, { type: "ping" | "pong" | "meet" }>;
 
@@ -186,6 +187,15 @@ function handleHeartbeat(
   applyClaims(step, sender, header);
   applyGossip(step, sender, body.gossip);
   applyExtensions(step, sender, body.extensions);
+  updateDialect(step, sender, dialectOf(link, header, body.extensions.attributes));
+  applyAttributes(step, sender, body.extensions.attributes);
+}
+
+/** Sends this node's attributes as soon as the peer is known to understand them. */
+function updateDialect(step: StepContext, peer: ClusterNode, dialect: BusDialect): void {
+  if (peer.dialect === dialect) return;
+  peer.dialect = dialect;
+  if (attributesFor(step.state, peer) !== undefined) broadcastPong(step, [peer]);
 }
 
 /**

@@ -5,7 +5,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { SlotBitmap } from "./bus/message.ts";
 import { isMaster, isReplica, type ClusterNode } from "./node.ts";
 import { emptyBitmap, forEachSlotNotIn, hasSlot } from "./bus/slot-bitmap.ts";
-import { portOf } from "./options.ts";
+import { type ClientOrigin, hostFor, portFor } from "./requests/client-address.ts";
 import type { ClusterState } from "./state.ts";
 
 /** The part of the cluster state that routing reads. */
@@ -36,8 +36,7 @@ export function copyRoutingState({ solo, ok, options, myself, nodes, slots }: Ro
 interface Redirectable {
   /** Slot of the first key. */
   readonly slot: number;
-  /** True if the client uses TLS, and so needs the TLS port. Default: as tls-cluster. */
-  readonly isTls?: boolean;
+  readonly client?: ClientOrigin;
 }
 
 /** The properties of a request that affect routing. */
@@ -175,25 +174,15 @@ export function routeBlocked(state: ClusterState, request: BlockedRequest): Fina
 function redirect(
   state: RoutingState,
   type: "moved" | "ask",
-  { slot, isTls }: Redirectable,
+  { slot, client }: Redirectable,
   node: ClusterNode,
 ): FinalVerdict {
-  return { type, slot, host: preferredEndpoint(state, node) ?? "", port: portOf(state.options, node, isTls) };
-}
-
-/** Returns the host that clients should connect to. Undefined means the host of their current connection. */
-export function preferredEndpoint(state: RoutingState, node: ClusterNode): string | undefined {
-  const hostname = node === state.myself ? state.options.hostname : node.hostname;
-  switch (state.options.preferredEndpoint) {
-    case "ip":
-      return node.ip;
-    case "hostname":
-      return hostname === "" ? "?" : hostname;
-    case "unknown-endpoint":
-      return undefined;
-    default:
-      return state.options.preferredEndpoint satisfies never;
-  }
+  return {
+    type,
+    slot,
+    host: hostFor(state.options, node, client) ?? "",
+    port: portFor(state.options, node, client),
+  };
 }
 
 const REFUSALS = {

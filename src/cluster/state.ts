@@ -302,6 +302,15 @@ export class ClusterState extends PersistedState {
   }
 
   /**
+   * Returns the ID of the node's shard. By default, it is the reversed node id of the shard's first master, so
+   * that the replicas of a master that announces no shard ID agree too.
+   */
+  shardIdOf(node: ClusterNode): string {
+    const { shardId, id } = this.shardMasterOf(node) ?? node;
+    return shardId ?? id.split("").toReversed().join("");
+  }
+
+  /**
    * Returns true if the node is a replica in this node's shard: it replicates this node or this node's
    * master.
    */
@@ -340,6 +349,7 @@ export class ClusterState extends PersistedState {
     if (isMaster(node)) return false;
     node.votedAtMs = 0; // the recorded vote was about an earlier period in which the node was a master
     node.votedFor = undefined;
+    if (node.masterId !== null) node.shardId = this.shardIdOf(node);
     if (node !== this.myself && node.masterId !== null) addFlags(node, FLAG_MIGRATE_TO);
     node.masterId = null;
     dropFlags(node, FLAG_REPLICA);
@@ -454,6 +464,7 @@ export class ClusterState extends PersistedState {
     myself.otherPort = options.announceOtherPort || options.otherPort;
     myself.busPort = options.announceBusPort || options.busPort;
     myself.hostname = options.hostname;
+    myself.clientAttributes = options.clientAttributes;
     if (options.noFailover) addFlags(myself, FLAG_NOFAILOVER);
     else dropFlags(myself, FLAG_NOFAILOVER);
   }

@@ -15,6 +15,8 @@ export interface Databases {
    * which is at least 1.
    */
   flush(database?: number): number;
+  /** Deletes the keys of a slot in database 0. Propagates the deletions as DEL, which every replica understands. */
+  flushSlot(slot: number): void;
   /** Swaps the contents of two databases. */
   swap(a: number, b: number): void;
   /**

@@ -79,7 +79,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   bgsave_cpulist: ONE_THREAD,
   "jemalloc-bg-thread": NO_SYSTEM_TUNING,
   "locale-collate": "only `C` and `POSIX` are accepted: SORT ALPHA compares bytes",
-  "availability-zone": "nodes do not report an availability zone",
+  "availability-zone": "zone reported in HELLO, INFO, CLUSTER SLOTS and CLUSTER SHARDS",
   "extended-redis-compatibility": "the server always identifies itself as Redis 7.0",
 
   maxmemory: "memory limit for keys and values; 0 = the maximum of 4 GiB",
@@ -184,13 +184,19 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "cluster-announce-ip": "address announced to clients and other nodes, for example behind NAT",
   "cluster-announce-hostname": "hostname announced to clients and other nodes",
   "cluster-announce-human-nodename": "the log does not use human-readable node names",
-  "cluster-announce-client-ipv4": "cluster-announce-ip applies to both clients and nodes",
-  "cluster-announce-client-ipv6": "cluster-announce-ip applies to both clients and nodes",
+  "cluster-announce-client-ipv4":
+    "address announced to IPv4 clients, if it differs from the address for other nodes",
+  "cluster-announce-client-ipv6":
+    "address announced to IPv6 clients, if it differs from the address for other nodes",
+  "cluster-announce-client-port": "port announced to clients; 0 = the same as for other nodes",
+  "cluster-announce-client-tls-port": "TLS port announced to clients; 0 = the same as for other nodes",
   "cluster-announce-port": "client port announced to clients and other nodes; 0 = the value of port",
   "cluster-announce-bus-port": "cluster bus port announced to other nodes; 0 = the actual bus port",
   "cluster-announce-tls-port": "TLS port announced to other nodes and to clients; 0 = `tls-port`",
   "cluster-preferred-endpoint-type":
     "endpoint type in redirects and CLUSTER SLOTS: ip, hostname or unknown-endpoint",
+  "cluster-manual-failover-timeout":
+    "milliseconds after which CLUSTER FAILOVER is aborted; use one value on all nodes",
   "cluster-migration-barrier":
     "number of replicas that a master must keep after one of its replicas migrates to an orphaned master",
   "cluster-allow-replica-migration": "let replicas migrate to orphaned masters automatically",

@@ -16,8 +16,7 @@ export interface Directive<V = unknown> {
    */
   readonly supported: boolean | "ignored";
   /**
-   * Hides the directive or its alias from CONFIG GET patterns: Redis 7.0 hides it too, or it is newer and has
-   * no effect.
+   * Hides the directive or its alias from CONFIG GET patterns: Redis 7.0 hides it too, or it is newer.
    */
   readonly hidden?: "row" | "alias";
 }

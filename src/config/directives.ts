@@ -44,6 +44,7 @@ import {
 import { eventClasses, oomScores, outputLimits, percentiles, savePoints, slotCounts } from "./lists.ts";
 import { PEER_DIRECTIVES } from "./peer-directives.ts";
 import { validateTitleTemplate } from "./title.ts";
+import { isIpv4, isIpv6 } from "../cluster/ip-address.ts";
 
 /** Some runtimes cannot set the process title. */
 const TITLE: Options = { supported: canSetProcessTitle ? true : "ignored" };
@@ -82,6 +83,16 @@ const announcedAddress = (maxLength: number) =>
       ? undefined
       : "Addresses may only contain alphanumeric characters, hyphens, underscores, dots, colons or percent signs";
   });
+
+const ipv4 = string((word) => (word === "" || isIpv4(word) ? undefined : "Invalid IPv4 address"));
+const ipv6 = string((word) => (word === "" || isIpv6(word) ? undefined : "Invalid IPv6 address"));
+
+/** A Valkey peer writes the zone to its nodes.conf without escaping. */
+const zoneName = string((word) =>
+  /^[\w./:-]{0,255}$/.test(word)
+    ? undefined
+    : "Zones may only contain up to 255 alphanumeric characters, hyphens, underscores, dots, colons or slashes",
+);
 
 const baseName = (option: string, what = "filename", mayBeEmpty = false) =>
   fileName((word) => {
@@ -159,7 +170,7 @@ const general = {
   bgsave_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("bgsave-cpulist") }),
   "jemalloc-bg-thread": yes(IGNORED),
   "locale-collate": row(bytewiseLocale, "", { hidden: "row" }),
-  "availability-zone": emptyString(HIDDEN_UNSUPPORTED),
+  "availability-zone": row(zoneName, "", { hidden: "row" }),
 };
 
 const keyspace = {
@@ -289,12 +300,15 @@ const cluster = {
   "cluster-announce-ip": row(announcedAddress(ADDRESS_LENGTH), ""),
   "cluster-announce-hostname": row(hostname, ""),
   "cluster-announce-human-nodename": row(hostname, "", HIDDEN_IGNORED),
-  "cluster-announce-client-ipv4": emptyString(HIDDEN_UNSUPPORTED),
-  "cluster-announce-client-ipv6": emptyString(HIDDEN_UNSUPPORTED),
+  "cluster-announce-client-ipv4": row(ipv4, "", { hidden: "row" }),
+  "cluster-announce-client-ipv6": row(ipv6, "", { hidden: "row" }),
+  "cluster-announce-client-port": port(0, { hidden: "row" }),
+  "cluster-announce-client-tls-port": port(0, { hidden: "row" }),
   "cluster-announce-port": port(0),
   "cluster-announce-bus-port": port(0),
   "cluster-announce-tls-port": port(0),
   "cluster-preferred-endpoint-type": row(choice("ip", "hostname", "unknown-endpoint"), "ip"),
+  "cluster-manual-failover-timeout": count(5000, 1, INT_MAX, { hidden: "row" }),
   "cluster-migration-barrier": count(1, 0, INT_MAX),
   "cluster-allow-replica-migration": yes(),
   "cluster-require-full-coverage": yes(),

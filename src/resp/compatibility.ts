@@ -316,7 +316,20 @@ export const DIFFERENCES = {
       inCluster: true,
     },
   ],
-  Cluster: [],
+  Cluster: [
+    {
+      what: "`CLUSTER INFO` has fields for atomic slot migrations",
+      example: "CLUSTER INFO",
+      v7: "",
+      v8: "cluster_slot_migration_active_tasks:0",
+      inCluster: true,
+    },
+    {
+      what: "A master in `CLUSTER SHARDS` after it has failed and been replaced",
+      v7: "separate shard",
+      v8: "former shard",
+    },
+  ],
   // Handlers throw the 7.0 error. In these rows, `v7` is the start of its text, which `errorText` replaces.
   "Reworded errors": [
     {

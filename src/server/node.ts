@@ -311,7 +311,17 @@ export class Node {
     const aof = (this.aof = new NodeAof({ ...saving, status, latencyMonitor, replyBarrier, pauses, replay }));
     const persistence = (this.persistence = new NodePersistence({ ...saving, aof }));
     const keyUsers = { blocking, snapshots, tracking, transactions };
-    const databases = new NodeDatabases({ ...keyUsers, log, keys, frame, functions, aof, persistence });
+    const databases = new NodeDatabases({
+      ...keyUsers,
+      changes,
+      memory,
+      log,
+      keys,
+      frame,
+      functions,
+      aof,
+      persistence,
+    });
     this.databases = databases;
     admission.snapshots = snapshots;
     logs.aof = aof;

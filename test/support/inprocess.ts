@@ -180,6 +180,7 @@ export class InProcess {
         tracking: { start: () => {}, stop: () => {} },
         databases: {
           flush: (database) => (database === undefined ? this.keys.flushAll() : this.keys.flush(database)),
+          flushSlot: (slot) => void this.keys.flushSlot(slot),
           reload: (): boolean => {
             throw new Error("DEBUG RELOAD needs a node");
           },

@@ -5,14 +5,8 @@
 // length. A frame of a known type must have exactly the length that its contents require, or the link is
 // closed. A frame of an unknown type is decoded as `unknown`, for compatibility with newer nodes.
 import {
-  EXTENSION,
-  EXTENSION_COMPACT,
-  EXTENSION_FORGOTTEN,
-  EXTENSION_HOSTNAME,
   FAIL,
-  FORGOTTEN,
   GOSSIP,
-  HOSTNAME_MAX,
   ID_BYTES,
   IP_BYTES,
   LAYOUT,
@@ -26,31 +20,22 @@ import {
   UPDATE,
   VERSION,
 } from "./layout.ts";
-import { byteText } from "../../resp/byte-text.ts";
-import {
-  type Body,
-  type BodyType,
-  type BusMessage,
-  type Extensions,
-  type Forgotten,
-  type GossipEntry,
-  type Header,
-  type NodeId,
-} from "./message.ts";
+import { decodeExtensions, encodeExtensions } from "./extensions.ts";
+import { readCount, readId, readText, writeCount, writeText } from "./fields.ts";
+import { type Body, type BodyType, type BusMessage, type GossipEntry, type Header } from "./message.ts";
 import { BITMAP_BYTES } from "./slot-bitmap.ts";
-
-const TWO_TO_32 = 2 ** 32;
 
 // --- Encoding ---
 
 export function encodeMessage(message: BusMessage): Uint8Array {
   const { body, header } = message;
-  const bytes = new Uint8Array(LAYOUT.data + dataLength(body));
+  const extensions = "gossip" in body ? encodeExtensions(body.extensions) : [];
+  const bytes = new Uint8Array(LAYOUT.data + dataLength(body, extensions));
   const view = new DataView(bytes.buffer);
   bytes.set(encodeHeader(header));
   view.setUint32(LAYOUT.length, bytes.length);
   view.setUint16(LAYOUT.type, codeOf(body));
-  writeBody(bytes, view, body);
+  writeBody(bytes, view, body, extensions);
   return bytes;
 }
 
@@ -88,13 +73,13 @@ function writeHeader(bytes: Uint8Array, view: DataView, header: Header): void {
     (header.paused ? MESSAGE_PAUSED : 0) | (header.forceAck ? MESSAGE_FORCE_ACK : 0);
 }
 
-function writeBody(bytes: Uint8Array, view: DataView, body: Body): void {
+function writeBody(bytes: Uint8Array, view: DataView, body: Body, extensions: readonly Uint8Array[]): void {
   const data = LAYOUT.data;
   switch (body.type) {
     case "ping":
     case "pong":
     case "meet":
-      return writeHeartbeat(bytes, view, body.gossip, body.extensions);
+      return writeHeartbeat(bytes, view, body.gossip, extensions);
     case "fail":
       return writeText(bytes, data + FAIL.node, body.node, ID_BYTES);
     case "update":
@@ -135,7 +120,7 @@ function writeHeartbeat(
   bytes: Uint8Array,
   view: DataView,
   gossip: readonly GossipEntry[],
-  extensions: Extensions,
+  extensions: readonly Uint8Array[],
 ): void {
   view.setUint16(LAYOUT.count, gossip.length);
   let at: number = LAYOUT.data;
@@ -152,39 +137,19 @@ function writeHeartbeat(
   }
   // Set the flag even if the message has no extensions, to signal that this node supports extensions.
   bytes[LAYOUT.messageFlags] = (bytes[LAYOUT.messageFlags] ?? 0) | MESSAGE_HAS_EXTENSIONS;
-  const { hostname, forgotten = [], readsCompact } = extensions;
-  const count = (hostname === undefined ? 0 : 1) + forgotten.length + (readsCompact ? 1 : 0);
-  view.setUint16(LAYOUT.extensions, count);
-  if (hostname !== undefined) {
-    view.setUint32(at + EXTENSION.length, hostnameLength(hostname));
-    view.setUint16(at + EXTENSION.type, EXTENSION_HOSTNAME);
-    writeText(bytes, at + EXTENSION.head, hostname, HOSTNAME_MAX);
-    at += hostnameLength(hostname);
-  }
-  for (const { id, forSec } of forgotten) {
-    view.setUint32(at + EXTENSION.length, FORGOTTEN.bytes);
-    view.setUint16(at + EXTENSION.type, EXTENSION_FORGOTTEN);
-    writeText(bytes, at + FORGOTTEN.id, id, ID_BYTES);
-    writeCount(view, at + FORGOTTEN.forSec, forSec);
-    at += FORGOTTEN.bytes;
-  }
-  if (readsCompact) {
-    view.setUint32(at + EXTENSION.length, EXTENSION.head);
-    view.setUint16(at + EXTENSION.type, EXTENSION_COMPACT);
+  view.setUint16(LAYOUT.extensions, extensions.length);
+  for (const extension of extensions) {
+    bytes.set(extension, at);
+    at += extension.length;
   }
 }
 
-function extensionsLength({ hostname, forgotten = [], readsCompact }: Extensions): number {
-  const hostnameBytes = hostname === undefined ? 0 : hostnameLength(hostname);
-  return hostnameBytes + forgotten.length * FORGOTTEN.bytes + (readsCompact ? EXTENSION.head : 0);
-}
-
-function dataLength(body: Body): number {
+function dataLength(body: Body, extensions: readonly Uint8Array[]): number {
   switch (body.type) {
     case "ping":
     case "pong":
     case "meet":
-      return body.gossip.length * GOSSIP.bytes + extensionsLength(body.extensions);
+      return body.gossip.length * GOSSIP.bytes + extensions.reduce((sum, { length }) => sum + length, 0);
     case "fail":
       return FAIL.bytes;
     case "update":
@@ -197,23 +162,6 @@ function dataLength(body: Body): number {
     default:
       return 0;
   }
-}
-
-/** Returns the length of a hostname extension: its header and the NUL-terminated text, padded to 8 bytes. */
-function hostnameLength(hostname: string): number {
-  return EXTENSION.head + ((Math.min(hostname.length, HOSTNAME_MAX) + 1 + 7) & ~7);
-}
-
-/** Writes a non-negative safe integer as 64 bits. */
-function writeCount(view: DataView, at: number, count: number): void {
-  view.setUint32(at, Math.floor(count / TWO_TO_32));
-  view.setUint32(at + 4, count >>> 0);
-}
-
-/** Writes at most `maxLength` ASCII characters. The rest of the field stays zero. */
-function writeText(bytes: Uint8Array, at: number, text: string, maxLength: number): void {
-  const length = Math.min(text.length, maxLength);
-  for (let i = 0; i < length; i++) bytes[at + i] = text.charCodeAt(i);
 }
 
 // --- Decoding ---
@@ -320,44 +268,8 @@ function readHeartbeat(frame: Uint8Array, view: DataView, type: "ping" | "pong" 
   }
   const hasExtensions = ((frame[LAYOUT.messageFlags] ?? 0) & MESSAGE_HAS_EXTENSIONS) !== 0;
   const extensionCount = hasExtensions ? view.getUint16(LAYOUT.extensions) : 0;
-  const extensions = readExtensions(frame, view, gossipEnd, extensionCount);
+  const extensions = decodeExtensions(frame.subarray(gossipEnd), extensionCount);
   return extensions === undefined ? wrongLength(type, frame) : { type, gossip, extensions };
-}
-
-/**
- * Reads the extensions, skipping unknown types. Returns undefined unless they end exactly at the end of the
- * frame.
- */
-function readExtensions(
-  frame: Uint8Array,
-  view: DataView,
-  from: number,
-  count: number,
-): Extensions | undefined {
-  let at = from;
-  let hostname = "";
-  let readsCompact = false;
-  const forgotten: Forgotten[] = [];
-  for (let i = 0; i < count; i++) {
-    if (at + EXTENSION.head > frame.length) return undefined;
-    const length = view.getUint32(at + EXTENSION.length);
-    if (length < EXTENSION.head || at + length > frame.length) return undefined;
-    const type = view.getUint16(at + EXTENSION.type);
-    if (type === EXTENSION_HOSTNAME) hostname = readText(frame, at + EXTENSION.head, length - EXTENSION.head);
-    if (type === EXTENSION_COMPACT) readsCompact = true;
-    if (type === EXTENSION_FORGOTTEN && length === FORGOTTEN.bytes) {
-      const id = readId(frame, at + FORGOTTEN.id);
-      const forSec = readCount(view, at + FORGOTTEN.forSec);
-      if (id !== null && forSec !== undefined) forgotten.push({ id, forSec });
-    }
-    at += length;
-  }
-  if (at !== frame.length) return undefined;
-  return {
-    ...(hostname === "" ? {} : { hostname }),
-    ...(forgotten.length === 0 ? {} : { forgotten }),
-    ...(readsCompact ? { readsCompact } : {}),
-  };
 }
 
 function readPubSubMessage(
@@ -396,33 +308,4 @@ function readUpdate(frame: Uint8Array, view: DataView): Body | Malformed {
   if (node === null) return { malformed: "invalid node id in UPDATE packet" };
   const slots = frame.subarray(data + UPDATE.slots, data + UPDATE.slots + BITMAP_BYTES);
   return { type: "update", configEpoch, node, slots };
-}
-
-/** Reads an unsigned 64-bit integer. Returns undefined if it is not a safe integer. */
-function readCount(view: DataView, at: number): number | undefined {
-  const value = view.getUint32(at) * TWO_TO_32 + view.getUint32(at + 4);
-  return Number.isSafeInteger(value) ? value : undefined;
-}
-
-/**
- * Reads a node id of 40 lower-case hex digits. Returns null for anything else, including a field of NUL
- * bytes, which means "no node".
- */
-function readId(frame: Uint8Array, at: number): NodeId | null {
-  for (let i = 0; i < ID_BYTES; i++) {
-    const code = frame[at + i] ?? 0;
-    const isHex = (code >= 48 && code <= 57) || (code >= 97 && code <= 102);
-    if (!isHex) return null;
-  }
-  return byteText(frame, at, at + ID_BYTES);
-}
-
-/**
- * Reads one character per byte, up to the first NUL. The text is validated later (see
- * ../packet-validation.ts).
- */
-function readText(frame: Uint8Array, at: number, maxLength: number): string {
-  let length = 0;
-  while (length < maxLength && (frame[at + length] ?? 0) !== 0) length++;
-  return length === 0 ? "" : byteText(frame, at, at + length);
 }

@@ -28,6 +28,8 @@ export class FrameDecoder {
    * Set once the peer is allowed to send that format.
    */
   compact: CompactReader | undefined;
+  /** True if the last message came from a compact frame. */
+  wasCompact = false;
   readonly #pending = new PendingBytes();
   #broken: Malformed | undefined;
 
@@ -54,7 +56,8 @@ export class FrameDecoder {
     if (this.#broken !== undefined) return this.#broken;
     const { bytes, start, end } = this.#pending;
     if (start === end) return undefined;
-    if (this.compact !== undefined && bytes[start] === COMPACT_MARK) return this.#nextCompact(this.compact);
+    this.wasCompact = bytes[start] === COMPACT_MARK;
+    if (this.compact !== undefined && this.wasCompact) return this.#nextCompact(this.compact);
     const length = frameLength(bytes.subarray(start, end), this.frameLimit);
     if (typeof length === "object") return this.#break(length);
     if (length === undefined || end - start < length) return undefined;

@@ -70,15 +70,26 @@ export const TYPES = [
 export const MESSAGE_PAUSED = 1;
 export const MESSAGE_FORCE_ACK = 2;
 export const MESSAGE_HAS_EXTENSIONS = 4;
-export const EXTENSION_HOSTNAME = 0;
-/** Extension with the id of a forgotten node and its remaining time on the blacklist, in seconds. */
-export const EXTENSION_FORGOTTEN = 2;
-export const FORGOTTEN = { id: 8, forSec: 48, bytes: 56 } as const;
-/**
- * A slotmesh-specific extension without a payload. It announces that the sender can also read slotmesh's own,
- * smaller packet format (see compact/frame.ts). The type code is far above the codes that Redis and Valkey
- * use, and both skip unknown extensions.
- */
-export const EXTENSION_COMPACT = 0x736d;
+
+/** Extension type codes. Redis and Valkey agree on 0 to 3. The codes 4 to 8 are Valkey's. */
+export const EXTENSION_TYPES = {
+  hostname: 0,
+  forgotten: 2,
+  shardId: 3,
+  /** Redis 8 uses this code for its internal secret, which is never a valid address. */
+  clientIpv4: 4,
+  clientIpv6: 5,
+  clientPort: 6,
+  clientTlsPort: 7,
+  availabilityZone: 8,
+  /**
+   * A slotmesh-specific extension without a payload. It announces that the sender can also read slotmesh's own,
+   * smaller packet format (see compact/frame.ts). The code is far above the codes that Redis and Valkey use,
+   * and both skip unknown extensions.
+   */
+  readsCompact: 0x736d,
+} as const;
+/** Payload with the id of a forgotten node and its remaining time on the blacklist, in seconds. */
+export const FORGOTTEN = { id: 0, forSec: 40, bytes: 48 } as const;
 /** Maximum hostname length that Redis accepts, excluding the terminating NUL. */
 export const HOSTNAME_MAX = 255;

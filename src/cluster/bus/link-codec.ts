@@ -5,13 +5,18 @@
 // its first heartbeat; redis-server ignores this extension. A peer that supports compact frames accepts by
 // replying in that format. Each new link negotiates again, so a node never sends a format that its peer
 // cannot read.
+//
+// Compact frames have no field for a node's attributes, and earlier releases reject additional fields. A heartbeat
+// whose attributes have changed is therefore sent in Redis's format. Later compact heartbeats imply the same
+// attributes.
 import { encodeMessage, type Malformed } from "./codec.ts";
 import { isInterestMessage } from "./compact/frame.ts";
 import { Profiles } from "./compact/profiles.ts";
 import { CompactReader } from "./compact/reader.ts";
 import { CompactWriter } from "./compact/writer.ts";
 import { FrameDecoder } from "./frames.ts";
-import type { BusMessage } from "./message.ts";
+import type { Attributes, BusMessage, Extensions } from "./message.ts";
+import { areAttributesEqual } from "./extensions.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -36,6 +41,8 @@ export class LinkCodec {
   readonly frames = new FrameDecoder();
   #writer: CompactWriter | undefined;
   #peerReads = false;
+  #sentAttributes: Attributes | undefined;
+  #receivedAttributes: Attributes | undefined;
 
   /** @param isOutbound true if this node opened the link */
   constructor(
@@ -48,6 +55,9 @@ export class LinkCodec {
     const next = this.frames.next();
     if (next === undefined || !("body" in next) || !("gossip" in next.body)) return next;
     const { readsCompact, ...extensions } = next.body.extensions;
+    if (!this.frames.wasCompact) this.#receivedAttributes = extensions.attributes;
+    else if (this.#receivedAttributes !== undefined)
+      return withExtensions(next, { attributes: this.#receivedAttributes });
     if (readsCompact !== true) return next;
     this.#peerReads = this.shared.supportsCompact;
     return this.#peerReads ? next : { ...next, body: { ...next.body, extensions } }; // strip an offer that this node does not support
@@ -65,6 +75,11 @@ export class LinkCodec {
       this.#expectCompact();
     }
     if (this.#writer === undefined && isInterestMessage(message.body)) return NOTHING;
+    const { body } = message;
+    if ("gossip" in body && !areAttributesEqual(body.extensions.attributes, this.#sentAttributes)) {
+      this.#sentAttributes = body.extensions.attributes;
+      if (this.#writer !== undefined) return encodeWithOffer(message);
+    }
     return this.#writer?.write(message) ?? this.#offer(message) ?? this.shared.encode(message);
   }
 
@@ -73,18 +88,24 @@ export class LinkCodec {
    * any other message.
    */
   #offer(message: BusMessage): Uint8Array | undefined {
-    const { header, body } = message;
     if (!this.isOutbound || !this.shared.supportsCompact || this.frames.compact !== undefined)
       return undefined;
-    if (!("gossip" in body)) return undefined;
+    if (!("gossip" in message.body)) return undefined;
     this.#expectCompact();
-    return encodeMessage({
-      header,
-      body: { ...body, extensions: { ...body.extensions, readsCompact: true } },
-    });
+    return encodeWithOffer(message);
   }
 
   #expectCompact(): void {
     this.frames.compact ??= new CompactReader(this.shared.receivedProfiles);
   }
 }
+
+function withExtensions({ header, body }: BusMessage, added: Extensions): BusMessage {
+  return {
+    header,
+    body: "gossip" in body ? { ...body, extensions: { ...body.extensions, ...added } } : body,
+  };
+}
+
+const encodeWithOffer = (message: BusMessage): Uint8Array =>
+  encodeMessage(withExtensions(message, { readsCompact: true }));

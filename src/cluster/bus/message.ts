@@ -42,6 +42,11 @@ export const FLAG_MEET = 128;
  */
 export const FLAG_MIGRATE_TO = 256;
 export const FLAG_NOFAILOVER = 512;
+/**
+ * Valkey 8 and later set this flag to accept Pub/Sub messages with a short header. slotmesh never sets the
+ * flag, and so always receives full headers.
+ */
+export const FLAG_LIGHT_HEADER = 2048;
 
 /**
  * The sender's state, included in every message. If the sender is a replica, `slots` and `configEpoch` are
@@ -98,12 +103,27 @@ export interface Forgotten {
   readonly forSec: number;
 }
 
+/** What a node announces for clients only: `availability-zone` and the `cluster-announce-client-*` directives. */
+export interface ClientAttributes {
+  readonly availabilityZone?: string;
+  readonly clientIpv4?: string;
+  readonly clientIpv6?: string;
+  readonly clientPort?: number;
+  readonly clientTlsPort?: number;
+}
+
+/** The extensions that only some peers are sent (see ../gossip/attributes.ts). */
+export interface Attributes extends ClientAttributes {
+  readonly shardId?: string;
+}
+
 /**
  * Optional fields that follow a heartbeat's gossip section. If `hostname` is absent, the sender has no
  * hostname.
  */
 export interface Extensions {
   readonly hostname?: string;
+  readonly attributes?: Attributes;
   /** Nodes removed by CLUSTER FORGET. Supported since Redis 7.2; older versions skip this extension. */
   readonly forgotten?: readonly Forgotten[];
   /**

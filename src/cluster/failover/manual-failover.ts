@@ -10,10 +10,8 @@ import { isMaster, isReplica, type ClusterNode } from "../node.ts";
 import { type ClusterState, isOffsetFinal } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 
-/** Timeout of a manual failover. */
-export const MANUAL_LIMIT_MS = 5000;
 /** The master pauses writes for longer than the failover timeout, so that it has time to learn the result. */
-const PAUSE_MS = MANUAL_LIMIT_MS * 2;
+const PAUSE_TIMEOUTS = 2;
 /**
  * Retry interval of MFSTART. The master ignores the request if it does not yet know the sender as its
  * replica, for example just after a role change.
@@ -35,7 +33,7 @@ export function hasNeverSynced({ replication }: ClusterState): boolean {
 /** Replica: starts a failover that is coordinated with the master. */
 export function startManual(step: StepContext): void {
   endManual(step);
-  askMaster(step, step.nowMs + MANUAL_LIMIT_MS);
+  askMaster(step, step.nowMs + step.state.options.manualFailoverTimeoutMs);
 }
 
 /**
@@ -48,7 +46,7 @@ export function startForced(step: StepContext, inSyncReplicas?: readonly NodeId[
   endManual(step);
   step.state.manual = {
     phase: "ready",
-    endAtMs: step.nowMs + MANUAL_LIMIT_MS,
+    endAtMs: step.nowMs + step.state.options.manualFailoverTimeoutMs,
     hasAllData: inSyncReplicas !== undefined,
     inSyncReplicas,
   };
@@ -70,8 +68,9 @@ export function handleManualStart(step: StepContext, sender: ClusterNode): void 
   const isKnown = manual.phase === "yielding" && manual.replica === sender.id;
   if (isKnown && manual.endAtMs - nowMs >= ASK_EVERY_MS / 2) return; // a repeated request
   endManual(step);
-  state.manual = { phase: "yielding", replica: sender.id, endAtMs: nowMs + MANUAL_LIMIT_MS };
-  step.do({ type: "pauseWrites", untilMs: step.clock.toWall(nowMs + PAUSE_MS) });
+  const timeoutMs = state.options.manualFailoverTimeoutMs;
+  state.manual = { phase: "yielding", replica: sender.id, endAtMs: nowMs + timeoutMs };
+  step.do({ type: "pauseWrites", untilMs: step.clock.toWall(nowMs + PAUSE_TIMEOUTS * timeoutMs) });
   step.log("notice", `Manual failover requested by replica ${sender.id}.`);
 }
 

@@ -6,7 +6,6 @@
 // not know it yet. A and B then both vote, although their shard should have one vote. If a network partition
 // splits the other voters exactly in half, with A on one side and B on the other, each side can elect a
 // winner in the same epoch. The two winners get distinct epochs when they reconnect (../claims.ts).
-import { MANUAL_LIMIT_MS } from "./manual-failover.ts";
 import type { Header, NodeId } from "../bus/message.ts";
 import { ASK_EVERY_MS, sendToPeer } from "./write-acks/messages.ts";
 import {
@@ -94,7 +93,7 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
  * slots, and would then vote in this master's place.
  */
 const hasVotedForOwnReplica = ({ state, nowMs }: StepContext): boolean =>
-  state.myself.votedAtMs !== 0 && nowMs - state.myself.votedAtMs < MANUAL_LIMIT_MS;
+  state.myself.votedAtMs !== 0 && nowMs - state.myself.votedAtMs < state.options.manualFailoverTimeoutMs;
 
 function recordDeferredCandidate(step: StepContext, candidate: ClusterNode): void {
   const master = step.state.masterOf(candidate);
@@ -111,7 +110,7 @@ function recordDeferredCandidate(step: StepContext, candidate: ClusterNode): voi
  */
 function shouldDeferOwnReplica({ state, nowMs }: StepContext): boolean {
   const { id, votedAtMs } = state.myself;
-  if (votedAtMs === 0 || nowMs - votedAtMs >= 2 * MANUAL_LIMIT_MS) return false;
+  if (votedAtMs === 0 || nowMs - votedAtMs >= 2 * state.options.manualFailoverTimeoutMs) return false;
   return state
     .peers()
     .some(

@@ -14,6 +14,7 @@ import { hasNoAddress, isInHandshake, isSuspected, isSuspectedOrFailed, type Clu
 import type { ClusterState } from "../state.ts";
 import type { Link } from "../state/link.ts";
 import type { StepContext } from "../step-context.ts";
+import { attributesFor } from "./attributes.ts";
 
 /** Minimum number of random entries in a gossip section. */
 const RANDOM_ENTRIES = 3;
@@ -41,7 +42,9 @@ export function sendHeartbeat(
   const { hostname } = step.state.options;
   const forgotten = receiver?.needsForgottenList ? step.state.forgotten(step.nowMs) : [];
   if (receiver !== undefined) receiver.needsForgottenList = false;
+  const attributes = receiver && attributesFor(step.state, receiver);
   const extensions: Extensions = {
+    ...(attributes && { attributes }),
     ...(hostname === "" ? {} : { hostname }),
     ...(forgotten.length === 0 ? {} : { forgotten }),
   };

@@ -24,6 +24,7 @@ import { becomeMaster, becomeReplicaOf } from "../roles.ts";
 import { endSolo, isAlone } from "../solo.ts";
 import { markDeparted, openImport } from "../stale-keys.ts";
 import type { StepContext } from "../step-context.ts";
+import { withdraw } from "../failover/write-acks/eligibility.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
 
@@ -60,6 +61,9 @@ function answerChange(
       return forget(step, request.node);
     case "replicate":
       return replicate(step, request.node);
+    case "replicateNoOne":
+      if (isReplica(step.state.myself)) leaveShard(step);
+      return OK;
     case "reset":
       return reset(step, request.hard);
     case "addSlots":
@@ -153,6 +157,20 @@ function replicate(step: StepContext, id: string): Answer {
   return OK;
 }
 
+/** Turns this replica into an empty master of a new shard. */
+function leaveShard(step: StepContext): void {
+  const { state } = step;
+  withdraw(step);
+  unfence(step);
+  endManual(step);
+  becomeMaster(step);
+  step.do({ type: "emptyKeyspace" });
+  state.myself.shardId = state.randomId();
+  state.election = { phase: "idle" };
+  state.slots.clearHistory();
+  state.lostSlots.clear();
+}
+
 function reset(step: StepContext, hard: boolean): Answer {
   const { state, keyspace } = step;
   const { myself, slots } = state;
@@ -160,10 +178,7 @@ function reset(step: StepContext, hard: boolean): Answer {
     return refuse("CLUSTER RESET can't be called with master nodes containing keys");
   }
   unfence(step);
-  if (isReplica(myself)) {
-    becomeMaster(step);
-    step.do({ type: "emptyKeyspace" });
-  }
+  if (isReplica(myself)) leaveShard(step);
   endManual(step);
   slots.migrating.clear();
   slots.importing.clear();
@@ -184,6 +199,7 @@ function reset(step: StepContext, hard: boolean): Answer {
     state.currentEpoch = 0;
     state.lastVoteEpoch = 0;
     myself.configEpoch = 0;
+    myself.shardId = undefined;
     state.renameNode(myself, state.randomId());
     step.log("notice", `Node hard reset, now I'm ${myself.id}`);
     state.solo = isAlone(state);

@@ -1,6 +1,5 @@
 // Builds the replies of the read-only CLUSTER subcommands as plain data. The command handlers encode them as
 // RESP.
-import { portOf } from "../options.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { type Field, renderFields } from "../../resp/info-fields.ts";
 import { describeNode } from "../nodes-conf.ts";
@@ -8,9 +7,10 @@ import type { BodyType, LinkId, NodeId } from "../bus/message.ts";
 import { countFailureReportsOf } from "../failure.ts";
 import { hasFailed, isInHandshake, isMaster, isReplica, isSuspected, type ClusterNode } from "../node.ts";
 import { refuse, truncateAtNul, type Refusal } from "./request.ts";
-import { preferredEndpoint } from "../route.ts";
+import { type ClientOrigin, hostFor, ipFor, portFor } from "./client-address.ts";
 import { slotRanges, type SlotRange } from "../bus/slot-bitmap.ts";
 import type { ClusterState, MessageCounts } from "../state.ts";
+import type { CompatVersion } from "../../resp/compatibility.ts";
 
 type State = Readonly<ClusterState>;
 
@@ -87,7 +87,7 @@ export interface Endpoint {
   readonly host: string | undefined;
   readonly port: number;
   readonly id: NodeId;
-  /** The node's other addresses: `ip` and `hostname`. */
+  /** The node's other addresses (`ip`, `hostname`) and its `availability-zone`. */
   readonly metadata: readonly (readonly [name: string, value: string])[];
 }
 
@@ -96,12 +96,13 @@ export interface SlotEntry extends SlotRange {
   readonly nodes: readonly Endpoint[];
 }
 
-export function listSlots(state: State, isTls?: boolean): SlotEntry[] {
-  if (state.solo) return [{ start: 0, end: SLOT_COUNT - 1, nodes: [endpointOf(state, state.myself, isTls)] }];
+export function listSlots(state: State, client?: ClientOrigin): SlotEntry[] {
+  if (state.solo)
+    return [{ start: 0, end: SLOT_COUNT - 1, nodes: [endpointOf(state, state.myself, client)] }];
   const entries: SlotEntry[] = [];
   for (const owner of state.nodes.values()) {
     if (owner.slotCount === 0) continue;
-    const nodes = serversOf(state, owner).map((node) => endpointOf(state, node, isTls));
+    const nodes = serversOf(state, owner).map((node) => endpointOf(state, node, client));
     for (const range of slotRanges(owner.slots)) entries.push({ ...range, nodes });
   }
   return entries.toSorted((a, b) => a.start - b.start);
@@ -126,14 +127,16 @@ function offsetOf(state: State, node: ClusterNode): number {
   return node === state.myself ? state.replication.offset : node.replicationOffset;
 }
 
-function endpointOf(state: State, node: ClusterNode, isTls?: boolean): Endpoint {
+function endpointOf(state: State, node: ClusterNode, client?: ClientOrigin): Endpoint {
   const { preferredEndpoint: preferred } = state.options;
   const metadata: [string, string][] = [];
-  if (preferred !== "ip") metadata.push(["ip", node.ip]);
+  if (preferred !== "ip") metadata.push(["ip", ipFor(node, client)]);
   if (preferred !== "hostname" && node.hostname !== "") metadata.push(["hostname", node.hostname]);
+  const zone = node.clientAttributes?.availabilityZone;
+  if (zone !== undefined) metadata.push(["availability-zone", zone]);
   return {
-    host: preferredEndpoint(state, node),
-    port: portOf(state.options, node, isTls),
+    host: hostFor(state.options, node, client),
+    port: portFor(state.options, node, client),
     id: node.id,
     metadata,
   };
@@ -141,9 +144,9 @@ function endpointOf(state: State, node: ClusterNode, isTls?: boolean): Endpoint 
 
 export interface ShardNode {
   readonly id: NodeId;
+  /** 0 = the node has no such port. */
   readonly port: number;
-  /** 0 = none. */
-  readonly otherPort: number;
+  readonly tlsPort: number;
   readonly ip: string;
   /** Undefined is sent as null. */
   readonly endpoint: string | undefined;
@@ -152,6 +155,7 @@ export interface ShardNode {
   readonly role: "master" | "replica";
   readonly replicationOffset: number;
   readonly health: "online" | "loading" | "fail";
+  readonly availabilityZone: string | undefined;
 }
 
 /** One entry of CLUSTER SHARDS: a master with its replicas, and the slots they serve. */
@@ -160,30 +164,40 @@ export interface Shard {
   readonly nodes: readonly ShardNode[];
 }
 
-export function listShards(state: State): Shard[] {
-  const shards: Shard[] = [];
-  for (const master of state.nodes.values()) {
-    if (!isMaster(master) || isInHandshake(master)) continue;
-    const slots = state.solo ? [{ start: 0, end: SLOT_COUNT - 1 }] : slotRanges(master.slots);
-    const nodes = [master, ...state.replicasOf(master)].map((node) => shardNode(state, node));
-    shards.push({ slots, nodes });
+/** Redis 7.0 lists a replaced master as a shard without slots. Redis 8 lists that master in its former shard. */
+export function listShards(state: State, client?: ClientOrigin, version: CompatVersion = "7.0"): Shard[] {
+  const masters = state.nodes.all.filter((node) => isMaster(node) && !isInHandshake(node));
+  const owners = version === "8" ? masters.filter(({ slotCount }) => slotCount > 0) : [];
+  const ownerByShardId = new Map(owners.map((owner) => [state.shardIdOf(owner), owner]));
+  const shards = new Map(masters.map((master) => [master, [master, ...state.replicasOf(master)]]));
+  for (const [master, members] of shards) {
+    const successor = master.slotCount === 0 ? ownerByShardId.get(state.shardIdOf(master)) : undefined;
+    if (successor === undefined) continue;
+    shards.get(successor)!.push(...members);
+    shards.delete(master);
   }
-  return shards;
+  return Array.from(shards, ([master, members]) => ({
+    slots: state.solo ? [{ start: 0, end: SLOT_COUNT - 1 }] : slotRanges(master.slots),
+    nodes: members.map((node) => shardNode(state, node, client)),
+  }));
 }
 
-function shardNode(state: State, node: ClusterNode): ShardNode {
+function shardNode(state: State, node: ClusterNode, client?: ClientOrigin): ShardNode {
   const replicationOffset = offsetOf(state, node);
   const isLoading = isReplica(node) && replicationOffset === 0;
+  const [port, tlsPort] = state.options.isTls ? [node.otherPort, node.port] : [node.port, node.otherPort];
+  const { clientPort, clientTlsPort, availabilityZone } = node.clientAttributes ?? {};
   return {
     id: node.id,
-    port: node.port,
-    otherPort: node.otherPort,
-    ip: node.ip,
-    endpoint: preferredEndpoint(state, node),
+    port: port && (clientPort ?? port),
+    tlsPort: tlsPort && (clientTlsPort ?? tlsPort),
+    ip: ipFor(node, client),
+    endpoint: hostFor(state.options, node, client),
     hostname: node.hostname,
     role: isMaster(node) ? "master" : "replica",
     replicationOffset,
     health: hasFailed(node) ? "fail" : isLoading ? "loading" : "online",
+    availabilityZone,
   };
 }
 
@@ -218,11 +232,11 @@ export function listLinks(state: State): LinkEntry[] {
 }
 
 /** Returns the CLUSTER REPLICAS reply: one CLUSTER NODES line per replica. */
-export function listReplicas(state: State, id: string, isTls?: boolean): string[] | Refusal {
+export function listReplicas(state: State, id: string, client?: ClientOrigin): string[] | Refusal {
   const node = state.nodes.get(id);
   if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
   if (isReplica(node)) return refuse("The specified node is not a master");
-  return state.replicasOf(node).map((replica) => describeNode(state, replica, isTls));
+  return state.replicasOf(node).map((replica) => describeNode(state, replica, client));
 }
 
 export function countReports(state: State, id: string, nowMs: number): number | Refusal {

@@ -18,7 +18,7 @@ export type ClusterRequest =
       /** Parse error in the arguments after `ranges`. Returned only if `ranges` itself causes no error. */
       readonly refusal?: Answer;
     }
-  | { readonly type: "flushSlots" | "bumpEpoch" | "saveConfig" }
+  | { readonly type: "replicateNoOne" | "flushSlots" | "bumpEpoch" | "saveConfig" }
   | { readonly type: "setConfigEpoch"; readonly epoch: number }
   | {
       readonly type: "setSlot";
@@ -129,8 +129,9 @@ export function parseRequest(typed: string, args: readonly string[]): ClusterReq
     case "meet":
       return parseMeet(args);
     case "forget":
-    case "replicate":
       return { type: subcommand, node: args[0] ?? "" };
+    case "replicate":
+      return parseReplicate(args);
     case "reset":
       return parseReset(args);
     case "addslots":
@@ -149,7 +150,7 @@ export function parseRequest(typed: string, args: readonly string[]): ClusterReq
     case "set-config-epoch":
       return parseEpoch(args[0] ?? "");
     case "setslot":
-      return parseSetSlot(args);
+      return parseSetSlot(withoutTimeout(args));
     case "failover":
       return parseFailover(args);
     default:
@@ -186,6 +187,13 @@ function parseMeet(args: readonly string[]): ClusterRequest | Refusal {
 }
 
 const isPort = (port: number): boolean => port > 0 && port <= 65_535;
+
+function parseReplicate(args: readonly string[]): ClusterRequest | Refusal {
+  if (args.length === 1) return { type: "replicate", node: args[0]! };
+  return args.join(" ").toLowerCase() === "no one"
+    ? { type: "replicateNoOne" }
+    : wrongArgumentCount("replicate");
+}
 
 function parseReset(args: readonly string[]): ClusterRequest | Refusal {
   const how = args[0]?.toLowerCase() ?? "soft";
@@ -227,6 +235,15 @@ function parseEpoch(text: string): ClusterRequest | Refusal {
 }
 
 const BAD_SET_SLOT = refuse("Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
+
+/**
+ * Removes a valid TIMEOUT option. In Valkey, it limits the wait for the replicas to apply SETSLOT. slotmesh does
+ * not replicate the command, and so never waits.
+ */
+function withoutTimeout(args: readonly string[]): readonly string[] {
+  const hasTimeout = args.length > 3 && args.at(-2)!.toLowerCase() === "timeout";
+  return hasTimeout && (parseInteger(args.at(-1)!) ?? -1) >= 0 ? args.slice(0, -2) : args;
+}
 
 function parseSetSlot(args: readonly string[]): ClusterRequest {
   const slot = parseSlot(args[0] ?? "");

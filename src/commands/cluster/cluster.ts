@@ -30,6 +30,15 @@ export function meet(ctx: Context, args: Args, reply: Reply): void {
   );
 }
 
+/**
+ * CLUSTER SETSLOT. A Valkey master propagates the command. A slotmesh replica ignores it: the replica learns
+ * imports from RESTORE, and slot owners from the cluster bus.
+ */
+export function setSlot(ctx: Context, args: Args, reply: Reply): void {
+  if (ctx.client.kind === "master") reply.ok();
+  else changeCluster(ctx, args, reply);
+}
+
 function execute(cluster: ClusterApi, subcommand: string, words: readonly string[], reply: Reply): void {
   const request = parseRequest(subcommand, words);
   if (request === undefined) throw new Error(`CLUSTER ${subcommand} has no request parser`);

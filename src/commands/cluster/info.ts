@@ -18,6 +18,7 @@ import type { Reply, Slice } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { ClusterApi, Context } from "../context.ts";
 import { writeHelp, type HelpLine } from "../help.ts";
+import { type Field, renderFields } from "../../resp/info-fields.ts";
 
 /** Returns the node's cluster interface. Throws CLUSTER_DISABLED if cluster mode is off. */
 export function clusterOf(ctx: Context): ClusterApi {
@@ -28,19 +29,40 @@ export function clusterOf(ctx: Context): ClusterApi {
 
 export function info(ctx: Context, _args: Args, reply: Reply): void {
   const { state, bus } = clusterOf(ctx);
-  reply.verbatim("txt", describeInfo(state, bus.linksOverLimit));
+  const newer = ctx.server.compatVersion === "8" ? renderFields(migrationFields(ctx)) : "";
+  reply.verbatim("txt", describeInfo(state, bus.linksOverLimit) + newer);
+}
+
+/** Counters of Redis's fallback for slots that it cannot detach at once. slotmesh has no such fallback. */
+const ACTIVE_TRIM_FIELDS = [
+  "active_trim_running",
+  "active_trim_current_job_keys",
+  "active_trim_current_job_trimmed",
+  "stats_active_trim_started",
+  "stats_active_trim_completed",
+  "stats_active_trim_cancelled",
+].map((name): Field => [`cluster_slot_migration_${name}`, 0]);
+
+function migrationFields({ server }: Context): readonly Field[] {
+  const active = server.slotMigrations.jobs.filter(({ endedAtMs }) => endedAtMs === undefined);
+  return [["cluster_slot_migration_active_tasks", active.length], ...ACTIVE_TRIM_FIELDS];
 }
 
 export function nodes(ctx: Context, _args: Args, reply: Reply): void {
-  reply.verbatim("txt", describeNodes(clusterOf(ctx).state, ctx.client.isTls));
+  reply.verbatim("txt", describeNodes(clusterOf(ctx).state, ctx.client));
 }
 
 export function myId(ctx: Context, _args: Args, reply: Reply): void {
   reply.bulk(clusterOf(ctx).state.myself.id);
 }
 
+export function myShardId(ctx: Context, _args: Args, reply: Reply): void {
+  const { state } = clusterOf(ctx);
+  reply.bulk(state.shardIdOf(state.myself));
+}
+
 export function replicas(ctx: Context, args: Args, reply: Reply): void {
-  const found = listReplicas(clusterOf(ctx).state, args.latin1(2), ctx.client.isTls);
+  const found = listReplicas(clusterOf(ctx).state, args.latin1(2), ctx.client);
   if ("error" in found) throw new ReplyError(found.error);
   reply.array(found.length);
   for (const line of found) reply.bulk(line);
@@ -81,7 +103,7 @@ export function keysInSlot(ctx: Context, args: Args, reply: Reply): void {
 
 export function slots(ctx: Context, _args: Args, reply: Reply): void {
   const { state } = clusterOf(ctx);
-  const entries = listSlots(state, ctx.client.isTls);
+  const entries = listSlots(state, ctx.client);
   const ownHost = state.solo ? localHostOf(ctx) : "";
   reply.array(entries.length);
   for (const entry of entries) {
@@ -118,7 +140,7 @@ function writeEndpoint({ host, port, id, metadata }: Endpoint, reply: Reply): vo
 
 export function shards(ctx: Context, _args: Args, reply: Reply): void {
   const { state } = clusterOf(ctx);
-  const found = listShards(state);
+  const found = listShards(state, ctx.client, ctx.server.compatVersion);
   const ownHost = state.solo ? localHostOf(ctx) : "";
   reply.array(found.length);
   for (const shard of found) {
@@ -134,19 +156,20 @@ export function shards(ctx: Context, _args: Args, reply: Reply): void {
     for (const node of shard.nodes) {
       const { ip, endpoint } = node;
       const known = { ip: ip === "" ? ownHost : ip, endpoint: endpoint === "" ? ownHost : endpoint };
-      writeShardNode({ ...node, ...known }, state.options.isTls, reply);
+      writeShardNode({ ...node, ...known }, reply);
     }
   }
 }
 
-function writeShardNode(node: ShardNode, isTlsCluster: boolean, reply: Reply): void {
+function writeShardNode(node: ShardNode, reply: Reply): void {
   const ports = [
-    ["port", isTlsCluster ? node.otherPort : node.port],
-    ["tls-port", isTlsCluster ? node.port : node.otherPort],
+    ["port", node.port],
+    ["tls-port", node.tlsPort],
   ] as const;
   const nonZeroPorts = ports.filter(([, port]) => port !== 0);
   const hasHostname = node.hostname !== "";
-  reply.map(6 + nonZeroPorts.length + (hasHostname ? 1 : 0));
+  const zone = node.availabilityZone;
+  reply.map(6 + nonZeroPorts.length + (hasHostname ? 1 : 0) + (zone === undefined ? 0 : 1));
   field("id", node.id, reply);
   for (const [name, port] of nonZeroPorts) {
     reply.bulk(name);
@@ -159,6 +182,7 @@ function writeShardNode(node: ShardNode, isTlsCluster: boolean, reply: Reply): v
   reply.bulk("replication-offset");
   reply.integer(node.replicationOffset);
   field("health", node.health, reply);
+  if (zone !== undefined) field("availability-zone", zone, reply);
 }
 
 export function links(ctx: Context, _args: Args, reply: Reply): void {
@@ -207,6 +231,7 @@ const helpLines: readonly HelpLine[] = [
   ["FORGET <node-id>", "Remove a node from this node's node table."],
   ["GETKEYSINSLOT <slot> <count>", "List up to <count> of this node's keys in a slot."],
   ["GETSLOTMIGRATIONS", "List the atomic slot migrations from and to this node."],
+  ["FLUSHSLOT <slot> [ASYNC|SYNC]", "Delete this node's keys in a slot."],
   ["FLUSHSLOTS", "Mark all of this node's slots as unassigned."],
   ["INFO", "Show the cluster state and statistics."],
   ["KEYSLOT <key>", "Show the hash slot of a key."],
@@ -221,14 +246,15 @@ const helpLines: readonly HelpLine[] = [
     "Import slots atomically into this node, or list or cancel atomic slot migrations.",
   ],
   ["MYID", "Show this node's ID."],
+  ["MYSHARDID", "Show the ID of this node's shard."],
   ["NODES", "List all nodes as text: ID, address, flags, master, ping times, epoch, link state, slots."],
   ["REPLICAS <node-id>", "List the replicas of a master."],
-  ["REPLICATE <node-id>", "Make this node a replica of a master."],
+  ["REPLICATE (<node-id>|NO ONE)", "Make this node a replica of a master, or this replica an empty master."],
   ["RESET [HARD|SOFT]", "Make this node forget its cluster. Default: SOFT."],
   ["SAVECONFIG", "Write the cluster configuration to disk."],
   ["SET-CONFIG-EPOCH <epoch>", "Set the config epoch of a new node."],
   [
-    "SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)",
+    "SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>) [TIMEOUT <ms>]",
     "Start or stop a key-by-key migration of a slot, or assign the slot to a node.",
   ],
   ["SHARDS", "List the shards with their slots and nodes."],

@@ -1,7 +1,7 @@
-// Command table entries for CLUSTER and its subcommands, and for ASKING, READONLY and READWRITE.
+// Command table entries for CLUSTER and its subcommands, and for the other commands of cluster mode.
 import { family } from "../family.ts";
 import type { Command } from "../row.ts";
-import { changeCluster, meet, asking, readOnly, readWrite } from "./cluster.ts";
+import { changeCluster, meet, asking, readOnly, readWrite, setSlot } from "./cluster.ts";
 import { migration } from "./redis-migrations.ts";
 import { syncSlots } from "./slot-migrations.ts";
 import { cancelSlotMigrations, getSlotMigrations, migrateSlots } from "./valkey-migrations.ts";
@@ -14,12 +14,16 @@ import {
   keysInSlot,
   links,
   myId,
+  myShardId,
   nodes,
   replicas,
   shards,
   slots,
 } from "./info.ts";
 import { slotStats } from "./slot-stats.ts";
+import { clusterScan } from "./cluster-scan.ts";
+import { flushSlot, trimSlots } from "./flush-slots.ts";
+import { keyAt } from "../family.ts";
 
 const readFlags = ["stale"] as const;
 
@@ -100,6 +104,18 @@ const mutatingSubcommands: readonly Command[] = [
     run: changeCluster,
   },
   {
+    name: "flushslot",
+    needsAllKeys: true,
+    arity: -3,
+    flags: ["write", "admin", "no_async_loading"],
+    categories: ["keyspace"],
+    since: "9.0.0",
+    complexity: "O(N) where N is the number of keys in the slot",
+    summary: "Deletes this node's keys in a slot.",
+    syntax: "slot [flush-type(ASYNC | SYNC)]",
+    run: flushSlot,
+  },
+  {
     name: "flushslots",
     arity: 2,
     flags: adminWriteFlags,
@@ -131,12 +147,13 @@ const mutatingSubcommands: readonly Command[] = [
   },
   {
     name: "replicate",
-    arity: 3,
+    arity: -3,
     flags: adminWriteFlags,
     since: "3.0.0",
     complexity: "O(1)",
-    summary: "Makes this node a replica of a master.",
-    syntax: "node-id",
+    summary: "Makes this node a replica of a master, or with NO ONE makes this replica an empty master.",
+    history: [["9.0.0", "Added `NO ONE` in place of the node ID."]],
+    syntax: "master(node-id | no-one(NO ONE))",
     run: changeCluster,
   },
   {
@@ -176,8 +193,11 @@ const mutatingSubcommands: readonly Command[] = [
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Starts or stops a key-by-key migration of a slot, or assigns the slot to a node.",
-    syntax: "slot subcommand(IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE)",
-    run: changeCluster,
+    history: [["8.0.0", "Added the `TIMEOUT` option."]],
+    syntax:
+      "slot subcommand(IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE) [TIMEOUT timeout:integer ^8.0.0]",
+    allowedInReplicationStream: true,
+    run: setSlot,
   },
 ];
 
@@ -234,13 +254,13 @@ const migrationSubcommands: readonly Command[] = [
   {
     name: "syncslots",
     needsAllKeys: true,
-    arity: -4,
+    arity: -3,
     flags: adminWriteFlags,
     allowedInReplicationStream: true,
     since: "9.0.0",
     complexity: "Depends on subcommand.",
     summary: "Carries internal messages between the source and target of an atomic slot migration.",
-    syntax: "subcommand argument...",
+    syntax: "subcommand [argument...]",
     run: syncSlots,
   },
 ];
@@ -327,6 +347,16 @@ const readOnlySubcommands: readonly Command[] = [
     run: myId,
   },
   {
+    name: "myshardid",
+    arity: 2,
+    flags: ["loading", "stale"],
+    tips: nondeterministic,
+    since: "7.2.0",
+    complexity: "O(1)",
+    summary: "Returns the ID of this node's shard.",
+    run: myShardId,
+  },
+  {
     name: "nodes",
     arity: 2,
     flags: readFlags,
@@ -408,6 +438,31 @@ export const clusterFamily = family("cluster", [
     complexity: "Depends on subcommand.",
     summary: "Groups the subcommands that inspect and manage the cluster.",
     subcommands: [...mutatingSubcommands, ...migrationSubcommands, ...readOnlySubcommands],
+  },
+  {
+    name: "clusterscan",
+    arity: -2,
+    flags: ["readonly"],
+    keys: [keyAt(1, "not_key")],
+    categories: ["keyspace"],
+    tips: [...nondeterministic, "request_policy:special", "response_policy:special"],
+    since: "9.1.0",
+    complexity: "O(N) where N is the number of keys visited",
+    summary: "Iterates over the keys of all shards. Clients route the cursor like a key.",
+    syntax: "cursor:string [MATCH pattern] [COUNT count] [TYPE type:string] [SLOT slot]",
+    run: clusterScan,
+  },
+  {
+    name: "trimslots",
+    arity: -5,
+    flags: ["write"],
+    categories: ["keyspace", "dangerous"],
+    system: true,
+    since: "8.4.0",
+    complexity: "O(N) where N is the number of keys in the slots",
+    summary: "Deletes the keys of migrated slots. Accepted only from a Redis master or its AOF.",
+    syntax: `RANGES numranges:integer ${ranges}`,
+    run: trimSlots,
   },
   {
     name: "asking",

@@ -9,6 +9,7 @@ import { textsFrom } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { clusterOf } from "./info.ts";
 import type { SlotMigrations, SlotMigrationPhase, SlotMigrationJob } from "../migration.ts";
+import { wrongArgumentCount } from "../../resp/errors.ts";
 
 /**
  * Maps each phase to a Redis or Valkey state name. Redis and Valkey have more states than slotmesh has
@@ -19,7 +20,11 @@ export type PhaseNames = Readonly<
 >;
 
 export function syncSlots(ctx: Context, args: Args, reply: Reply): void {
-  clusterOf(ctx);
+  // A Redis or Valkey master also propagates records without arguments, even to a standalone replica.
+  if (ctx.client.kind !== "master") {
+    if (args.count < 4) throw wrongArgumentCount("cluster|syncslots");
+    clusterOf(ctx);
+  }
   ctx.server.slotMigrations.sync(ctx.client, textsFrom(args, 2), reply);
 }
 

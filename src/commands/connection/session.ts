@@ -85,7 +85,8 @@ export function hello(ctx: Context, args: Args, reply: Reply): void {
 
 function writeHello({ client, server }: Context, reply: Reply): void {
   const { mode } = server.admin.config;
-  reply.map(mode === "sentinel" ? 6 : 7);
+  const zone = server.admin.config.text("availability-zone");
+  reply.map((mode === "sentinel" ? 6 : 7) + (zone === "" ? 0 : 1));
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
@@ -102,6 +103,9 @@ function writeHello({ client, server }: Context, reply: Reply): void {
   }
   reply.bulk("modules");
   reply.array(0);
+  if (zone === "") return;
+  reply.bulk("availability_zone");
+  reply.bulk(zone);
 }
 
 /** RESET: restores the connection's initial state. */

@@ -54,7 +54,8 @@ export function cursorAt(args: Args, index: number, version: CompatVersion): big
   return match[1] === "-" ? BigInt.asUintN(64, -value) : value;
 }
 
-interface ScanOptions {
+export interface ScanOptions {
+  readonly pattern: Uint8Array | undefined;
   readonly glob: Glob | undefined;
   readonly count: number;
   /** The TYPE filter in lower case. It is not checked against the known types. */
@@ -63,7 +64,14 @@ interface ScanOptions {
 
 /** Parses the options that follow the SCAN cursor. Throws a ReplyError if they are invalid. */
 export function readOptions(args: Args, version: CompatVersion): ScanOptions {
-  let glob: Glob | undefined;
+  return readScanOptions(args, (index) => {
+    throw version === "8" && args.is(index, "NOVALUES") ? NOVALUES_OUTSIDE_HSCAN : SYNTAX;
+  });
+}
+
+/** @param readOther reads or rejects any other option and its value */
+export function readScanOptions(args: Args, readOther: (index: number) => void): ScanOptions {
+  let pattern: Uint8Array | undefined;
   let count = 10;
   let type: string | undefined;
   for (let i = 2; i < args.count; i += 2) {
@@ -72,11 +80,11 @@ export function readOptions(args: Args, version: CompatVersion): ScanOptions {
       const given = integerAt(args, i + 1);
       if (given < 1n) throw SYNTAX;
       count = Number(given);
-    } else if (args.is(i, "MATCH") && hasValue) glob = new Glob(args.bytes(i + 1));
+    } else if (args.is(i, "MATCH") && hasValue) pattern = args.bytes(i + 1);
     else if (args.is(i, "TYPE") && hasValue) type = args.latin1(i + 1).toLowerCase();
-    else throw version === "8" && args.is(i, "NOVALUES") ? NOVALUES_OUTSIDE_HSCAN : SYNTAX;
+    else readOther(i);
   }
-  return { glob, count, type };
+  return { pattern, glob: pattern && new Glob(pattern), count, type };
 }
 
 /**

@@ -1,6 +1,7 @@
 // Derives the options of the cluster state machine from the directives.
 import type { ClusterOptions } from "../../cluster/options.ts";
 import type { Config } from "../../config/config.ts";
+import type { ClientAttributes } from "../../cluster/bus/message.ts";
 
 /** Directives that the state machine's options depend on. */
 export const OPTION_DIRECTIVES = [
@@ -9,6 +10,12 @@ export const OPTION_DIRECTIVES = [
   "tls-replication",
   "cluster-announce-tls-port",
   "cluster-solo",
+  "availability-zone",
+  "cluster-manual-failover-timeout",
+  "cluster-announce-client-ipv4",
+  "cluster-announce-client-ipv6",
+  "cluster-announce-client-port",
+  "cluster-announce-client-tls-port",
   "cluster-node-timeout",
   "cluster-announce-ip",
   "cluster-announce-hostname",
@@ -44,8 +51,10 @@ export function clusterOptionsOf(config: Config, busPort: number): ClusterOption
     announceIp: config.text("cluster-announce-ip"),
     announceBusPort: config.number("cluster-announce-bus-port"),
     hostname: config.text("cluster-announce-hostname"),
+    clientAttributes: clientAttributesOf(config),
     preferredEndpoint: config.value("cluster-preferred-endpoint-type"),
     nodeTimeoutMs: config.number("cluster-node-timeout"),
+    manualFailoverTimeoutMs: config.number("cluster-manual-failover-timeout"),
     requireFullCoverage: config.flag("cluster-require-full-coverage"),
     migrationBarrier: config.number("cluster-migration-barrier"),
     allowReplicaMigration: config.flag("cluster-allow-replica-migration"),
@@ -58,4 +67,17 @@ export function clusterOptionsOf(config: Config, busPort: number): ClusterOption
     noFailover: config.flag("cluster-replica-no-failover"),
     solo: config.flag("cluster-solo"),
   };
+}
+
+/** Returns the attributes that are set, or undefined if there are none. */
+function clientAttributesOf(config: Config): ClientAttributes | undefined {
+  const attributes: Required<ClientAttributes> = {
+    availabilityZone: config.text("availability-zone"),
+    clientIpv4: config.text("cluster-announce-client-ipv4"),
+    clientIpv6: config.text("cluster-announce-client-ipv6"),
+    clientPort: config.number("cluster-announce-client-port"),
+    clientTlsPort: config.number("cluster-announce-client-tls-port"),
+  };
+  const set = Object.entries(attributes).filter(([, value]) => value !== "" && value !== 0);
+  return set.length === 0 ? undefined : Object.fromEntries(set);
 }

@@ -53,7 +53,7 @@ export class SlotRouting implements SlotAuthority {
     const row = table.rows[id]!;
     const verdict = route(this.state, {
       slot,
-      isTls: client.isTls,
+      client,
       crossSlot: isCrossSlot,
       multipleKeys: hasDifferentKeys(memory, eachKey),
       write: (flags & flagBit.write) !== 0,

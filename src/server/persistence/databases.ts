@@ -1,6 +1,6 @@
 // Flushes, swaps and replaces whole databases, and notifies everything that depends on their keys: tracking,
 // watching and blocked clients, running snapshots and the AOF.
-import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
+import { EVENT_DEL, EXPIRED_ALIVE, IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
 import type { Databases, ReloadRequest } from "../../commands/databases.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { NodeFunctions } from "../execution/scripting/functions.ts";
@@ -13,10 +13,18 @@ import type { Snapshots } from "./snapshots.ts";
 import type { NodeTransactions } from "../execution/transactions.ts";
 import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
 import type { KeyTracking } from "../pubsub/tracking.ts";
+import type { Memory } from "../../engine/memory.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import type { Changes } from "../writes/changes.ts";
+
+/** Keys per DEL record of a flushed slot. */
+const KEYS_PER_RECORD = 1024;
 
 interface DatabasesParts {
   readonly aof: NodeAof;
   readonly blocking: BlockedKeys;
+  readonly changes: Changes;
+  readonly memory: Memory;
   readonly functions: NodeFunctions;
   readonly keys: Keys;
   readonly persistence: NodePersistence;
@@ -48,6 +56,27 @@ export class NodeDatabases implements Databases {
     blocking.onFlushed(database);
     if (database === undefined) persistence.saveFlushed(changes);
     return changes;
+  }
+
+  flushSlot(slot: number): void {
+    const { changes, keys, memory, snapshots } = this.parts;
+    const count = keys.countInSlot(slot, 0);
+    if (count === 0) return;
+    memory.database = 0;
+    memory.slot = slot;
+    const records: Uint8Array[] = [];
+    if (changes.isLogged || !snapshots.isEmpty || memory.isEventEnabled(EVENT_DEL)) {
+      const names: Uint8Array[] = [];
+      keys.keysInSlot(slot, count, (key) => names.push(memory.copy(key)));
+      for (const key of names) snapshots.prepare(key, true);
+      memory.withExpired(EXPIRED_ALIVE, () => {
+        for (const key of names) if (keys.delete(key)) changes.notify(0, EVENT_DEL, key);
+      });
+      for (let at = 0; at < count && changes.isLogged; at += KEYS_PER_RECORD)
+        records.push(encodeRequest(["DEL", ...names.slice(at, at + KEYS_PER_RECORD)]));
+    } else keys.flushSlot(slot); // nothing needs the key names
+    changes.propagateEncoded(0, records);
+    changes.changed(count - 1);
   }
 
   swap(a: number, b: number): void {

@@ -156,7 +156,7 @@ export class BlockedKeys implements Blocking {
           slot,
           crossSlot,
           mayRead,
-          isTls: client.isTls,
+          client,
         });
         if (error !== undefined) blockedClients.unblockWithError(client, error);
       }

@@ -9,7 +9,7 @@ export const newerRows = commandTable.rows.filter(({ command }) => isNewerThanRe
  * Commands with a fixed arity in Redis 7.0 that have gained an option. Their handlers reject extra arguments,
  * so a transaction fails at EXEC and not when the command is queued.
  */
-export const WIDENED_COMMANDS: ReadonlySet<string> = new Set(["zrank", "zrevrank"]);
+export const WIDENED_COMMANDS: ReadonlySet<string> = new Set(["zrank", "zrevrank", "cluster|replicate"]);
 export const sameArityRows = redis70Rows.filter(({ fullName }) => !WIDENED_COMMANDS.has(fullName));
 
 /** The names of the write commands of Redis 7.0, without subcommands. */

@@ -14,7 +14,7 @@ const WORDS = ["a", "b", "c", "1", "2", "3", "0", "-1", "FIELDS", "IFEQ", "EX", 
 /** The COMMAND INFO of the commands that differ from Redis 8.8 on purpose. */
 const EXCEPTIONS: Readonly<Record<string, Plain[]>> = {
   // Each server has its own protocol behind this command.
-  "cluster|syncslots": ["cluster|syncslots", -4, ["admin", "stale", "no_async_loading"], 0, 0, 0, ["@admin", "@slow", "@dangerous"], [], []],
+  "cluster|syncslots": ["cluster|syncslots", -3, ["admin", "stale", "no_async_loading"], 0, 0, 0, ["@admin", "@slow", "@dangerous"], [], []],
   // As in Redis 7.2. With @blocking, existing ACL rules would grant or deny the command differently.
   waitaof: ["waitaof", 4, ["noscript"], 0, 0, 0, ["@slow", "@connection"], ["request_policy:all_shards", "response_policy:agg_min"], []],
 }; // prettier-ignore

@@ -34,6 +34,7 @@ export function processSections(
     const us = nowUs();
     const uptime = Math.floor((us / 1000 - startedAtMs) / 1000);
     const { remainingMs } = shutdown;
+    const zone = config.text("availability-zone");
     return [
       ["redis_version", REDIS_VERSIONS[config.value("compat-version")]],
       ["slotmesh_version", VERSION],
@@ -61,6 +62,7 @@ export function processSections(
       ["executable", fromUnicode(executable)],
       ["config_file", fromUnicode(config.file ?? "")],
       ["io_threads_active", 0],
+      ...(zone === "" ? [] : [["availability_zone", zone] as const]),
       ...expiryFields(tls.context),
       ...(remainingMs === undefined ? [] : [["shutdown_in_milliseconds", remainingMs] as const]),
     ];

@@ -12,6 +12,7 @@ import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
 import type { Snapshots } from "../../persistence/snapshots.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
+import type { PeerRecord } from "../../../migration/peer-records.ts";
 
 interface ExportTrackerParts extends SlotDeletionsParts {
   readonly frame: ExecutionFrame;
@@ -19,20 +20,33 @@ interface ExportTrackerParts extends SlotDeletionsParts {
 }
 
 export class ExportTracker {
-  cluster: Pick<ClusterAccess, "ownershipOf"> | undefined;
+  cluster: Pick<ClusterAccess, "ownershipOf" | "noteImport"> | undefined;
   /** Deletes the keys of exported slots. */
   readonly deletions: SlotDeletions;
   /** The target of each leaving slot. */
   readonly #targets = new Map<number, NodeId>();
   readonly #stale = new Set<number>();
+  /** The slots of each unfinished import of a Redis or Valkey master, by job. */
+  readonly #peerImports = new Map<string, readonly number[]>();
 
   constructor(private readonly parts: ExportTrackerParts) {
     this.deletions = new SlotDeletions(parts, EXPORTED_DATABASE, (slots) => this.#propagateLeft(slots));
   }
 
-  /** The slots whose keys the shard's master will delete after a delay (cluster/stale-keys.ts). */
+  /**
+   * The slots whose keys a promoted replica deletes (cluster/stale-keys.ts): those that the shard's master will
+   * delete after a delay, and those of its unfinished imports.
+   */
   get staleSlots(): ReadonlySet<number> {
-    return this.#stale;
+    return new Set([...this.#stale, ...[...this.#peerImports.values()].flat()]);
+  }
+
+  onPeerRecord(record: PeerRecord): void {
+    if (record.type === "progress") return;
+    if (record.type === "importStarted") return void this.#peerImports.set(record.job, record.slots);
+    if (record.type === "importSucceeded")
+      for (const slot of this.#peerImports.get(record.job) ?? []) this.cluster?.noteImport(slot);
+    this.#peerImports.delete(record.job);
   }
 
   /**
@@ -123,6 +137,7 @@ export class ExportTracker {
   /** A full sync replaces the dataset and supplies its own lists of leaving and stale slots. */
   reset(): void {
     this.#targets.clear();
+    this.#peerImports.clear();
     this.#stale.clear();
   }
 
@@ -140,6 +155,7 @@ export class ExportTracker {
     const { cluster } = this;
     const unresolved = new Map(this.#targets);
     this.#targets.clear();
+    this.#peerImports.clear();
     this.onSlotsLost([...unresolved.keys()].filter((slot) => cluster?.ownershipOf(slot) === "other"));
     for (const slot of unresolved.keys()) if (cluster?.ownershipOf(slot) !== "self") unresolved.delete(slot);
     return unresolved;

@@ -42,6 +42,8 @@ import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
 import { PeerLink } from "../peer-link.ts";
 import { type ExportSpec, SlotSource, type SlotSourceParts } from "./slot-source.ts";
 import { SlotTarget, type SlotTargetParts } from "./slot-target.ts";
+import { parsePeerRecord } from "../../../migration/peer-records.ts";
+import type { ClusterNode } from "../../../cluster/node.ts";
 
 const TICK_MS = 100;
 /** Timeout for the reply to EXPORT. The source itself waits half as long for the target. */
@@ -73,6 +75,15 @@ const IMPORT_PHASES: Readonly<Record<ImportPhase, SlotMigrationPhase>> = {
   dropped: "failed",
   cancelled: "cancelled",
 };
+
+const FOREIGN_PROTOCOL = new ReplyError(
+  "ERR slotmesh migrates slots atomically only to and from slotmesh nodes; migrate them key by key with --cluster reshard",
+);
+
+/** Throws a ReplyError if the node is known to have its own protocol for atomic migration. */
+function requireSameProtocol(node: ClusterNode | undefined): void {
+  if (node?.dialect === "redis" || node?.dialect === "valkey") throw FOREIGN_PROTOCOL;
+}
 
 interface SlotMigrationsParts {
   readonly config: Config;
@@ -117,6 +128,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   migrate(client: Client, requests: readonly SlotMove[]): void {
+    for (const { node } of requests) requireSameProtocol(this.#cluster.state.nodes.get(node));
     const sources = requests.map(({ ranges, node }) => this.#createExport(randomHex(20), ranges, node));
     this.#begin(client, sources, (reply) => reply.ok());
   }
@@ -125,6 +137,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     const { state } = this.#cluster;
     const id = randomHex(20);
     const source = state.slots.owner(ranges[0]!.start)!;
+    requireSameProtocol(source);
     const connection = connectionOf(client);
     this.parts.blockedClients.block(connection, START_TIMEOUT_MS, {
       timedOut: () => {
@@ -175,6 +188,11 @@ export class NodeSlotMigrations implements SlotMigrations {
       return target.handleEvent({ type: "marked", mark: readNumber(id) });
     if (target !== undefined && subcommand === "TAKE")
       return target.handleEvent({ type: "takeRequested", epoch: readNumber(id) });
+    const record = target === undefined ? parsePeerRecord(words) : undefined;
+    if (record !== undefined) {
+      if (client.kind !== "master") throw FOREIGN_PROTOCOL;
+      return this.parts.source.exportTracker.onPeerRecord(record);
+    }
     if (target !== undefined || client.cannotBlock || !ID.test(id)) throw SYNTAX;
     switch (subcommand) {
       case "BEGIN":

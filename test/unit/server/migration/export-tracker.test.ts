@@ -22,7 +22,10 @@ test("a promoted replica deletes only the keys of slots that its master had expo
   master.exportTracker.clearLeaving([c]);
   // Slots a and c now belong to another node. Slot c is no longer marked as leaving, so its keys must stay.
   const { exportTracker } = replica;
-  exportTracker.cluster = { ownershipOf: (slot: number) => (slot === a || slot === c ? "other" : "self") };
+  exportTracker.cluster = {
+    noteImport: (slot) => exportTracker.noteImport(slot),
+    ownershipOf: (slot: number) => (slot === a || slot === c ? "other" : "self"),
+  };
   const stream = streamTo(replica);
   stream.onControlRecord = (text) => replica.importStaging.onControlRecord(stream, text);
   for (const run of master.backlog.peekAll(reader)) replica.dispatcher.receive(stream, run.slice());

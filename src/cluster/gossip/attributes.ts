@@ -1,0 +1,54 @@
+// Decides which attributes (shard ID, client addresses, availability zone) a peer is sent, and stores the
+// attributes that peers announce.
+//
+// A peer receives only the extensions that its kind of server knows. Redis 7.0 logs a warning for each unknown
+// extension, and Redis 8 would take Valkey's client IPv4 address for the cluster's internal secret.
+import { type Attributes, FLAG_LIGHT_HEADER, type Header } from "../bus/message.ts";
+import { type BusDialect, type ClusterNode, isMaster } from "../node.ts";
+import type { ClusterState } from "../state.ts";
+import type { Link } from "../state/link.ts";
+import type { StepContext } from "../step-context.ts";
+
+/**
+ * Returns the attributes for a heartbeat to `peer`. A replica announces no shard ID: every server then uses the
+ * ID of the replica's master, whereas an outdated ID could replace the master's ID on Redis 7.
+ */
+export function attributesFor(state: ClusterState, { dialect }: ClusterNode): Attributes | undefined {
+  if (dialect === "redis7.0") return undefined;
+  const { myself } = state;
+  const forClients = dialect === "redis" ? undefined : myself.clientAttributes;
+  // A slotmesh peer derives a default shard ID itself.
+  if (!isMaster(myself) || (dialect === "slotmesh" && myself.shardId === undefined)) return forClients;
+  return { ...forClients, shardId: state.shardIdOf(myself) };
+}
+
+/** Infers the kind of server from one of its heartbeats. */
+export function dialectOf(link: Link, header: Header, attributes: Attributes | undefined): BusDialect {
+  if (link.isShareable) return "slotmesh";
+  if ((header.flags & FLAG_LIGHT_HEADER) !== 0) return "valkey";
+  return attributes?.shardId === undefined ? "redis7.0" : "redis";
+}
+
+/** Stores a heartbeat's attributes. An absent attribute is cleared, except for the shard ID. */
+export function applyAttributes(
+  step: StepContext,
+  sender: ClusterNode,
+  attributes: Attributes | undefined,
+): void {
+  sender.clientAttributes = sender.dialect === "redis" ? undefined : attributes;
+  const shardId = attributes?.shardId;
+  if (shardId === undefined) return;
+  if (shardId !== sender.shardId && sender.id === step.state.myself.masterId) step.saveSoon();
+  sender.shardId = shardId;
+  resolveShardSplit(step, sender);
+}
+
+/** A replaced master that keeps some slots forms a new shard. The promoted replica keeps the shard ID. */
+function resolveShardSplit(step: StepContext, sender: ClusterNode): void {
+  const { state } = step;
+  const { myself } = state;
+  if (!state.isCurrent || myself.slotCount === 0 || sender.slotCount === 0) return;
+  if (myself.configEpoch >= sender.configEpoch || state.shardIdOf(myself) !== sender.shardId) return;
+  myself.shardId = state.randomId();
+  step.saveSoon();
+}
