@@ -34,7 +34,9 @@ const addressOf = ({ ip, port }: ReplicaLink): string => `${ip}:${port}`;
 export class ReplicaFormats {
   /** By address: the last full sync that the replica did not acknowledge. */
   readonly #failures = new Map<string, FailedSync>();
-  #warnedAtMs = -Infinity;
+  /** The addresses that have had a warning in the current interval. */
+  readonly #warned = new Set<string>();
+  #intervalEndsAtMs = 0;
 
   constructor(private readonly parts: ReplicaFormatsParts) {}
 
@@ -53,14 +55,15 @@ export class ReplicaFormats {
   refuse(link: ReplicaLink): string | undefined {
     const reason = this.#isTooOld(link) ? TOO_OLD : this.#recentFailure(link);
     if (reason === undefined) return undefined;
-    this.#warn(`Refusing a full sync with replica ${addressOf(link)}: ${reason}`);
+    this.#warn(link, `Refusing a full sync with replica ${addressOf(link)}: ${reason}`);
     // After any other error code, a replica falls back to SYNC.
     return `NOMASTERLINK Can't SYNC: ${reason}`;
   }
 
   /** Called periodically for an online replica, which receives commands that it may not know. */
   check(link: ReplicaLink): void {
-    if (this.#isTooOld(link)) this.#warn(`The data of replica ${addressOf(link)} may differ: ${TOO_OLD}`);
+    if (this.#isTooOld(link))
+      this.#warn(link, `The data of replica ${addressOf(link)} may differ: ${TOO_OLD}`);
   }
 
   onStarted(link: ReplicaLink, rdbVersion: number): void {
@@ -105,9 +108,13 @@ export class ReplicaFormats {
   }
 
   /** A refused replica asks again every second. */
-  #warn(text: string): void {
-    if (nowMs() - this.#warnedAtMs < WARNING_INTERVAL_MS) return;
-    this.#warnedAtMs = nowMs();
+  #warn(link: ReplicaLink, text: string): void {
+    if (nowMs() >= this.#intervalEndsAtMs) {
+      this.#intervalEndsAtMs = nowMs() + WARNING_INTERVAL_MS;
+      this.#warned.clear();
+    }
+    if (this.#warned.has(addressOf(link)) || this.#warned.size >= MAX_ADDRESSES) return;
+    this.#warned.add(addressOf(link));
     this.parts.log.warn(text);
   }
 }
