@@ -121,13 +121,14 @@ export class RdbFileFuzzer implements Fuzzer {
   }
 
   protected body(random: Random): Uint8Array {
-    const values = Array.from({ length: random.between(1, 6) }, () => this.#seeds.any(random));
+    const values = Array.from({ length: random.pick([1, 1, 2, 3, 6]) }, () => this.#seeds.any(random));
     // Valkey's version suits only files without Redis's newer types.
     const isValkey = values.every(([type]) => type! <= 22) && random.chance(0.3);
     const parts = [encodeHeader(isValkey ? 80 : random.pick([3, 5, 9, 10, 11, 12, 13, 14]))];
     if (random.chance(isValkey ? 0.3 : 0.05)) parts.push(isValkey ? SLOT_IMPORT : KEY_METADATA);
+    const opcodeChance = random.pick([0, 0.3]); // many opcodes end the load before it reaches a value
     for (const [i, value] of values.entries()) {
-      while (random.chance(0.3)) parts.push(Uint8Array.from(random.pick(OPCODES)));
+      while (random.chance(opcodeChance)) parts.push(Uint8Array.from(random.pick(OPCODES)));
       parts.push(value.subarray(0, 1), Uint8Array.from(text(`key${i}`)), value.subarray(1));
     }
     return Buffer.concat(parts);

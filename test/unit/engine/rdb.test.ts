@@ -162,21 +162,19 @@ describe("DUMP payloads", () => {
       changed[at] = (changed[at] as number) ^ 0x40;
       expect(() => fixture.restore(changed)).toThrow(rejected);
     }
-    expect(() => fixture.restore(payload([0, 1, 97], 11))).toThrow(rejected);
-    expect(hex(fixture.restore(payload([0, 1, 97], 1)))).toBe("61");
+    for (const version of [15, 79, 81])
+      expect(() => fixture.restore(payload([0, 1, 97], version))).toThrow(rejected);
+    for (const version of [1, 14, 80]) expect(hex(fixture.restore(payload([0, 1, 97], version)))).toBe("61");
   });
 
   test("are rejected if the footer is valid but the body is malformed", () => {
     const fixture = new Fixture();
-    const malformed = [[], [0], [8, 1], [99, 1, 97], [0, 5, 97], [0, 0x80, 1], [0, 0x82], [0, 0xc4, 0], [0, 0xc2, 1, 2], [0, 0xc3, 4, 9]]; // prettier-ignore
+    const malformed = [[], [0], [6, 1], [7, 1], [8, 1], [99, 1, 97], [0, 5, 97], [0, 0x80, 1], [0, 0x82], [0, 0xc4, 0], [0, 0xc2, 1, 2], [0, 0xc3, 4, 9]]; // prettier-ignore
     for (const value of malformed)
       expect(() => fixture.restore(payload(value))).toThrow("ERR Bad data format");
     expect(() => fixture.restore(payload([0, 0x81, 0, 0, 0, 1, 0, 0, 0, 0, 97]))).toThrow(
       "ERR Bad data format",
     );
-    for (const type of [6, 7]) {
-      expect(() => fixture.restore(payload([type, 1, 1, 97]))).toThrow("does not support modules");
-    }
   });
 
   test("that are loaded incrementally are rejected if an element exceeds the maximum string length", () => {

@@ -73,6 +73,7 @@ describe.each([...RECORDED_RELEASES])("the data of %s", (release) => {
   test("is restored from payloads, which the AOF gets in no newer version than 10", async () => {
     const node = newNode({ appendonly: "yes" });
     loadDump(node);
+    node.aof.begin();
     const peer = new Peer(node);
     const sample = withParsedReplies(new Peer(sampleNode("base:")));
     const { keys, functions } = recordedPayloads(release);
