@@ -129,10 +129,12 @@ export { sdiff, sdiffstore, sinter, sintercard, sinterstore, sunion, sunionstore
 export { srandmember } from "./set/random";
 export { spop } from "./set/pop";
 export { sscan } from "./set/scan";
-export { xadd, xdel, xsetid, xtrim } from "./stream/change";
+export { xadd, xdel, xidempotence, xsetid, xtrim } from "./stream/change";
+export { xackdel, xdelex } from "./stream/delete";
+export { xnack } from "./stream/nack";
 export { xlen, xrange, xrevrange } from "./stream/range";
 export { hasNewEntries, lastIdOf, xread, xreadwaited } from "./stream/read";
-export { hasEntriesForGroup, xreadgroup, xreadgroupwaited } from "./stream/readgroup";
+export { hasEntriesForGroup, xreadgroup, xreadgroupconsumers, xreadgroupwaited } from "./stream/readgroup";
 export {
   xack,
   xgroupcreate,

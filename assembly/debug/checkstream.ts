@@ -6,7 +6,7 @@
 // entries that the cell covers.
 import { compare } from "../base/bytes";
 import { Queued, findQueued, hasTimeIndex, nackedTotal } from "../entrylog/claimorder";
-import { beginAll, nextEntry } from "../entrylog/cursor";
+import { beginAll, nextEntry, seekEntry } from "../entrylog/cursor";
 import { EntryPack, isEntryPack } from "../entrylog/entrypack";
 import { groupTotal } from "../entrylog/groups";
 import {
@@ -58,7 +58,7 @@ export function checkStream(stream: usize): void {
     "iterating a stream does not return as many entries as its length",
   );
   const groups = Stream.groups(stream);
-  for (let i: u32 = 0; i < Names.count(groups); i++) checkGroup(Names.at(groups, i));
+  for (let i: u32 = 0; i < Names.count(groups); i++) checkGroup(stream, Names.at(groups, i));
 }
 
 /** Checks the ID order and the count of a tree, and stores the sum of its weights in `weight`. */
@@ -115,7 +115,7 @@ function assertNone(array: usize): void {
   assert(array == 0, "an empty name list still has an allocated array");
 }
 
-function checkGroup(group: usize): void {
+function checkGroup(stream: usize, group: usize): void {
   const pending = Group.pending(group);
   checkIds(pending);
   checkNames(Group.consumers(group));
@@ -134,15 +134,18 @@ function checkGroup(group: usize): void {
     owned + nacked == IdTree.count(pending),
     "a group's pending count differs from its owned and NACKed IDs",
   );
+  let queued: u32 = 0;
+  for (let cell = endCell(pending, true); cell != 0; cell = cellAfter(pending, cell)) {
+    checkPending(stream, group, cell);
+    if (findQueued(group, cell) != 0) queued++;
+  }
   assert(
-    IdTree.count(Group.byTime(group)) == (hasTimeIndex(group) ? owned : 0),
-    "a group's index by time has the wrong size",
+    queued == nacked + IdTree.count(Group.byTime(group)),
+    "the claim order has an ID that is not pending",
   );
-  for (let cell = endCell(pending, true); cell != 0; cell = cellAfter(pending, cell))
-    checkPending(group, cell);
 }
 
-function checkPending(group: usize, cell: usize): void {
+function checkPending(stream: usize, group: usize, cell: usize): void {
   const ms = IdCell.ms(cell);
   const seq = IdCell.seq(cell);
   assert(Pending.serial(cell) <= Group.serial(group), "a pending ID's serial exceeds its group's");
@@ -153,7 +156,7 @@ function checkPending(group: usize, cell: usize): void {
       findId(Consumer.pending(Pending.consumer(cell)), ms, seq) != 0,
       "a group's pending ID is missing from its consumer's pending list",
     );
-    if (!hasTimeIndex(group)) return;
+    if (!hasTimeIndex(group) || Stream.isUnordered(stream) || !seekEntry(stream, ms, seq)) return;
   }
   const queued = findQueued(group, cell);
   assert(

@@ -6,10 +6,13 @@
 //
 // A pending ID takes the group's next serial whenever it is delivered or released. The queue by time is only
 // an index of the pending entries list (PEL). The first CLAIM builds it, so other groups do not maintain it.
+// It omits IDs whose entries were found deleted, so that each CLAIM does not have to skip them again.
+import { seekEntry } from "./cursor";
 import { dropAll, insertId, removeCell } from "./idchange";
 import { copyIds } from "./idcopy";
-import { ID_BYTES, IdCell, IdTree, cellAfter, endCell, findId } from "./idtree";
-import { Group, HAS_TIME_INDEX, Pending, USES_NACK } from "./stream";
+import { ID_BYTES, IdCell, IdTree, cellAfter, endCell, findId, isIdBefore, seekAfter } from "./idtree";
+import { Names } from "./names";
+import { Group, HAS_TIME_INDEX, Pending, Stream, USES_NACK } from "./stream";
 
 /** Number of NACKed IDs in all streams that have not been freed yet. */
 export let nackedTotal: u32 = 0;
@@ -68,7 +71,7 @@ export function dequeue(group: usize, cell: usize): bool {
 }
 
 /** Builds the queue by time, unless the group has it. Returns false if out of memory. */
-export function indexByTime(group: usize): bool {
+function indexByTime(group: usize): bool {
   if (hasTimeIndex(group)) return true;
   const pending = Group.pending(group);
   for (let cell = endCell(pending, true); cell != 0; cell = cellAfter(pending, cell)) {
@@ -78,6 +81,59 @@ export function indexByTime(group: usize): bool {
   }
   Group.setFlags(group, Group.flags(group) | HAS_TIME_INDEX);
   return true;
+}
+
+/** Discards the queues by time. Call it when deleted IDs may be added again. */
+export function dropTimeIndexes(stream: usize): void {
+  const groups = Stream.groups(stream);
+  for (let i: u32 = 0; i < Names.count(groups); i++) {
+    const group = Names.at(groups, i);
+    dropAll(Group.byTime(group));
+    Group.setFlags(group, Group.flags(group) & ~HAS_TIME_INDEX);
+  }
+}
+
+/** The queue that `nextClaimable` is in, and the key of its last cell. */
+let queue: usize = 0;
+let lastTime: u64 = 0;
+let lastSerial: u64 = 0;
+
+/** Starts to iterate over the pending IDs in claim order. Returns false if out of memory. */
+export function beginClaimable(group: usize): bool {
+  enterQueue(Group.nacked(group));
+  return indexByTime(group);
+}
+
+function enterQueue(next: usize): void {
+  queue = next;
+  lastTime = 0;
+  lastSerial = 0;
+}
+
+/**
+ * Moves the stream iterator (`Found`) to the next pending entry that was delivered at or before `latestMs`.
+ * Returns its PEL cell, or 0 if there is none.
+ */
+export function nextClaimable(stream: usize, group: usize, latestMs: i64): usize {
+  const isByTime = queue == Group.byTime(group);
+  for (
+    let cell = seekAfter(queue, lastTime, lastSerial);
+    cell != 0;
+    cell = seekAfter(queue, lastTime, lastSerial)
+  ) {
+    lastTime = IdCell.ms(cell);
+    lastSerial = IdCell.seq(cell);
+    if (<i64>lastTime > latestMs) return 0;
+    const ms = IdCell.ms(Queued.id(cell));
+    const seq = IdCell.seq(Queued.id(cell));
+    const pending = findId(Group.pending(group), ms, seq);
+    if (seekEntry(stream, ms, seq)) return pending;
+    if (isByTime && !isIdBefore(Stream.lastMs(stream), Stream.lastSeq(stream), ms, seq))
+      dequeue(group, pending);
+  }
+  if (isByTime) return 0;
+  enterQueue(Group.byTime(group));
+  return nextClaimable(stream, group, latestMs);
 }
 
 /** Copies the claim order to a new group. Returns false if out of memory, leaving a partial copy. */

@@ -83,6 +83,18 @@ export function seekEntry(subject: usize, ms: u64, seq: u64): bool {
   return nextEntry();
 }
 
+/** Moves the iterator to the stream's last entry. Returns false if the stream is empty. */
+export function seekNewest(subject: usize): bool {
+  beginEntries(subject, 0, 0, u64.MAX_VALUE, u64.MAX_VALUE, true);
+  return nextEntry();
+}
+
+/** Starts a forward iteration at the first entry of the listpack that an index cell points to. */
+export function beginPack(subject: usize, cell: usize): void {
+  beginAll(subject);
+  enter(cell);
+}
+
 /** Makes the current iteration also return deleted entries. */
 export function includeDeleted(): void {
   includesDeleted = true;

@@ -1,8 +1,8 @@
 // Deep copy of a stream's consumer groups, for the COPY command.
-import { copyQueues } from "./claimorder";
+import { assignSerial, copyQueues } from "./claimorder";
 import { addConsumer, addGroup, findConsumer, findGroup } from "./groups";
 import { copyIds } from "./idcopy";
-import { IdNode, IdTree } from "./idtree";
+import { endCell, nextCell } from "./idtree";
 import { Name, Names } from "./names";
 import { Consumer, Group, Pending, Stream } from "./stream";
 
@@ -25,9 +25,7 @@ export function copyGroups(from: usize, to: usize): bool {
     );
     if (copy == 0 || !copyQueues(group, copy)) return false;
     if (!copyConsumers(group, copy) || !copyIds(Group.pending(group), Group.pending(copy))) return false;
-    const pending = Group.pending(copy);
-    if (IdTree.root(pending) != 0)
-      remapConsumers(IdTree.root(pending), IdTree.height(pending), IdTree.cellBytes(pending));
+    remapConsumers(copy);
   }
   return true;
 }
@@ -48,15 +46,13 @@ function copyConsumers(from: usize, to: usize): bool {
 
 /**
  * Updates a copied pending entries list (a B+tree; see idtree.ts), so that each pending ID points to the copy
- * of its consumer instead of the original.
+ * of its consumer instead of the original. As in Redis, IDs with equal delivery times are then claimed in ID order.
  */
-function remapConsumers(node: usize, height: u32, size: u32): void {
-  for (let i: u32 = 0; i < IdNode.count(node); i++) {
-    if (height != 0) {
-      remapConsumers(IdNode.child(node, i), height - 1, size);
-      continue;
-    }
-    const cell = IdNode.cell(node, i, size);
-    if (!Pending.isNacked(cell)) Pending.setConsumer(cell, Consumer.clone(Pending.consumer(cell)));
+function remapConsumers(group: usize): void {
+  const pending = Group.pending(group);
+  for (let cell = endCell(pending, true); cell != 0; cell = nextCell(pending)) {
+    if (Pending.isNacked(cell)) continue;
+    Pending.setConsumer(cell, Consumer.clone(Pending.consumer(cell)));
+    assignSerial(group, cell);
   }
 }

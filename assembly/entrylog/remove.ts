@@ -8,14 +8,14 @@ import { free } from "../heap/heap";
 import {
   Found,
   beginAll,
-  beginEntries,
   foundMasterMs,
   foundMasterSeq,
+  includeDeleted,
   nextEntry,
   readLastEntry,
-  includeDeleted,
+  seekEntry,
 } from "./cursor";
-import { DELETED, EntryPack, countDeleted, flagDeleted } from "./entrypack";
+import { DELETED, countDeleted, flagDeleted } from "./entrypack";
 import { dropAll, dropBefore, removeCell } from "./idchange";
 import {
   ID_BYTES,
@@ -32,27 +32,31 @@ import {
 } from "./idtree";
 import { Stream } from "./stream";
 
-/**
- * Removes one entry. Returns false if the ID does not exist. The caller must update the stream's first ID
- * (`updateFirstId`).
- */
+/** Removes one entry, as XDEL does. Returns false if the ID does not exist. */
 export function removeEntry(stream: usize, ms: u64, seq: u64): bool {
-  beginEntries(stream, ms, seq, ms, seq, false);
-  if (!nextEntry()) return false;
-  const index = Stream.index(stream);
-  const cell = findId(index, foundMasterMs(), foundMasterSeq());
-  const lp = Found.lp;
-  addWeight(index, -1);
-  if (EntryPack.live(lp) == 1) {
-    free(lp);
-    removeCell(index);
-  } else {
-    assert(<usize>load<u32>(cell, ID_BYTES) == lp);
-    flagDeleted(Found.flagsAt);
-    countDeleted(lp, 1);
-  }
-  Stream.setLength(stream, Stream.length(stream) - 1);
+  if (!seekEntry(stream, ms, seq)) return false;
+  flagDeleted(Found.flagsAt);
+  accountDeleted(stream, foundMasterMs(), foundMasterSeq(), 1, true);
+  if (isIdBefore(Stream.deletedMs(stream), Stream.deletedSeq(stream), ms, seq))
+    Stream.setDeleted(stream, ms, seq);
+  if (Stream.length(stream) == 0 || (ms == Stream.firstMs(stream) && seq == Stream.firstSeq(stream)))
+    updateFirstId(stream);
   return true;
+}
+
+/**
+ * Updates the counters after `count` entries were flagged as deleted in the listpack with the given master ID.
+ * @param dropsEmpty true to free the listpack if it has no live entry left
+ */
+export function accountDeleted(stream: usize, ms: u64, seq: u64, count: u32, dropsEmpty: bool): void {
+  const index = Stream.index(stream);
+  const cell = findId(index, ms, seq);
+  const lp = <usize>load<u32>(cell, ID_BYTES);
+  addWeight(index, -(<i32>count));
+  Stream.setLength(stream, Stream.length(stream) - count);
+  if (!dropsEmpty || IdCell.weight(cell) != 0) return countDeleted(lp, count);
+  free(lp);
+  removeCell(index);
 }
 
 /** Recomputes the stream's first ID from its entries. */

@@ -1,12 +1,13 @@
 // Helpers shared by the stream commands: key lookup, and writing IDs and entries to the reply.
-import { REFUSED_WRONG_TYPE, TYPE_STREAM } from "../abi";
+import { EXPIRED_ALIVE, REFUSED_WRONG_TYPE, STATE_KEEP_EXPIRED, TYPE_STREAM } from "../abi";
 import { render } from "../base/integers";
 import { Found, beginFields, endFields, fieldAt, nextEntry, nextField, valueAt } from "../entrylog/cursor";
-import { elementInteger, elementLength, elementPtr, readElement } from "../formats/listpackelement";
 import { Listpack } from "../formats/listpack";
+import { elementInteger, elementLength, elementPtr, readElement } from "../formats/listpackelement";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { Entry } from "../table/entry";
 import { Args } from "../wire/args";
+import { isCompat8 } from "../wire/compat";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
 
 /** Maximum size in bytes of a stream ID as plain text (ID_TEXT) and as a RESP bulk string (ID_ROOM). */
@@ -33,6 +34,16 @@ export function open(entry: usize): i32 {
   if (Entry.type(entry) != TYPE_STREAM) return REFUSED_WRONG_TYPE;
   stream = Entry.value(entry);
   return 0;
+}
+
+/** Returns true if the request comes from the master or the AOF. */
+export function isReplayed(): bool {
+  return load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE;
+}
+
+/** Returns true if a write follows Redis 8. A replayed write has the same effect under each `compat-version`. */
+export function writesLikeRedis8(): bool {
+  return isCompat8() && !isReplayed();
 }
 
 /** Writes an ID as text of at most ID_TEXT bytes. Returns the length. */
@@ -73,12 +84,13 @@ export function entryRoom(): u64 {
 /**
  * Replies with the stream entry that the iterator is on (`Found`): its ID and a flat array of fields and
  * values. Returns false, with nothing written, if out of memory.
+ * @param extras the number of integers that the caller appends to the entry
  */
-export function replyEntry(): bool {
+export function replyEntry(extras: u32 = 0): bool {
   const fields = Found.fields;
-  const maxBytes = entryRoom();
+  const maxBytes = entryRoom() + extras * MAX_LINE_BYTES;
   if (maxBytes > 0xf0000000 || !Reply.reserve(<u32>maxBytes)) return false;
-  replyArray(2);
+  replyArray(2 + extras);
   replyId(Found.ms, Found.seq);
   replyArray(fields * 2);
   beginFields();

@@ -1,5 +1,6 @@
 // Implements the commands that modify a stream: XADD, XDEL, XTRIM and XSETID.
 import {
+  ENCODING_RECORD,
   EVENT_READY,
   EVENT_XADD,
   EVENT_XDEL,
@@ -8,6 +9,7 @@ import {
   RECORDED,
   REFUSED_ARITY,
   REFUSED_ENTRY_TOO_LONG,
+  REFUSED_IDEMPOTENCE,
   REFUSED_ID_EXHAUSTED,
   REFUSED_ID_NOT_GREATER,
   REFUSED_ID_ZERO,
@@ -16,29 +18,41 @@ import {
   REFUSED_NO_SUCH_KEY,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SETID_ADDED,
+  REFUSED_SETID_BELOW_DELETED,
   REFUSED_SETID_DELETED,
   REFUSED_SETID_TOP,
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
   STATE_NOW_MS,
   TYPE_STREAM,
-  ENCODING_RECORD,
 } from "../abi";
 import { parse, parsed } from "../base/integers";
 import { MAX_PACK_BYTES, appendEntry, resetLastId } from "../entrylog/append";
-import { Found, beginEntries, nextEntry } from "../entrylog/cursor";
+import { dropTimeIndexes } from "../entrylog/claimorder";
+import { Found, seekNewest } from "../entrylog/cursor";
 import { isIdBefore } from "../entrylog/idtree";
-import { removeEntry, updateFirstId } from "../entrylog/remove";
+import { removeEntry } from "../entrylog/remove";
 import { STREAM_BYTES, Stream } from "../entrylog/stream";
 import { Events } from "../keyspace/events";
 import { find, removeFound } from "../keyspace/slottable";
 import { createValue } from "../keyspace/value";
 import { Entry } from "../table/entry";
 import { Args, isWord } from "../wire/args";
+import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
-import { ID_ROOM, openToWrite, renderId, stream } from "./access";
-import { idMs, idSeq, readId } from "./id";
-import { Trimming, readTrimming, reserveResolved, propagateResolved, trim } from "./trimming";
+import { ID_ROOM, isReplayed, openToWrite, renderId, stream, writesLikeRedis8 } from "./access";
+import { areIds, idMs, idSeq, readId, rereadId } from "./id";
+import { trimByPolicy } from "./policytrim";
+import { appendArgument, appendId } from "./propagate";
+import {
+  Trimming,
+  isTrimRewritten,
+  propagateResolved,
+  readTrimming,
+  reserveResolved,
+  trim,
+  trimsByPolicy,
+} from "./trimming";
 
 /** The ID of the entry being added. */
 let newMs: u64 = 0;
@@ -46,7 +60,7 @@ let newSeq: u64 = 0;
 /** The new ID as text, for the reply and for propagation. */
 const NEW_ID: usize = memory.data(48);
 
-/** XADD key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value [field value ...] */
+/** XADD key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value [field value ...] */
 export function xadd(): i32 {
   const idAt = readTrimming(true);
   if (idAt < 0) return idAt;
@@ -63,14 +77,16 @@ export function xadd(): i32 {
   const refused = openToWrite();
   if (refused < 0) return refused;
   if (!Reply.reserve(ID_ROOM)) return REFUSED_OUT_OF_MEMORY;
-  if (stream == 0 && Trimming.hasNoMkStream) {
+  // Redis also propagates an XADD that it has rejected as a duplicate. Only then is the ID still `*`.
+  const isDuplicate = Trimming.isIdempotent && !Trimming.hasId;
+  if (isDuplicate || (stream == 0 && Trimming.hasNoMkStream)) {
     replyNull();
     return 0;
   }
   const chosen = chooseId(stream, ms, seq);
   if (chosen < 0) return chosen;
   if (bytes > MAX_PACK_BYTES) return REFUSED_ENTRY_TOO_LONG;
-  const isRewritten = !isGiven || Trimming.isApproximate;
+  const isRewritten = !isGiven || isTrimRewritten();
   if (isRewritten && !reserveResolved()) return REFUSED_OUT_OF_MEMORY;
   const isNew = stream == 0;
   const to = isNew ? createStream(Args.slot(), Args.ptr(1), Args.length(1)) : stream;
@@ -82,11 +98,30 @@ export function xadd(): i32 {
   const idLength = renderId(newMs, newSeq, NEW_ID);
   replyBulk(NEW_ID, idLength);
   Events.changed(EVENT_XADD, Args.ptr(1), Args.length(1));
-  if (trim(to) != 0) Events.changed(EVENT_XTRIM, Args.ptr(1), Args.length(1));
+  const byPolicy = trimsByPolicy();
+  if (byPolicy) propagatePlainAdd(first);
+  if ((byPolicy ? trimByPolicy(to) : trim(to)) != 0) Events.changed(EVENT_XTRIM, Args.ptr(1), Args.length(1));
   if (!isNew) Events.emit(EVENT_READY + TYPE_STREAM, Args.ptr(1), Args.length(1));
   if (!isRewritten) return 1;
-  propagateResolved(to, isGiven ? 0 : <u32>idAt, NEW_ID, idLength);
+  if (!byPolicy) propagateResolved(to, isGiven ? 0 : <u32>idAt, NEW_ID, idLength);
   return RECORDED + 1;
+}
+
+/** Propagates the new entry without the request's options. Its fields start at argument `first`. */
+function propagatePlainAdd(first: u32): void {
+  Record.request(3 + Args.count() - first);
+  Record.text("XADD");
+  appendArgument(1);
+  appendId(newMs, newSeq);
+  for (let i = first; i < Args.count(); i++) appendArgument(i);
+}
+
+/** XCFGSET and XIDMPRECORD only affect deduplication. They are ignored when replayed, and refused otherwise. */
+export function xidempotence(): i32 {
+  if (!isReplayed()) return REFUSED_IDEMPOTENCE;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
+  replyOk();
+  return 0;
 }
 
 /**
@@ -129,22 +164,22 @@ export function removeStream(slot: u32, key: usize, length: u32): void {
   removeFound(slot);
 }
 
-/** XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] */
+/** XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED] */
 export function xtrim(): i32 {
   const refusedOptions = readTrimming(false);
   if (refusedOptions < 0) return refusedOptions;
   const refused = openToWrite();
   if (refused < 0) return refused;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  const isRewritten = Trimming.isApproximate;
+  const isRewritten = isTrimRewritten();
   if (isRewritten && !reserveResolved()) return REFUSED_OUT_OF_MEMORY;
-  const removed = stream == 0 ? 0 : trim(stream);
+  const removed = stream == 0 ? 0 : trimsByPolicy() ? trimByPolicy(stream) : trim(stream);
   replyInteger(removed);
   if (removed == 0) return 0;
   Events.changed(EVENT_XTRIM, Args.ptr(1), Args.length(1));
   const changes = <i32>min<u64>(removed, RECORDED - 1);
   if (!isRewritten) return changes;
-  propagateResolved(stream, 0, NEW_ID, 0);
+  if (!trimsByPolicy()) propagateResolved(stream, 0, NEW_ID, 0);
   return changes + RECORDED;
 }
 
@@ -157,20 +192,14 @@ export function xdel(): i32 {
     replyInteger(0);
     return 0;
   }
-  for (let i: u32 = 2; i < Args.count(); i++) if (!readId(i)) return REFUSED_STREAM_ID;
+  if (!areIds(2, Args.count())) return REFUSED_STREAM_ID;
   let removed: i32 = 0;
-  let isFirstRemoved = false;
   for (let i: u32 = 2; i < Args.count(); i++) {
-    assert(readId(i), "a stream ID that was already validated failed to parse");
-    if (!removeEntry(stream, idMs, idSeq)) continue;
-    if (idMs == Stream.firstMs(stream) && idSeq == Stream.firstSeq(stream)) isFirstRemoved = true;
-    if (isIdBefore(Stream.deletedMs(stream), Stream.deletedSeq(stream), idMs, idSeq))
-      Stream.setDeleted(stream, idMs, idSeq);
-    removed++;
+    rereadId(i);
+    if (removeEntry(stream, idMs, idSeq)) removed++;
   }
   replyInteger(removed);
   if (removed == 0) return 0;
-  if (isFirstRemoved || Stream.length(stream) == 0) updateFirstId(stream);
   Events.changed(EVENT_XDEL, Args.ptr(1), Args.length(1));
   return removed;
 }
@@ -202,11 +231,13 @@ export function xsetid(): i32 {
   if (refused < 0) return refused;
   if (stream == 0) return REFUSED_NO_SUCH_KEY;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
+  if (writesLikeRedis8() && isIdBefore(ms, seq, Stream.deletedMs(stream), Stream.deletedSeq(stream)))
+    return REFUSED_SETID_BELOW_DELETED;
   if (Stream.length(stream) != 0) {
-    beginEntries(stream, 0, 0, u64.MAX_VALUE, u64.MAX_VALUE, true);
-    if (nextEntry() && isIdBefore(ms, seq, Found.ms, Found.seq)) return REFUSED_SETID_TOP;
+    if (seekNewest(stream) && isIdBefore(ms, seq, Found.ms, Found.seq)) return REFUSED_SETID_TOP;
     if (added != -1 && Stream.length(stream) > <u64>added) return REFUSED_SETID_ADDED;
   }
+  if (isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream))) dropTimeIndexes(stream);
   resetLastId(stream, ms, seq);
   if (added != -1) Stream.setAdded(stream, added);
   if ((deletedMs | deletedSeq) != 0) Stream.setDeleted(stream, deletedMs, deletedSeq);

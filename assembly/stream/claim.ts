@@ -23,12 +23,18 @@ import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeReply, closeWithArray, openReply } from "../wire/deferred";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray } from "../wire/reply";
-import { ID_ROOM, entryRoom, openToRead, replyEntry, replyId, stream } from "./access";
+import { ID_ROOM, entryRoom, openToRead, replyEntry, replyId, stream, writesLikeRedis8 } from "./access";
 import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseWithArguments } from "./groups";
-import { idMs, idSeq, readId, readStart } from "./id";
+import { idMs, idSeq, readId, readStart, rereadId } from "./id";
 import { IdList } from "./idlist";
 import { openGroup, ownerLength, refused, requestedGroup } from "./pending";
-import { propagateAck, propagateClaim, propagateSetId, reservePropagation } from "./propagate";
+import {
+  propagateAck,
+  propagateClaim,
+  propagateCreateConsumer,
+  propagateSetId,
+  reservePropagation,
+} from "./propagate";
 
 const KEY: u32 = 1;
 const GROUP: u32 = 2;
@@ -57,7 +63,7 @@ let longestName: u32 = 0;
 
 function beginClaims(): void {
   replyBytes = 2 * MAX_LINE_BYTES;
-  claims = 1;
+  claims = 2; // for XGROUP CREATECONSUMER and XGROUP SETID
   longestName = Args.length(CONSUMER);
   beginConsumers();
 }
@@ -85,6 +91,16 @@ function hasRoomToClaim(): bool {
     reservePropagation(Args.length(KEY), Args.length(GROUP), longestName, claims) &&
     hasRoomForIds(claims, claims, Args.length(CONSUMER), 1)
   );
+}
+
+/** Returns the command's result. Redis 8 creates the consumer and sets its seen time even without a claim. */
+function finishClaims(group: usize, claimed: u32, changes: u32): i32 {
+  if (claimed == 0 && writesLikeRedis8()) {
+    consumerFor(group, CONSUMER, KEY);
+    if (consumersCreated != 0) propagateCreateConsumer(KEY, GROUP, CONSUMER);
+  }
+  const total = <i32>(changes + consumersCreated);
+  return total == 0 ? 0 : RECORDED + total;
 }
 
 /**
@@ -121,7 +137,7 @@ function claim(group: usize, ms: u64, seq: u64, minIdleMs: i64, isForced: bool):
 let isMoved: bool = false;
 
 function propagateOwner(group: usize, cell: usize): void {
-  propagateClaim(KEY, GROUP, group, cell, IdCell.ms(cell), IdCell.seq(cell));
+  propagateClaim(KEY, GROUP, group, cell);
   isMoved = false;
 }
 
@@ -189,7 +205,7 @@ export function xclaim(): i32 {
   if (parseError < 0) return parseError;
   beginClaims();
   for (let i = IDLE + 1; i < idsEnd; i++) {
-    assert(readId(i), "a stream ID that was already validated failed to parse");
+    rereadId(i);
     expectClaim(findId(Group.pending(group), idMs, idSeq), seekEntry(stream, idMs, idSeq));
   }
   const start = openReply();
@@ -203,7 +219,7 @@ export function xclaim(): i32 {
   let claimed: u32 = 0;
   let changes: i32 = 0;
   for (let i = IDLE + 1; i < idsEnd; i++) {
-    assert(readId(i), "a stream ID that was already validated failed to parse");
+    rereadId(i);
     const outcome = claim(group, idMs, idSeq, minIdleMs, isForced);
     if (outcome == SKIPPED) continue;
     if (outcome == CLAIMED) claimed++;
@@ -214,7 +230,7 @@ export function xclaim(): i32 {
     changes++;
   }
   closeWithArray(start, claimed);
-  return changes == 0 ? 0 : RECORDED + changes + <i32>consumersCreated;
+  return finishClaims(group, claimed, changes);
 }
 
 /**
@@ -302,7 +318,7 @@ function claimFrom(group: usize, startMs: u64, startSeq: u64, minIdleMs: i64, li
   replyArray(3);
   replyId(nextMs, nextSeq);
   closeReply(outer, end);
-  return changes == 0 ? 0 : RECORDED + <i32>(changes + consumersCreated);
+  return finishClaims(group, changes - cleared, changes);
 }
 
 /**

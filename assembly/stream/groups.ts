@@ -7,7 +7,7 @@ import {
   EVENT_XGROUP_DESTROY,
   EVENT_XGROUP_MKSTREAM,
   EVENT_XGROUP_SETID,
-  REFUSED_SUBCOMMAND_SYNTAX,
+  RECORDED,
   REFUSED_GROUP_EXISTS,
   REFUSED_GROUP_NEEDS_KEY,
   REFUSED_NEGATIVE_READ,
@@ -15,6 +15,7 @@ import {
   REFUSED_NO_GROUP_OF_KEY,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STREAM_ID,
+  REFUSED_SUBCOMMAND_SYNTAX,
   STATE_NOW_MS,
   STATE_RESULT_LENGTH,
   STATE_RESULT_PTR,
@@ -36,10 +37,12 @@ import { Consumer, Group, Stream } from "../entrylog/stream";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
 import { Args, isWord } from "../wire/args";
+import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
-import { open, openToRead, stream } from "./access";
+import { open, openToRead, stream, writesLikeRedis8 } from "./access";
 import { createStream, removeStream } from "./change";
-import { idMs, idSeq, readAnyId, readId } from "./id";
+import { areIds, idMs, idSeq, readAnyId, readId } from "./id";
+import { appendArgument, requestBytes, reserveRecords } from "./propagate";
 
 const DOLLAR: u8 = 0x24;
 
@@ -139,6 +142,24 @@ function readPosition(allowsMinMax: bool): i32 {
   return 0;
 }
 
+/**
+ * Redis 8 limits ENTRIESREAD to the number of entries added. The limited value is propagated.
+ * @returns the result of the command if it succeeds, or REFUSED_OUT_OF_MEMORY
+ */
+function limitEntriesRead(): i32 {
+  const added = stream == 0 ? 0 : Stream.added(stream);
+  if (entriesRead == UNKNOWN || <u64>entriesRead <= added || !writesLikeRedis8()) return 1;
+  entriesRead = added;
+  Record.begin();
+  if (!reserveRecords(requestBytes())) return REFUSED_OUT_OF_MEMORY;
+  Record.request(Args.count());
+  for (let i: u32 = 0; i < Args.count(); i++) {
+    if (i > 5 && isWord(i - 1, "ENTRIESREAD")) Record.integer(entriesRead);
+    else appendArgument(i);
+  }
+  return RECORDED + 1;
+}
+
 /** XGROUP CREATE key group id|$ [MKSTREAM] [ENTRIESREAD entries-read] */
 export function xgroupcreate(): i32 {
   let refused = readOptions(true);
@@ -150,6 +171,8 @@ export function xgroupcreate(): i32 {
   if (refused < 0) return refused;
   const isNew = stream == 0;
   if (!isNew && groupNamed() != 0) return REFUSED_GROUP_EXISTS;
+  const outcome = limitEntriesRead();
+  if (outcome < 0) return outcome;
   const to = isNew ? createStream(Args.slot(), Args.ptr(2), Args.length(2)) : stream;
   if (to == 0) return REFUSED_OUT_OF_MEMORY;
   findGroup(to, Args.ptr(3), Args.length(3));
@@ -160,7 +183,7 @@ export function xgroupcreate(): i32 {
   replyOk();
   if (isNew) Events.changed(EVENT_XGROUP_MKSTREAM, Args.ptr(2), Args.length(2));
   Events.emit(EVENT_XGROUP_CREATE, Args.ptr(2), Args.length(2));
-  return 1;
+  return outcome;
 }
 
 /** XGROUP SETID key group id|$ [ENTRIESREAD entries-read] */
@@ -174,11 +197,13 @@ export function xgroupsetid(): i32 {
   if (Args.count() != 5 && Args.count() != 7) return REFUSED_SUBCOMMAND_SYNTAX;
   refused = readPosition(true);
   if (refused < 0) return refused;
+  const outcome = limitEntriesRead();
+  if (outcome < 0) return outcome;
   Group.setLast(group, groupMs, groupSeq);
   Group.setRead(group, entriesRead);
   replyOk();
   Events.emit(EVENT_XGROUP_SETID, Args.ptr(2), Args.length(2));
-  return 1;
+  return outcome;
 }
 
 /** XGROUP DESTROY key group */
@@ -235,7 +260,7 @@ export function xack(): i32 {
     return 0;
   }
   const count = Args.count();
-  if (count != 4) for (let i: u32 = 3; i < count; i++) if (!readId(i)) return REFUSED_STREAM_ID;
+  if (count != 4 && !areIds(3, count)) return REFUSED_STREAM_ID;
   let done: i32 = 0;
   for (let i: u32 = 3; i < count; i++) {
     if (!readId(i)) return REFUSED_STREAM_ID;

@@ -81,6 +81,22 @@ export function readId(argument: u32): bool {
   return read(Args.ptr(argument), Args.length(argument), 0, false, false);
 }
 
+/** Returns true if the arguments from `from` up to `end` are valid IDs. */
+export function areIds(from: u32, end: u32): bool {
+  for (let i = from; i < end; i++) if (!readId(i)) return false;
+  return true;
+}
+
+/** Like `readId`, for an argument that has been validated. */
+export function rereadId(argument: u32): void {
+  assert(readId(argument), "a stream ID that was already validated failed to parse");
+}
+
+export function setId(ms: u64, seq: u64): void {
+  idMs = ms;
+  idSeq = seq;
+}
+
 /** Like `readId`, for bytes that are not an argument of the request. */
 export function readIdText(ptr: usize, length: u32): bool {
   return read(ptr, length, 0, false, false);

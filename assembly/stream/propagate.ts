@@ -5,6 +5,10 @@
 //   XCLAIM key group consumer 0 id TIME unix-ms RETRYCOUNT deliveries FORCE JUSTID LASTID id    an ID was delivered
 //   XGROUP SETID key group id ENTRIESREAD count                                                 the last ID advanced
 //   XGROUP CREATECONSUMER key group consumer                                                    a consumer was created
+//
+// XDELEX, XACKDEL, DELREF and ACKED are propagated as XACK, XDEL and XTRIM, which Redis 7.0 and Valkey can apply.
+import { STATE_RECORD_LENGTH } from "../abi";
+import { IdCell } from "../entrylog/idtree";
 import { Name } from "../entrylog/names";
 import { Group, Pending } from "../entrylog/stream";
 import { Args } from "../wire/args";
@@ -20,15 +24,30 @@ const MAX_FIXED_BYTES: u32 = 16 * RECORD_HEAD + 2 * ID_TEXT + 120;
  * of memory.
  */
 export function reservePropagation(keyLength: u32, groupLength: u32, consumerLength: u32, count: u32): bool {
-  const bytes = <u64>count * (MAX_FIXED_BYTES + keyLength + groupLength + consumerLength);
-  return bytes <= 0xf0000000 && Record.reserve(<u32>bytes);
+  return reserveRecords(<u64>count * (MAX_FIXED_BYTES + keyLength + groupLength + consumerLength));
 }
 
-function appendId(ms: u64, seq: u64): void {
+/** Returns the maximum size of an XACK, XDEL or XTRIM with one ID or number. */
+export function removalBytes(groupLength: u32): u64 {
+  return <u64>Args.length(1) + groupLength + 6 * RECORD_HEAD + ID_TEXT;
+}
+
+/** Returns the size of the request as a record, in which up to two arguments may be replaced by IDs. */
+export function requestBytes(): u64 {
+  let bytes: u64 = 2 * ID_TEXT + <u64>(Args.count() + 1) * RECORD_HEAD;
+  for (let i: u32 = 0; i < Args.count(); i++) bytes += Args.length(i);
+  return bytes;
+}
+
+export function reserveRecords(bytes: u64): bool {
+  return bytes + load<u32>(STATE_RECORD_LENGTH) <= 0xf0000000 && Record.reserve(<u32>bytes);
+}
+
+export function appendId(ms: u64, seq: u64): void {
   Record.bytes(TEXT, renderId(ms, seq, TEXT));
 }
 
-function appendArgument(at: u32): void {
+export function appendArgument(at: u32): void {
   Record.bytes(Args.ptr(at), Args.length(at));
 }
 
@@ -36,7 +55,7 @@ function appendArgument(at: u32): void {
  * Propagates an XCLAIM that reproduces the state of a pending ID. `cell` is the address of the ID's record in
  * the group's pending entries list.
  */
-export function propagateClaim(keyAt: u32, groupAt: u32, group: usize, cell: usize, ms: u64, seq: u64): void {
+export function propagateClaim(keyAt: u32, groupAt: u32, group: usize, cell: usize): void {
   const consumer = Pending.consumer(cell);
   Record.request(14);
   Record.text("XCLAIM");
@@ -44,7 +63,7 @@ export function propagateClaim(keyAt: u32, groupAt: u32, group: usize, cell: usi
   appendArgument(groupAt);
   Record.bytes(Name.ptr(consumer), Name.length(consumer));
   Record.integer(0);
-  appendId(ms, seq);
+  appendId(IdCell.ms(cell), IdCell.seq(cell));
   Record.text("TIME");
   Record.integer(Pending.deliveredAt(cell));
   Record.text("RETRYCOUNT");
@@ -82,4 +101,19 @@ export function propagateAck(group: usize, ms: u64, seq: u64): void {
   appendArgument(1);
   Record.bytes(Name.ptr(group), Name.length(group));
   appendId(ms, seq);
+}
+
+export function propagateDelete(ms: u64, seq: u64): void {
+  Record.request(3);
+  Record.text("XDEL");
+  appendArgument(1);
+  appendId(ms, seq);
+}
+
+export function propagateTrim(length: u64): void {
+  Record.request(4);
+  Record.text("XTRIM");
+  appendArgument(1);
+  Record.text("MAXLEN");
+  Record.integer(length);
 }

@@ -2,34 +2,42 @@
 // and then passed on to its TypeScript handler (src/commands/stream/blocking.ts).
 import {
   LEFT_TO_HANDLER,
+  REFUSED_MIN_IDLE,
+  REFUSED_NEGATIVE_MIN_IDLE,
   REFUSED_NEGATIVE_TIMEOUT,
   REFUSED_NOT_INTEGER,
   REFUSED_OUT_OF_MEMORY,
+  REFUSED_READ_CLAIM,
   REFUSED_READ_GROUP,
   REFUSED_READ_NEW,
   REFUSED_READ_NOACK,
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
   REFUSED_TIMEOUT,
+  REFUSED_TIMEOUT_RANGE,
+  REFUSED_UNBALANCED_GROUP,
   REFUSED_UNBALANCED_STREAMS,
   STATE_PROTOCOL,
-  STATE_RESULT_PTR,
   STATE_RESULT_LENGTH,
+  STATE_RESULT_PTR,
 } from "../abi";
 import { slotOf } from "../base/crc16";
 import { parse, parsed } from "../base/integers";
-import { Found, beginEntries, nextEntry } from "../entrylog/cursor";
+import { Found, beginEntries, seekNewest } from "../entrylog/cursor";
 import { isIdBefore } from "../entrylog/idtree";
 import { Stream } from "../entrylog/stream";
 import { lookup } from "../keyspace/expiry";
 import { Args, isWord } from "../wire/args";
+import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, closeWithMap, openReply } from "../wire/deferred";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNullArray } from "../wire/reply";
 import { open, openToRead, renderId, replyEntries, stream } from "./access";
-import { idMs, idSeq, readId, readIdText, toNextId } from "./id";
+import { nowMs } from "./groups";
+import { idMs, idSeq, readId, readIdText, setId, toNextId } from "./id";
 
-const DOLLAR: u8 = 0x24;
-const GREATER: u8 = 0x3e;
+export const DOLLAR: u8 = 0x24;
+export const PLUS: u8 = 0x2b;
+export const GREATER: u8 = 0x3e;
 const TEXT: usize = memory.data(48);
 
 /** The parsed options of XREAD or XREADGROUP. */
@@ -44,6 +52,8 @@ export abstract class ReadOptions {
    */
   static groupAt: u32 = 0;
   static isNoAck: bool = false;
+  /** The argument of CLAIM, or -1. */
+  static minIdleMs: i64 = -1;
 }
 
 /** Parses the options into `ReadOptions`. Returns 0 or a REFUSED_ code. */
@@ -52,6 +62,7 @@ export function parseReadOptions(isGroup: bool): i32 {
   ReadOptions.isBlocking = false;
   ReadOptions.groupAt = 0;
   ReadOptions.isNoAck = false;
+  ReadOptions.minIdleMs = -1;
   const count = Args.count();
   for (let i: u32 = 1; i < count; i++) {
     const more = count - 1 - i;
@@ -59,13 +70,15 @@ export function parseReadOptions(isGroup: bool): i32 {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_TIMEOUT;
       if (parsed < 0) return REFUSED_NEGATIVE_TIMEOUT;
+      if (isCompat8() && parsed > i64.MAX_VALUE - nowMs()) return REFUSED_TIMEOUT_RANGE;
       ReadOptions.isBlocking = true;
     } else if (more != 0 && isWord(i, "COUNT")) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
       ReadOptions.count = <u64>max(parsed, 0);
     } else if (more != 0 && isWord(i, "STREAMS")) {
-      if ((more & 1) != 0) return REFUSED_UNBALANCED_STREAMS;
+      if ((more & 1) != 0)
+        return isGroup && isCompat8() ? REFUSED_UNBALANCED_GROUP : REFUSED_UNBALANCED_STREAMS;
       ReadOptions.keysAt = i + 1;
       ReadOptions.keys = more >> 1;
       return 0;
@@ -76,6 +89,12 @@ export function parseReadOptions(isGroup: bool): i32 {
     } else if (isWord(i, "NOACK")) {
       if (!isGroup) return REFUSED_READ_NOACK;
       ReadOptions.isNoAck = true;
+    } else if (more != 0 && isWord(i, "CLAIM")) {
+      if (!isGroup) return isCompat8() ? REFUSED_READ_CLAIM : REFUSED_SYNTAX;
+      i++;
+      if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_MIN_IDLE;
+      if (parsed < 0) return REFUSED_NEGATIVE_MIN_IDLE;
+      ReadOptions.minIdleMs = parsed;
     } else {
       return REFUSED_SYNTAX;
     }
@@ -111,7 +130,7 @@ export function xread(): i32 {
     refused = openKey(i);
     if (refused < 0) return refused;
     const idAt = ReadOptions.keysAt + keys + i;
-    if (isSingleChar(idAt, DOLLAR)) continue;
+    if (isSingleChar(idAt, DOLLAR) || isSingleChar(idAt, PLUS)) continue;
     if (isSingleChar(idAt, GREATER)) return REFUSED_READ_NEW;
     if (!readId(idAt)) return REFUSED_STREAM_ID;
   }
@@ -121,11 +140,8 @@ export function xread(): i32 {
   for (let i: u32 = 0; i < keys; i++) {
     const idAt = ReadOptions.keysAt + keys + i;
     assert(openKey(i) == 0);
-    if (stream == 0 || isSingleChar(idAt, DOLLAR)) continue;
-    assert(readId(idAt), "a stream ID that was already validated failed to parse");
-    if (!hasEntryAfter(stream, idMs, idSeq)) continue;
+    if (stream == 0 || !seekStart(Args.ptr(idAt), Args.length(idAt))) continue;
     served++;
-    assert(toNextId(), "an ID with entries after it cannot be the greatest ID");
     if (replyStream(ReadOptions.keysAt + i, ReadOptions.count)) continue;
     Reply.truncate(start);
     return REFUSED_OUT_OF_MEMORY;
@@ -140,14 +156,26 @@ export function xread(): i32 {
   return 0;
 }
 
+/** Makes the first ID to read the most recently parsed ID. Returns false if there is nothing to read. */
+function seekStart(id: usize, length: u32): bool {
+  if (readIdText(id, length)) return hasEntryAfter(stream, idMs, idSeq) && toNextId();
+  if (load<u8>(id) != PLUS || !seekNewest(stream)) return false;
+  setId(Found.ms, Found.seq);
+  return true;
+}
+
 /** Completes the outer reply for `keys` streams: a map in RESP3, an array in RESP2. */
 export function closeStreams(start: u32, keys: u32): void {
   if (load<u32>(STATE_PROTOCOL) == 3) closeWithMap(start, keys);
   else closeWithArray(start, keys);
 }
 
-/** True while the request is being run for a client that was blocked. */
-let wasBlocked: bool = false;
+/** True while a blocked client is checked or served as in Redis 7.0. Redis 8 simply repeats the request. */
+export let wasBlocked: bool = false;
+
+export function setBlocked(isBlocked: bool): void {
+  wasBlocked = isBlocked && !isCompat8();
+}
 
 /**
  * Returns true if the stream has an entry after the given ID. For a client that was blocked, also returns
@@ -157,8 +185,7 @@ export function hasEntryAfter(subject: usize, ms: u64, seq: u64): bool {
   if (wasBlocked) return isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject));
   if (Stream.length(subject) == 0 || !isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject)))
     return false;
-  beginEntries(subject, 0, 0, u64.MAX_VALUE, u64.MAX_VALUE, true);
-  return nextEntry() && isIdBefore(ms, seq, Found.ms, Found.seq);
+  return seekNewest(subject) && isIdBefore(ms, seq, Found.ms, Found.seq);
 }
 
 /**
@@ -199,22 +226,21 @@ export function lastIdOf(key: usize, length: u32): i32 {
 }
 
 /**
- * Engine export for src/commands/stream/blocking.ts. Returns true if the stream's last ID is greater than
- * `id`, which must be a valid ID. Does not update the key's access time or the hit statistics.
+ * Engine export for src/commands/stream/blocking.ts. Returns true if XREAD has entries or an error for
+ * the key and the validated `id`. Does not update the key's access time or the hit statistics.
  */
 export function hasNewEntries(key: usize, length: u32, id: usize, idLength: u32): bool {
-  if (open(lookup(slotOf(key, length), key, length)) < 0 || stream == 0) return false;
-  assert(readIdText(id, idLength), "a stream ID that was already validated failed to parse");
-  return isIdBefore(idMs, idSeq, Stream.lastMs(stream), Stream.lastSeq(stream));
+  if (open(lookup(slotOf(key, length), key, length)) < 0) return true;
+  setBlocked(true);
+  const hasReply = stream != 0 && seekStart(id, idLength);
+  setBlocked(false);
+  return hasReply;
 }
 
-/**
- * Runs XREAD for a client that was blocked. If the new entries have already been deleted, the client gets an
- * empty list for that stream instead of blocking again.
- */
+/** Runs XREAD for a client that was blocked. */
 export function xreadwaited(): i32 {
-  wasBlocked = true;
+  setBlocked(true);
   const outcome = xread();
-  wasBlocked = false;
+  setBlocked(false);
   return outcome;
 }

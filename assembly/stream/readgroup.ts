@@ -1,41 +1,47 @@
 // Implements XREADGROUP. With the ID `>`, the command delivers entries that the group has not seen yet and
 // makes them pending for the consumer. With another ID, the command returns the consumer's pending entries
 // after that ID. A request that has to block is passed on to the TypeScript handler in
-// src/commands/stream/blocking.ts.
+// src/commands/stream/blocking.ts. With CLAIM, idle pending entries of the group precede the new entries.
 //
-// The command runs in two phases. The first phase writes the reply and collects the IDs in `IdList`. The
-// second phase checks that there is enough memory and only then "delivers" the IDs, which means that it
-// updates the consumer groups.
-//
-// In `IdList`, each key's IDs are preceded by a header pair, which takes the place of one ID: (index of the
-// key in the request, number of IDs).
+// This file writes the reply and collects the IDs. delivery.ts then updates the consumer groups.
 import {
   LEFT_TO_HANDLER,
   RECORDED,
   REFUSED_GROUP_GONE,
   REFUSED_GROUP_LAST,
   REFUSED_GROUP_MISSING,
+  REFUSED_GROUP_NEWEST,
   REFUSED_NO_GROUP_TO_READ,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STREAM_ID,
 } from "../abi";
 import { slotOf } from "../base/crc16";
+import { beginClaimable, nextClaimable } from "../entrylog/claimorder";
 import { Found, beginEntries, nextEntry, seekEntry } from "../entrylog/cursor";
-import { assign, countDelivery, findConsumer, findGroup, hasRoomForIds } from "../entrylog/groups";
-import { IdCell, endCell, isIdBefore, seekAfter, seekId } from "../entrylog/idtree";
-import { UNKNOWN, estimateRead, hasGapFrom } from "../entrylog/lag";
-import { Consumer, Group, Pending, Stream } from "../entrylog/stream";
+import { findConsumer, findGroup } from "../entrylog/groups";
+import { IdCell, endCell, seekAfter, seekId } from "../entrylog/idtree";
+import { Consumer, Group, Pending } from "../entrylog/stream";
 import { lookup } from "../keyspace/expiry";
 import { Args } from "../wire/args";
+import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
-import { Record } from "../wire/record";
-import { MAX_LINE_BYTES, Reply, replyArray, replyNullArray } from "../wire/reply";
-import { ID_ROOM, open, replyEntry, replyId, stream } from "./access";
-import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseWithArguments } from "./groups";
-import { idMs, idSeq, readId, toNextId } from "./id";
-import { IdList } from "./idlist";
-import { propagateClaim, propagateCreateConsumer, propagateSetId, reservePropagation } from "./propagate";
+import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNullArray } from "../wire/reply";
+import { ID_ROOM, open, replyEntry, replyId, stream, writesLikeRedis8 } from "./access";
 import {
+  beginDelivery,
+  closeBatch,
+  deliverCollected,
+  deliveryChanges,
+  expectUnordered,
+  readingGroup,
+} from "./delivery";
+import { nowMs, refuseWithArguments } from "./groups";
+import { idMs, idSeq, readId, rereadId, toNextId } from "./id";
+import { IdList } from "./idlist";
+import {
+  DOLLAR,
+  GREATER,
+  PLUS,
   ReadOptions,
   closeStreams,
   hasEntryAfter,
@@ -44,15 +50,11 @@ import {
   parseReadOptions,
   reopenKey,
   replyKey,
+  setBlocked,
+  wasBlocked,
 } from "./read";
 
-const DOLLAR: u8 = 0x24;
-const GREATER: u8 = 0x3e;
-
-/** True while the request is being run for a client that was blocked. */
-let wasBlocked: bool = false;
-
-/** XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...] */
+/** XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...] */
 export function xreadgroup(): i32 {
   let refused = parseReadOptions(true);
   if (refused < 0) return refused;
@@ -63,27 +65,40 @@ export function xreadgroup(): i32 {
   }
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
-  Record.begin();
-  IdList.begin();
+  beginDelivery();
   request++;
-  unorderedCount = 0;
   served = 0;
   delivered = 0;
-  beginConsumers();
   let isReplied = true;
   for (let i: u32 = 0; i < ReadOptions.keys && isReplied; i++) isReplied = replyFor(i);
-  isReplied = isReplied && deliverCollected();
+  const blocks = served == 0 && ReadOptions.isBlocking;
+  if (isReplied && !blocks) isReplied = deliverServed();
   IdList.end();
   if (delivered != 0) {
     Reply.truncate(deliveredEnd);
     closeStreams(start, delivered);
-    return RECORDED + <i32>(delivered + consumersCreated);
+    return RECORDED + deliveryChanges();
   }
   Reply.truncate(start);
   if (!isReplied) return REFUSED_OUT_OF_MEMORY;
-  if (ReadOptions.isBlocking) return LEFT_TO_HANDLER;
+  if (blocks) return LEFT_TO_HANDLER;
   replyNullArray();
-  return 0;
+  return resultWithoutEntries();
+}
+
+function resultWithoutEntries(): i32 {
+  return deliveryChanges() == 0 ? 0 : RECORDED + deliveryChanges();
+}
+
+/** Creates or touches the consumers of a validated XREADGROUP that is about to block. Writes no reply. */
+export function xreadgroupconsumers(): i32 {
+  parseReadOptions(true);
+  beginDelivery();
+  let hasRoom = true;
+  for (let i: u32 = 0; i < ReadOptions.keys && hasRoom; i++) hasRoom = IdList.add(i, 0);
+  hasRoom = hasRoom && deliverCollected();
+  IdList.end();
+  return hasRoom ? resultWithoutEntries() : REFUSED_OUT_OF_MEMORY;
 }
 
 /**
@@ -101,50 +116,48 @@ let served: u32 = 0;
 let delivered: u32 = 0;
 let deliveredEnd: u32 = 0;
 
-function requestedGroup(): usize {
-  return findGroup(stream, Args.ptr(ReadOptions.groupAt), Args.length(ReadOptions.groupAt));
-}
-
 /** Validates the key, group and ID at key number `index`. Returns 0 or a REFUSED_ code. */
 function checkKey(index: u32): i32 {
   const refused = openKey(index);
   if (refused < 0) return refused;
   const keyAt = ReadOptions.keysAt + index;
-  if (stream == 0 || requestedGroup() == 0) {
+  if (stream == 0 || readingGroup() == 0) {
     return wasBlocked
       ? REFUSED_GROUP_GONE
       : refuseWithArguments(REFUSED_NO_GROUP_TO_READ, keyAt, ReadOptions.groupAt);
   }
   const idAt = keyAt + ReadOptions.keys;
   if (isSingleChar(idAt, DOLLAR)) return REFUSED_GROUP_LAST;
+  if (isSingleChar(idAt, PLUS) && isCompat8()) return REFUSED_GROUP_NEWEST;
   return isSingleChar(idAt, GREATER) || readId(idAt) ? 0 : REFUSED_STREAM_ID;
 }
-
-/** Flag in the ID count of a header pair. Set if the key's IDs were already pending before this request. */
-const PENDING: u64 = 1 << 32;
 
 /** Writes the reply for key number `index` and collects its IDs. Returns false if out of memory. */
 function replyFor(index: u32): bool {
   assert(openKey(index) == 0);
   const keyAt = ReadOptions.keysAt + index;
   const idAt = keyAt + ReadOptions.keys;
-  const group = requestedGroup();
-  if (Group.request(group) == request) {
-    if (!deliverCollected()) return false;
+  const group = readingGroup();
+  if (Group.request(group) == request && served != delivered) {
+    if (!deliverServed()) return false;
     reopenKey(index);
   }
   Group.setRequest(group, request);
   const isNew = isSingleChar(idAt, GREATER) || isMaxId(idAt);
-  if (isNew && !hasMore(group)) return true;
+  // As in Redis, reading the history of one key turns CLAIM off for the later keys too.
+  if (!isNew) ReadOptions.minIdleMs = -1;
+  const hasNew = isNew && hasMore(group);
+  if (isNew && !hasNew && !mayClaim(group, ReadOptions.minIdleMs))
+    return !writesLikeRedis8() || IdList.add(index, 0);
   const head = IdList.count;
   if (!IdList.add(index, 0) || !replyKey(keyAt)) return false;
   const start = openReply();
   if (start == NOT_OPEN) return false;
-  if (!isNew) assert(readId(idAt), "a stream ID that was already validated failed to parse");
-  if (!(isNew ? replyNew(group) : replyPending(group))) return false;
-  const count = IdList.count - head - 1;
-  IdList.set(head, index, isNew ? count : count | PENDING);
-  closeWithArray(start, count);
+  if (!isNew) rereadId(idAt);
+  if (!(isNew ? replyClaimed(group) : replyPending(group))) return false;
+  const pendingCount = IdList.count - head - 1;
+  if (hasNew && !replyNew(group, head + 1)) return false;
+  closeWithArray(start, closeBatch(head, pendingCount, !isNew));
   served++;
   return true;
 }
@@ -155,10 +168,17 @@ function isMaxId(idAt: u32): bool {
 }
 
 function hasMore(group: usize): bool {
-  const ms = Group.lastMs(group);
-  const seq = Group.lastSeq(group);
-  if (wasBlocked) return isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream));
-  return hasEntryAfter(stream, ms, seq);
+  return hasEntryAfter(stream, Group.lastMs(group), Group.lastSeq(group));
+}
+
+/** Returns true if CLAIM finds an entry, or fails for lack of memory. */
+function mayClaim(group: usize, minIdleMs: i64): bool {
+  return minIdleMs >= 0 && (!beginClaimable(group) || nextIdle(group, minIdleMs) != 0);
+}
+
+/** Without a minimum, also finds IDs whose delivery time is ahead of this node's clock. */
+function nextIdle(group: usize, minIdleMs: i64): usize {
+  return nextClaimable(stream, group, minIdleMs == 0 ? i64.MAX_VALUE : nowMs() - minIdleMs);
 }
 
 /**
@@ -168,26 +188,47 @@ function isEnough(head: u32): bool {
   return ReadOptions.count != 0 && <u64>(IdList.count - head) >= ReadOptions.count;
 }
 
-/** Replies with the entries after the group's last delivered ID. Returns false if out of memory. */
-function replyNew(group: usize): bool {
+/** Collects the current entry and replies with it. Only CLAIM shows the two numbers. */
+function takeEntry(idleMs: i64, deliveries: u64): bool {
+  const isClaiming = ReadOptions.minIdleMs >= 0;
+  if (!IdList.add(Found.ms, Found.seq) || !replyEntry(isClaiming ? 2 : 0)) return false;
+  if (!isClaiming) return true;
+  replyInteger(idleMs);
+  replyInteger(deliveries);
+  return true;
+}
+
+/** Replies with the pending entries that CLAIM takes. Returns false if out of memory. */
+function replyClaimed(group: usize): bool {
+  if (ReadOptions.minIdleMs < 0) return true;
+  if (!beginClaimable(group)) return false;
   const head = IdList.count;
+  while (!isEnough(head)) {
+    const cell = nextIdle(group, ReadOptions.minIdleMs);
+    if (cell == 0) break;
+    if (!takeEntry(max(nowMs() - Pending.deliveredAt(cell), 0), Pending.deliveries(cell))) return false;
+  }
+  expectUnordered(IdList.count - head);
+  return true;
+}
+
+/**
+ * Replies with the entries after the group's last delivered ID. Returns false if out of memory.
+ * @param head the list index of the key's first ID
+ */
+function replyNew(group: usize, head: u32): bool {
+  const first = IdList.count;
   const last = endCell(Group.pending(group), false);
   let ms = Group.lastMs(group);
   const seq = Group.lastSeq(group) + 1;
   if (seq == 0) ms++;
   beginEntries(stream, ms, seq, u64.MAX_VALUE, u64.MAX_VALUE, false);
-  while (!isEnough(head) && nextEntry()) if (!IdList.add(Found.ms, Found.seq) || !replyEntry()) return false;
-  const count = IdList.count - head;
-  if (count != 0 && last != 0 && !IdCell.isBefore(last, IdList.ms(head), IdList.seq(head)))
-    unorderedCount += count;
+  while (!isEnough(head) && nextEntry()) if (!takeEntry(0, 0)) return false;
+  const count = IdList.count - first;
+  if (count != 0 && last != 0 && !IdCell.isBefore(last, IdList.ms(first), IdList.seq(first)))
+    expectUnordered(count);
   return true;
 }
-
-/**
- * Number of collected IDs that may have to be inserted between existing pending IDs. Inserting an ID needs
- * more memory than appending it.
- */
-let unorderedCount: u32 = 0;
 
 /**
  * Replies with the consumer's pending entries after the most recently parsed ID. A deleted entry has null in
@@ -204,8 +245,7 @@ function replyPending(group: usize): bool {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
     if (!IdList.add(ms, seq)) return false;
-    beginEntries(stream, ms, seq, ms, seq, false);
-    if (nextEntry()) {
+    if (seekEntry(stream, ms, seq)) {
       if (!replyEntry()) return false;
     } else {
       if (!Reply.reserve(ID_ROOM + 2 * MAX_LINE_BYTES)) return false;
@@ -218,93 +258,36 @@ function replyPending(group: usize): bool {
   return true;
 }
 
-/** Delivers all collected IDs. Returns false, without delivering any, if there is not enough memory. */
-function deliverCollected(): bool {
-  if (IdList.count == 0) return true;
-  if (!hasRoomToDeliver()) return false;
-  for (let at: u32 = 0; at < IdList.count;) at = deliverKey(at);
-  IdList.begin();
-  unorderedCount = 0;
+function deliverServed(): bool {
+  if (!deliverCollected()) return false;
   delivered = served;
   deliveredEnd = Reply.written();
   return true;
 }
 
-/**
- * Returns true if there is memory for one propagated command per collected ID and key, and for adding each ID
- * to the pending lists of the group and the consumer.
- */
-function hasRoomToDeliver(): bool {
-  let longest: u32 = 0;
-  for (let i: u32 = 0; i < ReadOptions.keys; i++) longest = max(longest, Args.length(ReadOptions.keysAt + i));
-  const nameLength = Args.length(ReadOptions.groupAt + 1);
-  const count = IdList.count + served;
-  return (
-    reservePropagation(longest, Args.length(ReadOptions.groupAt), nameLength, count) &&
-    hasRoomForIds(count, unorderedCount, nameLength, ReadOptions.keys)
-  );
-}
-
-/**
- * Delivers the IDs of the key whose header pair is at list index `head`. Returns the index of the next header
- * pair.
- */
-function deliverKey(head: u32): u32 {
-  const keyAt = ReadOptions.keysAt + <u32>IdList.ms(head);
-  const isPending = (IdList.seq(head) & PENDING) != 0;
-  const end = head + 1 + <u32>IdList.seq(head);
-  reopenKey(<u32>IdList.ms(head));
-  const groupAt = ReadOptions.groupAt;
-  const group = requestedGroup();
-  const isKnown = findConsumer(group, Args.ptr(groupAt + 1), Args.length(groupAt + 1)) != 0;
-  const consumer = consumerFor(group, groupAt + 1, keyAt);
-  assert(consumer != 0, "out of memory creating a consumer despite the earlier check");
-  if (!isKnown && ReadOptions.isNoAck) propagateCreateConsumer(keyAt, groupAt, groupAt + 1);
-  for (let i = head + 1; i < end; i++) {
-    const ms = IdList.ms(i);
-    const seq = IdList.seq(i);
-    if (isPending) {
-      if (seekEntry(stream, ms, seq)) countDelivery(group, assign(group, consumer, ms, seq, nowMs()));
-      continue;
-    }
-    advanceGroup(group, ms, seq);
-    if (ReadOptions.isNoAck) continue;
-    const cell = assign(group, consumer, ms, seq, nowMs());
-    Consumer.setActiveAt(consumer, nowMs());
-    Pending.setDeliveries(cell, 1);
-    propagateClaim(keyAt, groupAt, group, cell, ms, seq);
-  }
-  if (!isPending && ReadOptions.isNoAck && end != head + 1) propagateSetId(keyAt, groupAt, group);
-  return end;
-}
-
-/** Advances the group's last delivered ID and its entries-read counter to a newly delivered entry. */
-function advanceGroup(group: usize, ms: u64, seq: u64): void {
-  if (!isIdBefore(Group.lastMs(group), Group.lastSeq(group), ms, seq)) return;
-  if (Group.read(group) != UNKNOWN && !hasGapFrom(stream, ms, seq))
-    Group.setRead(group, Group.read(group) + 1);
-  else if (Stream.added(stream) != 0) Group.setRead(group, estimateRead(stream, ms, seq));
-  Group.setLast(group, ms, seq);
-}
-
 /** Runs XREADGROUP for a client that was blocked. */
 export function xreadgroupwaited(): i32 {
-  wasBlocked = true;
+  setBlocked(true);
   const outcome = xreadgroup();
-  wasBlocked = false;
+  setBlocked(false);
   return outcome;
 }
 
 /**
- * Engine export for src/commands/stream/blocking.ts. Returns true if the stream's last ID is greater than the
- * group's last delivered ID, or if the group no longer exists. Returns false if the key is missing or is not
- * a stream.
+ * Engine export for src/commands/stream/blocking.ts. Returns true if XREADGROUP has entries or an error for the key.
+ * @param minIdleMs the argument of CLAIM, or -1
  */
-export function hasEntriesForGroup(key: usize, length: u32, name: usize, nameLength: u32): bool {
-  if (open(lookup(slotOf(key, length), key, length)) < 0 || stream == 0) return false;
+export function hasEntriesForGroup(
+  key: usize,
+  length: u32,
+  name: usize,
+  nameLength: u32,
+  minIdleMs: f64,
+): bool {
+  if (open(lookup(slotOf(key, length), key, length)) < 0 || stream == 0) return true;
   const group = findGroup(stream, name, nameLength);
-  return (
-    group == 0 ||
-    isIdBefore(Group.lastMs(group), Group.lastSeq(group), Stream.lastMs(stream), Stream.lastSeq(stream))
-  );
+  setBlocked(minIdleMs < 0);
+  const hasReply = group == 0 || hasMore(group) || mayClaim(group, <i64>min(minIdleMs, f64.MAX_SAFE_INTEGER));
+  setBlocked(false);
+  return hasReply;
 }

@@ -1,6 +1,7 @@
 // Parses, applies and propagates the trimming options of XADD and XTRIM (MAXLEN or MINID, `=` or `~`, LIMIT).
+// policytrim.ts applies them if DELREF or ACKED is given.
 import {
-  EXPIRED_ALIVE,
+  REFUSED_IDEMPOTENCE,
   REFUSED_LIMIT_ALONE,
   REFUSED_LIMIT_EXACT,
   REFUSED_NOT_INTEGER,
@@ -10,20 +11,21 @@ import {
   REFUSED_TRIM_LENGTH,
   REFUSED_TRIM_LIMIT,
   REFUSED_TWO_STRATEGIES,
-  STATE_KEEP_EXPIRED,
   STATE_STREAM_MAX_ENTRIES,
 } from "../abi";
 import { parse, parsed } from "../base/integers";
-import { Found, beginAll, nextEntry, includeDeleted } from "../entrylog/cursor";
+import { Found, beginAll, includeDeleted, nextEntry } from "../entrylog/cursor";
 import { trimToId, trimToLength } from "../entrylog/remove";
 import { Stream } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
-import { RECORD_HEAD, Record } from "../wire/record";
-import { ID_TEXT, renderId } from "./access";
+import { Record } from "../wire/record";
+import { isReplayed, renderId } from "./access";
 import { hasSequence, idMs, idSeq, readId, readNewId } from "./id";
+import { removalBytes, requestBytes, reserveRecords } from "./propagate";
+import { ACKED, DELREF, NO_POLICY, readPolicy } from "./references";
 
 const NONE: u32 = 0;
-const BY_LENGTH: u32 = 1;
+export const BY_LENGTH: u32 = 1;
 const BY_ID: u32 = 2;
 
 /**
@@ -49,6 +51,11 @@ export abstract class Trimming {
   static length: i64 = 0;
   static ms: u64 = 0;
   static seq: u64 = 0;
+  /** KEEPREF, DELREF, ACKED or NO_POLICY, and its argument index. */
+  static policy: u32 = 0;
+  static policyAt: u32 = 0;
+  /** True if a replayed XADD has IDMP or IDMPAUTO. */
+  static isIdempotent: bool = false;
   /**
    * XADD only. `hasNoMkStream` is true if NOMKSTREAM was given. `hasId` is false if the ID is `*`.
    * `hasSequence` is false if the ID has the form `milliseconds-*`.
@@ -79,6 +86,8 @@ export function readTrimming(isAdd: bool): i32 {
   Trimming.hasNoMkStream = false;
   Trimming.hasId = false;
   Trimming.hasSequence = true;
+  Trimming.policy = NO_POLICY;
+  Trimming.isIdempotent = false;
   let hasLimit = false;
   const count = Args.count();
   let i: u32 = 2;
@@ -102,13 +111,19 @@ export function readTrimming(isAdd: bool): i32 {
       hasLimit = true;
     } else if (isAdd && isWord(i, "NOMKSTREAM")) {
       Trimming.hasNoMkStream = true;
-    } else if (isAdd) {
-      if (!readNewId(i)) return REFUSED_STREAM_ID;
+    } else if (isAdd && readNewId(i)) {
       Trimming.hasId = true;
       Trimming.hasSequence = hasSequence;
       break;
+    } else if (Trimming.policy == NO_POLICY && readPolicy(i) != NO_POLICY) {
+      Trimming.policy = readPolicy(i);
+      Trimming.policyAt = i;
+    } else if (isAdd && ((more >= 2 && isWord(i, "IDMP")) || (more != 0 && isWord(i, "IDMPAUTO")))) {
+      if (!isReplayed()) return REFUSED_IDEMPOTENCE;
+      Trimming.isIdempotent = true;
+      i += isWord(i, "IDMP") ? 2 : 1;
     } else {
-      return REFUSED_SYNTAX;
+      return isAdd ? REFUSED_STREAM_ID : REFUSED_SYNTAX;
     }
   }
   const refused = settleLimit(isAdd, hasLimit);
@@ -134,7 +149,7 @@ function settleLimit(isAdd: bool, hasLimit: bool): i32 {
     if (!isAdd) return REFUSED_NO_STRATEGY;
   }
   // Commands from the master or the AOF must trim to exactly the given length or ID, so no limit applies.
-  if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE) {
+  if (isReplayed()) {
     Trimming.limit = 0;
   } else if (hasLimit) {
     if (!Trimming.isApproximate) return REFUSED_LIMIT_EXACT;
@@ -154,24 +169,33 @@ export function trim(stream: usize): u64 {
   return 0;
 }
 
-/** Reserves space for `propagateResolved`. Returns false if out of memory. */
+/** Returns true if the request needs `trimByPolicy` instead of `trim`. */
+export function trimsByPolicy(): bool {
+  return Trimming.strategy != NONE && (Trimming.policy == DELREF || Trimming.policy == ACKED);
+}
+
+/** Returns true if the options cannot be propagated verbatim. */
+export function isTrimRewritten(): bool {
+  return Trimming.isApproximate || Trimming.policy != NO_POLICY;
+}
+
+/** Reserves space for the rewritten request and one XTRIM. Returns false if out of memory. */
 export function reserveResolved(): bool {
-  const count = Args.count();
-  let length: u64 = 2 * ID_TEXT + <u64>(count + 1) * RECORD_HEAD;
-  for (let i: u32 = 0; i < count; i++) length += Args.length(i);
   Record.begin();
-  return length <= 0xf0000000 && Record.reserve(<u32>length);
+  return reserveRecords(requestBytes() + removalBytes(0));
 }
 
 /**
  * Propagates the request in deterministic form: an approximate trim becomes an exact trim to the resulting
- * length or ID, and a generated ID replaces the `*`.
+ * length or ID, and a generated ID replaces the `*`. A policy without effect is left out.
  * @param idAt argument index to replace with the ID text at `id`, or 0 for none
  */
 export function propagateResolved(stream: usize, idAt: u32, id: usize, idLength: u32): void {
   const count = Args.count();
-  Record.request(count);
+  const hasPolicy = Trimming.policy != NO_POLICY;
+  Record.request(count - u32(hasPolicy));
   for (let i: u32 = 0; i < count; i++) {
+    if (hasPolicy && i == Trimming.policyAt) continue;
     if (Trimming.isApproximate && i == Trimming.argument - 1) Record.text("=");
     else if (Trimming.isApproximate && i == Trimming.argument) appendExactThreshold(stream);
     else if (idAt != 0 && i == idAt) Record.bytes(id, idLength);

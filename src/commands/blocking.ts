@@ -34,9 +34,11 @@ export interface WaitCondition {
   has?(ctx: Context, key: Uint8Array): boolean;
   /**
    * Error that unblocks the client when one of its keys no longer contains a value of `type`. If omitted, the
-   * client stays blocked.
+   * client stays blocked. Under `compat-version 8`, `take` is called instead and throws its own error.
    */
   readonly errorIfDeleted?: ReplyError;
+  /** True if `has` can become true without a write, so that it must be polled. */
+  readonly dependsOnTime?: boolean;
   /** The destination key, for commands such as BLMOVE. */
   readonly target?: Uint8Array;
 }

@@ -243,7 +243,7 @@ export const findStreamKeys: KeyFinder = (words, found) => {
   let at = 1;
   while (!words.is(at, "STREAMS")) {
     if (words.is(at, "GROUP")) at += 3;
-    else if (words.is(at, "BLOCK") || words.is(at, "COUNT")) at += 2;
+    else if (words.is(at, "BLOCK") || words.is(at, "COUNT") || words.is(at, "CLAIM")) at += 2;
     else if (words.is(at, "NOACK")) at++;
     else return false;
   }

@@ -1,8 +1,11 @@
 // Runs a command of the engine (the WebAssembly module) with arguments other than the current request's. For
 // example, BLPOP pops its element by running LPOP. The engine reads arguments from the argv table in linear
 // memory, so the table is overwritten temporarily and restored afterwards.
+import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
+import { Args } from "./args.ts";
 import { bindCommand, type EngineCommand } from "./exports.ts";
+import { refusal, refusalWithArguments } from "./refused.ts";
 import type { RequestArena } from "./request-memory.ts";
 import { Scratch } from "./scratch.ts";
 
@@ -19,16 +22,20 @@ export class InnerRequests {
   }
 
   /**
-   * Runs the command. Throws OUT_OF_MEMORY.
-   * @param words the arguments, starting with the command name; they must fit in the argv table
+   * Runs the command. Throws a ReplyError if it is refused.
+   * @param words the arguments, starting with the command name
    * @param keyAt index of the first key
-   * @returns the command's result: the number of changes, or a REFUSED_ code
+   * @returns the command's result: the number of changes
    */
   run(command: EngineCommand, words: readonly Word[], keyAt: number): number {
+    const { memory } = this.requests;
+    if (!this.requests.reserveArgv(words.length)) throw OUT_OF_MEMORY;
     const slices = this.#toSlices(words);
     return this.requests.within(() => {
       this.requests.place(slices, keyAt);
-      return bindCommand(this.requests.memory.wasm, command)();
+      const status = bindCommand(memory.wasm, command)();
+      if (status >= 0) return status;
+      throw refusalWithArguments(status, memory, new Args(memory)) ?? refusal(status);
     });
   }
 

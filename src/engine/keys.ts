@@ -194,8 +194,7 @@ export class Keys {
   }
 
   /**
-   * Returns true if the key is a stream whose last generated ID is greater than `id`. Does not count as an
-   * access.
+   * Returns true if XREAD has entries after `id`, or an error, for the key. Does not count as an access.
    */
   hasNewEntries(key: Bytes, id: Bytes): boolean {
     const at = this.#keys.copyIn(key);
@@ -204,13 +203,13 @@ export class Keys {
   }
 
   /**
-   * Returns true if the key is a stream that has entries not yet delivered to the consumer group. Also
-   * returns true if the group no longer exists in that stream. Does not count as an access.
+   * Returns true if XREADGROUP has entries or an error for the key. Does not count as an access.
+   * @param minIdleMs the argument of CLAIM, or -1
    */
-  hasNewEntriesForGroup(key: Bytes, group: Bytes): boolean {
+  hasNewEntriesForGroup(key: Bytes, group: Bytes, minIdleMs: number): boolean {
     const at = this.#keys.copyIn(key);
     const name = this.#values.copyIn(group);
-    return this.memory.wasm.hasEntriesForGroup(at.ptr, at.length, name.ptr, name.length) !== 0;
+    return this.memory.wasm.hasEntriesForGroup(at.ptr, at.length, name.ptr, name.length, minIdleMs) !== 0;
   }
 
   /**

@@ -283,11 +283,7 @@ const errorsWithArguments = new Map<number, (first: string, second: string) => R
  * undefined for any other code. Call this function right after the failed engine call, whose result fields
  * contain the indexes of the arguments.
  */
-export function refusalWithArguments(
-  code: number,
-  memory: Memory,
-  args: Pick<Args, "latin1">,
-): ReplyError | undefined {
+export function refusalWithArguments(code: number, memory: Memory, args: Args): ReplyError | undefined {
   const { ptr, length } = memory.result();
   return errorsWithArguments.get(code)?.(args.latin1(ptr), args.latin1(length));
 }

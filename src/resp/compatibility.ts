@@ -174,7 +174,82 @@ export const DIFFERENCES = {
       inCluster: true,
     },
   ],
-  Streams: [],
+  Streams: [
+    {
+      what: "Six idempotence fields in `XINFO STREAM`",
+      example: "XADD s 1 a b; XGROUP CREATE s g 0; XINFO STREAM s",
+      v7: "",
+      v8: "idmp-duration 100",
+    },
+    {
+      what: "`nacked-count` and `active-time` in `XINFO STREAM FULL`",
+      example: "XADD s 1 a b; XGROUP CREATE s g 0; XINFO STREAM s FULL",
+      v7: "",
+      v8: "nacked-count 0",
+    },
+    {
+      what: "`inactive` in `XINFO CONSUMERS`",
+      example: "XADD s 1 a b; XGROUP CREATE s g 0; XGROUP CREATECONSUMER s g c; XINFO CONSUMERS s g",
+      v7: "",
+      v8: "inactive -1",
+    },
+    {
+      what: "A read or claim without a result creates the consumer and sets its seen time",
+      example: "XADD s 1 a b; XGROUP CREATE s g 0; XCLAIM s g c 0 9; XINFO GROUPS s",
+      v7: "consumers 0",
+      v8: "consumers 1",
+    },
+    {
+      what: "`lag` and `entries-read` after unread entries were removed",
+      example:
+        "XADD s 1 a b; XGROUP CREATE s g 0; XREADGROUP GROUP g c STREAMS s >; XADD s MAXLEN 0 2 a b; XINFO GROUPS s",
+      v7: "lag 1",
+      v8: "lag 0",
+    },
+    {
+      what: "`ENTRIESREAD` is limited to the number of entries added",
+      example: "XADD s 1 a b; XGROUP CREATE s g 0; XGROUP SETID s g 0 ENTRIESREAD 5; XINFO GROUPS s",
+      v7: "entries-read 5",
+      v8: "entries-read 1",
+    },
+    {
+      what: "A delivery count stops at 2^63 - 1",
+      example:
+        "XADD s 1 a b; XGROUP CREATE s g 0; XCLAIM s g c 0 1 FORCE RETRYCOUNT 9223372036854775807; XCLAIM s g c 0 1; XPENDING s g - + 1",
+      v7: "-922337203685477",
+      v8: "",
+    },
+    {
+      what: "`XSETID` below a deleted ID",
+      example: "XADD s 2 a b; XDEL s 2; XSETID s 1",
+      v7: "OK",
+      v8: "ERR The ID specified in XSETID is smaller",
+    },
+    {
+      what: "A `BLOCK` timeout that overflows",
+      example: "XADD s 1 a b; XREAD BLOCK 9223372036854775807 STREAMS s 0",
+      v7: "1-0",
+      v8: "ERR timeout is out of range",
+    },
+    {
+      what: "`CLAIM` in `XREAD`",
+      example: "XREAD CLAIM 1 STREAMS s 0",
+      v7: "ERR syntax error",
+      v8: "ERR The CLAIM option is only supported",
+    },
+    {
+      what: "`+` in `XREADGROUP`",
+      example: "XADD s 1 a b; XGROUP CREATE s g 0; XREADGROUP GROUP g c STREAMS s +",
+      v7: "ERR Invalid stream ID",
+      v8: "ERR The + ID is meaningless",
+    },
+    {
+      what: "`XREADGROUP` with a missing ID",
+      example: "XREADGROUP GROUP g c STREAMS s t >",
+      v7: "ERR Unbalanced XREAD",
+      v8: "ERR Unbalanced 'xreadgroup'",
+    },
+  ],
   Server: [
     {
       what: "`INFO keyspace` counts the hashes that have expiring fields",
@@ -332,6 +407,12 @@ export const DIFFERENCES = {
   ],
   // Handlers throw the 7.0 error. In these rows, `v7` is the start of its text, which `errorText` replaces.
   "Reworded errors": [
+    {
+      what: "`XREAD` with a missing ID",
+      example: "XREAD STREAMS s t 0",
+      v7: "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$'",
+      v8: "ERR Unbalanced 'xread' list of streams: for each stream key an ID, '+', or '$'",
+    },
     {
       what: "`SORT \u2026 BY` with a pattern outside the key's slot",
       example: "SORT k BY *",

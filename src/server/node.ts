@@ -478,7 +478,7 @@ export class Node {
       blockedClients.onClientClosed(client);
       restores.onClientClosed(client);
     });
-    blocking.hooks = { context, observer, keysInFlight, snapshots, cluster, backlog, aof };
+    blocking.hooks = { context, observer, keysInFlight, snapshots, cluster, backlog, aof, frame, gates };
 
     // startup
     const recovery = { config, frame, persistence, aof, replication, slotDeletions, cluster };

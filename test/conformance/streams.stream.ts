@@ -9,7 +9,7 @@ import type { Probe, Step } from "./harness/step.ts";
 import { integer, key as anyKey, mangle, mixCase } from "./harness/values.ts";
 
 /** Returns one of six keys in the same slot, so that multi-key commands do not fail with CROSSSLOT. */
-const ownKey = (random: Random): string => `{x}${random.below(6)}`;
+export const ownKey = (random: Random): string => `{x}${random.below(6)}`;
 const key = (random: Random): Argument => (random.chance(0.95) ? ownKey(random) : anyKey(random));
 
 /**
@@ -29,7 +29,7 @@ const EDGES = [
 const plainId = (random: Random): string =>
   random.chance(0.5) ? `${random.below(40)}-${random.below(4)}` : String(random.below(40));
 
-const id = (random: Random): string => (random.chance(0.97) ? plainId(random) : random.pick(EDGES));
+export const id = (random: Random): string => (random.chance(0.97) ? plainId(random) : random.pick(EDGES));
 
 const bound = (random: Random, end: string): string =>
   random.weighted([
@@ -82,7 +82,7 @@ const count = (random: Random): Argument[] =>
   random.chance(0.5) ? [mixCase(random, "count"), random.pick(COUNTS)] : [];
 
 /** Returns a MAXLEN or MINID clause, optionally with `=`, `~` and LIMIT. */
-function trimming(random: Random, minId: (random: Random) => string): Argument[] {
+export function trimming(random: Random, minId: (random: Random) => string): Argument[] {
   const sign = random.pick([[], ["="], ["~"], ["~"]]);
   const limit = random.chance(0.3)
     ? [mixCase(random, "limit"), random.pick(["0", "1", "3", "10", "1000", "-1", "x"])]
@@ -151,7 +151,7 @@ function setId(random: Random): Argument[] {
 }
 
 const group = (random: Random): string => random.pick(["g", "g", "h", "group", ""]);
-const consumer = (random: Random): string => random.pick(["ann", "ann", "bob", "c\0d", "bo", "ç"]);
+export const consumer = (random: Random): string => random.pick(["ann", "ann", "bob", "c\0d", "bo", "ç"]);
 
 function readGroup(random: Random): Argument[] {
   const keys = Array.from({ length: random.pick([1, 1, 1, 2]) }, () => ownKey(random));
@@ -248,6 +248,10 @@ const waitsLong = (args: readonly Argument[]): boolean =>
 const claimsByAge = (args: readonly Argument[]): boolean =>
   /^xclaim$/i.test(String(args[0])) && Number(args[4]) > 0 && !IDLES.some((idle) => idle === args[4]);
 
+/** Returns true for XREAD with `+`, which Redis 7.0 lacks. */
+const readsNewest = (args: readonly Argument[]): boolean =>
+  /^xread$/i.test(String(args[0])) && args.includes("+");
+
 /**
  * Generates an XPENDING or XINFO request whose reply contains times, with a comparison that ignores those
  * times.
@@ -255,7 +259,7 @@ const claimsByAge = (args: readonly Argument[]): boolean =>
 function timeDependentStep(random: Random): Step {
   return random.weighted<Step>([
     [3, () => ({ args: pending(random), compare: exceptIdle })],
-    [2, () => ({ args: ["XINFO", "CONSUMERS", key(random), group(random)], compare: exceptTimestamps("idle") })],
+    [2, () => ({ args: ["XINFO", "CONSUMERS", key(random), group(random)], compare: exceptTimestamps("idle", "inactive") })],
     [2, () => ({ args: ["XINFO", "STREAM", key(random), mixCase(random, "full"), ...count(random)], compare: exceptTimestamps() })],
   ]); // prettier-ignore
 }
@@ -315,12 +319,13 @@ export function streamStep(random: Random): Step {
     [0.3, () => ["SET", ownKey(random), "text"]],
     [0.5, () => ["CONFIG", "SET", "stream-node-max-entries", random.pick(["1", "2", "5", "5", "10", "100", "0"])]],
   ]); // prettier-ignore
+  if (readsNewest(args)) return streamStep(random);
   // Do not mangle DUMP. A mangled DUMP could name a set, whose payload has a different member order on each
   // server.
   if (args[0] === "CONFIG" || args[0] === "DUMP" || autoGeneratesId(args)) return { args };
   const mangled = mangle(random, args);
   return {
-    args: [autoGeneratesId, waitsLong, claimsByAge].some((isTimingDependent) => isTimingDependent(mangled))
+    args: [autoGeneratesId, waitsLong, claimsByAge, readsNewest].some((isExcluded) => isExcluded(mangled))
       ? args
       : mangled,
   };

@@ -11,6 +11,7 @@ import { xread, xreadgroup } from "./blocking.ts";
 
 const RANGES = ["6.2.0", "Added exclusive ranges."] as const;
 const MINID = ["6.2.0", "Added the `MINID` trimming strategy and the `LIMIT` option."] as const;
+const POLICIES = ["8.2.0", "Added the `KEEPREF`, `DELREF` and `ACKED` options."] as const;
 
 const infoLines: readonly HelpLine[] = [
   ["CONSUMERS <key> <group>", "List the consumers of a group with their numbers of pending entries."],
@@ -46,6 +47,18 @@ export const streams = family("stream", [
     run: engine.xack,
   },
   {
+    name: "xackdel",
+    arity: -6,
+    flags: ["write", "fast"],
+    keys: [keyAt(1, "RW", "update", "delete")],
+    since: "8.2.0",
+    complexity: "O(1) for each message ID processed.",
+    syntax: "key group [condition(KEEPREF | DELREF | ACKED)] IDS ids(numids:integer id...)",
+    summary: "Acknowledges pending entries and deletes them from the stream.",
+    repliesFirst: true,
+    run: engine.xackdel,
+  },
+  {
     name: "xadd",
     arity: -5,
     flags: ["write", "denyoom", "fast"],
@@ -59,11 +72,12 @@ export const streams = family("stream", [
     complexity:
       "O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.",
     syntax:
-      'key [NOMKSTREAM ^6.2.0] [trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0])] id_or_auto(auto_id="*" | id) field_value(field value)...',
+      'key [NOMKSTREAM ^6.2.0] [condition(KEEPREF | DELREF | ACKED) ^8.2.0] [trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0])] id_or_auto(auto_id="*" | id) field_value(field value)...',
     tips: ["nondeterministic_output"],
     history: [
       ["6.2.0", "Added the `NOMKSTREAM` option, `MINID` trimming strategy and the `LIMIT` option."],
       ["7.0.0", "Added support for the `<ms>-*` explicit ID form."],
+      POLICIES,
     ],
     summary: "Appends an entry to a stream, creating the stream if needed.",
     repliesFirst: true,
@@ -88,6 +102,17 @@ export const streams = family("stream", [
     run: engine.xautoclaim,
   },
   {
+    name: "xcfgset",
+    arity: -2,
+    flags: ["write", "fast"],
+    keys: [keyAt(1, "RW", "update")],
+    since: "8.6.0",
+    complexity: "O(1)",
+    syntax: "key [IDMP-DURATION idmp-duration:integer] [IDMP-MAXSIZE idmp-maxsize:integer]",
+    summary: "Not supported: refused for clients, and ignored from a master or an AOF.",
+    run: engine.xidempotence,
+  },
+  {
     name: "xclaim",
     arity: -6,
     flags: ["write", "fast"],
@@ -110,6 +135,18 @@ export const streams = family("stream", [
     syntax: "key id...",
     summary: "Deletes entries from a stream.",
     run: engine.xdel,
+  },
+  {
+    name: "xdelex",
+    arity: -5,
+    flags: ["write", "fast"],
+    keys: [keyAt(1, "RW", "delete")],
+    since: "8.2.0",
+    complexity: "O(1) for each single item to delete in the stream, regardless of the stream size.",
+    syntax: "key [condition(KEEPREF | DELREF | ACKED)] IDS ids(numids:integer id...)",
+    summary: "Deletes entries from a stream, with a policy for those that consumer groups still need.",
+    repliesFirst: true,
+    run: engine.xdelex,
   },
   {
     name: "xgroup",
@@ -191,6 +228,17 @@ export const streams = family("stream", [
     ],
   },
   {
+    name: "xidmprecord",
+    arity: 5,
+    flags: ["write", "denyoom", "fast"],
+    keys: [keyAt(1, "RW", "update")],
+    since: "8.6.2",
+    complexity: "O(1)",
+    syntax: "key pid iid stream-id",
+    summary: "Not supported: refused for clients, and ignored from a master or an AOF.",
+    run: engine.xidempotence,
+  },
+  {
     name: "xinfo",
     arity: -2,
     flags: [],
@@ -263,6 +311,17 @@ export const streams = family("stream", [
     run: engine.xlen,
   },
   {
+    name: "xnack",
+    arity: -7,
+    flags: ["write", "fast"],
+    keys: [keyAt(1, "RW", "update")],
+    since: "8.8.0",
+    complexity: "O(1) for each message ID processed.",
+    syntax: "key group mode(SILENT | FAIL | FATAL) IDS ids(numids:integer id...) [RETRYCOUNT count] [FORCE]",
+    summary: "Releases pending entries, so that any consumer can claim them at once.",
+    run: engine.xnack,
+  },
+  {
     name: "xpending",
     arity: -3,
     flags: ["readonly"],
@@ -314,7 +373,7 @@ export const streams = family("stream", [
     complexity:
       "For each stream mentioned: O(M) with M being the number of elements returned. If M is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1). On the other side when XREADGROUP blocks, XADD will pay the O(N) time in order to serve the N clients blocked on the stream getting new data.",
     syntax:
-      "GROUP group_consumer(group consumer) [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS streams(key... id...)",
+      "GROUP group_consumer(group consumer) [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time:integer ^8.4.0] [NOACK] STREAMS streams(key... id...)",
     summary:
       "Reads new or pending entries as a member of a consumer group, optionally blocking until there are any.",
     run: engine.xreadgroup,
@@ -356,9 +415,9 @@ export const streams = family("stream", [
     complexity:
       "O(N), with N being the number of evicted entries. Constant times are very small however, since entries are organized in macro nodes containing multiple entries that can be released with a single deallocation.",
     syntax:
-      'key trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0])',
+      'key trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0]) [condition(KEEPREF | DELREF | ACKED) ^8.2.0]',
     tips: ["nondeterministic_output"],
-    history: [MINID],
+    history: [MINID, POLICIES],
     summary: "Deletes the oldest entries of a stream, down to a maximum length or a minimum ID.",
     run: engine.xtrim,
   },

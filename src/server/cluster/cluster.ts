@@ -246,6 +246,13 @@ export class Cluster implements ClusterApi {
     return text === undefined ? undefined : new ReplyError(text);
   }
 
+  /** True if this node may write to a slot now, without a request that was routed there. */
+  acceptsWrites(slot: number): boolean {
+    const { state } = this.#machine;
+    const request = { slot, crossSlot: false, mayRead: false, isTls: false };
+    return !state.slots.leaving.has(slot) && routeBlocked(state, request).type === "here";
+  }
+
   /** Reads nodes.conf. Releases the lock on failure, so that another attempt can take it. */
   #readSaved(): NodesConf {
     try {

@@ -5,7 +5,6 @@ import type { EngineCommand } from "../../engine/exports.ts";
 import { InnerRequests, type Word } from "../../engine/inner.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Rdb } from "../../engine/rdb.ts";
-import { refusal } from "../../engine/refused.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Parts } from "./parts.ts";
@@ -76,7 +75,6 @@ export class RequestContext implements Context {
     const { memory, changes, replies } = this.parts;
     const replyAt = replies.length;
     const status = this.#inner.run(command, words, keyAt);
-    if (status < 0) throw refusal(status);
     if (head > 0) replies.cut(replyAt, head);
     if (status === 0) replies.truncate(replyAt);
     else if (status >= RECORDED) changes.propagateRewritten(status - RECORDED, memory.database);
@@ -85,8 +83,7 @@ export class RequestContext implements Context {
   }
 
   read(command: EngineCommand, words: readonly Word[], keyAt = 1): void {
-    const status = this.#inner.run(command, words, keyAt);
-    if (status < 0) throw refusal(status);
+    this.#inner.run(command, words, keyAt);
   }
 
   notify(kind: number, key: Slice | Uint8Array, database = this.parts.memory.database): void {

@@ -18,12 +18,27 @@ import type { CommandTable } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
-import { monotonicUs } from "../../io/clock.ts";
+import { every, monotonicUs, type Timer } from "../../io/clock.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import type { NodeAccessControl } from "../access/access-control.ts";
+import {
+  type Gates,
+  NEEDS_ACKS,
+  NEEDS_DISK,
+  NEEDS_LOADED,
+  NEEDS_UNPAUSED,
+  NEEDS_WRITABLE,
+  NEEDS_WRITES_UNPAUSED,
+} from "../base/gates.ts";
 import { type ClientConnection, connectionOf, type Logs } from "../connections/client.ts";
+import type { ExecutionFrame } from "../writes/frame.ts";
 import type { BlockedClients } from "./blocked-clients.ts";
+
+/** Interval at which a condition that depends on time is checked. */
+const POLL_MS = 100;
+const WRITE_GATES =
+  NEEDS_UNPAUSED | NEEDS_WRITES_UNPAUSED | NEEDS_WRITABLE | NEEDS_LOADED | NEEDS_DISK | NEEDS_ACKS;
 
 interface BlockedClient {
   readonly client: ClientConnection;
@@ -59,7 +74,14 @@ interface BlockedKeysHooks extends Logs {
   readonly observer: { recordUnblocked(client: ClientConnection, extraUs: number, replyBytes: number): void };
   readonly keysInFlight: { has(key: Uint8Array): boolean };
   readonly snapshots: { prepare(key: Uint8Array): boolean };
-  readonly cluster: { errorForBlockedClient(request: BlockedRequest): ReplyError | undefined } | undefined;
+  readonly cluster:
+    | {
+        errorForBlockedClient(request: BlockedRequest): ReplyError | undefined;
+        acceptsWrites(slot: number): boolean;
+      }
+    | undefined;
+  readonly frame: ExecutionFrame;
+  readonly gates: Gates;
 }
 
 const qualifyKey = (database: number, key: Uint8Array): string => `${database} ${byteText(key)}`;
@@ -74,6 +96,9 @@ export class BlockedKeys implements Blocking {
   #postponed = new Set<BlockingKey>();
   /** Number of blocked clients by value type. */
   readonly #count = new Uint32Array(TYPE_STREAM + 1);
+  /** The clients whose condition depends on time. */
+  readonly #polled = new Set<BlockedClient>();
+  #pollTimer: Timer | undefined;
 
   constructor(private readonly parts: BlockedKeysParts) {}
 
@@ -89,6 +114,10 @@ export class BlockedKeys implements Blocking {
     for (const key of keys) this.#addBlockingKey(blocked, key);
     this.parts.memory.enableEvents(CLASS_READY, true);
     this.#count[want.type]!++;
+    if (want.dependsOnTime === true) {
+      this.#polled.add(blocked);
+      this.#pollTimer ??= every(POLL_MS, () => this.hooks.frame.run(() => this.#poll()));
+    }
     this.parts.blockedClients.block(connection, timeoutMs, {
       on: "keys",
       timedOut: (reply) => reply.nullArray(),
@@ -163,6 +192,14 @@ export class BlockedKeys implements Blocking {
     }
   }
 
+  #poll(): void {
+    for (const { database, keys, want } of this.#polled) {
+      // Under Redis 8's rules, checking one key checks the whole request.
+      for (const key of this.parts.memory.compatVersion === "8" ? keys.slice(0, 1) : keys)
+        if (this.#admitsWrite(key)) this.signalReady({ kind: EVENT_READY + want.type, database, key });
+    }
+  }
+
   #addBlockingKey(blocked: BlockedClient, key: Uint8Array): void {
     const { database } = blocked;
     const qualifiedKey = qualifyKey(database, key);
@@ -180,6 +217,9 @@ export class BlockedKeys implements Blocking {
     }
     if (this.#blockingKeys.size === 0) this.parts.memory.enableEvents(CLASS_READY, false);
     this.#count[blocked.want.type]!--;
+    if (!this.#polled.delete(blocked) || this.#polled.size > 0) return;
+    this.#pollTimer?.stop();
+    this.#pollTimer = undefined;
   }
 
   #markReady(blockingKey: BlockingKey): void {
@@ -191,7 +231,8 @@ export class BlockedKeys implements Blocking {
     const { memory, keys } = this.parts;
     const { database, key, clients } = blockingKey;
     for (const blocked of Array.from(clients)) {
-      const { target } = blocked.want;
+      const { target, dependsOnTime } = blocked.want;
+      if (dependsOnTime === true && !this.#admitsWrite(key)) continue;
       // Redis 8 runs the request again, so any of its keys may serve the client.
       const sources = memory.compatVersion === "8" ? blocked.keys : [key];
       // Check the key too: MIGRATE may have started on it while a client waited for its target.
@@ -206,12 +247,31 @@ export class BlockedKeys implements Blocking {
       const type = keys.type(key);
       const { has, errorIfDeleted } = blocked.want;
       if (type !== blocked.want.type) {
-        if (errorIfDeleted !== undefined)
-          this.parts.blockedClients.unblockWithError(blocked.client, errorIfDeleted);
+        if (errorIfDeleted === undefined) continue;
+        if (memory.compatVersion === "8") this.#serveClient(blocked, key);
+        else this.parts.blockedClients.unblockWithError(blocked.client, errorIfDeleted);
       } else if (has?.(this.hooks.context, key) ?? true) {
         this.#serveClient(blocked, key);
+      } else if (memory.compatVersion === "8") {
+        this.#requeue(blocked);
       }
     }
+  }
+
+  /** In Redis 8, a request that finds nothing blocks again, behind the other clients of its keys. */
+  #requeue(blocked: BlockedClient): void {
+    for (const key of blocked.keys) {
+      const clients = this.#blockingKeys.get(qualifyKey(blocked.database, key))?.clients;
+      if (clients?.delete(blocked) === true) clients.add(blocked);
+    }
+  }
+
+  /** A polled client is served without a preceding write that has passed the gates and the router. */
+  #admitsWrite(key: Uint8Array): boolean {
+    const { gates, cluster } = this.hooks;
+    return (
+      (gates.closed & WRITE_GATES) === 0 && cluster?.acceptsWrites(this.parts.keys.slotOf(key)) !== false
+    );
   }
 
   /** False while MIGRATE or a snapshot is transferring the key. They call `retryPostponed` afterwards. */

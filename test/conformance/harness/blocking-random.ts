@@ -174,7 +174,7 @@ function stepOf(random: Random): Step {
 }
 
 /** Declares the test against redis-server 7.0, or against a peer under `compat-version 8`. */
-export function randomBlocking(peer?: PeerName, withStreams = true): void {
+export function randomBlocking(peer?: PeerName): void {
   describe.skipIf(peer !== undefined && !hasPeer(peer))("blocking", () => {
     const pair = useServerPair("alone", peer);
     for (const protocol of [2, 3] as const)
@@ -184,7 +184,6 @@ export function randomBlocking(peer?: PeerName, withStreams = true): void {
           const ours = await Side.of(pair.servers.ours, protocol);
           for (let i = 0; i < STEPS; i++) {
             const step = stepOf(random);
-            if (!withStreams && String(step.wait?.[0]).startsWith("XREAD")) continue;
             const [expected, found] = await Promise.all([theirs.runStep(step), ours.runStep(step)]);
             expect({ i, step, ...(found as object) }).toEqual({ i, step, ...(expected as object) });
           }

@@ -12,7 +12,7 @@ conformance("lists of Redis 8", peerListStep, { peer, modes: ["alone"] });
 conformance("sorted sets of Redis 8", peerSortedSetStep, { peer, modes: ["alone"] });
 conformance("mixed scores of Redis 8", mixedScoresStep, { peer, modes: ["alone"] });
 conformance("sorting of Redis 8", peerSortingStep, { peer });
-randomBlocking(peer, false);
+randomBlocking(peer);
 
 const encoding = ["OBJECT", "ENCODING", "k"];
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i);

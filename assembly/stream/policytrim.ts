@@ -1,0 +1,139 @@
+// Trims a stream under DELREF or ACKED (references.ts). These policies examine each entry, so `~` only limits
+// the work and does not round to whole listpacks.
+//
+// The trim is propagated as an XACK for each dropped reference and a plain XTRIM. ACKED can also remove entries
+// that follow a kept entry, and no older command does exactly that, because XDEL raises the stream's
+// max-deleted-entry-id. Such a trim is first propagated with its policy. An XDEL for each of those entries
+// follows, which takes effect only on a replica that has rejected the policy.
+import { Found, beginPack, includeDeleted, nextEntry, readLastEntry } from "../entrylog/cursor";
+import { DELETED, flagDeleted } from "../entrylog/entrypack";
+import { IdCell, endCell, isIdBefore, seekAfter } from "../entrylog/idtree";
+import { accountDeleted, updateFirstId } from "../entrylog/remove";
+import { Stream } from "../entrylog/stream";
+import { Record } from "../wire/record";
+import { idMs, idSeq, setId, toNextId } from "./id";
+import {
+  appendArgument,
+  appendId,
+  propagateDelete,
+  propagateTrim,
+  removalBytes,
+  reserveRecords,
+} from "./propagate";
+import { ACKED, DELREF, dropReferences, isPending, isUnread, referenceBytes } from "./references";
+import { BY_LENGTH, Trimming } from "./trimming";
+
+/** What a pass over the entries does: only count, remove, or remove and propagate the effects. */
+const MEASURE: u32 = 0;
+const REMOVE: u32 = 1;
+const PROPAGATE: u32 = 2;
+
+/** The stream's length without the entries that the pass has selected. */
+let length: u64 = 0;
+/** The ID of the entry selected last. */
+let lastMs: u64 = 0;
+let lastSeq: u64 = 0;
+let isFinished: bool = false;
+let hasKept: bool = false;
+/** Maximum size of the XACK or XDEL records. */
+let effectBytes: u64 = 0;
+
+/**
+ * Trims according to the parsed options, and returns the number of entries removed. The caller must have
+ * reserved one XTRIM record, which is propagated with its policy if there is no memory for the effects.
+ */
+export function trimByPolicy(stream: usize): u64 {
+  effectBytes = 0;
+  visitPacks(stream, MEASURE);
+  const removed = Stream.length(stream) - length;
+  const hasRoom = reserveRecords(effectBytes + 2 * removalBytes(0));
+  const leavesGaps = Trimming.policy == ACKED && effectBytes != 0;
+  if (removed != 0 && (!hasRoom || leavesGaps)) propagateWithPolicy();
+  visitPacks(stream, hasRoom ? PROPAGATE : REMOVE);
+  if (removed == 0) return 0;
+  if (hasRoom) propagateTrim(length);
+  updateFirstId(stream);
+  return removed;
+}
+
+/** A bound by ID selects the same entries on a replica, whatever the size of its listpacks. */
+function propagateWithPolicy(): void {
+  setId(lastMs, lastSeq);
+  Record.request(5);
+  Record.text("XTRIM");
+  appendArgument(1);
+  if (toNextId()) {
+    Record.text("MINID");
+    appendId(idMs, idSeq);
+  } else {
+    Record.text("MAXLEN");
+    Record.integer(0);
+  }
+  appendArgument(Trimming.policyAt);
+}
+
+function visitPacks(stream: usize, pass: u32): void {
+  const index = Stream.index(stream);
+  const oldLength = Stream.length(stream);
+  length = oldLength;
+  isFinished = false;
+  hasKept = false;
+  let cell = endCell(index, true);
+  while (cell != 0 && !isFinished && !isShortEnough()) {
+    if (Trimming.limit != 0 && oldLength - length + IdCell.weight(cell) > <u64>Trimming.limit) return;
+    const ms = IdCell.ms(cell);
+    const seq = IdCell.seq(cell);
+    const isWhole = isWhollyInRange(cell);
+    const count = visitEntries(stream, cell, pass);
+    if (pass != MEASURE) accountDeleted(stream, ms, seq, count, isWhole);
+    // As in Redis, the trim ends here even if kept entries leave the stream too long.
+    if (!isWhole) return;
+    cell = seekAfter(index, ms, seq);
+  }
+}
+
+function isShortEnough(): bool {
+  return Trimming.strategy == BY_LENGTH && length <= <u64>Trimming.length;
+}
+
+function isFoundInRange(): bool {
+  return Trimming.strategy == BY_LENGTH
+    ? !isShortEnough()
+    : isIdBefore(Found.ms, Found.seq, Trimming.ms, Trimming.seq);
+}
+
+/** Returns true if the threshold allows removing all entries of a listpack. */
+function isWhollyInRange(cell: usize): bool {
+  if (Trimming.strategy == BY_LENGTH) return length - IdCell.weight(cell) >= <u64>Trimming.length;
+  readLastEntry(cell);
+  return isFoundInRange();
+}
+
+/** Returns the number of entries selected in one listpack. */
+function visitEntries(stream: usize, cell: usize, pass: u32): u32 {
+  const oldLength = length;
+  beginPack(stream, cell);
+  includeDeleted();
+  const lp = Found.lp;
+  while (!isFinished && nextEntry() && Found.lp == lp && isFoundInRange()) {
+    if ((load<u8>(Found.flagsAt) & (<u8>DELETED)) != 0) continue;
+    if (Trimming.policy == ACKED && isUnread(stream, Found.ms, Found.seq)) isFinished = true;
+    else if (Trimming.policy == ACKED && isPending(stream, Found.ms, Found.seq)) hasKept = true;
+    else selectFound(stream, pass);
+  }
+  return <u32>(oldLength - length);
+}
+
+function selectFound(stream: usize, pass: u32): void {
+  length--;
+  lastMs = Found.ms;
+  lastSeq = Found.seq;
+  if (pass == MEASURE) {
+    if (Trimming.policy == DELREF) effectBytes += referenceBytes(stream, Found.ms, Found.seq);
+    else if (hasKept) effectBytes += removalBytes(0);
+    return;
+  }
+  flagDeleted(Found.flagsAt);
+  if (Trimming.policy == DELREF) dropReferences(stream, Found.ms, Found.seq, pass == PROPAGATE);
+  else if (hasKept && pass == PROPAGATE) propagateDelete(Found.ms, Found.seq);
+}
