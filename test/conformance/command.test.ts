@@ -14,7 +14,7 @@ import { redisFamilies } from "../support/redis-rows.ts";
 import { plain, type Plain, ReplyReader, type Value } from "../support/resp.ts";
 import { startRedis } from "../support/servers.ts";
 import { TextArena, TextArgs } from "../support/text-args.ts";
-import { isNewerThanRedis70, newerRows, redis70Rows, sameArityRows } from "./harness/rows-by-version.ts";
+import { isNewerThanRedis70, newerRows, sameArityRows } from "./harness/rows-by-version.ts";
 
 const scope = fileScope();
 let redis: Record<2 | 3, Client>;
@@ -231,9 +231,9 @@ test("COMMAND GETKEYS returns the same keys as Redis for every slotmesh command"
   }
 });
 
-const redis70Names = new Set(redis70Rows.map(({ fullName }) => fullName));
+const redis70Names = new Set(sameArityRows.map(({ fullName }) => fullName));
 
-/** Returns a command description with only the subcommands that both slotmesh and Redis 7.0 have. */
+/** Returns a command description with only the subcommands that both slotmesh and Redis 7.0 have alike. */
 function withSharedSubcommands(value: Value): Value {
   const isShared = (name: Value | undefined): boolean =>
     name?.kind !== "bulk" || !name.bytes.includes("|") || redis70Names.has(name.bytes.toString());

@@ -11,6 +11,8 @@ import { newerRows, redis70Rows, WIDENED_COMMANDS } from "../harness/rows-by-ver
 
 const WORDS = ["a", "b", "c", "1", "2", "3", "0", "-1", "FIELDS", "IFEQ", "EX", ""];
 
+const WIDENED_BY_VALKEY: ReadonlySet<string> = new Set(["cluster|replicate"]);
+
 /** The COMMAND INFO of the commands that differ from Redis 8.8 on purpose. */
 const EXCEPTIONS: Readonly<Record<string, Plain[]>> = {
   // Each server has its own protocol behind this command.
@@ -36,7 +38,7 @@ describe.skipIf(!PEERS.every(hasPeer))("commands newer than Redis 7.0", () => {
     valkey = await (await startPeer(scope, "valkey")).connect();
   });
   const peerWith = async (name: string): Promise<Client> =>
-    (await infoOf(redis, name)) === undefined ? valkey : redis;
+    WIDENED_BY_VALKEY.has(name) || (await infoOf(redis, name)) === undefined ? valkey : redis;
 
   const widenedRows = redis70Rows.filter(({ fullName }) => WIDENED_COMMANDS.has(fullName));
   for (const { fullName, command } of [...newerRows, ...widenedRows]) {
