@@ -63,6 +63,8 @@ export function hasRoomForIds(count: u32, unordered: u32, nameLength: u32, group
     : canAllocate(nodes, (name + 65536) * groups);
 }
 
+const NO_ROOM = "out of memory adding a pending ID despite the earlier check";
+
 /**
  * Makes an ID pending for a consumer, or NACKed if `consumer` is 0, and takes it from its previous owner. The
  * caller must have checked `hasRoomForIds`.
@@ -70,23 +72,18 @@ export function hasRoomForIds(count: u32, unordered: u32, nameLength: u32, group
  */
 export function assign(group: usize, consumer: usize, ms: u64, seq: u64, deliveredAtMs: i64): usize {
   let cell = findId(Group.pending(group), ms, seq);
-  if (cell == 0) cell = addId(Group.pending(group), ms, seq);
+  if (cell == 0) cell = insertId(Group.pending(group), ms, seq);
   else dequeue(group, cell);
+  assert(cell != 0, NO_ROOM);
   const previous = Pending.consumer(cell);
   if (previous != consumer) {
     if (previous != 0) removeId(Consumer.pending(previous), ms, seq);
-    if (consumer != 0) addId(Consumer.pending(consumer), ms, seq);
+    if (consumer != 0) assert(insertId(Consumer.pending(consumer), ms, seq) != 0, NO_ROOM);
     Pending.setConsumer(cell, consumer);
   }
   Pending.setDeliveredAt(cell, deliveredAtMs);
   const isQueued = enqueue(group, cell);
-  assert(isQueued, "out of memory queueing a pending ID despite the earlier check");
-  return cell;
-}
-
-function addId(tree: usize, ms: u64, seq: u64): usize {
-  const cell = insertId(tree, ms, seq);
-  assert(cell != 0, "out of memory adding a pending ID despite the earlier check");
+  assert(isQueued, NO_ROOM);
   return cell;
 }
 

@@ -96,7 +96,8 @@ function hasRoomToClaim(): bool {
 /** Returns the command's result. Redis 8 creates the consumer and sets its seen time even without a claim. */
 function finishClaims(group: usize, claimed: u32, changes: u32): i32 {
   if (claimed == 0 && writesLikeRedis8()) {
-    consumerFor(group, CONSUMER, KEY);
+    const consumer = consumerFor(group, CONSUMER, KEY);
+    assert(consumer != 0, "out of memory creating a consumer despite the earlier check");
     if (consumersCreated != 0) propagateCreateConsumer(KEY, GROUP, CONSUMER);
   }
   const total = <i32>(changes + consumersCreated);

@@ -92,7 +92,7 @@ function resultWithoutEntries(): i32 {
 
 /** Creates or touches the consumers of a validated XREADGROUP that is about to block. Writes no reply. */
 export function xreadgroupconsumers(): i32 {
-  parseReadOptions(true);
+  assert(parseReadOptions(true) == 0);
   beginDelivery();
   let hasRoom = true;
   for (let i: u32 = 0; i < ReadOptions.keys && hasRoom; i++) hasRoom = IdList.add(i, 0);

@@ -11,7 +11,7 @@ import { mixedStep } from "../../conformance/mixed.stream.ts";
 import { setStep } from "../../conformance/sets.stream.ts";
 import { sortingStep } from "../../conformance/sort.stream.ts";
 import { sortedSetStep } from "../../conformance/sortedsets.stream.ts";
-import { streamStep } from "../../conformance/streams.stream.ts";
+import { peerStreamStep } from "../../conformance/peers/streams.stream.ts";
 import { InProcess } from "../../support/inprocess.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { type Argument, plain } from "../../support/resp.ts";
@@ -27,7 +27,7 @@ const GENERATORS = [
   fieldExpiryStep,
   setStep,
   sortedSetStep,
-  streamStep,
+  peerStreamStep,
   sortingStep,
 ];
 const LIMITS = new Map([
@@ -108,6 +108,8 @@ function largeRequest(random: Random): Argument[] {
     [4, () => ["XREADGROUP", "GROUP", "g", word(random), "COUNT", some, "STREAMS", to, random.pick([">", "0"])]],
     [1, () => ["XAUTOCLAIM", to, "g", word(random), "0", "-"]],
     [1, () => ["XTRIM", to, "MAXLEN", "~", some]],
+    [1, () => ["XTRIM", to, "MAXLEN", some, random.pick(["DELREF", "ACKED"])]],
+    [1, () => ["XREADGROUP", "GROUP", "g", word(random), "CLAIM", "0", "STREAMS", to, ">"]],
   ]); // prettier-ignore
 }
 

@@ -31,6 +31,7 @@ const IGNORABLE_RESULTS = new Set([
   "searchMember",
   "findName",
   "findGroup",
+  "findConsumer",
   "findId",
   "seekId",
   "seekWeight",
@@ -47,6 +48,9 @@ const IGNORABLE_RESULTS = new Set([
   "Sample.add",
   "releaseElements",
   "unpack",
+  // These functions return whether there was anything to remove.
+  "dequeue",
+  "dropReferences",
   // This function returns how far the following bytes moved.
   "changeInteger",
   // These functions return the number of keys removed.
