@@ -1,5 +1,6 @@
 // LPOS: finds the indexes of matching elements in a single pass from either end of a list.
 import {
+  REFUSED_COUNT_RANGE,
   REFUSED_LPOS_COUNT,
   REFUSED_LPOS_MAXLEN,
   REFUSED_LPOS_RANK,
@@ -8,6 +9,7 @@ import {
   REFUSED_SYNTAX,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
+import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import { parse, parsed } from "../base/integers";
 import { openToRead } from "./access";
@@ -48,6 +50,7 @@ function readOptions(): i32 {
     if (option == 1) {
       if (!isInteger) return REFUSED_NOT_INTEGER;
       rank = parsed;
+      if (rank == i64.MIN_VALUE && isCompat8()) return REFUSED_COUNT_RANGE;
       if (rank == 0) return REFUSED_LPOS_RANK;
     } else if (option == 2) {
       matchCount = parsed;

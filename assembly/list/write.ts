@@ -5,6 +5,7 @@ import {
   EVENT_LREM,
   EVENT_LSET,
   EVENT_LTRIM,
+  REFUSED_COUNT_RANGE,
   REFUSED_INDEX,
   REFUSED_NOT_INTEGER,
   REFUSED_NO_SUCH_KEY,
@@ -14,6 +15,7 @@ import {
 import { Args, isWord } from "../wire/args";
 import { Events } from "../keyspace/events";
 import { canAllocate } from "../heap/heap";
+import { isReplayed } from "../base/fieldtime";
 import { parse, parsed } from "../base/integers";
 import { openToWrite, endRemoval } from "./access";
 import { convertAfterShrink, convertBeforeGrowth } from "./encoding";
@@ -155,6 +157,8 @@ function insertAtPivot(ptr: usize, length: u32, after: bool): bool {
 /** LREM key count element */
 export function lrem(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
+  // A replayed request may have succeeded under compat-version 7.0.
+  if (parsed == i64.MIN_VALUE && isCompat8() && !isReplayed()) return REFUSED_COUNT_RANGE;
   const fromFront = parsed >= 0;
   const limit = fromFront ? parsed : 0 - parsed;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;

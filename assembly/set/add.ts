@@ -138,6 +138,7 @@ function addToListpack(entry: usize, isStored: bool): i32 {
 
 function convertAndAdd(entry: usize, encoding: u32, isStored: bool): i32 {
   // The conversion overwrites the current member and `changedSet`.
+  const unconverted = changedSet;
   const isInteger = Member.isInteger();
   const integer = Member.integer();
   const text = Member.ptr();
@@ -145,8 +146,9 @@ function convertAndAdd(entry: usize, encoding: u32, isStored: bool): i32 {
   const converted = convertSet(entry, encoding, isStored);
   if (isInteger) Member.fromInteger(integer);
   else Member.fromText(text, length);
-  changedSet = entry;
-  return converted == 0 ? NO_MEMORY : addMember(converted, isStored);
+  if (converted != 0) return addMember(converted, isStored);
+  changedSet = unconverted;
+  return NO_MEMORY;
 }
 
 /**

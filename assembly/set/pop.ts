@@ -131,10 +131,11 @@ function emitSample(set: usize): bool {
   return true;
 }
 
-function removeItems(set: usize): void {
+function removeItems(entry: usize): void {
+  let set = entry;
   for (let i: u32 = 0; i < Sample.count(); i++) {
     Member.fromItem(Sample.at(i));
-    assert(takeMember(set) == set);
+    set = takeMember(set);
   }
 }
 

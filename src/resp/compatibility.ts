@@ -91,6 +91,12 @@ export const DIFFERENCES = {
   ],
   Collections: [
     {
+      what: "-2^63 as the count of `LREM` or the rank of `LPOS`",
+      example: "LPOS k a RANK -9223372036854775808",
+      v7: "(nil)",
+      v8: "ERR value is out of range",
+    },
+    {
       what: "Encoding after an `HSET` that exceeds `hash-max-listpack-entries` only by duplicate fields",
       example:
         "CONFIG SET hash-max-listpack-entries 1; HSET h a 1 a 2; CONFIG SET hash-max-listpack-entries 512; OBJECT ENCODING h",

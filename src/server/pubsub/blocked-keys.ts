@@ -3,6 +3,8 @@
 import {
   CLASS_READY,
   EVENT_READY,
+  LOOKUP_NO_TOUCH,
+  LOOKUP_PEEK,
   STATE_DB,
   STATE_NO_TOUCH,
   STATE_PROTOCOL,
@@ -244,7 +246,8 @@ export class BlockedKeys implements Blocking {
         return;
       }
       memory.database = database;
-      const type = keys.type(key);
+      // Redis 8 does not delete an expired key here.
+      const type = keys.type(key, memory.compatVersion === "8" ? LOOKUP_PEEK : LOOKUP_NO_TOUCH);
       const { has, errorIfDeleted } = blocked.want;
       if (type !== blocked.want.type) {
         if (errorIfDeleted === undefined) continue;

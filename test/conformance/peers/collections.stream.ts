@@ -51,7 +51,11 @@ export function peerListStep(random: Random, mode: Mode): Step {
   if (random.chance(0.01)) return { args: ["COPY", name(), name(), "REPLACE"] };
   if (random.chance(0.01)) return { args: ["SORT", name(), "BY", "nosort", "STORE", name()] };
   const step = listStep(random, mode);
-  if (isProbe(step) || step.args[0] !== "CONFIG") return step;
+  if (isProbe(step)) return step;
+  // Redis 8 truncates the index of LSET to 32 bits, and then overwrites another element. slotmesh refuses.
+  if (/^lset$/i.test(String(step.args[0])) && Math.abs(Number(step.args[2])) >= 2 ** 31)
+    return listShape(name());
+  if (step.args[0] !== "CONFIG") return step;
   // A quicklist in Redis keeps the node size that applied when the quicklist was created.
   return {
     name: `FLUSHALL, ${step.args.join(" ")}`,

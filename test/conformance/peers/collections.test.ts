@@ -29,6 +29,7 @@ examples(
         ["SSCAN", "k", 0, "COUNT", 1],
       ]),
     ],
+    "a count that cannot be negated": [["LREM", "k", "-9223372036854775808", "a"]],
     "a list converts at the size limit": range(8170, 8196).flatMap((length) => [
       ["DEL", "k"],
       ["RPUSH", "k", "x".repeat(length)],
