@@ -3,7 +3,14 @@
 //   | RDB type u8 | value | RDB version u16 | CRC-64 of all preceding bytes u64 |
 import { REFUSED_OUT_OF_MEMORY, STATE_SKIP_CHECKSUM } from "../abi";
 import { lookupByMode } from "../keyspace/access";
-import { RDB_PAYLOAD_DAMAGED, RDB_PAYLOAD_FOOTER, RDB_PAYLOAD_REJECTED, RDB_VERSION_NEWEST } from "./format";
+import {
+  RDB_PAYLOAD_DAMAGED,
+  RDB_PAYLOAD_FOOTER,
+  RDB_PAYLOAD_REJECTED,
+  RDB_VERSION_FIELD_EXPIRY,
+  RDB_VERSION_NEWEST,
+  RDB_VERSION_VALKEY,
+} from "./format";
 import { rdbTypeOf, writeMore, writeValue } from "./value";
 import { rdbIsReadable, rdbTypeOfByte } from "./versions";
 import { Out, beginWriting, endPayload, publishWritten, reserve } from "./write";
@@ -36,6 +43,10 @@ export function rdbCheckPayload(ptr: usize, size: u32, crc: u64): i32 {
   const footer = ptr + size - RDB_PAYLOAD_FOOTER;
   const version = <u32>load<u16>(footer);
   if (!rdbIsReadable(version)) return RDB_PAYLOAD_REJECTED;
-  if (load<u64>(footer, 2) != crc && load<u32>(STATE_SKIP_CHECKSUM) == 0) return RDB_PAYLOAD_REJECTED;
+  const checksum = load<u64>(footer, 2);
+  // Redis 8 writes 0 in place of the checksum during its atomic slot migrations.
+  const isOmitted =
+    checksum == 0 && version >= <u32>RDB_VERSION_FIELD_EXPIRY && version != <u32>RDB_VERSION_VALKEY;
+  if (checksum != crc && !isOmitted && load<u32>(STATE_SKIP_CHECKSUM) == 0) return RDB_PAYLOAD_REJECTED;
   return ptr == footer ? RDB_PAYLOAD_DAMAGED : rdbTypeOfByte(load<u8>(ptr), version);
 }
