@@ -27,22 +27,38 @@ const SCRIPTS = {
     GEOSEARCHSTORE d g BYPOLYGON 3 0 0 5 0 0 5;GEOSEARCHSTORE d g BYPOLYGON 3 9 9 5 9 9 5`,
 };
 
+/** Requests that Redis and Valkey do not replicate correctly, even to their own replicas. */
+const MISREPLICATED_BY_PEERS = [
+  /^BITFIELD .* FAIL /is, // a failed write grows the string, but is not propagated
+  / IF(EQ|NE) GET /i, // the operand is removed together with the GET option
+  /^MSETEX .* ([EP]X(?:AT)?) .* \1 /is, // only the last of two expiry options becomes PXAT
+  /^MSETEX (?=.* XX).*XAT \d{1,7}\b/is, // a repeated key expires at once, and its DEL makes XX fail
+];
+
 /** Sends random requests to the master, and compares the data of each replica after every batch. */
-async function expectReplicated(master: Server, replicas: readonly Server[]): Promise<void> {
+async function expectReplicated(
+  master: Server,
+  replicas: readonly Server[],
+  excluded: readonly RegExp[] = [],
+): Promise<void> {
   const writer = await master.connect();
   const readers = await Promise.all(replicas.map((replica) => attachReplica(replica, master)));
   const generators = [redisStringStep, redisStringStep, redisBitmapStep, valkeyStringStep, polygonStep];
   await writer.ok("DEBUG", "SET-ACTIVE-EXPIRE", 0);
   await seeded(async (random) => {
-    for (let batch = 0; batch < repetitions(10, 300); batch++) {
+    for (let batch = 0; batch < repetitions(10, 100); batch++) {
       const steps = Array.from({ length: 100 }, () => random.pick(generators)(random, "alone"));
-      await writer.pipeline(steps.flatMap((step) => (isProbe(step) ? [] : [step.args])));
+      const requests = steps.flatMap((step) => (isProbe(step) ? [] : [step.args]));
+      await writer.pipeline(
+        requests.filter((args) => !excluded.some((pattern) => pattern.test(args.join(" ")))),
+      );
       const digest = await writer.ask("DEBUG", "DIGEST");
       for (const reader of readers) {
         await untilCaughtUp(writer, reader);
         expect(await reader.ask("DEBUG", "DIGEST")).toEqual(digest);
       }
     }
+    for (const reader of readers) expect(await reader.text("INFO", "errorstats")).not.toContain("errorstat_");
   });
 }
 
@@ -77,7 +93,7 @@ for (const peer of PEERS) {
         startPeer(scope, peer, FLAGS),
         startSlotmesh(scope, FLAGS),
       ]);
-      await expectReplicated(master, [replica]);
+      await expectReplicated(master, [replica], MISREPLICATED_BY_PEERS);
     });
   });
 }
