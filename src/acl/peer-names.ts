@@ -8,7 +8,7 @@ const NAMES: ReadonlySet<string> = new Set(
   arop arring arscan arseek arset
   vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim
   hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop
-  trimslots client|import-source
+  client|import-source
   sentinel|get-primary-addr-by-name sentinel|is-primary-down-by-addr sentinel|primaries sentinel|primary
   host: post stralgo`.split(/\s+/),
 );

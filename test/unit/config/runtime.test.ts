@@ -20,19 +20,19 @@ describe("CONFIG GET and SET", () => {
 
   test("no-op directives that Redis 7.0 hides or lacks match only their exact name, not a pattern", () => {
     const config = new Config();
-    expect([...config.get(["set-max-*", "*masterauth", "p*auth"]).keys()]).toEqual([
+    expect([...config.get(["rdma-*", "set-max-int*", "*masterauth", "p*auth"]).keys()]).toEqual([
       "set-max-intset-entries",
       "masterauth",
     ]);
     expect([...config.get(["key-load-*"])]).toEqual([]);
-    expect([...config.get(["key-load-delay", "set-max-listpack-value", "primaryauth"])]).toEqual([
+    expect([...config.get(["key-load-delay", "cluster-blacklist-ttl", "primaryauth"])]).toEqual([
       ["key-load-delay", "0"],
-      ["set-max-listpack-value", "64"],
+      ["cluster-blacklist-ttl", "60"],
       ["primaryauth", ""],
     ]);
-    accept(config, [["set-max-listpack-value", "32"]]);
+    accept(config, [["cluster-blacklist-ttl", "32"]]);
     expect(config.ignoredDirectiveWarnings(["hz", "SET-max-listpack-value"])).toEqual([
-      "The directive 'set-max-listpack-value' has no effect in slotmesh: the value '32' is ignored (as in Redis 7.0, sets have no listpack encoding)",
+      "The directive 'cluster-blacklist-ttl' has no effect in slotmesh: the value '32' is ignored (CLUSTER FORGET always bans a node for 60 seconds)",
     ]);
     expect(config.ignoredDirectiveWarnings(["hz"])).toEqual([]);
   });

@@ -20,11 +20,9 @@ test("no command is listed as missing although it exists", () => {
 });
 
 test("rules for missing commands keep their position when they are saved", () => {
-  const peer = new Peer(nodeWith("alldbs +@all +trimslots -@dangerous -@array (+vadd alldbs)"));
+  const peer = new Peer(nodeWith("alldbs +@all +xcfgset -@dangerous -@array (+vadd alldbs)"));
   expect(peer.ask("ACL", "SAVE") + peer.ask("ACL", "LOAD")).toBe("+OK\r\n+OK\r\n");
-  expect(peer.ask("ACL", "LIST")).toContain(
-    "+@all +trimslots -@dangerous -@array (resetchannels -@all +vadd)",
-  );
+  expect(peer.ask("ACL", "LIST")).toContain("+@all +xcfgset -@dangerous -@array (resetchannels -@all +vadd)");
 });
 
 test.each(["db=0,1", "(+get resetdbs)"])("the database restriction %s is refused, not dropped", (rules) => {
