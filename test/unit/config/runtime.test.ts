@@ -31,7 +31,7 @@ describe("CONFIG GET and SET", () => {
       ["primaryauth", ""],
     ]);
     accept(config, [["cluster-blacklist-ttl", "32"]]);
-    expect(config.ignoredDirectiveWarnings(["hz", "SET-max-listpack-value"])).toEqual([
+    expect(config.ignoredDirectiveWarnings(["hz", "CLUSTER-blacklist-ttl"])).toEqual([
       "The directive 'cluster-blacklist-ttl' has no effect in slotmesh: the value '32' is ignored (CLUSTER FORGET always bans a node for 60 seconds)",
     ]);
     expect(config.ignoredDirectiveWarnings(["hz"])).toEqual([]);
