@@ -85,7 +85,7 @@ for (const peer of PEERS) {
           ["PSUBSCRIBE", "*"],
         );
         await group.send("writer", ...requests);
-        await group.send("writer", ...requests.map((words) => ["COMMAND", "GETKEYSANDFLAGS", ...words]));
+        await group.send("writer", ...requests.map((words) => ["COMMAND", "GETKEYSANDFLAGS"].concat(words)));
       }));
 
     test("slotmesh applies what the peer propagates", async () => {
