@@ -42,7 +42,8 @@ export function keysOf(client: Client): Promise<Buffer[]> {
   return namesFrom(client, "KEYS", "*");
 }
 
-async function namesFrom(client: Client, command: string, argument: Argument): Promise<Buffer[]> {
+/** Returns the bulk strings that a command such as KEYS or HKEYS replies with. */
+export async function namesFrom(client: Client, command: string, argument: Argument): Promise<Buffer[]> {
   const { value } = await client.reply(command, argument);
   if (value.kind !== "array") throw new Error(`${command}: ${JSON.stringify(plain(value))}`);
   return value.items.map((item) => {
