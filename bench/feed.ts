@@ -15,7 +15,7 @@ export async function feed(port: number, requests: Iterable<readonly Argument[]>
   try {
     let batch: Buffer[] = [];
     for (const request of requests) {
-      batch.push(encodeRequest(request));
+      batch.push(encode(request));
       if (batch.length < BATCH) continue;
       await lines.sendBatch(batch);
       batch = [];
@@ -24,6 +24,16 @@ export async function feed(port: number, requests: Iterable<readonly Argument[]>
   } finally {
     socket.destroy();
   }
+}
+
+/** Encodes a request of strings and numbers with one buffer, which is much faster than one per argument. */
+function encode(request: readonly Argument[]): Buffer {
+  let text = `*${request.length}\r\n`;
+  for (const arg of request) {
+    if (arg instanceof Uint8Array) return encodeRequest(request);
+    text += `$${Buffer.byteLength(String(arg))}\r\n${arg}\r\n`;
+  }
+  return Buffer.from(text);
 }
 
 class LineCounter {

@@ -1,5 +1,5 @@
 // Creates hashes. The initial encoding and capacity are chosen to fit the first field-value pairs.
-import { ENCODING_RECORD, ENCODING_LISTPACK, TYPE_HASH, STATE_HASH_MAX_ENTRIES } from "../abi";
+import { ENCODING_RECORD, ENCODING_LISTPACK, TYPE_HASH } from "../abi";
 import { Entry } from "../table/entry";
 import { isSmallPair, setField, isListpack } from "./value";
 import { LISTPACK_EMPTY, emptyListpack } from "../formats/listpack";
@@ -79,9 +79,12 @@ export function createForPairs(from: u32, to: u32, hasTime: bool): usize {
 }
 
 /**
- * Converts a listpack before a request with more pairs than hash-max-listpack-entries, even if some of them are
- * duplicates, as Redis 8 does. Returns the entry, or 0 if out of memory.
+ * Converts a listpack if the arguments from `from` on exceed its limits by themselves. As in Redis 8, duplicate
+ * fields and options after the pairs count too. Returns the entry, or 0 if out of memory.
  */
-export function convertForPairs(entry: usize, pairs: u32): NewAddress {
-  return isListpack(entry) && pairs > load<u32>(STATE_HASH_MAX_ENTRIES) ? toHashtable(entry) : entry;
+export function convertForPairs(entry: usize, from: u32): NewAddress {
+  if (!isListpack(entry)) return entry;
+  let longest: u32 = 0;
+  for (let i = from; i < Args.count(); i++) longest = max(longest, Args.length(i));
+  return isSmallPair(longest, longest, (Args.count() - from) >> 1) ? entry : toHashtable(entry);
 }

@@ -14,22 +14,13 @@ import { lookupWrite } from "../keyspace/expiry";
 import { Members } from "../prefetch/members";
 import { Args } from "../wire/args";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
-import { prepareForExpiry, toHashtable } from "./convert";
+import { prepareForExpiry } from "./convert";
 import { createForPairs, convertForPairs } from "./create";
 import { LazyExpiry, NO_MEMORY, countAsExpired } from "./expired";
 import { AS_HDEL, AS_HSETEX, Propagation } from "./propagate";
 import { FNX, FXX, NX, Request, XX, parseOptions } from "./request";
 import { hasRoomForPairs } from "./room";
-import {
-  findField,
-  finishRemoval,
-  isHash,
-  isListpack,
-  isSmallPair,
-  removeField,
-  setField,
-  shrinkHash,
-} from "./value";
+import { findField, finishRemoval, isHash, removeField, setField, shrinkHash } from "./value";
 
 /** HSETEX key [NX | XX] [FNX | FXX] [EX | PX | EXAT | PXAT time | KEEPTTL] FIELDS numfields field value … */
 export function hsetex(): i32 {
@@ -67,14 +58,6 @@ function meetsConditions(entry: usize): bool {
   return true;
 }
 
-/** Like Redis, also applies the limits of a listpack to options that follow the pairs. */
-function convertForRequest(entry: usize): NewAddress {
-  for (let i = Request.to; i < Args.count(); i++) {
-    if (isListpack(entry) && !isSmallPair(Args.length(i), 0, 1)) return toHashtable(entry);
-  }
-  return convertForPairs(entry, (Args.count() - Request.from) >> 1);
-}
-
 /**
  * Sets and propagates all pairs. With a time in the past, each field is set and then deleted, which leaves the
  * same encoding as in Redis. Returns the entry, or 0 if out of memory.
@@ -84,7 +67,7 @@ function writePairs(entry: usize, isPast: bool): NewAddress {
   if (!hasRoomForPairs(entry, Request.from, Request.to, Request.hasTime())) return 0;
   const atMs = isPast ? NEVER : Request.atMs;
   let hash = entry != 0 ? entry : createForPairs(Request.from, Request.to, Request.hasTime());
-  if (hash != 0) hash = convertForRequest(hash);
+  if (hash != 0) hash = convertForPairs(hash, Request.from);
   if (hash != 0 && Request.hasTime()) hash = prepareForExpiry(hash, atMs);
   for (let i = Request.from; i < Request.to && hash != 0; i += 2) {
     Members.prefetch(hash, Request.from, i, 2);

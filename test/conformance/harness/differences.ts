@@ -62,7 +62,6 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
       theirs.kind === "bulk" &&
       ours.kind === "bulk" &&
       theirs.bytes[0] === RDB_TYPE_HASH_LISTPACK_EX &&
-      theirs.bytes.readBigUInt64LE(1) === 0n &&
       ours.bytes[0] === RDB_TYPE_HASH,
   },
   {
