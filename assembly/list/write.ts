@@ -65,7 +65,9 @@ export function lset(): i32 {
   if (found == 0) return REFUSED_NO_SUCH_KEY;
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
   const count = List.count();
-  const index = parsed < 0 ? parsed + count : parsed;
+  // A Redis 8 master truncates the index to 32 bits, and its replica must change the same element.
+  const given = isReplayed() ? <i64>(<i32>parsed) : parsed;
+  const index = given < 0 ? given + count : given;
   if (!convertBeforeGrowth(Args.length(3), 1)) return REFUSED_OUT_OF_MEMORY;
   if (index < 0 || index >= <i64>count) return REFUSED_INDEX;
   if (!replaceElement(<u32>index, Args.ptr(3), Args.length(3))) return REFUSED_OUT_OF_MEMORY;
