@@ -12,6 +12,9 @@ const MAX_LENGTH: u32 = 64;
 const MIN_ELEMENTS: u32 = 8;
 const ENCODED: usize = memory.data(MAX_LENGTH + ELEMENT_OVERHEAD);
 
+/** Set by `nextCandidates`. */
+let block: usize = 0;
+
 /**
  * Returns the element that equals the given bytes, or 0. All elements must have been written by
  * `writeElement`: a listpack from a file may encode the same value in another way.
@@ -30,23 +33,44 @@ export function findCanonical(lp: usize, ptr: usize, length: u32): usize {
 
 /** Returns the first occurrence of the `size` bytes at ENCODED, or 0. Needs `bytes >= size + LANES`. */
 function findEncoded(from: usize, bytes: u32, size: u32): usize {
-  // Compare three bytes first: the header, and the middle and the end of the body.
-  const middle = size >> 1;
-  const tail = size - 2;
-  const heads = v128.load8_splat(ENCODED);
-  const middles = v128.load8_splat(ENCODED + middle);
-  const tails = v128.load8_splat(ENCODED + tail);
   const lastBlock = from + bytes - size + 1 - LANES;
-  for (let next = from; next < lastBlock + LANES; next += LANES) {
-    const block = min(next, lastBlock);
-    const ends = v128.and(i8x16.eq(v128.load(block), heads), i8x16.eq(v128.load(block + tail), tails));
-    const matches = v128.and(ends, i8x16.eq(v128.load(block + middle), middles));
-    for (let lanes = i8x16.bitmask(matches); lanes != 0; lanes &= lanes - 1) {
+  for (let next = from; next < lastBlock + LANES; next = block + LANES) {
+    for (let lanes = nextCandidates(next, lastBlock, size); lanes != 0; lanes &= lanes - 1) {
       const at = block + <usize>ctz(lanes);
       if (equal(at, ENCODED, size)) return at;
     }
   }
   return 0;
+}
+
+/**
+ * Finds the next block of 16 positions in which four sampled bytes of ENCODED match, or else the last block.
+ * Sets `block` and returns a bit for each matching position. The loop has no call, so that the vectors stay in
+ * registers.
+ */
+function nextCandidates(from: usize, lastBlock: usize, size: u32): i32 {
+  const middle = size >> 1;
+  const tail = size - 2;
+  const beforeTail = max(size, 3) - 3;
+  const firsts = v128.load8_splat(ENCODED + 1);
+  const middles = v128.load8_splat(ENCODED + middle);
+  const beforeTails = v128.load8_splat(ENCODED + beforeTail);
+  const tails = v128.load8_splat(ENCODED + tail);
+  let next = from;
+  let at: usize;
+  let lanes: i32;
+  do {
+    at = min(next, lastBlock);
+    const front = v128.and(i8x16.eq(v128.load(at, 1), firsts), i8x16.eq(v128.load(at + middle), middles));
+    const back = v128.and(
+      i8x16.eq(v128.load(at + beforeTail), beforeTails),
+      i8x16.eq(v128.load(at + tail), tails),
+    );
+    lanes = i8x16.bitmask(v128.and(front, back));
+    next += LANES;
+  } while (lanes == 0 && at != lastBlock);
+  block = at;
+  return lanes;
 }
 
 /** Returns true if an element starts at `at`. Iterates from the nearer end. */

@@ -92,10 +92,12 @@ function initialEncoding(expected: u32): u32 {
 /**
  * Adds the current member and sets `changedSet`. Returns 1 if added, 0 if already present, or NO_MEMORY (the
  * members are then unchanged).
+ * @param isNew true if the set is known to lack the member, which saves searching a listpack
  */
-export function addMember(entry: usize, isStored: bool = true): i32 {
+export function addMember(entry: usize, isStored: bool = true, isNew: bool = false): i32 {
   changedSet = entry;
-  if (hasMember(entry)) return 0;
+  // In the other encodings, the lookup also finds the insertion point.
+  if (!(isNew && SetValue.isListpack(entry)) && hasMember(entry)) return 0;
   if (SetValue.isTable(entry)) return addToTable(Entry.value(entry));
   return SetValue.isIntset(entry) ? addToIntset(entry, isStored) : addToListpack(entry, isStored);
 }
@@ -160,7 +162,7 @@ export function convertSet(entry: usize, encoding: u32, isStored: bool): NewAddr
   let fresh = createEmptySet(Entry.key(entry), Entry.keyLength(entry), encoding, expireAtMs);
   if (fresh == 0) return 0;
   for (let position = SetWalk.first(entry); position != 0; position = SetWalk.next(entry, position)) {
-    if (addMember(fresh, false) == NO_MEMORY) {
+    if (addMember(fresh, false, true) == NO_MEMORY) {
       freeSet(changedSet);
       return 0;
     }

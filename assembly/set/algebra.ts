@@ -10,7 +10,6 @@
 import { SetBuild } from "./build";
 import { Sets } from "./gather";
 import { replyMember } from "./member";
-import { hasMember } from "./value";
 import { SetWalk } from "./walk";
 
 export const INTO_REPLY: u32 = 0;
@@ -24,7 +23,7 @@ export let foundMembers: u32 = 0;
 function emitMember(to: u32): bool {
   foundMembers++;
   if (to == INTO_REPLY) return replyMember();
-  return to == INTO_NOTHING || SetBuild.add();
+  return to == INTO_NOTHING || SetBuild.add(true);
 }
 
 /**
@@ -35,6 +34,7 @@ export function intersect(to: u32, limit: u32): bool {
   foundMembers = 0;
   const smallest = Sets.smallest();
   if (smallest == 0) return true;
+  Sets.prepareLookups(smallest);
   for (let position = SetWalk.first(smallest); position != 0; position = SetWalk.next(smallest, position)) {
     if (!isInAll(smallest)) continue;
     if (!emitMember(to)) return false;
@@ -46,7 +46,7 @@ export function intersect(to: u32, limit: u32): bool {
 /** Returns true if every set other than `own` contains the current member. */
 function isInAll(own: usize): bool {
   for (let i: u32 = 0; i < Sets.count(); i++) {
-    if (Sets.at(i) != own && !hasMember(Sets.at(i))) return false;
+    if (Sets.at(i) != own && !Sets.has(i)) return false;
   }
   return true;
 }
@@ -61,8 +61,9 @@ export function unite(): bool {
 
 function addAll(set: usize): bool {
   if (set == 0) return true;
+  const areNew = SetBuild.count() == 0;
   for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
-    if (!SetBuild.add()) return false;
+    if (!SetBuild.add(areNew)) return false;
   }
   return true;
 }
@@ -77,6 +78,7 @@ export function subtractEach(to: u32): bool {
   foundMembers = 0;
   const first = Sets.at(0);
   if (first == 0) return true;
+  Sets.prepareLookups(first);
   for (let position = SetWalk.first(first); position != 0; position = SetWalk.next(first, position)) {
     if (!isInOthers() && !emitMember(to)) return false;
   }
@@ -86,7 +88,7 @@ export function subtractEach(to: u32): bool {
 /** Returns true if any set other than the first contains the current member. */
 function isInOthers(): bool {
   for (let i: u32 = 1; i < Sets.count(); i++) {
-    if (Sets.at(i) != 0 && hasMember(Sets.at(i))) return true;
+    if (Sets.at(i) != 0 && Sets.has(i)) return true;
   }
   return false;
 }

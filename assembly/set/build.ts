@@ -22,9 +22,9 @@ export abstract class SetBuild {
   static count(): u32 {
     return SetValue.count(set);
   }
-  /** Adds the current member (member.ts). */
-  static add(): bool {
-    const done = addMember(set, false);
+  /** Adds the current member (member.ts). `isNew` is true if the set is known to lack the member. */
+  static add(isNew: bool): bool {
+    const done = addMember(set, false, isNew);
     set = changedSet;
     if (done == NO_MEMORY) SetBuild.drop();
     return done != NO_MEMORY;

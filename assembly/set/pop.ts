@@ -189,7 +189,7 @@ function splitBySample(set: usize, size: u32): bool {
   if (!SetBuild.begin(encoding, Entry.expires(set) ? Entry.expireAt(set) : 0)) return false;
   for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
     if (Sample.has(tokenAt(set, position))) {
-      if (!SetBuild.add()) return false;
+      if (!SetBuild.add(true)) return false;
     } else if (!emitPopped()) {
       SetBuild.drop();
       return false;

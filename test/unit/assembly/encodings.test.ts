@@ -72,6 +72,19 @@ describe("a set", () => {
     expect(space.encoding()).toBe(encoding);
   });
 
+  test.each([31, 32, 128])("in a listpack of %d members is intersected and subtracted", async (size) => {
+    await seeded((random) => {
+      const space = new Space();
+      const [a, b] = ["a", "b"].map((key) => {
+        const members = [key, ...random.shuffle([...integers(size), ...strings(size)]).slice(0, size - 1)];
+        space.run("SADD", key, ...members);
+        return members;
+      });
+      expect(space.result("SINTER", "a", "b")).toEqual(a!.filter((member) => b!.includes(member)));
+      expect(space.result("SDIFF", "a", "missing", "b")).toEqual(a!.filter((member) => !b!.includes(member)));
+    });
+  });
+
   test("keeps its expiry through both conversions", () => {
     const space = new Space();
     space.run("SADD", "k", 1);
