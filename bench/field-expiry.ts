@@ -110,7 +110,7 @@ async function measureMemory(servers: readonly ServerName[], options: Options): 
   const shapes = options.isQuick ? [SMALL] : [TINY, SMALL, MEDIUM, LARGE];
   const results: Results = new Map();
   for (const shape of selectRows(
-    shapes.map((one) => ({ ...one, name: `memory, ${one.name}` })),
+    shapes.map(({ name, fieldsPerHash }) => ({ name: `memory, ${name}`, fieldsPerHash })),
     options,
   )) {
     await withServers(servers, async (targets) =>
@@ -131,7 +131,7 @@ export async function run(options: Options): Promise<Findings> {
     title,
     note: "14-byte keys and fields, 16-byte values, cluster mode; below 1x slotmesh is cheaper",
     columns: ["load", ...servers, ...peers.map((peer) => `slotmesh / ${peer}`)],
-    rows: [...results].map(([name, values]) => {
+    rows: Array.from(results, ([name, values]) => {
       for (const [i, server] of servers.entries()) figures[`${name}: ${server}`] = values[i]!;
       return [
         name,

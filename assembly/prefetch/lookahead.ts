@@ -1,5 +1,6 @@
 // Scans ahead in a pipeline of requests in order to prefetch their keys into the CPU cache as a batch. The
 // scan collects each request's first key and the next two arguments, which may be collection members.
+// After `FIELDS numfields`, it collects the first field instead.
 //
 // The scan is only a performance hint and does not affect the real request parser, which is in TypeScript. It
 // understands only the usual RESP form, `*argc $length name $length key ...`, and assumes that the key is the
@@ -52,6 +53,11 @@ function callsScript(name: usize): bool {
   return start == 0x7665 || start == 0x6366; // "ev", "fc"
 }
 
+/** Returns true if the six bytes at `ptr` are FIELDS, ignoring case. */
+function isFieldsWord(ptr: usize): bool {
+  return (load<u32>(ptr) | 0x20202020) == 0x6c656966 && (load<u16>(ptr, 4) | 0x2020) == 0x7364; // "fiel", "ds"
+}
+
 /**
  * Saves the key and possible members of request number `index`, which starts at `at`. Returns the end of the
  * request, or 0 if it has no key.
@@ -66,11 +72,14 @@ function read(index: u32, at: usize, end: usize): usize {
   store<u32>(memberArgs, 0, 8);
   let next = after;
   let keyAt: u32 = 1;
+  let fieldAt = u32.MAX_VALUE;
   for (let i: u32 = 0; i < argc; i++) {
     const length = readNumber(next, end, 0x24);
     if (length == u32.MAX_VALUE) break;
     if (i == 0 && after + 2 <= end && callsScript(after)) keyAt = 3;
     else if (i == keyAt) saveArgument(key, after, length, end);
+    else if (i == fieldAt) saveArgument(memberArgs, after, length, end);
+    else if (length == 6 && after + 6 <= end && isFieldsWord(after)) fieldAt = i + 2;
     else if (i - keyAt - 1 < 2) saveArgument(memberArgs + ((i - keyAt - 1) << 3), after, length, end);
     next = after + length + 2;
   }
