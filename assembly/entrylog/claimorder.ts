@@ -62,12 +62,11 @@ export function enqueue(group: usize, cell: usize): bool {
   return true;
 }
 
-/** Removes a PEL cell from its queue. Returns true if it was queued, in which case the tree cursor has moved. */
-export function dequeue(group: usize, cell: usize): bool {
-  if (findQueued(group, cell) == 0) return false;
+/** Removes a PEL cell from its queue, if it is queued. */
+export function dequeue(group: usize, cell: usize): void {
+  if (findQueued(group, cell) == 0) return;
   removeCell(queueOf(group, cell));
   if (Pending.isNacked(cell)) nackedTotal--;
-  return true;
 }
 
 /** Builds the queue by time, unless the group has it. Returns false if out of memory. */

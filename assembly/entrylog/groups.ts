@@ -4,7 +4,7 @@
 // An ID that XNACK has released stays in the group's PEL without an owner.
 import { canAllocate } from "../heap/heap";
 import { isCompat8 } from "../wire/compat";
-import { dequeue, dropQueues, enqueue } from "./claimorder";
+import { dequeue, dropQueues, enqueue, hasTimeIndex } from "./claimorder";
 import { dropAll, insertId, removeCell } from "./idchange";
 import { releaseIds } from "./idrelease";
 import { ID_BYTES, IdCell, NODE_BYTES, cellAfter, endCell, findId } from "./idtree";
@@ -111,7 +111,10 @@ export function acknowledge(group: usize, ms: u64, seq: u64): bool {
 /** Removes the cell at the cursor from the group's PEL and from the claim order. */
 function removePending(group: usize, cell: usize): void {
   const pending = Group.pending(group);
-  if (dequeue(group, cell)) findId(pending, IdCell.ms(cell), IdCell.seq(cell));
+  if (hasTimeIndex(group) || Pending.isNacked(cell)) {
+    dequeue(group, cell);
+    findId(pending, IdCell.ms(cell), IdCell.seq(cell)); // all trees share one cursor
+  }
   removeCell(pending);
 }
 

@@ -48,8 +48,7 @@ const IGNORABLE_RESULTS = new Set([
   "Sample.add",
   "releaseElements",
   "unpack",
-  // These functions return whether there was anything to remove.
-  "dequeue",
+  // This function returns whether there was anything to remove.
   "dropReferences",
   // This function returns how far the following bytes moved.
   "changeInteger",

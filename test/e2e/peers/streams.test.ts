@@ -1,0 +1,158 @@
+// Replicates random stream commands between slotmesh and other servers, and compares entries and groups.
+import { expect, test } from "bun:test";
+import { keysOf } from "../../conformance/harness/state.ts";
+import { maskTimestamps } from "../../conformance/harness/timestamps.ts";
+import { newerStreamRequest } from "../../conformance/peers/streams.stream.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import type { Client } from "../../support/client.ts";
+import { hasPeer, startPeer } from "../../support/peers.ts";
+import { type Random, seeded } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
+import { attachReplica, untilCaughtUp } from "../../support/replication.ts";
+import type { Argument, Plain } from "../../support/resp.ts";
+import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+
+const scope = fileScope();
+const FLAGS = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, "stream-node-max-entries": 5 };
+const startOurs = (): Promise<Server> => startSlotmesh(scope, { ...FLAGS, "compat-version": 8 });
+const TIMEOUT_MS = 120_000;
+
+const COMMON_FIELDS = [
+  "entries",
+  "entries-added",
+  "last-generated-id",
+  "recorded-first-entry-id",
+  "groups",
+  "name",
+  "last-delivered-id",
+  "entries-read",
+  "pending",
+  "consumers",
+];
+const REDIS_8_FIELDS = [...COMMON_FIELDS, "max-deleted-entry-id", "lag", "nacked-count", "active-time"];
+
+/** Keeps the named fields of a stream, group or consumer in XINFO STREAM FULL. */
+function select(info: Plain, fields: readonly string[]): Plain {
+  return (info as Plain[]).flatMap((name, i, all) => {
+    if (i % 2 === 1 || !fields.includes(String(name))) return [];
+    const value = all[i + 1]!;
+    return [
+      name,
+      name === "groups" || name === "consumers"
+        ? (value as Plain[]).map((each) => select(each, fields))
+        : value,
+    ];
+  });
+}
+
+async function streamsOf(client: Client, fields: readonly string[]): Promise<Plain> {
+  const keys = (await keysOf(client)).toSorted(Buffer.compare);
+  const replies = await client.pipeline(keys.map((key) => ["XINFO", "STREAM", key, "FULL", "COUNT", 0]));
+  return replies.map(({ value }) => select(maskTimestamps(value), fields));
+}
+
+/** No server propagates the delivery counts that a read of a consumer's history changes. */
+const readsHistory = (args: readonly Argument[]): boolean => args[0] === "XREADGROUP" && args.includes("0");
+
+async function write(master: Client, random: Random, withNack: boolean): Promise<void> {
+  const requests = Array.from({ length: 200 }, () => newerStreamRequest(random).args);
+  await master.pipeline(
+    requests.filter((args) => !readsHistory(args) && (withNack || !/^xnack$/i.test(String(args[0])))),
+  );
+}
+
+/** Compares `replica` with the master, or with `reference`, which becomes a second replica. */
+function compare(server: Server, replica: Server, isRedis8: boolean, reference?: Server): Promise<void> {
+  return seeded(async (random) => {
+    const master = await server.connect();
+    const fields = isRedis8 ? REDIS_8_FIELDS : COMMON_FIELDS;
+    await write(master, random, isRedis8);
+    const [found, expected] = await Promise.all([
+      attachReplica(replica, server),
+      reference === undefined ? master : attachReplica(reference, server),
+    ]);
+    for (let round = 0; round < repetitions(4, 100); round++) {
+      await write(master, random, isRedis8);
+      for (const client of [found, expected]) if (client !== master) await untilCaughtUp(master, client);
+      expect(await streamsOf(found, fields)).toEqual(await streamsOf(expected, fields));
+    }
+  });
+}
+
+test.skipIf(!hasPeer("redis"))(
+  "Redis 8.8 replicates the streams of slotmesh",
+  async () => {
+    await compare(await startOurs(), await startPeer(scope, "redis", FLAGS), true);
+  },
+  TIMEOUT_MS,
+);
+
+// Redis does not propagate every change, so its own replica is the reference.
+test.skipIf(!hasPeer("redis"))(
+  "slotmesh replicates the streams of Redis 8.8, also with idempotence",
+  async () => {
+    const [redis, reference, ours] = await Promise.all([
+      startPeer(scope, "redis", FLAGS),
+      startPeer(scope, "redis", FLAGS),
+      startOurs(),
+    ]);
+    const [master, replica] = [await redis.connect(), await ours.connect()];
+    const add = (...option: string[]): Promise<Plain> => master.ask("XADD", "once", ...option, "*", "f", "v");
+    await add("IDMP", "p", "1");
+    await compare(redis, ours, true, reference);
+    await master.ok("XCFGSET", "once", "IDMP-MAXSIZE", 5);
+    for (let i = 0; i < 2; i++) await Promise.all([add("IDMP", "p", "2"), add("IDMPAUTO", "p")]);
+    await untilCaughtUp(master, replica);
+    expect(await replica.ask("XRANGE", "once", "-", "+")).toEqual(
+      await master.ask("XRANGE", "once", "-", "+"),
+    );
+  },
+  TIMEOUT_MS,
+);
+
+for (const [name, isMissing, startOlder] of [
+  ["Redis 7.0", false, () => startRedis(scope, FLAGS)],
+  ["Valkey", !hasPeer("valkey"), () => startPeer(scope, "valkey", FLAGS)],
+] as const) {
+  test.skipIf(isMissing)(
+    `${name} replicates the effects of the commands that it lacks`,
+    async () => {
+      await compare(await startOurs(), await startOlder(), false);
+    },
+    TIMEOUT_MS,
+  );
+
+  test.skipIf(isMissing)(
+    `NACKed entries stay claimable after a full sync or MIGRATE to ${name}`,
+    async () => {
+      const [ours, theirs] = await Promise.all([startOurs(), startOlder()]);
+      const [master, other] = [await ours.connect(), await theirs.connect()];
+      const groups = [
+        ["g", "named"],
+        ["h", ""],
+      ] as const;
+      for (const id of [1, 2, 3]) await master.ask("XADD", "s", id, "f", "v");
+      for (const [group, consumer] of groups) {
+        await master.ok("XGROUP", "CREATE", "s", group, 0);
+        await master.ask("XREADGROUP", "GROUP", group, consumer, "STREAMS", "s", ">");
+        await master.ask("XNACK", "s", group, "FAIL", "IDS", 2, 3, 1);
+      }
+      const expectClaimable = async (): Promise<void> => {
+        for (const [group] of groups) {
+          expect(await other.ask("XAUTOCLAIM", "s", group, "c", 1e9, "-", "JUSTID")).toEqual([
+            "0-0",
+            ["1-0", "3-0"],
+            [],
+          ]);
+          expect(await other.ask("XACK", "s", group, 1, 2, 3)).toBe(3);
+        }
+      };
+      await attachReplica(theirs, ours);
+      await other.ok("REPLICAOF", "NO", "ONE");
+      await expectClaimable();
+      await master.ok("MIGRATE", "127.0.0.1", theirs.port, "s", 0, 30_000, "REPLACE");
+      await expectClaimable();
+    },
+    TIMEOUT_MS,
+  );
+}
