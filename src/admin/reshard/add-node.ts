@@ -20,7 +20,7 @@ import type { Options } from "./operation.ts";
 import { mastersOf, TOLERANCE } from "./rebalance.ts";
 import { placeReplicas } from "./replicas.ts";
 import { SlotMoves } from "./slot-moves.ts";
-import { type Survey, surveyCluster } from "./survey.ts";
+import { type Survey, surveyCluster, measureSlots } from "./survey.ts";
 import { NO_COPY, openNewNode, planUserCopy } from "../users/copy.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
@@ -31,7 +31,8 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   const { replicaOf } = options;
   const entry = cluster.entry.target;
   const node = await openNewNode({ ...entry, ...parseAddress(options.node, entry.host) });
-  const before = await surveyCluster(cluster, options.by, dialogue);
+  const before = await surveyCluster(cluster, dialogue);
+  if (replicaOf === undefined) await measureSlots(cluster, before, options.by);
   const isNew = !before.nodes.some(({ id }) => id === node.id);
   if (isNew) await requireEmpty(node);
   const users = isNew ? await planUserCopy(cluster.entry, node, replicaOf !== undefined) : NO_COPY;
@@ -51,7 +52,10 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
     if (!(await dialogue.confirm([...users.plan, plan].join("\n"), "Add it?"))) return;
     await users.run(dialogue);
     if (isNew) await meet(cluster, before, node, dialogue);
-    return replicate(node, master, survey, dialogue);
+    await replicate(node, master, survey, dialogue);
+    // Redis does not broadcast its new role, and a master ignores the failover request of an unknown replica.
+    await cluster.untilAgreed();
+    return;
   }
   if (line.masterId !== undefined)
     throw new OperatorError(`${node.address} is already a replica of ${survey.nameOf(line.masterId)}`);

@@ -10,12 +10,13 @@ import type { Options } from "./operation.ts";
 import { mastersOf } from "./rebalance.ts";
 import { placeReplicas } from "./replicas.ts";
 import { SlotMoves } from "./slot-moves.ts";
-import { type Survey, surveyCluster } from "./survey.ts";
+import { type Survey, surveyCluster, measureSlots } from "./survey.ts";
 
 export async function drain(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
-  const survey = await surveyCluster(cluster, options.by, dialogue);
+  const survey = await surveyCluster(cluster, dialogue);
   const { nodes, nameOf } = survey;
   const line = await findNode(nodes, options.node);
+  if (line.slots.length > 0) await measureSlots(cluster, survey, options.by);
   const name = nameOf(line.id);
   const others = nodes.filter((each) => each !== line);
   if (isAlive(line)) requireAllAlive(others, survey, name);

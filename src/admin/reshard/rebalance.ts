@@ -6,13 +6,14 @@ import type { Dialogue } from "../dialogue.ts";
 import type { Options } from "./operation.ts";
 import { SlotMoves } from "./slot-moves.ts";
 import type { Master } from "./slot-plan.ts";
-import { type Survey, surveyCluster } from "./survey.ts";
+import { type Survey, surveyCluster, measureSlots } from "./survey.ts";
 
 /** Allowed deviation from a master's target load, as a fraction, because key counts fluctuate. */
 export const TOLERANCE = 0.01;
 
 export async function rebalance(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
-  const survey = await surveyCluster(cluster, options.by, dialogue);
+  const survey = await surveyCluster(cluster, dialogue);
+  await measureSlots(cluster, survey, options.by);
   const moves = new SlotMoves(cluster, survey, await mastersOf(survey, options), dialogue, TOLERANCE);
   if (moves.isEmpty) return dialogue.printLine(`${moves.text}\nThe cluster is already balanced.`);
   await moves.check();

@@ -26,8 +26,11 @@ export interface Survey {
   readonly nameOf: (id: string) => string;
 }
 
-/** Waits for running migrations, then queries all masters. Rejects if the cluster needs repair first. */
-export async function surveyCluster(cluster: LiveCluster, by: Measure, dialogue: Dialogue): Promise<Survey> {
+/**
+ * Waits for running migrations, then queries all masters. Rejects if the cluster needs repair first. The slots
+ * count as empty until `measureSlots` has run.
+ */
+export async function surveyCluster(cluster: LiveCluster, dialogue: Dialogue): Promise<Survey> {
   const view = await untilNoMigrations(cluster, dialogue);
   const nodes = view.nodes.length === 1 ? [onlyNode(cluster, view)] : view.nodes;
   const nameOf = namesOf(nodes);
@@ -39,6 +42,15 @@ export async function surveyCluster(cluster: LiveCluster, by: Measure, dialogue:
     );
   const keys = new Float64Array(SLOT_COUNT);
   const loads = new Float64Array(SLOT_COUNT).fill(1);
+  return { nodes, masters, keys, loads, nameOf };
+}
+
+/** Fills in a survey's `keys` and `loads`. This takes one request per slot, so call it only to move slots. */
+export async function measureSlots(
+  cluster: LiveCluster,
+  { masters, keys, loads }: Survey,
+  by: Measure,
+): Promise<void> {
   await Promise.all(
     masters.map(async ({ id, slots }) => {
       const node = cluster.node(id);
@@ -46,7 +58,6 @@ export async function surveyCluster(cluster: LiveCluster, by: Measure, dialogue:
       if (by !== "slots") await computeLoads(node, slots, by, keys, loads);
     }),
   );
-  return { nodes, masters, keys, loads, nameOf };
 }
 
 /**
