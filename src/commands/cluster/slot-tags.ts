@@ -2,7 +2,7 @@
 import type { Keys } from "../../engine/keys.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 
-const ALPHABET = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz".split("");
+const ALPHABET = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ".split("");
 
 /** Slots of each character followed by zero, one and two NUL bytes. */
 let characterSlots: readonly (readonly number[])[] | undefined;
