@@ -14,6 +14,19 @@ const hostname = fc.string({
   maxLength: 255,
 });
 
+const port = fc.integer({ min: 1, max: 65_535 });
+const attributes = fc.record(
+  {
+    shardId: id,
+    availabilityZone: hostname,
+    clientIpv4: fc.ipV4(),
+    clientIpv6: fc.ipV6(),
+    clientPort: port,
+    clientTlsPort: port,
+  },
+  { requiredKeys: ["shardId"] },
+);
+
 export const header: fc.Arbitrary<Header> = fc.record({
   sender: id,
   master: fc.option(id, { nil: null }),
@@ -46,7 +59,7 @@ export const body: fc.Arbitrary<Body> = fc.oneof(
   fc.record({
     type: fc.constantFrom("ping" as const, "pong" as const, "meet" as const),
     gossip: fc.array(gossipEntry, { maxLength: 8 }),
-    extensions: fc.oneof(fc.constant({}), fc.record({ hostname })),
+    extensions: fc.oneof(fc.constant({}), fc.record({ hostname }), fc.record({ attributes })),
   }),
   fc.record({ type: fc.constant("fail" as const), node: id }),
   fc.record({

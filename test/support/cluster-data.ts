@@ -86,7 +86,11 @@ async function throwOnError(asked: Promise<Plain>, key: string): Promise<void> {
  * `ClusterLoad`.
  * @throws if a key is on two of the nodes, or on a node that does not serve its slot
  */
-export async function readContents(ports: readonly number[], password?: string): Promise<ClusterContents> {
+export async function readContents(
+  ports: readonly number[],
+  password?: string,
+  digestsOf = debugDigests,
+): Promise<ClusterContents> {
   const digests = new Map<string, string>();
   const expiries = new Map<string, number>();
   for (const port of ports) {
@@ -96,7 +100,7 @@ export async function readContents(ports: readonly number[], password?: string):
       const keys = await keysOf(client);
       for (let from = 0; from < keys.length; from += BATCH) {
         const batch = keys.slice(from, from + BATCH);
-        const values = (await client.ask("DEBUG", "DIGEST-VALUE", ...batch)) as string[];
+        const values = await digestsOf(client, batch);
         const ends = await client.pipeline(batch.map((key) => ["PEXPIRETIME", key]));
         for (const [i, key] of batch.entries()) {
           if (digests.has(key)) throw new Error(`${key} is on two nodes, including port ${port}`);
@@ -112,6 +116,10 @@ export async function readContents(ports: readonly number[], password?: string):
     }
   }
   return { digests, expiries };
+}
+
+async function debugDigests(client: Client, keys: readonly string[]): Promise<string[]> {
+  return (await client.ask("DEBUG", "DIGEST-VALUE", ...keys)) as string[];
 }
 
 async function keysOf(client: Client): Promise<string[]> {

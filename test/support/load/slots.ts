@@ -20,14 +20,14 @@ export function slotOf(key: string): number {
 }
 
 /**
- * Returns a hash tag, without braces, for each slot. Each tag starts with `load:`, which identifies the keys
+ * Returns a hash tag, without braces, for each slot. The default prefix identifies the keys
  * of the test workload (cluster-load.ts).
  */
-export function tagsFor(slots: readonly number[]): readonly string[] {
+export function tagsFor(slots: readonly number[], prefix = "load:"): readonly string[] {
   const wanted = new Set(slots);
   const tags = new Map<number, string>();
   for (let n = 0; tags.size < wanted.size; n++) {
-    const tag = `load:${n.toString(36)}`;
+    const tag = `${prefix}${n.toString(36)}`;
     const slot = slotOf(tag);
     if (wanted.has(slot) && !tags.has(slot)) tags.set(slot, tag);
   }

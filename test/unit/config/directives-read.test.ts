@@ -19,7 +19,7 @@ test("every supported cluster, replication and persistence directive is read by 
   const code = files.map((file) => readFileSync(`${ROOT}${file}`, "utf8")).join("\n");
   const reads = new Set(
     [
-      ...code.matchAll(/(?:\.(?:number|flag|text|path|value|watch|onChange)|\bdirective)\(\s*"([a-z-]+)"/g),
+      ...code.matchAll(/(?:\.(?:number|flag|text|path|value|watch|onChange)|\bdirective)\(\s*"([a-z\d-]+)"/g),
     ].map(([, name]) => name),
   );
   const unread = Object.entries(DIRECTIVES)

@@ -1,0 +1,92 @@
+// Runs the commands of docs/migrating.md against a cluster of each peer, under client load.
+import { expect, test } from "bun:test";
+import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { Scope } from "../../support/cleanup.ts";
+import { changes } from "../../support/cluster-data.ts";
+import { ClusterLoad } from "../../support/cluster-load.ts";
+import { createWithCli, info, untilAgreed, untilOk, untilReplicating } from "../../support/cluster.ts";
+import { hasPeer, type PeerName, peerProgram, PEERS, startPeer } from "../../support/peers.ts";
+import { fillSlots, readPortableContents } from "../../support/portable-data.ts";
+import { slotmesh, TESTED_RUNTIME } from "../../support/runtimes.ts";
+import { redisCli, ROOT } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+import { parseSteps, Terminal } from "../../support/transcript.ts";
+
+const GUIDE_MS = 400_000;
+/** Without `cluster-ping-interval`, the peers need up to half the node timeout to agree on each change. */
+const FLAGS = { "cluster-enabled": "yes", "cluster-ping-interval": 200 };
+
+/** Opens a shell in which `redis-cli` and `redis-server` are the peer's programs. */
+async function openTerminal(scope: Scope, peer: PeerName): Promise<Terminal> {
+  const bin = tempDir(scope);
+  const script = (name: string, command: string): void =>
+    writeFileSync(`${bin}/${name}`, `#!/bin/sh\nexec ${command}\n`, { mode: 0o755 });
+  symlinkSync(peerProgram(peer, "cli"), `${bin}/redis-cli`);
+  script(
+    "redis-server",
+    `'${peerProgram(peer, "server")}' "$@" --cluster-ping-interval ${FLAGS["cluster-ping-interval"]}`,
+  );
+  script("slotmesh", `'${slotmesh(TESTED_RUNTIME).join("' '")}' "$@"`);
+  const terminal = await Terminal.open(scope, [
+    [7001, 6],
+    [8001, 6],
+    [9001, 3],
+  ]);
+  await terminal.run({ command: `export PATH='${bin}':$PATH`, input: [], output: [] }, "once");
+  return terminal;
+}
+
+async function followGuide(scope: Scope, peer: PeerName): Promise<void> {
+  const terminal = await openTerminal(scope, peer);
+  const ports = (first: number, length: number): number[] =>
+    Array.from({ length }, (_, i) => terminal.port(first + i));
+  const old = ports(7001, 6);
+  await createWithCli(await Promise.all(old.map((port) => startPeer(scope, peer, FLAGS, { port }))), 1);
+  await untilAgreed(old);
+  await untilOk(old);
+  await untilReplicating(ports(7004, 3));
+  for (const port of old)
+    await redisCli(["-p", port, "ACL", "SETUSER", "app", "on", ">secret", "~*", "+@read"]);
+  await fillSlots(old[0]!, [0, 8000, 16_000]);
+  const contents = await readPortableContents(ports(7001, 3));
+  expect(contents.digests.size).toBeGreaterThan(30);
+  const load = new ClusterLoad({ ports: old, clients: 3 });
+  scope.defer(() => load.close());
+  await load.start();
+
+  const newMasters = [ports(8001, 3), ports(9001, 3)];
+  for (const step of parseSteps(readFileSync(`${ROOT}docs/migrating.md`, "utf8"))) {
+    if (step.command.includes("shutdown")) {
+      // The clients leave the removed nodes: reading every key follows every redirection.
+      await load.pause();
+      await load.verify();
+      load.resume();
+      const masters = newMasters.shift()!;
+      expect(changes(contents, await readPortableContents(masters))).toEqual([]);
+      for (const port of masters) {
+        expect(await info(port, "replication")).toMatchObject({ role: "master" });
+        expect(await redisCli(["-p", port, "AUTH", "app", "secret"])).toBe("OK\n");
+      }
+    }
+    await terminal.run(step, "once");
+  }
+  expect(newMasters).toEqual([]);
+  await untilAgreed(ports(9001, 3));
+  const report = await load.stop();
+  expect(report).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0 });
+  expect(report.writes).toBeGreaterThan(0);
+}
+
+for (const peer of PEERS)
+  test.skipIf(!hasPeer(peer))(
+    `the guide moves a ${peer} cluster to slotmesh and back`,
+    async () => {
+      const scope = new Scope();
+      try {
+        await followGuide(scope, peer);
+      } finally {
+        await scope.close();
+      }
+    },
+    GUIDE_MS,
+  );
