@@ -258,6 +258,12 @@ export const DIFFERENCES = {
   ],
   Server: [
     {
+      what: "The counts of keys with blocked clients in `INFO`",
+      example: "INFO clients",
+      v7: "",
+      v8: "total_blocking_keys_on_nokey:0",
+    },
+    {
       what: "`INFO keyspace` counts the hashes that have expiring fields",
       example: "SET k v; INFO keyspace",
       v7: "",

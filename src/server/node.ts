@@ -420,7 +420,16 @@ export class Node {
     const series = { config, table, stats, keys };
     const info = new Info(config, {
       ...processSections(config, tls, shutdown),
-      ...peerSections({ config, clients, blockedClients, tracking, replication, cluster, sentinel }),
+      ...peerSections({
+        config,
+        clients,
+        blockedClients,
+        blocking,
+        tracking,
+        replication,
+        cluster,
+        sentinel,
+      }),
       ...seriesSections(series),
       Memory: () => memoryFields(memoryUsage.memoryStats(), config, functions),
       Persistence: () => persistenceFields({ conditions, changes, persistence, aof, replica }),

@@ -14,7 +14,6 @@ import { Keys } from "../../src/engine/keys.ts";
 import { Rdb } from "../../src/engine/rdb.ts";
 import { Memory } from "../../src/engine/memory.ts";
 import { eachRecord } from "../../src/engine/record.ts";
-import { refusal } from "../../src/engine/refused.ts";
 import { RequestArena } from "../../src/engine/request-memory.ts";
 import { ReplyError } from "../../src/resp/errors.ts";
 import { Reply } from "../../src/resp/reply.ts";
@@ -196,14 +195,12 @@ export class InProcess {
       run: (command, words, keyAt = 1) => {
         const replyAt = this.#arena.length;
         const outcome = this.#inner.run(command, words, keyAt);
-        if (outcome < 0) throw refusal(outcome);
         if (outcome === 0) this.#arena.truncate(replyAt);
         this.#changes += outcome;
         return outcome > 0;
       },
       read: (command, words, keyAt = 1) => {
-        const outcome = this.#inner.run(command, words, keyAt);
-        if (outcome < 0) throw refusal(outcome);
+        this.#inner.run(command, words, keyAt);
       },
       notify: () => {},
       relay: () => {},

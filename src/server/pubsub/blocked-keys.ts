@@ -104,6 +104,14 @@ export class BlockedKeys implements Blocking {
 
   constructor(private readonly parts: BlockedKeysParts) {}
 
+  /** Counts the keys with blocked clients, and those of them whose deletion unblocks a client. */
+  keyCounts(): { all: number; onDeletion: number } {
+    let onDeletion = 0;
+    for (const { clients } of this.#blockingKeys.values())
+      if ([...clients].some(({ want }) => want.errorIfDeleted !== undefined)) onDeletion++;
+    return { all: this.#blockingKeys.size, onDeletion };
+  }
+
   wait(client: Client, keys: readonly Uint8Array[], want: WaitCondition, timeoutMs: number): void {
     const connection = connectionOf(client);
     const blocked = {
