@@ -45,7 +45,7 @@ export function keysOf(client: Client): Promise<Buffer[]> {
 /** Returns the bulk strings that a command such as KEYS or HKEYS replies with. */
 export async function namesFrom(client: Client, command: string, argument: Argument): Promise<Buffer[]> {
   const { value } = await client.reply(command, argument);
-  if (value.kind !== "array") throw new Error(`${command}: ${JSON.stringify(plain(value))}`);
+  if (!("items" in value)) throw new Error(`${command}: ${JSON.stringify(plain(value))}`);
   return value.items.map((item) => {
     if (item.kind !== "bulk") throw new Error(`${command} returned an element that is not a bulk string`);
     return item.bytes;
