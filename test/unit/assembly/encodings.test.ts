@@ -76,7 +76,9 @@ describe("a set", () => {
     await seeded((random) => {
       const space = new Space();
       const [a, b] = ["a", "b"].map((key) => {
-        const members = [key, ...random.shuffle([...integers(size), ...strings(size)]).slice(0, size - 1)];
+        const members = [key].concat(
+          random.shuffle([...integers(size), ...strings(size)]).slice(0, size - 1),
+        );
         space.run("SADD", key, ...members);
         return members;
       });
