@@ -44,6 +44,12 @@ export const DIFFERENCES = {
       v8: "3.3",
     },
     {
+      what: "Negative zero that a script passes to a command",
+      example: `EVAL "return redis.call('ECHO', tonumber('-0'))" 0`,
+      v7: "-0",
+      v8: "0",
+    },
+    {
       what: "`DEBUG DIGEST` hashes the text of scores",
       example: "ZADD z 3.3 m; DEBUG DIGEST-VALUE z",
       v7: "69c90333b328",
@@ -255,6 +261,21 @@ export const DIFFERENCES = {
       v7: "ERR Unbalanced XREAD",
       v8: "ERR Unbalanced 'xreadgroup'",
     },
+    {
+      what: "A blocked `XREAD` or `XREADGROUP` that is woken",
+      v7: "reads the stream that became ready",
+      v8: "runs the whole request again",
+    },
+    {
+      what: "Replication of `XREADGROUP`",
+      v7: "without `entries-read`",
+      v8: "with `entries-read`",
+    },
+    {
+      what: "The RDB version of files and payloads with consumers",
+      v7: "10",
+      v8: "11, which stores active times",
+    },
   ],
   Server: [
     {
@@ -426,14 +447,14 @@ export const DIFFERENCES = {
       v8: "ERR Unbalanced 'xread' list of streams: for each stream key an ID, '+', or '$'",
     },
     {
-      what: "`SORT \u2026 BY` with a pattern outside the key's slot",
+      what: "`SORT … BY` with a pattern outside the key's slot",
       example: "SORT k BY *",
       v7: "ERR BY option of SORT denied in Cluster mode.",
       v8: "ERR BY option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.",
       inCluster: true,
     },
     {
-      what: "`SORT \u2026 GET` with a pattern outside the key's slot",
+      what: "`SORT … GET` with a pattern outside the key's slot",
       example: "SORT k GET *",
       v7: "ERR GET option of SORT denied in Cluster mode.",
       v8: "ERR GET option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.",

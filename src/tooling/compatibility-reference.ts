@@ -4,11 +4,11 @@ import { markdownTable } from "./markdown-table.ts";
 
 const HEAD = ["difference", "example", "`7.0`", "`8`"];
 
-const cellsOf = ({ what, example, v7, v8 }: Difference): string[] => [
-  what,
-  example === undefined ? "" : `\`${example}\``,
-  ...[v7, v8].map((text) => (text === "" ? "absent" : `\`${text}\``)),
-];
+const excerpt = (text: string): string => (text === "" ? "absent" : `\`${text}\``);
+
+/** A row without an example describes both behaviors in prose. */
+const cellsOf = ({ what, example, v7, v8 }: Difference): string[] =>
+  example === undefined ? [what, "", v7, v8] : [what, ...[example, v7, v8].map(excerpt)];
 
 /** Returns the tables as Markdown. Columns are not aligned. */
 export function differenceTables(): string {
