@@ -1,0 +1,80 @@
+// Generates the commands of all data types on the same few keys, including the commands of Redis 8.
+import type { Client } from "../../support/client.ts";
+import { keysOf, namesFrom } from "../harness/state.ts";
+import { type Generator, isProbe } from "../harness/step.ts";
+import { mixOf } from "../mixed.stream.ts";
+import { withAofReloads, withRdbReloads } from "../reloaded.stream.ts";
+import { redisBitmapStep } from "./bitmaps.stream.ts";
+import { peerListStep, peerSetStep, peerSortedSetStep } from "./collections.stream.ts";
+import { peerHashStep } from "./hashes.stream.ts";
+import { peerStreamStep } from "./streams.stream.ts";
+import { redisStringStep } from "./strings.stream.ts";
+
+export const peerMixedStep = mixOf({
+  list: peerListStep,
+  hash: peerHashStep,
+  set: peerSetStep,
+  sortedSet: peerSortedSetStep,
+  stream: peerStreamStep,
+  string: redisStringStep,
+  bitmap: redisBitmapStep,
+});
+
+const FAR_FUTURE_SECONDS = 9_000_000_000;
+
+/**
+ * Gives each `listpackex` hash an expiring field. Without one, slotmesh saves the hash in the format of Redis
+ * 7.0 on purpose, and the encodings would differ after a reload.
+ */
+async function keepFieldsExpiring(client: Client): Promise<void> {
+  for (const key of await keysOf(client)) {
+    if ((await client.ask("OBJECT", "ENCODING", key)) !== "listpackex") continue;
+    const [field] = (await namesFrom(client, "HKEYS", key)).toSorted(Buffer.compare);
+    await client.ask("HEXPIREAT", key, FAR_FUTURE_SECONDS, "NX", "FIELDS", 1, field!);
+  }
+}
+
+/** slotmesh saves a listpack set in the format of Redis 7.0, so loading chooses the encoding again. */
+async function rebuildSets(client: Client): Promise<void> {
+  for (const key of await keysOf(client)) {
+    if ((await client.ask("TYPE", key)) !== "set") continue;
+    const members = (await namesFrom(client, "SMEMBERS", key)).toSorted(Buffer.compare);
+    await client.pipeline([
+      ["DEL", key],
+      ["SADD", key, ...members],
+    ]);
+  }
+}
+
+function keepingEncodings(generate: Generator): Generator {
+  return (random, mode) => {
+    const step = generate(random, mode);
+    if (!isProbe(step) || !/^DEBUG (RELOAD|LOADAOF)/.test(step.name)) return step;
+    const find = async (client: Client): Promise<string> => {
+      await keepFieldsExpiring(client);
+      const digests = await step.find(client);
+      await rebuildSets(client);
+      return digests;
+    };
+    return { ...step, find };
+  };
+}
+
+/** Requests after which an AOF reload gives different results on purpose. */
+const LOGGED_DIFFERENTLY: readonly RegExp[] = [
+  // Redis does not log the consumer that these commands create if they claim nothing.
+  /x(auto)?claim /i,
+  // Redis logs approximate trimming with a threshold that removes other entries on replay.
+  /(acked|delref) .*~|~ .*(acked|delref)/is,
+  // slotmesh logs the result as SET, which older replicas understand. SET chooses another encoding.
+  /bitop (diff1?|andor|one) /i,
+];
+
+const equallyLoggedStep: Generator = (random, mode) => {
+  const step = peerMixedStep(random, mode);
+  const text = isProbe(step) ? step.name : step.args.join(" ");
+  return LOGGED_DIFFERENTLY.some((pattern) => pattern.test(text)) ? equallyLoggedStep(random, mode) : step;
+};
+
+export const peerFromDumpStep = keepingEncodings(withRdbReloads(peerMixedStep));
+export const peerFromAofStep = keepingEncodings(withAofReloads(equallyLoggedStep));

@@ -1,0 +1,49 @@
+// Compares the keyspace notifications of random commands with Redis 8.8.
+import { describe, expect, test } from "bun:test";
+import { hasPeer } from "../../support/peers.ts";
+import { seeded } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
+import { plain, printRequest } from "../../support/resp.ts";
+import type { Server } from "../../support/servers.ts";
+import { useServerPair } from "../harness/conformance.ts";
+import { isProbe, type Request } from "../harness/step.ts";
+import { peerMixedStep } from "./mixed.stream.ts";
+
+const STEPS = repetitions(3000, 30_000);
+/** A message on this channel follows the events of each request. */
+const END = "end";
+
+/** Returns one line per request, with the events that the request caused. */
+async function eventsOf(server: Server, requests: readonly Request[]): Promise<string[]> {
+  const [writer, listener] = [await server.connect(), await server.connect()];
+  await writer.ok("CONFIG", "SET", "notify-keyspace-events", "EAmn");
+  await writer.ok("DEBUG", "SET-ACTIVE-EXPIRE", 0);
+  await listener.reply("PSUBSCRIBE", "*");
+  await writer.pipeline(requests.flatMap(({ args }) => [args, ["PUBLISH", END, ""]]));
+  const lines: string[] = [];
+  for (const { args } of requests) {
+    const events: string[] = [];
+    for (;;) {
+      const [, , channel, key] = plain((await listener.read()).value) as string[];
+      if (channel === END) break;
+      events.push(`${channel!.replace("__keyevent", "")} ${key}`);
+    }
+    lines.push(`${events.join(", ")} after ${printRequest(args)}`);
+  }
+  return lines;
+}
+
+describe.skipIf(!hasPeer("redis"))("keyspace notifications", () => {
+  const pair = useServerPair("alone", "redis");
+  test("random commands cause the same events as in Redis 8.8", () =>
+    seeded(async (random) => {
+      const steps = Array.from({ length: STEPS }, () => peerMixedStep(random, "alone"));
+      const requests = steps.filter((step): step is Request => !isProbe(step));
+      const theirs = await eventsOf(pair.servers.theirs, requests);
+      const ours = await eventsOf(pair.servers.ours, requests);
+      const differences = ours.flatMap((line, i) =>
+        line === theirs[i] ? [] : [`theirs ${theirs[i]}`, `ours ${line}`],
+      );
+      expect(differences).toEqual([]);
+    }));
+});
