@@ -65,6 +65,15 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
       ours.bytes[0] === RDB_TYPE_HASH,
   },
   {
+    reason:
+      "a malformed XREAD or XREADGROUP has no keys, but Redis 8 routes it by the arguments after STREAMS",
+    only: "redis",
+    matches: (request, theirs, ours) =>
+      name(request).startsWith("xread") &&
+      String(plain(theirs.value)).startsWith("-CROSSSLOT") &&
+      String(plain(ours.value)).startsWith("-ERR"),
+  },
+  {
     reason: "LOLWUT draws a different picture; only the reply type is the same",
     matches: (request, theirs, ours) =>
       name(request) === "lolwut" && theirs.value.kind === ours.value.kind && ours.value.kind !== "error",

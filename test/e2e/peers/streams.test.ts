@@ -54,10 +54,12 @@ async function streamsOf(client: Client, fields: readonly string[]): Promise<Pla
 /** No server propagates the delivery counts that a read of a consumer's history changes. */
 const readsHistory = (args: readonly Argument[]): boolean => args[0] === "XREADGROUP" && args.includes("0");
 
-async function write(master: Client, random: Random, withNack: boolean): Promise<void> {
+async function write(master: Client, random: Random, excludedWords: readonly string[]): Promise<void> {
   const requests = Array.from({ length: 200 }, () => newerStreamRequest(random).args);
   await master.pipeline(
-    requests.filter((args) => !readsHistory(args) && (withNack || !/^xnack$/i.test(String(args[0])))),
+    requests.filter(
+      (args) => !readsHistory(args) && !args.some((arg) => excludedWords.includes(String(arg).toUpperCase())),
+    ),
   );
 }
 
@@ -65,14 +67,20 @@ async function write(master: Client, random: Random, withNack: boolean): Promise
 function compare(server: Server, replica: Server, isRedis8: boolean, reference?: Server): Promise<void> {
   return seeded(async (random) => {
     const master = await server.connect();
+    const excluded = isRedis8 ? [] : ["XNACK"];
     const fields = isRedis8 ? REDIS_8_FIELDS : COMMON_FIELDS;
-    await write(master, random, isRedis8);
+    await write(master, random, [...excluded, "MINID"]);
+    // MINID can leave a listpack without live entries. Redis 8.8 saves it but cannot load it; slotmesh omits it.
+    if (reference === undefined)
+      await master.pipeline(
+        ["XADD e 1 f v", "XADD e 3 f v", "XDEL e 3", "XTRIM e MINID 2"].map((line) => line.split(" ")),
+      );
     const [found, expected] = await Promise.all([
       attachReplica(replica, server),
       reference === undefined ? master : attachReplica(reference, server),
     ]);
     for (let round = 0; round < repetitions(4, 100); round++) {
-      await write(master, random, isRedis8);
+      await write(master, random, excluded);
       for (const client of [found, expected]) if (client !== master) await untilCaughtUp(master, client);
       expect(await streamsOf(found, fields)).toEqual(await streamsOf(expected, fields));
     }
