@@ -127,6 +127,22 @@ test("a hash does not change while it is being dumped, but its expired fields ar
   expect(engine.keys.size(0)).toBe(0);
 });
 
+test("a hash does not change while a snapshot is partway through it", () => {
+  const engine = new Engine();
+  engine.fill("h", "f", 20_000, 10);
+  const writer = engine.rdb.beginSlot(0, engine.keys.slotOf(Buffer.from("h")));
+  writer.step();
+  expect(writer.isInsideValue).toBe(true);
+  engine.memory.nowMs += 11;
+  expect(engine.ask("HGET", "h", "f1")).toBeNull();
+  expect([engine.expireAll(), engine.ask("HLEN", "h")]).toEqual([[], 20_000]);
+  while (!writer.isComplete) writer.step();
+  writer.close();
+  engine.memory.nowMs += 1;
+  engine.expireAll();
+  expect(engine.keys.size(0)).toBe(0);
+});
+
 test("a field is not deleted while there is no memory to propagate the deletion", async () => {
   await seeded((random) => {
     const engine = new Engine({ limitBytes: 16 * 2 ** 20 });
