@@ -138,9 +138,15 @@ function requestsOf({ id, fullName }: Row): string[][] {
  */
 const UNSUPPORTED = TESTED_RUNTIME === "node" ? "memory|purge" : "";
 
+/** slotmesh refuses these commands with its own error, because it has no modules. */
+const MODULE_COMMANDS = /^module\|(un)?load/;
+
 const rows = sameArityRows.filter(
   ({ fullName, command }) =>
-    command.run !== undefined && !EXCLUDED.test(fullName) && fullName !== UNSUPPORTED,
+    command.run !== undefined &&
+    !EXCLUDED.test(fullName) &&
+    !MODULE_COMMANDS.test(fullName) &&
+    fullName !== UNSUPPORTED,
 );
 
 async function sameBytes({ theirs, ours }: ServerPair, protocol: 2 | 3): Promise<void> {

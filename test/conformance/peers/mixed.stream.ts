@@ -66,15 +66,26 @@ const LOGGED_DIFFERENTLY: readonly RegExp[] = [
   /x(auto)?claim /i,
   // Redis logs approximate trimming with a threshold that removes other entries on replay.
   /(acked|delref) .*~|~ .*(acked|delref)/is,
+  // Redis cannot replay an MSETEX whose expiry option was repeated.
+  /msetex .* [ep]x(at)? .* [ep]x(at)? /is,
   // slotmesh logs the result as SET, which older replicas understand. SET chooses another encoding.
   /bitop (diff1?|andor|one) /i,
 ];
 
-const equallyLoggedStep: Generator = (random, mode) => {
-  const step = peerMixedStep(random, mode);
-  const text = isProbe(step) ? step.name : step.args.join(" ");
-  return LOGGED_DIFFERENTLY.some((pattern) => pattern.test(text)) ? equallyLoggedStep(random, mode) : step;
-};
+/** `keepingEncodings` sees only the selected database. */
+const OTHER_DATABASES = /(select|swapdb) /i;
 
-export const peerFromDumpStep = keepingEncodings(withRdbReloads(peerMixedStep));
-export const peerFromAofStep = keepingEncodings(withAofReloads(equallyLoggedStep));
+function mixWithout(...patterns: readonly RegExp[]): Generator {
+  return (random, mode) => {
+    for (;;) {
+      const step = peerMixedStep(random, mode);
+      const text = isProbe(step) ? step.name : step.args.join(" ");
+      if (!patterns.some((pattern) => pattern.test(text))) return step;
+    }
+  };
+}
+
+export const peerFromDumpStep = keepingEncodings(withRdbReloads(mixWithout(OTHER_DATABASES)));
+export const peerFromAofStep = keepingEncodings(
+  withAofReloads(mixWithout(OTHER_DATABASES, ...LOGGED_DIFFERENTLY)),
+);
