@@ -23,7 +23,7 @@ import {
 import { ACKED, DELREF, dropReferences, isPending, isUnread, referenceBytes } from "./references";
 import { BY_LENGTH, Trimming } from "./trimming";
 
-/** What a pass over the entries does: only count, remove, or remove and propagate the effects. */
+/** The kinds of pass over the entries: only count, remove, or remove and propagate the effects. */
 const MEASURE: u32 = 0;
 const REMOVE: u32 = 1;
 const PROPAGATE: u32 = 2;

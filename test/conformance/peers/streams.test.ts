@@ -1,16 +1,15 @@
 // Compares the stream commands with Redis 8.8.
+import type { Random } from "../../support/random.ts";
 import { conformance, examples } from "../harness/conformance.ts";
-import { type Generator, isProbe } from "../harness/step.ts";
+import { isProbe, type Step } from "../harness/step.ts";
 import { peerStreamStep } from "./streams.stream.ts";
 
 conformance("streams", peerStreamStep, { steps: 9000, peer: "redis" });
 
 /** Leaves out MINID, after which Redis 8.8 may fail to load its own file because a listpack has no live entry. */
-const withReloads: Generator = (random, mode) => {
+const withReloads = (random: Random): Step => {
   const step = random.chance(0.005) ? { args: ["DEBUG", "RELOAD"] } : peerStreamStep(random);
-  return !isProbe(step) && step.args.some((arg) => /^minid$/i.test(String(arg)))
-    ? withReloads(random, mode)
-    : step;
+  return !isProbe(step) && step.args.some((arg) => /^minid$/i.test(String(arg))) ? withReloads(random) : step;
 };
 
 conformance("streams with reloads", withReloads, { modes: ["alone"], peer: "redis" });
