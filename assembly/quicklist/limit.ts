@@ -64,8 +64,13 @@ export function fitsListpack(bytes: u64, count: u32): bool {
 
 /** Returns true if a node uses at most half of the configured limit. */
 export function isHalfEmpty(bytes: u32, count: u32): bool {
+  return isWithinLimit((<u64>bytes) << 1, count << 1);
+}
+
+/** Checks a node against the configured limit alone. A limit on elements allows any size here. */
+export function isWithinLimit(bytes: u64, count: u32): bool {
   const setting = load<i32>(STATE_LIST_MAX_LISTPACK_SIZE);
-  return setting < 0 ? bytes <= nodeLimit() >> 1 : count <= (<u32>setting) >> 1;
+  return setting < 0 ? bytes <= <u64>nodeLimit() : count <= max<u32>(setting, 1);
 }
 
 function fits(bytes: u64, count: u32): bool {

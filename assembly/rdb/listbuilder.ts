@@ -6,7 +6,7 @@ import { ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
 import { built, fillBuilt, failOutOfMemory, failCorrupt } from "./builder";
 import { appendText } from "./listpackbuilder";
 import { Entry } from "../table/entry";
-import { fitsListpack, needsOwnNode } from "../quicklist/limit";
+import { fitsListpack, isWithinLimit, needsOwnNode } from "../quicklist/limit";
 import { copyNode, freeNode } from "../quicklist/node";
 import { Listpack, countElements } from "../formats/listpack";
 import { isListpack } from "../formats/listpackcheck";
@@ -47,7 +47,7 @@ export function addNode(lp: usize, bytes: u32): bool {
   const node = copyNode(lp, count);
   if (node == 0) return failOutOfMemory();
   appendNode(Entry.value(built), node);
-  if (!fits) Quicklist.setConverted(Entry.value(built), true);
+  if (!isWithinLimit(bytes, count)) Quicklist.setConverted(Entry.value(built), true);
   return true;
 }
 

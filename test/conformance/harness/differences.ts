@@ -74,6 +74,14 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
       String(plain(ours.value)).startsWith("-ERR"),
   },
   {
+    reason: "an error quotes at most 64 KiB of an argument",
+    only: "redis",
+    matches: (_, theirs, ours) =>
+      ours.value.kind === "error" &&
+      ours.raw.length > 65_536 &&
+      ours.raw.compare(theirs.raw, 0, 65_536, 0, 65_536) === 0,
+  },
+  {
     reason: "LOLWUT draws a different picture; only the reply type is the same",
     matches: (request, theirs, ours) =>
       name(request) === "lolwut" && theirs.value.kind === ours.value.kind && ours.value.kind !== "error",

@@ -68,6 +68,8 @@ const LOGGED_DIFFERENTLY: readonly RegExp[] = [
   /(acked|delref) .*~|~ .*(acked|delref)/is,
   // Redis cannot replay an MSETEX whose expiry option was repeated.
   /msetex .* [ep]x(at)? .* [ep]x(at)? /is,
+  // slotmesh logs the options of HSETEX first. After the pairs, they count towards the listpack limits.
+  /hsetex .*fields .* ([ep]x(at)?|keepttl|f[nx]x)\b/is,
   // slotmesh logs the result as SET, which older replicas understand. SET chooses another encoding.
   /bitop (diff1?|andor|one) /i,
 ];
