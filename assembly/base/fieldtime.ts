@@ -1,5 +1,6 @@
 // The expiry time of a hash field: Unix milliseconds as a u64, from 1 to 2^63 - 1.
-import { EXPIRED_ALIVE, STATE_KEEP_EXPIRED, STATE_NOW_MS } from "../abi";
+import { STATE_NOW_MS } from "../abi";
+import { isReplayed } from "./replay";
 
 /** The time of a field without an expiry. It is later than every real time. */
 export const NEVER: u64 = u64.MAX_VALUE;
@@ -10,11 +11,6 @@ export const REDIS_MAX_TIME: u64 = 0x3fffffffffff;
 
 export function currentMs(): u64 {
   return <u64>load<f64>(STATE_NOW_MS);
-}
-
-/** Returns true for a command from the master, the AOF or a slot import. No field is expired for it. */
-export function isReplayed(): bool {
-  return load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE;
 }
 
 /** Fields with an earlier time than the result are expired. */

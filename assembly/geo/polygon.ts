@@ -5,7 +5,7 @@
 // test skips the groups that lie north or south of the point.
 //
 //   | longitude f64 | latitude f64 | … the first vertex again | south f64 | north f64 | …
-import { EXPIRED_ALIVE, STATE_KEEP_EXPIRED } from "../abi";
+import { isReplayed } from "../base/replay";
 import { alloc, free } from "../heap/heap";
 import { degrees, radians } from "./distance";
 
@@ -62,8 +62,7 @@ export abstract class Polygon {
     findBounds();
     findCentre();
     // A command from the master or the AOF has already succeeded once, and must not fail here.
-    const isReplayed = load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE;
-    stepsLeft = isReplayed ? i64.MAX_VALUE >> 1 : BASE_STEPS;
+    stepsLeft = isReplayed() ? i64.MAX_VALUE >> 1 : BASE_STEPS;
   }
 
   /** True if there is a polygon and its search has exceeded the step limit. */

@@ -26,8 +26,9 @@ import {
   REFUSED_UNKNOWN_ARGUMENT,
   STATE_RESULT_PTR,
 } from "../abi";
-import { KEEP_TIME, NEVER, REDIS_MAX_TIME, currentMs, isReplayed } from "../base/fieldtime";
+import { KEEP_TIME, NEVER, REDIS_MAX_TIME, currentMs } from "../base/fieldtime";
 import { parse, parsed } from "../base/integers";
+import { isReplayed } from "../base/replay";
 import { Args, isWord } from "../wire/args";
 
 /** Conditions. NX and XX concern the field's expiry in HEXPIRE, and the key in HSETEX. */

@@ -7,7 +7,6 @@
 import {
   EVENT_EXPIRED,
   EVENT_KEYMISS,
-  EXPIRED_ALIVE,
   EXPIRED_DELETED,
   STATE_HITS,
   STATE_KEEP_EXPIRED,
@@ -15,6 +14,7 @@ import {
   STATE_MISSES,
   STATE_NOW_MS,
 } from "../abi";
+import { isReplayed } from "../base/replay";
 import { Entry } from "../table/entry";
 import { Events, record } from "./events";
 import { find, removeFound } from "./slottable";
@@ -33,7 +33,7 @@ export function hasExpired(entry: usize): bool {
 export function lookup(slot: u32, key: usize, length: u32): usize {
   const entry = find(slot, key, length);
   if (entry == 0 || !hasExpired(entry)) return entry;
-  if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE) return entry;
+  if (isReplayed()) return entry;
   removeExpired(slot, entry);
   return 0;
 }
@@ -61,7 +61,7 @@ function removeExpired(slot: u32, entry: usize): bool {
 /** Like `lookup`, but never deletes an expired key. */
 export function lookupPeek(slot: u32, key: usize, length: u32): usize {
   const entry = find(slot, key, length);
-  const isHidden = entry != 0 && hasExpired(entry) && load<u32>(STATE_KEEP_EXPIRED) != EXPIRED_ALIVE;
+  const isHidden = entry != 0 && hasExpired(entry) && !isReplayed();
   return isHidden ? 0 : entry;
 }
 
@@ -94,7 +94,7 @@ export function lookupRead(slot: u32, key: usize, length: u32): usize {
 export function lookupWrite(slot: u32, key: usize, length: u32): usize {
   const entry = find(slot, key, length);
   if (entry == 0) return 0;
-  if (hasExpired(entry) && load<u32>(STATE_KEEP_EXPIRED) != EXPIRED_ALIVE) {
+  if (hasExpired(entry) && !isReplayed()) {
     recordExpired(entry);
     removeFound(slot);
     return 0;

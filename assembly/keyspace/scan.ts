@@ -4,14 +4,8 @@
 //   cursor = group * 16384 + slot    (below 2^53; 0 starts and ends a scan)
 //
 // Slots are scanned in order. `group` is the position within the slot's hash table (see table/scangroups.ts).
-import {
-  EXPIRED_ALIVE,
-  REFUSED_OUT_OF_MEMORY,
-  SLOT_COUNT,
-  STATE_KEEP_EXPIRED,
-  STATE_RESULT_NUMBER,
-  TYPE_NONE,
-} from "../abi";
+import { REFUSED_OUT_OF_MEMORY, SLOT_COUNT, STATE_RESULT_NUMBER, TYPE_NONE } from "../abi";
+import { isReplayed } from "../base/replay";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Database } from "./database";
 import { hasExpired } from "./expiry";
@@ -90,7 +84,7 @@ function listGroup(record: usize, currentGroup: u32): bool {
 }
 
 function listChain(first: usize): bool {
-  const listAll = load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE;
+  const listAll = isReplayed();
   for (let line = first; line != 0; line = Bucket.next(line)) {
     visited++;
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {

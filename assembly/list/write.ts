@@ -15,8 +15,8 @@ import {
 import { Args, isWord } from "../wire/args";
 import { Events } from "../keyspace/events";
 import { canAllocate } from "../heap/heap";
-import { isReplayed } from "../base/fieldtime";
 import { parse, parsed } from "../base/integers";
+import { isReplayed } from "../base/replay";
 import { openToWrite, endRemoval } from "./access";
 import { convertAfterShrink, convertBeforeGrowth } from "./encoding";
 import { isCompat8 } from "../wire/compat";

@@ -10,14 +10,7 @@
 //     | database u32 | slot u32 | key length u32 | started u8 | compression u8 | type u8 | encoding u8 |
 //     | value length u32 | elements u32 | buckets u32 | RDB version u16 | RDB type u16 | CRC-64 u64 |
 //     | cursor, 40 bytes | key bytes |
-import {
-  EXPIRED_ALIVE,
-  REFUSED_OUT_OF_MEMORY,
-  STATE_DB,
-  STATE_KEEP_EXPIRED,
-  STATE_RESULT_PTR,
-  TYPE_LIST,
-} from "../abi";
+import { REFUSED_OUT_OF_MEMORY, STATE_DB, STATE_RESULT_PTR, TYPE_LIST } from "../abi";
 import { Bytes } from "../base/bytes";
 import { Cell, Chain } from "../table/chain";
 import { crc64 } from "../base/crc64";
@@ -27,6 +20,7 @@ import { Entry } from "../table/entry";
 import { isInlineValue } from "../kinds/kind";
 import { hasExpired } from "../keyspace/expiry";
 import { hashOf } from "../base/siphash";
+import { isReplayed } from "../base/replay";
 import { alloc, free } from "../heap/heap";
 import { RDB_DUMP_GONE, RDB_DUMP_OPEN, RDB_DUMP_WHOLE } from "./format";
 import { LongText } from "./text";
@@ -114,7 +108,7 @@ function entryOf(database: u32, slot: u32, key: usize, length: u32): usize {
   const cell = Chain.find(record, hashOf(key, length), key, length, ENTRIES);
   if (cell == 0) return 0;
   const entry = Cell.element(cell);
-  return hasExpired(entry) && load<u32>(STATE_KEEP_EXPIRED) != EXPIRED_ALIVE ? 0 : entry;
+  return hasExpired(entry) && !isReplayed() ? 0 : entry;
 }
 
 /**

@@ -5,21 +5,13 @@
 // expired key, a corrupt payload, rare options, out of memory) returns LEFT_TO_HANDLER. The TypeScript
 // handler (src/commands/generic/dump.ts) then runs the command from the start, so nothing may be changed
 // before that return.
-import {
-  EVENT_RESTORE,
-  EXPIRED_ALIVE,
-  LEFT_TO_HANDLER,
-  RECORDED,
-  STATE_DB,
-  STATE_KEEP_EXPIRED,
-  STATE_NOW_MS,
-  STATE_RESULT_PTR,
-} from "../abi";
+import { EVENT_RESTORE, LEFT_TO_HANDLER, RECORDED, STATE_DB, STATE_NOW_MS, STATE_RESULT_PTR } from "../abi";
 import { Args, isWord } from "../wire/args";
 import { crc64 } from "../base/crc64";
 import { Events } from "../keyspace/events";
 import { hasExpired } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
+import { isReplayed } from "../base/replay";
 import { rdbCheckPayload } from "./payload";
 import {
   RDB_PAYLOAD_CHECKSUM,
@@ -57,9 +49,9 @@ const ABSTTL: u64 = 0x4c5454534241;
 /** RESTORE key ttl payload [REPLACE] [ABSTTL] */
 export function restore(): i32 {
   // A replica learns which slots its master is importing from the RESTORE commands that the master
-  // propagates. Only the TypeScript handler can pass that information to the cluster code. EXPIRED_ALIVE
-  // identifies a command from the master, and a cluster's slots are in database 0.
-  if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE && load<u32>(STATE_DB) == 0) return LEFT_TO_HANDLER;
+  // propagates. Only the TypeScript handler can pass that information to the cluster code. A cluster's
+  // slots are in database 0.
+  if (isReplayed() && load<u32>(STATE_DB) == 0) return LEFT_TO_HANDLER;
   const count = Args.count();
   let replaces = false;
   let isAbsolute = false;

@@ -1,6 +1,7 @@
 // Helpers shared by the stream commands: key lookup, and writing IDs and entries to the reply.
-import { EXPIRED_ALIVE, REFUSED_WRONG_TYPE, STATE_KEEP_EXPIRED, TYPE_STREAM } from "../abi";
+import { REFUSED_WRONG_TYPE, TYPE_STREAM } from "../abi";
 import { render } from "../base/integers";
+import { isReplayed } from "../base/replay";
 import { Found, beginFields, endFields, fieldAt, nextEntry, nextField, valueAt } from "../entrylog/cursor";
 import { Listpack } from "../formats/listpack";
 import { elementInteger, elementLength, elementPtr, readElement } from "../formats/listpackelement";
@@ -34,11 +35,6 @@ export function open(entry: usize): i32 {
   if (Entry.type(entry) != TYPE_STREAM) return REFUSED_WRONG_TYPE;
   stream = Entry.value(entry);
   return 0;
-}
-
-/** Returns true if the request comes from the master or the AOF. */
-export function isReplayed(): bool {
-  return load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE;
 }
 
 /** Returns true if a write follows Redis 8. A replayed write has the same effect under each `compat-version`. */

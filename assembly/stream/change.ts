@@ -27,6 +27,7 @@ import {
   TYPE_STREAM,
 } from "../abi";
 import { parse, parsed } from "../base/integers";
+import { isReplayed } from "../base/replay";
 import { MAX_PACK_BYTES, appendEntry, resetLastId } from "../entrylog/append";
 import { dropTimeIndexes } from "../entrylog/claimorder";
 import { Found, seekNewest } from "../entrylog/cursor";
@@ -40,7 +41,7 @@ import { Entry } from "../table/entry";
 import { Args, isWord } from "../wire/args";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
-import { ID_ROOM, isReplayed, openToWrite, renderId, stream, writesLikeRedis8 } from "./access";
+import { ID_ROOM, openToWrite, renderId, stream, writesLikeRedis8 } from "./access";
 import { areIds, idMs, idSeq, readId, rereadId } from "./id";
 import { trimByPolicy } from "./policytrim";
 import { appendArgument, appendId } from "./propagate";

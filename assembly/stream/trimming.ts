@@ -14,12 +14,13 @@ import {
   STATE_STREAM_MAX_ENTRIES,
 } from "../abi";
 import { parse, parsed } from "../base/integers";
+import { isReplayed } from "../base/replay";
 import { Found, beginAll, includeDeleted, nextEntry } from "../entrylog/cursor";
 import { trimToId, trimToLength } from "../entrylog/remove";
 import { Stream } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
 import { Record } from "../wire/record";
-import { isReplayed, renderId } from "./access";
+import { renderId } from "./access";
 import { hasSequence, idMs, idSeq, readId, readNewId } from "./id";
 import { removalBytes, requestBytes, reserveRecords } from "./propagate";
 import { ACKED, DELREF, NO_POLICY, readPolicy } from "./references";
