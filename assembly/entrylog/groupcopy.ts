@@ -1,5 +1,5 @@
 // Deep copy of a stream's consumer groups, for the COPY command.
-import { assignSerial, copyQueues } from "./claimorder";
+import { copyQueues } from "./claimorder";
 import { addConsumer, addGroup, findConsumer, findGroup } from "./groups";
 import { copyIds } from "./idcopy";
 import { endCell, nextCell } from "./idtree";
@@ -46,13 +46,12 @@ function copyConsumers(from: usize, to: usize): bool {
 
 /**
  * Updates a copied pending entries list (a B+tree; see idtree.ts), so that each pending ID points to the copy
- * of its consumer instead of the original. As in Redis, IDs with equal delivery times are then claimed in ID order.
+ * of its consumer instead of the original.
  */
 function remapConsumers(group: usize): void {
   const pending = Group.pending(group);
   for (let cell = endCell(pending, true); cell != 0; cell = nextCell(pending)) {
     if (Pending.isNacked(cell)) continue;
     Pending.setConsumer(cell, Consumer.clone(Pending.consumer(cell)));
-    assignSerial(group, cell);
   }
 }

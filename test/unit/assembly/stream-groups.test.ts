@@ -161,12 +161,13 @@ class Model {
     expect(this.#run("XTRIM", "s", "MINID", minId, policy)).toBe(removed.length);
   }
 
-  /** A copy keeps the order of the NACKed entries, and orders equal delivery times by ID. */
+  /** COPY keeps the claim order. RESTORE keeps that of the NACKed entries, and orders equal delivery times by ID. */
   #rebuild(byCopy: boolean): void {
     if (byCopy) expect([ask(this.master, "COPY s t"), ask(this.master, "RENAME t s")]).toEqual([1, "OK"]);
     else
       expect(plain(this.master.run("RESTORE", "s", 0, dump(this.master), "REPLACE").reply.value)).toBe("OK");
-    for (const [id, delivery] of this.#byId()) if (delivery.owner !== "") this.#assign(id, delivery);
+    for (const [id, delivery] of this.#byId())
+      if (!byCopy && delivery.owner !== "") this.#assign(id, delivery);
   }
 }
 
