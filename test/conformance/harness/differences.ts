@@ -82,6 +82,15 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
       ours.raw.compare(theirs.raw, 0, 65_536, 0, 65_536) === 0,
   },
   {
+    reason: "XREADGROUP without GROUP is routed by its keys, which Redis 8 does not find",
+    only: "redis",
+    matches: (request, theirs, ours) =>
+      name(request) === "xreadgroup" &&
+      request.args.slice(1, 4).includes("STREAMS") &&
+      theirs.value.kind === "error" &&
+      String(plain(ours.value)).startsWith("-CROSSSLOT"),
+  },
+  {
     reason: "LOLWUT draws a different picture; only the reply type is the same",
     matches: (request, theirs, ours) =>
       name(request) === "lolwut" && theirs.value.kind === ours.value.kind && ours.value.kind !== "error",
