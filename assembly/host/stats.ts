@@ -8,6 +8,7 @@ import {
   ENCODING_RECORD,
   SLOT_COUNT,
   TYPE_LIST,
+  TYPE_SET,
   TYPE_STREAM,
 } from "../abi";
 import { slotOf } from "../base/crc16";
@@ -18,6 +19,8 @@ import { find } from "../keyspace/slottable";
 import { Bucket, bucketAt } from "../table/bucket";
 import { chainLength } from "../table/chain";
 import { Entry, isString } from "../table/entry";
+import { copySet, freeSet } from "../set/add";
+import { SetValue } from "../set/value";
 import { TableRecord } from "../table/record";
 
 const WORD: u32 = 4;
@@ -94,10 +97,13 @@ export function stringSpareBytes(key: usize, length: u32): i32 {
  */
 export function valueTableStats(key: usize, length: u32): bool {
   memory.fill(TABLES, 0, 32);
-  const entry = find(slotOf(key, length), key, length);
+  const stored = find(slotOf(key, length), key, length);
+  const isEmulated = stored != 0 && Entry.type(stored) == TYPE_SET && SetValue.emulatesTable(stored);
+  const entry = isEmulated ? copySet(stored, ENCODING_RECORD) : stored;
   if (entry == 0 || Entry.encoding(entry) != ENCODING_RECORD) return false;
   if (Entry.type(entry) == TYPE_LIST || Entry.type(entry) == TYPE_STREAM) return false;
   addTable(Entry.value(entry));
+  if (isEmulated) freeSet(entry);
   publish(TABLES, 32);
   return true;
 }

@@ -4,8 +4,8 @@
 //   key cursor [MATCH pattern] [COUNT count] [NOVALUES | NOSCORES]        reply: | next cursor | elements |
 //
 // The cursor identifies a group of buckets (table/scangroups.ts). Listpacks and intsets are returned whole in
-// one call. COUNT limits the elements visited, not the matches returned. The cursor is validated first, then
-// the key's type, then the options. Usage:
+// one call (set/scan.ts has an exception). COUNT limits the elements visited, not the matches returned. The
+// cursor is validated first, then the key's type, then the options. Usage:
 //
 //   const refused = beginScan(TYPE_SET);
 //   if (refused < 0 || Scan.entry() == 0) return refused;
@@ -72,6 +72,10 @@ export abstract class Scan {
   /** Returns true if each field's value or member's score belongs in the reply. */
   @inline static withValues(): bool {
     return withValues;
+  }
+  /** Returns true if the request starts a scan and its COUNT is at least `size`. */
+  @inline static coversAll(size: u32): bool {
+    return cursor == 0 && count >= <i64>size;
   }
   /** Appends one element to the reply. Returns false if out of memory. */
   static append(ptr: usize, length: u32): bool {

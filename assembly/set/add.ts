@@ -154,10 +154,10 @@ function convertAndAdd(entry: usize, encoding: u32, isStored: bool): i32 {
 }
 
 /**
- * Converts a set to `encoding`, or to a later encoding if the members do not fit. Overwrites the current
- * member. Returns the entry's new address, or 0 if out of memory (nothing is changed then).
+ * Copies a set into `encoding`, or into a later encoding if the members do not fit. Overwrites the current
+ * member. Returns an entry outside the keyspace, or 0 if out of memory.
  */
-export function convertSet(entry: usize, encoding: u32, isStored: bool): NewAddress {
+export function copySet(entry: usize, encoding: u32): usize {
   const expireAtMs = Entry.expires(entry) ? Entry.expireAt(entry) : 0;
   let fresh = createEmptySet(Entry.key(entry), Entry.keyLength(entry), encoding, expireAtMs);
   if (fresh == 0) return 0;
@@ -168,6 +168,16 @@ export function convertSet(entry: usize, encoding: u32, isStored: bool): NewAddr
     }
     fresh = changedSet;
   }
+  return fresh;
+}
+
+/**
+ * Replaces a set with the result of `copySet`. Returns the entry's new address, or 0 if out of memory (nothing
+ * is changed then).
+ */
+export function convertSet(entry: usize, encoding: u32, isStored: bool): NewAddress {
+  const fresh = copySet(entry, encoding);
+  if (fresh == 0) return 0;
   Entry.setClock(fresh, Entry.clock(entry));
   if (isStored) movedFound(fresh);
   freeSet(entry);

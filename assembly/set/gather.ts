@@ -9,19 +9,11 @@ import { slotOf } from "../base/crc16";
 import { Entry } from "../table/entry";
 import { lookupRead } from "../keyspace/expiry";
 import { alloc, free } from "../heap/heap";
-import { createLookupTable, isInLookupTable } from "./lookuptable";
-import { SetValue, hasMember } from "./value";
-
-/** A lookup table pays off from this number of members and this number of lookups. */
-const MIN_FOR_TABLE: u32 = 32;
-/** Only the first inputs get a lookup table, which bounds the memory of a request that repeats a key. */
-const MAX_TABLES: u32 = 256;
-/** The lookup table of each of the first `tableCount` inputs, or 0. */
-const TABLES: usize = memory.data(MAX_TABLES * 4, 4);
+import { LookupTables } from "./lookuptable";
+import { SetValue } from "./value";
 
 let sets: usize = 0;
 let count: u32 = 0;
-let tableCount: u32 = 0;
 
 export abstract class Sets {
   @inline static count(): u32 {
@@ -32,22 +24,15 @@ export abstract class Sets {
   }
   /** Prepares to look up each member of the set `iterated` in the other inputs. Call it at most once. */
   static prepareLookups(iterated: usize): void {
-    if (SetValue.count(iterated) < MIN_FOR_TABLE) return;
-    tableCount = min(count, MAX_TABLES);
-    for (let i: u32 = 0; i < tableCount; i++) {
-      const set = Sets.at(i);
-      const needsTable = set != iterated && Sets.size(i) >= MIN_FOR_TABLE && SetValue.isListpack(set);
-      store<u32>(TABLES + (i << 2), needsTable ? <u32>createLookupTable(Entry.value(set)) : 0);
-    }
+    const lookups = SetValue.count(iterated);
+    for (let i: u32 = 0; i < count; i++) LookupTables.add(Sets.at(i), Sets.at(i) == iterated ? 0 : lookups);
   }
   /** Returns true if input `index`, which must exist, contains the current member (member.ts). */
   @inline static has(index: u32): bool {
-    const table = tableOf(index);
-    return table == 0 ? hasMember(Sets.at(index)) : isInLookupTable(table, Entry.value(Sets.at(index)));
+    return LookupTables.has(index, Sets.at(index));
   }
   static end(): void {
-    for (let i: u32 = 0; i < tableCount; i++) if (tableOf(i) != 0) free(tableOf(i));
-    tableCount = 0;
+    LookupTables.end();
     free(sets);
   }
   /** Returns the number of members of input `index`. */
@@ -75,10 +60,6 @@ export abstract class Sets {
     }
     return Sets.at(smallestIndex);
   }
-}
-
-function tableOf(index: u32): usize {
-  return index < tableCount ? <usize>load<u32>(TABLES + (index << 2)) : 0;
 }
 
 /**

@@ -58,6 +58,7 @@ export function unite(aggregate: u32): bool {
  * out of memory.
  */
 export function intersect(aggregate: u32): bool {
+  Sources.prepareLookups();
   for (let hasNext = firstSourceMember(0); hasNext; hasNext = nextSourceMember()) {
     let score = orZero(weighted(currentScore, 0, aggregate));
     let i: u32 = 1;
@@ -73,6 +74,7 @@ export function intersect(aggregate: u32): bool {
 
 /** Returns the size of the intersection, counting at most to `limit`. 0 means no limit. */
 export function intersectionSize(limit: i64): u32 {
+  Sources.prepareLookups();
   let size: u32 = 0;
   for (let hasNext = firstSourceMember(0); hasNext; hasNext = nextSourceMember()) {
     let i: u32 = 1;
@@ -94,6 +96,7 @@ export function subtract(): bool {
 }
 
 function subtractEach(): bool {
+  Sources.prepareLookups();
   for (let hasNext = firstSourceMember(0); hasNext; hasNext = nextSourceMember()) {
     let i: u32 = 1;
     while (i < Sources.count() && !findInSource(i)) i++;

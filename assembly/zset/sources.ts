@@ -13,8 +13,9 @@ import { lookupRead } from "../keyspace/expiry";
 import { alloc, free } from "../heap/heap";
 import { Item } from "../table/item";
 import { findHashed } from "../table/members";
+import { LookupTables } from "../set/lookuptable";
 import { Member } from "../set/member";
-import { SetValue, hasMember } from "../set/value";
+import { SetValue } from "../set/value";
 import { SetWalk } from "../set/walk";
 import { Zset, cellLength, cellMember, cellScore, nextCell, readCell, seekCell } from "./zset";
 import { findPacked, packedScore } from "./pack";
@@ -53,7 +54,12 @@ export abstract class Sources {
   @inline static setWeight(index: u32, weight: f64): void {
     store<f64>(records + (index << RECORD_SHIFT), weight, 8);
   }
+  /** Prepares to look up each member of the first input in the other inputs. Call it at most once. */
+  static prepareLookups(): void {
+    for (let i: u32 = 0; i < count; i++) LookupTables.add(Sources.entry(i), i == 0 ? 0 : Sources.size(0));
+  }
   static end(): void {
+    LookupTables.end();
     free(records);
   }
 }
@@ -171,7 +177,7 @@ export function findInSource(index: u32): bool {
   if (entry == 0) return false;
   if (Entry.type(entry) == TYPE_SET) {
     sourceScore = 1;
-    return hasMember(entry);
+    return LookupTables.has(index, entry);
   }
   const value = Entry.value(entry);
   if (Entry.encoding(entry) == ENCODING_LISTPACK) {

@@ -227,6 +227,40 @@ test("SSCAN returns every member that exists throughout, while other members are
   });
 });
 
+test("SSCAN pages a listpack, and misses no member when the set shrinks or becomes a hashtable", () =>
+  seeded((random) => {
+    const space = new Keyspace(random.seed);
+    limitListpacks(space, 128, 64);
+    for (let round = 0; round < 100; round++) {
+      const key = `s${round}`;
+      const members = Array.from({ length: 128 }, (_, i) => (i % 2 === 0 ? `${round}:${i}` : `${i}`));
+      space.run("sadd", key, ...members);
+      const seen = new Set<string>();
+      let cursor = "0";
+      do {
+        const [next, ...page] = bulks(space.run("sscan", key, cursor, "count", "5"));
+        expect(page.length).toBeWithin(next === "0" ? 0 : 5, 100);
+        cursor = next!;
+        for (const member of page) seen.add(member);
+        space.run("srem", key, "missing", ...members.splice(0, random.below(20)));
+        if (random.chance(0.1)) space.run("sadd", key, "x".repeat(65));
+      } while (cursor !== "0");
+      expect(members.filter((member) => !seen.has(member))).toEqual([]);
+    }
+  }));
+
+test("ZINTER and ZDIFF find the members of long set listpacks", () => {
+  const space = new Keyspace(1);
+  limitListpacks(space, 128, 64);
+  const members = Array.from({ length: 150 }, (_, i) => (i % 2 === 0 ? `m${i}` : `${i}`));
+  space.run("zadd", "z", ...members.slice(0, 60).flatMap((member) => ["1", member]));
+  space.run("sadd", "a", ...members.slice(40));
+  space.run("sadd", "b", ...members.slice(30, 100));
+  expect(bulks(space.run("zinter", "3", "a", "b", "z"))).toEqual(members.slice(40, 60).toSorted());
+  expect(bulks(space.run("zdiff", "4", "z", "missing", "a", "b"))).toEqual(members.slice(0, 30).toSorted());
+  expect(space.run("zintercard", "2", "a", "b")).toBe(integer(60));
+});
+
 test.each([0, 128])("SRANDMEMBER samples uniformly with set-max-listpack-entries %d", (entries) => {
   const space = new Keyspace(9);
   limitListpacks(space, entries, 64);
