@@ -9,7 +9,7 @@ import { hasPeer } from "../support/peers.ts";
 import { type Random, seeded } from "../support/random.ts";
 import type { Plain } from "../support/resp.ts";
 import { useServerPair } from "./harness/conformance.ts";
-import { newerRows, redis70Rows, sameArityRows } from "./harness/rows-by-version.ts";
+import { exceedsRedis70Arity, newerRows, redis70Rows } from "./harness/rows-by-version.ts";
 import { mixCase } from "./harness/values.ts";
 
 type Words = readonly string[];
@@ -147,9 +147,10 @@ function compareAcl(peer?: "redis"): void {
       const word = () => random.pick([...NAMES, "0", "1", "2", "GET", "SET", "KEYS"]);
       const replies: string[] = [];
       for (let round = 0; round < 30; round++) {
-        const requests = sameArityRows
+        const requests = redis70Rows
           .filter((row) => isRunnable(row) && isComparable(row.fullName))
           .map((row) => requestFor(row, word, random.below(4)))
+          .filter((words) => !exceedsRedis70Arity(words))
           // Redis 7.0 checks no key of a PFMERGE without sources, although it writes the destination.
           .filter((words) => peer !== undefined || words[0] !== "pfmerge" || words.length > 2);
         await expectSame(admins, randomUser(random, round % 2 === 0 ? "+@all" : "-@all"));

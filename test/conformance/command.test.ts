@@ -14,7 +14,13 @@ import { redisFamilies } from "../support/redis-rows.ts";
 import { plain, type Plain, ReplyReader, type Value } from "../support/resp.ts";
 import { startRedis } from "../support/servers.ts";
 import { TextArena, TextArgs } from "../support/text-args.ts";
-import { isNewerThanRedis70, newerRows, sameArityRows } from "./harness/rows-by-version.ts";
+import {
+  exceedsRedis70Arity,
+  isNewerThanRedis70,
+  newerRows,
+  redis70Rows,
+  WIDENED_COMMANDS,
+} from "./harness/rows-by-version.ts";
 
 const scope = fileScope();
 let redis: Record<2 | 3, Client>;
@@ -101,6 +107,9 @@ async function expectSame(table: CommandTable, protocol: 2 | 3, ...words: string
   const { value } = await redis[protocol].reply(...words);
   expect(comparable(ask(table, protocol, ...words))).toEqual(comparable(value));
 }
+
+/** peers/command.test.ts compares the other commands with the peers. */
+const sameArityRows = redis70Rows.filter(({ fullName }) => !WIDENED_COMMANDS.has(fullName));
 
 test("COMMAND INFO and COMMAND DOCS match Redis for every command and subcommand that both servers have", async () => {
   for (const row of sameArityRows) {
@@ -220,13 +229,14 @@ test("COMMAND GETKEYS returns the same keys as Redis for every slotmesh command"
   for (const request of requests) {
     if (commandTable.named(request[0] ?? "") !== undefined) await expectSameKeys(commandTable, request);
   }
-  for (const { fullName, command, subcommands } of sameArityRows) {
+  for (const { fullName, command, subcommands } of redis70Rows) {
     if (subcommands.length > 0) continue;
     const shortest = Math.max(Math.abs(command.arity), 2);
     for (let count = shortest - 1; count < shortest + 4; count++) {
       const name = fullName.split("|");
       const rest = Array.from({ length: count - name.length }, (_, i) => (i % 3 === 1 ? "2" : `k${i}`));
-      await expectSameKeys(commandTable, [...name, ...rest]);
+      const request = [...name, ...rest];
+      if (!exceedsRedis70Arity(request)) await expectSameKeys(commandTable, request);
     }
   }
 });

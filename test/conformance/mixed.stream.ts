@@ -5,7 +5,7 @@ import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { bitmapStep } from "./bitmaps.stream.ts";
 import { genericStep } from "./generic.stream.ts";
-import { WIDENED_COMMANDS } from "./harness/rows-by-version.ts";
+import { exceedsRedis70Arity } from "./harness/rows-by-version.ts";
 import { type Generator, isProbe, type Mode, type Request, type Step } from "./harness/step.ts";
 import { hashStep } from "./hashes.stream.ts";
 import { hyperLogLogStep } from "./hyperloglogs.stream.ts";
@@ -80,9 +80,10 @@ function drawMixed(types: TypeGenerators, random: Random, mode: Mode): Step {
  * Commands whose replies differ from Redis's on purpose (see harness/differences.ts). These commands are left
  * out of transactions, because an intended difference is not recognized inside an EXEC reply.
  */
-const DIFFERING: ReadonlySet<string> = new Set(["object", "lolwut", ...WIDENED_COMMANDS]);
+const DIFFERING: ReadonlySet<string> = new Set(["object", "lolwut"]);
 
-const hasIntendedDifference = ({ args }: Request): boolean => DIFFERING.has(String(args[0]).toLowerCase());
+const hasIntendedDifference = ({ args }: Request): boolean =>
+  DIFFERING.has(String(args[0]).toLowerCase()) || exceedsRedis70Arity(args);
 
 /** Generates a MULTI/EXEC transaction from requests whose replies must be byte-identical on both servers. */
 function transaction(types: TypeGenerators, random: Random, mode: Mode): Step {

@@ -10,7 +10,7 @@ import { encodeRequest, printable, type Reply, type Value } from "../support/res
 import { TESTED_RUNTIME } from "../support/runtimes.ts";
 import type { Server } from "../support/servers.ts";
 import { type ServerPair, useServerPair } from "./harness/conformance.ts";
-import { sameArityRows } from "./harness/rows-by-version.ts";
+import { redis70Rows } from "./harness/rows-by-version.ts";
 
 type Words = readonly string[];
 
@@ -141,7 +141,7 @@ const UNSUPPORTED = TESTED_RUNTIME === "node" ? "memory|purge" : "";
 /** slotmesh refuses these commands with its own error, because it has no modules. */
 const MODULE_COMMANDS = /^module\|(un)?load/;
 
-const rows = sameArityRows.filter(
+const rows = redis70Rows.filter(
   ({ fullName, command }) =>
     command.run !== undefined &&
     !EXCLUDED.test(fullName) &&

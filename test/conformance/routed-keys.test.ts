@@ -6,7 +6,7 @@ import { beforeAll, expect, test } from "bun:test";
 import { type Random, seeded } from "../support/random.ts";
 import { useServerPair } from "./harness/conformance.ts";
 import { SLOT } from "./harness/migration-cluster.ts";
-import { sameArityRows } from "./harness/rows-by-version.ts";
+import { exceedsRedis70Arity, redis70Rows } from "./harness/rows-by-version.ts";
 
 const pair = useServerPair("cluster");
 
@@ -64,7 +64,7 @@ const word = (random: Random): string =>
     [2, () => random.pick(COUNTS)],
   ]);
 
-const rows = sameArityRows.filter(({ command }) => (command.keys?.length ?? 0) > 0);
+const rows = redis70Rows.filter(({ command }) => (command.keys?.length ?? 0) > 0);
 
 /** An intended difference: redis-server 7.0 reads such a destination of SORT as an option, and finds the wrong key. */
 const hasOptionAsDestination = (words: Words): boolean =>
@@ -80,7 +80,7 @@ function anyRequests(random: Random, ...before: Words): readonly Words[] {
     return Array.from({ length: 60 }, () => {
       const count = Math.abs(command.arity) - name.length + (command.arity < 0 ? random.below(7) : 0);
       return [...before, ...name, ...Array.from({ length: count }, () => word(random))];
-    }).filter((words) => !hasOptionAsDestination(words));
+    }).filter((words) => !hasOptionAsDestination(words) && !exceedsRedis70Arity(words.slice(before.length)));
   });
 }
 

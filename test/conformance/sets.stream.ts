@@ -84,6 +84,13 @@ const isInteger = (text: string): boolean =>
 /** The lowest value of set-max-listpack-value in any test. Every integer is at most this long. */
 export const SHORT_BYTES = 20;
 
+/** Hides the part of the encoding after SPOP that depends on which of the members `before` remain. */
+function comparableEncoding(encoding: string, before: readonly string[]): string {
+  if (new Set(before.map(isInteger)).size > 1) return "";
+  const hasLongMember = before.some((text) => text.length > SHORT_BYTES);
+  return hasLongMember && encoding === "listpack" ? "hashtable" : encoding;
+}
+
 const POP_COUNTS = ["0", "1", "2", "3", "5", "8", "10", "11", "20", "100", "9223372036854775807"] as const;
 
 /**
@@ -103,11 +110,7 @@ function pop(random: Random): Probe {
       const popped = taken.kind === "bulk" ? [taken.bytes.toString("latin1")] : texts(taken);
       const after = await membersOf(client, name);
       const isRight = JSON.stringify([...popped, ...after].toSorted()) === JSON.stringify(before);
-      // If the set mixes integers and strings, or has long members, the encoding depends on which members
-      // remain, so it is not compared.
-      const isMixed =
-        new Set(before.map(isInteger)).size > 1 || before.some((text) => text.length > SHORT_BYTES);
-      const encoding = isMixed ? "" : plain((await client.reply("OBJECT", "ENCODING", name)).value);
+      const encoding = comparableEncoding(String(await client.ask("OBJECT", "ENCODING", name)), before);
       if (before.length > 0) {
         await client.reply("DEL", name);
         await client.reply("SADD", name, ...before.map((text) => Buffer.from(text, "latin1")));

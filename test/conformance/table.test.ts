@@ -5,11 +5,11 @@ import type { Row } from "../../src/commands/table.ts";
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { conformance } from "./harness/conformance.ts";
-import { sameArityRows } from "./harness/rows-by-version.ts";
+import { exceedsRedis70Arity, redis70Rows, WIDENED_COMMANDS } from "./harness/rows-by-version.ts";
 import type { Step } from "./harness/step.ts";
 import { mixCase, value } from "./harness/values.ts";
 
-const leaves = sameArityRows.filter((row) => row.subcommands.length === 0);
+const leaves = redis70Rows.filter((row) => row.subcommands.length === 0);
 /**
  * Commands for which a request can have the wrong number of arguments. This excludes commands that accept any
  * number, such as those with arity -1.
@@ -18,7 +18,8 @@ const withArityErrors = leaves.filter(({ id, fullName }) => {
   const shortest = fullName.split("|").length;
   return commandTable.arity[id]! > 0 || !commandTable.acceptsCount(id, shortest);
 });
-const containers = sameArityRows.filter((row) => row.subcommands.length > 0);
+const withSameArity = leaves.filter(({ fullName }) => !WIDENED_COMMANDS.has(fullName));
+const containers = redis70Rows.filter((row) => row.subcommands.length > 0);
 
 const wordsOf = (random: Random, row: Row): string[] => mixCase(random, row.fullName).split("|");
 const values = (random: Random, count: number): Argument[] =>
@@ -35,8 +36,10 @@ function wrongLength(random: Random): readonly Argument[] {
 
 function getKeysRequest(random: Random): readonly Argument[] {
   const form = random.pick(["GETKEYS", "GETKEYSANDFLAGS"]);
-  const name = wordsOf(random, random.pick(leaves));
-  return ["COMMAND", mixCase(random, form), ...name, ...values(random, random.below(6))];
+  const request = [...wordsOf(random, random.pick(leaves)), ...values(random, random.below(6))];
+  return exceedsRedis70Arity(request)
+    ? getKeysRequest(random)
+    : ["COMMAND", mixCase(random, form), ...request];
 }
 
 /**
@@ -50,7 +53,15 @@ function step(random: Random): Step {
     args: random.weighted<readonly Argument[]>([
       [4, () => wrongLength(random)],
       [4, () => getKeysRequest(random)],
-      [2, () => ["COMMAND", "INFO", mixCase(random, random.pick(leaves).fullName), String(random.below(9))]],
+      [
+        2,
+        () => [
+          "COMMAND",
+          "INFO",
+          mixCase(random, random.pick(withSameArity).fullName),
+          String(random.below(9)),
+        ],
+      ],
       [1, () => [value(random), ...values(random, random.below(5))]],
       [
         1,

@@ -149,3 +149,25 @@ describe("a list", () => {
     expect(space.keys.listNodes(Buffer.from("k"))).toHaveLength(5);
   });
 });
+
+test("a set listpack has hashtable statistics only under compat-version 7.0", () => {
+  const space = new Space();
+  space.run("SADD", "k", ...strings(20));
+  expect(space.keys.valueShape(Buffer.from("k"))).toBeUndefined();
+  space.memory.setU32(abi.STATE_COMPAT_8, 0);
+  expect(space.keys.valueShape(Buffer.from("k"))).toMatchObject({ tables: 1, elements: 20 });
+});
+
+test.each([
+  ["listpack", strings(128)],
+  ["hashtable", strings(129)],
+  ["hashtable", [...strings(100), "x".repeat(65)]],
+])("under compat-version 7.0, a union of overlapping sets is stored as a %s", (encoding, members) => {
+  const space = new Space();
+  space.memory.setU32(abi.STATE_COMPAT_8, 0);
+  space.run("SADD", "a", ...members.slice(0, 90));
+  space.run("SADD", "b", ...members.slice(10));
+  expect(space.result("SUNIONSTORE", "k", "a", "b")).toBe(members.length);
+  space.memory.setU32(abi.STATE_COMPAT_8, 1);
+  expect(space.encoding()).toBe(encoding);
+});
