@@ -50,6 +50,14 @@ export let parsedDouble: f64 = 0;
 /** True if the last number overflowed to infinity or underflowed to zero. */
 let isOutOfRange: bool = false;
 
+export abstract class Notation {
+  /**
+   * Set by parsing a number that Valkey may reject, such as a hexadecimal one. A write command clears the flag
+   * before it parses its arguments, and is propagated in another form if the flag is then set.
+   */
+  static isUnportable: bool = false;
+}
+
 export abstract class Fives {
   /** 5^power, 0 <= power < FIVES_COUNT */
   @inline static power(power: i32): u64 {
@@ -78,6 +86,7 @@ export function parseBound(ptr: usize, length: u32): bool {
   const stop = readDouble(at, end);
   // If there is no number, strtod sets its end pointer to the start of the text, before any whitespace.
   const after = stop == at ? ptr : stop;
+  if (at != ptr || after != end) Notation.isUnportable = true;
   return (after == end || load<u8>(after) == 0) && parsedDouble == parsedDouble;
 }
 
@@ -191,6 +200,7 @@ function readExponent(from: usize, end: usize): usize {
  */
 function readHex(from: usize, end: usize): usize {
   if (end - from < 3 || (load<u8>(from + 1) | 0x20) != 0x78) return from;
+  Notation.isUnportable = true;
   let digits: u64 = 0;
   let exponent: i64 = 0;
   let isSticky = false;

@@ -21,6 +21,7 @@ import {
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
 } from "../abi";
+import { Notation } from "../base/double";
 import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { lookupRead } from "../keyspace/expiry";
@@ -120,6 +121,7 @@ export function georadiusbymemberRo(): i32 {
  * @param options argument index of the first option
  */
 function search(source: u32, radius: u32, options: u32, flags: u32): i32 {
+  Notation.isUnportable = false;
   const zset = lookupRead(
     slotOf(Args.ptr(source), Args.length(source)),
     Args.ptr(source),

@@ -5,6 +5,7 @@ import {
   EVENT_LREM,
   EVENT_LSET,
   EVENT_LTRIM,
+  RECORDED,
   REFUSED_COUNT_RANGE,
   REFUSED_INDEX,
   REFUSED_NOT_INTEGER,
@@ -47,6 +48,7 @@ import {
   unpackChunk,
   writableChunk,
 } from "./value";
+import { RECORD_HEAD, Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
 
 /**
@@ -159,8 +161,10 @@ function insertAtPivot(ptr: usize, length: u32, after: bool): bool {
 /** LREM key count element */
 export function lrem(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
+  const isMinimum = parsed == i64.MIN_VALUE;
   // A replayed request may have succeeded under compat-version 7.0.
-  if (parsed == i64.MIN_VALUE && isCompat8() && !isReplayed()) return REFUSED_COUNT_RANGE;
+  if (isMinimum && isCompat8() && !isReplayed()) return REFUSED_COUNT_RANGE;
+  if (isMinimum && !recordRemoveAll()) return REFUSED_OUT_OF_MEMORY;
   const fromFront = parsed >= 0;
   const limit = fromFront ? parsed : 0 - parsed;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
@@ -182,7 +186,19 @@ export function lrem(): i32 {
     endRemoval(Args.slot(), Args.ptr(1), Args.length(1));
   }
   replyInteger(removed);
-  return <i32>removed;
+  return isMinimum && removed > 0 ? (<i32>removed) | RECORDED : <i32>removed;
+}
+
+/** Records LREM with a count of 0, because Redis 8 and Valkey reject -2^63. Returns false if out of memory. */
+function recordRemoveAll(): bool {
+  Record.begin();
+  if (!Record.reserve(RECORD_HEAD * 5 + Args.length(1) + Args.length(3))) return false;
+  Record.request(4);
+  Record.text("LREM");
+  Record.bytes(Args.ptr(1), Args.length(1));
+  Record.integer(0);
+  Record.bytes(Args.ptr(3), Args.length(3));
+  return true;
 }
 
 /**

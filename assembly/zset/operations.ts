@@ -11,7 +11,7 @@ import {
   REFUSED_SYNTAX,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
-import { parseDouble, parsedDouble } from "../base/double";
+import { Notation, parseDouble, parsedDouble } from "../base/double";
 import { parse, parsed } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { Zset } from "./zset";
@@ -25,8 +25,9 @@ import {
   subtract,
   unite,
 } from "./algebra";
+import { storeAndPropagate } from "./propagate";
 import { replyCells } from "./reply";
-import { Result, storeResult } from "./result";
+import { Result } from "./result";
 import { Sources, gatherSources, sortSources } from "./sources";
 
 const UNION: u32 = 0;
@@ -39,6 +40,8 @@ let isStored: bool = false;
 let isCounted: bool = false;
 let withScores: bool = false;
 let aggregate: u32 = AGGREGATE_SUM;
+/** True after AGGREGATE COUNT, which only Redis 8.8 knows, even if a later AGGREGATE overrides it. */
+let hasCountOption: bool = false;
 let limit: i64 = 0;
 
 /** ZUNION numkeys key … [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX | COUNT] [WITHSCORES] */
@@ -92,8 +95,9 @@ function reply(which: u32): i32 {
 }
 
 function computeAndStore(which: u32, event: u32): i32 {
+  Notation.isUnportable = false;
   const refused = compute(which, 2, true);
-  return refused < 0 ? refused : storeResult(event, 1);
+  return refused < 0 ? refused : storeAndPropagate(event, 1, hasCountOption || Notation.isUnportable);
 }
 
 /**
@@ -134,6 +138,7 @@ function begin(which: u32, at: u32, isStore: bool, isCardinality: bool): i32 {
 function readOptions(first: u32): i32 {
   withScores = false;
   aggregate = AGGREGATE_SUM;
+  hasCountOption = false;
   limit = 0;
   const allowsWeights = operation != DIFFERENCE && !isCounted;
   for (let i = first; i < Args.count(); i++) {
@@ -143,6 +148,7 @@ function readOptions(first: u32): i32 {
       i += Sources.count();
     } else if (allowsWeights && remaining >= 1 && isWord(i, "AGGREGATE")) {
       if (!readAggregate(++i)) return REFUSED_SYNTAX;
+      if (aggregate == AGGREGATE_COUNT) hasCountOption = true;
     } else if (!isStored && !isCounted && isWord(i, "WITHSCORES")) {
       withScores = true;
     } else if (isCounted && remaining >= 1 && isWord(i, "LIMIT")) {

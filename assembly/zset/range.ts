@@ -6,6 +6,7 @@ import {
   EVENT_ZREMRANGEBYLEX,
   EVENT_ZREMRANGEBYRANK,
   EVENT_ZREMRANGEBYSCORE,
+  RECORDED,
   REFUSED_LEX_RANGE,
   REFUSED_LIMIT_BY_RANK,
   REFUSED_NOT_INTEGER,
@@ -17,6 +18,7 @@ import {
 } from "../abi";
 import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
+import { Notation } from "../base/double";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger } from "../wire/reply";
@@ -24,8 +26,9 @@ import { Zset, cellLength, cellMember, cellScore, nextCell, previousCell, readCe
 import { endRank, firstRank, readScoreBounds, scoreRanks } from "./bounds";
 import { removeRanks } from "./change";
 import { lexRanks, readLexBounds } from "./lex";
+import { recordRemovedRanks, storeAndPropagate } from "./propagate";
 import { replyCells } from "./reply";
-import { Result, addResult, storeResult } from "./result";
+import { Result, addResult } from "./result";
 import { endRemoval } from "./zsets";
 
 /** Kinds of range. */
@@ -101,7 +104,7 @@ export function zrangestore(): i32 {
       return REFUSED_OUT_OF_MEMORY;
     }
   }
-  return storeResult(EVENT_ZRANGESTORE, 1);
+  return storeAndPropagate(EVENT_ZRANGESTORE, 1, Notation.isUnportable);
 }
 
 /** ZREMRANGEBYRANK key start stop */
@@ -131,13 +134,15 @@ function removeRange(by: u32, event: u32): i32 {
     Zset.open(zset);
     findCells();
   }
+  const isRewritten = count != 0 && Notation.isUnportable;
+  if (isRewritten && !recordRemovedRanks(from, count)) return REFUSED_OUT_OF_MEMORY;
   if (count != 0) {
     const isEmpty = count == Zset.count();
     if (!isEmpty) assert(removeRanks(zset, from, count) != 0);
     endRemoval(Args.slot(), Args.ptr(1), Args.length(1), event, isEmpty);
   }
   replyInteger(count);
-  return count;
+  return isRewritten ? count | RECORDED : count;
 }
 
 function begin(by: u32, isBackwards: bool): void {
@@ -146,6 +151,7 @@ function begin(by: u32, isBackwards: bool): void {
   withScores = false;
   offset = 0;
   limit = -1;
+  Notation.isUnportable = false;
 }
 
 /**

@@ -4,6 +4,7 @@ import {
   EVENT_ZADD,
   EVENT_ZINCR,
   EVENT_ZREM,
+  RECORDED,
   REFUSED_NOT_FLOAT,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SCORE_NAN,
@@ -15,13 +16,14 @@ import {
 } from "../abi";
 import { Args, isWord } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
-import { parseDouble, parsedDouble } from "../base/double";
+import { Notation, parseDouble, parsedDouble } from "../base/double";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
 import { canAllocate } from "../heap/heap";
 import { MAX_LINE_BYTES, Reply, replyDouble, replyInteger, replyNull } from "../wire/reply";
 import { find, removeFound } from "../keyspace/slottable";
 import { Members } from "../prefetch/members";
+import { recordDecimalScores } from "./propagate";
 import { Zset, findScore, foundScore } from "./zset";
 import {
   addMember,
@@ -75,8 +77,11 @@ function add(given: u32): i32 {
   let options = given;
   let first: u32 = 2;
   for (let option = optionAt(first); option != 0; option = optionAt(++first)) options |= option;
+  Notation.isUnportable = false;
   const refused = checkPairs(options, first);
   if (refused < 0) return refused;
+  const isRewritten = Notation.isUnportable;
+  if (isRewritten && !recordDecimalScores(first)) return REFUSED_OUT_OF_MEMORY;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   zset = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
@@ -105,7 +110,8 @@ function add(given: u32): i32 {
   if (!isIncrement) replyInteger((options & CH) != 0 ? added + updated : added);
   else if (isProcessed) replyDouble(newScore);
   else replyNull();
-  return added + updated;
+  const changes = added + updated;
+  return isRewritten && changes != 0 ? changes | RECORDED : changes;
 }
 
 /** Returns the option flag that argument `index` names, or 0 if it is not an option. */

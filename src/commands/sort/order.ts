@@ -18,16 +18,29 @@ export function inGivenOrder(elements: Elements, isBackwards: boolean): Uint32Ar
   return isBackwards ? order.toReversed() : order;
 }
 
+/** Called if a replica of another version might reject the weights of a stored sort, or order them differently. */
+type OnUnportable = () => void;
+
 /**
  * Returns the indexes of all elements in sorted order. Throws SORT_NOT_DOUBLE if a numeric sort finds a
  * non-numeric weight.
  */
-export function sortElements(ctx: Context, order: SortOrder, elements: Elements): Uint32Array {
-  const compare = order.isAlpha ? byText(ctx, order, elements) : byNumber(ctx, order, elements);
+export function sortElements(
+  ctx: Context,
+  order: SortOrder,
+  elements: Elements,
+  onUnportable: OnUnportable,
+): Uint32Array {
+  const compare = (order.isAlpha ? byText : byNumber)(ctx, order, elements, onUnportable);
   return inGivenOrder(elements, false).toSorted(order.isDescending ? (a, b) => -compare(a, b) : compare);
 }
 
-function byNumber(ctx: Context, { by, isStored }: SortOrder, elements: Elements): Comparison {
+function byNumber(
+  ctx: Context,
+  { by, isStored }: SortOrder,
+  elements: Elements,
+  onUnportable: OnUnportable,
+): Comparison {
   const weights = new Float64Array(elements.count);
   const parse = weightParser(ctx, isStored);
   let isNumber = true;
@@ -37,9 +50,11 @@ function byNumber(ctx: Context, { by, isStored }: SortOrder, elements: Elements)
     const element = elements.at(i);
     const found = by === undefined ? element : lookUp(ctx, by, element);
     if (found === undefined) continue; // a missing weight counts as 0
-    const weight = parse(latin1(ctx.keys.bytesOf(found)));
+    const text = latin1(ctx.keys.bytesOf(found));
+    const weight = parse(text);
     if (weight === undefined) isNumber = false;
     else weights[i] = weight;
+    if (isStored && (!DECIMAL.test(text) || isSubnormal(weights[i]!))) onUnportable();
   }
   if (!isNumber) throw SORT_NOT_DOUBLE;
   return (a, b) => {
@@ -48,7 +63,12 @@ function byNumber(ctx: Context, { by, isStored }: SortOrder, elements: Elements)
   };
 }
 
-function byText(ctx: Context, { by, isStored }: SortOrder, elements: Elements): Comparison {
+function byText(
+  ctx: Context,
+  { by, isStored }: SortOrder,
+  elements: Elements,
+  onUnportable: OnUnportable,
+): Comparison {
   const part = isStored ? (bytes: Uint8Array): Uint8Array => bytes : untilZero;
   if (by === undefined) return (a, b) => Buffer.compare(part(elements.view(a)), part(elements.view(b)));
   const weights = Array.from({ length: elements.count }, (_, i) => {
@@ -58,8 +78,13 @@ function byText(ctx: Context, { by, isStored }: SortOrder, elements: Elements): 
   return (a, b) => {
     const [x, y] = [weights[a], weights[b]];
     // Elements without a weight come first.
-    if (x === undefined || y === undefined) return x === y ? 0 : x === undefined ? -1 : 1;
-    return Buffer.compare(x, y);
+    const result =
+      x === undefined || y === undefined
+        ? Number(y === undefined) - Number(x === undefined)
+        : Buffer.compare(x, y);
+    // The order of equal weights depends on the sorting algorithm, and on the iteration order of a set.
+    if (result === 0) onUnportable();
+    return result;
   };
 }
 
@@ -70,6 +95,8 @@ function untilZero(bytes: Uint8Array): Uint8Array {
 
 const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
 const MIN_NORMAL = 2 ** -1022;
+
+const isSubnormal = (value: number): boolean => value !== 0 && Math.abs(value) < MIN_NORMAL;
 
 function weightParser(ctx: Context, isStored: boolean): (text: string) => number | undefined {
   // A replayed write has already succeeded once, possibly under the other `compat-version`.
@@ -85,7 +112,7 @@ export function parseWeight(bytes: string): number | undefined {
   const text = bytes.replace(/\0[^]*$/, "");
   if (text === "") return 0;
   const value = parseScore(text.replace(/^[ \t\n\v\f\r]+/, ""));
-  return value === undefined || value === 0 || Math.abs(value) >= MIN_NORMAL ? value : undefined;
+  return value === undefined || isSubnormal(value) ? undefined : value;
 }
 
 /** Parses a weight as Redis 8 does: like a ZADD score, without surrounding bytes, and possibly subnormal. */

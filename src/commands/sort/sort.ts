@@ -3,6 +3,7 @@
 import { EVENT_DEL, EVENT_SORTSTORE, TYPE_SET } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Elements } from "../../engine/elements.ts";
+import { encodeRequest } from "../../resp/encode.ts";
 import { SORT_BY_IN_CLUSTER, SORT_GET_IN_CLUSTER } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import { sortPatternDenied } from "../acl/denials.ts";
@@ -14,11 +15,14 @@ import { byBytes, readSort, type SortRequest } from "./request.ts";
 export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean): void {
   // A replayed write has already succeeded once, possibly under the other `compat-version`.
   const isReplayed = canStore && ctx.server.keepsExpired;
+  // False if some replica could not repeat the sort.
+  let isPortable = true;
   const request = readSort(args, canStore, (option, pattern, isFirst) => {
     // A pattern can name any key. That key may be on another node, or outside the user's key patterns.
     if (ctx.server.requiresSameSlot && !isReplayed && !isAllowedInCluster(ctx, args.at(1), pattern))
       throw option === "BY" ? SORT_BY_IN_CLUSTER : SORT_GET_IN_CLUSTER;
     if (isFirst && !canReadAllKeys(ctx, args)) throw sortPatternDenied(option);
+    if (ctx.server.requiresSameSlot) isPortable = false;
   });
   const key = args.at(1);
   const { type, count } = ctx.keys.collection(key);
@@ -35,9 +39,9 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
   ctx.keys.withElements(key, first, sortOrder.isUnsorted ? wanted : count, (elements) => {
     const order = sortOrder.isUnsorted
       ? inGivenOrder(elements, isBackwards)
-      : sortElements(ctx, sortOrder, elements).subarray(from, from + wanted);
+      : sortElements(ctx, sortOrder, elements, () => (isPortable = false)).subarray(from, from + wanted);
     if (request.store === undefined) write(ctx, request, elements, order, reply);
-    else store(ctx, request.store, outputValues(ctx, request, elements, order), reply);
+    else store(ctx, request.store, outputValues(ctx, request, elements, order), isPortable, reply);
   });
 }
 
@@ -85,16 +89,29 @@ function write(
 }
 
 const NOTHING = new Uint8Array(0);
+const ELEMENTS_PER_RECORD = 1024;
 
-function store(ctx: Context, key: Slice, values: Iterable<Slice | undefined>, reply: Reply): void {
+function store(
+  ctx: Context,
+  key: Slice,
+  values: Iterable<Slice | undefined>,
+  isPortable: boolean,
+  reply: Reply,
+): void {
   const copies = Array.from(values, (value) => (value === undefined ? NOTHING : ctx.keys.bytesOf(value)));
-  if (copies.length > 0) {
-    ctx.keys.setList(key, copies);
-    ctx.changed(copies.length);
-    ctx.notify(EVENT_SORTSTORE, key);
-  } else if (ctx.keys.delete(key)) {
-    ctx.changed();
-    ctx.notify(EVENT_DEL, key);
-  }
+  if (copies.length > 0) ctx.keys.setList(key, copies);
+  else if (!ctx.keys.delete(key)) return reply.integer(0);
+  if (isPortable) ctx.changed();
+  else propagateList(ctx, ctx.keys.bytesOf(key), copies);
+  // Each further element counts as one more change.
+  ctx.changed(Math.max(copies.length - 1, 0));
+  ctx.notify(copies.length > 0 ? EVENT_SORTSTORE : EVENT_DEL, key);
   reply.integer(copies.length);
+}
+
+function propagateList(ctx: Context, key: Uint8Array, elements: readonly Uint8Array[]): void {
+  const requests = [encodeRequest(["DEL", key])];
+  for (let at = 0; at < elements.length; at += ELEMENTS_PER_RECORD)
+    requests.push(encodeRequest(["RPUSH", key, ...elements.slice(at, at + ELEMENTS_PER_RECORD)]));
+  ctx.propagateEncoded(requests);
 }
