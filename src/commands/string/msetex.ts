@@ -15,7 +15,7 @@ export function msetex(ctx: Context, args: Args, reply: Reply): void {
   if (count < 1) throw MSETEX_NUMKEYS;
   const end = FIRST_KEY + count * 2;
   if (end > args.count) throw MSETEX_PAIRS;
-  const options = readSetOptions(args, end, ctx.nowMs, "msetex");
+  const options = readSetOptions(ctx, args, end, "msetex");
   if (options.condition !== undefined) {
     for (let i = FIRST_KEY; i < end; i += 2)
       if (ctx.keys.has(args.at(i)) !== (options.condition === "XX")) return reply.integer(0);

@@ -1,6 +1,7 @@
 // Parses the options of SET and MSETEX.
 import type { Args } from "../../engine/args.ts";
 import { SYNTAX } from "../../resp/errors.ts";
+import type { Context } from "../context.ts";
 import { positiveExpiryAt, type TimeUnit, unitAt } from "../expiry.ts";
 import { type Comparison, comparisonAt } from "./comparison.ts";
 
@@ -21,9 +22,9 @@ export interface SetRequest {
  * request unchanged.
  */
 export function readSetOptions(
+  { nowMs, server }: Context,
   args: Args,
   from: number,
-  nowMs: number,
   command: "set" | "msetex",
 ): SetRequest {
   let condition: SetRequest["condition"];
@@ -36,9 +37,10 @@ export function readSetOptions(
   for (let i = from; i < args.count; i++) {
     const namedUnit = unitAt(args, i);
     if (namedUnit !== undefined) {
-      unit ??= namedUnit;
+      // Redis and Valkey propagate only the last of MSETEX's repeated expiry options as PXAT.
+      if (unit !== undefined && unit !== namedUnit && !server.keepsExpired) throw SYNTAX;
+      unit = namedUnit;
       timeIndex = ++i;
-      if (unit !== namedUnit) throw SYNTAX;
     } else if (args.is(i, "NX") && condition !== "XX") condition = "NX";
     else if (args.is(i, "XX") && condition !== "NX") condition = "XX";
     else if (args.is(i, "KEEPTTL")) keepTtl = true;

@@ -24,7 +24,7 @@ export const findSetKey: KeyFinder = (words, found) => {
 };
 
 export function set(ctx: Context, args: Args, reply: Reply): void {
-  const options = readSetOptions(args, FIRST_OPTION, ctx.nowMs, "set");
+  const options = readSetOptions(ctx, args, FIRST_OPTION, "set");
   const { get, expireAtMs } = options;
   const key = args.at(1);
   if (get) {

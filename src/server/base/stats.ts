@@ -25,6 +25,8 @@ const zeroTotals = () => ({
   partialSyncs: 0,
   partialSyncsRefused: 0,
   errorReplies: 0,
+  /** Commands from a master, an AOF or a slot migration that failed. */
+  replayErrors: 0,
 });
 
 /** Each total is one line of INFO. CONFIG RESETSTAT zeroes them. */

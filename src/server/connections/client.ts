@@ -92,7 +92,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   /** Called when the socket has accepted all queued output. Set for replicas. */
   onDrained: (() => void) | undefined;
   /** Called with each error reply. Set for the master, which receives no replies. */
-  onError: ((text: string) => void) | undefined;
+  onError: ((text: string, command: string) => void) | undefined;
   /** Returns true if it has handled the unknown command. */
   onUnknownCommand: ((name: string, firstArgument: Uint8Array | undefined) => boolean) | undefined;
   /** Called with the argument of each ECHO. */

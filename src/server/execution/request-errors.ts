@@ -29,7 +29,7 @@ export class RequestErrors {
     else client.transaction.isAborted = true;
     if (tracking.isActive) tracking.onRejected(client, undefined);
     const refusal = notFound(table, args, requests.memory.compatVersion);
-    client.onError?.(refusal.message);
+    this.#reportReplayError(client, refusal, args.text(0));
     stats.recordErrorReply(refusal.message);
     const replyAt = replies.length;
     this.parts.output.error(refusal.message);
@@ -47,7 +47,7 @@ export class RequestErrors {
   replyRejection(client: ClientConnection, id: number, refusal: ReplyError): void {
     const { table, replies, stats, tracking } = this.parts;
     const replyAt = replies.length;
-    client.onError?.(refusal.message);
+    this.#reportReplayError(client, refusal, table.rows[id]!.fullName);
     stats.recordRejection(id, refusal.message);
     this.parts.output.error(refusal.message);
     if (client.transaction === undefined && table.rows[id]!.command.keepsAsking !== true)
@@ -58,8 +58,8 @@ export class RequestErrors {
 
   /** Replaces the reply of a failed command, which starts at `replyAt`, with the error. */
   fail(client: ClientConnection, id: number, replyAt: number, error: ReplyError): void {
-    const { replies, stats } = this.parts;
-    client.onError?.(error.message);
+    const { table, replies, stats } = this.parts;
+    this.#reportReplayError(client, error, table.rows[id]!.fullName);
     replies.truncate(replyAt);
     this.parts.output.error(error.message);
     stats.recordFailure(id, error.message);
@@ -71,5 +71,11 @@ export class RequestErrors {
     this.parts.stats.recordErrorReply(text);
     this.parts.output.error(text);
     client.finish();
+  }
+
+  #reportReplayError(client: ClientConnection, error: ReplyError, command: string): void {
+    if (client.onError === undefined) return;
+    this.parts.stats.totals.replayErrors++;
+    client.onError(error.message, command);
   }
 }

@@ -1,18 +1,17 @@
 // The internal client that replays the master's stream or the AOF. It skips admission and gets no replies. A
-// command that cannot run on this server stops the replay, because the data would diverge.
+// command that cannot run on this server stops the replay, because the data would diverge. A syntax error does
+// not: Redis and Valkey propagate some valid requests in a malformed form, and skip those themselves.
 import { withClusterModeHint } from "../../commands/cluster-mode.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { keyText } from "../../rdb/errors.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import {
   DATABASE_OUT_OF_RANGE,
-  INVALID_STREAM_ID,
   NOT_IN_STREAM,
   OUT_OF_MEMORY,
   PAYLOAD_DAMAGED,
   PAYLOAD_REJECTED,
   SELECT_IN_CLUSTER,
-  SYNTAX,
   UNSUPPORTED_PAYLOAD_PREFIX,
 } from "../../resp/errors.ts";
 import type { ClientConnection } from "../connections/client.ts";
@@ -23,7 +22,6 @@ import { NEEDS_NORMAL_CLIENT } from "../base/gates.ts";
 const IGNORABLE_COMMANDS = new Set(["PUBLISH", "SPUBLISH", "SCRIPT"]);
 
 const NO_DATABASE = "keys for a database that this server does not have";
-const UNKNOWN_OPTION = "a command with an option that slotmesh does not support";
 const UNREADABLE_PAYLOAD = "a RESTORE payload that slotmesh cannot read";
 /** Errors that stop the replay, each with a description of what the stream contains. */
 const FATAL_ERRORS: ReadonlyMap<string, string> = new Map([
@@ -35,8 +33,6 @@ const FATAL_ERRORS: ReadonlyMap<string, string> = new Map([
     `${NO_DATABASE} (multiple databases require 'cluster-enabled no')`,
   ],
   [NOT_IN_STREAM.message, "a command that is not a write"],
-  [SYNTAX.message, UNKNOWN_OPTION],
-  [INVALID_STREAM_ID.message, UNKNOWN_OPTION], // XADD takes an unknown option for the ID
   [PAYLOAD_REJECTED.message, UNREADABLE_PAYLOAD],
   [PAYLOAD_DAMAGED.message, UNREADABLE_PAYLOAD],
 ]);
@@ -47,8 +43,8 @@ function fatalCauseOf(error: string): string | undefined {
 }
 
 export interface StreamListener {
-  /** Called with each error reply. */
-  failed(text: string): void;
+  /** Called with each error reply and the name of its command. */
+  failed(text: string, command: string): void;
   /** Called when the replay stops. `cause` describes what the stream contains that cannot run here. */
   stopped(cause: string): void;
 }
@@ -70,8 +66,8 @@ export function createStreamClient(
     if (!IGNORABLE_COMMANDS.has(name.toUpperCase())) stop(`the unknown command '${name}'${detail}`);
     return true;
   };
-  client.onError = (text) => {
-    listener.failed(toUnicode(text));
+  client.onError = (text, command) => {
+    listener.failed(toUnicode(text), command);
     const cause = fatalCauseOf(text);
     if (cause !== undefined) stop(cause);
   };

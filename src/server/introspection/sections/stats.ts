@@ -76,7 +76,7 @@ export function statsFields(parts: StatsParts): readonly Field[] {
     ["tracking_total_keys", tracking.keyCount],
     ["tracking_total_items", tracking.itemCount],
     ["tracking_total_prefixes", tracking.prefixCount],
-    ["unexpected_error_replies", 0],
+    ["unexpected_error_replies", totals.replayErrors],
     ["total_error_replies", totals.errorReplies],
     ["dump_payload_sanitizations", 0],
     ["total_reads_processed", totals.reads],

@@ -135,7 +135,8 @@ export abstract class AofReplay implements DataReader {
 
   #createClient(): ClientConnection {
     const client = createStreamClient(this.parts.clients, unconnected(), {
-      failed: (text) => this.parts.log.warn(`A command from the append only file failed: ${text}`),
+      failed: (text, command) =>
+        this.parts.log.warn(`A command from the append only file failed: ${text} (command '${command}')`),
       stopped: (what) => {
         this.#unsupported ??= { what, bytesBeforeEnd: client.input.end - client.decoder.start };
       },

@@ -86,3 +86,28 @@ test.each([
   expect(readFileSync(path).equals(content)).toBe(true);
   expect(readdirSync(node.directory)).not.toContain("appendonlydir");
 });
+
+test("a command that a peer logged with a syntax error is counted and skipped", () => {
+  const node = nodeWith({ "appendonly.aof": aofOf(["SET", "k", "v", "IFEQ"], ["SET", "after", "1"]) });
+  loadDump(node);
+  const peer = new Peer(node);
+  expect(peer.ask("KEYS", "*")).toBe("*1\r\n$5\r\nafter\r\n");
+  expect(peer.ask("INFO", "stats")).toContain("unexpected_error_replies:1");
+});
+
+test.each(["7.0", "8"])("compat-version %s replays the writes that only another version accepts", (mode) => {
+  const node = nodeWith({
+    "appendonly.aof": aofOf(
+      ["RPUSH", "l", " 2", "x", "y"],
+      ["LSET", "l", String(2 ** 32 + 1), "1e-320"],
+      ["LREM", "l", "-9223372036854775808", "y"],
+      ["SORT", "l", "STORE", "sorted"],
+      ["MSETEX", "1", "k", "v", "EX", "5", "PXAT", "4000000000000"],
+    ),
+  });
+  const peer = new Peer(node);
+  expect(peer.ask("CONFIG", "SET", "compat-version", mode)).toBe("+OK\r\n");
+  loadDump(node);
+  expect(peer.ask("LRANGE", "sorted", 0, -1)).toBe("*2\r\n$6\r\n1e-320\r\n$2\r\n 2\r\n");
+  expect(peer.ask("PEXPIRETIME", "k")).toBe(":4000000000000\r\n");
+});
