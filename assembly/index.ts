@@ -51,7 +51,7 @@ export { dropMoved, isMoving, markMoving, collectMoving, walkMoving } from "./rd
 export { equal as equalBytes } from "./base/bytes";
 export { xxh3 } from "./base/xxh3";
 export { crc64 } from "./base/crc64";
-export { rdbCheckPayload, rdbDump } from "./rdb/payload";
+export { rdbCheckPayload, rdbDump, rdbDumpFor } from "./rdb/payload";
 export {
   rdbSlotClose,
   rdbSlotEnd,
@@ -131,7 +131,7 @@ export { spop } from "./set/pop";
 export { sscan } from "./set/scan";
 export { xadd, xdel, xidempotence, xsetid, xtrim } from "./stream/change";
 export { xackdel, xdelex } from "./stream/delete";
-export { xnack } from "./stream/nack";
+export { nackCount, xnack } from "./stream/nack";
 export { xlen, xrange, xrevrange } from "./stream/range";
 export { hasNewEntries, lastIdOf, xread, xreadwaited } from "./stream/read";
 export { hasEntriesForGroup, xreadgroup, xreadgroupconsumers, xreadgroupwaited } from "./stream/readgroup";

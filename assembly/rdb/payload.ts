@@ -1,8 +1,9 @@
 // Writes and validates DUMP payloads, which have the same format as in Redis:
 //
 //   | RDB type u8 | value | RDB version u16 | CRC-64 of all preceding bytes u64 |
-import { REFUSED_OUT_OF_MEMORY, STATE_SKIP_CHECKSUM } from "../abi";
+import { LOOKUP_NO_TOUCH, REFUSED_OUT_OF_MEMORY, STATE_SKIP_CHECKSUM } from "../abi";
 import { lookupByMode } from "../keyspace/access";
+import { isCompat8 } from "../wire/compat";
 import {
   RDB_PAYLOAD_DAMAGED,
   RDB_PAYLOAD_FOOTER,
@@ -11,6 +12,7 @@ import {
   RDB_VERSION_NEWEST,
   RDB_VERSION_VALKEY,
 } from "./format";
+import { StreamOut } from "./stream/out";
 import { rdbTypeOf, writeMore, writeValue } from "./value";
 import { rdbIsReadable, rdbTypeOfByte } from "./versions";
 import { Out, beginWriting, endPayload, publishWritten, reserve } from "./write";
@@ -22,7 +24,19 @@ import { Out, beginWriting, endPayload, publishWritten, reserve } from "./write"
  * @returns 1 on success, 0 if the key does not exist, or REFUSED_OUT_OF_MEMORY
  */
 export function rdbDump(key: usize, keyLength: u32, how: u32): i32 {
-  beginWriting(u32.MAX_VALUE, RDB_VERSION_NEWEST);
+  StreamOut.keepsEmptyPacks = !isCompat8();
+  const status = writePayload(key, keyLength, how, RDB_VERSION_NEWEST);
+  StreamOut.keepsEmptyPacks = false;
+  return status;
+}
+
+/** Like `rdbDump`, for a server that reads RDB versions up to `version`. */
+export function rdbDumpFor(key: usize, keyLength: u32, version: u32): i32 {
+  return writePayload(key, keyLength, LOOKUP_NO_TOUCH, version);
+}
+
+function writePayload(key: usize, keyLength: u32, how: u32, version: u32): i32 {
+  beginWriting(u32.MAX_VALUE, version);
   const entry = lookupByMode(key, keyLength, how);
   if (entry == 0) return 0;
   if (!reserve(1)) return REFUSED_OUT_OF_MEMORY;

@@ -31,6 +31,12 @@ let deliveries: i64 = -1;
 /** True if the last delivery does not count. */
 let isSilent: bool = false;
 let isForced: bool = false;
+let releasedTotal: u32 = 0;
+
+/** Returns the number of entries that XNACK has released, modulo 2^32. */
+export function nackCount(): u32 {
+  return releasedTotal;
+}
 
 /** XNACK key group SILENT|FAIL|FATAL IDS numids id [id ...] [RETRYCOUNT count] [FORCE] */
 export function xnack(): i32 {
@@ -48,6 +54,7 @@ export function xnack(): i32 {
     rereadId(i);
     if (release(group, idMs, idSeq)) released++;
   }
+  releasedTotal += released;
   replyInteger(released);
   // Wake the clients that are blocked in XREADGROUP CLAIM.
   if (released != 0) Events.emit(EVENT_READY + TYPE_STREAM, Args.ptr(1), Args.length(1));

@@ -334,6 +334,8 @@ export interface Replication {
     isReplica(client: Client): boolean;
     /** True if a connected replica may not read every RDB version. */
     readonly hasForeignReplica: boolean;
+    /** The newest RDB version of a stream that every connected replica reads. */
+    readonly streamRdbVersion: number;
     applySetting(client: Client, setting: ReplicaSetting): void;
     /** Starts the client's sync. `request` is undefined for SYNC, which gets no status line before the RDB. */
     attach(client: Client, request: PsyncRequest | undefined, reply: Reply): void;

@@ -2,6 +2,7 @@
 // compression, and the serialization of values for DUMP, RESTORE and snapshots.
 import {
   REFUSED_OUT_OF_MEMORY,
+  EXPIRED_ALIVE,
   STATE_SKIP_CHECKSUM,
   STATE_RESULT_NUMBER,
   LARGEST_STRING,
@@ -64,6 +65,11 @@ export class Rdb {
   /** Returns the version for the footer of a DUMP payload that contains a value of this RDB type. */
   versionOfType(type: number): number {
     return this.memory.wasm.rdbVersionOfType(type);
+  }
+
+  /** Changes whenever XNACK releases an entry. */
+  get nackCount(): number {
+    return this.memory.wasm.nackCount();
   }
 
   /** The oldest RDB version that holds every detail of the consumer groups in all databases. */
@@ -158,6 +164,18 @@ export class Rdb {
     const found = this.memory.wasm.rdbDump(key.ptr, key.length, how);
     if (found < 0) throw OUT_OF_MEMORY;
     return found === 0 ? undefined : this.memory.result();
+  }
+
+  /** Like `dump`, for a server that reads RDB versions up to `version`. Returns a copy. */
+  dumpFor(version: number, database: number, key: Uint8Array): Uint8Array | undefined {
+    const { memory } = this;
+    const { ptr, length } = this.#keys.copyIn(key);
+    const selected = memory.database;
+    memory.database = database;
+    const found = memory.withExpired(EXPIRED_ALIVE, () => memory.wasm.rdbDumpFor(ptr, length, version));
+    memory.database = selected;
+    if (found < 0) throw OUT_OF_MEMORY;
+    return found === 0 ? undefined : memory.copy(memory.result());
   }
 
   /**

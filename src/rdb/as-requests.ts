@@ -63,6 +63,7 @@ export class RequestSink implements RdbSink {
    * @param add receives the commands that build a large collection. Such a collection is not stored through
    * `keyspace`.
    * @param isWanted returns true if `onRequest` currently uses the commands that it receives
+   * @param convert returns a payload to use instead of one with the given RDB version, or undefined to keep it
    */
   constructor(
     private readonly keyspace: KeyspaceSink,
@@ -70,6 +71,7 @@ export class RequestSink implements RdbSink {
     private readonly onRequest: RequestCallback,
     private readonly add: (keyInfo: RdbKey, request: Uint8Array) => void = onRequest,
     private readonly isWanted = (): boolean => true,
+    private readonly convert?: (keyInfo: RdbKey, version: number) => Uint8Array | undefined,
   ) {}
 
   aux(name: string, value: string): void {
@@ -129,10 +131,12 @@ export class RequestSink implements RdbSink {
   #restore(keyInfo: RdbKey, type: number, pieces: readonly Uint8Array[]): void {
     const value = [Uint8Array.of(type), ...pieces];
     const { key, expireAtMs = 0 } = keyInfo;
-    const footer = payloadFooter(this.rdb, value, this.rdb.versionOfType(type));
-    const length = value.reduce((sum, bytes) => sum + bytes.length, footer.length);
+    const version = this.rdb.versionOfType(type);
+    const converted = this.convert?.(keyInfo, version);
+    const blocks =
+      converted === undefined ? [...value, payloadFooter(this.rdb, value, version)] : [converted];
+    const length = blocks.reduce((sum, bytes) => sum + bytes.length, 0);
     const around = encodeAround(["RESTORE", key, expireAtMs], length, ["ABSTTL", "REPLACE"]);
-    const blocks = [...value, footer];
     this.onRequest(
       keyInfo,
       length > SMALL_VALUE_BYTES ? { ...around, blocks } : joinBytes([around.head, ...blocks, around.tail]),

@@ -358,7 +358,7 @@ export class Node {
     const slotDeletions = (this.slotDeletions = exportTracker.deletions);
     const importInvalidations = new ImportInvalidations({ memory, keys, tracking });
     this.importInvalidations = importInvalidations;
-    const importing = { cron, eviction, blocking, dispatcher, exportTracker, importInvalidations };
+    const importing = { cron, eviction, blocking, dispatcher, exportTracker, importInvalidations, master };
     const importStaging = (this.importStaging = new ImportStaging({ ...deleting, ...importing }));
     const source = { config, tls, keys, changes, pauses, scripting, snapshots, exportTracker };
     const target = { clients, pauses, waiters, importStaging };

@@ -1,5 +1,6 @@
 // Runs commands in the test process, using the real command table and WebAssembly engine but no server. Each
 // call returns the parsed reply and the commands that would be propagated to replicas.
+import { RDB_VERSION_NEWEST } from "../../assembly/rdb/format.ts";
 import * as abi from "../../assembly/abi.ts";
 import type { Client, Context, Server } from "../../src/commands/context.ts";
 import { commandTable } from "../../src/commands/families.ts";
@@ -185,7 +186,9 @@ export class InProcess {
           },
           swap: (a, b) => this.keys.swap(a, b),
         },
-        replication: { master: { hasForeignReplica: false } } as Server["replication"],
+        replication: {
+          master: { hasForeignReplica: false, streamRdbVersion: RDB_VERSION_NEWEST },
+        } as Server["replication"],
         restores: { take: () => undefined },
         admin: { config: { text: () => "0" } } as unknown as Server["admin"],
       } as Partial<Server> as Server,

@@ -30,7 +30,6 @@ import {
   Stream,
 } from "../../entrylog/stream";
 import { Listpack } from "../../formats/listpack";
-import { isCompat8 } from "../../wire/compat";
 import { RDB_TYPE_STREAM_2, RDB_TYPE_STREAM_5 } from "../format";
 import { LongText, writeText } from "../text";
 import { Out, reserve, writeLong, writeString } from "../write";
@@ -55,8 +54,6 @@ const HEAD_ROOM: u32 = 96;
 
 let stream: usize = 0;
 let type: u32 = 0;
-/** A trim by MINID can leave a listpack without live entries. Redis 7.0 saves it, and Redis 8.8 cannot load it. */
-let omitsEmptyPacks: bool = false;
 let phase: u32 = DONE;
 /** Indexes of the current group and consumer. */
 let group: u32 = 0;
@@ -66,6 +63,11 @@ let ms: u64 = 0;
 let seq: u64 = 0;
 
 export abstract class StreamOut {
+  /**
+   * A trim by MINID can leave a listpack without live entries, which Redis 8.8 cannot load. Only a DUMP that
+   * must equal Redis 7.0's keeps it.
+   */
+  static keepsEmptyPacks: bool = false;
   /** Starts writing a stream with its listpack count. Returns false if out of memory. */
   static begin(record: usize): bool {
     stream = record;
@@ -75,7 +77,6 @@ export abstract class StreamOut {
     phase = PACK_ID;
     if (!reserve(HEAD_ROOM)) return false;
     const index = Stream.index(record);
-    omitsEmptyPacks = isCompat8();
     writeLong(countPacks(index));
     const first = skipOmitted(index, endCell(index, true));
     if (first == 0) return endPacks();
@@ -103,13 +104,12 @@ export abstract class StreamOut {
    * Saves the write position at `to`. The position contains no addresses, so the stream may move in memory
    * before `resume` is called.
    *
-   *   | group u32 | consumer u32 | phase u8 | omitsEmptyPacks u8 | RDB type u16 | milliseconds u64 | sequence u64 |
+   *   | group u32 | consumer u32 | phase u16 | RDB type u16 | milliseconds u64 | sequence u64 |
    */
   static suspend(to: usize): void {
     store<u32>(to, group);
     store<u32>(to, consumer, 4);
-    store<u8>(to, <u8>phase, 8);
-    store<bool>(to, omitsEmptyPacks, 9);
+    store<u16>(to, <u16>phase, 8);
     store<u16>(to, <u16>type, 10);
     store<u64>(to, ms, 12);
     store<u64>(to, seq, 20);
@@ -119,8 +119,7 @@ export abstract class StreamOut {
     stream = record;
     group = load<u32>(from);
     consumer = load<u32>(from, 4);
-    phase = load<u8>(from, 8);
-    omitsEmptyPacks = load<bool>(from, 9);
+    phase = load<u16>(from, 8);
     type = load<u16>(from, 10);
     ms = load<u64>(from, 12);
     seq = load<u64>(from, 20);
@@ -128,7 +127,7 @@ export abstract class StreamOut {
 }
 
 function countPacks(index: usize): u32 {
-  if (!omitsEmptyPacks) return IdTree.count(index);
+  if (StreamOut.keepsEmptyPacks) return IdTree.count(index);
   let count: u32 = 0;
   for (let cell = endCell(index, true); cell != 0; cell = nextCell(index))
     if (IdCell.weight(cell) != 0) count++;
@@ -138,7 +137,7 @@ function countPacks(index: usize): u32 {
 /** Returns the first index cell to write, starting with the cell at the cursor. Returns 0 at the end. */
 function skipOmitted(index: usize, from: usize): usize {
   let cell = from;
-  while (omitsEmptyPacks && cell != 0 && IdCell.weight(cell) == 0) cell = nextCell(index);
+  while (!StreamOut.keepsEmptyPacks && cell != 0 && IdCell.weight(cell) == 0) cell = nextCell(index);
   return cell;
 }
 

@@ -1,10 +1,12 @@
 // Propagates a RESTORE whose payload has an RDB version above 10. Redis and Valkey reject each other's versions
 // even for a plain string, and a replica that rejects a payload lacks the key from then on.
+import { TYPE_STREAM } from "../../../assembly/abi.ts";
 import {
   RDB_PAYLOAD_FOOTER,
   RDB_TYPE_STRING,
   RDB_VERSION,
   RDB_VERSION_FIELD_EXPIRY,
+  RDB_VERSION_NEWEST,
 } from "../../../assembly/rdb/format.ts";
 import type { Args } from "../../engine/args.ts";
 import { LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
@@ -25,10 +27,13 @@ const EMPTY_STRING = Uint8Array.of(RDB_TYPE_STRING, 0);
  */
 export function propagatePortably(ctx: Context, args: Args, expireAtMs: number): boolean {
   if (payloadVersion(args.view(3)) <= RDB_VERSION) return false;
-  if (args.length(3) > ALWAYS_CONVERTED_BYTES && !ctx.server.replication.master.hasForeignReplica)
-    return false;
+  const { hasForeignReplica, streamRdbVersion } = ctx.server.replication.master;
+  if (args.length(3) > ALWAYS_CONVERTED_BYTES && !hasForeignReplica) return false;
+  const isStream = ctx.keys.type(args.at(1), LOOKUP_NO_TOUCH) === TYPE_STREAM;
   try {
-    ctx.propagateEncoded(portableRequests(ctx, args, expireAtMs));
+    ctx.propagateEncoded(
+      portableRequests(ctx, args, expireAtMs, isStream ? streamRdbVersion : RDB_VERSION_NEWEST),
+    );
     return true;
   } catch (error) {
     if (error !== OUT_OF_MEMORY) throw error;
@@ -36,12 +41,16 @@ export function propagatePortably(ctx: Context, args: Args, expireAtMs: number):
   }
 }
 
-function portableRequests({ rdb, server }: Context, args: Args, expireAtMs: number): Uint8Array[] {
+function portableRequests(
+  { client, rdb, server }: Context,
+  args: Args,
+  expireAtMs: number,
+  version: number,
+): Uint8Array[] {
   const key = args.bytes(1);
   const deletion = encodeRequest(["DEL", key]);
-  const dumped = rdb.dump(args.at(1), LOOKUP_NO_TOUCH);
-  if (dumped === undefined) return [deletion];
-  const payload = args.buffer.slice(dumped.ptr, dumped.ptr + dumped.length);
+  const payload = rdb.dumpFor(version, client.database, key);
+  if (payload === undefined) return [deletion];
   const options = Array.from({ length: args.count - 4 }, (_, i) => args.bytes(i + 4));
   const restoreOf = (bytes: Uint8Array): Uint8Array =>
     encodeRequest([args.bytes(0), key, formatExpiry(expireAtMs), bytes, ...options, "ABSTTL"]);

@@ -1,5 +1,6 @@
 // The master side: accepts PSYNC and SYNC, and sends the RDB and the backlog to each replica. It also serves
 // the chained replicas of a replica.
+import { RDB_VERSION_NEWEST } from "../../../assembly/rdb/format.ts";
 import type { Client, ReplicaSetting } from "../../commands/context.ts";
 import { nowMs, soon } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
@@ -16,6 +17,7 @@ import type { Reply } from "../../resp/reply.ts";
 import { Emitter } from "../base/emitter.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
 import type { FullSyncScheduler } from "./full-sync-scheduler.ts";
+import { streamVersionOf } from "./replica-formats.ts";
 import { ReplicaLink } from "./replica-link.ts";
 import { WriteAcks, type WriteAcksParts } from "./write-acks.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -72,6 +74,10 @@ export class ReplicationMaster {
 
   get hasForeignReplica(): boolean {
     return this.replicas.some((link) => !link.readsEveryVersion);
+  }
+
+  get streamRdbVersion(): number {
+    return Math.min(RDB_VERSION_NEWEST, ...this.replicas.map(streamVersionOf));
   }
 
   get fullSyncBytes(): number {

@@ -3,6 +3,7 @@
 // without having acknowledged the previous one.
 import { RDB_VERSION, RDB_VERSION_NEWEST, RDB_VERSION_SHARED } from "../../../assembly/rdb/format.ts";
 import type { Config } from "../../config/config.ts";
+import type { Rdb } from "../../engine/rdb.ts";
 import { nowMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { VALKEY_FORMAT_RELEASE } from "../../replication/rdb-support.ts";
@@ -16,10 +17,13 @@ const MAX_ADDRESSES = 1024;
 const WARNING_INTERVAL_MS = 60_000;
 
 const TOO_OLD = "the data has expiring hash fields, which the replica's version does not support";
+const LACKS_NACK =
+  "XNACK was propagated, and a replica other than Redis 8.8 skips it, together with the rest of its transaction or script. Stop using XNACK, and give the replica a full sync before you promote it";
 
 interface ReplicaFormatsParts {
   readonly config: Config;
   readonly log: Log;
+  readonly rdb: Pick<Rdb, "nackCount">;
   readonly snapshots: Pick<Snapshots, "oldestVersion" | "requiredVersion">;
 }
 
@@ -30,6 +34,12 @@ interface FailedSync {
 }
 
 const addressOf = ({ ip, port }: ReplicaLink): string => `${ip}:${port}`;
+
+/** Returns the newest RDB version of a stream that the replica is known to read. */
+export function streamVersionOf(link: ReplicaLink): number {
+  if (link.readsEveryVersion || link.isRedis8) return RDB_VERSION_NEWEST;
+  return link.valkeyRelease === undefined ? RDB_VERSION : RDB_VERSION_SHARED;
+}
 
 export class ReplicaFormats {
   /** By address: the last full sync that the replica did not acknowledge. */
@@ -62,12 +72,16 @@ export class ReplicaFormats {
 
   /** Called periodically for an online replica, which receives commands that it may not know. */
   check(link: ReplicaLink): void {
-    if (this.#isTooOld(link))
-      this.#warn(link, `The data of replica ${addressOf(link)} may differ: ${TOO_OLD}`);
+    const { nackCount } = this.parts.rdb;
+    const missedNack = link.nackCount !== nackCount && streamVersionOf(link) < RDB_VERSION_NEWEST;
+    if (!missedNack && !this.#isTooOld(link)) return;
+    const text = `The data of replica ${addressOf(link)} may differ: ${missedNack ? LACKS_NACK : TOO_OLD}`;
+    if (this.#warn(link, text)) link.nackCount = nackCount;
   }
 
   onStarted(link: ReplicaLink, rdbVersion: number): void {
-    const { log, snapshots } = this.parts;
+    const { log, rdb, snapshots } = this.parts;
+    link.nackCount = rdb.nackCount;
     link.unacknowledgedVersion = rdbVersion;
     if (link.withoutKeys || rdbVersion === RDB_VERSION_NEWEST) return;
     if (snapshots.oldestVersion("redis") === RDB_VERSION_NEWEST)
@@ -107,14 +121,15 @@ export class ReplicaFormats {
     return `the data needs RDB version ${failure.rdbVersion}, which the replica did not load. Next attempt in ${seconds} seconds`;
   }
 
-  /** A refused replica asks again every second. */
-  #warn(link: ReplicaLink, text: string): void {
+  /** A refused replica asks again every second, so warnings are limited. Returns true if `text` was logged. */
+  #warn(link: ReplicaLink, text: string): boolean {
     if (nowMs() >= this.#intervalEndsAtMs) {
       this.#intervalEndsAtMs = nowMs() + WARNING_INTERVAL_MS;
       this.#warned.clear();
     }
-    if (this.#warned.has(addressOf(link)) || this.#warned.size >= MAX_ADDRESSES) return;
+    if (this.#warned.has(addressOf(link)) || this.#warned.size >= MAX_ADDRESSES) return false;
     this.#warned.add(addressOf(link));
     this.parts.log.warn(text);
+    return true;
   }
 }

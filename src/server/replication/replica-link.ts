@@ -33,6 +33,8 @@ export class ReplicaLink implements ConnectedReplica {
   valkeyRelease: number | undefined;
   /** The RDB version of the full sync, until the first acknowledgement. */
   unacknowledgedVersion: number | undefined;
+  /** `Rdb.nackCount` at the start of the full sync, or at the last warning about XNACK. */
+  nackCount = 0;
   /** Set if the replica is a slotmesh cluster node. */
   member: ReplicaIdentity | undefined;
   /** The node ID that the replica expects its master to have, if it sent one. */

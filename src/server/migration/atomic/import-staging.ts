@@ -11,6 +11,7 @@ import {
   EXPIRED_ALIVE,
   SLOT_COUNT,
 } from "../../../../assembly/abi.ts";
+import { RDB_VERSION } from "../../../../assembly/rdb/format.ts";
 import type { SlotBitmap } from "../../../cluster/bus/message.ts";
 import { bitmapOf } from "../../../cluster/bus/slot-bitmap.ts";
 import type { Client } from "../../../commands/context.ts";
@@ -45,6 +46,7 @@ interface ImportStagingParts extends SlotDeletionsParts {
   readonly dispatcher: Pick<Dispatcher, "receive">;
   readonly eviction: Eviction;
   readonly frame: ExecutionFrame;
+  readonly master: { readonly streamRdbVersion: number };
   readonly snapshots: Snapshots;
 }
 
@@ -208,7 +210,7 @@ export class ImportSnapshotLoader {
     run: (request: Uint8Array) => void,
     private readonly onRest: ((bytes: Uint8Array) => void) | undefined,
   ) {
-    const { changes } = parts;
+    const { changes, master } = parts;
     const { keys, rdb } = parts.keyspace;
     this.#keyspace = new KeyspaceSink(parts.keyspace, { aux: () => {}, database: IMPORTING_DATABASE });
     const propagate = ({ key }: RdbKey, request: Uint8Array | LongRequest): void => {
@@ -220,7 +222,12 @@ export class ImportSnapshotLoader {
       if (clock === undefined) run(request);
       else keys.withAccessClock(clock, () => run(request));
     };
-    const requests = new RequestSink(this.#keyspace, rdb, propagate, add, () => changes.isLogged);
+    // Of the values that become a RESTORE, only streams can have a version that some replica cannot read.
+    const convert = ({ key }: RdbKey, version: number): Uint8Array | undefined =>
+      version > RDB_VERSION && version > master.streamRdbVersion
+        ? rdb.dumpFor(master.streamRdbVersion, IMPORTING_DATABASE, key)
+        : undefined;
+    const requests = new RequestSink(this.#keyspace, rdb, propagate, add, () => changes.isLogged, convert);
     const saveRest = onRest && ((bytes: Uint8Array) => void (this.#rest = bytes));
     this.#reader = new RdbReader(this.#sink(requests), codecOf(rdb), true, saveRest);
   }
