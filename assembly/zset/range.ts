@@ -104,7 +104,8 @@ export function zrangestore(): i32 {
       return REFUSED_OUT_OF_MEMORY;
     }
   }
-  return storeAndPropagate(EVENT_ZRANGESTORE, 1, Notation.isUnportable);
+  // In a large sorted set, Valkey counts a negative offset from the end.
+  return storeAndPropagate(EVENT_ZRANGESTORE, 1, Notation.isUnportable || offset < 0);
 }
 
 /** ZREMRANGEBYRANK key start stop */

@@ -1,5 +1,6 @@
 // Replicates random stream commands between slotmesh and other servers, and compares entries and groups.
 import { expect, test } from "bun:test";
+import { selectFields, STREAM_FIELDS } from "../../conformance/harness/replicated-data.ts";
 import { keysOf } from "../../conformance/harness/state.ts";
 import { maskTimestamps } from "../../conformance/harness/timestamps.ts";
 import { newerStreamRequest } from "../../conformance/peers/streams.stream.ts";
@@ -17,38 +18,13 @@ const FLAGS = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, "stream-
 const startOurs = (): Promise<Server> => startSlotmesh(scope, { ...FLAGS, "compat-version": 8 });
 const TIMEOUT_MS = 120_000;
 
-const COMMON_FIELDS = [
-  "entries",
-  "entries-added",
-  "last-generated-id",
-  "recorded-first-entry-id",
-  "groups",
-  "name",
-  "last-delivered-id",
-  "entries-read",
-  "pending",
-  "consumers",
-];
+const COMMON_FIELDS = [...STREAM_FIELDS, "recorded-first-entry-id", "entries-read", "consumers"];
 const REDIS_8_FIELDS = [...COMMON_FIELDS, "max-deleted-entry-id", "lag", "nacked-count", "active-time"];
-
-/** Keeps the named fields of a stream, group or consumer in XINFO STREAM FULL. */
-function select(info: Plain, fields: readonly string[]): Plain {
-  return (info as Plain[]).flatMap((name, i, all) => {
-    if (i % 2 === 1 || !fields.includes(String(name))) return [];
-    const value = all[i + 1]!;
-    return [
-      name,
-      name === "groups" || name === "consumers"
-        ? (value as Plain[]).map((each) => select(each, fields))
-        : value,
-    ];
-  });
-}
 
 async function streamsOf(client: Client, fields: readonly string[]): Promise<Plain> {
   const keys = (await keysOf(client)).toSorted(Buffer.compare);
   const replies = await client.pipeline(keys.map((key) => ["XINFO", "STREAM", key, "FULL", "COUNT", 0]));
-  return replies.map(({ value }) => select(maskTimestamps(value), fields));
+  return replies.map(({ value }) => selectFields(maskTimestamps(value), fields));
 }
 
 /** No server propagates the delivery counts that a read of a consumer's history changes. */
