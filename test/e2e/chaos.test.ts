@@ -278,6 +278,9 @@ test("delay slows traffic in either direction, and drop stalls it, until heal", 
   await eventually(async () => (await writeMs()) >= 299, READY_MS, "the acknowledgement is delayed");
   await chaos("heal");
   await eventually(async () => (await writeMs()) < 299, READY_MS, "the delay is removed");
+  // The outage can outlast the node timeout, and the master must keep its role.
+  const replicaClient = await Client.open(replica.port);
+  await replicaClient.ok("CONFIG", "SET", "cluster-replica-no-failover", "yes");
   await chaos("drop", 0.999999);
   const isLost = async (): Promise<boolean> => {
     await client.ok("SET", key, "2");
@@ -286,5 +289,7 @@ test("delay slows traffic in either direction, and drop stalls it, until heal", 
   await eventually(isLost, READY_MS, "the write does not reach the replica");
   await chaos("heal");
   expect(await client.ask("WAIT", "1", "0")).toBe(1);
+  await replicaClient.ok("CONFIG", "SET", "cluster-replica-no-failover", "no");
+  replicaClient.close();
   client.close();
 });
