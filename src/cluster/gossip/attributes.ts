@@ -10,15 +10,18 @@ import type { Link } from "../state/link.ts";
 import type { StepContext } from "../step-context.ts";
 
 /**
- * Returns the attributes for a heartbeat to `peer`. A replica announces no shard ID: every server then uses the
- * ID of the replica's master, whereas an outdated ID could replace the master's ID on Redis 7.
+ * Returns the attributes for a heartbeat to a peer.
+ *
+ * Redis and Valkey must get a shard ID from replicas too. Without one, they search for it along the sender's
+ * chain of masters. Heartbeats that are reordered during a failover briefly make that chain a cycle, and the
+ * search then never ends.
  */
 export function attributesFor(state: ClusterState, { dialect }: ClusterNode): Attributes | undefined {
   if (dialect === "redis7.0") return undefined;
   const { myself } = state;
   const forClients = dialect === "redis" ? undefined : myself.clientAttributes;
-  // A slotmesh peer derives a default shard ID itself.
-  if (!isMaster(myself) || (dialect === "slotmesh" && myself.shardId === undefined)) return forClients;
+  // A slotmesh peer derives a replica's shard ID and a default shard ID itself.
+  if (dialect === "slotmesh" && (!isMaster(myself) || myself.shardId === undefined)) return forClients;
   return { ...forClients, shardId: state.shardIdOf(myself) };
 }
 

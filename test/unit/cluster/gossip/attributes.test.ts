@@ -23,6 +23,14 @@ test.each<[string, Extensions, number, unknown]>([
   expect<unknown>("gossip" in body && body.extensions.attributes).toEqual(expected);
 });
 
+test("a replica sends its master's shard ID to Redis", () => {
+  const node = new ScriptedNode(AS_REPLICA);
+  const extensions = { attributes: { shardId: SHARD_ID } };
+  node.receive(B, { type: "ping", gossip: [], extensions });
+  const later = node.receive(B, { type: "ping", gossip: [], extensions });
+  expect(later.findLast((effect) => effect.type === "send")!.message.body).toMatchObject({ extensions });
+});
+
 test("Redis's internal secret is not taken for a client address", () => {
   const [secret] = encodeExtensions({ attributes: { clientIpv4: SHARD_ID } });
   expect(decodeExtensions(secret!, 1)).toEqual({});
