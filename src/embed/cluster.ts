@@ -125,13 +125,10 @@ export class Cluster {
       removeDirectory(member.node.dir);
       throw new Error("the cluster was reset while the node was being added");
     }
-    const others = this.members.filter(({ node }) => node.isRunning);
     // Register the node before CLUSTER MEET, so that a later `reset` removes the node even if joining fails.
     this.members.push(member);
     this.#updateHandles();
-    const meet = ({ handle: { host, port }, node }: Member): Promise<ReplyValue> =>
-      ask(member.node, "CLUSTER", "MEET", host, port, node.running.busPort);
-    await Promise.all(others.map(meet));
+    await this.#join(member.node);
     await this.#untilCondition("ok");
     if (master === undefined) await this.#copyFunctionsTo(member);
     else {
@@ -139,6 +136,20 @@ export class Cluster {
       await this.#untilCondition("ok");
     }
     return member.handle;
+  }
+
+  /** Waits until a new node knows another node. Repeats CLUSTER MEET whenever all handshakes have expired. */
+  #join(added: EmbeddedNode): Promise<void> {
+    const meet = ({ handle: { host, port }, node }: Member): Promise<ReplyValue> =>
+      ask(added, "CLUSTER", "MEET", host, port, node.running.busPort);
+    const check = async (): Promise<UnmetCondition> => {
+      const { peerCount, handshakeCount } = added.cluster.state;
+      if (peerCount > 0 || !added.isRunning) return undefined;
+      const others = this.members.filter(({ node }) => node.isRunning && node !== added);
+      if (handshakeCount === 0) await Promise.all(others.map(meet));
+      return "no node has replied to CLUSTER MEET";
+    };
+    return this.#wait(check, `port ${added.port} timed out joining the cluster`);
   }
 
   async reshard(slots: readonly SlotRange[], node: EmbeddedNode): Promise<void> {

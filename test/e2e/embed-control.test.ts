@@ -1,7 +1,7 @@
 // Tests the methods that inspect and control an embedded (in-process) cluster: ownerOf, replicaOf, until,
 // fill, failover, reshard, addNode, reset and events.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import {
   type ClusterEvent,
@@ -246,3 +246,15 @@ test("until('failed over') resolves once per failover, whether it is called befo
 });
 
 if (IS_LONG_RUN) testUnderOtherRuntimes("the cluster control methods work", "steered-cluster.mjs");
+
+test("addNode repeats CLUSTER MEET after its handshakes have expired", async () => {
+  await using cluster = await startCluster({ masters: 1, replicas: 0 });
+  cluster.partition([cluster.nodes[0]!]);
+  const adding = cluster.addNode();
+  await cluster.until(async ({ nodes, clock }) => {
+    await clock.advance(5000);
+    return readFileSync(`${nodes[1]!.dir}/node.log`, "utf8").includes("handshake timeout");
+  });
+  cluster.heal();
+  expect(await redisCli(["-p", (await adding).port, "cluster", "info"])).toContain("cluster_known_nodes:2");
+});
