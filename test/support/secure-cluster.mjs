@@ -26,7 +26,9 @@ await server.restart();
 assert.match(await ask(server, server, "GET other"), /NOPERM/);
 await server.stop();
 
-const cluster = await startCluster({ ...options, config: { "cluster-node-timeout": 2000 } });
+// Keep the default node timeout. It also limits a TLS handshake on the bus, and one thread runs both sides of
+// every handshake.
+const cluster = await startCluster(options);
 const owner = () => cluster.ownerOf("key:0");
 await cluster.fill(100);
 cluster.delay(cluster.nodes, cluster.nodes, 2);
@@ -40,7 +42,7 @@ for (const [inject, undo] of [
   await cluster.until("ok");
   const node = owner();
   await inject(node);
-  await cluster.clock.advance(10_000);
+  await cluster.clock.advance(30_000);
   await cluster.until("failed over");
   await undo(node);
 }
