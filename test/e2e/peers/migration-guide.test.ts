@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { Scope } from "../../support/cleanup.ts";
 import { changes } from "../../support/cluster-data.ts";
-import { ClusterLoad } from "../../support/cluster-load.ts";
+import { ClusterLoad, type Report } from "../../support/cluster-load.ts";
 import { createWithCli, info, untilAgreed, untilOk, untilReplicating } from "../../support/cluster.ts";
 import { hasPeer, type PeerName, peerProgram, PEERS, startPeer } from "../../support/peers.ts";
 import { fillSlots, readPortableContents } from "../../support/portable-data.ts";
@@ -22,9 +22,10 @@ async function openTerminal(scope: Scope, peer: PeerName): Promise<Terminal> {
   const script = (name: string, command: string): void =>
     writeFileSync(`${bin}/${name}`, `#!/bin/sh\nexec ${command}\n`, { mode: 0o755 });
   symlinkSync(peerProgram(peer, "cli"), `${bin}/redis-cli`);
+  // A process title would overwrite the environment variable by which the cleanup finds the server.
   script(
     "redis-server",
-    `'${peerProgram(peer, "server")}' "$@" --cluster-ping-interval ${FLAGS["cluster-ping-interval"]}`,
+    `'${peerProgram(peer, "server")}' "$@" --set-proc-title no --cluster-ping-interval ${FLAGS["cluster-ping-interval"]}`,
   );
   script("slotmesh", `'${slotmesh(TESTED_RUNTIME).join("' '")}' "$@"`);
   const terminal = await Terminal.open(scope, [
@@ -34,6 +35,10 @@ async function openTerminal(scope: Scope, peer: PeerName): Promise<Terminal> {
   ]);
   await terminal.run({ command: `export PATH='${bin}':$PATH`, input: [], output: [] }, "once");
   return terminal;
+}
+
+function expectNoFailure({ errorTexts, findings }: Report, when: string): void {
+  expect({ errorTexts, findings }, when).toEqual({ errorTexts: {}, findings: [] });
 }
 
 async function followGuide(scope: Scope, peer: PeerName): Promise<void> {
@@ -59,6 +64,7 @@ async function followGuide(scope: Scope, peer: PeerName): Promise<void> {
     if (step.command.includes("shutdown")) {
       // The clients leave the removed nodes: reading every key follows every redirection.
       await load.pause();
+      expectNoFailure(load.report, "before the removed nodes stop");
       await load.verify();
       load.resume();
       const masters = newMasters.shift()!;
@@ -69,11 +75,12 @@ async function followGuide(scope: Scope, peer: PeerName): Promise<void> {
       }
     }
     await terminal.run(step, "once");
+    expectNoFailure(load.report, `after $ ${step.command}`);
   }
   expect(newMasters).toEqual([]);
   await untilAgreed(ports(9001, 3));
   const report = await load.stop();
-  expect(report).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0 });
+  expectNoFailure(report, "at the end");
   expect(report.writes).toBeGreaterThan(0);
 }
 

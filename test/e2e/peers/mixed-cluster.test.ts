@@ -332,10 +332,10 @@ for (const peer of PEERS)
     test("a manual failover to the peer loses no write", () => underLoad(() => failOver(c)));
 
     test("replicas replace killed masters in both directions", async () => {
-      for (const { client } of members()) await client.ok("CONFIG", "SET", "cluster-node-timeout", 2000);
       // A stall must not promote the replica of a running master.
       for (const { client } of replicas())
         await client.ok("CONFIG", "SET", "cluster-replica-no-failover", "yes");
+      for (const { client } of members()) await client.ok("CONFIG", "SET", "cluster-node-timeout", 2000);
       for (const shard of [a, b]) {
         await shard.replica.client.ok(
           "CONFIG",
