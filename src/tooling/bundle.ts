@@ -22,6 +22,7 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const DIST = `${ROOT}dist`;
 const LIBRARY = `${ROOT}src/embed/index.ts`;
 const MAIN = `${ROOT}src/main.ts`;
+const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
 
 /**
  * A bundler plugin that replaces src/engine/wasm-files.ts, which reads the WebAssembly files from disk. The
@@ -30,7 +31,7 @@ const MAIN = `${ROOT}src/main.ts`;
 const withEngine: Bun.BunPlugin = {
   name: "engine",
   setup(build) {
-    build.onLoad({ filter: /[\\/]engine[\\/]wasm-files\.ts$/ }, () => {
+    build.onLoad({ filter: WASM_FILES }, () => {
       const engine = readFileSync(moduleFile("engine"), "base64");
       const lua = readFileSync(moduleFile("lua"), "base64");
       const allocator = readFileSync(moduleFile("lua.allocator"), "base64");
@@ -139,6 +140,7 @@ async function buildPackage(): Promise<void> {
       plugins: [withEngine, withPortableRequire],
     });
     inputs.push(...inputsOf(build));
+    removeEmbeddedModules(`${fresh}/${file}.map`);
   }
   writeFileSync(`${fresh}/${NOTICES_FILE}`, thirdPartyNotices(inputs, "package"));
   // api.ts is self-contained, so it serves as the declaration file unchanged.
@@ -146,6 +148,13 @@ async function buildPackage(): Promise<void> {
     copyFileSync(`${ROOT}src/embed/api.ts`, `${fresh}/${types}`);
   chmodSync(`${fresh}/main.js`, 0o755);
   putInPlace(fresh);
+}
+
+/** Removes the second copy of the base64 WebAssembly modules, which a source map has as source text. */
+function removeEmbeddedModules(mapFile: string): void {
+  const map = JSON.parse(readFileSync(mapFile, "utf8")) as { sources: string[]; sourcesContent: string[] };
+  const sourcesContent = map.sourcesContent.map((text, i) => (WASM_FILES.test(map.sources[i]!) ? "" : text));
+  writeFileSync(mapFile, JSON.stringify({ ...map, sourcesContent }));
 }
 
 /**
