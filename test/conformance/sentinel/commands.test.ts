@@ -2,6 +2,7 @@
 // commands, the command table and the INFO fields.
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { Command } from "../../../src/commands/row.ts";
+import { type Argument, parseSyntax } from "../../../src/commands/syntax.ts";
 import { sentinelTable } from "../../../src/sentinel/commands/rows.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
@@ -10,6 +11,7 @@ import { redisFamilies } from "../../support/redis-rows.ts";
 import { plain, printable, printRequest } from "../../support/resp.ts";
 import { startRedis, type Server } from "../../support/servers.ts";
 import { type Implementation, MASTER, startSentinel } from "../../support/sentinels.ts";
+import { isNewerThanRedis70 } from "../harness/rows-by-version.ts";
 
 const scope = fileScope();
 const IMPLEMENTATIONS: readonly Implementation[] = ["redis", "slotmesh"];
@@ -100,6 +102,13 @@ test("every request gets the same reply as from Redis Sentinel", async () => {
   for (const request of requests) await expectSame(...request);
 }, 60_000);
 
+/** Removes the arguments that Redis 7.0 lacks, at every level. */
+function withoutNewer(args: readonly Argument[]): Argument[] {
+  return args
+    .filter(({ since }) => since === undefined || !isNewerThanRedis70(since))
+    .map((arg) => Object.assign({}, arg, { parts: withoutNewer(arg.parts) }));
+}
+
 describe("the command table", () => {
   test("has every Redis Sentinel command, with the same metadata", async () => {
     const real = await sentinels[0]!.connect({ protocol: 3 });
@@ -115,7 +124,7 @@ describe("the command table", () => {
     for (const row of theirs) {
       const own = ours.find(({ name }) => name === row.name)!;
       expect(own.arity, row.name).toBe(row.arity);
-      const known = (own.subcommands ?? []).filter(({ since }) => !since.startsWith("7.2"));
+      const known = (own.subcommands ?? []).filter(({ since }) => !isNewerThanRedis70(since));
       expect(namesOf(known), row.name).toEqual(namesOf(row.subcommands ?? []));
       for (const sub of row.subcommands ?? []) {
         const metadataOf = ({ arity, flags, since, complexity, syntax, deprecated }: Command): unknown => ({
@@ -123,7 +132,7 @@ describe("the command table", () => {
           flags,
           since,
           complexity,
-          syntax,
+          syntax: syntax && withoutNewer(parseSyntax(syntax, 0)),
           deprecated,
         });
         const mine = own.subcommands!.find(({ name }) => name === sub.name)!;
