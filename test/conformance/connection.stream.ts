@@ -33,7 +33,8 @@ export function connectionStep(random: Random, mode: Mode): Request {
     [2, () => [["READONLY"]]],
     [2, () => [["READWRITE"]]],
     [2, () => [["ASKING"]]],
-    [3, () => [[random.pick(["NOSUCHCOMMAND", "", "get\0", "ПРИВЕТ", "x".repeat(200), "multi\r\nline"]), ...Array.from({ length: random.below(4) }, () => value(random))]]],
+    // No name is a command followed by NUL: whether Redis finds that command depends on its hash seed.
+    [3, () => [[random.pick(["NOSUCHCOMMAND", "", "ge\0t", "ПРИВЕТ", "x".repeat(200), "multi\r\nline"]), ...Array.from({ length: random.below(4) }, () => value(random))]]],
     [1, () => [["SELECT", ...random.pick([[], ["0", "1"]])]]],
   ]); // prettier-ignore
   return { args: mangleMost(random, args), ...(compare === undefined ? {} : { compare }) };
