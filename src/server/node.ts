@@ -469,7 +469,7 @@ export class Node {
       clusterEnabled,
       databaseCount,
       get compatVersion() {
-        return config.value("compat-version") === "8" ? "8" : "7.0";
+        return config.value("compat-version");
       },
       get requiresSameSlot() {
         return router.bindsKeys;
