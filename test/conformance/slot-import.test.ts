@@ -411,3 +411,18 @@ test.each([
   },
   120_000,
 );
+
+test("an imported stream of a newer RDB version reaches a Redis 7.0 replica", async () => {
+  runAll(new Peer(source), [
+    ["FLUSHALL"],
+    ["XADD", "a", 1, "f", "v"],
+    ["XGROUP", "CREATE", "a", "g", 0],
+    ["XNACK", "a", "g", "FAIL", "IDS", 1, 1, "FORCE"],
+  ]);
+  rdb = rdbOf(source);
+  const target = await Target.start();
+  const [redis] = await attachReplicas(target);
+  feedImport(target, 0, rdb.length);
+  await expectSame(target, [redis]);
+  expect(await redis.ask("XPENDING", "a", "g")).toEqual([1, "1-0", "1-0", [["", "1"]]]);
+});

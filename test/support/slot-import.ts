@@ -66,6 +66,7 @@ export function rdbOf(node: Node): Buffer {
   const writer = new RdbWriter(
     (crc, bytes) => node.rdb.crc64(crc, bytes),
     (piece) => void pieces.push(piece.slice()),
+    node.snapshots.oldestVersion("redis"),
   );
   new Snapshot(node.snapshots.source, writer, { createdAtMs: 0, usedMemory: 0, aofBase: false }).complete();
   return Buffer.concat(pieces);
