@@ -170,7 +170,11 @@ function handleHeartbeat(
   header: Header,
   body: Heartbeat,
 ): void {
-  if (body.type !== "pong") replyToHeartbeat(step, link, known, header, body.type);
+  const dialect = dialectOf(link, header, body.extensions.attributes, known?.dialect);
+  if (body.type !== "pong") {
+    if (known !== undefined) known.dialect = dialect; // the reply must already carry the attributes
+    replyToHeartbeat(step, link, known, header, body.type);
+  }
   const sender = link.inbound ? known : identify(step, link, known, header, body.type);
   if (sender === undefined) return;
   if (body.type === "ping") updateAddress(step, sender, link, header);
@@ -187,7 +191,7 @@ function handleHeartbeat(
   applyClaims(step, sender, header);
   applyGossip(step, sender, body.gossip);
   applyExtensions(step, sender, body.extensions);
-  updateDialect(step, sender, dialectOf(link, header, body.extensions.attributes));
+  updateDialect(step, sender, dialect);
   applyAttributes(step, sender, body.extensions.attributes);
 }
 

@@ -26,10 +26,16 @@ export function attributesFor(state: ClusterState, { dialect }: ClusterNode): At
 }
 
 /** Infers the kind of server from one of its heartbeats. */
-export function dialectOf(link: Link, header: Header, attributes: Attributes | undefined): BusDialect {
+export function dialectOf(
+  link: Link,
+  header: Header,
+  attributes: Attributes | undefined,
+  previous: BusDialect | undefined,
+): BusDialect {
   if (link.isShareable) return "slotmesh";
   if ((header.flags & FLAG_LIGHT_HEADER) !== 0) return "valkey";
-  return attributes?.shardId === undefined ? "redis7.0" : "redis";
+  // Redis 8 omits its extensions until it knows that the receiver supports them.
+  return attributes?.shardId !== undefined || previous === "redis" ? "redis" : "redis7.0";
 }
 
 /** Stores a heartbeat's attributes. An absent attribute is cleared, except for the shard ID. */

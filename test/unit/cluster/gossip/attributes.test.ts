@@ -23,12 +23,13 @@ test.each<[string, Extensions, number, unknown]>([
   expect<unknown>("gossip" in body && body.extensions.attributes).toEqual(expected);
 });
 
-test("a replica sends its master's shard ID to Redis", () => {
+test("every PONG of a replica to Redis 8 has a shard ID", () => {
   const node = new ScriptedNode(AS_REPLICA);
-  const extensions = { attributes: { shardId: SHARD_ID } };
-  node.receive(B, { type: "ping", gossip: [], extensions });
-  const later = node.receive(B, { type: "ping", gossip: [], extensions });
-  expect(later.findLast((effect) => effect.type === "send")!.message.body).toMatchObject({ extensions });
+  for (const extensions of [{ attributes: { shardId: SHARD_ID } }, {}]) {
+    const effects = node.receive(B, { type: "ping", gossip: [], extensions });
+    const { body } = effects.find((effect) => effect.type === "send")!.message;
+    expect<unknown>("gossip" in body && body.extensions.attributes).toEqual({ shardId });
+  }
 });
 
 test("Redis's internal secret is not taken for a client address", () => {
