@@ -68,7 +68,8 @@ export interface RealTimeout {
 
 function startRealTimeout(run: () => void, delayMs: number): RealTimeout {
   if (areBunTimersFake()) return startAtomicsTimeout(run, delayMs);
-  const timeout = setTimeout(run, delayMs);
+  // The runtimes round a fractional delay down, which would end a blocking command early.
+  const timeout = setTimeout(run, Math.ceil(delayMs));
   return { cancel: () => clearTimeout(timeout), unref: () => void timeout.unref() };
 }
 
