@@ -401,6 +401,8 @@ export const CLASS_MODIFIED = 0x1f00;
  * the key's value.
  */
 export const EVENT_READY = 0x000;
+/** A stream was deleted or overwritten. */
+export const EVENT_STREAM_REMOVED = 0x010;
 export const EVENT_NEW = 0x100;
 export const EVENT_KEYMISS = 0x200;
 export const EVENT_EXPIRED = 0x300;

@@ -13,6 +13,7 @@ import {
   CLASS_READY,
   EVENT_NEW,
   EVENT_READY,
+  EVENT_STREAM_REMOVED,
   STATE_DB,
   STATE_EVENTS_WANTED,
   STATE_EVENT_COUNT,
@@ -71,7 +72,7 @@ export abstract class Events {
    * blocked on the stream must be woken up.
    */
   @inline static removing(entry: usize): void {
-    if (Entry.type(entry) == TYPE_STREAM) emitReady(entry);
+    if (Entry.type(entry) == TYPE_STREAM) emitStreamRemoved(entry);
   }
   /** Disables key creation events. Returns the previous mask, to be passed to `restoreWanted`. */
   @inline static suppressCreated(): u32 {
@@ -84,12 +85,12 @@ export abstract class Events {
   }
 }
 
-function emitCreated(entry: usize): void {
-  Events.emit(EVENT_NEW, Entry.key(entry), Entry.keyLength(entry));
-  emitReady(entry);
+function emitStreamRemoved(entry: usize): void {
+  Events.emit(EVENT_STREAM_REMOVED, Entry.key(entry), Entry.keyLength(entry));
 }
 
-function emitReady(entry: usize): void {
+function emitCreated(entry: usize): void {
+  Events.emit(EVENT_NEW, Entry.key(entry), Entry.keyLength(entry));
   const type = Entry.type(entry);
   if (type == TYPE_LIST || type == TYPE_ZSET || type == TYPE_STREAM)
     Events.emit(EVENT_READY + type, Entry.key(entry), Entry.keyLength(entry));

@@ -18,7 +18,7 @@ export const EVENT_CLASSES = {
 } as const;
 
 /**
- * Notification name for each EVENT_ constant. EVENT_READY and EVENT_MODIFIED are internal and have no name.
+ * Notification name for each EVENT_ constant. Events of the internal classes have no name.
  */
 export const EVENT_NAMES: ReadonlyMap<number, string> = new Map([
   [abi.EVENT_EXPIRED, "expired"],

@@ -3,6 +3,7 @@
 import {
   CLASS_READY,
   EVENT_READY,
+  EVENT_STREAM_REMOVED,
   LOOKUP_NO_TOUCH,
   LOOKUP_PEEK,
   STATE_DB,
@@ -88,6 +89,9 @@ interface BlockedKeysHooks extends Logs {
 
 const qualifyKey = (database: number, key: Uint8Array): string => `${database} ${byteText(key)}`;
 
+const unblocksOnDeletion = ({ clients }: BlockingKey): boolean =>
+  [...clients].some(({ want }) => want.errorIfDeleted !== undefined);
+
 export class BlockedKeys implements Blocking {
   /** Must be assigned before the first client blocks. */
   hooks!: BlockedKeysHooks;
@@ -106,9 +110,7 @@ export class BlockedKeys implements Blocking {
 
   /** Counts the keys with blocked clients, and those of them whose deletion unblocks a client. */
   keyCounts(): { all: number; onDeletion: number } {
-    let onDeletion = 0;
-    for (const { clients } of this.#blockingKeys.values())
-      if ([...clients].some(({ want }) => want.errorIfDeleted !== undefined)) onDeletion++;
+    const onDeletion = [...this.#blockingKeys.values()].filter(unblocksOnDeletion).length;
     return { all: this.#blockingKeys.size, onDeletion };
   }
 
@@ -141,9 +143,12 @@ export class BlockedKeys implements Blocking {
    * that type.
    */
   signalReady({ kind, database, key }: Pick<EngineEvent, "kind" | "database" | "key">): void {
-    if (this.#count[kind - EVENT_READY] === 0) return;
+    const isRemoval = kind === EVENT_STREAM_REMOVED;
+    if (this.#count[isRemoval ? TYPE_STREAM : kind - EVENT_READY] === 0) return;
     const blockingKey = this.#blockingKeys.get(qualifyKey(database, key));
-    if (blockingKey !== undefined) this.#markReady(blockingKey);
+    if (blockingKey === undefined) return;
+    if (isRemoval && this.parts.memory.compatVersion === "8" && !unblocksOnDeletion(blockingKey)) return;
+    this.#markReady(blockingKey);
   }
 
   /** @param database undefined for all databases */

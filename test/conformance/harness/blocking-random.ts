@@ -133,7 +133,7 @@ class Side {
     };
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     for (const client of [...this.clients, this.writer]) client.close();
   }
 
@@ -180,15 +180,13 @@ export function randomBlocking(peer?: PeerName): void {
     for (const protocol of [2, 3] as const)
       test(`random blocking commands and writes behave as in Redis, RESP${protocol}`, async () => {
         await seeded(async (random) => {
-          const theirs = await Side.of(pair.servers.theirs, protocol);
-          const ours = await Side.of(pair.servers.ours, protocol);
+          using theirs = await Side.of(pair.servers.theirs, protocol);
+          using ours = await Side.of(pair.servers.ours, protocol);
           for (let i = 0; i < STEPS; i++) {
             const step = stepOf(random);
             const [expected, found] = await Promise.all([theirs.runStep(step), ours.runStep(step)]);
             expect({ i, step, ...(found as object) }).toEqual({ i, step, ...(expected as object) });
           }
-          theirs.close();
-          ours.close();
         });
       }, 60_000);
   });
