@@ -280,11 +280,9 @@ export class Config implements Configuration {
     }
     const globs = patterns.filter(isGlob).map((text) => new Glob(bytesOf(text), { ignoreCase: true }));
     for (const name of globs.length === 0 ? [] : NAMES) {
-      const { alias, hidden } = directiveOf(name);
-      for (const spelling of [
-        hidden === "row" ? undefined : name,
-        hidden === undefined ? alias : undefined,
-      ]) {
+      const { alias, hidden, supported } = directiveOf(name);
+      const isListed = hidden !== "row" || (supported === true && this.value("compat-version") === "8");
+      for (const spelling of [isListed ? name : undefined, hidden === undefined ? alias : undefined]) {
         if (spelling === undefined) continue;
         const bytes = bytesOf(spelling);
         if (globs.some((glob) => glob.matches(bytes))) show(spelling, name);

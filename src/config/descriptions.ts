@@ -46,7 +46,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   logfile: "path of the log file; empty = standard output",
   "log-format": "format of log lines: legacy, logfmt or json",
   "log-timestamp-format": "format of the time in log lines: legacy, iso8601 or milliseconds",
-  "hide-user-data-from-log": "the log never contains keys, values or arguments",
+  "hide-user-data-from-log":
+    "the log has no values, and names a key only if it cannot be loaded or replicated",
   "syslog-enabled": NO_SYSLOG,
   "syslog-ident": NO_SYSLOG,
   "syslog-facility": NO_SYSLOG,

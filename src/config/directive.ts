@@ -17,6 +17,7 @@ export interface Directive<V = unknown> {
   readonly supported: boolean | "ignored";
   /**
    * Hides the directive or its alias from CONFIG GET patterns: Redis 7.0 hides it too, or it is newer.
+   * `compat-version 8` lists every directive that has an effect.
    */
   readonly hidden?: "row" | "alias";
 }

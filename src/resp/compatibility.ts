@@ -138,6 +138,11 @@ export const DIFFERENCES = {
       v8: "listpack",
     },
     {
+      what: "A blocked pop when a `STORE` command overwrites a stream",
+      v7: "served if any client waits for a stream",
+      v8: "served if XREADGROUP waits for the key",
+    },
+    {
       what: "A blocked pop when several of its keys have changed",
       v7: "uses the key that became ready",
       v8: "checks all keys in order",
@@ -295,6 +300,12 @@ export const DIFFERENCES = {
       example: "INFO server",
       v7: "redis_version:7.0.15",
       v8: "redis_version:8.8.0",
+    },
+    {
+      what: "`CONFIG GET` patterns match newer directives; a full name always works",
+      example: "CONFIG GET set-max-*",
+      v7: "",
+      v8: "set-max-listpack-entries",
     },
     {
       what: "An unknown command without arguments",
