@@ -506,7 +506,6 @@ export const BAD_SLOT = fixed("ERR Invalid slot");
 export const BAD_SLOT_OR_COUNT = fixed("ERR Invalid slot or number of keys");
 export const NO_MIGRATIONS_ONGOING = fixed("ERR No migrations ongoing");
 export const UNKNOWN_ARGUMENT = fixed("ERR unknown argument");
-export const BAD_SLOT_RANGE = fixed("ERR Invalid or out of range slot");
 export const reversedSlots = (start: number, end: number): ReplyError =>
   fixed(`ERR Start slot number ${start} is greater than end slot number ${end}`);
 export const UNKNOWN_SLOT_METRIC = fixed("ERR Unrecognized sort metric for ORDERBY.");

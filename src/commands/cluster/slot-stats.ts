@@ -3,7 +3,6 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { shardSlots } from "../../cluster/requests/replies.ts";
 import type { Args } from "../../engine/args.ts";
 import {
-  BAD_SLOT_RANGE,
   SEVERAL_FILTERS,
   SLOT_LIMIT,
   SYNTAX,
@@ -14,6 +13,7 @@ import {
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 import { clusterOf } from "./info.ts";
+import { slotAt } from "./slot-arguments.ts";
 import { SLOT_METRICS, type SlotMetric, type SlotStats, type SlotBytes } from "../administration.ts";
 
 /**
@@ -81,12 +81,6 @@ function rangeOf(args: Args): [start: number, end: number] {
   const [start, end] = [slotAt(args, 3), slotAt(args, 4)];
   if (start > end) throw reversedSlots(start, end);
   return [start, end];
-}
-
-function slotAt(args: Args, index: number): number {
-  const slot = args.integer(index);
-  if (slot === undefined || slot < 0n || slot >= SLOT_COUNT) throw BAD_SLOT_RANGE;
-  return Number(slot);
 }
 
 /** Parses `metric [LIMIT n] [ASC | DESC]`. The options may appear in any order. */
