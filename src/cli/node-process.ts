@@ -21,7 +21,8 @@ import {
   notifySystemd,
   notifyUpstart,
 } from "../io/service-manager.ts";
-import { writeBatch } from "../io/write-batch.ts";
+import { enablePoller } from "../io/poller/process-poller.ts";
+import { writeBatch } from "../io/output/write-batch.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import type { Config } from "../config/config.ts";
 import { StartError } from "../io/serving/start-error.ts";
@@ -59,6 +60,7 @@ export async function runNode(
 ): Promise<void> {
   const manager = serviceManager(config.value("supervised"));
   if (manager === "systemd") notifySystemdLoading();
+  enablePoller();
   const node = await makeNode(config, engine);
   // Replace the title before the data is loaded, because the command line may contain a password.
   if (canSetProcessTitle && config.flag("set-proc-title"))

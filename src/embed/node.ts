@@ -6,7 +6,7 @@ import type { FaultDomain } from "../io/fault-domain.ts";
 import { printError } from "../io/process.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import { socketsReleased } from "../io/sockets.ts";
-import { writeBatch } from "../io/write-batch.ts";
+import { writeBatch } from "../io/output/write-batch.ts";
 import { reachableHost } from "../admin/node-address.ts";
 import { credentialsOf, type Login } from "../admin/users/login.ts";
 import { formatAddress } from "../io/serving/addresses.ts";

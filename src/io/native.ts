@@ -19,11 +19,10 @@ const PARAMETERS = {
   syscall: ["u64", "u64", "u64", "u64", "u64", "u64"],
 } as const;
 
-type Parameter = (typeof PARAMETERS)[keyof typeof PARAMETERS][number];
-type Functions = Readonly<
-  Record<string, (...args: readonly (number | Uint8Array | BigUint64Array)[]) => number>
->;
-type Libc = { readonly [Name in keyof typeof PARAMETERS]: Functions[string] };
+type Parameter = "i32" | "u64" | "buffer";
+type Signatures = Readonly<Record<string, readonly Parameter[]>>;
+type Functions = Readonly<Record<string, (...args: readonly (number | ArrayBufferView)[]) => number>>;
+export type Bound<S extends Signatures> = { readonly [Name in keyof S]: Functions[string] };
 
 /** The part of Deno's API that is used here. */
 interface DenoNative {
@@ -46,15 +45,15 @@ const deno = (globalThis as { readonly Deno?: DenoNative }).Deno;
 /** Name of the libc function that returns the address of this thread's `errno`. */
 const ERRNO_FUNCTION = process.platform === "darwin" ? "__error" : "__errno_location";
 
-interface Library {
-  readonly functions: Libc;
+interface Library<S extends Signatures> {
+  readonly functions: Bound<S>;
   /**
    * A view of the memory of `errno`. Reading through the view needs no libc call, which could change `errno`.
    */
   readonly errno: Int32Array;
 }
 
-const loaded = find();
+const loaded = find(PARAMETERS);
 
 /**
  * The libc functions, or undefined if FFI is unavailable. The library is loaded at import time, because a
@@ -62,10 +61,15 @@ const loaded = find();
  */
 export const libc = loaded?.functions;
 
-function find(): Library | undefined {
+/** Binds functions that only some systems have. Returns undefined if one is missing or FFI is unavailable. */
+export function bindLibc<S extends Signatures>(signatures: S): Bound<S> | undefined {
+  return find(signatures)?.functions;
+}
+
+function find<S extends Signatures>(signatures: S): Library<S> | undefined {
   for (const library of LIBRARIES[process.platform] ?? []) {
     try {
-      return open(library);
+      return open(library, signatures);
     } catch {
       continue; // try the next library name
     }
@@ -73,8 +77,8 @@ function find(): Library | undefined {
   return undefined;
 }
 
-function open(library: string): Library | undefined {
-  const all = Object.entries<readonly Parameter[]>(PARAMETERS);
+function open<S extends Signatures>(library: string, signatures: S): Library<S> | undefined {
+  const all = Object.entries(signatures);
   if (bun !== undefined) {
     const functions = all.map(([name, parameters]) => {
       const args = parameters.map((type) => (type === "buffer" ? "ptr" : type));
@@ -83,14 +87,14 @@ function open(library: string): Library | undefined {
     functions.push([ERRNO_FUNCTION, { args: [], returns: "ptr" }]);
     const symbols = bun.dlopen(library, Object.fromEntries(functions)).symbols as unknown as Functions;
     const errno = bun.toArrayBuffer(symbols[ERRNO_FUNCTION]!() as ReturnType<typeof bun.ptr>, 0, 4);
-    return { functions: symbols as Libc, errno: new Int32Array(errno) };
+    return { functions: symbols as Bound<S>, errno: new Int32Array(errno) };
   }
   if (deno === undefined || !isPermitted({ name: "ffi" })) return undefined;
   const functions = all.map(([name, parameters]) => [name, { parameters, result: "i32" }]);
   functions.push([ERRNO_FUNCTION, { parameters: [], result: "pointer" }]);
   const { symbols } = deno.dlopen(library, Object.fromEntries(functions));
   const errno = deno.UnsafePointerView.getArrayBuffer(symbols[ERRNO_FUNCTION]!(), 4);
-  return { functions: symbols as Libc, errno: new Int32Array(errno) };
+  return { functions: symbols as Bound<S>, errno: new Int32Array(errno) };
 }
 
 /** Returns the error of the `libc` call that has just failed. Like the errors of node:fs, it has a `code`. */

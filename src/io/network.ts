@@ -9,7 +9,7 @@ import { after, monotonicMs, type Timer } from "./clock.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { randomFraction } from "./random.ts";
 import { Connection, faultyNetworks, type SocketReceiver } from "./transport/connection.ts";
-import type { Outlet, OutputBuffer } from "./write-batch.ts";
+import type { Outlet, OutputBuffer } from "./output/gathered-output.ts";
 
 export interface NetworkNode {
   /**

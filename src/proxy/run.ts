@@ -1,4 +1,5 @@
 // Runs `slotmesh proxy`: command line, signals, configuration reloads and worker processes.
+import { enablePoller } from "../io/poller/process-poller.ts";
 import { onParentExit, isTetheredChild } from "../io/children.ts";
 import { every, nowMs } from "../io/clock.ts";
 import { DiskError, refuseSpecialFile } from "../io/disk.ts";
@@ -36,6 +37,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
   try {
     const { file, port } = parseArguments(args);
     limitClients();
+    enablePoller();
     const watched = new WatchedFiles();
     watched.add(file);
     await proxy.apply(poolsOf(file, port, watched));

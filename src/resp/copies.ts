@@ -1,10 +1,11 @@
 // Helpers for copying and concatenating bytes, optimized for many short copies.
 
-/**
- * Ranges up to this length are copied in a loop, which is cheaper than creating the subarray that a bulk copy
- * needs.
- */
-const SHORT_BYTES = 100;
+/** Ranges up to this length are copied in a loop, which is cheaper than a call into the runtime. */
+const SHORT_BYTES = 32;
+const SHORT_WORDS = 100;
+
+/** Accepts any Uint8Array as `this`. Unlike `set`, it needs no subarray, so Bun allocates nothing. */
+const { copy } = Buffer.prototype as Buffer;
 
 /**
  * Returns a plain Uint8Array over the same memory. Convert a Buffer with this function before using it as a
@@ -21,7 +22,7 @@ export function copyBytes(
   target: Uint8Array,
   at: number,
 ): number {
-  if (to - from > SHORT_BYTES) target.set(source.subarray(from, to), at);
+  if (to - from > SHORT_BYTES) copy.call(source, target, at, from, to);
   else for (let i = from, j = at; i < to; i++, j++) target[j] = source[i]!;
   return at + to - from;
 }
@@ -38,7 +39,7 @@ export function copyWords(
   length: number,
 ): void {
   const end = (from + length + 3) >>> 2;
-  if (length > 4 * SHORT_BYTES) target.set(source.subarray(from >>> 2, end), at >>> 2);
+  if (length > 4 * SHORT_WORDS) target.set(source.subarray(from >>> 2, end), at >>> 2);
   else for (let i = from >>> 2, j = at >>> 2; i < end; i++, j++) target[j] = source[i]!;
 }
 

@@ -27,6 +27,8 @@ export interface StartOptions {
   readonly tls?: TestCertificate;
   /** Lines of a configuration file, which is passed as the first argument. */
   readonly config?: readonly string[];
+  /** Additional environment variables. */
+  readonly env?: Readonly<Record<string, string>>;
   /** Hard limit on open files, including sockets. */
   readonly openFiles?: number;
   /**
@@ -161,7 +163,7 @@ export async function start(
     const group = ["setpriv", "--regid", String(port), "--clear-groups", "--pdeathsig", "KILL", "--"];
     const around = options.groupByPort === true ? [...group, ...limit] : limit;
     const whole = [...around, ...command, ...(options.config === undefined ? [] : [file]), ...args];
-    const child = spawn(scope, whole, { cwd: dir });
+    const child = spawn(scope, whole, { cwd: dir, env: options.env ?? {} });
     const server = new Server(name, port, dir, child, scope, { username, password, tls: tls?.pem });
     try {
       await untilReady(server);

@@ -9,9 +9,12 @@
 // timers, and closes them if the node crashes (see fault-domain.ts).
 import { monotonicUs } from "../clock.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
+import type { SocketReader, SocketSource } from "../poller/poller.ts";
+import { poller } from "../poller/process-poller.ts";
 import type { RawSocket, SocketEvents } from "./transport.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "../time/real-time.ts";
-import { type Outlet, type OutputBuffer, writeBatch } from "../write-batch.ts";
+import { NO_RUN, type Outlet, type OutputBuffer } from "../output/gathered-output.ts";
+import { writeBatch } from "../output/write-batch.ts";
 
 /** Time for the peer to close its side after this side has shut down. */
 const LINGER_MS = 5_000;
@@ -49,7 +52,7 @@ export const openSockets = {
  * A socket can deliver megabytes at once. Input is passed to the handler in chunks of CHUNK_BYTES, for at
  * most TIME_SLICE_US before yielding, so that one heavy pipeline does not block all other clients.
  */
-const CHUNK_BYTES = 16_384;
+export const CHUNK_BYTES = 16_384;
 const TIME_SLICE_US = 1000;
 
 /** The address reported for both ends of a Unix socket, as in redis-server. */
@@ -79,6 +82,13 @@ export const faultyNetworks = new Set<{
 export interface ConnectionHandler {
   /** Called with received data. The handler may keep `chunk`. */
   received(chunk: Uint8Array): void;
+  /** The largest chunk that the handler wants now. Default: `CHUNK_BYTES`. */
+  readonly chunkBytes?: number;
+  /**
+   * Called instead of `received` if the handler can read from the socket into its own memory. Returns false,
+   * without reading, to get a chunk instead.
+   */
+  readable?(source: SocketSource): boolean;
   /** Called when the output queue has become empty. */
   drained?(): void;
   /**
@@ -106,7 +116,7 @@ export interface TlsSession {
   readonly closeReason: string | undefined;
 }
 
-export class Connection implements Outlet, Resource, SocketReceiver {
+export class Connection implements Outlet, Resource, SocketReader, SocketReceiver {
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
@@ -127,6 +137,8 @@ export class Connection implements Outlet, Resource, SocketReceiver {
    * called.
    */
   isPartitioned = false;
+  hasPriority = false;
+  firstRun = NO_RUN;
 
   #handler: ConnectionHandler | undefined;
   #queue: Uint8Array[] = [];
@@ -167,6 +179,7 @@ export class Connection implements Outlet, Resource, SocketReceiver {
 
   /** Redirects the socket's raw events to another receiver. */
   set socketReceiver(handler: SocketReceiver) {
+    poller?.release(this);
     this.socket.data = handler;
   }
 
@@ -256,6 +269,7 @@ export class Connection implements Outlet, Resource, SocketReceiver {
   finish(): void {
     if (this.#closed || this.#finishing) return;
     this.#finishing = true;
+    poller?.release(this);
     this.#unread = [];
     const end = (): void => {
       this.#hasWrittenAll = true;
@@ -274,6 +288,7 @@ export class Connection implements Outlet, Resource, SocketReceiver {
   close(): void {
     if (this.#closed) return;
     writeBatch.flush();
+    poller?.release(this);
     this.socket.end();
     this.onClose();
   }
@@ -289,6 +304,7 @@ export class Connection implements Outlet, Resource, SocketReceiver {
 
   /** Called when the fault domain is paused. Incoming data stays in the kernel's buffer. */
   onDomainPause(): void {
+    poller?.release(this);
     if (!this.#isPaused) this.socket.pause();
   }
 
@@ -304,6 +320,26 @@ export class Connection implements Outlet, Resource, SocketReceiver {
   onData(chunk: Uint8Array): void {
     if (this.#closed) return;
     if (this.#finishing) return this.#discard(chunk.length);
+    if (poller !== undefined && this.#canBePolled) poller.offer(this, this.socket);
+    this.#receive(chunk);
+  }
+
+  /** The poller bypasses TLS, injected faults and pauses. Each later change of these releases the socket. */
+  get #canBePolled(): boolean {
+    return this.tls === undefined && !this.#isPaused && this.socket.data === this;
+  }
+
+  onReadable(source: SocketSource): void {
+    handle(this, Connection.#read, source);
+  }
+
+  static #read(connection: Connection, source: SocketSource): void {
+    if (connection.#handler?.readable?.(source) === true) return;
+    const chunk = source.read();
+    if (chunk.length > 0) connection.#receive(chunk);
+  }
+
+  #receive(chunk: Uint8Array): void {
     const handler = this.#handler;
     if (
       handler !== undefined &&
@@ -321,9 +357,10 @@ export class Connection implements Outlet, Resource, SocketReceiver {
     const endUs = monotonicUs() + TIME_SLICE_US;
     for (let chunk = this.#unread[0]; chunk !== undefined; chunk = this.#unread[0]) {
       if (this.#isInputPaused) return;
-      if (chunk.length > CHUNK_BYTES) this.#unread[0] = chunk.subarray(CHUNK_BYTES);
+      const maxBytes = this.#handler?.chunkBytes ?? CHUNK_BYTES;
+      if (chunk.length > maxBytes) this.#unread[0] = chunk.subarray(maxBytes);
       else this.#unread.shift();
-      this.#handler?.received(chunk.subarray(0, CHUNK_BYTES));
+      this.#handler?.received(chunk.subarray(0, maxBytes));
       if (this.#unread.length > 0 && !this.#isInputPaused && monotonicUs() >= endUs)
         return this.#deliverLater();
     }
@@ -353,6 +390,7 @@ export class Connection implements Outlet, Resource, SocketReceiver {
   }
 
   #pause(): void {
+    poller?.release(this);
     if (!this.#isPaused) this.socket.pause();
     this.#isPaused = true;
   }
@@ -408,6 +446,7 @@ export class Connection implements Outlet, Resource, SocketReceiver {
   #markClosed(): boolean {
     if (this.#closed) return false;
     this.#closed = true;
+    poller?.release(this);
     openSockets.count--;
     lingering.delete(this);
     this.#deadline?.cancel();

@@ -1,5 +1,5 @@
 // Collects a connection's output and writes it at the end of the event-loop iteration, so that many requests
-// or replies share one write. io/write-batch.ts is unsuitable: it flushes whenever the destination changes,
+// or replies share one write. io/output/write-batch.ts is unsuitable: it flushes whenever the destination changes,
 // which in a proxy happens constantly.
 import { soon } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";

@@ -3,7 +3,7 @@
 // gets many replies in a row.
 import { after, monotonicUs } from "../../io/clock.ts";
 import { deprioritizeJitThreads } from "../../io/scheduling.ts";
-import { afterReplies } from "../../io/write-batch.ts";
+import { afterReplies } from "../../io/output/write-batch.ts";
 import type { Stats } from "./stats.ts";
 
 const REST_MS = 4;

@@ -10,6 +10,8 @@ import type { RequestArena } from "../../engine/request-memory.ts";
 import { formatClientAddress, formatServerAddress } from "../../io/serving/addresses.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
+import type { SocketSource } from "../../io/poller/poller.ts";
+import { CHUNK_BYTES } from "../../io/transport/connection.ts";
 import { Decoder } from "../../resp/decoder.ts";
 import { NEEDS_AUTH, NEEDS_SCRIPT_FLAGS, NEEDS_UNSUBSCRIBED, REDIRECT_GATES } from "../base/gates.ts";
 import { BufferedChunks } from "./buffered-chunks.ts";
@@ -27,7 +29,10 @@ export interface ClientHost {
   readonly users: Users;
   monitorCount: number;
   /** Runs the complete requests of a chunk. */
-  readonly dispatcher: { receive(client: ClientConnection, chunk: Uint8Array): void };
+  readonly dispatcher: {
+    receive(client: ClientConnection, chunk: Uint8Array): void;
+    receiveInPlace(client: ClientConnection, length: number): void;
+  };
   beforeRepliesSent(client: ClientConnection, byteCount: number): void;
   onRepliesSent(client: ClientConnection, byteCount: number): void;
   /** Returns the enabled user that the verified certificate names, if `tls-auth-clients-user` is set. */
@@ -50,6 +55,8 @@ export interface Logs {
 /** Process memory per idle connection, mostly JavaScript objects. */
 const CONNECTION_BYTES = 2048;
 const WATCH_OR_SUBSCRIPTION_BYTES = 512;
+const CHUNK_ARGUMENTS = 256;
+const MAX_CHUNK_BYTES = 262_144;
 
 export class ClientConnection implements Client, ConnectionHandler {
   /** Only this class assigns the state. */
@@ -88,6 +95,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   aofOffset = 0;
   /** Address of the first request of the current batch. */
   batchStart = 0;
+  chunkBytes = CHUNK_BYTES;
 
   /** Called when the socket has accepted all queued output. Set for replicas. */
   onDrained: (() => void) | undefined;
@@ -157,9 +165,35 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   received(chunk: Uint8Array): void {
-    this.traffic.reads++;
-    this.traffic.inputBytes += chunk.length;
+    this.#countRead(chunk.length);
     this.host.dispatcher.receive(this, chunk);
+  }
+
+  readable(source: SocketSource): boolean {
+    if (this.state !== READY || !this.input.canReceiveInPlace) return false;
+    const { requests, dispatcher } = this.host;
+    const length = source.readInto(requests.bytes, requests.ptr, this.chunkBytes);
+    if (length > 0) {
+      this.#countRead(length);
+      dispatcher.receiveInPlace(this, length);
+    }
+    return true;
+  }
+
+  #countRead(length: number): void {
+    this.traffic.reads++;
+    this.traffic.inputBytes += length;
+  }
+
+  /**
+   * Called after a batch. The time of a batch depends more on its arguments than on its bytes, so a client that
+   * sends large values gets larger chunks, and fewer of its requests are split and copied.
+   */
+  adaptChunkSize(argumentCount: number): void {
+    const { decoder, input } = this;
+    const bytesPerArgument = (input.end - this.batchStart) / (argumentCount + decoder.argc + 1);
+    this.chunkBytes =
+      Math.min(Math.max(bytesPerArgument * CHUNK_ARGUMENTS, CHUNK_BYTES), MAX_CHUNK_BYTES) | 0;
   }
 
   drained(): void {

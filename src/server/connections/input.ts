@@ -45,21 +45,38 @@ export class Input {
 
   /** Copies a chunk in and positions the decoder. Returns false if out of memory. */
   receive(received: Uint8Array): boolean {
-    const { arena, decoder } = this;
-    const { memory } = arena;
     const chunk = this.#spilled === undefined ? received : joinBytes([this.#spilled, received]);
     this.#spilled = undefined;
-    if (this.#block === 0 && chunk.length <= arena.sizeBytes) {
-      memory.bytes.set(chunk, arena.ptr);
-      this.end = arena.ptr + chunk.length;
+    const at = this.#append(chunk.length);
+    if (at !== 0) this.arena.bytes.set(chunk, at);
+    return at !== 0;
+  }
+
+  /** False while the input is outside the engine's memory. */
+  get canReceiveInPlace(): boolean {
+    return this.#spilled === undefined;
+  }
+
+  /** Like `receive`, for a chunk that was read to the start of the arena. */
+  receiveInPlace(length: number): boolean {
+    const { arena } = this;
+    const at = this.#append(length);
+    if (at !== 0 && at !== arena.ptr) arena.bytes.copyWithin(at, arena.ptr, arena.ptr + length);
+    return at !== 0;
+  }
+
+  /** Extends the input and positions the decoder. Returns the new bytes' address, or 0 if out of memory. */
+  #append(length: number): number {
+    const { arena, decoder } = this;
+    if (this.#block === 0 && length <= arena.sizeBytes) {
+      this.end = arena.ptr;
       decoder.resume(arena.ptr);
-      return true;
+    } else {
+      if (!this.#ensureCapacity(length)) return 0;
+      decoder.resume(this.#from);
     }
-    if (!this.#ensureCapacity(chunk.length)) return false;
-    memory.bytes.set(chunk, this.end);
-    this.end += chunk.length;
-    decoder.resume(this.#from);
-    return true;
+    this.end += length;
+    return this.end - length;
   }
 
   /** Saves the undecoded input, if any. Must be called before another client uses the arena. */

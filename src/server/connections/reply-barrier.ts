@@ -9,7 +9,8 @@
 // Each of the first three is a queue. A reply may reveal what other clients wrote, so nothing in a queue
 // overtakes anything else. The condition's owner seals the queued replies with the log offset that they
 // depend on, and reports each offset that it reaches. A queue without a condition passes output through.
-import { GatheredOutput, type Outlet, type OutputBuffer, writeBatch } from "../../io/write-batch.ts";
+import { GatheredOutput, type Outlet, type OutputBuffer } from "../../io/output/gathered-output.ts";
+import { writeBatch } from "../../io/output/write-batch.ts";
 
 /** A longer reply gets its own buffer. */
 const LONG_BYTES = 16_384;
@@ -106,7 +107,8 @@ export class ReplyQueue implements OutputBuffer {
     for (const part of parts) {
       if (part instanceof GatheredOutput) {
         this.byteCount -= part.length;
-        part.write(next);
+        if (next === undefined) part.write();
+        else part.passTo(next);
         if (part.hasDefaultCapacity && this.#spare.length < MAX_SPARE_BUFFERS) this.#spare.push(part);
       } else if (next === undefined) part();
       else next.afterAll(part);

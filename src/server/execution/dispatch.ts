@@ -15,6 +15,8 @@ import type { Parts } from "./parts.ts";
 /** With more undecoded input than this, prefetching the keys of the following requests pays off. */
 const PIPELINE_BYTES = 128;
 
+const NO_QUERY_MEMORY = "out of memory for the query buffer";
+
 const DB = STATE_DB >> 2;
 
 interface DispatchParts extends Parts<
@@ -43,10 +45,20 @@ export class Dispatcher {
   /** Appends a chunk to the client's input and runs it. */
   receive(client: ClientConnection, chunk: Uint8Array): void {
     if (client.state !== READY) return client.bufferChunk(chunk);
-    if (!client.input.receive(chunk)) return client.close("out of memory for the query buffer");
+    if (client.input.receive(chunk)) this.#runChunk(client, chunk.length);
+    else client.close(NO_QUERY_MEMORY);
+  }
+
+  /** Like `receive`, for a chunk at the start of the request arena. The client must be ready. */
+  receiveInPlace(client: ClientConnection, length: number): void {
+    if (client.input.receiveInPlace(length)) this.#runChunk(client, length);
+    else client.close(NO_QUERY_MEMORY);
+  }
+
+  #runChunk(client: ClientConnection, length: number): void {
     const { stats } = this.parts;
     stats.totals.reads++;
-    stats.totals.inputBytes += chunk.length;
+    stats.totals.inputBytes += length;
     this.run(client);
   }
 
@@ -64,7 +76,7 @@ export class Dispatcher {
     client.batchStart = decoder.keepFrom;
     // A request that began in an earlier chunk directly precedes this chunk, so prefetching starts there.
     let prefetchedTo = decoder.keepFrom;
-    let requestCount = 0;
+    let argumentCount = 0;
     while (client.state === READY) {
       if (decoder.keepFrom === prefetchedTo && input.end - prefetchedTo > PIPELINE_BYTES) {
         memory.u32[DB] = client.database;
@@ -76,13 +88,15 @@ export class Dispatcher {
         this.parts.errors.rejectMalformed(client);
         break;
       }
-      if (requestCount++ === 0) traffic.batches++;
+      if (argumentCount === 0) traffic.batches++;
+      argumentCount += decoder.argc;
       traffic.requests++;
       processor.process(client, runner);
       if (blocking.hasReady) this.#serveBlockedClients(client, timer);
       output.ensureCapacity(client);
     }
     timer.stop(client);
+    client.adaptChunkSize(argumentCount);
     frame.flushLog();
     if (client.transaction === undefined) client.recordLogOffsets(this.parts.logs);
     client.sendReplies(replies);

@@ -4,7 +4,7 @@
 // for `repl-diskless-sync-delay`, or until there are `repl-diskless-sync-max-replicas`. Replicas that
 // need different RDB versions get separate syncs.
 import { monotonicUs, nowMs } from "../../io/clock.ts";
-import { afterReplies } from "../../io/write-batch.ts";
+import { afterReplies } from "../../io/output/write-batch.ts";
 import { randomHex } from "../../io/random.ts";
 import { isInSync } from "../../replication/in-sync-replicas.ts";
 import type { SnapshotSource } from "../../rdb/snapshot.ts";

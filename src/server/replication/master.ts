@@ -144,6 +144,7 @@ export class ReplicationMaster {
     if (refusal !== undefined) throw new ReplyError(refusal);
     this.#closeEarlierLinks(link);
     client.isReplica = true;
+    client.connection.hasPriority = true; // a write is on its way to the replica before its reply leaves
     client.onDrained = () => this.#pump(link);
     link.ackAtMs = nowMs();
     if (request !== undefined && answer !== undefined) {

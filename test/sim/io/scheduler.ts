@@ -5,7 +5,7 @@
 // until a time budget is used up behaves as on a real machine.
 import { drainMicrotasks } from "bun:jsc";
 import type { RealTimeout } from "../../../src/io/time/real-time.ts";
-import { replaceWriteBatch, WriteBatch } from "../../../src/io/write-batch.ts";
+import { replaceWriteBatch, WriteBatch } from "../../../src/io/output/write-batch.ts";
 import { EventQueue } from "../event-queue.ts";
 
 /** Time that one event-loop iteration takes, apart from its clock readings. */

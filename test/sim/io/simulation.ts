@@ -5,7 +5,7 @@ import { replaceRandomSource } from "../../../src/io/random.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { openSockets, replaceTransport } from "../../../src/io/sockets.ts";
 import { replaceTime } from "../../../src/io/time/real-time.ts";
-import { replaceWriteBatch, writeBatch } from "../../../src/io/write-batch.ts";
+import { replaceWriteBatch, writeBatch } from "../../../src/io/output/write-batch.ts";
 import { Random } from "../../support/random.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { Network } from "./network.ts";

@@ -1,7 +1,8 @@
 // Tests WriteBatch: which writes are buffered during an event-loop iteration, and the order in which they are
 // flushed.
 import { expect, test } from "bun:test";
-import { type Outlet, WriteBatch } from "../../../src/io/write-batch.ts";
+import type { Outlet } from "../../../src/io/output/gathered-output.ts";
+import { WriteBatch } from "../../../src/io/output/write-batch.ts";
 
 const endOfIteration = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
@@ -18,7 +19,7 @@ function send(batch: WriteBatch, peer: Peer, text: string): void {
   if (!batch.take(peer, bytes, from, to)) peer.write(bytes, from, to);
 }
 
-test("writes wait for the end of the iteration, and consecutive writes to one peer are merged", async () => {
+test("writes wait for the end of the iteration, and all writes to one peer are merged", async () => {
   const batch = new WriteBatch();
   const [a, b] = [new Peer(), new Peer()];
   send(batch, a, "1");
@@ -27,12 +28,12 @@ test("writes wait for the end of the iteration, and consecutive writes to one pe
   send(batch, a, "3");
   expect([a.written, b.written]).toEqual([[], []]);
   await endOfIteration();
-  expect([a.written, b.written]).toEqual([["12", "3"], ["x"]]);
+  expect([a.written, b.written]).toEqual([["123"], ["x"]]);
   send(batch, b, "y");
   send(batch, a, "4");
   await endOfIteration();
   expect([a.written, b.written]).toEqual([
-    ["12", "3", "4"],
+    ["123", "4"],
     ["x", "y"],
   ]);
 });
@@ -91,4 +92,15 @@ test("writes to a single active peer are not batched, until a second peer become
   expect(a.written).toEqual([]);
   await endOfIteration();
   expect(a.written).toEqual(["last"]);
+});
+
+test("merging never moves a reply ahead of earlier output for a replica", () => {
+  const batch = new WriteBatch();
+  const client = new Peer();
+  const replica = Object.assign(new Peer(), { hasPriority: true, written: client.written });
+  send(batch, client, "PONG ");
+  send(batch, replica, "SET");
+  send(batch, client, "OK");
+  batch.flush();
+  expect(client.written).toEqual(["SET", "PONG OK"]);
 });

@@ -1,4 +1,5 @@
 // The INFO sections about the process.
+import { poller } from "../../../io/poller/process-poller.ts";
 import type { Config } from "../../../config/config.ts";
 import { VERSION } from "../../../config/version.ts";
 import { nowMs, nowUs } from "../../../io/clock.ts";
@@ -46,6 +47,7 @@ export function processSections(
       ["arch_bits", 64],
       ["monotonic_clock", "POSIX clock_gettime"],
       ["multiplexing_api", multiplexingApi],
+      ["polled_sockets", poller?.socketCount ?? 0],
       ["atomicvar_api", "none"],
       ["gcc_version", "0.0.0"],
       ["runtime", runtime],

@@ -7,7 +7,7 @@ import { transferStatusOf, checkCanExport } from "../../../cluster/requests/owne
 import type { Refusal } from "../../../cluster/requests/request.ts";
 import type { Keys } from "../../../engine/keys.ts";
 import { monotonicMs, monotonicUs, nowMs, soon } from "../../../io/clock.ts";
-import { afterReplies } from "../../../io/write-batch.ts";
+import { afterReplies } from "../../../io/output/write-batch.ts";
 import { SharedBytes, type LogReader } from "../../../log/shared-bytes.ts";
 import {
   SlotExport,

@@ -2,7 +2,8 @@
 // clients are active, limits how often it pauses, and sends pending replies before each step.
 import { expect, test } from "bun:test";
 import { untilSoon } from "../../../../src/io/clock.ts";
-import { type Outlet, writeBatch } from "../../../../src/io/write-batch.ts";
+import type { Outlet } from "../../../../src/io/output/gathered-output.ts";
+import { writeBatch } from "../../../../src/io/output/write-batch.ts";
 import { Stats } from "../../../../src/server/base/stats.ts";
 import { StepPacer } from "../../../../src/server/base/step-pacer.ts";
 

@@ -1,6 +1,7 @@
 // Tests the reply barrier with conditions that the test controls.
 import { expect, test } from "bun:test";
-import { type Outlet, writeBatch } from "../../../../src/io/write-batch.ts";
+import type { Outlet } from "../../../../src/io/output/gathered-output.ts";
+import { writeBatch } from "../../../../src/io/output/write-batch.ts";
 import { ClientOutput, ReplyBarrier } from "../../../../src/server/connections/reply-barrier.ts";
 import { pickSeeds, Random } from "../../../support/random.ts";
 

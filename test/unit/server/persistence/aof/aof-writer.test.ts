@@ -5,8 +5,8 @@ import { expect, test } from "bun:test";
 import { AppendFile } from "../../../../../src/io/append-file/append-file.ts";
 import { soon } from "../../../../../src/io/clock.ts";
 import { DiskError } from "../../../../../src/io/disk.ts";
-import type { Outlet } from "../../../../../src/io/write-batch.ts";
-import { writeBatch } from "../../../../../src/io/write-batch.ts";
+import type { Outlet } from "../../../../../src/io/output/gathered-output.ts";
+import { writeBatch } from "../../../../../src/io/output/write-batch.ts";
 import { MutationLog } from "../../../../../src/log/mutation-log.ts";
 import { AofStream } from "../../../../../src/log/aof-stream.ts";
 import {

@@ -5,101 +5,16 @@
 //
 // With a single active connection, batching would only add latency, so its writes go out directly. One
 // iteration is still batched periodically, to detect whether more connections have become active.
-import { setImmediate } from "./time/real-time.ts";
-import { copyBytes } from "../resp/copies.ts";
-import { soon } from "./clock.ts";
-import { FaultDomain } from "./fault-domain.ts";
-import { yieldCpu } from "./scheduling.ts";
+import { setImmediate } from "../time/real-time.ts";
+import { soon } from "../clock.ts";
+import { FaultDomain } from "../fault-domain.ts";
+import { yieldCpu } from "../scheduling.ts";
+import { GatheredOutput, type Outlet, type OutputBuffer } from "./gathered-output.ts";
 
-/** The destination of buffered bytes, normally a connection. */
-export interface Outlet {
-  /** Writes the bytes in [from, to); the caller may reuse them. */
-  write(bytes: Uint8Array, from: number, to: number): void;
-}
-
-export interface OutputBuffer {
-  /** Buffers bytes for a later write. Returns false if the caller must write them now. */
-  take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean;
-  /** Calls `then` once everything buffered so far has been written. */
-  afterAll(then: () => void): void;
-}
-
-const CAPACITY_BYTES = 262_144;
 /** Larger writes bypass the batch, because copying them costs more than batching saves. */
 const LONG_BYTES = 16_384;
 /** With a single active connection, an iteration is batched again after this many direct writes. */
 const MAX_DIRECT_WRITES = 32;
-
-/** A buffer of output for several destinations. Consecutive bytes for the same destination form a run. */
-export class GatheredOutput {
-  readonly #bytes: Uint8Array;
-  readonly #outlets: Outlet[] = [];
-  /** End offset of each run. */
-  readonly #ends: number[] = [];
-  #length = 0;
-
-  constructor(private readonly capacityBytes = CAPACITY_BYTES) {
-    this.#bytes = new Uint8Array(capacityBytes);
-  }
-
-  get length(): number {
-    return this.#length;
-  }
-
-  get isShared(): boolean {
-    return this.#outlets.length > 1;
-  }
-
-  /** True if the buffer has the default capacity, so it is worth keeping for reuse. */
-  get hasDefaultCapacity(): boolean {
-    return this.capacityBytes === CAPACITY_BYTES;
-  }
-
-  /** Appends bytes for a destination. Returns false if they do not fit. */
-  add(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
-    if (this.#length + to - from > this.capacityBytes) return false;
-    this.#length = copyBytes(bytes, from, to, this.#bytes, this.#length);
-    const last = this.#outlets.length - 1;
-    if (last >= 0 && this.#outlets[last] === outlet) {
-      this.#ends[last] = this.#length;
-    } else {
-      this.#outlets.push(outlet);
-      this.#ends.push(this.#length);
-    }
-    return true;
-  }
-
-  /**
-   * Writes all runs and empties the buffer. A write never causes a call back into this buffer, because a
-   * socket reports its close in a separate event.
-   * @param next another buffer; each run is passed to it, and is written directly only if that buffer
-   * declines the run
-   */
-  write(next?: OutputBuffer): void {
-    if (this.#length === 0) return;
-    const outlets = this.#outlets;
-    let from = 0;
-    for (let i = 0; i < outlets.length; i++) {
-      const to = this.#ends[i]!;
-      const outlet = outlets[i]!;
-      if (next?.take(outlet, this.#bytes, from, to) !== true) outlet.write(this.#bytes, from, to);
-      from = to;
-    }
-    this.#clear();
-  }
-
-  /** Discards all runs and adds their destinations to `outlets`. */
-  drop(outlets: Set<Outlet>): void {
-    for (const outlet of this.#outlets) outlets.add(outlet);
-    this.#clear();
-  }
-
-  #clear(): void {
-    this.#outlets.length = 0;
-    this.#ends.length = 0;
-    this.#length = 0;
-  }
-}
 
 export class WriteBatch implements OutputBuffer {
   #beforeWriteHooks: readonly (() => void)[] = [];

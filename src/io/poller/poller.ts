@@ -1,0 +1,171 @@
+// An event loop for busy sockets, nested in Bun's. Bun allocates a buffer for every read and an object for
+// every `setImmediate`, which costs CPU time and causes garbage collection pauses. The poller allocates neither.
+//
+// Bun still accepts, writes and closes. Under load, the poller pauses a socket in Bun and reads it itself. It
+// releases the socket back to Bun at EOF, after an error, on request, and when the load falls.
+//
+// The poller runs in slices. An iteration waits for sockets, reads them, and runs the `setImmediate` callbacks.
+// A slice ends as soon as Bun has an event, and otherwise after `SLICE_MS`, so that timers can run. The wait
+// blocks the thread, so only a process that runs nothing but slotmesh may use the poller.
+import type { RawSocket } from "../transport/transport.ts";
+import type { SocketSet } from "./epoll.ts";
+
+/** Timers are late by at most twice this time: a wait can begin at the end of a slice. */
+const SLICE_MS = 1;
+/** Polling starts after this many reads at a high rate, and stops after this time at a low rate. */
+const START_READS = 64;
+const STOP_MS = 100;
+/** Limits the pause when thousands of sockets return to the runtime. */
+const RELEASES_PER_SLICE = 64;
+/** The largest chunk, as in Bun. */
+const CHUNK_BYTES = 524_288;
+
+export interface PollerParts {
+  readonly sockets: SocketSet;
+  readonly elapsedMs: () => number;
+  /** The runtime's `setImmediate`. */
+  readonly setImmediate: (run: () => void) => void;
+  readonly drainMicrotasks: () => void;
+  /** Polling starts at this rate, and stops below half of it. */
+  readonly readsPerSecond: number;
+}
+
+/** Reads the socket that is ready. At EOF or after an error, the runtime reports the event later. */
+export interface SocketSource {
+  /** Returns the number of bytes read, which may be 0. */
+  readInto(bytes: Uint8Array, at: number, length: number): number;
+  /** Returns a new chunk, which may be empty. */
+  read(): Uint8Array;
+}
+
+export interface SocketReader {
+  onReadable(source: SocketSource): void;
+}
+
+type PausableSocket = Pick<RawSocket<unknown>, "fd" | "pause" | "resume">;
+
+export class Poller implements SocketSource {
+  /** A closed socket no longer reports its descriptor. */
+  readonly #adopted = new Map<SocketReader, { readonly fd: number; readonly socket: PausableSocket }>();
+  readonly #readerByFd: (SocketReader | undefined)[] = [];
+  #readyFd = -1;
+  #chunk: Uint8Array | undefined;
+  readonly #immediates: (() => void)[] = [];
+  /** True while a slice is running or scheduled. */
+  #isRunning = false;
+  #isBusy: boolean;
+  #windowAtMs = 0;
+  #windowReads = 0;
+
+  constructor(private readonly parts: PollerParts) {
+    this.#isBusy = parts.readsPerSecond === 0;
+  }
+
+  get socketCount(): number {
+    return this.#adopted.size;
+  }
+
+  /** Called when the runtime has read from a socket that is not paused. Adopts the socket under load. */
+  offer(reader: SocketReader, socket: PausableSocket): void {
+    if (this.#adopted.has(reader)) return;
+    if (++this.#windowReads >= START_READS && !this.#isBusy) this.#measureLoad();
+    if (!this.#isBusy) return;
+    const { fd = -1 } = socket;
+    if (!this.parts.sockets.add(fd)) return;
+    socket.pause();
+    this.#adopted.set(reader, { fd, socket });
+    this.#readerByFd[fd] = reader;
+    if (!this.#isRunning) this.#scheduleSlice();
+  }
+
+  /** Lets the runtime read the socket again. Call this before pausing or closing a socket. */
+  release(reader: SocketReader): void {
+    const entry = this.#adopted.get(reader);
+    if (entry === undefined) return;
+    this.#adopted.delete(reader);
+    this.#readerByFd[entry.fd] = undefined;
+    this.parts.sockets.delete(entry.fd);
+    entry.socket.resume();
+  }
+
+  /** Replaces the runtime's `setImmediate`, whose callbacks would wait for the end of the slice. */
+  readonly setImmediate = (run: () => void): void => {
+    if (this.#isRunning) this.#immediates.push(run);
+    else this.parts.setImmediate(run);
+  };
+
+  readInto(bytes: Uint8Array, at: number, length: number): number {
+    const count = this.parts.sockets.read(this.#readyFd, bytes, at, length);
+    if (count > 0) return count;
+    this.release(this.#readerByFd[this.#readyFd]!);
+    return 0;
+  }
+
+  read(): Uint8Array {
+    const chunk = (this.#chunk ??= new Uint8Array(CHUNK_BYTES));
+    return chunk.slice(0, this.readInto(chunk, 0, CHUNK_BYTES));
+  }
+
+  #measureLoad(): void {
+    const nowMs = this.parts.elapsedMs();
+    const windowMs = nowMs - this.#windowAtMs;
+    const requiredRate = this.parts.readsPerSecond / (this.#isBusy ? 2 : 1);
+    this.#isBusy = this.#windowReads * 1000 >= requiredRate * windowMs;
+    this.#windowAtMs = nowMs;
+    this.#windowReads = 0;
+  }
+
+  #scheduleSlice(): void {
+    this.#isRunning = this.#adopted.size + this.#immediates.length > 0;
+    if (this.#isRunning) this.parts.setImmediate(this.#runSlice);
+  }
+
+  readonly #runSlice = (): void => {
+    const { elapsedMs } = this.parts;
+    const endAtMs = elapsedMs() + SLICE_MS;
+    let isRuntimeIdle: boolean;
+    do {
+      isRuntimeIdle = this.#readSockets();
+      this.#runImmediates();
+    } while (isRuntimeIdle && this.#adopted.size > 0 && elapsedMs() < endAtMs);
+    if (endAtMs - this.#windowAtMs >= STOP_MS) this.#measureLoad();
+    if (!this.#isBusy) this.#releaseSome();
+    this.#scheduleSlice();
+  };
+
+  /** Returns false if the runtime may have events to handle. */
+  #readSockets(): boolean {
+    const { sockets, drainMicrotasks } = this.parts;
+    const count = sockets.wait(this.#immediates.length > 0 ? 0 : SLICE_MS);
+    let isRuntimeIdle = count >= 0;
+    for (let i = 0; i < count; i++) {
+      this.#readyFd = sockets.readyAt(i);
+      const reader = this.#readerByFd[this.#readyFd];
+      if (reader === undefined) {
+        isRuntimeIdle = false; // the runtime's own descriptor, or a socket that was just released
+        continue;
+      }
+      this.#windowReads++;
+      reader.onReadable(this);
+      drainMicrotasks();
+    }
+    return isRuntimeIdle;
+  }
+
+  /** Callbacks that are added meanwhile run in the next iteration. */
+  #runImmediates(): void {
+    const immediates = this.#immediates;
+    for (let count = immediates.length; count > 0; count--) {
+      immediates.shift()!();
+      this.parts.drainMicrotasks();
+    }
+  }
+
+  #releaseSome(): void {
+    let count = 0;
+    for (const reader of this.#adopted.keys()) {
+      if (++count > RELEASES_PER_SLICE) return;
+      this.release(reader);
+    }
+  }
+}

@@ -1,0 +1,25 @@
+// The poller of this process. Only the `server` and `proxy` commands enable it.
+import { environment } from "../process.ts";
+import { builtin } from "../runtime.ts";
+import { StartError } from "../serving/start-error.ts";
+import { elapsedMs, replaceTime, setImmediate } from "../time/real-time.ts";
+import { openEpoll } from "./epoll.ts";
+import { Poller } from "./poller.ts";
+
+/** Below this rate, the poller's wakeup in every millisecond costs more than the poller saves. */
+const BUSY_READS_PER_SECOND = 4000;
+
+export let poller: Poller | undefined;
+
+/** Enables the poller where it is supported. Throws a StartError if `SLOTMESH_POLLER` is invalid. */
+export function enablePoller(): void {
+  const mode = environment("SLOTMESH_POLLER") || "auto";
+  if (!["auto", "always", "never"].includes(mode))
+    throw new StartError(`SLOTMESH_POLLER must be auto, always or never, not ${JSON.stringify(mode)}`);
+  const sockets = mode === "never" ? undefined : openEpoll();
+  if (sockets === undefined) return;
+  const { drainMicrotasks } = builtin("bun:jsc");
+  const readsPerSecond = mode === "always" ? 0 : BUSY_READS_PER_SECOND;
+  poller = new Poller({ sockets, elapsedMs, setImmediate, drainMicrotasks, readsPerSecond });
+  replaceTime({ setImmediate: poller.setImmediate });
+}

@@ -1,0 +1,133 @@
+// Tests the poller's loop and its switching, with a fake clock, fake sockets and a fake runtime.
+import { expect, test } from "bun:test";
+import { Poller, type SocketSource } from "../../../src/io/poller/poller.ts";
+
+const RUNTIME_FD = 3;
+
+function setUp(readsPerSecond = 0) {
+  const log: string[] = [];
+  const scheduled: (() => void)[] = [];
+  const watched = new Set<number>();
+  /** The results of the next waits: the data of each ready descriptor. "" is EOF. */
+  const arrivals: Record<number, string>[] = [];
+  const system = { nowMs: 0, acceptsSockets: true };
+  let ready: Record<number, string> = {};
+  const poller = new Poller({
+    readsPerSecond,
+    elapsedMs: () => system.nowMs,
+    setImmediate: (run) => void scheduled.push(run),
+    drainMicrotasks() {},
+    sockets: {
+      add: (fd) => system.acceptsSockets && watched.add(fd).has(fd),
+      delete: (fd) => void watched.delete(fd),
+      wait(timeoutMs) {
+        system.nowMs += arrivals.length > 0 ? 0.125 : Math.max(timeoutMs, 0.125);
+        ready = arrivals.shift() ?? {};
+        return Object.keys(ready).length;
+      },
+      readyAt: (index) => Number(Object.keys(ready)[index]),
+      read: (fd, bytes, at) => new TextEncoder().encodeInto(ready[fd]!, bytes.subarray(at)).written,
+    },
+  });
+  function open(fd: number, afterRead = () => {}) {
+    const socket = {
+      fd,
+      isPaused: false,
+      pause: (): void => void (socket.isPaused = true),
+      resume: (): void => void (socket.isPaused = false),
+      onReadable(source: SocketSource) {
+        log.push(Buffer.from(source.read()).toString());
+        afterRead();
+      },
+    };
+    poller.offer(socket, socket);
+    return socket;
+  }
+  const runSlice = () => scheduled.splice(0).forEach((run) => run());
+  return { poller, log, scheduled, watched, arrivals, system, open, runSlice };
+}
+
+test.each([
+  [0.24, true],
+  [0.26, false],
+])("at one read per %p ms, polling is %p", (gapMs, isPolled) => {
+  const { poller, system, open } = setUp(4000);
+  const socket = open(10);
+  for (let i = 0; i < 1000; i++) {
+    system.nowMs += gapMs;
+    poller.offer(socket, socket);
+  }
+  expect(socket.isPaused).toBe(isPolled);
+});
+
+test("an idle poller releases its sockets over several slices, and then stops", () => {
+  const { poller, scheduled, watched, open, runSlice } = setUp(4000);
+  const sockets = Array.from({ length: 300 }, (_, i) => open(10 + i));
+  const counts = new Set<number>();
+  for (let i = 0; i < 300; i++) {
+    runSlice();
+    counts.add(poller.socketCount);
+  }
+  expect([...counts]).toEqual([237, 173, 109, 45, 0]);
+  expect([scheduled, [...watched], sockets.filter(({ isPaused }) => isPaused)]).toEqual([[], [], []]);
+});
+
+test("callbacks run after the reads of their iteration, and nested callbacks one iteration later", () => {
+  const { poller, log, arrivals, open, runSlice } = setUp();
+  const flush = () => {
+    log.push("flush");
+    poller.setImmediate(() => log.push("nested"));
+  };
+  open(10, () => poller.setImmediate(flush));
+  open(11);
+  arrivals.push({ 10: "a", 11: "b" }, { 11: "c" });
+  runSlice();
+  expect(log).toEqual(["a", "b", "flush", "c", "nested"]);
+});
+
+test("a slice ends when the runtime has an event", () => {
+  const { log, arrivals, open, runSlice } = setUp();
+  open(10);
+  arrivals.push({ [RUNTIME_FD]: "", 10: "a" }, { 10: "b" });
+  runSlice();
+  expect(log).toEqual(["a"]);
+  runSlice();
+  expect(log).toEqual(["a", "b"]);
+});
+
+test("endless callbacks neither wait nor starve the runtime", () => {
+  const { poller, system, open, runSlice } = setUp();
+  open(10);
+  let steps = 0;
+  const step = () => {
+    steps++;
+    poller.setImmediate(step);
+  };
+  poller.setImmediate(step);
+  runSlice();
+  expect([steps, system.nowMs]).toEqual([8, 1]);
+});
+
+test("EOF returns the socket to the runtime, and pending callbacks still run", () => {
+  const { poller, log, scheduled, arrivals, open, runSlice } = setUp();
+  const socket = open(10, () => poller.setImmediate(() => poller.setImmediate(() => log.push("late"))));
+  arrivals.push({ 10: "" });
+  runSlice();
+  runSlice();
+  expect([socket.isPaused, log, scheduled]).toEqual([false, ["", "late"], []]);
+});
+
+test("a ready socket is not read after its release", () => {
+  const { poller, log, arrivals, open, runSlice } = setUp();
+  const victim = open(11);
+  open(10, () => poller.release(victim));
+  arrivals.push({ 10: "a", 11: "b" });
+  runSlice();
+  expect(log).toEqual(["a"]);
+});
+
+test("a socket that the kernel refuses stays with the runtime", () => {
+  const { system, scheduled, open } = setUp();
+  system.acceptsSockets = false;
+  expect([open(10).isPaused, scheduled]).toEqual([false, []]);
+});
