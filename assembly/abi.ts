@@ -99,6 +99,11 @@ export const STATE_SET_MAX_VALUE = 272;
 export const RECORDED = 0x40000000;
 /** Not an error: the engine did nothing, and the command's TypeScript handler must run the request. */
 export const LEFT_TO_HANDLER = -100;
+/**
+ * Not an error: the command changed nothing, and its reply is the large string at STATE_RESULT_PTR. The host
+ * sends the string from there, or calls `replyResult`.
+ */
+export const REPLY_BY_REFERENCE = -101;
 // Errors of any command.
 export const REFUSED_WRONG_TYPE = -1;
 export const REFUSED_SYNTAX = -2;

@@ -9,7 +9,7 @@ export { beginDefrag, defrag } from "./host/defrag";
 export { alloc, free, resize, sizeOf, usedBytes } from "./heap/heap";
 export { activeBytes, idleBytes, reserve, takeIdle } from "./heap/pages";
 export { scoreText } from "./wire/compat";
-export { reserveReply, resetReply } from "./wire/reply";
+export { replyResult, reserveReply, resetReply } from "./wire/reply";
 export { runCommand } from "./wire/run";
 export { crc16, slotOf } from "./base/crc16";
 // Databases, slots and scans

@@ -8,12 +8,25 @@ import { Args } from "../wire/args";
 import { isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
-import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
+import {
+  MAX_LINE_BYTES,
+  Reply,
+  replyBulk,
+  replyByReference,
+  replyInteger,
+  replyNull,
+  replyOk,
+} from "../wire/reply";
 import { DIGITS, storeString } from "../keyspace/stringvalue";
+
+/** From this size on, copying a value costs more than a socket write of its own. */
+const LARGE_VALUE_BYTES: u32 = 32768;
 
 /** GET key */
 export function get(): i32 {
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
+  const length = entry != 0 && isString(entry) ? stringLength(entry) : 0;
+  if (length >= LARGE_VALUE_BYTES) return replyByReference(stringBytes(entry, DIGITS), length);
   return replyString(entry);
 }
 

@@ -3,7 +3,16 @@
 //
 // The reply functions do not check capacity. A command calls `Reply.reserve` before it modifies any data, so
 // that it can still fail cleanly when out of memory.
-import { STATE_PROTOCOL, STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../abi";
+import {
+  REFUSED_OUT_OF_MEMORY,
+  REPLY_BY_REFERENCE,
+  STATE_PROTOCOL,
+  STATE_REPLY,
+  STATE_REPLY_END,
+  STATE_REPLY_LIMIT,
+  STATE_RESULT_LENGTH,
+  STATE_RESULT_PTR,
+} from "../abi";
 import { Bytes } from "../base/bytes";
 import { MAX_DOUBLE_BYTES } from "../base/doubletext";
 import { alloc, free, resize, roundUp } from "../heap/heap";
@@ -84,6 +93,22 @@ export function replyBulk(ptr: usize, length: u32): void {
   Bytes.copy(at, ptr, length);
   store<u16>(at + length, 0x0a0d);
   Reply.setEnd(at + length + 2);
+}
+
+/** Returns the status that leaves a bulk string reply to the host. */
+export function replyByReference(ptr: usize, length: u32): i32 {
+  store<u32>(STATE_RESULT_PTR, <u32>ptr);
+  store<u32>(STATE_RESULT_LENGTH, length);
+  return REPLY_BY_REFERENCE;
+}
+
+/** Copies the string of a REPLY_BY_REFERENCE to the arena. Returns the command's final status. */
+export function replyResult(): i32 {
+  const ptr = load<u32>(STATE_RESULT_PTR);
+  const length = load<u32>(STATE_RESULT_LENGTH);
+  if (!Reply.reserve(length + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
+  replyBulk(ptr, length);
+  return 0;
 }
 
 /** Writes an integer. Reserve MAX_LINE_BYTES first. */

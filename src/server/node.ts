@@ -280,7 +280,10 @@ export class Node {
     const replying = { ...request, output, errors };
     const effects = { changes, pushes, notifications };
     const timer = new CallTimer(stats, observer);
-    const runner = new CommandRunner({ ...replying, ...effects, context, observer, feed, tracking }, timer);
+    const runner = new CommandRunner(
+      { ...replying, ...effects, frame, context, observer, feed, tracking },
+      timer,
+    );
     const exec = new Exec({ ...replying, ...effects, gates, admission, router, stats, transactions });
     const processor = new RequestProcessor({ ...replying, ...routing, admission, transactions, exec });
     const batch = { stats, logs, frame, blocking, tracking, transactions, processor };

@@ -13,9 +13,11 @@ import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
 import type { SocketSource } from "../../io/poller/poller.ts";
 import { CHUNK_BYTES } from "../../io/transport/connection.ts";
 import { Decoder } from "../../resp/decoder.ts";
+import type { Slice } from "../../resp/reply.ts";
 import { NEEDS_AUTH, NEEDS_SCRIPT_FLAGS, NEEDS_UNSUBSCRIBED, REDIRECT_GATES } from "../base/gates.ts";
 import { BufferedChunks } from "./buffered-chunks.ts";
 import { type BlockedOn, type ClientState, CLOSED, CLOSING, POSTPONED, READY } from "./client-state.ts";
+import { bulkBytes, sendInPlace } from "./in-place-reply.ts";
 import { Input, type RequestBlock } from "./input.ts";
 import type { ClientOutput } from "./reply-barrier.ts";
 import { encodeInlineRequest } from "./request-queue.ts";
@@ -445,12 +447,24 @@ export class ClientConnection implements Client, ConnectionHandler {
     if (length > 0) {
       this.host.beforeRepliesSent(this, length);
       this.connection.send(replies.bytes, replies.start, replies.end);
-      this.writtenBytes += length;
-      if (length > this.replyPeakBytes) this.replyPeakBytes = length;
       replies.reset();
-      this.host.onRepliesSent(this, length);
+      this.#countSent(length);
     }
     if (this.isFinishing) this.connection.finish();
+  }
+
+  /** Sends a string in the engine's memory as a reply. The arena must be empty. */
+  sendValue(value: Slice): void {
+    const length = bulkBytes(value);
+    this.host.beforeRepliesSent(this, length);
+    sendInPlace(this.connection, this.host.requests.bytes, value);
+    this.#countSent(length);
+  }
+
+  #countSent(length: number): void {
+    this.writtenBytes += length;
+    if (length > this.replyPeakBytes) this.replyPeakBytes = length;
+    this.host.onRepliesSent(this, length);
   }
 
   /** Sends bytes that are not in the arena. */

@@ -37,13 +37,17 @@ export class ReplyOutput {
 
   /** Makes room for another reply, by growing the arena or by sending its contents. */
   ensureCapacity(client: ClientConnection): void {
+    if (!this.reserve()) client.sendReplies(this.replies);
+  }
+
+  /** Makes room for another reply. Returns false if the arena's contents must be sent first. */
+  reserve(): boolean {
     const { u32, wasm } = this.memory;
-    if (u32[REPLY_END]! - u32[REPLY]! > FLUSH_BYTES) client.sendReplies(this.replies);
-    else if (
-      u32[REPLY_LIMIT]! - u32[REPLY_END]! < REPLY_RESERVE_BYTES &&
-      wasm.reserveReply(REPLY_RESERVE_BYTES) === 0
-    )
-      client.sendReplies(this.replies);
+    if (u32[REPLY_END]! - u32[REPLY]! > FLUSH_BYTES) return false;
+    return (
+      u32[REPLY_LIMIT]! - u32[REPLY_END]! >= REPLY_RESERVE_BYTES ||
+      wasm.reserveReply(REPLY_RESERVE_BYTES) !== 0
+    );
   }
 
   /** Applies CLIENT REPLY to the reply at `replyAt`. The reply to EXEC is suppressed as a whole. */

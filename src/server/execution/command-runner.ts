@@ -8,6 +8,7 @@ import {
   REFUSED_BIT_OFFSET,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STRING_TOO_LONG,
+  REPLY_BY_REFERENCE,
   STATE_ARGC,
   STATE_DB,
   STATE_EVENT_COUNT,
@@ -26,6 +27,7 @@ import type { Decoder } from "../../resp/decoder.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { ClientConnection } from "../connections/client.ts";
+import { bulkBytes, canSendInPlace } from "../connections/in-place-reply.ts";
 import type { CommandObserver } from "./observer.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { RequestContext } from "./request-context.ts";
@@ -49,6 +51,7 @@ interface RunnerParts extends Parts<
   | "table"
   | "output"
   | "changes"
+  | "frame"
   | "feed"
   | "tracking"
   | "pushes"
@@ -115,10 +118,15 @@ export class CommandRunner {
     const command = this.#firstCommand + id;
     this.timer.join(id);
     let status = wasm.runCommand(command);
+    let sentBytes = 0;
     if (status < 0) {
       if (status === LEFT_TO_HANDLER) {
         this.timer.leave();
         return this.#runHandler(client, id, source, replyAt);
+      }
+      if (status === REPLY_BY_REFERENCE) {
+        sentBytes = replyAt === 0 ? this.#sendResult(client) : 0;
+        status = sentBytes > 0 ? 0 : wasm.replyResult();
       }
       if (client.isMaster && (status === REFUSED_STRING_TOO_LONG || status === REFUSED_BIT_OFFSET))
         status = this.#runUnlimited(command);
@@ -127,6 +135,7 @@ export class CommandRunner {
         client.sendReplies(this.parts.replies);
         replyAt = 0;
         status = wasm.runCommand(command);
+        if (status === REPLY_BY_REFERENCE) status = wasm.replyResult();
       }
       if (status < 0) {
         const { args, table } = this.parts;
@@ -134,12 +143,22 @@ export class CommandRunner {
       }
     }
     if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
-    this.#count(client, source.at - source.start, this.parts.replies.length - replyAt);
+    this.#count(client, source.at - source.start, sentBytes + this.parts.replies.length - replyAt);
     const { observer, feed } = this.parts;
     if (requests.memory.u32[EVENT_COUNT] !== 0 || feed.isActive || observer.hasMonitors)
       return this.#propagateAndNotify(client, id, source, status, replyAt);
     this.#propagate(client, source, status);
     if (observer.isTimingEachCall) this.timer.stop(client);
+  }
+
+  /** Sends a REPLY_BY_REFERENCE. Returns the bytes sent, or 0 if the reply must go through the arena. */
+  #sendResult(client: ClientConnection): number {
+    const { memory } = this.parts.requests;
+    const value = memory.result();
+    if (client.isExecuting || client.replyMode !== "on" || !canSendInPlace(memory.bytes, value)) return 0;
+    this.parts.frame.flushLog();
+    client.sendValue(value);
+    return bulkBytes(value);
   }
 
   /** Applies a write from the master regardless of the local `proto-max-bulk-len`. */

@@ -93,7 +93,9 @@ export class Dispatcher {
       traffic.requests++;
       processor.process(client, runner);
       if (blocking.hasReady) this.#serveBlockedClients(client, timer);
-      output.ensureCapacity(client);
+      if (output.reserve()) continue;
+      frame.flushLog(); // log before reply
+      client.sendReplies(replies);
     }
     timer.stop(client);
     client.adaptChunkSize(argumentCount);
