@@ -17,6 +17,8 @@ import { run as heap } from "./heap.ts";
 import { run as memory } from "./memory.ts";
 import { run as migration, runOwnershipTransfer as handover } from "./migration.ts";
 import { run as pauses } from "./pauses.ts";
+import { run as peers } from "./peers/index.ts";
+import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
 import { run as persistence } from "./persistence.ts";
 import { run as proxy } from "./proxy.ts";
 import { run as refill } from "./refill.ts";
@@ -37,9 +39,18 @@ export interface Case {
   readonly topic: string;
   /** Programs that must be on PATH. */
   readonly needs: readonly string[];
+  /** The number of rounds without `--rounds`. Default: 3. */
+  readonly rounds?: number;
 }
 
 export const CASES: Readonly<Record<string, Case>> = {
+  peers: {
+    run: peers,
+    seconds: 360,
+    topic: "CPU time, throughput and latency, compared with the best installed peer",
+    needs: [BENCHMARK_PROGRAM],
+    rounds: 5,
+  },
   crc16: { run: crc16, seconds: 10, topic: "CRC16 in WebAssembly and in TypeScript", needs: [] },
   table: { run: table, seconds: 30, topic: "key lookups in the engine and in a Map", needs: [] },
   decoder: { run: decoder, seconds: 10, topic: "RESP request decoding", needs: [] },
@@ -87,7 +98,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     topic: "Lua scripts and BullMQ jobs",
     needs: ["redis-server", "redis-benchmark"],
   },
-  memory: { run: memory, seconds: 40, topic: "memory per key", needs: ["redis-server"] },
+  memory: { run: memory, seconds: 60, topic: "memory per key and of an empty node", needs: [] },
   pauses: { run: pauses, seconds: 600, topic: "latency with 5 million keys", needs: ["redis-server"] },
   elements: { run: elements, seconds: 600, topic: "memory per collection element", needs: ["redis-server"] },
   start: { run: start, seconds: 15, topic: "startup time", needs: ["redis-cli"] },
@@ -154,12 +165,12 @@ export const CASES: Readonly<Record<string, Case>> = {
   heap: { run: heap, seconds: 30, topic: "JavaScript heap growth", needs: ["redis-benchmark"] },
 };
 
-/** The benchmarks that `bun bench` runs by default. `wire` and `failover` take fewer samples here. */
+/** The benchmarks that `bun bench` runs by default. `failover` takes fewer samples here. */
 export const HEADLINE: Readonly<Record<string, Case>> = {
+  peers: CASES["peers"]!,
+  memory: CASES["memory"]!,
   crc16: CASES["crc16"]!,
   start: CASES["start"]!,
-  wire: { ...CASES["wire"]!, run: (options) => wire(options, 0.5), seconds: 110 },
-  memory: CASES["memory"]!,
   failover: { ...CASES["failover"]!, run: (options) => failover(options, 1), seconds: 40 },
 };
 

@@ -1,4 +1,4 @@
-// `bun bench compare BEFORE AFTER`: compares two result files written by `--json`.
+// Compares runs that `--json` saved, for `bun bench compare BEFORE AFTER` and `--compare BEFORE`.
 import { readFileSync } from "node:fs";
 import { compact, ratio, type Findings, type Environment, type Table } from "./report.ts";
 
@@ -6,10 +6,22 @@ export interface Saved extends Environment {
   readonly results: Readonly<Record<string, Findings>>;
 }
 
+const isRecord = (value: unknown): value is Record<string, unknown> =>
+  typeof value === "object" && value !== null;
+
+function isSaved(value: unknown): value is Saved {
+  if (!isRecord(value) || !isRecord(value["results"])) return false;
+  return Object.values(value["results"]).every(
+    (findings) => isRecord(findings) && isRecord(findings["figures"]),
+  );
+}
+
 /** Reads a result file. Throws an Error that names the file if it cannot be read or parsed. */
 export function readSaved(file: string): Saved {
   try {
-    return JSON.parse(readFileSync(file, "utf8")) as Saved;
+    const parsed: unknown = JSON.parse(readFileSync(file, "utf8"));
+    if (!isSaved(parsed)) throw new Error("not a result file of bun bench --json");
+    return parsed;
   } catch (error) {
     throw new Error(`cannot read ${file}: ${error instanceof Error ? error.message : String(error)}`, {
       cause: error,
@@ -27,10 +39,12 @@ export function compareRuns(before: Saved, after: Saved): Table[] {
     if (later === undefined) return [];
     const rows = Object.entries(figures).flatMap(([figure, value]) => {
       const now = later[figure];
-      return now === undefined
+      // JSON stores a figure that is not finite as null.
+      return typeof now !== "number" || typeof value !== "number"
         ? []
         : [[figure, compact(value), compact(now), value === 0 ? "" : ratio(now, value)]];
     });
+    if (rows.length === 0) return [];
     const note = `${before.date} (${before.commandLine}) and ${after.date} (${after.commandLine})`;
     return [{ title: name, note, columns: ["", "before", "after", "after / before"], rows }];
   });

@@ -8,21 +8,33 @@ const NEWLINE = 10;
 const MINUS = 45;
 const DOLLAR = 36;
 
-/** Sends all requests and waits for their replies. Throws on an error reply. */
-export async function feed(port: number, requests: Iterable<readonly Argument[]>): Promise<void> {
-  const socket = connect({ port, host: "127.0.0.1" });
-  const lines = new LineCounter(socket);
+/** Returns the request with the given index. */
+export type RequestOf = (index: number) => readonly Argument[];
+
+export function* numbered(count: number, requestOf: RequestOf): Generator<readonly Argument[]> {
+  for (let i = 0; i < count; i++) yield requestOf(i);
+}
+
+/** Sends all requests to each port and waits for their replies. Throws on an error reply. */
+export async function feed(
+  ports: number | readonly number[],
+  requests: Iterable<readonly Argument[]>,
+): Promise<void> {
+  const sockets = [ports].flat().map((port) => connect({ port, host: "127.0.0.1" }));
+  const counters = sockets.map((socket) => new LineCounter(socket));
+  const send = async (batch: readonly Buffer[]): Promise<void> => {
+    const bytes = Buffer.concat(batch);
+    await Promise.all(counters.map((counter) => counter.send(bytes, batch.length)));
+  };
   try {
-    let batch: Buffer[] = [];
+    const batch: Buffer[] = [];
     for (const request of requests) {
       batch.push(encode(request));
-      if (batch.length < BATCH) continue;
-      await lines.sendBatch(batch);
-      batch = [];
+      if (batch.length === BATCH) await send(batch.splice(0));
     }
-    if (batch.length > 0) await lines.sendBatch(batch);
+    if (batch.length > 0) await send(batch);
   } finally {
-    socket.destroy();
+    for (const socket of sockets) socket.destroy();
   }
 }
 
@@ -50,13 +62,13 @@ class LineCounter {
     socket.on("close", () => this.#failed(new Error("the server closed the connection")));
   }
 
-  async sendBatch(batch: readonly Buffer[]): Promise<void> {
-    this.#awaited += batch.length;
+  async send(bytes: Buffer, requests: number): Promise<void> {
+    this.#awaited += requests;
     const answered = new Promise<void>((resolve, reject) => {
       this.#done = resolve;
       this.#failed = reject;
     });
-    this.socket.write(Buffer.concat(batch));
+    this.socket.write(bytes);
     await answered;
   }
 

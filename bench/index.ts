@@ -1,23 +1,33 @@
 // Entry point of `bun bench`.
-//   bun bench                       the headline comparison with redis-server
+//   bun bench                       the headline comparison with every installed peer
 //   bun bench --list                names and durations
 //   bun bench all                   every benchmark
 //   bun bench wire memory           the named benchmarks
-//   bun bench wire --rounds 5       interleaved rounds; default: 3
-//   bun bench commands --only xadd  only rows whose name contains the text (commands, bits, elements, drops, scripts)
+//   bun bench wire --rounds 5       interleaved rounds; default: 3, and 5 for peers
+//   bun bench commands --only xadd  only rows whose name contains the text (peers, memory, commands, bits,
+//                                   elements, drops, scripts)
+//   bun bench peers --keys 10000000 the size of the data sets (peers, memory, wire); default: 1000000
 //   bun bench --quick               a small fraction of the work, as a smoke test
 //   bun bench --json figures.json   the result file; default: .bench/latest.json
+//   bun bench --compare old.json    also shows the change against a result file
 //   bun bench compare a.json b.json compares two result files
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { type Case, CASES, HEADLINE, selectCases } from "./cases.ts";
-import { compareRuns, readSaved } from "./compare.ts";
+import { compareRuns, readSaved, type Saved } from "./compare.ts";
 import { duration, withProgress } from "./progress.ts";
 import { type Findings, type Options, printEnvironment, printTable, describeEnvironment } from "./report.ts";
 
 const LATEST = fileURLToPath(new URL("../.bench/latest.json", import.meta.url));
+
+const DEFAULT_ROUNDS = 3;
+/** With `max` keys, the largest data set still fits in a node's 4 GiB. */
+const KEYS = { min: 10_000, quick: 20_000, default: 1_000_000, max: 10_000_000 };
+
+/** The options of the command line. Without `--rounds`, each benchmark uses its own default. */
+type Settings = Omit<Options, "rounds"> & { readonly rounds: number | undefined };
 
 const totalSeconds = (cases: readonly Case[]): number => cases.reduce((sum, { seconds }) => sum + seconds, 0);
 
@@ -32,17 +42,30 @@ function printList(): void {
   console.log(`${lines.join("\n")}\n\nDurations are estimates for an idle machine with 2 cores.`);
 }
 
+function printChanges(before: Saved, after: Saved): void {
+  const tables = compareRuns(before, after);
+  tables.forEach(printTable);
+  if (tables.length === 0) console.log("\nThe two runs have no figures in common.");
+}
+
 function compare([before, after, ...more]: readonly string[]): void {
   if (before === undefined || after === undefined || more.length > 0)
     throw new Error("bun bench compare takes two files that --json wrote");
-  compareRuns(readSaved(before), readSaved(after)).forEach(printTable);
+  printChanges(readSaved(before), readSaved(after));
 }
 
 /**
  * Runs benchmarks, prints their tables and saves their figures. Returns false if any benchmark failed or if
  * none ran.
  */
-async function measure(names: readonly string[], options: Options, file: string): Promise<boolean> {
+async function measure(
+  names: readonly string[],
+  options: Settings,
+  file: string,
+  baselineFile: string | undefined,
+): Promise<boolean> {
+  // Read the baseline first: this run may overwrite its file.
+  const baseline = baselineFile === undefined ? undefined : readSaved(baselineFile);
   const selected = selectCases(names);
   const environment = describeEnvironment();
   printEnvironment(environment);
@@ -51,7 +74,7 @@ async function measure(names: readonly string[], options: Options, file: string)
   const results: Record<string, Findings> = {};
   const skipped: string[] = [];
   const failures: string[] = [];
-  for (const [index, [name, { run, seconds, topic, needs }]] of selected.entries()) {
+  for (const [index, [name, { run, seconds, topic, needs, rounds = DEFAULT_ROUNDS }]] of selected.entries()) {
     const missing = needs.filter((program) => Bun.which(program) === null);
     if (missing.length > 0) {
       skipped.push(`${name}: needs ${missing.join(" and ")}`);
@@ -60,19 +83,22 @@ async function measure(names: readonly string[], options: Options, file: string)
     const estimate = options.isQuick ? "" : `, about ${duration(seconds)}`;
     console.error(`\n[${index + 1}/${selected.length}] ${name}: ${topic}${estimate}`);
     try {
-      const findings = await withProgress(name, () => run(options));
+      const findings = await withProgress(name, () => run({ ...options, rounds: options.rounds ?? rounds }));
       for (const shown of findings.tables) printTable(shown);
-      results[name] = findings;
+      if (findings.tables.length > 0) results[name] = findings;
+      else skipped.push(`${name}: no row matches --only '${options.only}'`);
     } catch (error) {
       failures.push(`${name}: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
   for (const line of skipped) console.log(`\nleft out: ${line}`);
   for (const line of failures) console.error(`\nfailed: ${line}`);
+  if (Object.keys(results).length === 0) return false;
+  if (baseline !== undefined) printChanges(baseline, { ...environment, results });
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, `${JSON.stringify({ ...environment, options, results }, undefined, 2)}\n`);
   console.log(`\nfigures written to ${file}`);
-  return failures.length === 0 && Object.keys(results).length > 0;
+  return failures.length === 0;
 }
 
 /** Returns the exit code. Throws an Error for an invalid command line. */
@@ -83,19 +109,24 @@ async function main(args: string[]): Promise<number> {
     options: {
       list: { type: "boolean" },
       quick: { type: "boolean" },
-      rounds: { type: "string", default: "3" },
+      rounds: { type: "string" },
+      keys: { type: "string" },
+      compare: { type: "string" },
       only: { type: "string", default: "" },
       json: { type: "string", default: LATEST },
     },
   });
-  const rounds = Number(values.rounds);
-  if (!Number.isInteger(rounds) || rounds < 1)
+  const rounds = values.rounds === undefined ? undefined : Number(values.rounds);
+  if (rounds !== undefined && (!Number.isInteger(rounds) || rounds < 1))
     throw new Error(`--rounds takes a whole number above 0, not '${values.rounds}'`);
   const isQuick = values.quick === true;
-  const options: Options = { isQuick, rounds: isQuick ? 1 : rounds, only: values.only };
+  const keys = Number(values.keys ?? (isQuick ? KEYS.quick : KEYS.default));
+  if (!Number.isInteger(keys) || keys < KEYS.min || keys > KEYS.max)
+    throw new Error(`--keys takes a whole number from ${KEYS.min} to ${KEYS.max}, not '${values.keys}'`);
+  const options: Settings = { isQuick, keys, rounds: isQuick ? 1 : rounds, only: values.only };
   if (values.list === true) printList();
   else if (positionals[0] === "compare") compare(positionals.slice(1));
-  else if (!(await measure(positionals, options, resolve(values.json)))) return 1;
+  else if (!(await measure(positionals, options, resolve(values.json), values.compare))) return 1;
   return 0;
 }
 

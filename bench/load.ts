@@ -2,7 +2,7 @@
 // read a process's CPU time and memory.
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import type { Scope } from "../test/support/cleanup.ts";
+import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
 import { eventually } from "../test/support/eventually.ts";
 import { type PeerName, startPeer } from "../test/support/peers.ts";
@@ -10,7 +10,8 @@ import { freePort } from "../test/support/ports.ts";
 import { run, spawn } from "../test/support/process.ts";
 import type { Runtime } from "../test/support/runtimes.ts";
 import { type Flags, ownAllSlots, type Server, startSlotmesh, startRedis } from "../test/support/servers.ts";
-import { feed } from "./feed.ts";
+import { feed, numbered } from "./feed.ts";
+import { libc } from "./libc.ts";
 
 export const VALUE_BYTES = 64;
 
@@ -18,6 +19,16 @@ export interface Target {
   readonly name: string;
   readonly port: number;
   readonly pid: number;
+}
+
+/** Runs `work` in a new scope and closes the scope afterwards. */
+export async function withScope<T>(work: (scope: Scope) => Promise<T>): Promise<T> {
+  const scope = new Scope();
+  try {
+    return await work(scope);
+  } finally {
+    await scope.close();
+  }
 }
 
 function targetOf(name: string, server: Server): Target {
@@ -52,10 +63,11 @@ export async function ourTarget(
   return targetOf(name, server);
 }
 
-export async function ceilingTarget(scope: Scope): Promise<Target> {
+/** Starts the minimal server. It replies with a value of `valueBytes` bytes, or with +OK by default. */
+export async function ceilingTarget(scope: Scope, valueBytes = 0): Promise<Target> {
   const port = await freePort();
   const file = fileURLToPath(new URL("ceiling.ts", import.meta.url));
-  const child = spawn(scope, [process.execPath, file, String(port)]);
+  const child = spawn(scope, [process.execPath, file, String(port), String(valueBytes)]);
   await child.waitForOutput("counting");
   return { name: "ceiling", port, pid: child.pid };
 }
@@ -116,28 +128,30 @@ export async function measure(
 
 /** Sets the 16-byte keys that redis-benchmark uses to distinct 64-byte values. */
 export function fill({ port }: Target, keys: number): Promise<void> {
-  return feed(port, sets(keys));
+  return feed(
+    port,
+    numbered(keys, (i) => ["SET", keyOf(i), valueOf(i)]),
+  );
 }
 
-function* sets(keys: number): Generator<string[]> {
-  for (let i = 0; i < keys; i++) yield ["SET", keyOf(i), valueOf(i)];
-}
-
-function keyOf(i: number): string {
+export function keyOf(i: number): string {
   return `key:${String(i).padStart(12, "0")}`;
 }
 
-function valueOf(i: number): string {
-  return `value ${i} `.padEnd(VALUE_BYTES, "v");
+export function valueOf(i: number, bytes: number = VALUE_BYTES): string {
+  return `value ${i} `.padEnd(bytes, "v");
 }
 
-/** Clock ticks per second in /proc/PID/stat. */
-const TICKS = 100;
-/** Returns a process's CPU time in milliseconds, user plus system. */
+/**
+ * Returns a process's CPU time in milliseconds, user plus system. The process CPU clock counts nanoseconds
+ * and includes threads that have exited.
+ */
 export function processorMs(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return ((Number(fields[11]) + Number(fields[12])) * 1000) / TICKS;
+  const clock = new Int32Array(1);
+  const time = new BigInt64Array(2);
+  if (libc().clock_getcpuclockid(pid, clock) !== 0 || libc().clock_gettime(clock[0]!, time) !== 0)
+    throw new Error(`cannot read the CPU time of process ${pid}`);
+  return Number(time[0]) * 1000 + Number(time[1]) / 1e6;
 }
 
 /** Returns a process's resident memory (VmRSS) in bytes. */

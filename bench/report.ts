@@ -1,7 +1,6 @@
 // Result types, statistics and output formatting shared by all benchmarks.
-import { execFileSync } from "node:child_process";
 import { cpus, totalmem, type as systemName, release } from "node:os";
-import { readFileSync } from "node:fs";
+import { productVersions } from "./peers/products.ts";
 
 export interface Table {
   readonly title: string;
@@ -15,12 +14,16 @@ export interface Table {
 export interface Findings {
   readonly tables: readonly Table[];
   readonly figures: Readonly<Record<string, number>>;
+  /** Raw measurements by row. They are saved, but not printed or compared. */
+  readonly samples?: Readonly<Record<string, unknown>>;
 }
 
 export interface Options {
   /** True for a smoke test with a small fraction of the work. Its figures are not meaningful. */
   readonly isQuick: boolean;
   readonly rounds: number;
+  /** The number of small keys in `peers`, `memory` and `wire`. Their other data sets are proportional. */
+  readonly keys: number;
   /**
    * The `--only` filter. A benchmark whose table rows are measured independently runs only the rows whose
    * name contains this text. An empty string selects all rows.
@@ -46,20 +49,12 @@ export interface Environment {
 export function describeEnvironment(): Environment {
   const [cpu] = cpus();
   const memoryGib = (totalmem() / 2 ** 30).toFixed(0);
-  const { version } = JSON.parse(readFileSync(new URL("../package.json", import.meta.url), "utf8")) as {
-    version: string;
-  };
   return {
     machine: `${cpus().length} x ${cpu?.model.trim() ?? "unknown"}, ${memoryGib} GiB, ${systemName()} ${release()}`,
-    versions: { slotmesh: version, bun: Bun.version, redis: redisVersion() },
+    versions: { ...productVersions(), bun: Bun.version },
     commandLine: ["bun", "bench", ...process.argv.slice(2)].join(" "),
     date: new Date().toISOString(),
   };
-}
-
-function redisVersion(): string {
-  if (Bun.which("redis-server") === null) return "not installed";
-  return /v=(\S+)/.exec(execFileSync("redis-server", ["--version"]).toString())?.[1] ?? "unknown";
 }
 
 export function printEnvironment({ machine, versions, commandLine, date }: Environment): void {

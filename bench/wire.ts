@@ -22,18 +22,13 @@ interface Cell {
   readonly processorUs: number[];
 }
 
-/**
- * Runs the benchmark.
- * @param share the fraction of the usual number of requests to send
- */
-export async function run({ isQuick, rounds }: Options, share = 1): Promise<Findings> {
-  const keys = isQuick ? 20_000 : 1_000_000;
+export async function run({ isQuick, rounds, keys }: Options): Promise<Findings> {
   const loads = (["set", "get"] as const).flatMap((command) =>
     PIPELINES.map((pipeline): Load => ({
       command,
       pipeline,
       keys,
-      requests: ((REQUESTS[pipeline] ?? 0) * share) / (isQuick ? 20 : 1),
+      requests: (REQUESTS[pipeline] ?? 0) / (isQuick ? 20 : 1),
     })),
   );
   const scope = new Scope();

@@ -1,6 +1,6 @@
 // Tests the `bun bench` command: which benchmarks it selects, and what it prints while they run.
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { CASES, selectCases } from "../../../bench/cases.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { run, spawn } from "../../support/process.ts";
@@ -12,7 +12,7 @@ const BENCH = [process.execPath, `${ROOT}bench/index.ts`];
 const namesOf = (...names: string[]): string[] => selectCases(names).map(([name]) => name);
 
 test("the default is the headline comparison, `all` selects every benchmark, and a name selects that benchmark in full", () => {
-  expect(namesOf()).toEqual(["crc16", "start", "wire", "memory", "failover"]);
+  expect(namesOf()).toEqual(["peers", "memory", "crc16", "start", "failover"]);
   expect(namesOf("all")).toEqual(Object.keys(CASES));
   expect(selectCases(["wire"])).toEqual([["wire", CASES["wire"]!]]);
 });
@@ -31,12 +31,52 @@ test("an unknown name is refused before anything runs", async () => {
   });
 });
 
-test("a run announces each benchmark and saves its figures", async () => {
+test.each(["9999", "10000001", "many"])("--keys %s is refused", async (keys) => {
+  expect(await run([...BENCH, "peers", "--keys", keys])).toMatchObject({
+    code: 1,
+    output: `--keys takes a whole number from 10000 to 10000000, not '${keys}'\n`,
+  });
+});
+
+test("--compare refuses a file that is not a saved run before anything runs", async () => {
+  expect(await run([...BENCH, "peers", "--compare", `${ROOT}package.json`])).toMatchObject({
+    code: 1,
+    output: `cannot read ${ROOT}package.json: not a result file of bun bench --json\n`,
+  });
+});
+
+test("a run without a matching row fails and keeps the result file", async () => {
   const file = `${tempDir(scope)}/figures.json`;
-  const { code, output } = await run([...BENCH, "decoder", "--quick", "--json", file]);
+  writeFileSync(file, "earlier");
+  const { code, output } = await run([...BENCH, "memory", "--only", "nothing", "--json", file]);
+  expect(code).toBe(1);
+  expect(output).toContain("no row matches --only 'nothing'");
+  expect(readFileSync(file, "utf8")).toBe("earlier");
+});
+
+test("a run names missing peers, shows the change against a result file and then replaces that file", async () => {
+  const dir = tempDir(scope);
+  const file = `${dir}/figures.json`;
+  const load = "GET 64 KB, pipeline 16";
+  const figure = `${load}: CPU ratio`;
+  writeFileSync(file, JSON.stringify({ results: { peers: { figures: { [figure]: 777 } } } }));
+  const flags = ["--quick", "--only", load, "--json", file, "--compare", file];
+  const { code, output } = await run(
+    [...BENCH, "peers", ...flags],
+    { env: { SLOTMESH_PEERS: dir } },
+    100_000,
+  );
+  expect(output).toMatch(new RegExp(`${figure} +777 +\\d`));
+  expect(output).toMatch(/\[1\/1\] peers: [^]*peers: took \d+ s/);
+  expect(output).toContain("valkey not installed");
   expect(code).toBe(0);
-  expect(output).toMatch(/\[1\/1\] decoder: [^]*decoder: took \d+ s/);
-  expect(JSON.parse(readFileSync(file, "utf8"))).toHaveProperty("results.decoder.figures");
+  expect(JSON.parse(readFileSync(file, "utf8"))).toHaveProperty([
+    "results",
+    "peers",
+    "samples",
+    load,
+    "floor",
+  ]);
 });
 
 test("progress continues while a benchmark blocks the main thread", async () => {

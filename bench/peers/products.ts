@@ -1,0 +1,49 @@
+// Finds the servers to compare: slotmesh and each installed peer.
+import { execFileSync } from "node:child_process";
+import manifest from "../../package.json" with { type: "json" };
+import type { Scope } from "../../test/support/cleanup.ts";
+import { peerProgram, PEERS } from "../../test/support/peers.ts";
+import { type Flags, REDIS_FLAGS, ROOT, type Server, start } from "../../test/support/servers.ts";
+
+export const OURS = "slotmesh";
+/** The name of the minimal server (ceiling.ts) in results. */
+export const FLOOR = "floor";
+
+export interface Product {
+  readonly name: string;
+  readonly command: readonly string[];
+}
+
+const PEER_PROGRAMS: readonly (readonly [name: string, program: string])[] = [
+  ["redis-server", "redis-server"],
+  ...PEERS.map((peer) => [peer, peerProgram(peer, "server")] as const),
+];
+
+/** Returns a server program's version, or undefined if the program is not installed. */
+function versionOf(program: string): string | undefined {
+  if (Bun.which(program) === null) return undefined;
+  return /v=(\S+)/.exec(execFileSync(program, ["--version"]).toString())?.[1] ?? "unknown";
+}
+
+/** Returns the version of each product. For a missing peer, returns the program that was not found. */
+export function productVersions(): Record<string, string> {
+  const peers = PEER_PROGRAMS.map(
+    ([name, program]) => [name, versionOf(program) ?? `not installed (${program})`] as const,
+  );
+  return { [OURS]: manifest.version, ...Object.fromEntries(peers) };
+}
+
+/** Returns slotmesh, with the command of `bun run server`, followed by the installed peers. */
+export function installedProducts(): Product[] {
+  const script = manifest.scripts.server.split(" ").map((word) => (word === "bun" ? process.execPath : word));
+  const peers = PEER_PROGRAMS.flatMap(([name, program]) => {
+    const version = versionOf(program);
+    return version === undefined ? [] : [{ name: `${name} ${version}`, command: [program] }];
+  });
+  return [{ name: OURS, command: ["env", "-C", ROOT, ...script] }, ...peers];
+}
+
+/** Starts one server. Persistence is off unless `flags` enables it. */
+export function startProduct(scope: Scope, { name, command }: Product, flags: Flags = {}): Promise<Server> {
+  return start(scope, name, command, { ...REDIS_FLAGS, ...flags }, {});
+}

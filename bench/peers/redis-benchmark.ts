@@ -1,0 +1,33 @@
+// Generates load with redis-benchmark. Reads the full report, because the CSV report has no p99.9.
+import { hasPeer, peerProgram, PEERS } from "../../test/support/peers.ts";
+import { run } from "../../test/support/process.ts";
+import type { Driver, Timing } from "./driver.ts";
+
+/** redis-benchmark from PATH, or else the equivalent program of an installed peer. */
+export const BENCHMARK_PROGRAM: string =
+  Bun.which("redis-benchmark") ??
+  PEERS.filter(hasPeer).map((peer) => peerProgram(peer, "benchmark"))[0] ??
+  "redis-benchmark";
+
+export function parseReport(report: string, requests: number): Timing {
+  const summary = /throughput summary: (\S+)[^]*max\s+(.+)/.exec(report);
+  // The columns are avg, min, p50, p95, p99 and max.
+  const [, , p50Ms, , p99Ms] = summary?.[2]?.split(/\s+/).map(Number) ?? [];
+  const tail = [...report.matchAll(/([\d.]+)% <= ([\d.]+) milliseconds/g)]
+    .filter(([, percent]) => Number(percent) >= 99.9)
+    .map(([, , ms]) => Number(ms));
+  if (summary === null || p50Ms === undefined || p99Ms === undefined || tail.length === 0)
+    throw new Error(`redis-benchmark reported no result:\n${report}`);
+  // redis-benchmark measures whole milliseconds, so a very short run has an infinite rate.
+  const rate = summary[1] === "inf" ? requests * 1000 : Number(summary[1]);
+  return { rate, p50Ms, p99Ms, p999Ms: Math.min(...tail) };
+}
+
+export function redisBenchmark(...command: readonly string[]): Driver {
+  return (_, { port, clients, pipeline, range }) =>
+    async (requests) => {
+      const flags = ["-p", port, "-c", clients, "-P", pipeline, "-r", range, "-n", requests].map(String);
+      const { output } = await run([BENCHMARK_PROGRAM, ...flags, ...command]);
+      return parseReport(output, requests);
+    };
+}

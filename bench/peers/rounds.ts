@@ -1,0 +1,139 @@
+// Measures one load on all servers, in interleaved rounds.
+import type { Scope } from "../../test/support/cleanup.ts";
+import type { Client } from "../../test/support/client.ts";
+import { eventually } from "../../test/support/eventually.ts";
+import { parseInfo } from "../../test/support/info.ts";
+import { feed } from "../feed.ts";
+import { ceilingTarget, processorMs } from "../load.ts";
+import { median, type Options } from "../report.ts";
+import type { Sender, Timing } from "./driver.ts";
+import { FLOOR } from "./products.ts";
+import { rotate } from "./statistics.ts";
+import type { Workload } from "./workloads.ts";
+
+/** The running servers of one product. */
+export interface Deployment {
+  readonly name: string;
+  readonly port: number;
+  readonly pids: readonly number[];
+  /** One connection per node, for INFO. The minimal server has none. */
+  readonly admins: readonly Client[];
+}
+
+export interface Sample extends Timing {
+  /** CPU time per request of all threads of all nodes, in microseconds. */
+  readonly processorUs: number;
+}
+
+/** Each server's samples, one per round. */
+export type Samples = ReadonlyMap<string, readonly Sample[]>;
+
+type Contender = Deployment & { readonly send: Sender };
+type Counters = Readonly<Record<string, number>>;
+
+/** The size of the run before the warm-up. Its throughput determines the size of the next run. */
+const PROBE_REQUESTS = 2400;
+const QUICK_RUN_MS = 20;
+/** A server is idle if it uses less than a tenth of a core for this long. */
+const IDLE_MS = 10;
+const MAX_IDLE_CHECKS = 200;
+const FAILURE_COUNTERS = ["total_error_replies", "keyspace_misses"];
+/** Random members and scores occasionally repeat, and such a write changes nothing. */
+const MIN_EFFECTIVE_SHARE = 0.9;
+
+const usedMs = ({ pids }: Deployment): number => pids.reduce((sum, pid) => sum + processorMs(pid), 0);
+
+/** Waits until background work has finished, such as garbage collection, compilation and replication. */
+async function untilIdle(deployment: Deployment): Promise<void> {
+  for (let i = 0; i < MAX_IDLE_CHECKS; i++) {
+    const beforeMs = usedMs(deployment);
+    await Bun.sleep(IDLE_MS);
+    if (usedMs(deployment) - beforeMs < IDLE_MS / 10) return;
+  }
+}
+
+async function readCounters({ admins }: Deployment, { counters }: Workload): Promise<Counters> {
+  const infos = await Promise.all(
+    admins.map(async (admin) => parseInfo(await admin.text("INFO", "stats", "persistence"))),
+  );
+  const total = (name: string): number => infos.reduce((sum, info) => sum + Number(info.get(name)), 0);
+  return Object.fromEntries(
+    [...FAILURE_COUNTERS, ...Object.keys(counters)].map((name) => [name, total(name)]),
+  );
+}
+
+/** Throws if a run caused an error reply or a miss, or if a counter grew much less than `perRequest`. */
+export function checkWork(before: Counters, after: Counters, perRequest: Counters, requests: number): true {
+  for (const name of Object.keys(after)) {
+    const growth = after[name]! - before[name]!;
+    const expected = (perRequest[name] ?? 0) * requests;
+    const isValid = expected === 0 ? growth === 0 : growth >= expected * MIN_EFFECTIVE_SHARE;
+    if (!isValid) throw new Error(`${name} grew by ${growth}, expected ${expected}`);
+  }
+  return true;
+}
+
+async function runOnce(contender: Contender, workload: Workload, requests: number): Promise<Sample> {
+  const before = await readCounters(contender, workload);
+  const beforeMs = usedMs(contender);
+  const timing = await contender.send(requests);
+  await untilIdle(contender);
+  const processorUs = ((usedMs(contender) - beforeMs) * 1000) / requests;
+  if (contender.name !== FLOOR) {
+    const isDone = async (): Promise<boolean> =>
+      checkWork(before, await readCounters(contender, workload), workload.counters, requests);
+    await eventually(isDone, 10_000, `${contender.name} has executed the load`);
+  }
+  return { ...timing, processorUs };
+}
+
+/** Sends the same number of requests to each server, so that their data sets stay alike. */
+async function runRound(
+  contenders: readonly Contender[],
+  workload: Workload,
+  wanted: number,
+): Promise<Map<string, Sample>> {
+  const inFlight = workload.clients * workload.pipeline;
+  const requests = Math.ceil(wanted / inFlight) * inFlight;
+  if (workload.refill !== undefined) {
+    await feed(
+      contenders.map(({ port }) => port),
+      workload.refill(requests),
+    );
+    await Promise.all(contenders.map(untilIdle));
+  }
+  const samples = new Map<string, Sample>();
+  for (const contender of contenders)
+    samples.set(contender.name, await runOnce(contender, workload, requests));
+  return samples;
+}
+
+/** Warms up every server and then measures the rounds. The servers must already contain the load's data. */
+export async function measureWorkload(
+  scope: Scope,
+  deployments: readonly Deployment[],
+  workload: Workload,
+  range: number,
+  { isQuick, rounds }: Options,
+): Promise<Samples> {
+  const { driver, clients, pipeline, floorValueBytes } = workload;
+  const all = [...deployments];
+  if (floorValueBytes !== undefined) {
+    const { port, pid } = await ceilingTarget(scope, floorValueBytes);
+    all.push({ name: FLOOR, port, pids: [pid], admins: [] });
+  }
+  const contenders: Contender[] = [];
+  for (const each of all)
+    contenders.push({ ...each, send: await driver(scope, { port: each.port, clients, pipeline, range }) });
+
+  let requests = PROBE_REQUESTS;
+  for (let warmUp = 0; warmUp <= (isQuick ? 0 : workload.warmUps); warmUp++) {
+    const samples = await runRound(contenders, workload, requests);
+    const rate = median(deployments.map(({ name }) => samples.get(name)!.rate));
+    requests = (rate * (isQuick ? QUICK_RUN_MS : workload.runMs)) / 1000;
+  }
+  const measured: Map<string, Sample>[] = [];
+  for (let round = 0; round < rounds; round++)
+    measured.push(await runRound(rotate(contenders, round), workload, requests));
+  return new Map(all.map(({ name }) => [name, measured.map((samples) => samples.get(name)!)]));
+}

@@ -1,0 +1,43 @@
+// The arrangements of servers that loads run against.
+import type { Scope } from "../../test/support/cleanup.ts";
+import { untilAgreed, untilOk } from "../../test/support/cluster.ts";
+import { attachReplica } from "../../test/support/replication.ts";
+import { ownAllSlots, type Server } from "../../test/support/servers.ts";
+import { type Product, startProduct } from "./products.ts";
+
+/** Starts a product's servers. Clients connect to the first one. */
+export type Topology = (scope: Scope, product: Product) => Promise<readonly [Server, ...Server[]]>;
+
+const CLUSTER_MODE = { "cluster-enabled": "yes" };
+const STANDALONE = { "cluster-enabled": "no" };
+const SLOT_RANGES = [[0, 5460], [5461, 10_922], [10_923, 16_383]] as const; // prettier-ignore
+
+export const singleNode: Topology = async (scope, product) => {
+  const server = await startProduct(scope, product, CLUSTER_MODE);
+  await ownAllSlots(server);
+  return [server];
+};
+
+/** AOF rewrites are off, because a peer rewrites in a child process, whose CPU time would not be counted. */
+export const replicatedMaster: Topology = async (scope, product) => {
+  const aof = { appendonly: "yes", appendfsync: "everysec", "auto-aof-rewrite-percentage": 0 };
+  const master = await startProduct(scope, product, { ...STANDALONE, ...aof });
+  const replica = await startProduct(scope, product, STANDALONE);
+  await attachReplica(replica, master);
+  return [master, replica];
+};
+
+export const threeMasters: Topology = async (scope, product) => {
+  const startNode = (): Promise<Server> => startProduct(scope, product, CLUSTER_MODE);
+  const servers = await Promise.all([startNode(), startNode(), startNode()]);
+  const ports = servers.map(({ port }) => port);
+  for (const [i, server] of servers.entries()) {
+    const client = await server.connect();
+    await client.ok("CLUSTER", "SET-CONFIG-EPOCH", i + 1);
+    await client.ok("CLUSTER", "ADDSLOTSRANGE", ...SLOT_RANGES[i]!);
+    for (const port of ports.slice(0, i)) await client.ok("CLUSTER", "MEET", "127.0.0.1", port);
+  }
+  await untilAgreed(ports);
+  await untilOk(ports);
+  return servers;
+};
