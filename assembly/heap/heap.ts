@@ -101,6 +101,8 @@ export function initHeap(): void {
     addClass(size);
     size += step(size);
   }
+  // A value of 1 KiB is common, and its key and header put it just above FINE_LIMIT.
+  addClass(FINE_LIMIT + 64);
   // Larger classes divide a page into fewer and fewer blocks, each a multiple of the cache line size.
   for (let blocks: u32 = 56; blocks >= 2;) {
     addClass((PAGE / blocks) & ~63);

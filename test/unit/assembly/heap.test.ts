@@ -102,6 +102,15 @@ test("blocks never overlap under random allocation, resizing and freeing", async
   });
 });
 
+test("a value of 1, 2 or 4 KiB with a short key takes at most a sixteenth more than the value", () => {
+  const heap = makeHeap(64 * MIB);
+  const keyAndHeaderBytes = 64;
+  for (const valueBytes of [1024, 2048, 4096])
+    expect(heap.sizeOf(heap.alloc(valueBytes + keyAndHeaderBytes))).toBeLessThanOrEqual(
+      (valueBytes * 17) / 16,
+    );
+});
+
 test("freed pages count as idle until they are returned to the OS", () => {
   const heap = makeHeap(64 * MIB);
   const start = heap.activeBytes;
