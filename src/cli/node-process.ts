@@ -10,6 +10,7 @@ import {
   onSignal,
   onUncaught,
   processId,
+  releaseStartupMemory,
   setProcessTitle,
   SAME_SIGNAL_MS,
 } from "../io/process.ts";
@@ -93,7 +94,10 @@ export async function runNode(
   }
   logIgnoredDirectives(node);
   notifyReady(node, manager);
-  after(BANNER_DELAY_MS, () => logBanner(node));
+  after(BANNER_DELAY_MS, () => {
+    logBanner(node);
+    releaseStartupMemory();
+  });
 }
 
 async function onNetworkFault(node: Node, message: NetworkFaultMessage): Promise<void> {

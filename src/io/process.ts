@@ -109,6 +109,17 @@ export function jsHeapUsage(): { liveBytes: number; totalBytes: number } {
   return { liveBytes: Math.max(0, heapUsed - external), totalBytes: heapTotal };
 }
 
+/**
+ * On Bun, discards all compiled JavaScript and collects garbage after the current task. Functions are compiled
+ * again when they are next called, so this frees the code that only startup needed. Call it only once: it
+ * pauses the process for several milliseconds.
+ */
+export function releaseStartupMemory(): void {
+  // `Bun.shrink` is deprecated, so a later version may lack it. `Bun.gc` keeps the compiled code.
+  const { Bun } = globalThis as { readonly Bun?: { shrink?(): void } };
+  Bun?.shrink?.();
+}
+
 /** Returns the CPU time that the process has used, in seconds. */
 export function cpuSeconds(): { user: number; system: number } {
   const { user, system } = process.cpuUsage();
