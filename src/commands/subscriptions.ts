@@ -1,5 +1,6 @@
 // The Pub/Sub interface that command handlers use. Channel names and patterns are latin1 strings (one
 // character per byte).
+import type { Args } from "../engine/args.ts";
 import type { Client } from "./context.ts";
 
 /**
@@ -24,11 +25,11 @@ export interface PubSub {
   /** Removes all subscriptions of a client without sending confirmations. */
   unsubscribeAll(client: Client): void;
   /**
-   * Delivers a message to the subscribers on this node.
+   * Delivers the message of a PUBLISH or SPUBLISH request to the subscribers on this node.
    * @returns the number of deliveries. A client counts once for the channel and once for each matching
    * pattern.
    */
-  publish(kind: "channel" | "shard", channel: Uint8Array, payload: Uint8Array): number;
+  publishRequest(kind: "channel" | "shard", args: Args): number;
   /** Returns the channels or patterns that have subscribers. */
   names(kind: SubscriptionKind): Iterable<string>;
   subscriberCount(kind: SubscriptionKind, name: string): number;

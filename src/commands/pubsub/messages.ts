@@ -61,7 +61,7 @@ const publishTo =
   (kind: "channel" | "shard"): Handler =>
   (ctx, args, reply) => {
     const { cluster, pubsub } = ctx.server;
-    const count = pubsub.publish(kind, args.view(1), args.view(2));
+    const count = pubsub.publishRequest(kind, args);
     if (cluster === undefined) ctx.relay();
     else if (cluster.state.nodes.size > 1) {
       const [channel, payload] = [args.bytes(1), args.bytes(2)];

@@ -14,9 +14,12 @@ import type { Client } from "../../commands/context.ts";
 import { Glob } from "../../resp/glob.ts";
 import type { PubSub, SubscriptionKind } from "../../commands/subscriptions.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
+import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { connectionOf, type ClientConnection } from "../connections/client.ts";
 import type { ReplyBarrier } from "../connections/reply-barrier.ts";
+import { ChannelNames } from "./channel-names.ts";
+import { MessageWriter } from "./message-writer.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
 
 type Subscribers = Set<ClientConnection>;
@@ -79,13 +82,14 @@ export class NodePubSub implements PubSub {
   };
   readonly #patterns = new Map<string, Pattern>();
   readonly #shardChannelSlots = new Map<string, ShardChannelSlot>();
+  readonly #channelNames = new ChannelNames();
   /** Cached until the subscriptions change. */
   #interest: Interest | undefined;
-  /** Range of the current message's channel and payload in the block of `pushes`; -1 until it is written. */
-  #bodyFrom = -1;
-  #bodyTo = -1;
+  readonly #message: MessageWriter;
 
-  constructor(private readonly parts: PubSubParts) {}
+  constructor(private readonly parts: PubSubParts) {
+    this.#message = new MessageWriter(parts.pushes);
+  }
 
   #ownershipOf(slot: number): SlotOwnership {
     return this.cluster?.ownershipOf(slot) ?? "unassigned";
@@ -145,20 +149,40 @@ export class NodePubSub implements PubSub {
     payload: Uint8Array,
     position: PushPosition = "here",
   ): number {
-    const named = this.#subscribers[kind];
-    if (named.size === 0 && this.#patterns.size === 0) return 0;
-    // Read the channel first: it may be in engine memory, which can move once anything is sent.
-    const name = byteText(channel);
-    const subscribers = named.get(name);
-    const patterns = kind === "channel" ? this.#matching(channel) : NO_PATTERNS;
+    if (!this.#hasSubscriptions(kind)) return 0;
+    const patterns = this.#matching(kind, channel, 0, channel.length);
+    return this.#publish(kind, byteText(channel), patterns, payload, 0, payload.length, position);
+  }
+
+  publishRequest(kind: "channel" | "shard", args: Args): number {
+    if (!this.#hasSubscriptions(kind)) return 0;
+    const name = this.#channelNames.read(args, 1);
+    const patterns = this.#matching(kind, args.buffer, args.ptr(1), args.length(1));
+    return this.#publish(kind, name, patterns, args.buffer, args.ptr(2), args.length(2), "here");
+  }
+
+  #hasSubscriptions(kind: "channel" | "shard"): boolean {
+    return (kind === "shard" ? this.shardChannelCount : this.channelCount + this.patternCount) > 0;
+  }
+
+  /** The payload is at offset `from` in `bytes`. */
+  #publish(
+    kind: "channel" | "shard",
+    name: string,
+    patterns: readonly Pattern[],
+    bytes: Uint8Array,
+    from: number,
+    length: number,
+    position: PushPosition,
+  ): number {
+    const subscribers = this.#subscribers[kind].get(name);
     if (subscribers === undefined && patterns.length === 0) return 0;
     this.parts.pushes.flushIfNeeded();
-    this.#bodyFrom = -1;
+    this.#message.begin(name, bytes, from, length);
     let count = 0;
-    if (subscribers !== undefined) count = this.#deliver(subscribers, HEADS[kind], name, payload, position);
+    if (subscribers !== undefined) count = this.#deliver(subscribers, HEADS[kind], position);
     if (kind === "shard") this.#countForSlot(name, count);
-    for (const pattern of patterns)
-      count += this.#deliver(pattern.subscribers, pattern.head, name, payload, position);
+    for (const pattern of patterns) count += this.#deliver(pattern.subscribers, pattern.head, position);
     return count;
   }
 
@@ -198,7 +222,7 @@ export class NodePubSub implements PubSub {
   /** Counts `count` deliveries of the current message. Its length is the same in both protocols. */
   #countForSlot(channel: string, count: number): void {
     const { slot } = this.#shardChannelSlots.get(channel)!;
-    const length = 1 + HEADS.shard.length + this.#bodyTo - this.#bodyFrom;
+    const length = 1 + HEADS.shard.length + this.#message.bodyBytes;
     this.slotStats?.published(slot, length * count);
   }
 
@@ -235,22 +259,17 @@ export class NodePubSub implements PubSub {
     if (kind === "shard") this.#shardChannelSlots.delete(name);
   }
 
-  #matching(channel: Uint8Array): readonly Pattern[] {
-    if (this.#patterns.size === 0) return NO_PATTERNS;
+  /** Returns the patterns that match the channel at offset `from` in `bytes`. */
+  #matching(kind: "channel" | "shard", bytes: Uint8Array, from: number, length: number): readonly Pattern[] {
+    if (kind === "shard" || this.#patterns.size === 0) return NO_PATTERNS;
     let found: Pattern[] | undefined;
     for (const pattern of this.#patterns.values())
-      if (pattern.glob.matches(channel)) (found ??= []).push(pattern);
+      if (pattern.glob.matches(bytes, from, length)) (found ??= []).push(pattern);
     return found ?? NO_PATTERNS;
   }
 
   /** Enqueues a message for each subscriber, in its protocol version. */
-  #deliver(
-    subscribers: Subscribers,
-    head: string,
-    name: string,
-    payload: Uint8Array,
-    position: PushPosition,
-  ): number {
+  #deliver(subscribers: Subscribers, head: string, position: PushPosition): number {
     const { pushes } = this.parts;
     let protocol: 2 | 3 | undefined;
     let from = 0;
@@ -261,7 +280,7 @@ export class NodePubSub implements PubSub {
     for (const client of subscribers) {
       if (protocol === undefined) {
         protocol = client.protocol;
-        from = this.#write(typeByte(protocol) + head, name, payload);
+        from = this.#message.write(typeByte(protocol), head);
         to = pushes.length;
       }
       if (client.protocol === protocol) {
@@ -269,29 +288,12 @@ export class NodePubSub implements PubSub {
         continue;
       }
       if (otherFrom < 0) {
-        otherFrom = pushes.writeText(typeByte(client.protocol));
-        pushes.repeat(from + 1, to);
+        otherFrom = this.#message.write(typeByte(client.protocol), head);
         otherTo = pushes.length;
       }
       pushes.enqueue(client, this.ownMessagePosition ?? position, otherFrom, otherTo);
     }
     return subscribers.size;
-  }
-
-  /** Writes one encoding of the current message. Returns its offset. */
-  #write(head: string, name: string, payload: Uint8Array): number {
-    const { pushes } = this.parts;
-    if (this.#bodyFrom >= 0) {
-      const from = pushes.writeText(head);
-      pushes.repeat(this.#bodyFrom, this.#bodyTo);
-      return from;
-    }
-    const from = pushes.writeText(`${head}${bulk(name)}$${payload.length}\r\n`);
-    this.#bodyFrom = from + head.length;
-    pushes.write(payload);
-    pushes.writeText("\r\n");
-    this.#bodyTo = pushes.length;
-    return from;
   }
 }
 

@@ -7,8 +7,9 @@
 //
 // A push is written once into a shared block, and each recipient records only byte ranges (runs) of that
 // block. A channel with 10 000 subscribers therefore needs no object or copy per subscriber.
-import { Buffer } from "node:buffer";
 import type { ReplyArena } from "../../engine/arena.ts";
+import { copyBytes } from "../../resp/copies.ts";
+import { head, headerLength } from "../../resp/encode.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import type { ClientConnection } from "../connections/client.ts";
 
@@ -18,6 +19,7 @@ export type PushPosition = "before" | "here" | "after";
 /** Byte ranges of the block, as pairs of start and end offsets. */
 export type Runs = number[];
 
+const DOLLAR = 36;
 const NO_BYTES = new Uint8Array(0);
 const INITIAL_BLOCK_BYTES = 16_384;
 /** A larger block is freed when it becomes empty. */
@@ -26,7 +28,7 @@ const MAX_RETAINED_BYTES = 1_048_576;
 const FLUSH_BYTES = 1_048_576;
 
 export class Pushes {
-  #block = Buffer.alloc(INITIAL_BLOCK_BYTES);
+  #block = new Uint8Array(INITIAL_BLOCK_BYTES);
   #length = 0;
   #isBatching = false;
   readonly #pendingClients: ClientConnection[] = [];
@@ -97,16 +99,22 @@ export class Pushes {
   }
 
   /** Writes a shared push, or a part of one, for `enqueue`. Returns its offset. */
-  write(bytes: Uint8Array): number {
-    const from = this.#allocate(bytes.length);
-    this.#block.set(bytes, from);
-    return from;
+  write(bytes: Uint8Array, from = 0, length = bytes.length): number {
+    const at = this.#allocate(length);
+    copyBytes(bytes, from, from + length, this.#block, at);
+    return at;
+  }
+
+  writeBulkHeader(length: number): void {
+    const at = this.#allocate(headerLength(length));
+    head(this.#block, at, DOLLAR, length);
   }
 
   /** Like `write`, with one byte per character. */
   writeText(text: string): number {
     const from = this.#allocate(text.length);
-    this.#block.write(text, from, "latin1");
+    const block = this.#block;
+    for (let i = 0; i < text.length; i++) block[from + i] = text.charCodeAt(i);
     return from;
   }
 
@@ -142,12 +150,12 @@ export class Pushes {
     for (const client of this.#pendingClients) {
       const runs = client.pushes;
       if (!client.isFinishing) client.push(this.#joined(runs));
-      runs.length = 0;
+      clear(runs);
     }
-    this.#pendingClients.length = 0;
+    clear(this.#pendingClients);
     this.#length = 0;
     if (this.#block.length <= MAX_RETAINED_BYTES) return;
-    this.#block = Buffer.alloc(INITIAL_BLOCK_BYTES);
+    this.#block = new Uint8Array(INITIAL_BLOCK_BYTES);
     this.#view = NO_BYTES;
   }
 
@@ -155,7 +163,7 @@ export class Pushes {
   #append(client: ClientConnection, runs: Runs): void {
     const { replies } = this;
     const bytes = this.#joined(runs);
-    runs.length = 0;
+    clear(runs);
     if (client.isFinishing) return;
     if (!this.#reserve(bytes.length)) {
       client.sendReplies(replies);
@@ -169,7 +177,7 @@ export class Pushes {
   #insert(client: ClientConnection, runs: Runs): void {
     const { replies } = this;
     const bytes = this.#joined(runs);
-    runs.length = 0;
+    clear(runs);
     const at = Math.min(this.#replyAt, replies.length);
     if (client.isFinishing) return;
     if (!this.#reserve(bytes.length)) {
@@ -199,8 +207,7 @@ export class Pushes {
   #bytes(from: number, to: number): Uint8Array {
     const view = this.#view;
     if (this.#viewFrom !== from || view.length !== to - from) {
-      // Not `subarray`: that returns a Buffer, whose `slice` would not copy the push out of the reused block.
-      this.#view = new Uint8Array(this.#block.buffer, this.#block.byteOffset + from, to - from);
+      this.#view = this.#block.subarray(from, to);
       this.#viewFrom = from;
     }
     return this.#view;
@@ -222,15 +229,20 @@ export class Pushes {
   }
 
   #grow(length = this.#length): void {
-    const block = Buffer.alloc(Math.max(length, this.#block.length * 2));
+    const block = new Uint8Array(Math.max(length, this.#block.length * 2));
     block.set(this.#block);
     this.#block = block;
     this.#view = NO_BYTES;
   }
 }
 
+/** Empties an array. Assigning to `length` would call into the runtime and may free the array's storage. */
+function clear(items: unknown[]): void {
+  while (items.length > 0) items.pop();
+}
+
 /** Adds a run, or extends the last one if they are adjacent. */
 function addRun(runs: Runs, from: number, to: number): void {
-  if (runs.length > 0 && runs.at(-1) === from) runs[runs.length - 1] = to;
+  if (runs.length > 0 && runs[runs.length - 1] === from) runs[runs.length - 1] = to;
   else runs.push(from, to);
 }
