@@ -3,6 +3,7 @@
 // script is recompiled on its next call.
 import { ReplyError } from "../resp/errors.ts";
 import type { HostFunction } from "./lua/lua.ts";
+import { RecentSources } from "./recent-sources.ts";
 import { failureOf } from "./sandbox/failures.ts";
 import type { ScriptFailure, ScriptStop } from "./sandbox/sandbox.ts";
 import { type Script, Scripts } from "./scripts.ts";
@@ -11,6 +12,7 @@ import { ScriptRuntime, type RuntimeParts } from "./runtime.ts";
 
 export class ScriptEngine {
   readonly scripts = new Scripts();
+  readonly #recent = new RecentSources();
   #runtime: ScriptRuntime | undefined;
   /**
    * Sequence number of the current interpreter. Each script stores the number of the interpreter that
@@ -49,6 +51,16 @@ export class ScriptEngine {
     return script;
   }
 
+  /** Like `load`, for the source in an argument of the current request. */
+  loadArgument(index: number): Script {
+    const { args } = this.parts;
+    const recent = this.#recent.find(args.buffer, args.ptr(index), args.length(index));
+    if (recent !== undefined) return recent;
+    const script = this.load(args.bytes(index));
+    this.#recent.add(script);
+    return script;
+  }
+
   find(sha: string): Script | undefined {
     const bytes = new TextEncoder().encode(sha);
     return this.scripts.find(bytes, 0, bytes.length);
@@ -57,6 +69,7 @@ export class ScriptEngine {
   /** Empties the script cache and discards the interpreter. */
   clear(): void {
     this.scripts.clear();
+    this.#recent.clear();
     this.#runtime = undefined;
   }
 
@@ -94,9 +107,9 @@ export class ScriptEngine {
     const runtime = this.#runtime!;
     const argAt = this.#keyAt + this.#keyCount;
     runtime.pushArguments(L, this.#keyAt, argAt);
-    runtime.sandbox.setGlobal(L, lua.name("KEYS"));
+    runtime.sandbox.setGlobal(lua.name("KEYS"));
     runtime.pushArguments(L, argAt, this.parts.args.count);
-    runtime.sandbox.setGlobal(L, lua.name("ARGV"));
+    runtime.sandbox.setGlobal(lua.name("ARGV"));
     return 0;
   };
 }

@@ -328,18 +328,6 @@ export class Lua {
     return api.lua_pcall(L, args, results, 0);
   }
 
-  /**
-   * Makes the table at `index` the environment (LUA_ENVIRONINDEX) of the functions that `protectedCall` runs.
-   */
-  setProtectedCallEnvironment(L: Pointer, index: number): void {
-    const { api } = this;
-    api.lua_pushvalue(L, index);
-    api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#protectedCallReference);
-    api.lua_insert(L, -2);
-    api.lua_setfenv(L, -2);
-    api.lua_settop(L, -2);
-  }
-
   /** Adds a host function to the table on top of the stack. */
   register(L: Pointer, name: string, run: HostFunction): void {
     this.pushFunction(L, run);

@@ -6,7 +6,6 @@
 // Only exceptions from the server's own code are rethrown.
 import {
   DEBUG,
-  LUA_ENVIRONINDEX,
   LUA_ERRMEM,
   LUA_GCCOLLECT,
   LUA_GLOBALSINDEX,
@@ -107,7 +106,6 @@ export class Sandbox {
     this.#lock(state);
     api.lua_pushvalue(state, GLOBALS);
     this.#globals = api.luaL_ref(state, LUA_REGISTRYINDEX);
-    lua.setProtectedCallEnvironment(state, GLOBALS);
     this.#debugRecord = api.malloc(DEBUG.size);
     api.lua_settop(state, GLOBALS);
     this.#replaceThread();
@@ -243,13 +241,14 @@ export class Sandbox {
   /**
    * Runs a compiled function. Returns undefined on success. The function's first result is then the only
    * value on the stack of `thread`, until `finish` is called.
-   * @param prepare sets globals with `setGlobal` and pushes the function's `args` arguments
+   * @param prepare sets globals with `setGlobal` and pushes the function's `args` arguments. It must not run
+   * script code or raise an error.
    */
   run(reference: number, prepare: HostFunction, args = 0): ScriptStop | undefined {
     const { api, state } = this.lua;
     try {
-      const prepared = this.lua.protectedCall(state, prepare, 0, args);
-      if (prepared !== LUA_OK) return this.#fail(state, prepared);
+      // No protected call is needed. Only an allocation can fail, which breaks the sandbox in any case.
+      prepare(state, this.lua);
       const L = this.thread;
       api.lua_settop(L, 0); // the previous result may still be on the stack
       api.lua_rawgeti(L, LUA_REGISTRYINDEX, reference);
@@ -281,11 +280,10 @@ export class Sandbox {
     }
   }
 
-  /**
-   * Pops the value on top of the stack and stores it as a global. Must be called inside `Lua.protectedCall`.
-   */
-  setGlobal(L: Pointer, name: Pointer): void {
-    this.lua.api.lua_setfield(L, LUA_ENVIRONINDEX, name);
+  /** Pops the value on top of the main thread's stack and stores it as a global. */
+  setGlobal(name: Pointer): void {
+    const { api, state } = this.lua;
+    api.lua_setfield(state, GLOBALS, name);
   }
 
   /** Passes the last script's result to `use` as its argument, and removes the result from the stack. */

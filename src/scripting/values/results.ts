@@ -69,7 +69,8 @@ export class Results {
   writeReply(L: Pointer): void {
     const { api } = this.lua;
     const open = this.#open;
-    open.length = this.#elements = 0;
+    if (open.length > 0) open.length = 0; // left over from a reply that failed
+    this.#elements = 0;
     this.#write(L);
     if (open.length === 0) return;
     for (let table = open.at(-1); table !== undefined; table = open.at(-1)) {

@@ -5,6 +5,7 @@ import { copyArguments } from "../../../commands/blocking.ts";
 import type { Context } from "../../../commands/context.ts";
 import type { ScriptForm, Scripting, RunningFunction } from "../../../commands/scripts.ts";
 import { UNKNOWN } from "../../../commands/table.ts";
+import type { Args } from "../../../engine/args.ts";
 import { readModule } from "../../../engine/wasm-files.ts";
 import { digest } from "../../../io/hash.ts";
 import { cpuSeconds } from "../../../io/process.ts";
@@ -145,7 +146,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const { args, requests } = this.parts;
     const script = form.byDigest
       ? this.#engine.scripts.find(requests.memory.bytes, args.ptr(1), args.length(1))
-      : this.#engine.load(args.bytes(1));
+      : this.#engine.loadArgument(1);
     if (script === undefined) throw NO_SCRIPT;
     this.execute(ctx, "SCRIPT", this.#engine, script, form, keyCount);
   }
@@ -166,19 +167,14 @@ export class NodeScripting implements Scripting, ScriptHost {
     const replyAt = replies.length;
     const { writtenBytes } = client;
     if (client.tracking !== undefined && this.parts.config.value("compat-version") === "7.0")
-      client.scriptKeys = Array.from({ length: args.number(KEYS_AT - 1)! }, (_, i) =>
-        args.latin1(KEYS_AT + i),
-      );
+      client.scriptKeys = declaredKeys(args, keyCount);
     calls.begin(client);
     changes.deferUnit();
     this.parts.longScripts.begin(client, kind, calls);
     if (!byDigest) calls.excludeScriptTime(); // excludes compilation
     const stop = engine.run(code, KEYS_AT, keyCount);
     this.#endSlice(stop);
-    if (stop === SUSPENDED) {
-      const running = { name: code.name, words: copyArguments(args, 0, args.count) };
-      return this.parts.longScripts.suspend(running, () => this.#resumeSlice(client, engine, code.name));
-    }
+    if (stop === SUSPENDED) return this.#suspend(client, engine, code.name);
     client.scriptKeys = undefined;
     const failure = stop ?? engine.reply();
     if (failure === undefined) return;
@@ -187,6 +183,13 @@ export class NodeScripting implements Scripting, ScriptHost {
     if (!failure.isCounted) throw new ReplyError(text);
     reply.error(text);
     this.#countFailure();
+  }
+
+  /** Separate from `execute`, where the closure would allocate a scope on every call. */
+  #suspend(client: ClientConnection, engine: Engine<never>, name: string): void {
+    const { args, longScripts } = this.parts;
+    const running = { name, words: copyArguments(args, 0, args.count) };
+    longScripts.suspend(running, () => this.#resumeSlice(client, engine, name));
   }
 
   /** Ends a slice of the script. A suspended script keeps its records and its routes for the next slice. */
@@ -289,6 +292,10 @@ export class NodeScripting implements Scripting, ScriptHost {
   sha1(bytes: Uint8Array): string {
     return digest("sha1", bytes);
   }
+}
+
+function declaredKeys(args: Args, count: number): string[] {
+  return Array.from({ length: count }, (_, i) => args.latin1(KEYS_AT + i));
 }
 
 function formatFailure(name: string, { text, location }: ScriptFailure): string {
