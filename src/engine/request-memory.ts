@@ -57,21 +57,14 @@ export class RequestArena implements RequestMemory {
    * error the table is not restored, so that the crash report shows the request that failed.
    */
   within<T>(work: () => T): T {
-    const { u32 } = this.memory;
-    const [argc, slot] = [u32[ARGC]!, u32[SLOT]!];
-    const words = u32.slice(this.argv, this.argv + argc * 2);
-    const restore = (): void => {
-      const { memory } = this;
-      memory.u32.set(words, this.argv);
-      memory.u32[ARGC] = argc;
-      memory.u32[SLOT] = slot;
-    };
+    const saved = new SavedRequest(this);
+    saved.save();
     try {
       const result = work();
-      restore();
+      saved.restore();
       return result;
     } catch (error) {
-      if (error instanceof ReplyError) restore();
+      if (error instanceof ReplyError) saved.restore();
       throw error;
     }
   }
@@ -94,5 +87,38 @@ export class RequestArena implements RequestMemory {
     memory.free(memory.u32[ARGV]!);
     memory.setU32(STATE_ARGV, memory.alloc(FIRST_CAPACITY * PAIR_BYTES));
     this.#capacity = FIRST_CAPACITY;
+  }
+}
+
+/** A reusable copy of the current request's argv table and slot, for requests that run other commands. */
+export class SavedRequest {
+  #words = new Uint32Array(16);
+  #argc = 0;
+  #slot = 0;
+
+  constructor(private readonly requests: RequestArena) {}
+
+  save(): void {
+    const { argv, u32 } = this.requests;
+    this.#argc = u32[ARGC]!;
+    this.#slot = u32[SLOT]!;
+    const length = this.#argc * 2;
+    if (length > this.#words.length) this.#words = new Uint32Array(length);
+    const words = this.#words;
+    for (let i = 0; i < length; i++) words[i] = u32[argv + i]!;
+  }
+
+  restore(): void {
+    const { argv, u32 } = this.requests;
+    const words = this.#words;
+    const length = this.#argc * 2;
+    for (let i = 0; i < length; i++) u32[argv + i] = words[i]!;
+    u32[ARGC] = this.#argc;
+    u32[SLOT] = this.#slot;
+  }
+
+  /** Replaces the copy with a request that has no arguments. */
+  clear(): void {
+    this.#argc = this.#slot = 0;
   }
 }

@@ -1,5 +1,6 @@
 // EXEC: runs the queued requests atomically, and replies with an array of their replies.
 import { queuedRequestDenied } from "../../commands/acl/denials.ts";
+import { SavedRequest } from "../../engine/request-memory.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Admission } from "./admission.ts";
@@ -31,19 +32,27 @@ interface ExecParts extends Parts<
 }
 
 export class Exec {
-  constructor(private readonly parts: ExecParts) {}
+  /** The EXEC request, whose argv table the queued requests overwrite. */
+  readonly #savedRequest: SavedRequest;
+
+  constructor(private readonly parts: ExecParts) {
+    this.#savedRequest = new SavedRequest(parts.requests);
+  }
 
   run(runner: CommandRunner, client: ClientConnection, transaction: Transaction, id: number): void {
-    const { pushes, replies, requests, stats, transactions } = this.parts;
+    const { pushes, replies, stats, transactions } = this.parts;
     const isReplySuppressed = client.replyMode !== "on";
     const replyAt = replies.length;
     runner.timer.beginExec(transaction);
     const sinceUs = runner.timer.sinceUs;
     pushes.begin(client, replyAt);
+    this.#savedRequest.save();
     try {
-      requests.within(() => this.#runAll(runner, client, transaction, isReplySuppressed));
+      this.#runAll(runner, client, transaction, isReplySuppressed);
+      this.#savedRequest.restore();
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
+      this.#savedRequest.restore();
       this.parts.errors.fail(client, id, replyAt, error);
     }
     runner.timer.stop(client);

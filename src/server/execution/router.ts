@@ -100,6 +100,8 @@ export class Router {
 
   /** Adds the slots of the request that was just routed to its transaction. */
   addSlotsTo(id: number, transaction: Transaction): void {
+    const only = this.#onlyKey[id]!;
+    if (only > 0 && only < this.args.count) return transaction.addSlot(this.requests.memory.u32[SLOT]!);
     const positions = this.#keyPositions;
     if (this.hasKeys[id] === 0 || !findKeys(this.table, id, this.args, positions) || positions.count === 0)
       return;

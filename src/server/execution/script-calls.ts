@@ -11,6 +11,7 @@ import {
 } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { UNKNOWN } from "../../commands/table.ts";
+import { SavedRequest } from "../../engine/request-memory.ts";
 import { Decoder } from "../../resp/decoder.ts";
 import { STALE_FOR_SCRIPT } from "../../resp/errors.ts";
 import type { ScriptFlag } from "../../scripting/shebang.ts";
@@ -22,7 +23,7 @@ import type { RouteRejection, Router } from "./router.ts";
 import { type PermissionParts, permissionsOf, type ScriptPermissions } from "./scripting/permissions.ts";
 import type { Parts } from "./parts.ts";
 
-const STATE = [STATE_ARGC, STATE_DB, STATE_NO_TOUCH, STATE_PROTOCOL, STATE_SLOT].map((at) => at >> 2);
+const STATE = [STATE_DB, STATE_NO_TOUCH, STATE_PROTOCOL].map((at) => at >> 2);
 const ARGC = STATE_ARGC >> 2;
 const SLOT = STATE_SLOT >> 2;
 
@@ -69,7 +70,7 @@ export class ScriptCalls {
   /** The slot of the script's keys; NO_SLOT before the first key. */
   #slot = NO_SLOT;
   /** The arguments, engine state and client settings of the request that runs the script. */
-  #savedArgv = new Uint32Array(64);
+  readonly #savedRequest: SavedRequest;
   readonly #savedState = new Uint32Array(STATE.length);
   #savedDatabase = 0;
   /** The database that the script has selected. */
@@ -87,7 +88,9 @@ export class ScriptCalls {
     private readonly parts: ScriptCallParts,
     /** Has its own timer, because the script counts as one call in addition to its commands. */
     private readonly runner: CommandRunner,
-  ) {}
+  ) {
+    this.#savedRequest = new SavedRequest(parts.requests);
+  }
 
   get client(): ClientConnection | undefined {
     return this.#client;
@@ -101,10 +104,7 @@ export class ScriptCalls {
   begin(client: ClientConnection): void {
     const { requests } = this.parts;
     const { u32 } = requests.memory;
-    const length = u32[ARGC]! * 2;
-    if (length > this.#savedArgv.length) this.#savedArgv = new Uint32Array(length * 2);
-    const { argv } = requests;
-    for (let i = 0; i < length; i++) this.#savedArgv[i] = u32[argv + i]!;
+    this.#savedRequest.save();
     for (let i = 0; i < STATE.length; i++) this.#savedState[i] = u32[STATE[i]!]!;
     this.#lacksMemory = !client.isMaster && this.parts.admission.lacksMemory(client);
     this.#slot = u32[SLOT]!;
@@ -117,7 +117,8 @@ export class ScriptCalls {
 
   /** Continues a suspended script after `end`. */
   resume(client: ClientConnection): void {
-    this.#savedState.fill(0); // the original request is gone
+    this.#savedRequest.clear(); // the original request is gone
+    this.#savedState.fill(0);
     this.#enter(client, this.#scriptDatabase);
     this.runner.timer.restart(client);
   }
@@ -165,9 +166,7 @@ export class ScriptCalls {
     notifications.isBeforeReply = false;
     const { memory } = requests;
     for (let i = 0; i < STATE.length; i++) memory.u32[STATE[i]!] = this.#savedState[i]!;
-    const { argv } = requests;
-    const length = memory.u32[ARGC]! * 2;
-    for (let i = 0; i < length; i++) memory.u32[argv + i] = this.#savedArgv[i]!;
+    this.#savedRequest.restore();
     changes.begin(); // the commands were propagated, so the script itself is not
     reply.protocol = client.protocol;
   }

@@ -79,8 +79,8 @@ export class Watches implements KeyListener {
    * Detects changes without an event: a key expired but is still stored, or arrived with an imported slot.
    */
   recheck(client: ClientConnection): void {
-    const clientWatches = this.#byClient.get(client.id) ?? [];
-    if (clientWatches.some((watch) => watch.existed !== this.#exists(watch))) this.#markDirty(client);
+    const clientWatches = this.#byClient.get(client.id);
+    if (clientWatches?.some((watch) => watch.existed !== this.#exists(watch))) this.#markDirty(client);
   }
 
   /** @param database undefined for FLUSHALL */

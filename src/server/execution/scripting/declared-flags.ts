@@ -16,13 +16,18 @@ interface DeclaredFlagsParts extends Parts<"args" | "table"> {
 }
 
 export class DeclaredFlags {
-  constructor(private readonly parts: DeclaredFlagsParts) {}
+  /** By command id. Rows have many different shapes, which makes reading their properties slow. */
+  readonly #runs: readonly Command["runs"][];
+
+  constructor(private readonly parts: DeclaredFlagsParts) {
+    this.#runs = parts.table.rows.map(({ command }) => command.runs);
+  }
 
   /** Returns the flag bits of the current request. */
   of(id: number): number {
     const { table } = this.parts;
     const flags = table.flags[id]!;
-    const { runs } = table.rows[id]!.command;
+    const runs = this.#runs[id];
     const declared = runs === undefined ? undefined : this.#declared(runs);
     if (declared === undefined) return flags;
     const writes = !declared.has("no-writes");
