@@ -1,0 +1,71 @@
+// Tests the state that EVAL reuses between calls: recent sources, and the tables KEYS and ARGV.
+import { expect, test } from "bun:test";
+import { digest } from "../../../src/io/hash.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { bareNode, Peer } from "../../support/node.ts";
+
+const scope = fileScope();
+
+test("sources that differ in one byte are different scripts", () => {
+  const peer = new Peer(bareNode(scope));
+  for (let at = 0; at < 12; at++) {
+    const same = "1".repeat(12);
+    for (const digits of [same, `${same.slice(0, at)}2${same.slice(at + 1)}`, same])
+      expect(peer.ask("EVAL", `return ${digits}`, 0)).toBe(`:${digits}\r\n`);
+  }
+});
+
+test("EVAL caches a recent script again after SCRIPT FLUSH", () => {
+  const peer = new Peer(bareNode(scope));
+  peer.ask("EVAL", "return 1", 0);
+  peer.ask("SCRIPT", "FLUSH");
+  peer.ask("EVAL", "return 1", 0);
+  expect(peer.ask("EVALSHA", digest("sha1", "return 1"), 0)).toBe(":1\r\n");
+});
+
+test("a recent script is found after the engine's memory has grown", () => {
+  const node = bareNode(scope);
+  const peer = new Peer(node);
+  for (let i = 0; i < 2; i++) peer.ask("EVAL", "return 1", 0);
+  expect(peer.ask("SETRANGE", "k", node.memory.bytes.length, "x")).toStartWith(":");
+  expect(peer.ask("EVAL", "return 1", 0)).toBe(":1\r\n");
+});
+
+const DESCRIBE = `
+local out = {}
+for _, t in ipairs({KEYS, ARGV}) do
+  out[#out + 1] = tostring(getmetatable(t))
+  for k, v in pairs(t) do out[#out + 1] = k .. '=' .. v end
+end
+return {ok = table.concat(out, ' ')}`;
+
+test.each([
+  "t[1] = {}",
+  "t[1] = nil",
+  "t[0] = 'x'",
+  "t.field = 'x'",
+  "table.insert(t, 'x')",
+  "setmetatable(t, {})",
+  "t.field = 'x' error('failed')",
+  "collectgarbage()",
+])("the next script gets clean KEYS and ARGV after %s", (change) => {
+  const peer = new Peer(bareNode(scope));
+  const script = `for _, t in ipairs({KEYS, ARGV}) do ${change} end`;
+  peer.ask("EVAL", script, 1, "a", "b", "c");
+  expect(peer.ask("EVAL", DESCRIBE, 1, "d", "e", "f")).toBe("+nil 1=d nil 1=e 2=f\r\n");
+  expect(peer.ask("EVAL", DESCRIBE, 0, "g")).toBe("+nil nil 1=g\r\n");
+  peer.ask("EVAL", script, 0);
+  expect(peer.ask("EVAL", DESCRIBE, 0)).toBe("+nil nil\r\n");
+});
+
+test("an argument that exceeds lua-memory-limit fails only its own call", () => {
+  const peer = new Peer(bareNode(scope, { "lua-memory-limit": "16mb" }));
+  peer.ask("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function(_, a) return #a[1] end)");
+  for (const call of [
+    ["EVAL", "return #ARGV[1]"],
+    ["FCALL", "f"],
+  ]) {
+    expect(peer.ask(...call, 0, "x".repeat(20 << 20))).toMatch(/^-.*memory/);
+    expect(peer.ask(...call, 0, "abc")).toBe(":3\r\n");
+  }
+});
