@@ -104,3 +104,13 @@ describe("losing a slot", () => {
     expect(peer.ask("UNSUBSCRIBE")).toBe("*3\r\n$11\r\nunsubscribe\r\n$4\r\n{a}1\r\n:0\r\n");
   });
 });
+
+test("messages keep their channel when there are more channels than cached names", () => {
+  const node = bareNode(scope);
+  const [publisher, subscriber] = [new Peer(node), new Peer(node)];
+  const channels = ["", "x".repeat(128), "x".repeat(129), ...Array.from({ length: 1500 }, (_, n) => `c${n}`)];
+  subscriber.ask("SUBSCRIBE", ...channels);
+  const twice = [...channels, ...channels];
+  publisher.chunk(Buffer.concat(twice.map((channel) => encodeRequest(["PUBLISH", channel, channel]))));
+  expect(subscriber.takeOutput()).toBe(twice.map((channel) => message(channel, channel)).join(""));
+});
