@@ -11,7 +11,7 @@ import type { LongRequest } from "../resp/encode.ts";
 
 /**
  * One or more complete RESP commands. A Uint8Array may be a view into the memory of the engine (the
- * WebAssembly module), and is then valid only until the next engine call. A LongRequest is a command whose
+ * WebAssembly module) or into a reused buffer, so a reader must copy it. A LongRequest is a command whose
  * large argument is stored in separate blocks. Those blocks are immutable and can be retained without
  * copying.
  */

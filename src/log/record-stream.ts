@@ -15,6 +15,9 @@ import { SharedBytes } from "./shared-bytes.ts";
 /** Prefix of all control records: the ECHO commands that carry slotmesh metadata in the stream. */
 export const CONTROL_RECORD_PREFIX = "slotmesh:";
 
+export const MULTI = encodeRequest(["MULTI"]);
+export const EXEC = encodeRequest(["EXEC"]);
+
 /** Encodes the commands that select a database. */
 export function encodeSelect(database: number): Uint8Array {
   const staging = stagingName(database);
@@ -32,7 +35,7 @@ export abstract class RecordStream extends SharedBytes implements RecordReader {
 
   beginUnit(database: number): void {
     this.#select(database);
-    this.appendBare(["MULTI"]);
+    this.write(MULTI);
   }
 
   append(database: number, _slot: number, record: LogRecord): void {
@@ -44,7 +47,7 @@ export abstract class RecordStream extends SharedBytes implements RecordReader {
   }
 
   endUnit(): void {
-    this.appendBare(["EXEC"]);
+    this.write(EXEC);
   }
 
   /** Appends a command that does not depend on the selected database. */

@@ -17,10 +17,9 @@ import { eachRecord, recordBytes } from "../../engine/record.ts";
 import type { PropagationTarget, LogRecord, MutationLog } from "../../log/mutation-log.ts";
 import { encodeAround, encodeRequest, type Part } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
+import { RecordEncoder, type RecordPart } from "./record-encoder.ts";
 import { LogUnit } from "./log-unit.ts";
 import { isFieldExpiry } from "../../engine/events.ts";
-
-type RecordPart = string | Slice | Uint8Array;
 
 const EVENT_COUNT = STATE_EVENT_COUNT >> 2;
 const SLOT = STATE_SLOT >> 2;
@@ -52,14 +51,16 @@ export class Changes {
   #runSlot = 0;
   /** Number of requests in the run. */
   #runCount = 0;
+  readonly #encoder: RecordEncoder;
   #unit: LogUnit;
   #suspended: LogUnit | undefined;
 
   constructor(
     private readonly memory: Memory,
-    private readonly args: Args,
+    args: Args,
     readonly log: MutationLog,
   ) {
+    this.#encoder = new RecordEncoder(args);
     this.#unit = new LogUnit(log);
   }
 
@@ -172,8 +173,8 @@ export class Changes {
   #encoded(parts: readonly RecordPart[]): LogRecord {
     const { copiedArgument } = this;
     const at = copiedArgument === undefined ? -1 : parts.findIndex((part) => isSame(part, copiedArgument));
+    if (copiedArgument === undefined || at < 0) return this.#encoder.encodeParts(parts);
     const owned = (part: RecordPart): Part => this.#owned(part);
-    if (copiedArgument === undefined || at < 0) return encodeRequest(parts.map(owned));
     this.copiedArgument = undefined;
     const { length, blocks } = copiedArgument;
     return { ...encodeAround(parts.slice(0, at).map(owned), length, parts.slice(at + 1).map(owned)), blocks };
@@ -275,10 +276,8 @@ export class Changes {
 
   #logArguments(database: number, isMessage = false): void {
     this.flush();
-    const parts: Part[] = [];
-    for (let i = 0; i < this.args.count; i++) parts.push(this.args.bytes(i));
     if (!isMessage) this.loggedWrites++;
-    this.#unit.append(database, this.memory.slot, encodeRequest(parts), false, isMessage);
+    this.#unit.append(database, this.memory.slot, this.#encoder.encodeArguments(), false, isMessage);
   }
 
   #owned(part: RecordPart): Part {

@@ -2,10 +2,7 @@
 import { NO_SLOT } from "../../../../assembly/abi.ts";
 import type { LogRecord, RecordReader } from "../../../log/mutation-log.ts";
 import { SharedBytes } from "../../../log/shared-bytes.ts";
-import { encodeRequest } from "../../../resp/encode.ts";
-
-const MULTI = encodeRequest(["MULTI"]);
-const EXEC = encodeRequest(["EXEC"]);
+import { EXEC, MULTI } from "../../../log/record-stream.ts";
 
 export interface SlotLogListener {
   onWritten(): void;

@@ -1,0 +1,82 @@
+// Encodes the log records that are not a copy of a request's bytes: the commands of scripts, and commands that
+// their handler rewrites. Short records share one buffer, so a record is valid only until the next one.
+import type { Args } from "../../engine/args.ts";
+import { copyBytes } from "../../resp/copies.ts";
+import { head, headerLength } from "../../resp/encode.ts";
+import type { Slice } from "../../resp/reply.ts";
+
+/** One argument of a record. Strings are encoded as UTF-8. */
+export type RecordPart = string | Slice | Uint8Array;
+
+const CR = 13;
+const LF = 10;
+const ARRAY = 42;
+const BULK = 36;
+/** A larger record gets a buffer of its own. */
+const SHARED_BYTES = 512;
+
+const utf8 = new TextEncoder();
+const bulkBytes = (length: number): number => headerLength(length) + length + 2;
+
+export class RecordEncoder {
+  readonly #shared = new Uint8Array(SHARED_BYTES);
+  /** Views of the shared buffer, by length. */
+  readonly #views = Array<Uint8Array | undefined>(SHARED_BYTES + 1).fill(undefined);
+
+  constructor(private readonly args: Args) {}
+
+  /** Encodes the request in the argv table. */
+  encodeArguments(): Uint8Array {
+    const { args } = this;
+    const { buffer, count } = args;
+    let size = headerLength(count);
+    for (let i = 0; i < count; i++) size += bulkBytes(args.length(i));
+    const record = this.#allocate(size);
+    let at = head(record, 0, ARRAY, count);
+    for (let i = 0; i < count; i++) at = writeBulk(record, at, buffer, args.ptr(i), args.length(i));
+    return record;
+  }
+
+  encodeParts(given: readonly RecordPart[]): Uint8Array {
+    const parts = given.some(isNonAsciiText)
+      ? given.map((part) => (typeof part === "string" ? utf8.encode(part) : part))
+      : given;
+    let size = headerLength(parts.length);
+    for (const part of parts) size += bulkBytes(part.length);
+    const record = this.#allocate(size);
+    let at = head(record, 0, ARRAY, parts.length);
+    for (const part of parts) {
+      if (typeof part === "string") at = writeAscii(record, at, part);
+      else if (part instanceof Uint8Array) at = writeBulk(record, at, part, 0, part.length);
+      else at = writeBulk(record, at, this.args.buffer, part.ptr, part.length);
+    }
+    return record;
+  }
+
+  #allocate(size: number): Uint8Array {
+    if (size > SHARED_BYTES) return new Uint8Array(size);
+    return (this.#views[size] ??= this.#shared.subarray(0, size));
+  }
+}
+
+function isNonAsciiText(part: RecordPart): boolean {
+  if (typeof part !== "string") return false;
+  for (let i = 0; i < part.length; i++) if (part.charCodeAt(i) > 127) return true;
+  return false;
+}
+
+function writeBulk(record: Uint8Array, at: number, bytes: Uint8Array, from: number, length: number): number {
+  return endLine(record, copyBytes(bytes, from, from + length, record, head(record, at, BULK, length)));
+}
+
+function writeAscii(record: Uint8Array, at: number, text: string): number {
+  const start = head(record, at, BULK, text.length);
+  for (let i = 0; i < text.length; i++) record[start + i] = text.charCodeAt(i);
+  return endLine(record, start + text.length);
+}
+
+function endLine(record: Uint8Array, at: number): number {
+  record[at] = CR;
+  record[at + 1] = LF;
+  return at + 2;
+}
