@@ -51,15 +51,12 @@ export class ScriptEngine {
     return script;
   }
 
-  /** Returns the script whose source is an argument of the current request, if it was loaded recently. */
-  findRecent(index: number): Script | undefined {
-    const { args } = this.parts;
-    return this.#recent.find(args.buffer, args.ptr(index), args.length(index));
-  }
-
-  /** Like `load`, for an argument that `findRecent` has missed. */
+  /** Like `load`, for the source in an argument of the current request. */
   loadArgument(index: number): Script {
-    const script = this.load(this.parts.args.bytes(index));
+    const { args } = this.parts;
+    const recent = this.#recent.find(args.buffer, args.ptr(index), args.length(index));
+    if (recent !== undefined) return recent;
+    const script = this.load(args.bytes(index));
     this.#recent.add(script);
     return script;
   }
@@ -106,12 +103,13 @@ export class ScriptEngine {
   }
 
   /** Sets the globals KEYS and ARGV from the request's arguments. */
-  readonly #prepare: HostFunction = (L) => {
+  readonly #prepare: HostFunction = (L, lua) => {
     const runtime = this.#runtime!;
     const argAt = this.#keyAt + this.#keyCount;
-    const { count } = this.parts.args;
-    runtime.storeArguments(L, runtime.sandbox.prepareArray("KEYS", this.#keyCount), this.#keyAt, argAt);
-    runtime.storeArguments(L, runtime.sandbox.prepareArray("ARGV", count - argAt), argAt, count);
+    runtime.pushArguments(L, this.#keyAt, argAt);
+    runtime.sandbox.setGlobal(lua.name("KEYS"));
+    runtime.pushArguments(L, argAt, this.parts.args.count);
+    runtime.sandbox.setGlobal(lua.name("ARGV"));
     return 0;
   };
 }

@@ -122,20 +122,12 @@ export class ScriptRuntime {
 
   /** Pushes a Lua array of the request's arguments from index `from` up to, but not including, `to`. */
   pushArguments(L: Pointer, from: number, to: number): void {
-    this.sandbox.lua.api.lua_createtable(L, to - from, 0);
-    this.storeArguments(L, -2, from, to);
-  }
-
-  /**
-   * Like `pushArguments`, into an existing table.
-   * @param table the table's stack index while an argument is on top of the stack
-   */
-  storeArguments(L: Pointer, table: number, from: number, to: number): void {
     const { lua } = this.sandbox;
     const { args, requests } = this.parts;
+    lua.api.lua_createtable(L, to - from, 0);
     for (let i = from; i < to; i++) {
       lua.pushFrom(L, requests.memory.bytes, args.ptr(i), args.length(i));
-      lua.api.lua_rawseti(L, table, i - from + 1);
+      lua.api.lua_rawseti(L, -2, i - from + 1);
     }
   }
 }

@@ -4,11 +4,11 @@
 //
 // Layout of Lua 5.1 compiled for 32 bits, as byte offsets:
 //   TValue     0 content (8 bytes) | 8 type
-//   Table      7 log2(node count) | 8 metatable | 12 array part | 16 node array | 28 array part length
+//   Table      7 log2(node count) | 12 array part pointer | 16 node array pointer | 28 array part length
 //   Node       0 value | 16 key | 28 pointer to the next node in the collision chain
 //   TString    12 length | 16 bytes
 //   lua_State  8 top (just past the last value) | 12 base (first argument of the running function)
-import { LUA_TNIL, LUA_TNUMBER, LUA_TTABLE, type Pointer } from "../lua/c-api.ts";
+import { LUA_TNIL, LUA_TNUMBER, type Pointer } from "../lua/c-api.ts";
 import type { Lua } from "../lua/lua.ts";
 import { doubleToWords, type Words } from "./number-bits.ts";
 
@@ -80,13 +80,6 @@ export class Values {
   hasFields(table: Pointer): boolean {
     const key = this.#word(table + 16) + VALUE_SIZE;
     return this.lua.bytes[table + 7] !== 0 || this.type(key) !== LUA_TNIL;
-  }
-
-  /** Returns true for a table with an array part of `length` slots, no hash part and no metatable. */
-  isPlainArray(value: Pointer, length: number): boolean {
-    if (this.type(value) !== LUA_TTABLE) return false;
-    const table = this.content(value);
-    return this.#word(table + 28) === length && this.#word(table + 8) === 0 && !this.hasFields(table);
   }
 
   /** Returns the number of slots that a traversal of the table visits, used or not. */

@@ -8,7 +8,6 @@
 export type Pointer = number;
 
 export const LUA_REGISTRYINDEX = -10000;
-/** Pseudo-index of the running host function's environment table, which `lua_setfenv` sets. */
 export const LUA_GLOBALSINDEX = -10002;
 /** Returns the pseudo-index of a closure's upvalue `n`, counted from 1. */
 export const upvalueIndex = (n: number): number => LUA_GLOBALSINDEX - n;

@@ -17,7 +17,6 @@ import {
   type Pointer,
 } from "../lua/c-api.ts";
 import { openLibraries } from "../libraries/libraries.ts";
-import { Values } from "../libraries/values.ts";
 import type { LuaModules } from "../lua/compile.ts";
 import { LuaError, LuaOutOfMemory } from "../lua/lua-error.ts";
 import { type HostFunction, Lua } from "../lua/lua.ts";
@@ -49,14 +48,9 @@ const LIBRARIES = [
   "table",
 ];
 
-/**
- * Permanent slots on the main thread's stack: the real globals table, the tables KEYS and ARGV (nil until they
- * are first set), and the thread that scripts run in.
- */
+/** Permanent slots on the main thread's stack: the real globals table, and the thread that scripts run in. */
 const GLOBALS = 1;
-const KEYS = 2;
-const ARGV = 3;
-const THREAD = 4;
+const THREAD = 2;
 
 export type { ScriptFailure };
 
@@ -74,7 +68,6 @@ export class Sandbox {
   /** Called once when the sandbox breaks, with the script's error. */
   onBroken: (text: string) => void = () => {};
   readonly #tables: ReadOnlyTables;
-  readonly #values: Values;
   readonly #debugRecord: Pointer;
   /**
    * Lua registry references: the real globals table, and the metatable that raises an error for undefined
@@ -87,7 +80,6 @@ export class Sandbox {
   constructor(modules: LuaModules, limitBytes: () => number, fill: (lua: Lua, L: Pointer) => void) {
     const lua = (this.lua = new Lua(modules, limitBytes));
     const { api, state } = lua;
-    this.#values = new Values(lua);
     this.longRuns = new LongRuns(lua, () => this.thread);
     api.luaopen_base(state);
     api.luaopen_table(state);
@@ -201,7 +193,7 @@ export class Sandbox {
 
   #replaceThread(): void {
     const { api, state } = this.lua;
-    api.lua_settop(state, THREAD - 1);
+    api.lua_settop(state, GLOBALS);
     this.thread = api.lua_newthread(state);
     this.longRuns.installHook(this.thread);
   }
@@ -249,7 +241,7 @@ export class Sandbox {
   /**
    * Runs a compiled function. Returns undefined on success. The function's first result is then the only
    * value on the stack of `thread`, until `finish` is called.
-   * @param prepare sets globals with `prepareArray` and pushes the function's `args` arguments. It must not run
+   * @param prepare sets globals with `setGlobal` and pushes the function's `args` arguments. It must not run
    * script code or raise an error.
    */
   run(reference: number, prepare: HostFunction, args = 0): ScriptStop | undefined {
@@ -288,20 +280,10 @@ export class Sandbox {
     }
   }
 
-  /**
-   * Makes a global an array of `length` elements, all of which the caller must set. Reuses the previous script's
-   * table if it has that shape, which is safe because an EVAL script cannot keep a reference after it ends.
-   * @returns the array's index on the main thread's stack
-   */
-  prepareArray(name: "KEYS" | "ARGV", length: number): number {
+  /** Pops the value on top of the main thread's stack and stores it as a global. */
+  setGlobal(name: Pointer): void {
     const { api, state } = this.lua;
-    const index = name === "KEYS" ? KEYS : ARGV;
-    if (this.#values.isPlainArray(this.#values.argument(state, index), length)) return index;
-    api.lua_createtable(state, length, 0);
-    api.lua_pushvalue(state, -1);
-    api.lua_setfield(state, GLOBALS, this.lua.name(name));
-    api.lua_replace(state, index);
-    return index;
+    api.lua_setfield(state, GLOBALS, name);
   }
 
   /** Passes the last script's result to `use` as its argument, and removes the result from the stack. */

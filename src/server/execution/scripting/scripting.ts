@@ -144,23 +144,21 @@ export class NodeScripting implements Scripting, ScriptHost {
 
   run(ctx: Context, form: ScriptForm, keyCount: number): void {
     const { args, requests } = this.parts;
-    const loaded = form.byDigest
+    const script = form.byDigest
       ? this.#engine.scripts.find(requests.memory.bytes, args.ptr(1), args.length(1))
-      : this.#engine.findRecent(1);
-    if (loaded === undefined && form.byDigest) throw NO_SCRIPT;
-    const script = loaded ?? this.#engine.loadArgument(1);
-    this.execute(ctx, "SCRIPT", this.#engine, script, form.isReadOnly, keyCount, loaded !== undefined);
+      : this.#engine.loadArgument(1);
+    if (script === undefined) throw NO_SCRIPT;
+    this.execute(ctx, "SCRIPT", this.#engine, script, form, keyCount);
   }
 
-  /** Runs a script or a function and writes its reply. `wasLoaded` is false if this request loaded it. */
+  /** Runs a script or a function and writes its reply. `byDigest` is true if the code is already loaded. */
   execute<Code extends Executable>(
     ctx: Context,
     kind: ScriptKind,
     engine: Engine<Code>,
     code: Code,
-    isReadOnly: boolean,
+    { byDigest, isReadOnly }: ScriptForm,
     keyCount: number,
-    wasLoaded = true,
   ): void {
     const { args, changes, replies, reply } = this.parts;
     const client = connectionOf(ctx.client);
@@ -173,7 +171,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     calls.begin(client);
     changes.deferUnit();
     this.parts.longScripts.begin(client, kind, calls);
-    if (!wasLoaded) calls.excludeScriptTime(); // excludes compilation
+    if (!byDigest) calls.excludeScriptTime(); // excludes compilation
     const stop = engine.run(code, KEYS_AT, keyCount);
     this.#endSlice(stop);
     if (stop === SUSPENDED) return this.#suspend(client, engine, code.name);
