@@ -38,7 +38,7 @@ const QUICK_RUN_MS = 20;
 const IDLE_MS = 10;
 const MAX_IDLE_CHECKS = 200;
 const FAILURE_COUNTERS = ["total_error_replies", "keyspace_misses"];
-/** Random members and scores occasionally repeat, and such a write changes nothing. */
+/** The shares of reads and writes in a mixed load are approximate. */
 const MIN_EFFECTIVE_SHARE = 0.9;
 
 const usedMs = ({ pids }: Deployment): number => pids.reduce((sum, pid) => sum + processorMs(pid), 0);

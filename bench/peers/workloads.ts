@@ -49,6 +49,8 @@ const RATE_LIMITER =
   "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end return n";
 
 const HIT = { keyspace_hits: 1 };
+/** redis-benchmark sometimes repeats the random numbers of an earlier run, and a repeated add changes nothing. */
+const EXECUTED = { total_commands_processed: 1 };
 const changes = (count: number): Workload["counters"] => ({ rdb_changes_since_last_save: count });
 const repeat = (count: number, item: RequestOf): Argument[] =>
   Array.from({ length: count }, (_, i) => item(i)).flat();
@@ -185,13 +187,13 @@ export const WORKLOADS: readonly Workload[] = [
     ["HGETALL", KEY],
   ),
   // The widest range makes nearly every member new.
-  ...write("SADD", { scale: Infinity }, ["SADD", "set", KEY]),
-  ...write("ZADD", { scale: 0.1, create: (i) => ["ZADD", "zset", i, keyOf(i)] }, [
+  ...write("SADD", { scale: Infinity }, ["SADD", "set", KEY], { counters: EXECUTED }),
+  ...write(
     "ZADD",
-    "zset",
-    RANDOM,
-    KEY,
-  ]),
+    { scale: 0.1, create: (i) => ["ZADD", "zset", i, keyOf(i)] },
+    ["ZADD", "zset", RANDOM, KEY],
+    { counters: EXECUTED },
+  ),
   ...read(
     "ZRANGE of 10 with scores",
     collections(
@@ -203,7 +205,7 @@ export const WORKLOADS: readonly Workload[] = [
   ),
   ...write("XADD", { scale: 1 }, ["XADD", "stream", "*", "field", VALUE]),
   ...read("PUBLISH to no subscriber", { scale: 1 }, ["PUBLISH", "channel", VALUE], {
-    counters: { total_commands_processed: 1 },
+    counters: EXECUTED,
     floorValueBytes: 0,
   }),
   ...write("EVAL of a rate limiter", { scale: 0.1 }, ["EVAL", RATE_LIMITER, "1", KEY, "60000"]),
@@ -216,7 +218,7 @@ export const WORKLOADS: readonly Workload[] = [
       reply: ":50\r\n",
       subscribers: { count: 50, channel: "channel", message: VALUE },
     }),
-    counters: { total_commands_processed: 1 },
+    counters: EXECUTED,
   }),
   ...write("SET with a replica and an AOF", strings(0.1, VALUE_BYTES), ["SET", KEY, VALUE], {
     section: "other loads",
