@@ -11,6 +11,8 @@ import { FaultDomain } from "../fault-domain.ts";
 import { yieldCpu } from "../scheduling.ts";
 import { GatheredOutput, type Outlet, type OutputBuffer } from "./gathered-output.ts";
 
+/** Large enough to merge the messages of many publishers. Only the used part takes physical memory. */
+const CAPACITY_BYTES = 1_048_576;
 /** Larger writes bypass the batch, because copying them costs more than batching saves. */
 const LONG_BYTES = 16_384;
 /** With a single active connection, an iteration is batched again after this many direct writes. */
@@ -18,7 +20,7 @@ const MAX_DIRECT_WRITES = 32;
 
 export class WriteBatch implements OutputBuffer {
   #beforeWriteHooks: readonly (() => void)[] = [];
-  readonly #gathered = new GatheredOutput();
+  readonly #gathered = new GatheredOutput(CAPACITY_BYTES);
   /** True while a flush is scheduled for the end of this iteration. */
   #isOpen = false;
   #isShared = true;

@@ -5,13 +5,17 @@
 // releases the socket back to Bun at EOF, after an error, on request, and when the load falls.
 //
 // The poller runs in slices. An iteration waits for sockets, reads them, and runs the `setImmediate` callbacks.
-// A slice ends as soon as Bun has an event, and otherwise after `SLICE_MS`, so that timers can run. The wait
-// blocks the thread, so only a process that runs nothing but slotmesh may use the poller.
+// A slice ends when Bun has an event or a timeout is due. The wait blocks the thread and knows only slotmesh's
+// timeouts, so only a process that runs nothing else may use the poller.
 import type { RawSocket } from "../transport/transport.ts";
 import type { SocketSet } from "./epoll.ts";
+import type { PendingTimeouts } from "./pending-timeouts.ts";
 
-/** Timers are late by at most twice this time: a wait can begin at the end of a slice. */
-const SLICE_MS = 1;
+/**
+ * Limits a slice and a wait, for the runtime's internal timers. A wait that is shorter than the kernel's tick
+ * would reprogram the timer hardware, which is expensive in a virtual machine.
+ */
+const SLICE_MS = 10;
 /** Polling starts after this many reads at a high rate, and stops after this time at a low rate. */
 const START_READS = 64;
 const STOP_MS = 100;
@@ -22,6 +26,7 @@ const CHUNK_BYTES = 524_288;
 
 export interface PollerParts {
   readonly sockets: SocketSet;
+  readonly timeouts: PendingTimeouts;
   readonly elapsedMs: () => number;
   /** The runtime's `setImmediate`. */
   readonly setImmediate: (run: () => void) => void;
@@ -121,22 +126,23 @@ export class Poller implements SocketSource {
   }
 
   readonly #runSlice = (): void => {
-    const { elapsedMs } = this.parts;
-    const endAtMs = elapsedMs() + SLICE_MS;
-    let isRuntimeIdle: boolean;
-    do {
-      isRuntimeIdle = this.#readSockets();
+    const { elapsedMs, timeouts } = this.parts;
+    const startedAtMs = elapsedMs();
+    for (let nowMs = startedAtMs; nowMs < startedAtMs + SLICE_MS; nowMs = elapsedMs()) {
+      const leftMs = Math.max(0, Math.ceil(timeouts.nextDueAtMs(nowMs + SLICE_MS) - nowMs));
+      const isRuntimeIdle = this.#readSockets(this.#immediates.length > 0 ? 0 : leftMs);
       this.#runImmediates();
-    } while (isRuntimeIdle && this.#adopted.size > 0 && elapsedMs() < endAtMs);
-    if (endAtMs - this.#windowAtMs >= STOP_MS) this.#measureLoad();
+      if (!isRuntimeIdle || leftMs === 0 || this.#adopted.size === 0) break;
+    }
+    if (startedAtMs - this.#windowAtMs >= STOP_MS) this.#measureLoad();
     if (!this.#isBusy) this.#releaseSome();
     this.#scheduleSlice();
   };
 
   /** Returns false if the runtime may have events to handle. */
-  #readSockets(): boolean {
+  #readSockets(timeoutMs: number): boolean {
     const { sockets, drainMicrotasks } = this.parts;
-    const count = sockets.wait(this.#immediates.length > 0 ? 0 : SLICE_MS);
+    const count = sockets.wait(timeoutMs);
     let isRuntimeIdle = count >= 0;
     for (let i = 0; i < count; i++) {
       this.#readyFd = sockets.readyAt(i);

@@ -2,12 +2,13 @@
 import { environment } from "../process.ts";
 import { builtin } from "../runtime.ts";
 import { StartError } from "../serving/start-error.ts";
-import { elapsedMs, replaceTime, setImmediate } from "../time/real-time.ts";
+import { elapsedMs, replaceTime, setImmediate, startTimeout } from "../time/real-time.ts";
 import { openEpoll } from "./epoll.ts";
+import { PendingTimeouts } from "./pending-timeouts.ts";
 import { Poller } from "./poller.ts";
 
-/** Below this rate, the poller's wakeup in every millisecond costs more than the poller saves. */
-const BUSY_READS_PER_SECOND = 4000;
+/** Below this rate, the poller saves too little to pay for its own wakeups. */
+const BUSY_READS_PER_SECOND = 1000;
 
 export let poller: Poller | undefined;
 
@@ -20,6 +21,7 @@ export function enablePoller(): void {
   if (sockets === undefined) return;
   const { drainMicrotasks } = builtin("bun:jsc");
   const readsPerSecond = mode === "always" ? 0 : BUSY_READS_PER_SECOND;
-  poller = new Poller({ sockets, elapsedMs, setImmediate, drainMicrotasks, readsPerSecond });
-  replaceTime({ setImmediate: poller.setImmediate });
+  const timeouts = new PendingTimeouts({ elapsedMs, startTimeout });
+  poller = new Poller({ sockets, timeouts, elapsedMs, setImmediate, drainMicrotasks, readsPerSecond });
+  replaceTime({ setImmediate: poller.setImmediate, startTimeout: timeouts.startTimeout });
 }

@@ -1,5 +1,6 @@
 // Tests the poller's loop and its switching, with a fake clock, fake sockets and a fake runtime.
 import { expect, test } from "bun:test";
+import { PendingTimeouts } from "../../../src/io/poller/pending-timeouts.ts";
 import { Poller, type SocketSource } from "../../../src/io/poller/poller.ts";
 
 const RUNTIME_FD = 3;
@@ -12,7 +13,16 @@ function setUp(readsPerSecond = 0) {
   const arrivals: Record<number, string>[] = [];
   const system = { nowMs: 0, acceptsSockets: true };
   let ready: Record<number, string> = {};
+  const timers: (() => void)[] = [];
+  const timeouts = new PendingTimeouts({
+    elapsedMs: () => system.nowMs,
+    startTimeout(run) {
+      timers.push(run);
+      return { cancel() {}, unref() {} };
+    },
+  });
   const poller = new Poller({
+    timeouts,
     readsPerSecond,
     elapsedMs: () => system.nowMs,
     setImmediate: (run) => void scheduled.push(run),
@@ -44,7 +54,7 @@ function setUp(readsPerSecond = 0) {
     return socket;
   }
   const runSlice = () => scheduled.splice(0).forEach((run) => run());
-  return { poller, log, scheduled, watched, arrivals, system, open, runSlice };
+  return { poller, timeouts, timers, log, scheduled, watched, arrivals, system, open, runSlice };
 }
 
 test.each([
@@ -105,7 +115,7 @@ test("endless callbacks neither wait nor starve the runtime", () => {
   };
   poller.setImmediate(step);
   runSlice();
-  expect([steps, system.nowMs]).toEqual([8, 1]);
+  expect([steps, system.nowMs]).toEqual([80, 10]);
 });
 
 test("EOF returns the socket to the runtime, and pending callbacks still run", () => {
@@ -130,4 +140,25 @@ test("a socket that the kernel refuses stays with the runtime", () => {
   const { system, scheduled, open } = setUp();
   system.acceptsSockets = false;
   expect([open(10).isPaused, scheduled]).toEqual([false, []]);
+});
+
+test("a slice ends when a timeout is due, even if the timeout starts during the slice", () => {
+  const { timeouts, system, arrivals, open, runSlice } = setUp();
+  open(10, () => void timeouts.startTimeout(() => {}, 3));
+  arrivals.push({ 10: "a" });
+  runSlice();
+  expect(Math.floor(system.nowMs)).toBe(3);
+});
+
+test("a timeout is pending until it fires or is cancelled", () => {
+  const { timeouts, timers, log } = setUp();
+  const [first, second] = [5, 5, 8].map((ms) => timeouts.startTimeout(() => log.push(`${ms}`), ms));
+  expect([timeouts.nextDueAtMs(4), timeouts.nextDueAtMs(20)]).toEqual([4, 5]);
+  timers[0]!();
+  first!.cancel();
+  expect(timeouts.nextDueAtMs(20)).toBe(5);
+  second!.cancel();
+  expect(timeouts.nextDueAtMs(20)).toBe(8);
+  timers[2]!();
+  expect([timeouts.nextDueAtMs(20), log]).toEqual([20, ["5", "8"]]);
 });

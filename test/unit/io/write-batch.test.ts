@@ -57,10 +57,10 @@ test("order is kept for a large write and when the batch overflows", async () =>
   send(batch, a, "behind");
   expect(a.written).toEqual(["before", long]);
   const part = "p".repeat(16_000);
-  for (let i = 0; i < 40; i++) send(batch, b, part);
+  for (let i = 0; i < 80; i++) send(batch, b, part);
   await endOfIteration();
   expect(a.written).toEqual(["before", long, "behind"]);
-  expect(b.written.join("")).toBe(part.repeat(40));
+  expect(b.written.join("")).toBe(part.repeat(80));
 });
 
 test("flush() writes the buffered data exactly once", async () => {

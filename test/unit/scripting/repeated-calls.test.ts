@@ -1,4 +1,4 @@
-// Tests the state that EVAL reuses between calls: recent sources, and the tables KEYS and ARGV.
+// Tests that EVAL finds recent scripts by their source, and that calls do not affect each other.
 import { expect, test } from "bun:test";
 import { digest } from "../../../src/io/hash.ts";
 import { fileScope } from "../../support/cleanup.ts";
