@@ -76,15 +76,18 @@ export class GatheredOutput {
       this.#nextRuns[run] = outlet.firstRun ?? NO_RUN;
       outlet.firstRun = run;
     }
-    for (let run = 0; run < count; run++) if (outlets[run]!.hasPriority === true) this.#writeFrom(run);
-    for (let run = 0; run < count; run++) this.#writeFrom(run);
+    for (let run = 0; run < count; run++)
+      if (outlets[run]!.hasPriority === true) this.#writeRuns(outlets[run]!);
+    // A destination's turn comes at its last run. Publishers thus get their replies first, and send their next
+    // requests while the subscribers are served.
+    for (let run = 0; run < count; run++) if (this.#nextRuns[run] === NO_RUN) this.#writeRuns(outlets[run]!);
     this.#clear();
   }
 
-  /** Writes all runs of the destination of run `first`, unless they are already written. */
-  #writeFrom(first: number): void {
-    const outlet = this.#outlets[first]!;
-    if (outlet.firstRun !== first) return;
+  /** Writes all runs of a destination, unless they are already written. */
+  #writeRuns(outlet: Outlet): void {
+    const first = outlet.firstRun!;
+    if (first === NO_RUN) return;
     outlet.firstRun = NO_RUN;
     const starts = this.#starts;
     if (this.#nextRuns[first] === NO_RUN)

@@ -101,6 +101,7 @@ test("merging never moves a reply ahead of earlier output for a replica", () => 
   send(batch, client, "PONG ");
   send(batch, replica, "SET");
   send(batch, client, "OK");
+  send(batch, replica, " DEL");
   batch.flush();
-  expect(client.written).toEqual(["SET", "PONG OK"]);
+  expect(client.written).toEqual(["SET DEL", "PONG OK"]);
 });
