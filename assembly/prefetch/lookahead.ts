@@ -8,7 +8,7 @@
 import { KEYS, isWorthPrefetching, prefetchKeys } from "./keys";
 import { MEMBER_ARGS } from "./members";
 
-/** Maximum number of requests per batch. */
+/** Maximum number of requests with a key per batch. */
 const MAX_REQUESTS: u32 = 16;
 /** Maximum length of an argument in bytes. A longer argument ends the scan. */
 const MAX_ARGUMENT_BYTES: u32 = 65536;
@@ -60,11 +60,11 @@ function isFieldsWord(ptr: usize): bool {
 
 /**
  * Saves the key and possible members of request number `index`, which starts at `at`. Returns the end of the
- * request, or 0 if it has no key.
+ * request, or 0 if its key is missing. A request without arguments, such as MULTI, saves the key address 0.
  */
 function read(index: u32, at: usize, end: usize): usize {
   const argc = readNumber(at, end, 0x2a);
-  if (argc - 2 > 1024) return 0;
+  if (argc - 1 > 1024) return 0;
   const key = KEYS + (index << 3);
   const memberArgs = MEMBER_ARGS + (index << 4);
   store<u32>(key, 0);
@@ -83,7 +83,7 @@ function read(index: u32, at: usize, end: usize): usize {
     else if (i - keyAt - 1 < 2) saveArgument(memberArgs + ((i - keyAt - 1) << 3), after, length, end);
     next = after + length + 2;
   }
-  return load<u32>(key) == 0 ? 0 : next;
+  return load<u32>(key) == 0 && argc > 1 ? 0 : next;
 }
 
 /** `lookAhead` stores the prefetch result here, so that the compiler does not remove the reads. */
@@ -104,7 +104,7 @@ export function lookAhead(from: usize, end: usize): usize {
     const next = read(count, at, end);
     if (next == 0) break;
     at = next;
-    count++;
+    if (load<u32>(KEYS + (count << 3)) != 0) count++;
   }
   if (count < 2) return from;
   store<u32>(SINK, prefetchKeys(count));

@@ -29,12 +29,16 @@ test("the look-ahead scans at most 16 requests and allocates nothing", () => {
   expect(lookAhead(request.repeat(40)).usedBytes).toBe(0);
 });
 
-test("the look-ahead skips a single request, and stops at an inline or keyless request", () => {
+test("the look-ahead skips a single request, and stops at an inline request", () => {
   const request = get("k");
   expect(lookAhead(request).at).toBe(0);
   expect(lookAhead(`GET a\r\n${request}`).at).toBe(0);
   expect(lookAhead(`${request}${request}PING\r\n${request}`).at).toBe(request.length * 2);
-  expect(lookAhead(`${request}${request}*1\r\n$4\r\nPING\r\n`).at).toBe(request.length * 2);
+});
+
+test("the look-ahead continues through MULTI and EXEC", () => {
+  const transaction = `*1\r\n$5\r\nMULTI\r\n${get("k")}*1\r\n$4\r\nEXEC\r\n`;
+  expect(lookAhead(transaction.repeat(10)).at).toBe(transaction.length * 10);
 });
 
 test("the look-ahead finds the first key of a script call after the name and numkeys", () => {
@@ -45,7 +49,7 @@ test("the look-ahead finds the first key of a script call after the name and num
 });
 
 test("the look-ahead never reads past truncated or malformed input", () => {
-  const whole = get("key").repeat(3);
+  const whole = `${get("key")}*1\r\n$4\r\nPING\r\n`.repeat(3);
   for (let cut = 0; cut < whole.length; cut++) {
     expect(lookAhead(whole.slice(0, cut)).at).toBeLessThanOrEqual(cut);
   }
