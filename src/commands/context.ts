@@ -40,6 +40,8 @@ export interface Context {
    * verbatim to the replicas and the AOF, unless the handler calls `propagate`.
    */
   changed(count?: number): void;
+  /** False if nothing reads propagated commands. A hot handler can then call `changed` instead of building one. */
+  readonly isLogged: boolean;
   /**
    * Propagates the command in `parts` to the replicas and the AOF instead of the request. May be called more
    * than once. Implies `changed(1)`.

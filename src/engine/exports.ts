@@ -5,9 +5,12 @@ import type { instantiate } from "../../build/engine.d.ts";
 
 type Compiled = Awaited<ReturnType<typeof instantiate>>;
 
+/** A hot call should pass a bool as 0 or 1. On Bun, a boolean argument makes the call several times slower. */
+type Parameter<T> = T extends boolean ? T | 0 | 1 : T;
+
 /** Adjusts a generated signature: WebAssembly returns a bool as 0 or 1. */
 type Exported<T> = T extends (...args: infer Args) => infer Result
-  ? (...args: Args) => Result extends boolean ? number : Result
+  ? (...args: { [i in keyof Args]: Parameter<Args[i]> }) => Result extends boolean ? number : Result
   : T;
 
 export type Exports = { readonly [name in keyof Compiled]: Exported<Compiled[name]> };

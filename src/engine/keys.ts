@@ -139,7 +139,8 @@ export class Keys {
     const bytes = this.#values.copyIn(value);
     const expireAtMs = options.keepTtl === true ? -1 : (options.expireAtMs ?? 0);
     const { wasm } = this.memory;
-    orThrow(wasm.setString(at.ptr, at.length, bytes.ptr, bytes.length, expireAtMs, options.plain === true));
+    const isPlain = options.plain === true ? 1 : 0;
+    orThrow(wasm.setString(at.ptr, at.length, bytes.ptr, bytes.length, expireAtMs, isPlain));
   }
 
   /** Throws OUT_OF_MEMORY unless the keys and values in the arguments [first, end) fit, with expiries. */

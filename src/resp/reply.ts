@@ -57,7 +57,7 @@ export class Reply {
   }
 
   ok(): void {
-    this.simple("OK");
+    this.#text("+OK\r\n"); // `simple` would build a new string
   }
 
   /** Writes an integer. Pass a bigint for the full 64-bit range. */
@@ -165,7 +165,9 @@ export class Reply {
   #text(text: string): void {
     const { arena } = this;
     arena.reserve(text.length);
-    for (let i = 0; i < text.length; i++) arena.bytes[arena.end++] = text.charCodeAt(i);
+    const { bytes, end } = arena;
+    for (let i = 0; i < text.length; i++) bytes[end + i] = text.charCodeAt(i);
+    arena.end = end + text.length;
   }
 
   #raw(value: Uint8Array | Slice): void {

@@ -59,7 +59,7 @@ function expireBy(ctx: Context, args: Args, reply: Reply, unit: TimeUnit, comman
   ctx.keys.setExpire(key, atMs);
   reply.integer(1);
   ctx.notify(EVENT_EXPIRE, key);
-  if (unit === PXAT) return ctx.changed(); // already PEXPIREAT, so propagate it verbatim
+  if (unit === PXAT || !ctx.isLogged) return ctx.changed(); // PEXPIREAT is propagated verbatim
   if (args.count === 3) return ctx.propagate("PEXPIREAT", key, formatExpiry(atMs));
   const conditionWords = Array.from({ length: args.count - 3 }, (_, i) => args.at(i + 3));
   ctx.propagate("PEXPIREAT", key, formatExpiry(atMs), ...conditionWords);

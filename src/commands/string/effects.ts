@@ -17,6 +17,7 @@ export function deleteKey(ctx: Context, key: Slice): boolean {
 
 /** Propagates the equivalent of `keys.setString(key, value, options)`. */
 export function propagateSet(ctx: Context, key: Slice, value: Bytes, options: SetOptions): void {
+  if (!ctx.isLogged) return ctx.changed();
   const { expireAtMs = 0, keepTtl = false } = options;
   if (keepTtl) ctx.propagate("SET", key, value, "KEEPTTL");
   else if (expireAtMs === 0) ctx.propagate("SET", key, value);

@@ -67,6 +67,10 @@ export class RequestContext implements Context {
     this.parts.changes.changed(count);
   }
 
+  get isLogged(): boolean {
+    return this.parts.changes.isLogged;
+  }
+
   relay(): void {
     this.parts.changes.propagateMessage(this.parts.memory.database);
   }
