@@ -140,7 +140,8 @@ export class InProcess {
     const run = this.#runOf(command);
     if (run === undefined) throw new Error("a container command was called without a subcommand");
     if (typeof run === "function") return this.#handle(run);
-    const outcome = bindCommand(memory.wasm, run)();
+    const status = bindCommand(memory.wasm, run)();
+    const outcome = status === abi.REPLY_BY_REFERENCE ? memory.wasm.replyResult() : status;
     if (outcome === abi.LEFT_TO_HANDLER) {
       this.fallbackCount++;
       return this.#handle(command.blockingHandler ?? (command.run as Handler));
@@ -192,6 +193,7 @@ export class InProcess {
         restores: { take: () => undefined },
         admin: { config: { text: () => "0" } } as unknown as Server["admin"],
       } as Partial<Server> as Server,
+      isLogged: true,
       changed: (count = 1) => {
         this.#changes += count;
       },

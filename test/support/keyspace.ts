@@ -61,7 +61,8 @@ export class Keyspace {
   run(name: EngineName, ...args: readonly (string | Uint8Array)[]): string | number {
     this.request(name, ...args);
     this.arena.reset();
-    const result = bindCommand(this.memory.wasm, engine[name])();
+    const status = bindCommand(this.memory.wasm, engine[name])();
+    const result = status === abi.REPLY_BY_REFERENCE ? this.memory.wasm.replyResult() : status;
     if (result < 0) return result;
     return Buffer.from(this.arena.written()).toString("latin1");
   }

@@ -97,7 +97,7 @@ test("prefetching does not read the members of an incomplete request", () => {
 test("the look-ahead is skipped while the data is small enough for the CPU caches", () => {
   const space = new Keyspace(4);
   space.run("sadd", "set", "a");
-  const broken = ["GET"]; // a look-ahead would stop at this keyless request
+  const broken = ["EVAL", "return 1", "0"]; // a look-ahead would stop at this keyless request
   expect(lookAhead(space, ["GET", "a"], ["GET", "b"], broken)).toBe(1);
   space.run("sadd", "set", ...members(20_000));
   space.run("sismember", "set", "a");

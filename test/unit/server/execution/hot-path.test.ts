@@ -91,7 +91,8 @@ describe("at the engine's memory limit", () => {
     const peer = new Peer(node);
     peer.ask("SET", "big", "x".repeat(1_000_000));
     fill(node, peer, 4);
-    expect(peer.ask("GET", "big")).toStartWith("-OOM");
+    expect(peer.ask("GETRANGE", "big", "0", "-1")).toStartWith("-OOM");
+    expect(peer.ask("GET", "big")).toStartWith("$1000000\r\nxxx"); // sent in place
     expect(peer.ask("CONFIG", "GET", "z".repeat(100))).toBe("*0\r\n");
     expect(peer.ask("DEL", "big")).toBe(":1\r\n");
     expect(peer.ask("SET", "key", "value")).toBe("+OK\r\n");
