@@ -19,6 +19,7 @@ export const runtime = `${runtimeName} ${versions[runtimeName.toLowerCase()]}`;
 interface Modules {
   /** Bun only. */
   "bun:ffi": typeof import("bun:ffi");
+  /** Bun only. */
   "bun:jsc": typeof import("bun:jsc");
   "node:child_process": typeof import("node:child_process");
   "node:crypto": typeof import("node:crypto");

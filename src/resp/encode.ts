@@ -55,7 +55,7 @@ const bodyOf = (part: Part): Uint8Array => (part instanceof Uint8Array ? part : 
 
 function sizeOf(bodies: readonly Uint8Array[]): number {
   let size = 0;
-  for (const body of bodies) size += headerLength(body.length) + body.length + 2;
+  for (const body of bodies) size += bulkBytes(body.length);
   return size;
 }
 
@@ -70,6 +70,9 @@ function put(bytes: Uint8Array, from: number, bodies: readonly Uint8Array[]): nu
   }
   return at;
 }
+
+/** Returns the encoded size of a bulk string of `length` bytes. */
+export const bulkBytes = (length: number): number => headerLength(length) + length + 2;
 
 export function headerLength(value: number): number {
   let length = 4;

@@ -1,4 +1,4 @@
-// The poller of this process. Only the `server` and `proxy` commands enable it.
+// The poller of this process. Only the `server`, `sentinel` and `proxy` commands enable it.
 import { environment } from "../process.ts";
 import { builtin } from "../runtime.ts";
 import { StartError } from "../serving/start-error.ts";

@@ -85,8 +85,8 @@ export interface ConnectionHandler {
   /** The largest chunk that the handler wants now. Default: `CHUNK_BYTES`. */
   readonly chunkBytes?: number;
   /**
-   * Called instead of `received` if the handler can read from the socket into its own memory. Returns false,
-   * without reading, to get a chunk instead.
+   * Called while the poller has the socket, so that the handler can read into its own memory. Returns false,
+   * without reading, to get the data through `received`.
    */
   readable?(source: SocketSource): boolean;
   /** Called when the output queue has become empty. */

@@ -1,6 +1,5 @@
 // Collects a connection's output and writes it at the end of the event-loop iteration, so that many requests
-// or replies share one write. io/output/write-batch.ts is unsuitable: it flushes whenever the destination changes,
-// which in a proxy happens constantly.
+// or replies share one write. Unlike the write batch of a node, an outbox can wait several iterations.
 import { soon } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { copyBytes } from "../../resp/copies.ts";

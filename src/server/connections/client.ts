@@ -13,11 +13,12 @@ import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
 import type { SocketSource } from "../../io/poller/poller.ts";
 import { CHUNK_BYTES } from "../../io/transport/connection.ts";
 import { Decoder } from "../../resp/decoder.ts";
+import { bulkBytes } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
 import { NEEDS_AUTH, NEEDS_SCRIPT_FLAGS, NEEDS_UNSUBSCRIBED, REDIRECT_GATES } from "../base/gates.ts";
 import { BufferedChunks } from "./buffered-chunks.ts";
 import { type BlockedOn, type ClientState, CLOSED, CLOSING, POSTPONED, READY } from "./client-state.ts";
-import { bulkBytes, sendInPlace } from "./in-place-reply.ts";
+import { sendInPlace } from "./in-place-reply.ts";
 import { Input, type RequestBlock } from "./input.ts";
 import type { ClientOutput } from "./reply-barrier.ts";
 import { encodeInlineRequest } from "./request-queue.ts";
@@ -57,8 +58,6 @@ export interface Logs {
 /** Process memory per idle connection, mostly JavaScript objects. */
 const CONNECTION_BYTES = 2048;
 const WATCH_OR_SUBSCRIPTION_BYTES = 512;
-const CHUNK_ARGUMENTS = 256;
-const MAX_CHUNK_BYTES = 262_144;
 
 export class ClientConnection implements Client, ConnectionHandler {
   /** Only this class assigns the state. */
@@ -185,17 +184,6 @@ export class ClientConnection implements Client, ConnectionHandler {
   #countRead(length: number): void {
     this.traffic.reads++;
     this.traffic.inputBytes += length;
-  }
-
-  /**
-   * Called after a batch. The time of a batch depends more on its arguments than on its bytes, so a client that
-   * sends large values gets larger chunks, and fewer of its requests are split and copied.
-   */
-  adaptChunkSize(argumentCount: number): void {
-    const { decoder, input } = this;
-    const bytesPerArgument = (input.end - this.batchStart) / (argumentCount + decoder.argc + 1);
-    this.chunkBytes =
-      Math.min(Math.max(bytesPerArgument * CHUNK_ARGUMENTS, CHUNK_BYTES), MAX_CHUNK_BYTES) | 0;
   }
 
   drained(): void {
@@ -455,7 +443,7 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   /** Sends a string in the engine's memory as a reply. The arena must be empty. */
   sendValue(value: Slice): void {
-    const length = bulkBytes(value);
+    const length = bulkBytes(value.length);
     this.host.beforeRepliesSent(this, length);
     sendInPlace(this.connection, this.host.requests.bytes, value);
     this.#countSent(length);

@@ -12,9 +12,6 @@ const CRLF = Uint8Array.of(13, 10);
 const savedBefore = new Uint8Array(16);
 const savedAfter = new Uint8Array(CRLF.length);
 
-/** Returns the length of the bulk string reply for a value. */
-export const bulkBytes = ({ length }: Slice): number => headerLength(length) + length + CRLF.length;
-
 /** Returns false for a value at the very end of the memory. No value is near its start. */
 export const canSendInPlace = (memory: Uint8Array, { ptr, length }: Slice): boolean =>
   ptr + length + CRLF.length <= memory.length;

@@ -24,10 +24,11 @@ import type { Handler } from "../../commands/row.ts";
 import { UNKNOWN } from "../../commands/table.ts";
 import { registerCommands } from "../../engine/exports.ts";
 import type { Decoder } from "../../resp/decoder.ts";
+import { bulkBytes } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import { bulkBytes, canSendInPlace } from "../connections/in-place-reply.ts";
+import { canSendInPlace } from "../connections/in-place-reply.ts";
 import type { CommandObserver } from "./observer.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { RequestContext } from "./request-context.ts";
@@ -158,7 +159,7 @@ export class CommandRunner {
     if (client.isExecuting || client.replyMode !== "on" || !canSendInPlace(memory.bytes, value)) return 0;
     this.parts.frame.flushLog();
     client.sendValue(value);
-    return bulkBytes(value);
+    return bulkBytes(value.length);
   }
 
   /** Applies a write from the master regardless of the local `proto-max-bulk-len`. */

@@ -3,6 +3,7 @@
 // engine command serves allocates no object, string or closure.
 import { STATE_DB } from "../../../assembly/abi.ts";
 import { INCOMPLETE, MALFORMED } from "../../resp/decoder.ts";
+import { nextChunkBytes } from "../connections/chunk-size.ts";
 import { READY } from "../connections/client-state.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { CallTimer } from "./call-timer.ts";
@@ -98,7 +99,7 @@ export class Dispatcher {
       client.sendReplies(replies);
     }
     timer.stop(client);
-    client.adaptChunkSize(argumentCount);
+    client.chunkBytes = nextChunkBytes(input.end - client.batchStart, argumentCount + decoder.argc);
     frame.flushLog();
     if (client.transaction === undefined) client.recordLogOffsets(this.parts.logs);
     client.sendReplies(replies);

@@ -2,7 +2,7 @@
 // their handler rewrites. Short records share one buffer, so a record is valid only until the next one.
 import type { Args } from "../../engine/args.ts";
 import { copyBytes } from "../../resp/copies.ts";
-import { head, headerLength } from "../../resp/encode.ts";
+import { bulkBytes, head, headerLength } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
 
 /** One argument of a record. Strings are encoded as UTF-8. */
@@ -16,7 +16,6 @@ const BULK = 36;
 const SHARED_BYTES = 512;
 
 const utf8 = new TextEncoder();
-const bulkBytes = (length: number): number => headerLength(length) + length + 2;
 
 export class RecordEncoder {
   readonly #shared = new Uint8Array(SHARED_BYTES);

@@ -10,7 +10,7 @@ function setUp(readsPerSecond = 0) {
   const scheduled: (() => void)[] = [];
   const watched = new Set<number>();
   /** The results of the next waits: the data of each ready descriptor. "" is EOF. */
-  const arrivals: Record<number, string>[] = [];
+  const waits: Record<number, string>[] = [];
   const system = { nowMs: 0, acceptsSockets: true };
   let ready: Record<number, string> = {};
   const timers: (() => void)[] = [];
@@ -31,8 +31,8 @@ function setUp(readsPerSecond = 0) {
       add: (fd) => system.acceptsSockets && watched.add(fd).has(fd),
       delete: (fd) => void watched.delete(fd),
       wait(timeoutMs) {
-        system.nowMs += arrivals.length > 0 ? 0.125 : Math.max(timeoutMs, 0.125);
-        ready = arrivals.shift() ?? {};
+        system.nowMs += waits.length > 0 ? 0.125 : Math.max(timeoutMs, 0.125);
+        ready = waits.shift() ?? {};
         return Object.keys(ready).length;
       },
       readyAt: (index) => Number(Object.keys(ready)[index]),
@@ -54,7 +54,7 @@ function setUp(readsPerSecond = 0) {
     return socket;
   }
   const runSlice = () => scheduled.splice(0).forEach((run) => run());
-  return { poller, timeouts, timers, log, scheduled, watched, arrivals, system, open, runSlice };
+  return { poller, timeouts, timers, log, scheduled, watched, waits, system, open, runSlice };
 }
 
 test.each([
@@ -83,22 +83,22 @@ test("an idle poller releases its sockets over several slices, and then stops", 
 });
 
 test("callbacks run after the reads of their iteration, and nested callbacks one iteration later", () => {
-  const { poller, log, arrivals, open, runSlice } = setUp();
+  const { poller, log, waits, open, runSlice } = setUp();
   const flush = () => {
     log.push("flush");
     poller.setImmediate(() => log.push("nested"));
   };
   open(10, () => poller.setImmediate(flush));
   open(11);
-  arrivals.push({ 10: "a", 11: "b" }, { 11: "c" });
+  waits.push({ 10: "a", 11: "b" }, { 11: "c" });
   runSlice();
   expect(log).toEqual(["a", "b", "flush", "c", "nested"]);
 });
 
 test("a slice ends when the runtime has an event", () => {
-  const { log, arrivals, open, runSlice } = setUp();
+  const { log, waits, open, runSlice } = setUp();
   open(10);
-  arrivals.push({ [RUNTIME_FD]: "", 10: "a" }, { 10: "b" });
+  waits.push({ [RUNTIME_FD]: "", 10: "a" }, { 10: "b" });
   runSlice();
   expect(log).toEqual(["a"]);
   runSlice();
@@ -119,19 +119,19 @@ test("endless callbacks neither wait nor starve the runtime", () => {
 });
 
 test("EOF returns the socket to the runtime, and pending callbacks still run", () => {
-  const { poller, log, scheduled, arrivals, open, runSlice } = setUp();
+  const { poller, log, scheduled, waits, open, runSlice } = setUp();
   const socket = open(10, () => poller.setImmediate(() => poller.setImmediate(() => log.push("late"))));
-  arrivals.push({ 10: "" });
+  waits.push({ 10: "" });
   runSlice();
   runSlice();
   expect([socket.isPaused, log, scheduled]).toEqual([false, ["", "late"], []]);
 });
 
 test("a ready socket is not read after its release", () => {
-  const { poller, log, arrivals, open, runSlice } = setUp();
+  const { poller, log, waits, open, runSlice } = setUp();
   const victim = open(11);
   open(10, () => poller.release(victim));
-  arrivals.push({ 10: "a", 11: "b" });
+  waits.push({ 10: "a", 11: "b" });
   runSlice();
   expect(log).toEqual(["a"]);
 });
@@ -143,9 +143,9 @@ test("a socket that the kernel refuses stays with the runtime", () => {
 });
 
 test("a slice ends when a timeout is due, even if the timeout starts during the slice", () => {
-  const { timeouts, system, arrivals, open, runSlice } = setUp();
+  const { timeouts, system, waits, open, runSlice } = setUp();
   open(10, () => void timeouts.startTimeout(() => {}, 3));
-  arrivals.push({ 10: "a" });
+  waits.push({ 10: "a" });
   runSlice();
   expect(Math.floor(system.nowMs)).toBe(3);
 });
