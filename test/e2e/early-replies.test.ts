@@ -6,17 +6,20 @@ import { startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 
-test("a write that is acknowledged in the middle of a batch survives kill -9", async () => {
+const PIPELINE = [
+  ["SET", "key", "value"],
+  ["GET", "large"],
+];
+
+test.each([
+  ["a write", PIPELINE],
+  ["a transaction", [["MULTI"], ...PIPELINE, ["EXEC"]]],
+])("%s that is acknowledged in the middle of a batch survives kill -9", async (_, requests) => {
   const flags = { "cluster-enabled": "no", appendonly: "yes", appendfsync: "no" };
   const server = await startSlotmesh(scope, flags);
   const client = await server.connect();
   await client.ok("SET", "large", "x".repeat(300_000));
-  const requests = [
-    ["SET", "key", "value"],
-    ["GET", "large"],
-    ["DEBUG", "SLEEP", "60"],
-  ];
-  client.write(Buffer.concat(requests.map(encodeRequest)));
+  client.write(Buffer.concat([...requests, ["DEBUG", "SLEEP", "60"]].map(encodeRequest)));
   expect(String((await client.read()).raw)).toBe("+OK\r\n");
   await server.stop("SIGKILL");
   const restarted = await startSlotmesh(scope, flags, { dir: server.dir });

@@ -133,6 +133,7 @@ export class CommandRunner {
         status = this.#runUnlimited(command);
       if (status === REFUSED_OUT_OF_MEMORY && replyAt > 0) {
         // Earlier replies may be using the memory.
+        this.parts.changes.flush();
         client.sendReplies(this.parts.replies);
         replyAt = 0;
         status = wasm.runCommand(command);

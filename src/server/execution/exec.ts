@@ -91,6 +91,8 @@ export class Exec {
     isReplySuppressed: boolean,
   ): void {
     const { gates, replies, router } = this.parts;
+    // The last reply must stay in the arena, because it completes EXEC's reply before the unit is logged.
+    if (!client.isFinishing) this.parts.output.ensureCapacity(client);
     const id = runner.prepareRequest(client, decoder.argc);
     if (router.hasKeys[id] === 1) router.locate(id);
     const closedGates = gates.needs[id]! & gates.closed;
@@ -102,7 +104,6 @@ export class Exec {
     else this.#replyDenied(queuedRequestDenied(denial));
     // A queued CLIENT REPLY OFF suppresses its own reply and all later ones.
     if (isReplySuppressed || client.replyMode === "off") replies.truncate(Math.min(replyAt, replies.length));
-    if (!client.isFinishing) this.parts.output.ensureCapacity(client);
   }
 
   #replyDenied({ message }: ReplyError): void {
