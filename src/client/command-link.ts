@@ -1,10 +1,11 @@
 // A promise interface to RespClient, for the code that starts or administers a cluster.
 import { nowMs, pause } from "../io/clock.ts";
+import { byteText } from "../resp/byte-text.ts";
 import type { Part } from "../resp/encode.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { printableLine } from "../resp/printable.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
-import { type Failure, RespClient, type Target } from "./resp-client.ts";
+import { type ClientOptions, type Failure, RespClient, type Target } from "./resp-client.ts";
 
 const QUERY_TIMEOUT_MS = 2000;
 const RETRY_MS = 5;
@@ -46,6 +47,15 @@ export class CommandLink {
 
   /** Returns the reply. Rejects with a ReplyError, a ReplyTimeout, or an Error if the connection closes. */
   ask(...request: readonly Part[]): Promise<ReplyValue> {
+    return this.#ask(request);
+  }
+
+  /** Like `ask`, but the strings of the reply are byte strings, which preserve binary keys and values. */
+  askBytes(...request: readonly Part[]): Promise<ReplyValue> {
+    return this.#ask(request, (reader) => reader.next(byteText));
+  }
+
+  #ask(request: readonly Part[], read?: ClientOptions<ReplyValue>["read"]): Promise<ReplyValue> {
     const { target } = this;
     if (this.isClosed)
       return Promise.reject(
@@ -56,6 +66,7 @@ export class CommandLink {
         request,
         (reply) => (reply instanceof ReplyError ? reject(replyError(reply.message)) : resolve(reply)),
         (failure) => reject(errorOf(failure, target)),
+        read,
       ),
     );
   }

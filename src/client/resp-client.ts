@@ -45,6 +45,7 @@ export interface ClientOptions<Reply> {
 }
 
 interface Pending<Reply> {
+  readonly read: ClientOptions<Reply>["read"];
   readonly onReply: (reply: Reply) => void;
   readonly onFailure: ((failure: Failure) => void) | undefined;
   readonly timer: Timer | undefined;
@@ -105,10 +106,16 @@ export class RespClient<Reply> {
   /**
    * Sends a request, and calls `onReply` with its reply or `onFailure` if the connection ends first. Replies
    * are matched by order, so do not use `ask` while a reply to `request` or a Pub/Sub message can arrive.
+   * @param read selects the form of this reply
    */
-  ask(parts: readonly Part[], onReply: (reply: Reply) => void, onFailure?: (failure: Failure) => void): void {
+  ask(
+    parts: readonly Part[],
+    onReply: (reply: Reply) => void,
+    onFailure?: (failure: Failure) => void,
+    read = this.options.read,
+  ): void {
     if (this.#state === "closed") return onFailure?.(CLOSED);
-    this.#pending.push({ onReply, onFailure, timer: this.#failAfter(this.options.replyTimeoutMs) });
+    this.#pending.push({ read, onReply, onFailure, timer: this.#failAfter(this.options.replyTimeoutMs) });
     this.send(encodeRequest(parts));
   }
 
@@ -161,7 +168,7 @@ export class RespClient<Reply> {
       this.#becomeReady(connection);
     }
     while (this.#state === "ready") {
-      const reply = this.#parse(this.options.read);
+      const reply = this.#parse((this.#pending[0] ?? this.options).read);
       if (reply === undefined) return;
       const pending = this.#pending.shift();
       pending?.timer?.stop();
