@@ -1,0 +1,80 @@
+// The messages between the dashboard's server and its page. Paths are relative to the page's URL, which contains
+// the access token. The page ships with its server, so this is not a public interface.
+import type { BigKeys, HotKey, KeyDetails, KeyPage, Merged, SlowCommand } from "../admin/keys/model.ts";
+import type { Point, SlotValues, Snapshot, TimelineEntry } from "../admin/monitor/model.ts";
+import type { Measure } from "../admin/reshard/operation.ts";
+
+/** `GET events` is a stream of server-sent events with these names. Each is sent once when the stream opens. */
+export interface Events {
+  readonly permissions: Permissions;
+  /** The recent points of the charts, oldest first. */
+  readonly history: readonly Point[];
+  /** Sent twice a second. */
+  readonly update: { readonly snapshot: Snapshot; readonly point: Point };
+  /** All entries, oldest first. Sent after each change. */
+  readonly timeline: readonly TimelineEntry[];
+  /** The latest action, if any. Sent after each change. */
+  readonly action: ActionState | null;
+}
+
+export interface Permissions {
+  readonly canChange: boolean;
+  /** True if this process launched the nodes. */
+  readonly canInjectFaults: boolean;
+}
+
+/** `POST api/NAME` takes the argument as JSON. It returns the result, or an error status and an `ApiError`. */
+export interface Api {
+  slots(request: { by: "keys" | "load" }): SlotValues;
+  /** `node` selects one of several masters in a Sentinel set. */
+  key(request: { key: string; node?: string | undefined }): KeyDetails;
+  scan(request: { pattern: string; cursor?: string | undefined }): KeyPage;
+  bigKeys(request: { cursor?: string | undefined }): BigKeys;
+  /** Returns what the nodes tracked last. */
+  hotKeys(request: object): Merged<HotKey>;
+  slowLog(request: object): Merged<SlowCommand>;
+
+  // The remaining calls need `canChange`.
+  /** Tracks hot keys for 1 to 60 seconds. */
+  trackHotKeys(request: { seconds: number }): Merged<HotKey>;
+  /** Starts to plan an action. `action` events report its progress. */
+  plan(request: ActionRequest): { readonly id: number };
+  /** Confirms or cancels the plan of an action. */
+  answer(request: { id: number; isConfirmed: boolean }): object;
+  /** Also needs `canInjectFaults`. Replies when the fault is in effect. */
+  fault(request: FaultRequest): { readonly message: string };
+}
+
+export interface ApiError {
+  readonly error: string;
+}
+
+export type ActionRequest =
+  | { readonly kind: "rebalance"; readonly by: Measure }
+  /** `nodeId` is the replica to promote. In a Sentinel set, it is the master to replace. */
+  | { readonly kind: "failover"; readonly nodeId: string }
+  | { readonly kind: "drain"; readonly nodeId: string }
+  | { readonly kind: "enable-slot-stats" };
+
+export interface ActionState {
+  readonly id: number;
+  readonly title: string;
+  /** What the CLI would print, including the plan. Tables are aligned with spaces. */
+  readonly output: string;
+  readonly phase: ActionPhase;
+}
+
+export type ActionPhase =
+  | { readonly kind: "planning" | "done" | "cancelled" }
+  | { readonly kind: "confirming"; readonly question: string }
+  | { readonly kind: "running"; readonly progress?: { readonly fraction: number; readonly text: string } }
+  | { readonly kind: "failed"; readonly reason: string };
+
+export type FaultRequest =
+  /** `partition` separates these nodes from all other nodes. */
+  | {
+      readonly kind: "kill" | "pause" | "resume" | "restart" | "partition";
+      readonly nodeIds: readonly string[];
+    }
+  /** Undoes all faults. */
+  | { readonly kind: "heal" };
