@@ -1,0 +1,115 @@
+// Runs HOTKEYS on several nodes and merges the results.
+import { type CommandLink, isErrorReply } from "../../client/command-link.ts";
+import { after } from "../../io/clock.ts";
+import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
+import { keyRef } from "./key-text.ts";
+import type { HotKey, Merged } from "./model.ts";
+import { type NamedNode, queryNodes } from "./node-queries.ts";
+
+/** The largest COUNT that HOTKEYS START accepts. A merged result also keeps this many keys per metric. */
+export const MAX_HOT_KEYS = 64;
+
+const START_TIME = "collection-start-time-unix-ms";
+
+export type HotKeyMetric = "cpuUs" | "networkBytes";
+
+export interface TrackOptions {
+  /** A positive integer. */
+  readonly seconds: number;
+  /** The number of keys per metric. Default: MAX_HOT_KEYS. */
+  readonly count?: number | undefined;
+  /** Ends the tracking early. The result covers the time until then. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The fields of HOTKEYS GET. Empty if the node has no results. */
+type Report = ReadonlyMap<string, ReplyValue>;
+
+/** Returns the results of each node's current or last tracking, sorted by CPU time. Changes nothing. */
+export async function readHotKeys(nodes: readonly NamedNode[]): Promise<Merged<HotKey>> {
+  const { items, failures } = await queryNodes(nodes, async (link, { name }) =>
+    keysOf(await readReport(link), name),
+  );
+  return { items: merge(items, MAX_HOT_KEYS), failures };
+}
+
+/**
+ * Tracks hot keys on all nodes, and returns them sorted by CPU time. A node that is already tracking is left
+ * alone and reported as a failure, because its totals cover a different period.
+ */
+export async function trackHotKeys(
+  nodes: readonly NamedNode[],
+  { seconds, count = MAX_HOT_KEYS, signal }: TrackOptions,
+): Promise<Merged<HotKey>> {
+  // DURATION 0 would track forever.
+  if (!Number.isInteger(seconds) || seconds < 1) throw new RangeError("seconds must be a positive integer");
+  const started = await queryNodes(nodes, async (link, node) => {
+    await askHotKeys(link, `START METRICS 2 CPU NET COUNT ${count} DURATION ${seconds}`);
+    return [{ ...node, startTime: (await readReport(link)).get(START_TIME) }];
+  });
+  if (started.items.length > 0) await wait(seconds * 1000, signal);
+  const { items, failures } = await queryNodes(started.items, async (link, { name, startTime }) => {
+    const report = await readReport(link);
+    if (report.get(START_TIME) !== startTime)
+      throw new Error("the results were discarded by a restart or by another client");
+    if (report.get("tracking-active") === 1) await askHotKeys(link, "STOP");
+    return keysOf(report, name);
+  });
+  return { items: merge(items, count), failures: [...started.failures, ...failures] };
+}
+
+/** Returns the `count` keys with the highest `metric`, in descending order. */
+export const hottest = (keys: readonly HotKey[], metric: HotKeyMetric, count: number): HotKey[] =>
+  keys
+    .filter((key) => key[metric] !== undefined)
+    .toSorted((a, b) => b[metric]! - a[metric]!)
+    .slice(0, count);
+
+function merge(keys: readonly HotKey[], count: number): HotKey[] {
+  const kept = new Set([...hottest(keys, "networkBytes", count), ...hottest(keys, "cpuUs", count)]);
+  return [...kept].toSorted((a, b) => (b.cpuUs ?? -1) - (a.cpuUs ?? -1));
+}
+
+async function askHotKeys(link: CommandLink, words: string): Promise<ReplyValue> {
+  try {
+    return await link.askBytes("HOTKEYS", ...words.split(" "));
+  } catch (cause) {
+    if (isErrorReply(cause, "ERR unknown command"))
+      throw new Error("this server has no HOTKEYS command", { cause });
+    if (isErrorReply(cause, "ERR hotkey tracking session already"))
+      throw new Error("another client is already tracking hot keys", { cause });
+    throw cause;
+  }
+}
+
+async function readReport(link: CommandLink): Promise<Report> {
+  const reply = await askHotKeys(link, "GET");
+  return fieldsOf(typeof reply === "object" && reply !== null && "length" in reply ? reply[0] : undefined);
+}
+
+function keysOf(report: Report, node: string): HotKey[] {
+  const cpu = fieldsOf(report.get("by-cpu-time-us"));
+  const network = fieldsOf(report.get("by-net-bytes"));
+  return Array.from(new Set([...cpu.keys(), ...network.keys()]), (key) => ({
+    ...keyRef(key, node),
+    cpuUs: numberOf(cpu.get(key)),
+    networkBytes: numberOf(network.get(key)),
+  }));
+}
+
+const numberOf = (value: ReplyValue | undefined): number | undefined =>
+  typeof value === "number" ? value : undefined;
+
+/** Resolves after `ms` milliseconds, or as soon as `signal` is aborted. */
+function wait(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      timer.stop();
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = after(ms, end);
+    signal?.addEventListener("abort", end);
+    if (signal?.aborted === true) end();
+  });
+}
