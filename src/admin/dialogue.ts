@@ -1,5 +1,12 @@
 // The interface between an operation that changes a cluster and its operator.
 
+export interface Progress {
+  /** The completed part of the work, from 0 to 1. */
+  readonly fraction: number;
+  /** Such as `68,280 of 273,107 keys, 41,200/s, 5 s left`. */
+  readonly text: string;
+}
+
 export interface Dialogue {
   /** Returns the message for an interruption at this point. While undefined, interruptions are ignored. */
   interruptMessage: (() => string) | undefined;
@@ -8,6 +15,6 @@ export interface Dialogue {
   /** Shows the plan. Returns false for a dry run, and rejects if the operator declines. */
   confirm(plan: string, question: string): Promise<boolean>;
   printLine(text: string): void;
-  /** Shows a progress line, which may replace the previous one. */
-  showBar(text: string): void;
+  /** Shows the progress, which may replace the previous report. */
+  showProgress(progress: Progress): void;
 }

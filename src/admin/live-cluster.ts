@@ -2,7 +2,7 @@
 // per node, waits for the nodes to agree about the topology, and resolves the node names that users type. A
 // view is one node's parsed CLUSTER NODES reply.
 import { resolveHost } from "../io/dns.ts";
-import { nowMs, pause } from "../io/clock.ts";
+import { monotonicMs, nowMs, pause } from "../io/clock.ts";
 import { reasonOf } from "../io/reason.ts";
 import type { Part } from "../resp/encode.ts";
 import { ReplyError } from "../resp/errors.ts";
@@ -122,6 +122,7 @@ interface AgreementOptions {
 export class LiveCluster {
   /** Connections by node ID. */
   readonly #nodes = new Map<string, LiveNode>();
+  #isClosed = false;
 
   private constructor(readonly entry: LiveNode) {
     this.add(entry);
@@ -135,12 +136,30 @@ export class LiveCluster {
     return new LiveCluster(await LiveNode.open(target, replyTimeoutMs));
   }
 
+  /** Closes all connections for good. An operation that still uses the cluster soon rejects. */
   close(): void {
+    this.#isClosed = true;
     for (const node of this.#nodes.values()) node.close();
   }
 
+  /** Takes ownership of a connection. */
   add(node: LiveNode): void {
+    if (this.#isClosed) node.close();
+    this.#requireOpen();
     this.#nodes.set(node.id, node);
+  }
+
+  /** Waits for `durationMs`. Rejects with an OperatorError if the cluster is closed meanwhile. */
+  async pause(durationMs: number): Promise<void> {
+    const endAtMs = monotonicMs() + durationMs;
+    do {
+      await pause(Math.min(POLL_INTERVAL_MS, endAtMs - monotonicMs()));
+      this.#requireOpen();
+    } while (monotonicMs() < endAtMs);
+  }
+
+  #requireOpen(): void {
+    if (this.#isClosed) throw new OperatorError("the connections to the cluster were closed");
   }
 
   /** True if the entry node has never been in a cluster. It then serves every slot without owning any. */
@@ -174,7 +193,7 @@ export class LiveCluster {
       });
       if (typeof found !== "string") return found;
       if (nowMs() > deadlineMs) throw new OperatorError(found);
-      await pause(POLL_INTERVAL_MS);
+      await this.pause(POLL_INTERVAL_MS);
     }
   }
 
@@ -219,6 +238,7 @@ export class LiveCluster {
     const failures: unknown[] = [];
     for (const host of [line.ip === "" ? this.entry.target.host : line.ip, line.hostname]) {
       if (host === undefined) continue;
+      this.#requireOpen();
       try {
         const node = await LiveNode.open({ ...this.entry.target, host, port }, this.entry.replyTimeoutMs);
         if (node.id === id) {

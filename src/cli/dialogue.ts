@@ -5,13 +5,14 @@ import { exit, isIgnored, onSignal, print } from "../io/process.ts";
 import { readLine, replaceLine, terminalWidth } from "../io/terminal.ts";
 import { INTERRUPTED } from "./command-line/commands.ts";
 import { OperatorError } from "../admin/operator-error.ts";
-import type { Dialogue } from "../admin/dialogue.ts";
+import type { Dialogue, Progress } from "../admin/dialogue.ts";
 import type { Flags } from "./command-line/flags.ts";
 
 /** Maximum time that the cleanup may delay the exit after Ctrl-C. */
 const CLEANUP_TIMEOUT_MS = 1000;
 /** Interval between progress lines when the output is not a terminal. */
 const PROGRESS_INTERVAL_MS = 10_000;
+const BAR_WIDTH = 16;
 
 export interface Confirmation {
   /** True with `--yes`: do not ask for confirmation. */
@@ -24,6 +25,13 @@ export const readConfirmation = (flags: Flags): Confirmation => ({
   skipsConfirmation: flags.has("yes"),
   isDryRun: flags.has("dry-run"),
 });
+
+/** Formats a progress line: `[####------------]  25%  68,280 of 273,107 keys`. */
+export function progressLine({ fraction, text }: Progress): string {
+  const bar = "#".repeat(Math.floor(fraction * BAR_WIDTH)).padEnd(BAR_WIDTH, "-");
+  const percent = `${Math.floor(fraction * 100)}%`.padStart(4);
+  return `[${bar}] ${percent}  ${text}`;
+}
 
 export class TerminalDialogue implements Dialogue {
   interruptMessage: (() => string) | undefined = () => "Nothing was changed.";
@@ -64,7 +72,8 @@ export class TerminalDialogue implements Dialogue {
   }
 
   /** On a terminal, overwrites the previous line. Otherwise prints at most every `PROGRESS_INTERVAL_MS`. */
-  showBar(text: string): void {
+  showProgress(progress: Progress): void {
+    const text = progressLine(progress);
     const width = terminalWidth();
     if (width !== undefined) {
       replaceLine(text.slice(0, width - 1));

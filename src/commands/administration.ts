@@ -286,7 +286,10 @@ export const SLOT_METRICS = [
   "network-bytes-out",
 ] as const;
 
-export type SlotMetric = (typeof SLOT_METRICS)[number];
+/** The metrics of the METRIC option. Redis has no `command-count`, so the default reply omits it. */
+export const SELECTABLE_SLOT_METRICS = [...SLOT_METRICS, "command-count"] as const;
+
+export type SlotMetric = (typeof SELECTABLE_SLOT_METRICS)[number];
 
 /** The node's per-slot statistics. */
 export interface SlotStats {

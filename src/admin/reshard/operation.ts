@@ -1,7 +1,7 @@
 // The input of a resharding operation (rebalance, add-node, drain).
 
 /** The quantities that can be balanced across masters. */
-export const MEASURES = ["slots", "keys", "memory"] as const;
+export const MEASURES = ["slots", "keys", "memory", "load"] as const;
 export type Measure = (typeof MEASURES)[number];
 
 export interface Options {

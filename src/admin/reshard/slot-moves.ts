@@ -12,7 +12,7 @@ import { ignoreErrorReply, type LiveCluster, type LiveNode, NodeReplyError } fro
 import { splitIntoBatches, type Master, planMoves, type SlotMove, sumOf } from "./slot-plan.ts";
 import { exportsOf, type Survey } from "./survey.ts";
 import { count, countOf } from "../counts.ts";
-import { duration, moveText, planText, progressText, rangesText } from "./texts.ts";
+import { duration, moveText, planText, progressOf, rangesText } from "./texts.ts";
 import { redisCliFor } from "../redis-cli.ts";
 
 /** A batch of this size takes a few seconds, which bounds the work that is repeated after a failure. */
@@ -173,11 +173,11 @@ export class SlotMoves {
 
   #showProgress(keysSent: number, startedAtMs: number): void {
     const elapsedMs = nowMs() - startedAtMs;
-    const text =
+    const progress =
       this.#keys === 0
-        ? progressText(this.#movedSlots, this.#slots, "slot", elapsedMs)
-        : progressText(Math.min(this.#keys, this.#movedKeys + keysSent), this.#keys, "key", elapsedMs);
-    this.dialogue.showBar(text);
+        ? progressOf(this.#movedSlots, this.#slots, "slot", elapsedMs)
+        : progressOf(Math.min(this.#keys, this.#movedKeys + keysSent), this.#keys, "key", elapsedMs);
+    this.dialogue.showProgress(progress);
   }
 
   #interruptMessage(): string {

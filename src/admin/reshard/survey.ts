@@ -2,16 +2,23 @@
 // of each slot. Load is the quantity to balance (slots, keys or memory).
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
-import { fieldsOf } from "../../resp/reply-reader.ts";
 import { pause } from "../../io/clock.ts";
 import { ALL_SLOTS, countSlots, type NodeLine, type NodeView, viewOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 import { exportsIn, type Job } from "./jobs.ts";
-import { isAlive, type LiveCluster, type LiveNode, namesOf, NodeReplyError } from "../live-cluster.ts";
+import {
+  ignoreErrorReply,
+  isAlive,
+  type LiveCluster,
+  type LiveNode,
+  namesOf,
+  NodeReplyError,
+} from "../live-cluster.ts";
 import type { Dialogue } from "../dialogue.ts";
 import type { Measure } from "./operation.ts";
 import { loadOf } from "./slot-plan.ts";
 import { redisCliFor } from "../redis-cli.ts";
+import { readSlotMetric } from "../slot-stats.ts";
 
 const POLL_INTERVAL_MS = 100;
 
@@ -137,35 +144,17 @@ async function countKeys(node: LiveNode, slots: readonly SlotRange[], keys: Floa
 async function computeLoads(
   node: LiveNode,
   slots: readonly SlotRange[],
-  by: "keys" | "memory",
+  by: Measure,
   keys: Float64Array,
   loads: Float64Array,
 ): Promise<void> {
-  const stats = by === "memory" ? await memoryOfSlots(node) : new Map<number, number>();
+  const stats =
+    by === "memory" ? await readSlotMetric(node, "memory-bytes").catch(ignoreErrorReply) : undefined;
   let bytes = 1;
-  if (by === "memory" && stats.size === 0) bytes = await averageKeyBytes(node, slots, keys);
+  if (by === "memory" && stats === undefined) bytes = await averageKeyBytes(node, slots, keys);
   for (const { start, end } of slots)
     for (let slot = start; slot <= end; slot++)
-      loads[slot] = (stats.get(slot) ?? keys[slot]! * bytes) + bytes;
-}
-
-/**
- * Returns the bytes used by each slot, from CLUSTER SLOT-STATS. Redis 8.4 reports this figure if it is
- * configured to. The map is empty if the node does not report it.
- */
-async function memoryOfSlots(node: LiveNode): Promise<Map<number, number>> {
-  const found = new Map<number, number>();
-  try {
-    const reply = await node.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, SLOT_COUNT - 1);
-    for (const each of Array.isArray(reply) ? reply : []) {
-      const [slot, fields] = Array.isArray(each) ? each : [];
-      const bytes = fieldsOf(fields).get("memory-bytes");
-      if (typeof slot === "number" && typeof bytes === "number") found.set(slot, bytes);
-    }
-  } catch (error) {
-    if (!(error instanceof NodeReplyError)) throw error;
-  }
-  return found;
+      loads[slot] = (stats?.get(slot) ?? keys[slot]! * bytes) + bytes;
 }
 
 async function averageKeyBytes(

@@ -1,6 +1,7 @@
-// Formats the output of the resharding commands: the plan table, the progress bar and durations.
+// Formats the output of the resharding commands: the plan table, progress and durations.
 import { rangesOf, rangeText, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { count, countOf, grouped } from "../counts.ts";
+import type { Progress } from "../dialogue.ts";
 import { countSlots } from "../node-view.ts";
 import { columns } from "../table.ts";
 import { loadOf, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
@@ -50,21 +51,16 @@ export function planText(
   return [...table, ...moves.map((move) => moveText(move, keys, nameOf))].join("\n");
 }
 
-const BAR_WIDTH = 16;
-
 /**
- * Formats a progress line: `[####------------]  25%  68,280 of 273,107 keys, 41,200/s, 5 s left`.
+ * Describes the progress, with the rate and the remaining time once they are known.
  * @param noun the unit that is counted: "key", or "slot" if there are no keys
  */
-export function progressText(done: number, total: number, noun: string, elapsedMs: number): string {
-  const part = total === 0 ? 1 : Math.min(1, done / total);
-  const filled = Math.floor(part * BAR_WIDTH);
-  const bar = "#".repeat(filled).padEnd(BAR_WIDTH, "-");
-  const percent = `${Math.floor(part * 100)}%`.padStart(4);
-  const text = `[${bar}] ${percent}  ${countOf(done, total, noun)}`;
-  if (done === 0 || elapsedMs === 0) return text;
+export function progressOf(done: number, total: number, noun: string, elapsedMs: number): Progress {
+  const fraction = total === 0 ? 1 : Math.min(1, done / total);
+  const text = countOf(done, total, noun);
+  if (done === 0 || elapsedMs === 0) return { fraction, text };
   const rate = done / (elapsedMs / 1000);
-  return `${text}, ${grouped(rate)}/s, ${duration((total - done) / rate)} left`;
+  return { fraction, text: `${text}, ${grouped(rate)}/s, ${duration((total - done) / rate)} left` };
 }
 
 /** Formats a duration: `12 s`, `3 min 20 s`, `2 h 5 min`. */

@@ -3,6 +3,7 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { shardSlots } from "../../cluster/requests/replies.ts";
 import type { Args } from "../../engine/args.ts";
 import {
+  ReplyError,
   SEVERAL_FILTERS,
   SLOT_LIMIT,
   SYNTAX,
@@ -14,13 +15,21 @@ import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 import { clusterOf } from "./info.ts";
 import { slotAt } from "./slot-arguments.ts";
-import { SLOT_METRICS, type SlotMetric, type SlotStats, type SlotBytes } from "../administration.ts";
+import {
+  SELECTABLE_SLOT_METRICS,
+  SLOT_METRICS,
+  type SlotMetric,
+  type SlotStats,
+  type SlotBytes,
+} from "../administration.ts";
 
 /**
  * Passed to `write` instead of measurements when the `memory-bytes` metric is disabled. The reply then omits
  * that metric.
  */
 const NO_BYTES: SlotBytes = new Map();
+
+const UNKNOWN_METRIC = new ReplyError(`ERR METRIC must be one of ${SELECTABLE_SLOT_METRICS.join(", ")}`);
 
 interface Order {
   readonly metric: SlotMetric;
@@ -34,6 +43,11 @@ export function slotStats(ctx: Context, args: Args, reply: Reply): void {
   if (args.is(2, "SLOTSRANGE") && args.count === 5) {
     const slots = shardSlots(state, ...rangeOf(args));
     return replyWithStats(ctx, slots, reply);
+  }
+  if (args.is(2, "SLOTSRANGE") && args.count === 7 && args.is(5, "METRIC")) {
+    const metric = SELECTABLE_SLOT_METRICS.find((name) => args.is(6, name.toUpperCase()));
+    if (metric === undefined) throw UNKNOWN_METRIC;
+    return replyWithMetric(ctx, shardSlots(state, ...rangeOf(args)), metric, reply);
   }
   if (!args.is(2, "ORDERBY")) throw subcommandSyntaxError("CLUSTER", args.latin1(1));
   const order = orderOf(args, stats);
@@ -59,6 +73,28 @@ function replyWithStats(ctx: Context, slots: readonly number[], reply: Reply): v
   const { slotStats: stats } = ctx.server;
   if (!stats.has("memory-bytes")) return write(stats, slots, NO_BYTES, reply);
   stats.measureMemory(ctx.client, slots, (later, bytes) => write(stats, slots, bytes, later));
+}
+
+/**
+ * The METRIC option, a slotmesh extension for tools that poll: a map from slot to value, or null if the metric
+ * is disabled. Memory needs no counter, so it is always available, and it is measured only when selected.
+ */
+function replyWithMetric(ctx: Context, slots: readonly number[], metric: SlotMetric, reply: Reply): void {
+  const { slotStats: stats } = ctx.server;
+  if (metric === "memory-bytes")
+    stats.measureMemory(ctx.client, slots, (later, bytes) =>
+      writeMap(slots, (slot) => bytes.get(slot)!, later),
+    );
+  else if (stats.has(metric)) writeMap(slots, (slot) => stats.value(metric, slot), reply);
+  else reply.nullArray();
+}
+
+function writeMap(slots: readonly number[], valueFor: (slot: number) => number, reply: Reply): void {
+  reply.map(slots.length);
+  for (const slot of slots) {
+    reply.integer(slot);
+    reply.integer(valueFor(slot));
+  }
 }
 
 function write(stats: SlotStats, slots: readonly number[], bytes: SlotBytes, reply: Reply): void {

@@ -6,6 +6,7 @@ export const SLOT_SHIFT = 2;
 export const CPU_US = 0;
 export const BYTES_IN = 1;
 export const BYTES_OUT = 2;
+export const COMMANDS = 3;
 
 export class SlotCounters {
   /** Has an extra entry, NO_SLOT, so that requests without keys need no branch. */

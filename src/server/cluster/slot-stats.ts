@@ -6,12 +6,13 @@ import type { SlotMetric, SlotStats } from "../../commands/administration.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { SlotCount } from "../../config/lists.ts";
 import type { ClusterState } from "../../cluster/state.ts";
-import { BYTES_IN, BYTES_OUT, CPU_US, SlotCounters } from "../base/slot-counters.ts";
+import { BYTES_IN, BYTES_OUT, COMMANDS, CPU_US, SlotCounters } from "../base/slot-counters.ts";
 import { SlotMemory, type SlotMemoryParts } from "./slot-memory.ts";
 
 /** For each metric, its word in `cluster-slot-stats-enabled` and its counter. */
 const METRIC_SOURCES = {
   "memory-bytes": ["mem", -1],
+  "command-count": ["cpu", COMMANDS],
   "cpu-usec": ["cpu", CPU_US],
   "network-bytes-in": ["net", BYTES_IN],
   "network-bytes-out": ["net", BYTES_OUT],
@@ -97,6 +98,7 @@ export class NodeSlotStats implements SlotStats {
     const request = this.#blockedCosts.get(client);
     if (request === undefined) return;
     this.#blockedCosts.delete(client);
+    this.#counters?.add(request.slot, COMMANDS, 1);
     this.#counters?.add(request.slot, CPU_US, request.us);
     this.#counters?.add(request.slot, BYTES_IN, request.bytesIn);
     this.#counters?.add(request.slot, BYTES_OUT, bytesOut);

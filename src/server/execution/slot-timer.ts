@@ -4,7 +4,14 @@
 import { STATE_REPLY, STATE_REPLY_END, STATE_SLOT } from "../../../assembly/abi.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Transaction } from "../connections/transaction.ts";
-import { BYTES_IN, BYTES_OUT, CPU_US, SLOT_SHIFT, type SlotCounters } from "../base/slot-counters.ts";
+import {
+  BYTES_IN,
+  BYTES_OUT,
+  COMMANDS,
+  CPU_US,
+  SLOT_SHIFT,
+  type SlotCounters,
+} from "../base/slot-counters.ts";
 import { CallTimer } from "./call-timer.ts";
 import type { CommandObserver } from "./observer.ts";
 import type { Parts } from "./parts.ts";
@@ -154,6 +161,7 @@ export class SlotTimer extends CallTimer {
     for (let i = 0; i < timedCount; i++) {
       const at = i << SAMPLE_SHIFT;
       const word = samples[at]! << SLOT_SHIFT;
+      words[word + COMMANDS]!++;
       words[word + CPU_US]! += us[i]!;
       words[word + BYTES_IN]! += samples[at + REQUEST_BYTES]!;
       words[word + BYTES_OUT]! += samples[at + REPLY]!;

@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { Master } from "../../../src/admin/reshard/slot-plan.ts";
-import { duration, planText, progressText, rangesText } from "../../../src/admin/reshard/texts.ts";
+import { duration, planText, progressOf, rangesText } from "../../../src/admin/reshard/texts.ts";
+import { progressLine } from "../../../src/cli/dialogue.ts";
 
 test("a plan shows each master's slots and keys before and after", () => {
   const master = (id: string, start: number, end: number): Master => ({
@@ -24,6 +25,7 @@ test("a plan shows each master's slots and keys before and after", () => {
 });
 
 test("the progress line shows the percentage, the rate and the remaining time", () => {
+  const progressText = (...args: Parameters<typeof progressOf>): string => progressLine(progressOf(...args));
   expect(progressText(0, 200_000, "key", 100)).toBe("[----------------]   0%  0 of 200,000 keys");
   expect(progressText(50_000, 200_000, "key", 2000)).toBe(
     "[####------------]  25%  50,000 of 200,000 keys, 25,000/s, 6 s left",

@@ -1,0 +1,85 @@
+// Reads CLUSTER SLOT-STATS from slotmesh, Redis and Valkey nodes, and enables its load statistics.
+import type { CommandLink } from "../client/command-link.ts";
+import type { SlotRange } from "../cluster/bus/slot-bitmap.ts";
+import type { SlotMetric } from "../commands/administration.ts";
+import { ReplyError } from "../resp/errors.ts";
+import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
+import { NodeReplyError } from "./live-cluster.ts";
+import { ALL_SLOTS } from "./node-view.ts";
+
+export const SLOT_STATS_DIRECTIVE = "cluster-slot-stats-enabled";
+
+type Connection = Pick<CommandLink, "ask">;
+
+/** One metric by slot, for the slots of one shard. */
+export type SlotReading = ReadonlyMap<number, number>;
+
+/** Connections to servers without the METRIC option. Asking again would inflate their error statistics. */
+const withoutMetricOption = new WeakSet<Connection>();
+
+/**
+ * Returns one metric for each slot of the node's shard, or undefined if the metric is disabled or the server
+ * does not have it. Only slotmesh has `command-count`. Rejects on any other error.
+ */
+export async function readSlotMetric(
+  node: Connection,
+  metric: SlotMetric,
+  { start, end }: SlotRange = ALL_SLOTS,
+): Promise<SlotReading | undefined> {
+  const ask = (...options: string[]): Promise<ReplyValue | undefined> =>
+    node.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", start, end, ...options).catch(ignoreUnknownSyntax);
+  if (!withoutMetricOption.has(node)) {
+    const reply = await ask("METRIC", metric);
+    if (reply !== undefined) return parsePairs(reply);
+    withoutMetricOption.add(node);
+  }
+  return metric === "command-count" ? undefined : parseRows(await ask(), metric);
+}
+
+function parsePairs(reply: ReplyValue): SlotReading | undefined {
+  if (!Array.isArray(reply)) return undefined;
+  const reading = new Map<number, number>();
+  for (let i = 0; i + 1 < reply.length; i += 2) reading.set(Number(reply[i]), Number(reply[i + 1]));
+  return reading;
+}
+
+function parseRows(reply: ReplyValue | undefined, metric: SlotMetric): SlotReading | undefined {
+  if (!Array.isArray(reply)) return undefined;
+  const reading = new Map<number, number>();
+  for (const row of reply) {
+    const [slot, fields] = Array.isArray(row) ? row : [];
+    const value = fieldsOf(fields).get(metric);
+    if (typeof slot !== "number" || typeof value !== "number") return undefined;
+    reading.set(slot, value);
+  }
+  return reading;
+}
+
+/**
+ * Makes the node count `cpu-usec`, and `command-count` on slotmesh. Other enabled statistics stay enabled.
+ * Rejects if the node refuses.
+ * @returns the previous value of the directive, or undefined if the node was already counting
+ */
+export async function enableLoadStats(node: Connection): Promise<string | undefined> {
+  const reply = await node.ask("CONFIG", "GET", SLOT_STATS_DIRECTIVE);
+  const previous = String(fieldsOf(reply).get(SLOT_STATS_DIRECTIVE) ?? "no");
+  const flags = previous.split(" ").filter((flag) => flag !== "no");
+  if (flags.includes("yes") || flags.includes("cpu")) return undefined;
+  try {
+    await node.ask("CONFIG", "SET", SLOT_STATS_DIRECTIVE, [...flags, "cpu"].join(" "));
+  } catch (error) {
+    // Valkey accepts only yes and no. Redis 8.8 rejects yes at run time, because yes includes memory tracking.
+    if (!isReplyMatching(error, /'yes' or 'no'/)) throw error;
+    await node.ask("CONFIG", "SET", SLOT_STATS_DIRECTIVE, "yes");
+  }
+  return previous;
+}
+
+function ignoreUnknownSyntax(error: unknown): undefined {
+  if (isReplyMatching(error, /unknown subcommand/i)) return undefined;
+  throw error;
+}
+
+function isReplyMatching(error: unknown, pattern: RegExp): boolean {
+  return (error instanceof ReplyError || error instanceof NodeReplyError) && pattern.test(error.message);
+}
