@@ -42,6 +42,7 @@ export default {
       { path: "^src/" },
       { path: "^assembly/", pathNot: "^assembly/(abi|rdb/format)\\.ts$" },
     ),
+    forbid("page-runs-in-browser", { pathNot: "^src/http/page/" }, { path: "^src/http/page/" }),
     // $1 is the importer's folder.
     forbid("cycle-across-folders", { path: "^(src.*)/[^/]+$" }, { circular: true, pathNot: "^$1/[^/]+$" }),
     forbid("unresolved-import", {}, { couldNotResolve: true, path: "^\\." }),

@@ -1,4 +1,4 @@
-// Builds the release artifacts. The WebAssembly modules are embedded in each of them.
+// Builds the release artifacts. The WebAssembly modules and the dashboard's page are embedded in each of them.
 // - `bun run build` writes dist/ for the npm package: the library as an ES module and as CommonJS, its type
 //   declarations, and the CLI.
 // - `bun run build:exe [file]` writes a standalone executable that needs no runtime. Default: build/slotmesh.
@@ -16,13 +16,16 @@ import { isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { moduleFile } from "../engine/wasm-files.ts";
+import { readPageFiles } from "../http/page-files.ts";
 import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
+import { buildPage } from "./page.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const DIST = `${ROOT}dist`;
 const LIBRARY = `${ROOT}src/embed/index.ts`;
 const MAIN = `${ROOT}src/main.ts`;
 const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
+const PAGE_FILES = /[\\/]http[\\/]page-files\.ts$/;
 
 /**
  * A bundler plugin that replaces src/engine/wasm-files.ts, which reads the WebAssembly files from disk. The
@@ -47,6 +50,24 @@ const withEngine: Bun.BunPlugin = {
             if (name === "lua.allocator") return new Uint8Array(Buffer.from("${allocator}", "base64"));
             throw new Error("not in this bundle");
           }`,
+      };
+    });
+  },
+};
+
+/** A bundler plugin that replaces src/http/page-files.ts with the page's files as base64. */
+const withPage: Bun.BunPlugin = {
+  name: "page",
+  setup(build) {
+    build.onLoad({ filter: PAGE_FILES }, () => {
+      const files = Object.entries(readPageFiles()).map(
+        ([name, bytes]) => `"${name}": Buffer.from("${Buffer.from(bytes).toString("base64")}", "base64")`,
+      );
+      return {
+        loader: "ts",
+        contents: `
+          import { Buffer } from "node:buffer";
+          export const readPageFiles = () => ({ ${files.join(", ")} });`,
       };
     });
   },
@@ -125,7 +146,7 @@ const OUTPUTS: readonly Output[] = [
 
 async function buildPackage(): Promise<void> {
   const fresh = `${DIST}.${process.pid}`;
-  const inputs: string[] = [];
+  const inputs = inputsOf(await buildPage());
   for (const { entry, file, format, banner } of OUTPUTS) {
     // The output is not minified, because Node prints the whole source line of an uncaught error.
     const build = await Bun.build({
@@ -137,7 +158,7 @@ async function buildPackage(): Promise<void> {
       sourcemap: "linked",
       metafile: true,
       ...(banner === undefined ? withRuntimeGlobals(format) : { banner }),
-      plugins: [withEngine, withPortableRequire],
+      plugins: [withEngine, withPage, withPortableRequire],
     });
     inputs.push(...inputsOf(build));
     removeEmbeddedModules(`${fresh}/${file}.map`);
@@ -150,10 +171,11 @@ async function buildPackage(): Promise<void> {
   putInPlace(fresh);
 }
 
-/** Removes the second copy of the base64 WebAssembly modules, which a source map has as source text. */
+/** Removes the second copy of the embedded files, which a source map has as source text. */
 function removeEmbeddedModules(mapFile: string): void {
   const map = JSON.parse(readFileSync(mapFile, "utf8")) as { sources: string[]; sourcesContent: string[] };
-  const sourcesContent = map.sourcesContent.map((text, i) => (WASM_FILES.test(map.sources[i]!) ? "" : text));
+  const isEmbedded = (source: string): boolean => WASM_FILES.test(source) || PAGE_FILES.test(source);
+  const sourcesContent = map.sourcesContent.map((text, i) => (isEmbedded(map.sources[i]!) ? "" : text));
   writeFileSync(mapFile, JSON.stringify({ ...map, sourcesContent }));
 }
 
@@ -172,6 +194,7 @@ function putInPlace(fresh: string): void {
 }
 
 async function buildExecutable(outfile = `${ROOT}build/slotmesh`): Promise<void> {
+  const page = await buildPage();
   const build = await Bun.build({
     entrypoints: [MAIN],
     // The executable must not load bunfig.toml or .env from its working directory.
@@ -181,9 +204,12 @@ async function buildExecutable(outfile = `${ROOT}build/slotmesh`): Promise<void>
     bytecode: true,
     format: "cjs",
     metafile: true,
-    plugins: [withEngine],
+    plugins: [withEngine, withPage],
   });
-  writeFileSync(join(dirname(outfile), NOTICES_FILE), thirdPartyNotices(inputsOf(build), "executable"));
+  writeFileSync(
+    join(dirname(outfile), NOTICES_FILE),
+    thirdPartyNotices([page, build].flatMap(inputsOf), "executable"),
+  );
 }
 
 const [, , what, outfile] = process.argv;

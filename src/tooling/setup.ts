@@ -1,12 +1,14 @@
 // Prepares a source checkout: installs the packages in the lock file and compiles the WebAssembly modules
 // (the keyspace engine and Lua's memory allocator). Each step is skipped if its output is up to date. Content
 // hashes decide what is up to date, because modification times are meaningless in a fresh checkout.
+// Under Bun, it also bundles the dashboard's page.
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { spawnSync } from "node:child_process";
 import { commandOf, executable } from "../io/process.ts";
 import { runtimeName } from "../io/runtime.ts";
+import { buildPage } from "./page.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 /** The modules to compile: the target in asconfig.json, the entry file, and the output name in build/. */
@@ -92,3 +94,4 @@ if (existsSync(`${root}bun.lock`)) {
   build(allocator, hash);
   if (wantsDebug) build(debug, hash);
 }
+if (runtimeName === "Bun") await buildPage();

@@ -79,6 +79,7 @@ function expectNotices(folder: string): string {
   for (const each of [...bundled, "../node_modules/assemblyscript", "../node_modules/wasmoon-lua5.1"])
     expect(notices).toContain(readFileSync(`${ROOT}dist/${each}/LICENSE`, "utf8").trim());
   expect(notices).toContain("Lua.org, PUC-Rio");
+  for (const name of ["preact", "uplot"]) expect(notices).toContain(`\n${name} `);
   return notices;
 }
 

@@ -9,7 +9,7 @@ import { ROOT } from "./servers.ts";
 export function sourcesBelow(folder: string): string[] {
   const files = readdirSync(`${ROOT}${folder}`, { recursive: true, encoding: "utf8" });
   return files
-    .filter((file) => file.endsWith(".ts"))
+    .filter((file) => /\.tsx?$/.test(file))
     .map((file) => `${folder}/${file}`)
     .toSorted();
 }

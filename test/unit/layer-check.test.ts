@@ -24,6 +24,8 @@ const IMPORTS: readonly (readonly [from: string, to: string, rule?: string])[] =
   ["assembly/heap/a.ts", "assembly/table/b.ts", "import-against-layers"],
   ["src/engine/a.ts", "assembly/abi.ts"],
   ["src/engine/b.ts", "assembly/table/b.ts", "only-constants-from-assembly"],
+  ["src/http/page/a.tsx", "src/cli/b.ts", "import-against-layers"],
+  ["src/http/a.ts", "src/http/page/b.tsx", "page-runs-in-browser"],
   ["src/log/a.ts", "src/log/b.ts"],
   ["src/log/b.ts", "src/log/a.ts"],
   ["src/cluster/a.ts", "src/cluster/bus/b.ts", "cycle-across-folders"],

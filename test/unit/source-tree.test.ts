@@ -27,7 +27,7 @@ function importsOf(file: string): Import[] {
   const found = textOf(file).matchAll(/^(?:import|export)\s(type\s)?(?:[^;"]*?\sfrom\s)?"(\.[^"]+)"/gm);
   return [...found].map(([, type, path]) => {
     const to = normalize(join(dirname(file), path!));
-    return { from: file, to: to.endsWith(".ts") ? to : `${to}.ts`, isType: type !== undefined };
+    return { from: file, to: /\.tsx?$/.test(to) ? to : `${to}.ts`, isType: type !== undefined };
   });
 }
 

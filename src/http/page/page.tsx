@@ -1,0 +1,4 @@
+// The entry point of the dashboard's page.
+import { render } from "preact";
+
+render(<h1>slotmesh</h1>, document.querySelector("#app")!);
