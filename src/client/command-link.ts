@@ -17,7 +17,8 @@ export class ReplyTimeout extends Error {}
 const replyError = (text: string): ReplyError => new ReplyError(printableLine(text));
 
 function errorOf({ kind, reason, cause }: Failure, { host, port }: Target): unknown {
-  if (kind === "auth") return replyError(reason);
+  // A server on which AUTH is renamed quotes the password in its error.
+  if (kind === "auth") return replyError(reason.replace(/, with args beginning with:.*/s, ""));
   if (kind === "timeout") return new ReplyTimeout(reason);
   return cause ?? new Error(kind === "closed" ? `${host}:${port} closed the connection` : reason);
 }

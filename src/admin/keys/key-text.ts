@@ -33,3 +33,10 @@ export const keyRef = (key: string, node: string): KeyRef => ({
   node,
   ...(key.length > MAX_KEY_BYTES && { isTruncated: true }),
 });
+
+/** Like `escapeBytes`, but replaces everything after `maxBytes` with an ellipsis. */
+export function escapeStart(bytes: string, maxBytes: number): string {
+  if (bytes.length <= maxBytes) return escapeBytes(bytes);
+  // Drop the last UTF-8 sequence if the cut splits it.
+  return `${escapeBytes(bytes.slice(0, maxBytes + 1).replace(/[\xc2-\xf4][\x80-\xbf]{1,3}$|.$/s, ""))}…`;
+}

@@ -7,6 +7,7 @@ import { encodeRequest } from "../../resp/encode.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import type { PoolSettings } from "../config/settings.ts";
 import { addressText, type Address } from "../../client/address.ts";
+import { parseRedirect } from "../../client/redirect.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { RETIRED_MS } from "./fixed-shards.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE, type Link } from "./link.ts";
@@ -100,9 +101,10 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   followRedirect(error: string): { readonly shard: Shard; readonly isAsking: boolean } | undefined {
-    const [, kind, slot, host, port] = /^(MOVED|ASK) (\d+) (.*):(\d+)$/.exec(error) ?? [];
-    if (kind === undefined || Number(slot) >= SLOT_COUNT) return undefined;
-    const shard = this.#node({ host: host || (this.shards[0]?.address?.host ?? ""), port: Number(port) });
+    const redirect = parseRedirect(error);
+    if (redirect === undefined) return undefined;
+    const { kind, host, port } = redirect;
+    const shard = this.#node({ host: host || (this.shards[0]?.address?.host ?? ""), port });
     if (kind === "MOVED") this.refreshTopology();
     return { shard, isAsking: kind === "ASK" };
   }
