@@ -24,6 +24,8 @@ export interface NodeLine {
   readonly slots: readonly SlotRange[];
   /** Slots in the MIGRATING or IMPORTING state. CLUSTER NODES shows them only on the `myself` line. */
   readonly openSlots: readonly number[];
+  /** The open slots that are MIGRATING. */
+  readonly migratingSlots: readonly { readonly slot: number; readonly targetId: string }[];
 }
 
 export interface NodeView {
@@ -58,10 +60,14 @@ function parseLine(line: string): NodeLine {
     connected: link === "connected",
     slots: slots.filter((slot) => !slot.startsWith("[")).map(parseRange),
     openSlots: slots.filter((slot) => slot.startsWith("[")).map((slot) => parseInt(slot.slice(1), 10)),
+    migratingSlots: slots.flatMap((word) => {
+      const [, slot, targetId] = /^\[(\d+)->-(\w+)\]$/.exec(word) ?? [];
+      return targetId === undefined ? [] : { slot: Number(slot), targetId };
+    }),
   };
 }
 
-function parseRange(text: string): SlotRange {
+export function parseRange(text: string): SlotRange {
   const [start, end = start] = text.split("-");
   return { start: Number(start), end: Number(end) };
 }

@@ -6,7 +6,8 @@ import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
 
 const POLL_MS = 20;
 
-type Instance = ReadonlyMap<string, ReplyValue>;
+/** The fields that a sentinel reports about a master, a replica or another sentinel. */
+export type Instance = ReadonlyMap<string, ReplyValue>;
 
 /** The ports of a master and its replicas. */
 export interface ReplicationGroup {
@@ -51,7 +52,7 @@ async function checkSentinel(
   others: number,
 ): Promise<string | undefined> {
   const master = await masterOf(link, name);
-  const healthy = (await replicasOf(link, name)).filter(
+  const healthy = (await listInstances(link, "REPLICAS", name)).filter(
     (replica) => replica.get("flags") === "slave" && replica.get("master-link-status") === "ok",
   ).length;
   const knownSentinels = Number(master.get("num-other-sentinels"));
@@ -65,13 +66,17 @@ async function checkSentinel(
 const masterOf = async (link: CommandLink, name: string): Promise<Instance> =>
   fieldsOf(await link.ask("SENTINEL", "MASTER", name));
 
-async function replicasOf(link: CommandLink, name: string): Promise<readonly Instance[]> {
-  const replicas = await link.ask("SENTINEL", "REPLICAS", name);
-  return Array.isArray(replicas) ? replicas.map(fieldsOf) : [];
+/** @param request `MASTERS`, or `REPLICAS` or `SENTINELS` and a master's name */
+export async function listInstances(
+  link: CommandLink,
+  ...request: readonly string[]
+): Promise<readonly Instance[]> {
+  const reply = await link.ask("SENTINEL", ...request);
+  return Array.isArray(reply) ? reply.map(fieldsOf) : [];
 }
 
 export async function replicationGroupOf(link: CommandLink, name: string): Promise<ReplicationGroup> {
   const master = await masterOf(link, name);
-  const ports = (await replicasOf(link, name)).map((replica) => Number(replica.get("port")));
+  const ports = (await listInstances(link, "REPLICAS", name)).map((replica) => Number(replica.get("port")));
   return { master: Number(master.get("port")), replicas: ports.toSorted((a, b) => a - b) };
 }

@@ -205,6 +205,14 @@ export function pause(ms: number): Promise<void> {
   });
 }
 
+/** Waits for `work`, but no longer than `ms` milliseconds. Leaves no timer behind. */
+export function waitAtMost(ms: number, work: Promise<unknown>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const timer = after(ms, resolve);
+    work.finally(() => timer.stop()).then(() => resolve(), reject);
+  });
+}
+
 /** Calls `run` after the I/O events that are ready now have been handled (`setImmediate`). */
 export function soon(run: () => void): void {
   setImmediate(contained(run));

@@ -24,6 +24,7 @@ interface Modules {
   "node:child_process": typeof import("node:child_process");
   "node:crypto": typeof import("node:crypto");
   "node:dns/promises": typeof import("node:dns/promises");
+  "node:http": typeof import("node:http");
   "node:net": typeof import("node:net");
   "node:stream": typeof import("node:stream");
   "node:tls": typeof import("node:tls");

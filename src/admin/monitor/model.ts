@@ -12,7 +12,7 @@ export type Health = "ok" | "suspected" | "failed";
 
 /** A node's place in the topology. */
 export interface Member {
-  /** The node ID, or `host:port` in a Sentinel set. */
+  /** The node ID, a sentinel's run ID, or `host:port` for a server in a Sentinel set. */
   readonly id: string;
   /** The port, or `host:port` if the nodes are on several hosts. */
   readonly name: string;
@@ -25,6 +25,8 @@ export interface Member {
   readonly masterName?: string | undefined;
   readonly health: Health;
   readonly configEpoch: number;
+  /** The failover votes that a cluster node has received since it started, if known. */
+  readonly votesReceived?: number | undefined;
   /** No two members have the same slot. */
   readonly slots: readonly Range[];
 }

@@ -7,7 +7,7 @@ import { columns } from "../table.ts";
 import { loadOf, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
 
 /** Compares numerically, so that 9000 sorts before 10000. */
-const byNumber = new Intl.Collator("en", { numeric: true });
+export const byNumber = new Intl.Collator("en", { numeric: true });
 
 const MAX_RANGES_SHOWN = 6;
 

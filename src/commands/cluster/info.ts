@@ -29,8 +29,7 @@ export function clusterOf(ctx: Context): ClusterApi {
 
 export function info(ctx: Context, _args: Args, reply: Reply): void {
   const { state, bus } = clusterOf(ctx);
-  const newer = ctx.server.compatVersion === "8" ? renderFields(migrationFields(ctx)) : "";
-  reply.verbatim("txt", describeInfo(state, bus.linksOverLimit) + newer);
+  reply.verbatim("txt", describeInfo(state, bus.linksOverLimit) + renderFields(migrationFields(ctx)));
 }
 
 /** Counters of Redis's fallback for slots that it cannot detach at once. slotmesh has no such fallback. */
@@ -43,9 +42,12 @@ const ACTIVE_TRIM_FIELDS = [
   "stats_active_trim_cancelled",
 ].map((name): Field => [`cluster_slot_migration_${name}`, 0]);
 
+/** Redis 7.0 has none of these fields. Its replies gain one during a migration, for monitors to notice it. */
 function migrationFields({ server }: Context): readonly Field[] {
   const active = server.slotMigrations.jobs.filter(({ endedAtMs }) => endedAtMs === undefined);
-  return [["cluster_slot_migration_active_tasks", active.length], ...ACTIVE_TRIM_FIELDS];
+  const tasks: Field = ["cluster_slot_migration_active_tasks", active.length];
+  if (server.compatVersion === "8") return [tasks, ...ACTIVE_TRIM_FIELDS];
+  return active.length > 0 ? [tasks] : [];
 }
 
 export function nodes(ctx: Context, _args: Args, reply: Reply): void {

@@ -1,0 +1,97 @@
+// Takes snapshots of a deployment. Keeps one probe for each member, and follows changes of membership.
+import { addressText } from "../../client/address.ts";
+import type { CommandLink } from "../../client/command-link.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { untilSoon, waitAtMost } from "../../io/clock.ts";
+import { clusterSource } from "./cluster-source.ts";
+import type { Snapshot } from "./model.ts";
+import { NO_ANSWER, Probe, type ProbeResult } from "./probe.ts";
+import { sentinelSource } from "./sentinel-source.ts";
+import { snapshotOf } from "./snapshot.ts";
+import type { Deployment, LocatedMember, NodeAddress, Report, Source, Topology } from "./source.ts";
+
+/** A snapshot waits this long for the slowest node. A later answer appears in the next snapshot. */
+const ANSWER_WAIT_MS = 300;
+/** The first answer also needs a connection, and possibly a TLS handshake. */
+const FIRST_ANSWER_WAIT_MS = 2000;
+
+/** Contains credentials, so it must never be sent to a browser. */
+export interface NodeAccess {
+  /** The settings for a new connection. */
+  readonly target: Target;
+  /** The monitor's own connection, for short requests. */
+  readonly link: CommandLink | undefined;
+}
+
+export class Sampler {
+  readonly #source: Source<Report>;
+  /** Probes by address. */
+  readonly #probes = new Map<string, Probe>();
+  #topology: Topology = { members: [], migrations: [], isServing: false };
+
+  constructor(private readonly deployment: Deployment) {
+    this.#source = deployment.kind === "cluster" ? clusterSource : sentinelSource;
+  }
+
+  /** @param ids the members to poll. Default: all. The other members keep their latest results. */
+  async sample(ids?: ReadonlySet<string>): Promise<Snapshot> {
+    const chosen = this.#topology.members.filter(({ id }) => ids?.has(id) ?? true);
+    const addresses = chosen.map(({ address }) => address);
+    const isStarting = this.#probes.size === 0;
+    await this.#poll(isStarting ? [...this.deployment.seeds, ...addresses] : addresses);
+    const discovered = this.#addresses.filter((address) => !this.#probes.has(addressText(address)));
+    if (discovered.length > 0) await this.#poll(discovered);
+    this.#retain(this.#addresses);
+    return snapshotOf(this.deployment.kind, this.#topology, (member) => this.#resultOf(member));
+  }
+
+  /** Returns undefined if the node is no longer a member. */
+  accessTo(id: string): NodeAccess | undefined {
+    const { address } = this.#topology.members.find((member) => member.id === id) ?? {};
+    if (address === undefined) return undefined;
+    const link = this.#probes.get(addressText(address))?.link;
+    return { link, target: link?.target ?? this.deployment.targetOf(address) };
+  }
+
+  /** Closes all connections. The next sample opens new ones. */
+  disconnect(): void {
+    this.#retain([]);
+  }
+
+  get #addresses(): NodeAddress[] {
+    return this.#topology.members.map(({ address }) => address);
+  }
+
+  async #poll(addresses: readonly NodeAddress[]): Promise<void> {
+    const known = this.#probes.size;
+    const polls = addresses.map((address) => this.#probeAt(address).poll());
+    await waitAtMost(this.#probes.size > known ? FIRST_ANSWER_WAIT_MS : ANSWER_WAIT_MS, Promise.all(polls));
+    await untilSoon(); // if this process was stalled, read the answers that arrived meanwhile
+    const reports = [...this.#probes.values()].flatMap(({ result }) =>
+      result.kind === "reachable" ? result.report : [],
+    );
+    this.#topology = this.#source.merge(reports, this.#topology) ?? { ...this.#topology, migrations: [] };
+  }
+
+  #probeAt(address: NodeAddress): Probe {
+    const key = addressText(address);
+    if (!this.#probes.has(key))
+      this.#probes.set(key, new Probe(address, this.#source, this.deployment.targetOf));
+    return this.#probes.get(key)!;
+  }
+
+  #retain(addresses: readonly NodeAddress[]): void {
+    const keys = new Set(addresses.map(addressText));
+    for (const [key, probe] of this.#probes) {
+      if (keys.has(key)) continue;
+      probe.close();
+      this.#probes.delete(key);
+    }
+  }
+
+  #resultOf({ id, address }: LocatedMember): ProbeResult {
+    const result = this.#probes.get(addressText(address))?.result ?? NO_ANSWER;
+    if (result.kind !== "reachable" || result.report.id === id) return result;
+    return { kind: "unreachable", reason: "another node answers at its address" };
+  }
+}

@@ -1,0 +1,119 @@
+// Reads the key count or the load of every slot. This costs a master far more than a snapshot does, so it happens
+// only on request, and all callers share the results.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import type { CommandLink } from "../../client/command-link.ts";
+import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import { pause, processMs, Sequence } from "../../io/clock.ts";
+import { reasonOf } from "../../io/reason.ts";
+import { count } from "../counts.ts";
+import { readSlotMetric, SLOT_STATS_DIRECTIVE, type SlotReading } from "../slot-stats.ts";
+import type { SlotValues } from "./model.ts";
+import type { ConnectableNode, Monitor } from "./monitor.ts";
+
+type Quantity = "keys" | "load";
+
+const REFRESH_MS = 900;
+/** Redis and Valkey cannot return a single metric, which makes their reply several times as expensive. */
+const PEER_REFRESH_MS = 2900;
+/** A rate is not computed from counters that are older than this. */
+const MAX_WINDOW_MS = 10_000;
+const FIRST_WINDOW_MS = 500;
+
+const UNITS = { keys: "keys", load: "µs of CPU time per second" } as const;
+const STATS_OFF = `${SLOT_STATS_DIRECTIVE} is off`;
+
+interface Sample {
+  readonly atMs: number;
+  readonly values: SlotReading;
+}
+
+export class SlotValueReader {
+  readonly #requests = new Sequence();
+  // Keyed by connection, so that nothing outlives a restart of the node.
+  readonly #results = { keys: new WeakMap<CommandLink, Sample>(), load: new WeakMap<CommandLink, Sample>() };
+  readonly #cpuCounters = new WeakMap<CommandLink, Sample>();
+
+  constructor(private readonly monitor: Monitor) {}
+
+  read(quantity: Quantity): Promise<SlotValues> {
+    return this.#requests.run(async () => {
+      const masters = (await this.monitor.nodes()).filter(({ slots }) => slots.length > 0);
+      const values = Array<number | null>(SLOT_COUNT).fill(null);
+      const failures = new Map<string, number>();
+      const readMaster = async (master: ConnectableNode): Promise<void> => {
+        const reading = await this.#readMaster(master, quantity).catch(reasonOf);
+        if (typeof reading === "string") failures.set(reading, (failures.get(reading) ?? 0) + 1);
+        else for (const slot of slotsIn(master.slots)) values[slot] = reading.get(slot) ?? null;
+      };
+      await Promise.all(masters.map(readMaster));
+      const notices = Array.from(
+        failures,
+        ([reason, n]) => `No values from ${count(n, "master")}: ${reason}.`,
+      );
+      return {
+        values,
+        unit: UNITS[quantity],
+        notice: notices.join(" ") || undefined,
+        needsSlotStats: failures.has(STATS_OFF),
+      };
+    });
+  }
+
+  async #readMaster({ link, reading, slots }: ConnectableNode, quantity: Quantity): Promise<SlotReading> {
+    if (link === undefined || reading.kind !== "reachable") throw new Error("unreachable");
+    const atMs = processMs();
+    const cached = this.#results[quantity].get(link);
+    const refreshMs = reading.server.startsWith("slotmesh") ? REFRESH_MS : PEER_REFRESH_MS;
+    if (cached !== undefined && atMs - cached.atMs < refreshMs) return cached.values;
+    const values = await (quantity === "keys"
+      ? countKeys(link, slotsIn(slots))
+      : this.#readLoad(link, slots[0]!.start));
+    this.#results[quantity].set(link, { atMs, values });
+    return values;
+  }
+
+  async #readLoad(link: CommandLink, ownSlot: number): Promise<SlotReading> {
+    let before = this.#cpuCounters.get(link);
+    this.#cpuCounters.delete(link);
+    if (before === undefined || processMs() - before.atMs > MAX_WINDOW_MS) {
+      await requireCpuStats(link, ownSlot);
+      before = await readCpuCounters(link);
+      await pause(FIRST_WINDOW_MS);
+    }
+    const now = await readCpuCounters(link);
+    this.#cpuCounters.set(link, now);
+    return ratesBetween(before, now);
+  }
+}
+
+async function countKeys(link: CommandLink, slots: readonly number[]): Promise<SlotReading> {
+  const countOne = async (slot: number): Promise<[number, number]> => [
+    slot,
+    Number(await link.ask("CLUSTER", "COUNTKEYSINSLOT", slot)),
+  ];
+  return (await readSlotMetric(link, "key-count")) ?? new Map(await Promise.all(slots.map(countOne)));
+}
+
+/** Queries a single slot, which is cheap enough to repeat while the statistics are off. */
+async function requireCpuStats(link: CommandLink, slot: number): Promise<void> {
+  const range = { start: slot, end: slot };
+  if ((await readSlotMetric(link, "cpu-usec", range)) !== undefined) return;
+  const hasCommand = (await readSlotMetric(link, "key-count", range)) !== undefined;
+  throw new Error(hasCommand ? STATS_OFF : "the server has no CLUSTER SLOT-STATS");
+}
+
+async function readCpuCounters(link: CommandLink): Promise<Sample> {
+  const values = await readSlotMetric(link, "cpu-usec");
+  if (values === undefined) throw new Error(STATS_OFF);
+  return { atMs: processMs(), values };
+}
+
+function ratesBetween(before: Sample, now: Sample): SlotReading {
+  const seconds = (now.atMs - before.atMs) / 1000;
+  return new Map(
+    Array.from(now.values, ([slot, total]) => {
+      const earlier = before.values.get(slot) ?? 0;
+      return [slot, Math.ceil((total < earlier ? total : total - earlier) / seconds)]; // counters can be reset
+    }),
+  );
+}
