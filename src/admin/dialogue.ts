@@ -1,5 +1,8 @@
 // The interface between an operation that changes a cluster and its operator.
 
+/** Maximum time that `cleanUp` may delay an interruption. */
+export const CLEANUP_TIMEOUT_MS = 1000;
+
 export interface Progress {
   /** The completed part of the work, from 0 to 1. */
   readonly fraction: number;

@@ -5,11 +5,9 @@ import { exit, isIgnored, onSignal, print } from "../io/process.ts";
 import { readLine, replaceLine, terminalWidth } from "../io/terminal.ts";
 import { INTERRUPTED } from "./command-line/commands.ts";
 import { OperatorError } from "../admin/operator-error.ts";
-import type { Dialogue, Progress } from "../admin/dialogue.ts";
+import { CLEANUP_TIMEOUT_MS, type Dialogue, type Progress } from "../admin/dialogue.ts";
 import type { Flags } from "./command-line/flags.ts";
 
-/** Maximum time that the cleanup may delay the exit after Ctrl-C. */
-const CLEANUP_TIMEOUT_MS = 1000;
 /** Interval between progress lines when the output is not a terminal. */
 const PROGRESS_INTERVAL_MS = 10_000;
 const BAR_WIDTH = 16;

@@ -1,0 +1,101 @@
+// Manual failovers, in a cluster (`slotmesh failover`) and in a Sentinel set.
+import type { CommandLink } from "../client/command-link.ts";
+import { monotonicMs, pause } from "../io/clock.ts";
+import { count } from "./counts.ts";
+import type { Dialogue } from "./dialogue.ts";
+import { findNode, isAlive, type LiveCluster, namesOf } from "./live-cluster.ts";
+import { countSlots, type NodeLine, viewOf } from "./node-view.ts";
+import { OperatorError } from "./operator-error.ts";
+
+/** The nodes themselves abort a manual failover after five seconds. */
+const CLUSTER_TIMEOUT_MS = 6000;
+const SENTINEL_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 10;
+
+/** Runs CLUSTER FAILOVER on a replica. Returns false if the replica is not promoted in time. */
+export async function promote(replica: Pick<CommandLink, "text">): Promise<boolean> {
+  await replica.text("CLUSTER", "FAILOVER");
+  return await becomesTrue(
+    CLUSTER_TIMEOUT_MS,
+    async () => (await viewOf(replica)).myself.masterId === undefined,
+  );
+}
+
+/** @param options.node the replica to promote, as the user typed it */
+export async function failover(
+  cluster: LiveCluster,
+  options: { readonly node: string },
+  dialogue: Dialogue,
+): Promise<void> {
+  const nodes = (await cluster.untilAgreed()).nodes;
+  const nameOf = namesOf(nodes);
+  const replica = await findNode(nodes, options.node);
+  const master = masterToReplace(replica, nodes);
+  const [name, masterName] = [nameOf(replica.id), nameOf(master.id)];
+  const plan = [
+    `${masterName} pauses writes until ${name} has received all of them`,
+    `${name} becomes the master of ${count(countSlots(master.slots), "slot")}`,
+    `${masterName} becomes a replica of ${name}`,
+  ];
+  if (!(await dialogue.confirm(plan.join("\n"), `Promote ${name}?`))) return;
+  dialogue.interruptMessage = () => "Interrupted. The failover continues in the background.";
+  if (!(await promote(await cluster.connectTo(replica))))
+    throw new OperatorError(
+      `${name} was not promoted, and ${masterName} is still the master: see the log of ${name}`,
+    );
+  await cluster.untilAgreed();
+  dialogue.printLine(`${name} was promoted to master.`);
+}
+
+function masterToReplace(replica: NodeLine, nodes: readonly NodeLine[]): NodeLine {
+  const nameOf = namesOf(nodes);
+  const name = nameOf(replica.id);
+  const master = nodes.find(({ id }) => id === replica.masterId);
+  if (master === undefined) {
+    const names = nodes
+      .filter((line) => line.masterId === replica.id && isAlive(line))
+      .map(({ id }) => nameOf(id));
+    throw new OperatorError(
+      names.length === 0
+        ? `${name} is a master without a running replica to promote`
+        : `${name} is a master; name the replica to promote: ${names.join(" or ")}`,
+    );
+  }
+  const down = [replica, master].find((line) => !isAlive(line));
+  if (down !== undefined)
+    throw new OperatorError(
+      `a manual failover needs the replica and its master, and ${nameOf(down.id)} is down`,
+    );
+  if (master.slots.length === 0) throw new OperatorError(`${nameOf(master.id)} has no slots to fail over`);
+  return master;
+}
+
+export async function sentinelFailover(
+  sentinel: CommandLink,
+  masterName: string,
+  dialogue: Dialogue,
+): Promise<void> {
+  const masterAddress = async (): Promise<string> =>
+    [await sentinel.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName)].flat().join(":");
+  const old = await masterAddress();
+  const plan = [
+    `A sentinel promotes the best replica of ${masterName}`,
+    `${old} becomes a replica, and loses the writes that it accepts in the meantime`,
+  ];
+  if (!(await dialogue.confirm(plan.join("\n"), `Fail over ${masterName}?`))) return;
+  await sentinel.ask("SENTINEL", "FAILOVER", masterName);
+  if (!(await becomesTrue(SENTINEL_TIMEOUT_MS, async () => (await masterAddress()) !== old)))
+    throw new OperatorError(
+      `no replica has been promoted yet: see the log of sentinel ${sentinel.target.port}`,
+    );
+  dialogue.printLine(`${await masterAddress()} was promoted to master.`);
+}
+
+async function becomesTrue(timeoutMs: number, condition: () => Promise<boolean>): Promise<boolean> {
+  const deadlineMs = monotonicMs() + timeoutMs;
+  while (!(await condition())) {
+    if (monotonicMs() > deadlineMs) return false;
+    await pause(POLL_INTERVAL_MS);
+  }
+  return true;
+}

@@ -1,0 +1,91 @@
+// Maps the page's requests to the operations in admin/, which the CLI runs too.
+import { count } from "../../admin/counts.ts";
+import type { Dialogue } from "../../admin/dialogue.ts";
+import { failover, sentinelFailover } from "../../admin/failover.ts";
+import { queryNodes } from "../../admin/keys/node-queries.ts";
+import { LiveCluster } from "../../admin/live-cluster.ts";
+import type { Snapshot } from "../../admin/monitor/model.ts";
+import type { ConnectableNode } from "../../admin/monitor/monitor.ts";
+import { isHealthy, isReachable } from "../../admin/monitor/snapshot.ts";
+import { drain } from "../../admin/reshard/drain.ts";
+import type { Options } from "../../admin/reshard/operation.ts";
+import { rebalance } from "../../admin/reshard/rebalance.ts";
+import { enableLoadStats, SLOT_STATS_DIRECTIVE } from "../../admin/slot-stats.ts";
+import { CommandLink } from "../../client/command-link.ts";
+import { HttpError } from "../http-error.ts";
+import type { ActionRequest } from "../protocol.ts";
+import type { Operation } from "./action.ts";
+
+const TIMEOUT_MS = 5000;
+const DEFAULTS: Options = { node: "", by: "slots", weights: new Map(), replicaOf: undefined };
+
+type Nodes = readonly ConnectableNode[];
+
+/** Throws an HttpError if the request does not apply to these nodes. */
+export function operationFor(request: ActionRequest, kind: Snapshot["kind"], nodes: Nodes): Operation {
+  if (kind === "sentinel") return sentinelOperation(request, nodes);
+  const { target } = firstHealthy(nodes);
+  const onCluster = (title: string, operate: typeof drain, options: Partial<Options>): Operation => ({
+    title,
+    async run(dialogue, own) {
+      const cluster = await LiveCluster.connect(target);
+      own(cluster);
+      await operate(cluster, { ...DEFAULTS, ...options }, dialogue);
+    },
+  });
+  switch (request.kind) {
+    case "rebalance":
+      return onCluster(`Rebalance by ${request.by}`, rebalance, { by: request.by });
+    case "failover":
+      return onCluster(`Fail over to ${nodeWithId(nodes, request.nodeId).name}`, failover, {
+        node: request.nodeId,
+      });
+    case "drain":
+      return onCluster(`Drain ${nodeWithId(nodes, request.nodeId).name}`, drain, { node: request.nodeId });
+    case "enable-slot-stats":
+      return {
+        title: "Enable slot statistics",
+        run: (dialogue) => enableSlotStats(nodes.filter(isReachable), dialogue),
+      };
+    default:
+      return request satisfies never;
+  }
+}
+
+function sentinelOperation(request: ActionRequest, nodes: Nodes): Operation {
+  if (request.kind !== "failover") throw new HttpError(400, "a Sentinel set has no slots");
+  const { name, role, masterName = "" } = nodeWithId(nodes, request.nodeId);
+  if (role !== "master") throw new HttpError(400, `${name} is not a master`);
+  const { target } = firstHealthy(nodes.filter((node) => node.role === "sentinel"));
+  return {
+    title: `Fail over ${masterName}`,
+    async run(dialogue, own) {
+      const link = await CommandLink.open(target, TIMEOUT_MS, TIMEOUT_MS);
+      own(link);
+      await sentinelFailover(link, masterName, dialogue);
+    },
+  };
+}
+
+async function enableSlotStats(nodes: Nodes, dialogue: Dialogue): Promise<void> {
+  const plan =
+    `CONFIG SET ${SLOT_STATS_DIRECTIVE} makes each node measure the CPU time of its slots.\n` +
+    "This costs some throughput, until you set it back or restart the node.";
+  if (!(await dialogue.confirm(plan, `Enable slot statistics on ${count(nodes.length, "node")}?`))) return;
+  const { items, failures } = await queryNodes(nodes, async (link) => [await enableLoadStats(link)]);
+  dialogue.printLine(`Enabled on ${count(items.length, "node")}.`);
+  if (failures.length > 0)
+    throw new Error(failures.map(({ node, reason }) => `${node}: ${reason}`).join("\n"));
+}
+
+export function nodeWithId(nodes: Nodes, id: string): ConnectableNode {
+  const node = nodes.find((each) => each.id === id);
+  if (node === undefined) throw new HttpError(404, `there is no node ${id}`);
+  return node;
+}
+
+function firstHealthy(nodes: Nodes): ConnectableNode {
+  const node = nodes.find(isHealthy);
+  if (node === undefined) throw new HttpError(503, "no node that could run this action is reachable");
+  return node;
+}

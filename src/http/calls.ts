@@ -1,0 +1,99 @@
+// Executes the page's calls. protocol.ts describes them.
+import { findBigKeys } from "../admin/keys/big-keys.ts";
+import { describeClusterKey, describeStandaloneKey } from "../admin/keys/details.ts";
+import { readHotKeys, trackHotKeys } from "../admin/keys/hot-keys.ts";
+import { scanKeys } from "../admin/keys/scan.ts";
+import { readSlowLog } from "../admin/keys/slow-log.ts";
+import type { ConnectableNode, Monitor } from "../admin/monitor/monitor.ts";
+import { SlotValueReader } from "../admin/monitor/slot-values.ts";
+import { servesKeys } from "../admin/monitor/snapshot.ts";
+import { nodeWithId } from "./actions/operations.ts";
+import type { ActionRunner } from "./actions/runner.ts";
+import { HttpError } from "./http-error.ts";
+import type { Api, FaultRequest } from "./protocol.ts";
+import { parseRequest, type RequestOf } from "./requests.ts";
+
+/** Each call may open a connection to every node. */
+const MAX_CONCURRENT_CALLS = 16;
+const READ_ONLY_CALLS = new Set<keyof Api>(["slots", "key", "scan", "bigKeys", "hotKeys", "slowLog"]);
+
+/** Applies a fault to nodes that this process launched, and returns a one-line result. */
+export type FaultInjector = (kind: FaultRequest["kind"], ports: readonly number[]) => Promise<string>;
+
+export interface CallOptions {
+  readonly canChange: boolean;
+  readonly injectFault?: FaultInjector;
+}
+
+type Handlers = {
+  readonly [Name in keyof Api]: (request: RequestOf<Name>) => Promise<ReturnType<Api[Name]>>;
+};
+
+export class Calls {
+  readonly #slotValues: SlotValueReader;
+  readonly #stopping = new AbortController();
+  #running = 0;
+
+  constructor(
+    private readonly monitor: Monitor,
+    private readonly actions: ActionRunner,
+    private readonly options: CallOptions,
+  ) {
+    this.#slotValues = new SlotValueReader(monitor);
+  }
+
+  async execute<Name extends keyof Api>(name: Name, body: unknown): Promise<unknown> {
+    if (!this.options.canChange && !READ_ONLY_CALLS.has(name))
+      throw new HttpError(403, "this dashboard is read-only: start it with --allow-changes");
+    const request = parseRequest(name, body);
+    if (this.#running >= MAX_CONCURRENT_CALLS) throw new HttpError(429, "too many requests are in progress");
+    this.#running++;
+    return await this.#handlers[name](request).finally(() => this.#running--);
+  }
+
+  /** Ends the calls that wait. */
+  stop(): void {
+    this.#stopping.abort();
+  }
+
+  readonly #handlers: Handlers = {
+    slots: ({ by }) => this.#slotValues.read(by),
+    key: async ({ key, node }) => {
+      const masters = await this.#masters();
+      if (this.monitor.kind === "cluster") return describeClusterKey(masters, key);
+      const chosen = masters.filter(({ name }) => name === node); // empty after a failover
+      return describeStandaloneKey(chosen.length > 0 ? chosen : masters, key);
+    },
+    scan: async ({ pattern, cursor }) => scanKeys(await this.#masters(), pattern, cursor),
+    bigKeys: async ({ cursor }) => findBigKeys(await this.#masters(), cursor),
+    hotKeys: async () => readHotKeys(await this.#servers()),
+    slowLog: async () => readSlowLog(await this.#servers()),
+    trackHotKeys: async ({ seconds }) =>
+      trackHotKeys(await this.#servers(), { seconds, signal: this.#stopping.signal }),
+    plan: async (request) => ({ id: await this.actions.plan(request) }),
+    answer: async ({ id, isConfirmed }) => {
+      this.actions.answer(id, isConfirmed);
+      return {};
+    },
+    fault: async (request) => ({ message: await this.#injectFault(request) }),
+  };
+
+  async #masters(): Promise<ConnectableNode[]> {
+    return (await this.monitor.nodes()).filter(servesKeys);
+  }
+
+  async #servers(): Promise<ConnectableNode[]> {
+    return (await this.monitor.nodes()).filter(({ role }) => role !== "sentinel");
+  }
+
+  async #injectFault(request: FaultRequest): Promise<string> {
+    const { injectFault } = this.options;
+    if (injectFault === undefined)
+      throw new HttpError(403, "only a dashboard that was started with its cluster can inject faults");
+    const nodes = await this.monitor.nodes();
+    const ports = request.kind === "heal" ? [] : request.nodeIds.map((id) => nodeWithId(nodes, id).port);
+    const shared = ports.find((port) => nodes.filter((node) => node.port === port).length > 1);
+    if (shared !== undefined) throw new HttpError(409, `several nodes use port ${shared}`);
+    return await injectFault(request.kind, [...new Set(ports)]);
+  }
+}

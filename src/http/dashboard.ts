@@ -1,0 +1,105 @@
+// The dashboard's HTTP server. It serves the page, a stream of events and the page's calls, on loopback only.
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { Monitor } from "../admin/monitor/monitor.ts";
+import type { Deployment } from "../admin/monitor/source.ts";
+import { OperatorError } from "../admin/operator-error.ts";
+import { randomHex } from "../io/random.ts";
+import { reasonOf } from "../io/reason.ts";
+import { builtin } from "../io/runtime.ts";
+import { StartError } from "../io/serving/start-error.ts";
+import { authorize, SECURITY_HEADERS } from "./access.ts";
+import { ActionRunner } from "./actions/runner.ts";
+import { type CallOptions, Calls } from "./calls.ts";
+import { EventStreams } from "./event-streams.ts";
+import { HttpError } from "./http-error.ts";
+import { READ_TIMEOUT_MS, readJson, sendFile, sendJson } from "./messages.ts";
+import { readPageFiles } from "./page-files.ts";
+import type { ApiError } from "./protocol.ts";
+import { isCallName } from "./requests.ts";
+
+const HOST = "127.0.0.1";
+const TOKEN_BYTES = 16;
+const MAX_CONNECTIONS = 128;
+
+export interface DashboardOptions extends CallOptions {
+  /** TCP port. Default: a free port. */
+  readonly port?: number | undefined;
+}
+
+export class Dashboard {
+  readonly #token = randomHex(TOKEN_BYTES);
+  readonly #files = readPageFiles();
+  readonly #monitor: Monitor;
+  readonly #actions: ActionRunner;
+  readonly #calls: Calls;
+  readonly #streams: EventStreams;
+  readonly #server: Server;
+
+  private constructor(deployment: Deployment, options: CallOptions) {
+    const permissions = { canChange: options.canChange, canInjectFaults: options.injectFault !== undefined };
+    this.#monitor = new Monitor(deployment);
+    this.#actions = new ActionRunner(this.#monitor);
+    this.#calls = new Calls(this.#monitor, this.#actions, options);
+    this.#streams = new EventStreams(this.#monitor, this.#actions, permissions);
+    this.#server = builtin("node:http").createServer(
+      { headersTimeout: READ_TIMEOUT_MS },
+      (request, response) => {
+        for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value);
+        this.#route(request, response).catch((error: unknown) => sendError(response, error));
+      },
+    );
+    this.#server.maxConnections = MAX_CONNECTIONS;
+  }
+
+  /** Starts listening, or rejects with a StartError. No node is contacted until a page opens. */
+  static async start(deployment: Deployment, options: DashboardOptions): Promise<Dashboard> {
+    const { port = 0 } = options;
+    try {
+      const dashboard = new Dashboard(deployment, options);
+      await new Promise<void>((resolve, reject) =>
+        dashboard.#server.on("error", reject).listen(port, HOST, resolve),
+      );
+      return dashboard;
+    } catch (error) {
+      throw new StartError(
+        `cannot serve the dashboard${port === 0 ? "" : ` on port ${port}`}: ${reasonOf(error)}`,
+      );
+    }
+  }
+
+  /** The page's URL, which contains the access token. */
+  get url(): string {
+    return `http://${HOST}:${(this.#server.address() as AddressInfo).port}/${this.#token}/`;
+  }
+
+  /** Interrupts a running action, and closes all connections. */
+  async stop(): Promise<void> {
+    const closed = new Promise((resolve) => this.#server.close(resolve));
+    this.#server.closeAllConnections();
+    this.#calls.stop();
+    await this.#actions.stop();
+    await Promise.all([this.#monitor.stop(), closed]);
+  }
+
+  async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const path = authorize(request, this.#token);
+    const call = path.replace(/^\/api\//, "");
+    const method = isCallName(call) ? "POST" : "GET";
+    if (request.method !== method) {
+      response.setHeader("allow", method);
+      throw new HttpError(405, `use ${method}`);
+    }
+    if (isCallName(call)) sendJson(response, 200, await this.#calls.execute(call, await readJson(request)));
+    else if (path === "/events") await this.#streams.serve(response);
+    else if (path === "") response.writeHead(307, { location: `/${this.#token}/` }).end();
+    else sendFile(request, response, this.#files, path.slice(1) || "index.html");
+  }
+}
+
+function sendError(response: ServerResponse, error: unknown): void {
+  if (response.headersSent) return void response.destroy();
+  const status = error instanceof HttpError ? error.status : error instanceof OperatorError ? 400 : 500;
+  response.setHeader("connection", "close"); // the rest of the request may be unread
+  sendJson(response, status, { error: reasonOf(error) } satisfies ApiError);
+}

@@ -1,0 +1,9 @@
+/** A request that the dashboard refuses. The message is sent to the client. */
+export class HttpError extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}

@@ -1,0 +1,74 @@
+// Reads request bodies and writes responses.
+import { Buffer } from "node:buffer";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { after } from "../io/clock.ts";
+import { builtin } from "../io/runtime.ts";
+import { HttpError } from "./http-error.ts";
+import type { PageFiles } from "./page-files.ts";
+
+export const MAX_BODY_BYTES = 65_536;
+/** Time allowed for a request's headers, and again for its body. */
+export const READ_TIMEOUT_MS = 10_000;
+
+const CONTENT_TYPES: Readonly<Record<keyof PageFiles, string>> = {
+  "index.html": "text/html; charset=utf-8",
+  "page.js": "text/javascript; charset=utf-8",
+  "page.css": "text/css; charset=utf-8",
+  "icon.svg": "image/svg+xml",
+};
+
+export async function readJson(request: IncomingMessage): Promise<unknown> {
+  if (!request.headers["content-type"]?.startsWith("application/json"))
+    throw new HttpError(415, "the content type must be application/json");
+  const body = await readBody(request);
+  try {
+    return JSON.parse(body);
+  } catch {
+    throw new HttpError(400, "the request body is not valid JSON");
+  }
+}
+
+function readBody(request: IncomingMessage): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const refuse = (status: number, message: string): void => {
+      timer.stop();
+      reject(new HttpError(status, message));
+    };
+    const refuseSize = (): void => refuse(413, `the request body is larger than ${MAX_BODY_BYTES} bytes`);
+    const timer = after(READ_TIMEOUT_MS, () => refuse(408, "the request body did not arrive in time"));
+    if (Number(request.headers["content-length"]) > MAX_BODY_BYTES) return refuseSize();
+    const chunks: Uint8Array[] = [];
+    let sizeBytes = 0;
+    request.on("data", (chunk: Uint8Array) => {
+      sizeBytes += chunk.length;
+      if (sizeBytes > MAX_BODY_BYTES) refuseSize();
+      else chunks.push(chunk);
+    });
+    request.on("error", () => refuse(400, "the request was aborted"));
+    request.on("end", () => {
+      timer.stop();
+      resolve(Buffer.concat(chunks).toString());
+    });
+  });
+}
+
+export function sendJson(response: ServerResponse, status: number, value: unknown): void {
+  response
+    .writeHead(status, { "content-type": "application/json; charset=utf-8" })
+    .end(JSON.stringify(value));
+}
+
+export function sendFile(
+  request: IncomingMessage,
+  response: ServerResponse,
+  files: PageFiles,
+  name: string,
+): void {
+  if (!isPageFile(name)) throw new HttpError(404, "not found");
+  response.setHeader("content-type", CONTENT_TYPES[name]);
+  const acceptsGzip = request.headers["accept-encoding"]?.includes("gzip");
+  if (acceptsGzip) response.setHeader("content-encoding", "gzip");
+  response.end(acceptsGzip ? files[name] : builtin("node:zlib").gunzipSync(files[name]));
+}
+
+const isPageFile = (name: string): name is keyof PageFiles => Object.hasOwn(CONTENT_TYPES, name);

@@ -1,0 +1,42 @@
+// Validates the arguments of the page's calls.
+import * as v from "valibot";
+import { MEASURES } from "../admin/reshard/operation.ts";
+import { HttpError } from "./http-error.ts";
+import type { Api } from "./protocol.ts";
+
+export type RequestOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
+
+const cursor = v.optional(v.string());
+
+const SCHEMAS: { readonly [Name in keyof Api]: v.GenericSchema<unknown, RequestOf<Name>> } = {
+  slots: v.object({ by: v.picklist(["keys", "load"]) }),
+  key: v.object({ key: v.string(), node: v.optional(v.string()) }),
+  scan: v.object({ pattern: v.string(), cursor }),
+  bigKeys: v.object({ cursor }),
+  hotKeys: v.object({}),
+  slowLog: v.object({}),
+  trackHotKeys: v.object({ seconds: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(60)) }),
+  plan: v.variant("kind", [
+    v.object({ kind: v.literal("rebalance"), by: v.picklist(MEASURES) }),
+    v.object({ kind: v.picklist(["failover", "drain"]), nodeId: v.string() }),
+    v.object({ kind: v.literal("enable-slot-stats") }),
+  ]),
+  answer: v.object({ id: v.number(), isConfirmed: v.boolean() }),
+  fault: v.variant("kind", [
+    v.object({
+      kind: v.picklist(["kill", "pause", "resume", "restart", "partition"]),
+      nodeIds: v.pipe(v.array(v.string()), v.nonEmpty()),
+    }),
+    v.object({ kind: v.literal("heal") }),
+  ]),
+};
+
+export const isCallName = (name: string): name is keyof Api => Object.hasOwn(SCHEMAS, name);
+
+/** Throws an HttpError that names the first invalid field. */
+export function parseRequest<Name extends keyof Api>(name: Name, body: unknown): RequestOf<Name> {
+  const result = v.safeParse(SCHEMAS[name], body, { abortEarly: true });
+  if (result.success) return result.output;
+  const [issue] = result.issues;
+  throw new HttpError(400, `${v.getDotPath(issue) ?? "request"}: ${issue.message}`);
+}
