@@ -31,6 +31,8 @@ const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = 
   rebalance: operate("rebalance"),
   "add-node": operate("add-node"),
   drain: operate("drain"),
+  failover: operate("failover"),
+  dashboard: async (args) => (await import("./dashboard/run.ts")).runDashboard(args),
   acl: async (args) => (await import("./acl/run.ts")).runAcl(args),
   chaos: async (args) => (await import("./chaos/run.ts")).runChaos(args),
   status: async (args) => (await import("./status/run.ts")).runStatus(args),

@@ -453,6 +453,12 @@ export interface EmbeddedCluster extends TlsAccess {
    */
   events(): AsyncIterableIterator<ClusterEvent>;
   /**
+   * Serves the dashboard on a free loopback port until the cluster stops, and resolves to its URL. Later calls
+   * resolve to the same URL. The URL contains the access token, which permits reading keys and injecting faults.
+   * Rejects with an Error if the cluster is stopped.
+   */
+  dashboard(): Promise<string>;
+  /**
    * Stops all nodes permanently, and removes the directory if it is temporary. Nodes save a snapshot first if
    * the `save` directive has save points. Rejects with an Error if data could not be saved. The nodes stop in
    * that case too.

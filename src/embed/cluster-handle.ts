@@ -114,6 +114,7 @@ export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefi
     delay: (from, to, ms) => cluster.network.delay(from, to, ms),
     drop: (rate) => cluster.network.drop(rate),
     events: () => cluster.events(),
+    dashboard: () => cluster.dashboard(),
     stop: () => cluster.stop(),
   };
   const handle: EmbeddedCluster = createRootHandle(Object.assign(state, access), methods);

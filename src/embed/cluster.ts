@@ -7,6 +7,7 @@ import { removeDirectory } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
 import { CommandLink, withLink } from "../client/command-link.ts";
 import { copyFunctions } from "../admin/functions.ts";
+import type { Dashboard } from "../http/dashboard.ts";
 import type { Part } from "../resp/encode.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import type {
@@ -34,6 +35,7 @@ export class Cluster {
   readonly #network = new ClusterNetwork(() => this.members);
   readonly #reset: ClusterReset;
   readonly #resets = new Sequence();
+  #dashboard: Promise<Dashboard> | undefined;
   #resetCount = 0;
   #isStopped = false;
 
@@ -184,10 +186,17 @@ export class Cluster {
     );
   }
 
-  stop(): Promise<void> {
+  async dashboard(): Promise<string> {
+    const { startDashboard } = await import("./dashboard.ts");
+    this.#requireStarted();
+    return (await (this.#dashboard ??= startDashboard(this))).url;
+  }
+
+  async stop(): Promise<void> {
     this.#isStopped = true;
     this.heal(); // otherwise injected network faults would keep connections from closing
-    return this.end();
+    if (this.#dashboard !== undefined) await (await this.#dashboard.catch(() => undefined))?.stop();
+    await this.end();
   }
 
   #updateHandles(): void {

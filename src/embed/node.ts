@@ -111,13 +111,16 @@ export class EmbeddedNode {
     return libraryLogin(this.node.acl.users, this.node.config);
   }
 
-  /**
-   * The address and credentials for a client connection. Throws an Error if the node is stopped or paused,
-   * because such a node would not reply.
-   */
+  /** Like `clientSettings`, but throws an Error if the node is stopped or paused and would not reply. */
   get target(): Target {
+    if (this.running.domain.isPaused)
+      throw new Error(`the node on port ${this.port} is paused: resume it first`);
+    return this.clientSettings;
+  }
+
+  /** The address and credentials for a client connection. */
+  get clientSettings(): Target {
     const { host, port, login } = this;
-    if (this.running.domain.isPaused) throw new Error(`the node on port ${port} is paused: resume it first`);
     return { host, port, ...credentialsOf(login), tls: this.#isTlsOnly ? this.node.tls.context : undefined };
   }
 

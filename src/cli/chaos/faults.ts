@@ -1,10 +1,11 @@
 // Injects the faults that `slotmesh chaos` requests into the nodes of `slotmesh cluster`. This code runs in
 // the supervisor (the `slotmesh cluster` process, which starts one child process per node) and executes one
 // request at a time.
-import { nowMs, pause, Sequence } from "../../io/clock.ts";
+import { pause, Sequence } from "../../io/clock.ts";
 import { remove } from "../../io/disk.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { type CommandLink, withLink } from "../../client/command-link.ts";
+import { promote } from "../../admin/failover.ts";
 import { type NodeLine, viewOf } from "../../admin/node-view.ts";
 import { COMMANDS } from "../command-line/commands.ts";
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
@@ -35,17 +36,18 @@ export interface Supervised {
   untilHealthy(): Promise<void>;
 }
 
-/** Timeout for a manual failover. The nodes themselves abort a manual failover after five seconds. */
-const FAILOVER_TIMEOUT_MS = 6000;
-const POLL_INTERVAL_MS = 10;
 /** Maximum time to wait for a node's process to exit. */
 const EXIT_TIMEOUT_MS = 60_000;
 
 /** The request that `restart --keep-data` sends. */
 export const RESTART_WITH_DATA = "restart-with-data";
+/** The dashboard's restart: a running node keeps its keys, and a stopped master waits to be replaced. */
+export const RESTART_SAFELY = "restart-safely";
 
 /** The states in which a node has a process. */
 const UP = ["running", "paused"] as const;
+
+const isStopped = ({ state }: RunningNode): boolean => state === "down" || state === "ended";
 
 export class Faults {
   readonly #requests = new Sequence();
@@ -77,6 +79,10 @@ export class Faults {
         return await this.#each(args, [...UP, "down", "ended"], (node) => this.#restart(node));
       case RESTART_WITH_DATA:
         return await this.#each(args, UP, (node) => this.#restartWithData(node));
+      case RESTART_SAFELY:
+        return await this.#each(args, [...UP, "down", "ended"], (node) =>
+          isStopped(node) ? this.#startOnceReplaced(node) : this.#restartWithData(node),
+        );
       case "pause":
         return await this.#each(args, UP, (node) => this.#pause(node));
       case "resume":
@@ -197,13 +203,8 @@ export class Faults {
   async #failover(node: RunningNode): Promise<string> {
     await withLink(this.cluster.connectTo(node), async (link) => {
       await this.#requireReplica(node, link);
-      await link.ask("CLUSTER", "FAILOVER");
-      const deadlineMs = nowMs() + FAILOVER_TIMEOUT_MS;
-      while ((await viewOf(link)).myself.masterId !== undefined) {
-        if (nowMs() > deadlineMs)
-          throw new Error(`the failover to node ${node.port} failed: see ${node.logPath}`);
-        await pause(POLL_INTERVAL_MS);
-      }
+      if (!(await promote(link)))
+        throw new Error(`the failover to node ${node.port} failed: see ${node.logPath}`);
     });
     return "was promoted to master";
   }
@@ -231,21 +232,21 @@ export class Faults {
   }
 
   /**
-   * Undoes all faults. A stopped master restarts only after its replica has been promoted. Otherwise the
-   * replica would resync from the master's files, which may be older than the replica's data.
+   * A stopped master restarts only after its replica has been promoted. Otherwise the replica would resync from
+   * the master's files, which may be older than the replica's data.
    */
+  async #startOnceReplaced(node: RunningNode): Promise<string> {
+    const reason = await this.cluster.untilReplaced(node.port);
+    if (reason !== undefined) throw new Error(`node ${node.port} is not restarted, because ${reason}`);
+    await this.cluster.start(node);
+    this.#require(node, "running");
+    return `was restarted as process ${node.child.pid}`;
+  }
+
+  /** Undoes all faults. */
   async #heal(): Promise<string> {
-    const { nodes } = this.cluster;
     this.releaseAll();
-    const ended = nodes.filter(({ state }) => state === "down" || state === "ended");
-    await Promise.all(
-      ended.map(async (node) => {
-        const reason = await this.cluster.untilReplaced(node.port);
-        if (reason !== undefined) throw new Error(`node ${node.port} is not restarted, because ${reason}`);
-        await this.cluster.start(node);
-        this.#require(node, "running");
-      }),
-    );
+    await Promise.all(this.cluster.nodes.filter(isStopped).map((node) => this.#startOnceReplaced(node)));
     await this.cluster.untilHealthy();
     return "the cluster is healthy";
   }

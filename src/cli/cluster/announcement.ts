@@ -19,13 +19,15 @@ export interface Announcement {
   /** The credentials for the suggested command. The password is not printed. */
   readonly login: Login;
   readonly tookMs: number;
+  /** The dashboard's URL. Undefined without `--dashboard`. */
+  readonly dashboard?: string | undefined;
   /** Returns the PID of the node on a port, or undefined if this command did not start that node. */
   readonly pidOf: (port: number) => number | undefined;
 }
 
 export const ROLE_COLOURS = { master: "green", replica: "cyan", sentinel: "yellow" } as const;
 
-export function tableOf({ ready, plan, dir, tls, login, tookMs, pidOf }: Announcement): string {
+export function tableOf({ ready, plan, dir, tls, login, tookMs, pidOf, dashboard }: Announcement): string {
   const { headline, rows, summary, next } = ready;
   const { host } = plan;
   const cells = rows.map(({ port, role, serves }) => [`${port}`, `${pidOf(port) ?? "-"}`, role, serves]);
@@ -44,12 +46,13 @@ export function tableOf({ ready, plan, dir, tls, login, tookMs, pidOf }: Announc
       lines[i]!.replace(role, inColour(role, role === "-" ? "red" : ROLE_COLOURS[role])),
     ),
     `ready in ${(tookMs / 1000).toFixed(2)} s, ${summary}; files in ${dir}, ${retention}`,
+    ...(dashboard === undefined ? [] : [`dashboard: ${inColour(dashboard, "bold")}`]),
     `next: ${inColour(`${redisCli} ${where}${next}${auth}`, "bold")}   (Ctrl-C stops all nodes)`,
     "",
   ].join("\n");
 }
 
-export function jsonOf({ ready, plan: { host }, dir, tls, pidOf }: Announcement): string {
+export function jsonOf({ ready, plan: { host }, dir, tls, pidOf, dashboard }: Announcement): string {
   const nodes = ready.rows.map(({ port, role, jsonFields }) => ({
     port,
     pid: pidOf(port),
@@ -57,5 +60,5 @@ export function jsonOf({ ready, plan: { host }, dir, tls, pidOf }: Announcement)
     ...jsonFields,
   }));
   const tlsFiles = tls && { ca: tls.caCertFile || undefined, cert: tls.certFile, key: tls.keyFile };
-  return `${JSON.stringify({ host, dir, tlsFiles, nodes })}\n`;
+  return `${JSON.stringify({ host, dir, tlsFiles, dashboard, nodes })}\n`;
 }

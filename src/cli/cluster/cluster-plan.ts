@@ -41,6 +41,7 @@ export interface ClusterPlan {
   readonly engine: EngineBuild;
   /** True if `--json` was given. */
   readonly isJson: boolean;
+  readonly hasDashboard: boolean;
   /** The host at which the nodes are reached. */
   readonly host: string;
   /** True if the shared configuration sets `masterauth`. */
@@ -112,6 +113,7 @@ export function planCluster(args: readonly string[]): ClusterPlan {
     directives,
     engine,
     isJson: own.has("json"),
+    hasDashboard: own.has("dashboard"),
     host: reachableHost(config),
     hasMasterAuth: config.text("masterauth") !== "",
     tls,
@@ -155,7 +157,8 @@ function separate(args: readonly string[]): { own: ReadonlyMap<OwnFlag, string>;
       continue;
     }
     const isBoolean = !("value" in COMMANDS.cluster.flags[flag]);
-    if (flag === "tls" && value !== undefined) throw new StartError(`--tls takes no value ${SEE_HELP}`);
+    if ((flag === "tls" || flag === "dashboard") && value !== undefined)
+      throw new StartError(`--${flag} takes no value ${SEE_HELP}`);
     const flagValue = isBoolean ? "yes" : (value ?? args[++i]);
     if (flagValue === undefined || flagValue === "")
       throw new StartError(`--${flag} needs a value ${SEE_HELP}`);

@@ -50,6 +50,7 @@ import { provideCertificates } from "../../admin/local-tls.ts";
 import { TlsError } from "../../io/tls/errors.ts";
 import { Launcher } from "./launcher.ts";
 import { isSecretFlag } from "./node-flags.ts";
+import type { Dashboard } from "../../http/dashboard.ts";
 
 /** Base timeout for the nodes to respond, and then again for them to agree about the topology. */
 const READY_TIMEOUT_MS = 30_000;
@@ -125,10 +126,12 @@ class Supervisor implements Supervised {
       await this.#startNodes();
       const ready = await this.#untilReady();
       if (ready !== undefined) {
+        const dashboard = await this.#startDashboard();
         const control = await this.#openControlSocket();
-        this.#announce(ready, nowMs() - startedAtMs);
+        this.#announce(ready, nowMs() - startedAtMs, dashboard?.url);
         await this.#ended;
         control?.stop();
+        await dashboard?.stop();
       }
     } finally {
       await this.#stopNodes();
@@ -136,6 +139,11 @@ class Supervisor implements Supervised {
       if (this.plan.dir === undefined) removeDirectory(this.#dir);
     }
     if (!this.#isStopRequested) throw new StartError("all nodes have exited");
+  }
+
+  async #startDashboard(): Promise<Dashboard | undefined> {
+    if (!this.plan.hasDashboard) return undefined;
+    return (await import("./own-dashboard.ts")).startOwnDashboard(this.plan, this.nodes, this.#faults);
   }
 
   /** Opens the control socket. A failure is only reported, because the cluster works without it. */
@@ -328,12 +336,12 @@ class Supervisor implements Supervised {
     }
   }
 
-  #announce(ready: Ready, tookMs: number): void {
+  #announce(ready: Ready, tookMs: number, dashboard: string | undefined): void {
     const { plan } = this;
     const pidOf = (port: number): number | undefined =>
       this.nodes.find((node) => node.port === port)?.child.pid;
     const access = { tls: this.#launcher!.clientTls, login: this.nodes.at(-1)!.login() };
-    const announcement = { ...access, ready, plan, dir: this.#dir, tookMs, pidOf };
+    const announcement = { ...access, ready, plan, dir: this.#dir, tookMs, pidOf, dashboard };
     print(plan.isJson ? jsonOf(announcement) : tableOf(announcement));
   }
 

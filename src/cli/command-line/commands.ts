@@ -130,6 +130,7 @@ export const COMMANDS = {
       },
       "sentinel-port": { value: "port", about: "port of the first sentinel (default: --port + 20000)" },
       tls: { about: "use only TLS, with a throwaway CA and certificates unless tls-cert-file is set" },
+      dashboard: { about: "serve the dashboard on loopback, and print its URL" },
       json: { about: "print only one line of JSON, when all nodes are ready" },
     },
     takesDirectives: true,
@@ -145,6 +146,20 @@ export const COMMANDS = {
     summary: "run a sharding proxy in front of several masters or a cluster",
     synopsis: "proxy.yml [--port 22121]",
     flags: { port: { value: "port", about: "port to listen on; overrides the configuration file" } },
+    exits: { 0: "shut down on request", 1: "failed to start" },
+  },
+  dashboard: {
+    summary: "show a running cluster or Sentinel set live in the browser",
+    synopsis: "[host:port] [--allow-changes]",
+    flags: {
+      ...CONNECTION_FLAGS,
+      "sentinel-user": {
+        value: "name",
+        about: "ACL user of the sentinels, if it differs; SLOTMESH_SENTINEL_AUTH sets their password",
+      },
+      "allow-changes": { about: "enable failover, rebalance, drain and hot-key tracking" },
+      "http-port": { value: "port", about: "port of the dashboard on 127.0.0.1 (default: a free port)" },
+    },
     exits: { 0: "shut down on request", 1: "failed to start" },
   },
   status: {
@@ -184,6 +199,12 @@ export const COMMANDS = {
     synopsis: "port|host:port|node-id",
     flags: RESHARD_FLAGS,
     exits: RESHARD_EXITS,
+  },
+  failover: {
+    summary: "promote a replica of a running cluster to master, without losing writes",
+    synopsis: "port|host:port|node-id",
+    flags: { ...CONNECTION_FLAGS, ...CONFIRMATION_FLAGS },
+    exits: { ...RESHARD_EXITS, 0: "success" },
   },
   acl: {
     summary: "apply an ACL file to every node of a running cluster",
@@ -250,8 +271,8 @@ export const COMMANDS = {
 export type CommandName = keyof typeof COMMANDS;
 export type Shell = keyof typeof COMMANDS.completion.words;
 
-/** Subcommands that reshard a running cluster. */
-const OPERATIONS = ["rebalance", "add-node", "drain"] as const satisfies readonly CommandName[];
+/** Subcommands that change the topology of a running cluster. */
+const OPERATIONS = ["rebalance", "add-node", "drain", "failover"] as const satisfies readonly CommandName[];
 export type Operation = (typeof OPERATIONS)[number];
 
 /** Subcommands that act on a running cluster. They also accept a prefix: `slotmesh cluster drain`. */
@@ -259,6 +280,7 @@ export const RUNNING_CLUSTER_COMMANDS = [
   "status",
   "acl",
   "chaos",
+  "dashboard",
   ...OPERATIONS,
 ] as const satisfies readonly CommandName[];
 

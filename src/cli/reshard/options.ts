@@ -1,4 +1,4 @@
-// Parses the command lines of `slotmesh rebalance`, `add-node` and `drain`.
+// Parses the command lines of `slotmesh rebalance`, `add-node`, `drain` and `failover`.
 import { toUnicode } from "../../resp/byte-text.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { Flags, usageError } from "../command-line/flags.ts";

@@ -1,16 +1,16 @@
-// The entry point of the resharding commands `slotmesh rebalance`, `add-node` and `drain`, which act on a
-// running cluster.
+// The entry point of `slotmesh rebalance`, `add-node`, `drain` and `failover`, which act on a running cluster.
 import { exit, printError } from "../../io/process.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { addNode } from "../../admin/reshard/add-node.ts";
 import { TerminalDialogue } from "../dialogue.ts";
 import { drain } from "../../admin/reshard/drain.ts";
+import { failover } from "../../admin/failover.ts";
 import { LiveCluster } from "../../admin/live-cluster.ts";
 import type { Operation } from "../command-line/commands.ts";
 import { readOptions } from "./options.ts";
 import { rebalance } from "../../admin/reshard/rebalance.ts";
 
-const RUN = { rebalance, "add-node": addNode, drain } as const satisfies Record<Operation, unknown>;
+const RUN = { rebalance, "add-node": addNode, drain, failover } as const satisfies Record<Operation, unknown>;
 
 /** @param args the arguments after the subcommand, as byte strings (one character per byte) */
 export async function runOperation(operation: Operation, args: readonly string[]): Promise<void> {

@@ -1,0 +1,40 @@
+// Implements `slotmesh dashboard`: serves the dashboard for a running cluster or Sentinel set until Ctrl-C.
+import { type Credentials, discover } from "../../admin/monitor/discovery.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import { Dashboard } from "../../http/dashboard.ts";
+import { environment, exit, onSignal, print, printError } from "../../io/process.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { readEntry } from "../command-line/connection.ts";
+import { Flags, usageError } from "../command-line/flags.ts";
+
+/** @param args the arguments after `dashboard`, as byte strings (one character per byte) */
+export async function runDashboard(args: readonly string[]): Promise<void> {
+  try {
+    const flags = new Flags("dashboard", args);
+    const [address, ...more] = flags.words;
+    if (more.length > 0) throw usageError("dashboard", "expected at most one address");
+    const options = { port: readHttpPort(flags), canChange: flags.has("allow-changes") };
+    const deployment = await discover(readEntry(flags, address), readSentinelCredentials(flags));
+    const dashboard = await Dashboard.start(deployment, options);
+    for (const signal of ["SIGINT", "SIGTERM"] as const)
+      onSignal(signal, () => void dashboard.stop().then(() => exit(0)));
+    const mode = options.canChange ? "changes are allowed" : "read-only; --allow-changes enables the actions";
+    print(`dashboard: ${dashboard.url}\n${mode}   (Ctrl-C stops the dashboard)\n`);
+  } catch (error) {
+    if (!(error instanceof OperatorError || error instanceof StartError)) throw error;
+    printError(`slotmesh dashboard: ${error.message}\n`);
+    exit(1);
+  }
+}
+
+function readHttpPort(flags: Flags): number {
+  const text = flags.text("http-port") ?? "0";
+  if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
+  throw usageError("dashboard", `--http-port must be a number from 0 to 65535, not ${text}`);
+}
+
+function readSentinelCredentials(flags: Flags): Credentials | undefined {
+  const username = flags.text("sentinel-user");
+  const password = environment("SLOTMESH_SENTINEL_AUTH");
+  return username === undefined && password === "" ? undefined : { username, password };
+}
