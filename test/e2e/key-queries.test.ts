@@ -179,7 +179,7 @@ for (const { kind, start, isInstalled } of KINDS)
     test("the slow log is bounded and escaped", async () => {
       await a.client.ok("CLIENT", "SETNAME", "app");
       await a.client.pipeline(
-        numbered("", 200).map((i) => ["RPUSH", "b", i, ...numbered("\n".repeat(99), 20)]),
+        Array.from({ length: 200 }, (_, i) => ["RPUSH", "b", i, ...numbered("\n".repeat(99), 20)]),
       );
       const { items } = await readSlowLog([a, b]);
       expect(items).toHaveLength(128);

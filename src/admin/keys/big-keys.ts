@@ -29,7 +29,7 @@ async function largestOnNode(
   const sized = await Promise.all(keys.map(async (key) => ({ key, memoryBytes: await memoryOf(link, key) })));
   const top = largest(sized.filter(({ memoryBytes }) => memoryBytes > 0));
   return Promise.all(
-    top.map(async ({ key, memoryBytes }) => ({ ...(await typedKey(link, key, node)), memoryBytes })),
+    top.map(async ({ key, memoryBytes }) => Object.assign(await typedKey(link, key, node), { memoryBytes })),
   );
 }
 

@@ -44,7 +44,7 @@ export async function scanBatch<Item>(
   const items: Item[] = [];
   const failures: NodeFailure[] = [];
   let matched = 0;
-  while (waiting.length > 0 && matched < wanted && monotonicMs() < endAtMs) {
+  while (waiting.length > 0) {
     const group = waiting.splice(0, CONCURRENT_MASTERS);
     const share = Math.ceil((wanted - matched) / group.length);
     const result = await queryNodes(group, async (link, { name }) => {
@@ -57,6 +57,7 @@ export async function scanBatch<Item>(
     });
     items.push(...result.items);
     failures.push(...result.failures);
+    if (matched >= wanted || monotonicMs() >= endAtMs) break;
   }
   for (const { node } of failures) positions.delete(node);
   return { items, failures, matched, cursor: formatCursor(masters, positions) };
