@@ -223,7 +223,15 @@ export class Node {
 
     // connections
     const users = configuredUsers(config, commands);
-    const clients = (this.clients = new Clients({ config, log, replyBarrier, requests, stats, users }));
+    const clients = (this.clients = new Clients({
+      config,
+      frame,
+      log,
+      replyBarrier,
+      requests,
+      stats,
+      users,
+    }));
     const ports = (this.ports = new Ports({ config, directory, domain, log }));
     const tls = (this.tls = new NodeTls(config, log));
     const tlsOptions = tls.listenOptions({
@@ -280,10 +288,7 @@ export class Node {
     const replying = { ...request, output, errors };
     const effects = { changes, pushes, notifications };
     const timer = new CallTimer(stats, observer);
-    const runner = new CommandRunner(
-      { ...replying, ...effects, frame, context, observer, feed, tracking },
-      timer,
-    );
+    const runner = new CommandRunner({ ...replying, ...effects, context, observer, feed, tracking }, timer);
     const exec = new Exec({ ...replying, ...effects, gates, admission, router, stats, transactions });
     const processor = new RequestProcessor({ ...replying, ...routing, admission, transactions, exec });
     const batch = { stats, logs, frame, blocking, tracking, transactions, processor };

@@ -36,6 +36,8 @@ export interface ClientHost {
     receive(client: ClientConnection, chunk: Uint8Array): void;
     receiveInPlace(client: ClientConnection, length: number): void;
   };
+  /** Logs all completed writes. Must precede every reply, because the reply may acknowledge those writes. */
+  flushLog(): void;
   beforeRepliesSent(client: ClientConnection, byteCount: number): void;
   onRepliesSent(client: ClientConnection, byteCount: number): void;
   /** Returns the enabled user that the verified certificate names, if `tls-auth-clients-user` is set. */
@@ -429,8 +431,9 @@ export class ClientConnection implements Client, ConnectionHandler {
     return this.input.bufferedBytes + (this.transaction?.queue.length ?? 0) > this.inputLimit;
   }
 
-  /** Sends the contents of the arena and empties it. */
+  /** Flushes the log, even if the arena is empty. Then sends the contents of the arena and empties it. */
   sendReplies(replies: ReplyArena): void {
+    this.host.flushLog();
     const { length } = replies;
     if (length > 0) {
       this.host.beforeRepliesSent(this, length);
@@ -443,6 +446,7 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   /** Sends a string in the engine's memory as a reply. The arena must be empty. */
   sendValue(value: Slice): void {
+    this.host.flushLog();
     const length = bulkBytes(value.length);
     this.host.beforeRepliesSent(this, length);
     sendInPlace(this.connection, this.host.requests.bytes, value);

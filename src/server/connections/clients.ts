@@ -29,6 +29,7 @@ const PEAK_RESET_MS = 5_000;
 
 interface ClientsParts {
   readonly config: Config;
+  readonly frame: Pick<ClientHost, "flushLog">;
   readonly log: Log;
   readonly replyBarrier: ReplyBarrier;
   readonly requests: RequestArena;
@@ -128,6 +129,10 @@ export class Clients implements ClientHost {
     this.#all.delete(client.id);
     client.isMonitor = false;
     this.clientClosed.emit(client);
+  }
+
+  flushLog(): void {
+    this.parts.frame.flushLog();
   }
 
   beforeRepliesSent(client: ClientConnection, byteCount: number): void {

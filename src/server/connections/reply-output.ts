@@ -37,11 +37,11 @@ export class ReplyOutput {
 
   /** Makes room for another reply, by growing the arena or by sending its contents. */
   ensureCapacity(client: ClientConnection): void {
-    if (!this.reserve()) client.sendReplies(this.replies);
+    if (!this.#reserve()) client.sendReplies(this.replies);
   }
 
   /** Makes room for another reply. Returns false if the arena's contents must be sent first. */
-  reserve(): boolean {
+  #reserve(): boolean {
     const { u32, wasm } = this.memory;
     if (u32[REPLY_END]! - u32[REPLY]! > FLUSH_BYTES) return false;
     return (

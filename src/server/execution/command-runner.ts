@@ -52,7 +52,6 @@ interface RunnerParts extends Parts<
   | "table"
   | "output"
   | "changes"
-  | "frame"
   | "feed"
   | "tracking"
   | "pushes"
@@ -133,7 +132,6 @@ export class CommandRunner {
         status = this.#runUnlimited(command);
       if (status === REFUSED_OUT_OF_MEMORY && replyAt > 0) {
         // Earlier replies may be using the memory.
-        this.parts.changes.flush();
         client.sendReplies(this.parts.replies);
         replyAt = 0;
         status = wasm.runCommand(command);
@@ -158,7 +156,6 @@ export class CommandRunner {
     const { memory } = this.parts.requests;
     const value = memory.result();
     if (client.isExecuting || client.replyMode !== "on" || !canSendInPlace(memory.bytes, value)) return 0;
-    this.parts.frame.flushLog();
     client.sendValue(value);
     return bulkBytes(value.length);
   }

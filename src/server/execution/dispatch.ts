@@ -94,15 +94,12 @@ export class Dispatcher {
       traffic.requests++;
       processor.process(client, runner);
       if (blocking.hasReady) this.#serveBlockedClients(client, timer);
-      if (output.reserve()) continue;
-      frame.flushLog(); // log before reply
-      client.sendReplies(replies);
+      output.ensureCapacity(client);
     }
     timer.stop(client);
     client.chunkBytes = nextChunkBytes(input.end - client.batchStart, argumentCount + decoder.argc);
-    frame.flushLog();
+    client.sendReplies(replies); // also flushes the log, which the offsets must include
     if (client.transaction === undefined) client.recordLogOffsets(this.parts.logs);
-    client.sendReplies(replies);
     client.isRunning = false;
     frame.end();
     if (client.state === READY) input.bufferRemainder();

@@ -2,7 +2,7 @@
 // background task. Clients and replicas are notified when the outermost frame ends, so they never see partial
 // work.
 import { expect, spyOn, test } from "bun:test";
-import { ReplyError } from "../../../../src/resp/errors.ts";
+import { OUT_OF_MEMORY, ReplyError } from "../../../../src/resp/errors.ts";
 import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
@@ -75,4 +75,19 @@ test("after an event-loop stall, the cluster state is updated before the next re
   node.memory.nowMs -= 5000;
   client.ask("PING");
   expect(reportSpy).toHaveBeenCalledTimes(1);
+});
+
+test("a write is logged before its reply, even if a push does not fit into the reply arena", () => {
+  const node = bareNode(scope);
+  node.backlog.open("test");
+  const monitor = new Peer(node);
+  monitor.ask("MONITOR");
+  const offsetsAtSend: number[] = [];
+  spyOn(monitor, "send").mockImplementation(() => void offsetsAtSend.push(node.backlog.end));
+  spyOn(node.replies, "reserve").mockImplementation(() => {
+    throw OUT_OF_MEMORY;
+  });
+  monitor.ask("SET", "key", "value");
+  expect(node.backlog.end).toBeGreaterThan(0);
+  expect(offsetsAtSend).toEqual([node.backlog.end, node.backlog.end]); // the reply and the push
 });
