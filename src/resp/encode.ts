@@ -1,5 +1,6 @@
 // Encodes commands as RESP multibulk requests, for sending to a server, for the replication stream and for
 // the AOF.
+import { copyBytes } from "./copies.ts";
 
 const CR = 13;
 const LF = 10;
@@ -61,14 +62,32 @@ function sizeOf(bodies: readonly Uint8Array[]): number {
 
 function put(bytes: Uint8Array, from: number, bodies: readonly Uint8Array[]): number {
   let at = from;
-  for (const body of bodies) {
-    at = head(bytes, at, BULK, body.length);
-    bytes.set(body, at);
-    at += body.length;
-    bytes[at++] = CR;
-    bytes[at++] = LF;
-  }
+  for (const body of bodies) at = writeBulk(bytes, at, body, 0, body.length);
   return at;
+}
+
+/** Writes `length` bytes as a bulk string. Returns the offset after it. */
+export function writeBulk(
+  target: Uint8Array,
+  at: number,
+  bytes: Uint8Array,
+  from: number,
+  length: number,
+): number {
+  return endLine(target, copyBytes(bytes, from, from + length, target, head(target, at, BULK, length)));
+}
+
+/** Like `writeBulk`, for ASCII text. */
+export function writeAscii(target: Uint8Array, at: number, text: string): number {
+  const start = head(target, at, BULK, text.length);
+  for (let i = 0; i < text.length; i++) target[start + i] = text.charCodeAt(i);
+  return endLine(target, start + text.length);
+}
+
+function endLine(target: Uint8Array, at: number): number {
+  target[at] = CR;
+  target[at + 1] = LF;
+  return at + 2;
 }
 
 /** Returns the encoded size of a bulk string of `length` bytes. */

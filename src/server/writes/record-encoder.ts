@@ -1,17 +1,13 @@
 // Encodes the log records that are not a copy of a request's bytes: the commands of scripts, and commands that
 // their handler rewrites. Short records share one buffer, so a record is valid only until the next one.
 import type { Args } from "../../engine/args.ts";
-import { copyBytes } from "../../resp/copies.ts";
-import { bulkBytes, head, headerLength } from "../../resp/encode.ts";
+import { bulkBytes, head, headerLength, writeAscii, writeBulk } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
 
 /** One argument of a record. Strings are encoded as UTF-8. */
 export type RecordPart = string | Slice | Uint8Array;
 
-const CR = 13;
-const LF = 10;
 const ARRAY = 42;
-const BULK = 36;
 /** A larger record gets a buffer of its own. */
 const SHARED_BYTES = 512;
 
@@ -62,20 +58,4 @@ function isNonAsciiText(part: RecordPart): boolean {
   if (typeof part !== "string") return false;
   for (let i = 0; i < part.length; i++) if (part.charCodeAt(i) > 127) return true;
   return false;
-}
-
-function writeBulk(record: Uint8Array, at: number, bytes: Uint8Array, from: number, length: number): number {
-  return endLine(record, copyBytes(bytes, from, from + length, record, head(record, at, BULK, length)));
-}
-
-function writeAscii(record: Uint8Array, at: number, text: string): number {
-  const start = head(record, at, BULK, text.length);
-  for (let i = 0; i < text.length; i++) record[start + i] = text.charCodeAt(i);
-  return endLine(record, start + text.length);
-}
-
-function endLine(record: Uint8Array, at: number): number {
-  record[at] = CR;
-  record[at + 1] = LF;
-  return at + 2;
 }
