@@ -58,12 +58,12 @@ export class Poller implements SocketSource {
   readonly #immediates: (() => void)[] = [];
   /** True while a slice is running or scheduled. */
   #isRunning = false;
-  #isBusy: boolean;
+  #isBusy = false;
   #windowAtMs = 0;
   #windowReads = 0;
 
   constructor(private readonly parts: PollerParts) {
-    this.#isBusy = parts.readsPerSecond === 0;
+    this.#resetLoad();
   }
 
   get socketCount(): number {
@@ -120,9 +120,17 @@ export class Poller implements SocketSource {
     this.#windowReads = 0;
   }
 
+  /** Only a slice detects that the load has fallen, so a measurement must not outlive the last slice. */
+  #resetLoad(): void {
+    this.#isBusy = this.parts.readsPerSecond === 0;
+    this.#windowAtMs = this.parts.elapsedMs();
+    this.#windowReads = 0;
+  }
+
   #scheduleSlice(): void {
     this.#isRunning = this.#adopted.size + this.#immediates.length > 0;
     if (this.#isRunning) this.parts.setImmediate(this.#runSlice);
+    else this.#resetLoad();
   }
 
   readonly #runSlice = (): void => {

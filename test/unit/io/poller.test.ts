@@ -162,3 +162,17 @@ test("a timeout is pending until it fires or is cancelled", () => {
   timers[2]!();
   expect([timeouts.nextDueAtMs(20), log]).toEqual([20, ["5", "8"]]);
 });
+
+test("after the last socket closes, polling needs a high rate again", () => {
+  const { poller, system, waits, open, runSlice } = setUp(4000);
+  const socket = open(10);
+  for (let i = 0; i < 64; i++) poller.offer(socket, socket);
+  expect(socket.isPaused).toBe(true);
+  waits.push(...Array.from({ length: 70 }, () => ({ 10: "a" })), { 10: "" });
+  runSlice();
+  system.nowMs += 5;
+  const next = open(11);
+  expect(next.isPaused).toBe(false);
+  for (let i = 0; i < 64; i++) poller.offer(next, next);
+  expect(next.isPaused).toBe(true);
+});
