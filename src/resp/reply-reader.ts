@@ -1,6 +1,6 @@
-// Parses a server's replies, for code in which slotmesh acts as a client. Decoding is designed for a few
-// short replies, not for speed: an incomplete reply is parsed again from its start when more bytes arrive. If
-// the input ended inside a bulk string, the next attempt waits until that whole string has arrived.
+// Parses a server's replies, for code in which slotmesh acts as a client. An incomplete reply is parsed again
+// from its start when more bytes arrive. That would take quadratic time for a long reply, so a scanner first
+// finds the end of such a reply.
 import { byteText } from "./byte-text.ts";
 import { ReplyError } from "./errors.ts";
 import { ReplyScanner } from "./reply-scanner.ts";
@@ -12,6 +12,8 @@ export type ReplyValue = string | number | null | ReplyError | readonly ReplyVal
 
 /** Maximum size of a decoded reply in bytes. */
 const REPLY_LIMIT = 67_108_864;
+/** An incomplete reply above this size is not parsed again until it is complete. */
+const LONG_REPLY_BYTES = 16_384;
 const MAX_LINE_BYTES = 65_536;
 
 const CR = 13;
@@ -62,8 +64,7 @@ export class ReplyReader {
   /** Returns a copy of the next RESP2 or RESP3 reply, undecoded and of any size. Throws like `next`. */
   nextEncoded(): Uint8Array | undefined {
     const unread = this.#bytes.subarray(this.#at, this.#end);
-    const end = (this.#scanner ??= new ReplyScanner()).next(unread, this.#scanned);
-    this.#scanned = end < 0 ? unread.length : 0;
+    const end = this.#scan();
     if (end < 0) return undefined;
     this.#at += end;
     // A subscriber's reader is long-lived, so it must not keep the buffer of a large message.
@@ -83,13 +84,23 @@ export class ReplyReader {
     if (this.#end < this.#neededEnd) return undefined;
     const start = this.#at;
     try {
+      if (this.#scanned > 0 && this.#scan() < 0) throw UNFINISHED;
       return this.#value(decode);
     } catch (reason) {
       this.#at = start;
       if (reason !== UNFINISHED) throw reason;
+      if (this.#scanned === 0 && this.#end - start > LONG_REPLY_BYTES) this.#scan();
       if (Math.max(this.#end, this.#neededEnd) - start <= REPLY_LIMIT) return undefined;
       throw new Error("reply is too long", { cause: reason });
     }
+  }
+
+  /** Scans the new input. Returns the length of the next reply, or a negative number if it is incomplete. */
+  #scan(): number {
+    const unread = this.#bytes.subarray(this.#at, this.#end);
+    const end = (this.#scanner ??= new ReplyScanner()).next(unread, this.#scanned);
+    this.#scanned = end < 0 ? unread.length : 0;
+    return end;
   }
 
   #value(decode: Decode): ReplyValue {

@@ -93,3 +93,21 @@ test("nextEncoded frees the buffer of a large reply", () => {
     expect(reader.next()).toBe("OK");
   }
 });
+
+test("a long reply that arrives in many chunks is not parsed again for each chunk", () => {
+  const length = 100_000;
+  const bytes = Buffer.from(`*${length}\r\n${":12345\r\n".repeat(length)}+next\r\n`);
+  const reader = new ReplyReader();
+  const replies = [];
+  let decoded = 0;
+  const decode = (line: Uint8Array) => {
+    decoded++;
+    return Buffer.from(line).toString();
+  };
+  for (let at = 0; at < bytes.length; at += 9999) {
+    reader.feed(bytes.subarray(at, at + 9999));
+    for (let reply; (reply = reader.next(decode)) !== undefined;) replies.push(reply);
+  }
+  expect(replies).toEqual([Array(length).fill(12_345), "next"]);
+  expect(decoded).toBeLessThan(2 * length);
+});
