@@ -7,6 +7,7 @@ import { run as large } from "./cluster/large.ts";
 import { run as acks } from "./cluster/write-acks.ts";
 import { run as commands, runBits as bits } from "./commands.ts";
 import { run as crc16 } from "./crc16.ts";
+import { run as dashboard } from "./cluster/dashboard.ts";
 import { run as decoder } from "./decoder.ts";
 import { run as elements } from "./elements.ts";
 import { run as drops } from "./drops.ts";
@@ -147,6 +148,12 @@ export const CASES: Readonly<Record<string, Case>> = {
     seconds: 600,
     topic: "resharding with redis-cli",
     needs: ["redis-server", "redis-cli"],
+  },
+  dashboard: {
+    run: dashboard,
+    seconds: 600,
+    topic: "CPU time that an open dashboard costs a node",
+    needs: ["redis-cli", "redis-benchmark"],
   },
   failover: {
     run: failover,
