@@ -21,6 +21,7 @@ const WORDS: Readonly<Record<string, string>> = {
   EDQUOT: "Disk quota exceeded",
   ENFILE: "Too many open files in system",
   EROFS: "Read-only file system",
+  ECONNREFUSED: "Connection refused",
   EADDRINUSE: "Address already in use",
   EADDRNOTAVAIL: "Cannot assign requested address",
 };

@@ -1,7 +1,7 @@
 // Polls one node over a persistent connection, and keeps the latest result.
 import { CommandLink, isErrorReply } from "../../client/command-link.ts";
 import { processMs } from "../../io/clock.ts";
-import { codeOf, reasonOf } from "../../io/reason.ts";
+import { reasonOf } from "../../io/reason.ts";
 import type { NodeMetrics, Reading } from "./model.ts";
 import { type InfoSample, metricsOf, sampleInfo, serverOf } from "./node-metrics.ts";
 import type { Deployment, NodeAddress, Report, Source } from "./source.ts";
@@ -52,7 +52,7 @@ export class Probe {
     this.#askedAtMs = processMs();
     this.#result = await this.#query().catch((error: unknown) => ({
       kind: isErrorReply(error, "LOADING ") ? "loading" : "unreachable",
-      reason: codeOf(error) === "ECONNREFUSED" ? "connection refused" : reasonOf(error),
+      reason: reasonOf(error),
     }));
     this.#askedAtMs = undefined;
   }

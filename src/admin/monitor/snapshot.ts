@@ -17,7 +17,7 @@ export function snapshotOf(
     if (host === "" || port === 0) return id.slice(0, 8);
     return isOneHost ? String(port) : addressText({ host, port });
   };
-  const stateOfNode = ({ address: _, ...member }: LocatedMember): NodeState => ({
+  const stateOfNode = ({ address: _address, ...member }: LocatedMember): NodeState => ({
     ...member,
     name: nameOf(member),
     reading: readingOf(results.get(member.id)!, results.get(member.masterId ?? "")),

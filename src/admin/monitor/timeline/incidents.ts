@@ -70,7 +70,8 @@ export class Incidents {
     const isReplaced = this.#has(node.id, "promoted");
     const awaitsDemotion = isReplaced && node.role === "master" && !servesKeys(node);
     if (hasSymptom(node) || awaitsDemotion) return;
-    this.#add(node.id, change.step("recovered", `${node.name} is back as ${change.roleOf(node)}`));
+    const verb = isReplaced ? "is now" : "is back as";
+    this.#add(node.id, change.step("recovered", `${node.name} ${verb} ${change.roleOf(node)}`));
     this.#open.delete(node.id);
   }
 
