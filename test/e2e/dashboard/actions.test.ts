@@ -81,19 +81,10 @@ test("a migration in progress and a paused node are reported", async () => {
   const [source, target] = cluster.nodes;
   const page = await openPage(cluster);
   await page.call("fault", { kind: "pause", nodeIds: [target!.id] });
-  await redisCli([
-    "-p",
-    source!.port,
-    "cluster",
-    "migrateslots",
-    "slotsrange",
-    0,
-    9,
-    20,
-    20,
-    "node",
-    target!.id,
-  ]);
+  // The reply waits for the paused target.
+  const migration = redisCli(
+    `-p ${source!.port} cluster migrateslots slotsrange 0 9 20 20 node ${target!.id}`.split(" "),
+  );
   await page.until(({ state, migrations }) => state === "down" && migrations.length > 0);
   const slots = [
     { start: 0, end: 9 },
@@ -103,6 +94,7 @@ test("a migration in progress and a paused node are reported", async () => {
   expect(page.node(target!.port).reading).toEqual({ kind: "unreachable", reason: "no answer" });
   expect((await page.call("slots", { by: "keys" })).values[16_383]).toBeNull();
   await page.call("fault", { kind: "heal" });
+  await migration;
   await page.untilOk(2);
 });
 
