@@ -1,7 +1,7 @@
 // The interface between an operation that changes a cluster and its operator.
 
 /** Maximum time that `cleanUp` may delay an interruption. */
-export const CLEANUP_TIMEOUT_MS = 1000;
+export const CLEANUP_TIMEOUT_MS = 5000;
 
 export interface Progress {
   /** The completed part of the work, from 0 to 1. */

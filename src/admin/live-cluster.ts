@@ -19,6 +19,7 @@ const CONNECT_TIMEOUT_MS = 5000;
 const REPLY_TIMEOUT_MS = 30_000;
 /** Timeout for the nodes to agree about the topology. Gossip normally reaches all nodes within seconds. */
 const AGREEMENT_TIMEOUT_MS = 30_000;
+const ASK_ONCE_TIMEOUT_MS = 5000;
 const POLL_INTERVAL_MS = 50;
 
 export class NodeReplyError extends OperatorError {
@@ -227,24 +228,47 @@ export class LiveCluster {
     return `the nodes do not agree about the cluster: see ${redisCliFor(this.entry.target)} --cluster check ${this.entry.address}`;
   }
 
-  /**
-   * Returns a connection to a node, connecting first if necessary. Tries the node's IP address, then its
-   * announced hostname. Checks the node ID, because a different node may be listening at either address.
-   */
+  /** Returns a connection to a node, connecting first if necessary. */
   async connectTo(line: NodeLine): Promise<LiveNode> {
     const known = this.#nodes.get(line.id);
     if (known !== undefined && !known.isClosed) return known;
+    this.#requireOpen();
+    const node = await this.#open(line);
+    this.add(node);
+    return node;
+  }
+
+  /**
+   * Replaces all connections with one to the given node, from which `untilAgreed` discovers the others again.
+   * Returns false, and changes nothing, if the node is unreachable.
+   */
+  async rediscover(line: NodeLine): Promise<boolean> {
+    const node = await this.connectTo(line).catch(() => undefined);
+    if (node === undefined) return false;
+    for (const other of this.#nodes.values()) if (other !== node) other.close();
+    this.#nodes.clear();
+    this.add(node);
+    return true;
+  }
+
+  /** Sends a request on a connection of its own. It works after `close`, so it can undo a temporary setting. */
+  async askOnce(line: NodeLine, ...request: readonly Part[]): Promise<ReplyValue> {
+    const node = await this.#open(line, ASK_ONCE_TIMEOUT_MS);
+    return await node.ask(...request).finally(() => node.close());
+  }
+
+  /**
+   * Tries the node's IP address, then its announced hostname. Checks the node ID, because a different node may
+   * be listening at either address.
+   */
+  async #open(line: NodeLine, replyTimeoutMs = this.entry.replyTimeoutMs): Promise<LiveNode> {
     const { port, id } = line;
     const failures: unknown[] = [];
     for (const host of [line.ip === "" ? this.entry.target.host : line.ip, line.hostname]) {
       if (host === undefined) continue;
-      this.#requireOpen();
       try {
-        const node = await LiveNode.open({ ...this.entry.target, host, port }, this.entry.replyTimeoutMs);
-        if (node.id === id) {
-          this.add(node);
-          return node;
-        }
+        const node = await LiveNode.open({ ...this.entry.target, host, port }, replyTimeoutMs);
+        if (node.id === id) return node;
         node.close();
         failures.push(new OperatorError(`${host}:${port} is another node`));
       } catch (error) {

@@ -17,10 +17,11 @@ import {
 } from "../live-cluster.ts";
 import type { Dialogue } from "../dialogue.ts";
 import type { Options } from "./operation.ts";
+import { makePlan } from "./planning.ts";
 import { mastersOf, TOLERANCE } from "./rebalance.ts";
 import { placeReplicas } from "./replicas.ts";
 import { SlotMoves } from "./slot-moves.ts";
-import { type Survey, surveyCluster, measureSlots } from "./survey.ts";
+import { type Survey, surveyCluster } from "./survey.ts";
 import { NO_COPY, openNewNode, planUserCopy } from "../users/copy.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
@@ -32,7 +33,6 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   const entry = cluster.entry.target;
   const node = await openNewNode({ ...entry, ...parseAddress(options.node, entry.host) });
   const before = await surveyCluster(cluster, dialogue);
-  if (replicaOf === undefined) await measureSlots(cluster, before, options.by);
   const isNew = !before.nodes.some(({ id }) => id === node.id);
   if (isNew) await requireEmpty(node);
   const users = isNew ? await planUserCopy(cluster.entry, node, replicaOf !== undefined) : NO_COPY;
@@ -60,7 +60,8 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   if (line.masterId !== undefined)
     throw new OperatorError(`${node.address} is already a replica of ${survey.nameOf(line.masterId)}`);
   const masters = await mastersOf(survey, options, (id) => (id === node.id ? "take" : "give"));
-  const moves = new SlotMoves(cluster, survey, masters, dialogue, isNew ? 0 : TOLERANCE);
+  const slotPlan = await makePlan(cluster, survey, masters, options, dialogue, isNew ? 0 : TOLERANCE);
+  const moves = new SlotMoves(cluster, survey, masters, dialogue, slotPlan);
   const join = isNew ? [`add-node ${node.address} ${cluster.entry.address}`] : [];
   await moves.check((commands) => [...join, ...commands]);
   const question = isNew ? `Add ${node.address} and give it ${moves.size}?` : `Give it ${moves.size}?`;

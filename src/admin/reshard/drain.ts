@@ -7,16 +7,16 @@ import { fieldsOf } from "../../resp/reply-reader.ts";
 import { findNode, isAlive, type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster.ts";
 import type { Dialogue } from "../dialogue.ts";
 import type { Options } from "./operation.ts";
+import { makePlan } from "./planning.ts";
 import { mastersOf } from "./rebalance.ts";
 import { placeReplicas } from "./replicas.ts";
 import { SlotMoves } from "./slot-moves.ts";
-import { type Survey, surveyCluster, measureSlots } from "./survey.ts";
+import { type Survey, surveyCluster } from "./survey.ts";
 
 export async function drain(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
   const survey = await surveyCluster(cluster, dialogue);
   const { nodes, nameOf } = survey;
   const line = await findNode(nodes, options.node);
-  if (line.slots.length > 0) await measureSlots(cluster, survey, options.by);
   const name = nameOf(line.id);
   const others = nodes.filter((each) => each !== line);
   if (isAlive(line)) requireAllAlive(others, survey, name);
@@ -26,7 +26,9 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   const masters = await mastersOf(survey, { ...options, weights }, (id) =>
     id === line.id ? "give" : "take",
   );
-  const moves = new SlotMoves(cluster, survey, masters, dialogue);
+  const slotPlan =
+    line.slots.length > 0 ? await makePlan(cluster, survey, masters, options, dialogue) : { moves: [] };
+  const moves = new SlotMoves(cluster, survey, masters, dialogue, slotPlan);
   await moves.check((commands) => [...commands, `del-node ${cluster.entry.address} ${line.id}`]);
   const replicas = others.filter((each) => each.masterId === line.id && isAlive(each));
   const newMasters = placeReplicas(others, replicas);

@@ -4,10 +4,14 @@
 export const MEASURES = ["slots", "keys", "memory", "load"] as const;
 export type Measure = (typeof MEASURES)[number];
 
+export const DEFAULT_WINDOW_MS = 10_000;
+
 export interface Options {
   /** The node to add or drain, as the user typed it. Empty for `rebalance`. */
   readonly node: string;
   readonly by: Measure;
+  /** The duration of a load measurement. Default: `DEFAULT_WINDOW_MS`. */
+  readonly windowMs?: number | undefined;
   /** Weights by the node name that the user typed. Nodes that are not listed have weight 1. */
   readonly weights: ReadonlyMap<string, number>;
   /**

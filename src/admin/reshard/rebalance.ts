@@ -1,20 +1,30 @@
 // Implements `slotmesh rebalance`: migrates slots until each master's load is proportional to its weight.
-// Depending on `--by`, load is measured in slots, keys or memory.
+// Depending on `--by`, load is measured in slots, keys, memory or requests.
 import { OperatorError } from "../operator-error.ts";
 import { findNode, type LiveCluster } from "../live-cluster.ts";
 import type { Dialogue } from "../dialogue.ts";
+import type { NodeLine } from "../node-view.ts";
 import type { Options } from "./operation.ts";
+import { IdleClusterError, makePlan } from "./planning.ts";
 import { SlotMoves } from "./slot-moves.ts";
 import type { Master } from "./slot-plan.ts";
-import { type Survey, surveyCluster, measureSlots } from "./survey.ts";
+import { type Survey, surveyCluster } from "./survey.ts";
 
 /** Allowed deviation from a master's target load, as a fraction, because key counts fluctuate. */
 export const TOLERANCE = 0.01;
 
 export async function rebalance(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
   const survey = await surveyCluster(cluster, dialogue);
-  await measureSlots(cluster, survey, options.by);
-  const moves = new SlotMoves(cluster, survey, await mastersOf(survey, options), dialogue, TOLERANCE);
+  const masters = await mastersOf(survey, options);
+  const plan = await makePlan(cluster, survey, masters, options, dialogue, TOLERANCE).catch(
+    (error: unknown) => {
+      if (!(error instanceof IdleClusterError)) throw error;
+      dialogue.printLine(`No slots were moved: ${error.message}`);
+    },
+  );
+  if (plan === undefined) return;
+  const moves = new SlotMoves(cluster, survey, masters, dialogue, plan);
+  if (moves.isEmpty && plan.load?.isUneven) return dialogue.printLine(moves.text);
   if (moves.isEmpty) return dialogue.printLine(`${moves.text}\nThe cluster is already balanced.`);
   await moves.check();
   if (await dialogue.confirm(moves.text, `Move ${moves.size}?`)) await moves.run();
@@ -26,15 +36,24 @@ export async function rebalance(cluster: LiveCluster, options: Options, dialogue
  */
 export async function mastersOf(
   { masters, nodes }: Survey,
-  { weights }: Options,
+  options: Options,
   roleOf: (id: string) => Master["role"] = () => "both",
 ): Promise<Master[]> {
-  const weightOf = new Map<string, number>();
-  for (const [text, weight] of weights) weightOf.set((await findNode(nodes, text)).id, weight);
+  const weightOf = await resolveWeights(nodes, options);
   const found = masters.map(({ id, slots }) => {
     return { id, slots, weight: weightOf.get(id) ?? 1, role: roleOf(id) };
   });
   if (found.every(({ weight }) => weight === 0))
     throw new OperatorError("no master would be left with slots");
   return found;
+}
+
+/** Returns the weights from the command line by node ID. */
+export async function resolveWeights(
+  nodes: readonly NodeLine[],
+  { weights }: Options,
+): Promise<Map<string, number>> {
+  const byId = new Map<string, number>();
+  for (const [text, weight] of weights) byId.set((await findNode(nodes, text)).id, weight);
+  return byId;
 }

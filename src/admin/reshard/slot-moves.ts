@@ -9,7 +9,7 @@ import { copyFunctions } from "../functions.ts";
 import type { Dialogue } from "../dialogue.ts";
 import type { Job } from "./jobs.ts";
 import { ignoreErrorReply, type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster.ts";
-import { splitIntoBatches, type Master, planMoves, type SlotMove, sumOf } from "./slot-plan.ts";
+import { splitIntoBatches, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
 import { exportsOf, type Survey } from "./survey.ts";
 import { count, countOf } from "../counts.ts";
 import { duration, moveText, planText, progressOf, rangesText } from "./texts.ts";
@@ -22,6 +22,19 @@ const MAX_POLL_MS = 200;
 
 type CommandWrapper = (commands: readonly string[]) => readonly string[];
 
+export interface Plan {
+  readonly moves: readonly SlotMove[];
+  /** Present in a plan by load. */
+  readonly load?: {
+    /** Each slot's fraction of all requests. */
+    readonly fractions: Float64Array;
+    /** True if a master is outside the tolerance before the moves. */
+    readonly isUneven: boolean;
+    /** Sentences about what limits the plan. */
+    readonly notes: readonly string[];
+  };
+}
+
 export class SlotMoves {
   readonly #moves: readonly SlotMove[];
   readonly #slots: number;
@@ -31,15 +44,14 @@ export class SlotMoves {
   /** The batch that is being migrated. */
   #batch: SlotMove | undefined;
 
-  /** @param tolerance no slots move if every master is within this fraction of its target load */
   constructor(
     private readonly cluster: LiveCluster,
     private readonly survey: Survey,
     private readonly masters: readonly Master[],
     private readonly dialogue: Dialogue,
-    tolerance = 0,
+    private readonly plan: Plan,
   ) {
-    this.#moves = planMoves(masters, survey.loads, tolerance);
+    this.#moves = plan.moves;
     this.#slots = this.#moves.reduce((sum, { slots }) => sum + slots.length, 0);
     this.#keys = this.#moves.reduce((sum, move) => sum + this.#keysOf(move), 0);
   }
@@ -49,7 +61,11 @@ export class SlotMoves {
   }
 
   get text(): string {
-    return planText(this.masters, this.#moves, this.survey.keys, this.survey.nameOf);
+    const { load } = this.plan;
+    const table = planText(this.masters, this.#moves, this.survey.keys, this.survey.nameOf, load?.fractions);
+    const verdict =
+      this.isEmpty && load?.isUneven ? ["The load is uneven, but no move would improve it."] : [];
+    return [table, ...(load?.notes ?? []), ...verdict].join("\n");
   }
 
   get size(): string {
@@ -86,25 +102,27 @@ export class SlotMoves {
   }
 
   #unsupportedError(node: LiveNode, reason: string, wrapCommands: CommandWrapper): OperatorError {
+    const refusal = `${node.address} ${reason}. Nothing was changed.`;
+    // redis-cli chooses the slots itself, so it cannot carry out a plan by load.
+    if (this.plan.load !== undefined) return new OperatorError(refusal);
     const commands = this.#moves.map(
       ({ source, target, slots }) =>
         `reshard ${node.address} --cluster-from ${source} --cluster-to ${target} --cluster-slots ${slots.length} --cluster-yes`,
     );
     const redisCli = redisCliFor(this.cluster.entry.target);
     const lines = wrapCommands(commands).map((command) => `\n  ${redisCli} --cluster ${command}`);
-    return new OperatorError(
-      `${node.address} ${reason}. Nothing was changed. ` +
-        `Use redis-cli to move the slots key by key:${lines.join("")}`,
-    );
+    return new OperatorError(`${refusal} Use redis-cli to move the slots key by key:${lines.join("")}`);
   }
 
-  async run(): Promise<void> {
+  /** @param beforeBatch can delay the next batch, or end the run by rejecting */
+  async run(beforeBatch?: () => Promise<unknown>): Promise<void> {
     if (this.isEmpty) return;
     const startedAtMs = nowMs();
     this.dialogue.interruptMessage = () => this.#interruptMessage();
     await this.#provideFunctions();
     for (const move of this.#moves) {
       for (const batch of splitIntoBatches(move, this.survey.keys, MAX_KEYS_PER_BATCH)) {
+        await beforeBatch?.();
         await this.#moveBatch(batch, startedAtMs).catch((error: unknown) => {
           if (!(error instanceof OperatorError)) throw error;
           throw new OperatorError(`${error.message}\n${this.#progressSummary()}`, { cause: error });

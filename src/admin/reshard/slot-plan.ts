@@ -47,7 +47,7 @@ export function planMoves(masters: readonly Master[], loads: Float64Array, toler
 }
 
 /** Returns each master's target load if the load is divided among these masters. */
-function sharesOf(masters: readonly Master[], loads: Float64Array): number[] {
+export function sharesOf(masters: readonly Master[], loads: Float64Array): number[] {
   const load = masters.reduce((sum, { slots }) => sum + loadOf(slots, loads), 0);
   const weight = masters.reduce((sum, each) => sum + each.weight, 0);
   return masters.map((each) => (weight === 0 ? 0 : (load * each.weight) / weight));
@@ -99,12 +99,23 @@ export const loadOf = (ranges: readonly SlotRange[], loads: Float64Array): numbe
 export const sumOf = (slots: readonly number[], values: Float64Array): number =>
   slots.reduce((sum, slot) => sum + values[slot]!, 0);
 
+/** Returns the slots that the master owns after the moves, in ascending order. */
+export function slotsAfter({ id, slots }: Master, moves: readonly SlotMove[]): number[] {
+  const given = new Set(moves.flatMap((move) => (move.source === id ? move.slots : [])));
+  const taken = moves.flatMap((move) => (move.target === id ? move.slots : []));
+  return [...slotsIn(slots).filter((slot) => !given.has(slot)), ...taken].toSorted((a, b) => a - b);
+}
+
 /** Splits a move into batches of at most `maxKeys` keys. A slot with more keys forms a batch of its own. */
 export function splitIntoBatches(
   { source, target, slots }: SlotMove,
   keys: Float64Array,
   maxKeys: number,
 ): SlotMove[] {
+  return groupByKeys(slots, keys, maxKeys).map((batch) => ({ source, target, slots: batch }));
+}
+
+export function groupByKeys(slots: readonly number[], keys: Float64Array, maxKeys: number): number[][] {
   const batches: number[][] = [];
   let capacity = 0;
   for (const slot of slots) {
@@ -115,7 +126,26 @@ export function splitIntoBatches(
     batches.at(-1)!.push(slot);
     capacity -= keys[slot]!;
   }
-  return batches.map((batch) => ({ source, target, slots: batch }));
+  return batches;
+}
+
+/** Collects slots into one move for each pair of masters. */
+export class MoveList {
+  readonly #byPair = new Map<string, SlotMove & { readonly slots: number[] }>();
+
+  add(slot: number, source: string, target: string): void {
+    const pair = `${source} ${target}`;
+    const move = this.#byPair.get(pair);
+    if (move === undefined) this.#byPair.set(pair, { source, target, slots: [slot] });
+    else move.slots.push(slot);
+  }
+
+  /** Returns the moves in the order of their lowest slots. */
+  toArray(): SlotMove[] {
+    const moves = [...this.#byPair.values()];
+    for (const { slots } of moves) slots.sort((a, b) => a - b);
+    return moves.toSorted((a, b) => a.slots[0]! - b.slots[0]!);
+  }
 }
 
 /** The owner index of a slot that no participant owns. */
@@ -124,7 +154,7 @@ const NONE = -1;
 class Planner {
   /** Each slot's owner after the moves planned so far, as an index into `participants`. */
   readonly #owners = new Int32Array(SLOT_COUNT).fill(NONE);
-  readonly #moved = new Map<string, number[]>();
+  readonly #moves = new MoveList();
   readonly #isMoved = new Uint8Array(SLOT_COUNT);
   readonly #givers: readonly Participant[];
   readonly #takers: readonly Participant[];
@@ -150,11 +180,7 @@ class Planner {
     for (const giver of this.#givers) this.#giveRanges(giver);
     this.#level();
     for (const giver of this.#givers) if (this.leaving.has(giver.master.id)) this.#empty(giver);
-    const moves = Array.from(this.#moved, ([pair, slots]): SlotMove => {
-      const [source = "", target = ""] = pair.split(" ");
-      return { source, target, slots: slots.toSorted((a, b) => a - b) };
-    });
-    return moves.toSorted((a, b) => a.slots[0]! - b.slots[0]!);
+    return this.#moves.toArray();
   }
 
   /**
@@ -235,15 +261,12 @@ class Planner {
     taker.excess += this.loads[slot]!;
     this.#owners[slot] = this.participants.indexOf(taker);
     this.#isMoved[slot] = 1;
-    const pair = `${giver.master.id} ${taker.master.id}`;
-    const slots = this.#moved.get(pair);
-    if (slots === undefined) this.#moved.set(pair, [slot]);
-    else slots.push(slot);
+    this.#moves.add(slot, giver.master.id, taker.master.id);
   }
 }
 
 /** Returns the first item with the highest `valueOf`, or undefined if there are no items. */
-function maxBy<T>(items: Iterable<T>, valueOf: (item: T) => number): T | undefined {
+export function maxBy<T>(items: Iterable<T>, valueOf: (item: T) => number): T | undefined {
   let found: T | undefined;
   let value = -Infinity;
   for (const item of items) {

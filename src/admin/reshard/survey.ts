@@ -1,7 +1,7 @@
 // Collects the input of a resharding plan from a running cluster: slot ownership, and the key count and load
 // of each slot. Load is the quantity to balance (slots, keys or memory).
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
+import { type SlotRange, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { pause } from "../../io/clock.ts";
 import { ALL_SLOTS, countSlots, type NodeLine, type NodeView, viewOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
@@ -16,11 +16,13 @@ import {
 } from "../live-cluster.ts";
 import type { Dialogue } from "../dialogue.ts";
 import type { Measure } from "./operation.ts";
-import { loadOf } from "./slot-plan.ts";
+import { groupByKeys, loadOf } from "./slot-plan.ts";
 import { redisCliFor } from "../redis-cli.ts";
-import { readSlotMetric } from "../slot-stats.ts";
+import { readSlotMetric, type SlotReading } from "../slot-stats.ts";
 
 const POLL_INTERVAL_MS = 100;
+/** slotmesh measures this many keys in about a second, well within the reply timeout. */
+const MAX_KEYS_PER_MEASUREMENT = 1_000_000;
 
 export interface Survey {
   readonly nodes: readonly NodeLine[];
@@ -56,7 +58,7 @@ export async function surveyCluster(cluster: LiveCluster, dialogue: Dialogue): P
 export async function measureSlots(
   cluster: LiveCluster,
   { masters, keys, loads }: Survey,
-  by: Measure,
+  by: Exclude<Measure, "load">,
 ): Promise<void> {
   await Promise.all(
     masters.map(async ({ id, slots }) => {
@@ -144,17 +146,32 @@ async function countKeys(node: LiveNode, slots: readonly SlotRange[], keys: Floa
 async function computeLoads(
   node: LiveNode,
   slots: readonly SlotRange[],
-  by: Measure,
+  by: "keys" | "memory",
   keys: Float64Array,
   loads: Float64Array,
 ): Promise<void> {
-  const stats =
-    by === "memory" ? await readSlotMetric(node, "memory-bytes").catch(ignoreErrorReply) : undefined;
+  const stats = by === "memory" ? await memoryOfSlots(node, slots, keys) : undefined;
   let bytes = 1;
   if (by === "memory" && stats === undefined) bytes = await averageKeyBytes(node, slots, keys);
   for (const { start, end } of slots)
     for (let slot = start; slot <= end; slot++)
       loads[slot] = (stats?.get(slot) ?? keys[slot]! * bytes) + bytes;
+}
+
+/** Returns the bytes used by each slot, or undefined if the node does not report them. */
+async function memoryOfSlots(
+  node: LiveNode,
+  slots: readonly SlotRange[],
+  keys: Float64Array,
+): Promise<SlotReading | undefined> {
+  const found = new Map<number, number>();
+  for (const group of groupByKeys(slotsIn(slots), keys, MAX_KEYS_PER_MEASUREMENT)) {
+    const range = { start: group[0]!, end: group.at(-1)! };
+    const reading = await readSlotMetric(node, "memory-bytes", range).catch(ignoreErrorReply);
+    if (reading === undefined) return undefined;
+    for (const [slot, bytes] of reading) found.set(slot, bytes);
+  }
+  return found;
 }
 
 async function averageKeyBytes(

@@ -1,10 +1,9 @@
 // Formats the output of the resharding commands: the plan table, progress and durations.
-import { rangesOf, rangeText, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
+import { rangesOf, rangeText, type SlotRange, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { count, countOf, grouped } from "../counts.ts";
 import type { Progress } from "../dialogue.ts";
-import { countSlots } from "../node-view.ts";
 import { columns } from "../table.ts";
-import { loadOf, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
+import { type Master, type SlotMove, slotsAfter, sumOf } from "./slot-plan.ts";
 
 /** Compares numerically, so that 9000 sorts before 10000. */
 export const byNumber = new Intl.Collator("en", { numeric: true });
@@ -26,28 +25,30 @@ export function moveText({ source, target, slots }: SlotMove, keys: Float64Array
 
 type NameOf = (id: string) => string;
 
-/** Formats a plan: a table of each master's slots and keys before and after, followed by the moves. */
+export const percent = (fraction: number): string => `${(fraction * 100).toFixed(1)}%`;
+
+/**
+ * Formats a plan: a table of each master's slots and keys before and after, followed by the moves.
+ * @param loads each slot's fraction of all requests, which adds columns for the load
+ */
 export function planText(
   masters: readonly Master[],
   moves: readonly SlotMove[],
   keys: Float64Array,
   nameOf: NameOf,
+  loads?: Float64Array,
 ): string {
   const inOrder = masters.toSorted((a, b) => byNumber.compare(nameOf(a.id), nameOf(b.id)));
-  const rows = inOrder.map(({ id, slots }) => {
-    const now = { slots: countSlots(slots), keys: loadOf(slots, keys) };
-    const after = { ...now };
-    for (const move of moves) {
-      if (move.target !== id && move.source !== id) continue;
-      const sign = move.target === id ? 1 : -1;
-      after.slots += sign * move.slots.length;
-      after.keys += sign * sumOf(move.slots, keys);
-    }
-    return [nameOf(id), now.slots, after.slots, now.keys, after.keys].map((cell) =>
-      typeof cell === "number" ? grouped(cell) : cell,
+  const rows = inOrder.map((master) => {
+    const states = [slotsIn(master.slots), slotsAfter(master, moves)];
+    return [nameOf(master.id)].concat(
+      states.map((slots) => grouped(slots.length)),
+      states.map((slots) => grouped(sumOf(slots, keys))),
+      loads ? states.map((slots) => percent(sumOf(slots, loads))) : [],
     );
   });
-  const table = columns([["master", "slots", "after", "keys", "after"], ...rows], 1);
+  const header = ["master", "slots", "after", "keys", "after", ...(loads ? ["load", "after"] : [])];
+  const table = columns([header, ...rows], 1);
   return [...table, ...moves.map((move) => moveText(move, keys, nameOf))].join("\n");
 }
 

@@ -1,6 +1,6 @@
 // The table of `slotmesh` subcommands, with their flags and exit statuses. Flag parsing, `--help`, shell
 // completion and docs/command-line.md are all derived from this table.
-import { MEASURES } from "../../admin/reshard/operation.ts";
+import { DEFAULT_WINDOW_MS, MEASURES } from "../../admin/reshard/operation.ts";
 import type { Name } from "../../config/directives.ts";
 
 export interface Flag {
@@ -72,7 +72,12 @@ const RESHARD_FLAGS = {
   by: {
     value: "measure",
     choices: MEASURES,
-    about: "what to balance across masters: slots, keys or memory (default: slots)",
+    about:
+      "what to balance across masters: slots, keys, memory, or load, which counts requests (default: slots)",
+  },
+  window: {
+    value: "seconds",
+    about: `with --by load: how long to count requests (default: ${DEFAULT_WINDOW_MS / 1000})`,
   },
   weight: {
     value: "node=weight",
@@ -178,8 +183,11 @@ export const COMMANDS = {
   },
   rebalance: {
     summary: "balance the slots of a running cluster across its masters",
-    synopsis: "[--by slots|keys|memory] [--weight node=2]",
-    flags: RESHARD_FLAGS,
+    synopsis: "[--by slots|keys|memory|load] [--weight node=2] [--watch]",
+    flags: {
+      ...RESHARD_FLAGS,
+      watch: { about: "keep balancing by load until Ctrl-C; acts only on an imbalance that lasts" },
+    },
     exits: RESHARD_EXITS,
   },
   "add-node": {

@@ -8,9 +8,14 @@ import { OperatorError } from "../../admin/operator-error.ts";
 import { readEntry } from "../command-line/connection.ts";
 import { type Confirmation, readConfirmation } from "../dialogue.ts";
 
+const MIN_WINDOW_SECONDS = 0.1;
+const MAX_WINDOW_SECONDS = 3600;
+
 export interface CommandOptions extends Options, Confirmation {
   /** The node to connect to first. Any node of the cluster will do. */
   readonly entry: Target;
+  /** True with `--watch`. */
+  readonly isWatching: boolean;
 }
 
 /**
@@ -26,14 +31,36 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
       operation,
       wantsNode ? "expected exactly one node" : `unexpected argument ${toUnicode(flags.words[0]!)}`,
     );
-  return {
+  const isWatching = flags.has("watch");
+  const options: CommandOptions = {
     entry: readEntry(flags),
     node: toUnicode(node),
-    by: MEASURES.find((known) => known === flags.value("by")) ?? "slots",
+    by: MEASURES.find((known) => known === flags.value("by")) ?? (isWatching ? "load" : "slots"),
+    windowMs: readWindowMs(flags.text("window")),
+    isWatching,
     weights: new Map(flags.all("weight").map(readWeight)),
     replicaOf: flags.text("replica-of"),
     ...readConfirmation(flags),
   };
+  const conflict = conflictIn(options);
+  if (conflict !== undefined) throw usageError(operation, conflict);
+  return options;
+}
+
+function conflictIn({ by, isWatching, weights, windowMs }: CommandOptions): string | undefined {
+  if (isWatching && by !== "load") return `--watch balances only by load, not by ${by}`;
+  if (isWatching && [...weights.values()].includes(0))
+    return "--watch needs weights above 0: empty the master first with slotmesh drain";
+  return windowMs !== undefined && by !== "load" ? "--window needs --by load" : undefined;
+}
+
+function readWindowMs(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  const seconds = Number(text);
+  if (seconds >= MIN_WINDOW_SECONDS && seconds <= MAX_WINDOW_SECONDS) return Math.round(seconds * 1000);
+  throw new OperatorError(
+    `--window must be from ${MIN_WINDOW_SECONDS} to ${MAX_WINDOW_SECONDS} seconds, not ${text}`,
+  );
 }
 
 function readWeight(text: string): [node: string, weight: number] {

@@ -9,6 +9,7 @@ import { LiveCluster } from "../../admin/live-cluster.ts";
 import type { Operation } from "../command-line/commands.ts";
 import { readOptions } from "./options.ts";
 import { rebalance } from "../../admin/reshard/rebalance.ts";
+import { watchLoad } from "../../admin/reshard/watch.ts";
 
 const RUN = { rebalance, "add-node": addNode, drain, failover } as const satisfies Record<Operation, unknown>;
 
@@ -18,7 +19,8 @@ export async function runOperation(operation: Operation, args: readonly string[]
     const options = readOptions(operation, args);
     const dialogue = new TerminalDialogue(options);
     const cluster = await LiveCluster.connect(options.entry);
-    await RUN[operation](cluster, options, dialogue);
+    const run = options.isWatching ? watchLoad : RUN[operation];
+    await run(cluster, options, dialogue);
     exit(0); // standard input may still be open
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;

@@ -295,6 +295,31 @@ describe("memory-bytes", () => {
   });
 });
 
+describe("the METRIC option", () => {
+  const read = (peer: Peer, metric: string): string =>
+    peer.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", KEY_SLOT, KEY_SLOT + 1, "METRIC", metric);
+
+  test("counts pipelined and blocked commands once each", () => {
+    const node = clusterNode("cpu");
+    const peer = new Peer(node);
+    peer.chunk("GET key\r\nPING\r\n".repeat(2000));
+    new Peer(node).ask("BLPOP", "key", 0);
+    peer.ask("RPUSH", "key", "x");
+    expect(parse(read(peer, "command-count"))).toEqual([KEY_SLOT, 2002, KEY_SLOT + 1, 0]);
+    peer.ask("CONFIG", "RESETSTAT");
+    expect(parse(read(peer, "command-count"))).toEqual([KEY_SLOT, 0, KEY_SLOT + 1, 0]);
+  });
+
+  test("returns keys and memory without any setting, and null for a disabled counter", () => {
+    const peer = new Peer(clusterNode("no"));
+    peer.ask("SET", "key", "x".repeat(1000));
+    expect(parse(read(peer, "key-count"))).toEqual([KEY_SLOT, 1, KEY_SLOT + 1, 0]);
+    expect((parse(read(peer, "memory-bytes")) as number[])[1]).toBeGreaterThan(1000);
+    expect(read(peer, "command-count")).toBe("*-1\r\n");
+    expect(read(peer, "heat")).toStartWith("-ERR METRIC must be one of key-count, ");
+  });
+});
+
 describe("CLUSTER SLOT-STATS", () => {
   const node = clusterNode("cpu net");
   const peer = new Peer(node);

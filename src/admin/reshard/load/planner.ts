@@ -1,0 +1,223 @@
+// Plans the migrations that give each master its share of the requests and move few bytes.
+//
+// 1. Heavy slots are spread first, because light slots can fill the gaps between them, but not vice versa.
+// 2. Each master gets a goal: its share, corrected for the masters whose heavy slots exceed their shares.
+// 3. Masters above their goal give away the slots with the most requests per byte.
+import { slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
+import { type Master, maxBy, MoveList, sharesOf, type SlotMove, sumOf } from "../slot-plan.ts";
+import { densitiesOf, imbalancesOf, LOAD_TOLERANCE, type LoadSample, totalOf } from "./sample.ts";
+
+/** Plans aim well inside the tolerance, so that the noise of the next sample does not cause another move. */
+const MARGIN = LOAD_TOLERANCE / 2;
+/** A smaller gap counts as filled. Otherwise it would attract every slot that the sample missed. */
+const MIN_GAP_REQUESTS = 2;
+
+export interface LoadInput extends LoadSample {
+  readonly masters: readonly Master[];
+  /** The size of each slot. All must be above 0. */
+  readonly bytes: Float64Array;
+  /** The bytes that a master can still receive, by ID. A master that is not listed has no limit. */
+  readonly freeBytes: ReadonlyMap<string, number>;
+  /** Slots that must not move. */
+  readonly pinned: ReadonlySet<number>;
+}
+
+export interface LoadPlan {
+  readonly moves: readonly SlotMove[];
+  /** Slots that would overload any master by themselves. */
+  readonly hotSlots: readonly number[];
+  /** IDs of the masters that were denied a slot for lack of memory. */
+  readonly fullMasters: readonly string[];
+}
+
+interface Candidate {
+  readonly slot: number;
+  readonly load: number;
+  readonly bytes: number;
+  /** Estimated requests per byte, multiplied by the size of all the owner's slots. */
+  readonly density: number;
+}
+
+/** The planner's working state for one master. */
+interface Account {
+  readonly master: Master;
+  readonly share: number;
+  readonly initialLoad: number;
+  /** The slots that the master can still give, densest first. Received slots never move again. */
+  readonly candidates: Set<Candidate>;
+  goal: number;
+  load: number;
+  /** The part of `load` that is in heavy slots. */
+  heavyLoad: number;
+  slotCount: number;
+  freeBytes: number;
+}
+
+/** A master with weight 0 keeps the slots for which no other master has memory. */
+export const planLoadMoves = (input: LoadInput): LoadPlan => new LoadPlanner(input).plan();
+
+const isLeaving = ({ master }: Account): boolean => master.weight === 0;
+
+/** A master that lost its last slot would become a replica. */
+const canGive = (giver: Account): boolean => giver.slotCount > 1 || isLeaving(giver);
+
+const leastLoaded = (takers: readonly Account[], added: number): Account | undefined =>
+  maxBy(takers, ({ load, share }) => -(load + added) / share);
+
+/** Returns true if the plan brings the master closer to its goal by more than noise. */
+function hasImproved({ initialLoad, load, goal, share }: Account): boolean {
+  const [before, after] = [Math.abs(initialLoad - goal), Math.abs(load - goal)];
+  return before - after > Math.max(share, goal) * MARGIN;
+}
+
+class LoadPlanner {
+  readonly #accounts: readonly Account[];
+  readonly #takers: readonly Account[];
+  /** A slot with more load than this is heavy. */
+  readonly #heavyLimit: number;
+  readonly #moves = new MoveList();
+  readonly #fullMasters = new Set<string>();
+
+  constructor(private readonly input: LoadInput) {
+    const { masters, requests } = input;
+    const shares = sharesOf(masters, requests);
+    this.#heavyLimit = (totalOf(requests) / masters.length) * LOAD_TOLERANCE;
+    this.#accounts = masters.map((master, i) => this.#accountOf(master, shares[i]!));
+    this.#takers = this.#accounts.filter((each) => each.master.role !== "give" && !isLeaving(each));
+  }
+
+  #accountOf(master: Master, share: number): Account {
+    const { ranking, requests, bytes, freeBytes, pinned } = this.input;
+    const slots = slotsIn(master.slots);
+    const load = sumOf(slots, requests);
+    const densities = densitiesOf(slots, ranking, bytes);
+    const candidates = slots
+      .map((slot, i) => ({ slot, load: requests[slot]!, bytes: bytes[slot]!, density: densities[i]! * load }))
+      .filter(({ slot }) => master.role !== "take" && !pinned.has(slot))
+      .toSorted((a, b) => b.density - a.density);
+    const heavySlots = slots.filter((slot) => requests[slot]! > this.#heavyLimit);
+    return {
+      master,
+      share,
+      initialLoad: load,
+      candidates: new Set(candidates),
+      goal: share,
+      load,
+      heavyLoad: sumOf(heavySlots, requests),
+      slotCount: slots.length,
+      freeBytes: freeBytes.get(master.id) ?? Infinity,
+    };
+  }
+
+  plan(): LoadPlan {
+    const { masters, requests } = this.input;
+    const accounts = this.#accounts.toSorted((a, b) => b.load - b.share - (a.load - a.share));
+    const leaving = accounts.filter((each) => isLeaving(each) && each.slotCount > 0);
+    for (const giver of accounts) this.#spreadHeavySlots(giver);
+    setGoals(
+      accounts.filter((each) => !isLeaving(each)),
+      totalOf(requests),
+    );
+    for (const giver of accounts.filter(({ load, goal }) => load > goal)) this.#giveDensestSlots(giver);
+    for (const giver of leaving) this.#empty(giver);
+
+    const imbalances = imbalancesOf(masters, requests);
+    const isUseful = accounts.some((each) => imbalances.has(each.master.id) && hasImproved(each));
+    const hotLimit = Math.max(...accounts.map(({ share }) => share)) * (1 + LOAD_TOLERANCE);
+    return {
+      moves: isUseful || leaving.length > 0 ? this.#moves.toArray() : [],
+      hotSlots: [...requests.keys()].filter((slot) => requests[slot]! > hotLimit),
+      fullMasters: imbalances.size > 0 ? [...this.#fullMasters] : [],
+    };
+  }
+
+  /** Moves heavy slots away while they alone exceed the giver's share. */
+  #spreadHeavySlots(giver: Account): void {
+    const heavy = (): Candidate[] => [...giver.candidates].filter(({ load }) => load > this.#heavyLimit);
+    const isCrowded = (): boolean => canGive(giver) && giver.heavyLoad > giver.share * (1 + MARGIN);
+    for (const candidate of heavy()) if (isCrowded()) this.#moveIntoGap(candidate, giver);
+    for (const candidate of heavy().toSorted((a, b) => a.load - b.load))
+      if (isCrowded()) this.#displaceLightSlots(candidate, giver);
+  }
+
+  /** Moves a heavy slot that fits no gap. The taker compensates later by giving away light slots. */
+  #displaceLightSlots(candidate: Candidate, giver: Account): void {
+    const crowding = (taker: Account): number => (fixedLoadOf(taker) + candidate.load) / taker.share;
+    const limit = giver.heavyLoad / giver.share / (1 + LOAD_TOLERANCE);
+    const takers = this.#takers.filter(
+      (taker) => crowding(taker) < limit && this.#checkMemory(taker, candidate),
+    );
+    const uncrowded = takers.filter((taker) => crowding(taker) <= 1);
+    const taker = leastLoaded(uncrowded, candidate.load) ?? maxBy(takers, (each) => -crowding(each));
+    if (taker !== undefined) this.#move(candidate, giver, taker);
+  }
+
+  #giveDensestSlots(giver: Account): void {
+    for (const candidate of giver.candidates) {
+      // All slots that are this cold together have less load than the tolerance, but may have most of the data.
+      const isCold = candidate.density <= giver.goal * LOAD_TOLERANCE;
+      if (isCold || giver.load <= giver.goal || !canGive(giver)) return;
+      this.#moveIntoGap(candidate, giver);
+    }
+  }
+
+  /** Moves a slot unless a master would overshoot its goal. Takers fill up in turn, which keeps ranges whole. */
+  #moveIntoGap(candidate: Candidate, giver: Account): void {
+    if (!isLeaving(giver) && candidate.load > giver.load - giver.goal * (1 - MARGIN)) return;
+    const hasGap = ({ load, goal }: Account): boolean =>
+      goal - load > Math.max(candidate.load / 2, MIN_GAP_REQUESTS) &&
+      load + candidate.load <= goal * (1 + MARGIN);
+    const taker = this.#takers.find((each) => hasGap(each) && this.#checkMemory(each, candidate));
+    if (taker !== undefined) this.#move(candidate, giver, taker);
+  }
+
+  /** Moves all remaining slots. Slots without requests are divided into one run for each taker. */
+  #empty(giver: Account): void {
+    const remaining = [...giver.candidates].toSorted((a, b) => b.load - a.load || a.slot - b.slot);
+    for (const [i, candidate] of remaining.entries()) {
+      const takers = this.#takers.filter((each) => this.#checkMemory(each, candidate));
+      const taker =
+        candidate.load > 0
+          ? leastLoaded(takers, candidate.load)
+          : takers[Math.floor((i / remaining.length) * takers.length)];
+      if (taker !== undefined) this.#move(candidate, giver, taker);
+    }
+  }
+
+  /** Returns true if the taker has memory for the slot. Otherwise records the taker as full. */
+  #checkMemory(taker: Account, { bytes }: Candidate): boolean {
+    if (bytes <= taker.freeBytes) return true;
+    this.#fullMasters.add(taker.master.id);
+    return false;
+  }
+
+  #move(candidate: Candidate, giver: Account, taker: Account): void {
+    const { slot, load, bytes } = candidate;
+    const heavyLoad = load > this.#heavyLimit ? load : 0;
+    giver.candidates.delete(candidate);
+    giver.load -= load;
+    giver.heavyLoad -= heavyLoad;
+    giver.slotCount--;
+    taker.load += load;
+    taker.heavyLoad += heavyLoad;
+    taker.freeBytes -= bytes; // the giver frees its memory only later, so it gets no credit
+    this.#moves.add(slot, giver.master.id, taker.master.id);
+  }
+}
+
+/** Returns the load that a master keeps even if it gives away every light slot that it may give. */
+const fixedLoadOf = ({ master, load, heavyLoad }: Account): number =>
+  master.role === "take" ? load : heavyLoad;
+
+/** Divides `load` by weight, except that no master's goal is below its fixed load. */
+function setGoals(accounts: readonly Account[], load: number): void {
+  const weight = accounts.reduce((sum, { master }) => sum + master.weight, 0);
+  for (const account of accounts) account.goal = (load * account.master.weight) / weight;
+  const crowded = accounts.find((each) => fixedLoadOf(each) > each.goal);
+  if (crowded === undefined) return;
+  crowded.goal = fixedLoadOf(crowded);
+  setGoals(
+    accounts.filter((each) => each !== crowded),
+    load - crowded.goal,
+  );
+}

@@ -1,0 +1,63 @@
+// A sample of the requests per slot, and the conclusions that it supports despite its noise.
+import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { loadOf, type Master, sharesOf, sumOf } from "../slot-plan.ts";
+
+/** Allowed deviation from a master's share of the requests, as a fraction. */
+export const LOAD_TOLERANCE = 0.1;
+/** From this count on, three standard deviations of a master's count are within the tolerance. */
+export const MIN_REQUESTS_PER_MASTER = 1000;
+
+/**
+ * Request counts by slot, from the two halves of a time window. The slots with the highest counts are partly
+ * the lucky ones, so a plan that chose and weighed slots by the same counts would move too little load.
+ */
+export interface LoadSample {
+  /** The first half, which decides the order in which slots move. */
+  readonly ranking: Float64Array;
+  /** The second half, which decides how much load each slot and master has. */
+  readonly requests: Float64Array;
+}
+
+export const totalOf = (values: Float64Array): number => values.reduce((sum, value) => sum + value, 0);
+
+export function isConclusive({ ranking, requests }: LoadSample, masterCount: number): boolean {
+  return Math.min(totalOf(ranking), totalOf(requests)) >= MIN_REQUESTS_PER_MASTER * masterCount;
+}
+
+export function mergeSamples(samples: readonly LoadSample[]): LoadSample {
+  const merge = (half: keyof LoadSample): Float64Array =>
+    new Float64Array(SLOT_COUNT).map((_, slot) => samples.reduce((sum, each) => sum + each[half][slot]!, 0));
+  return { ranking: merge("ranking"), requests: merge("requests") };
+}
+
+/** Returns the masters that are outside the tolerance, by ID. */
+export function imbalancesOf(
+  masters: readonly Master[],
+  requests: Float64Array,
+): Map<string, "above" | "below"> {
+  const shares = sharesOf(masters, requests);
+  const imbalances = new Map<string, "above" | "below">();
+  for (const [i, { id, slots }] of masters.entries()) {
+    const excess = loadOf(slots, requests) - shares[i]!;
+    if (Math.abs(excess) > shares[i]! * LOAD_TOLERANCE) imbalances.set(id, excess > 0 ? "above" : "below");
+  }
+  return imbalances;
+}
+
+/**
+ * Estimates the requests per byte of one master's slots. Slots that differ from the master's average only by
+ * noise get one common value, so that they move as ranges and do not fragment the slot map.
+ * @returns for each slot, a multiple of the master's average
+ */
+export function densitiesOf(slots: readonly number[], counts: Float64Array, bytes: Float64Array): number[] {
+  const average = sumOf(slots, counts) / sumOf(slots, bytes);
+  if (average === 0) return slots.map(() => 0);
+  const isOrdinary = (slot: number): boolean => {
+    const expected = average * bytes[slot]!;
+    // Three standard deviations of a Poisson count, plus a margin for its long tail at small means.
+    return Math.abs(counts[slot]! - expected) <= 3 * Math.sqrt(expected) + 2;
+  };
+  const ordinary = slots.filter(isOrdinary);
+  const common = sumOf(ordinary, counts) / sumOf(ordinary, bytes);
+  return slots.map((slot) => (isOrdinary(slot) ? common : counts[slot]! / bytes[slot]!) / average);
+}

@@ -1,0 +1,132 @@
+// Implements `slotmesh rebalance --watch`: samples the load window after window, and rebalances when the policy
+// decides to. Once the watch has started, a failure only makes it wait.
+import { monotonicMs, nowMs } from "../../io/clock.ts";
+import type { Dialogue } from "../dialogue.ts";
+import type { LiveCluster } from "../live-cluster.ts";
+import { isUnreachable, type NodeLine } from "../node-view.ts";
+import { OperatorError } from "../operator-error.ts";
+import { planByLoad } from "./load/plan.ts";
+import { LOAD_TOLERANCE } from "./load/sample.ts";
+import { LoadSampler } from "./load/sampler.ts";
+import { LASTING_WINDOWS, WatchPolicy } from "./load/watch-policy.ts";
+import { DEFAULT_WINDOW_MS, type Options } from "./operation.ts";
+import { resolveWeights } from "./rebalance.ts";
+import { type Plan, SlotMoves } from "./slot-moves.ts";
+import type { Master } from "./slot-plan.ts";
+import { type Survey, surveyCluster } from "./survey.ts";
+
+const RETRY_MS = 1000;
+
+const STATUS_TEXTS = {
+  idle: "The cluster is idle or nearly so.",
+  balanced: "The load is balanced.",
+  uneven: "The load is uneven. Checking whether the imbalance lasts.",
+  rebalance: "The imbalance has lasted.",
+} as const;
+
+interface Settings {
+  readonly windowMs: number;
+  /** Weights by node ID. A weight applies to the node's shard, so it survives a failover. */
+  readonly weights: ReadonlyMap<string, number>;
+  readonly isDryRun: boolean;
+}
+
+const stoppedMessage = (): string => "Stopped watching.";
+
+/** Runs until it is interrupted, or rejects when the cluster is closed. A dry run only prints its plans. */
+export async function watchLoad(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
+  const { windowMs = DEFAULT_WINDOW_MS } = options;
+  const { nodes } = cluster.entry.initialView;
+  const weights = await resolveWeights(nodes, options);
+  const rule =
+    `Slots move when a master is more than ${LOAD_TOLERANCE * 100}% off its share of the requests ` +
+    `for ${LASTING_WINDOWS} windows of ${windowMs / 1000} s.`;
+  const isDryRun = !(await dialogue.confirm(rule, "Keep rebalancing until Ctrl-C?"));
+  await LoadSampler.use(cluster, dialogue, (sampler) =>
+    new Watcher(cluster, dialogue, sampler, { windowMs, weights, isDryRun }).run(),
+  );
+}
+
+const shardOf = (nodes: readonly NodeLine[], masterId: string): string[] => [
+  masterId,
+  ...nodes.filter((line) => line.masterId === masterId).map(({ id }) => id),
+];
+
+class Watcher {
+  readonly #policy = new WatchPolicy();
+  /** The last known members, through which the cluster is found again after a failure. */
+  #members: readonly NodeLine[];
+  #failures = 0;
+  #status = "";
+
+  constructor(
+    private readonly cluster: LiveCluster,
+    private readonly dialogue: Dialogue,
+    private readonly sampler: LoadSampler,
+    private readonly settings: Settings,
+  ) {
+    this.#members = cluster.entry.initialView.nodes;
+  }
+
+  async run(): Promise<never> {
+    for (;;) {
+      this.dialogue.interruptMessage = stoppedMessage;
+      await this.#watchWindow().catch((error: unknown) => this.#recover(error));
+    }
+  }
+
+  async #watchWindow(): Promise<void> {
+    const survey = await this.#surveyIfHealthy();
+    const masters = this.#mastersOf(survey);
+    const sample = await this.sampler.sample(survey, this.settings.windowMs);
+    const decision = this.#policy.onSample(masters, sample, monotonicMs());
+    if (decision.kind !== "collecting") this.#report(STATUS_TEXTS[decision.kind]);
+    if (decision.kind !== "rebalance") return;
+    const plan = await planByLoad(this.cluster, survey, masters, decision.sample, decision.pinned);
+    await this.#execute(survey, masters, plan);
+  }
+
+  async #execute(survey: Survey, masters: readonly Master[], plan: Plan): Promise<void> {
+    const moves = new SlotMoves(this.cluster, survey, masters, this.dialogue, plan);
+    this.dialogue.printLine(moves.text);
+    await moves.check();
+    if (this.settings.isDryRun) return;
+    this.#policy.onMovesStarted(
+      plan.moves.map(({ slots, target }) => ({ slots, targetShard: shardOf(survey.nodes, target) })),
+    );
+    await moves.run(() => this.#surveyIfHealthy());
+  }
+
+  /** Waits for running migrations, including those of other operators. Rejects if any node is unreachable. */
+  async #surveyIfHealthy(): Promise<Survey> {
+    const survey = await surveyCluster(this.cluster, this.dialogue);
+    if (survey.nodes.length === 1) throw new OperatorError("the cluster has only one node");
+    this.#members = survey.nodes;
+    const absent = survey.nodes.find(isUnreachable);
+    if (absent === undefined) return survey;
+    throw new OperatorError(
+      `${survey.nameOf(absent.id)} is unreachable: start it, or remove it with slotmesh drain`,
+    );
+  }
+
+  #mastersOf({ masters, nodes }: Survey): Master[] {
+    return masters.map(({ id, slots }) => {
+      const [weight = 1] = shardOf(nodes, id).flatMap((member) => this.settings.weights.get(member) ?? []);
+      return { id, slots, weight, role: "both" };
+    });
+  }
+
+  /** Waits, then reconnects. Tries the members in turn, because any of them may have left the cluster. */
+  async #recover(error: unknown): Promise<void> {
+    if (!(error instanceof OperatorError)) throw error;
+    this.#policy.onFailure();
+    this.#report(`Waiting: ${error.message.split("\n")[0]}`);
+    do await this.cluster.pause(RETRY_MS);
+    while (!(await this.cluster.rediscover(this.#members[this.#failures++ % this.#members.length]!)));
+  }
+
+  #report(status: string): void {
+    if (status !== this.#status) this.dialogue.printLine(`${new Date(nowMs()).toISOString()} ${status}`);
+    this.#status = status;
+  }
+}
