@@ -10,8 +10,6 @@ import { readSlotMetric, SLOT_STATS_DIRECTIVE, type SlotReading } from "../slot-
 import type { SlotValues } from "./model.ts";
 import type { ConnectableNode, Monitor } from "./monitor.ts";
 
-type Quantity = "keys" | "load";
-
 const REFRESH_MS = 900;
 /** Redis and Valkey cannot return a single metric, which makes their reply several times as expensive. */
 const PEER_REFRESH_MS = 2900;
@@ -19,7 +17,13 @@ const PEER_REFRESH_MS = 2900;
 const MAX_WINDOW_MS = 10_000;
 const FIRST_WINDOW_MS = 500;
 
-const UNITS = { keys: "keys", load: "µs of CPU time per second" } as const;
+const UNITS = {
+  "key-count": "keys",
+  "command-count": "requests per second",
+  "cpu-usec": "µs of CPU time per second",
+} as const;
+type Metric = keyof typeof UNITS;
+
 const STATS_OFF = `${SLOT_STATS_DIRECTIVE} is off`;
 
 interface Sample {
@@ -27,21 +31,26 @@ interface Sample {
   readonly values: SlotReading;
 }
 
+const isOtherServer = ({ reading }: ConnectableNode): boolean =>
+  reading.kind === "reachable" && !reading.server.startsWith("slotmesh");
+
 export class SlotValueReader {
   readonly #requests = new Sequence();
-  // Keyed by connection, so that nothing outlives a restart of the node.
-  readonly #results = { keys: new WeakMap<CommandLink, Sample>(), load: new WeakMap<CommandLink, Sample>() };
-  readonly #cpuCounters = new WeakMap<CommandLink, Sample>();
+  readonly #readers = new Map<Metric, MetricReader>();
 
   constructor(private readonly monitor: Monitor) {}
 
-  read(quantity: Quantity): Promise<SlotValues> {
+  read(by: "keys" | "load"): Promise<SlotValues> {
     return this.#requests.run(async () => {
       const masters = (await this.monitor.nodes()).filter(({ slots }) => slots.length > 0);
+      const loadMetric = masters.some(isOtherServer) ? "cpu-usec" : "command-count";
+      const metric = by === "keys" ? "key-count" : loadMetric;
+      const reader = this.#readers.get(metric) ?? new MetricReader(metric);
+      this.#readers.set(metric, reader);
       const values = Array<number | null>(SLOT_COUNT).fill(null);
       const failures = new Map<string, number>();
       const readMaster = async (master: ConnectableNode): Promise<void> => {
-        const reading = await this.#readMaster(master, quantity).catch(reasonOf);
+        const reading = await reader.read(master).catch(reasonOf);
         if (typeof reading === "string") failures.set(reading, (failures.get(reading) ?? 0) + 1);
         else for (const slot of slotsIn(master.slots)) values[slot] = reading.get(slot) ?? null;
       };
@@ -52,37 +61,52 @@ export class SlotValueReader {
       );
       return {
         values,
-        unit: UNITS[quantity],
+        unit: UNITS[metric],
         notice: notices.join(" ") || undefined,
         needsSlotStats: failures.has(STATS_OFF),
       };
     });
   }
+}
 
-  async #readMaster({ link, reading, slots }: ConnectableNode, quantity: Quantity): Promise<SlotReading> {
+class MetricReader {
+  // Keyed by connection, so that nothing outlives a restart of the node.
+  readonly #results = new WeakMap<CommandLink, Sample>();
+  readonly #counters = new WeakMap<CommandLink, Sample>();
+
+  constructor(private readonly metric: Metric) {}
+
+  async read(master: ConnectableNode): Promise<SlotReading> {
+    const { link, reading, slots } = master;
     if (link === undefined || reading.kind !== "reachable") throw new Error("unreachable");
     const atMs = processMs();
-    const cached = this.#results[quantity].get(link);
-    const refreshMs = reading.server.startsWith("slotmesh") ? REFRESH_MS : PEER_REFRESH_MS;
+    const cached = this.#results.get(link);
+    const refreshMs = isOtherServer(master) ? PEER_REFRESH_MS : REFRESH_MS;
     if (cached !== undefined && atMs - cached.atMs < refreshMs) return cached.values;
-    const values = await (quantity === "keys"
+    const values = await (this.metric === "key-count"
       ? countKeys(link, slotsIn(slots))
-      : this.#readLoad(link, slots[0]!.start));
-    this.#results[quantity].set(link, { atMs, values });
+      : this.#readRates(link, slots[0]!.start));
+    this.#results.set(link, { atMs, values });
     return values;
   }
 
-  async #readLoad(link: CommandLink, ownSlot: number): Promise<SlotReading> {
-    let before = this.#cpuCounters.get(link);
-    this.#cpuCounters.delete(link);
+  async #readRates(link: CommandLink, ownSlot: number): Promise<SlotReading> {
+    let before = this.#counters.get(link);
+    this.#counters.delete(link);
     if (before === undefined || processMs() - before.atMs > MAX_WINDOW_MS) {
-      await requireCpuStats(link, ownSlot);
-      before = await readCpuCounters(link);
+      await requireLoadStats(link, ownSlot);
+      before = await this.#readCounters(link);
       await pause(FIRST_WINDOW_MS);
     }
-    const now = await readCpuCounters(link);
-    this.#cpuCounters.set(link, now);
+    const now = await this.#readCounters(link);
+    this.#counters.set(link, now);
     return ratesBetween(before, now);
+  }
+
+  async #readCounters(link: CommandLink): Promise<Sample> {
+    const values = await readSlotMetric(link, this.metric);
+    if (values === undefined) throw new Error(STATS_OFF);
+    return { atMs: processMs(), values };
   }
 }
 
@@ -95,17 +119,11 @@ async function countKeys(link: CommandLink, slots: readonly number[]): Promise<S
 }
 
 /** Queries a single slot, which is cheap enough to repeat while the statistics are off. */
-async function requireCpuStats(link: CommandLink, slot: number): Promise<void> {
+async function requireLoadStats(link: CommandLink, slot: number): Promise<void> {
   const range = { start: slot, end: slot };
   if ((await readSlotMetric(link, "cpu-usec", range)) !== undefined) return;
   const hasCommand = (await readSlotMetric(link, "key-count", range)) !== undefined;
   throw new Error(hasCommand ? STATS_OFF : "the server has no CLUSTER SLOT-STATS");
-}
-
-async function readCpuCounters(link: CommandLink): Promise<Sample> {
-  const values = await readSlotMetric(link, "cpu-usec");
-  if (values === undefined) throw new Error(STATS_OFF);
-  return { atMs: processMs(), values };
 }
 
 function ratesBetween(before: Sample, now: Sample): SlotReading {

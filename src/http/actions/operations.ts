@@ -69,7 +69,7 @@ function sentinelOperation(request: ActionRequest, nodes: Nodes): Operation {
 
 async function enableSlotStats(nodes: Nodes, dialogue: Dialogue): Promise<void> {
   const plan =
-    `CONFIG SET ${SLOT_STATS_DIRECTIVE} makes each node measure the CPU time of its slots.\n` +
+    `CONFIG SET ${SLOT_STATS_DIRECTIVE} makes each node measure the load of its slots.\n` +
     "This costs some throughput, until you set it back or restart the node.";
   if (!(await dialogue.confirm(plan, `Enable slot statistics on ${count(nodes.length, "node")}?`))) return;
   const { items, failures } = await queryNodes(nodes, async (link) => [await enableLoadStats(link)]);
