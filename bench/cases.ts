@@ -15,6 +15,7 @@ import { run as eviction } from "./eviction.ts";
 import { run as expiry } from "./expiry.ts";
 import { run as fields } from "./field-expiry.ts";
 import { run as heap } from "./heap.ts";
+import { run as hotkeys } from "./hotkeys.ts";
 import { run as memory } from "./memory.ts";
 import { run as migration, runOwnershipTransfer as handover } from "./migration.ts";
 import { run as pauses } from "./pauses.ts";
@@ -75,6 +76,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     topic: "CPU time of ACL checks and TLS",
     needs: ["redis-server", "redis-benchmark"],
   },
+  hotkeys: { run: hotkeys, seconds: 45, topic: "CPU time of HOTKEYS tracking", needs: ["redis-benchmark"] },
   fields: {
     run: fields,
     seconds: 240,

@@ -18,6 +18,7 @@ import type { Reply, Slice } from "../resp/reply.ts";
 import type { Blocking } from "./blocking.ts";
 import type { Migration, Restores, SlotMigrations } from "./migration.ts";
 import type { Administration, SlotStats } from "./administration.ts";
+import type { HotKeys } from "./hot-keys.ts";
 import type { PermissionCheck } from "./permissions.ts";
 import type { Databases } from "./databases.ts";
 import type { Scripting, Functions } from "./scripts.ts";
@@ -238,6 +239,7 @@ export interface Server {
   /** Undefined when cluster mode is off. */
   readonly cluster: ClusterApi | undefined;
   readonly slotStats: SlotStats;
+  readonly hotKeys: HotKeys;
 }
 
 /** The node's users. The methods throw a ReplyError on failure. */

@@ -192,6 +192,7 @@ export function resetStatistics(node: Node): void {
     node.admin.resetStatistics();
     for (const log of Object.values(node.commandLogs)) log.reset();
     node.latencyMonitor.reset();
+    node.hotKeys.reset();
     node.acl.denials.reset();
   });
 }

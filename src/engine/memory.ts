@@ -45,6 +45,8 @@ export class Memory {
   u32 = new Uint32Array(0);
   /** Linear memory as doubles: index = address >> 3. */
   f64 = new Float64Array(0);
+  /** Linear memory for unaligned access. */
+  unaligned = new DataView(new ArrayBuffer(0));
   readonly wasm: Exports;
 
   constructor(options: MemoryOptions) {
@@ -67,6 +69,7 @@ export class Memory {
     this.bytes = new Uint8Array(buffer);
     this.u32 = new Uint32Array(buffer);
     this.f64 = new Float64Array(buffer);
+    this.unaligned = new DataView(buffer);
   }
 
   get compatVersion(): CompatVersion {

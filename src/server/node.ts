@@ -59,6 +59,7 @@ import { CommandRunner } from "./execution/command-runner.ts";
 import { Dispatcher } from "./execution/dispatch.ts";
 import { Exec } from "./execution/exec.ts";
 import { RequestFaults } from "./execution/faults.ts";
+import { NodeHotKeys } from "./execution/hot-keys/hot-keys.ts";
 import { CommandObserver } from "./execution/observer.ts";
 import { RequestContext } from "./execution/request-context.ts";
 import { RequestErrors } from "./execution/request-errors.ts";
@@ -150,6 +151,7 @@ export class Node {
   readonly faults: RequestFaults;
   readonly transactions: NodeTransactions;
   readonly commandLogs = createCommandLogs();
+  readonly hotKeys: NodeHotKeys;
   readonly pauses: Pauses;
   readonly feed: KeyFeed;
   readonly latencyMonitor = new LatencyMonitor();
@@ -283,6 +285,7 @@ export class Node {
     const context = new RequestContext({ memory, requests, replies, changes, keys, rdb });
     const observing = { config, commandLogs, latencyMonitor, clients, pushes };
     const observer = new CommandObserver({ ...observing, table, args, context });
+    const hotKeys = (this.hotKeys = new NodeHotKeys({ args, memory, table, observer }));
     const output = new ReplyOutput(memory, replies, reply);
     const errors = new RequestErrors({ ...request, output, stats, observer, tracking, transactions });
     const replying = { ...request, output, errors };
@@ -441,6 +444,7 @@ export class Node {
       ...seriesSections(series),
       Memory: () => memoryFields(memoryUsage.memoryStats(), config, functions),
       Persistence: () => persistenceFields({ conditions, changes, persistence, aof, replica }),
+      Hotkeys: () => hotKeys.infoFields(),
       Stats: () => statsFields(counters),
     });
     const sampled = { ...series, info, master, cluster };
@@ -473,6 +477,7 @@ export class Node {
       ...modules,
       ...higher,
       acl,
+      hotKeys,
       table,
       clusterEnabled,
       databaseCount,
@@ -533,6 +538,7 @@ export class Node {
     this.shutdown.stop();
     this.pauses.stop();
     this.faults.stop();
+    this.hotKeys.stop();
     this.ports.stop();
     this.tlsPorts.stop();
     this.metrics.stop();

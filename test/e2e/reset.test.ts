@@ -97,6 +97,12 @@ describe("a master with a replica", () => {
     await client.closed;
   });
 
+  test("hot key tracking is stopped and discarded", async () => {
+    expect(await ask(master, "HOTKEYS", "START", "METRICS", "1", "CPU")).toBe("OK");
+    await cluster.reset();
+    expect([await ask(master, "HOTKEYS", "STOP"), await ask(master, "HOTKEYS", "GET")]).toEqual([null, null]);
+  });
+
   test("the slow log, statistics and DEBUG switches are reset", async () => {
     await ask(master, "CONFIG", "SET", "slowlog-log-slower-than", "0", "latency-monitor-threshold", "1");
     await ask(master, "DEBUG", "SLEEP", "0.005");

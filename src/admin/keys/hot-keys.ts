@@ -1,17 +1,15 @@
 // Runs HOTKEYS on several nodes and merges the results.
 import { type CommandLink, isErrorReply } from "../../client/command-link.ts";
+import { MAX_HOT_KEYS } from "../../commands/hot-keys.ts";
 import { after } from "../../io/clock.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import { keyRef } from "./key-text.ts";
 import type { HotKey, Merged } from "./model.ts";
 import { type NamedNode, queryNodes } from "./node-queries.ts";
 
-/** The largest COUNT that HOTKEYS START accepts. A merged result also keeps this many keys per metric. */
-export const MAX_HOT_KEYS = 64;
-
 const START_TIME = "collection-start-time-unix-ms";
 
-export type HotKeyMetric = "cpuUs" | "networkBytes";
+export type RankedField = "cpuUs" | "networkBytes";
 
 export interface TrackOptions {
   /** A positive integer. */
@@ -59,7 +57,7 @@ export async function trackHotKeys(
 }
 
 /** Returns the `count` keys with the highest `metric`, in descending order. */
-export const hottest = (keys: readonly HotKey[], metric: HotKeyMetric, count: number): HotKey[] =>
+export const hottest = (keys: readonly HotKey[], metric: RankedField, count: number): HotKey[] =>
   keys
     .filter((key) => key[metric] !== undefined)
     .toSorted((a, b) => b[metric]! - a[metric]!)
@@ -84,7 +82,8 @@ async function askHotKeys(link: CommandLink, words: string): Promise<ReplyValue>
 
 async function readReport(link: CommandLink): Promise<Report> {
   const reply = await askHotKeys(link, "GET");
-  return fieldsOf(typeof reply === "object" && reply !== null && "length" in reply ? reply[0] : undefined);
+  const reports: readonly ReplyValue[] = Array.isArray(reply) ? reply : [];
+  return fieldsOf(reports[0]);
 }
 
 function keysOf(report: Report, node: string): HotKey[] {

@@ -5,6 +5,7 @@ import { family, keyAt } from "../family.ts";
 import { commandLogRows } from "./command-log-rows.ts";
 import * as config from "./config.ts";
 import { debug } from "./debug.ts";
+import { hotKeysRow } from "./hot-key-rows.ts";
 import { flushall, flushdb, info, lolwut, shutdown, time } from "./node.ts";
 import * as latency from "./latency.ts";
 import * as memory from "./memory.ts";
@@ -365,6 +366,7 @@ export const serverFamily = family("server", [
     run: shutdown,
   },
   ...commandLogRows,
+  hotKeysRow,
   {
     name: "time",
     arity: 1,

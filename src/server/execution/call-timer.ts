@@ -48,6 +48,11 @@ export class CallTimer {
     this.stop();
   }
 
+  /** The average duration of the calls in the current measurement, so far. */
+  elapsedUsPerCall(): number {
+    return (monotonicUs() - this.sinceUs) / Math.max(1, this.#calls);
+  }
+
   #begin(id: number): void {
     if (this.#calls > 0) this.stop();
     this.#id = id;
@@ -61,6 +66,7 @@ export class CallTimer {
     if (this.#calls > 0) {
       const us = now - this.sinceUs;
       this.stats.recordCall(this.#id, us, this.#calls);
+      this.observer.hotKeys?.setDuration(us / this.#calls);
       if (client !== undefined) this.observer.recordDuration(client, this.#id, us / this.#calls);
     }
     this.#id = UNKNOWN;

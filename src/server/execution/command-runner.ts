@@ -143,7 +143,7 @@ export class CommandRunner {
       }
     }
     if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
-    this.#count(client, source.at - source.start, sentBytes + this.parts.replies.length - replyAt);
+    this.#count(client, id, source.at - source.start, sentBytes + this.parts.replies.length - replyAt);
     const { observer, feed } = this.parts;
     if (requests.memory.u32[EVENT_COUNT] !== 0 || feed.isActive || observer.hasMonitors)
       return this.#propagateAndNotify(client, id, source, status, replyAt);
@@ -232,16 +232,17 @@ export class CommandRunner {
     const { start, at, multibulk } = source;
     context.end(database, multibulk ? start : at, at);
     if (isUnit) changes.endUnit();
-    this.timer.stop(client);
     const replyBytes = client.writtenBytes - writtenBytes + this.parts.replies.length - replyAt;
-    this.#count(client, requestBytes, replyBytes);
+    this.#count(client, id, requestBytes, replyBytes);
+    this.timer.stop(client);
     this.afterCommand(client, id);
     context.clearRedactions();
   }
 
-  #count(client: ClientConnection, requestBytes: number, replyBytes: number): void {
+  #count(client: ClientConnection, id: number, requestBytes: number, replyBytes: number): void {
     const { observer } = this.parts;
     client.traffic.commands++;
+    observer.hotKeys?.record(client, id, requestBytes + replyBytes, this.timer);
     if (requestBytes + replyBytes >= observer.largeBytes)
       observer.recordSizes(client, requestBytes, replyBytes);
   }

@@ -5,6 +5,7 @@ import { nowMs, nowUs } from "../../io/clock.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { RequestContext } from "./request-context.ts";
 import { type CommandLog, type CommandLogs, type LoggedArgs, truncateArgs } from "./command-log.ts";
+import type { HotKeyRecorder } from "./hot-keys/recorder.ts";
 import type { Parts } from "./parts.ts";
 
 /** With a lower slow log threshold, or with the latency monitor on, each call is timed separately. */
@@ -29,6 +30,8 @@ export class CommandObserver implements LoggedArgs {
   isTimingEachCall = false;
   /** A request and its reply that are together smaller than this need no call of `recordSizes`. */
   largeBytes = 0;
+  /** Set while HOTKEYS is tracking. */
+  hotKeys: HotKeyRecorder | undefined = undefined;
 
   constructor(private readonly parts: ObserverParts) {
     const { config, latencyMonitor, commandLogs } = parts;

@@ -11,6 +11,7 @@ const SECTION_NAMES = [
   "Stats",
   "Replication",
   "CPU",
+  "Hotkeys",
   "Modules",
   "Commandstats",
   "Errorstats",
@@ -53,6 +54,9 @@ export class Info {
     const byDefault = requested.size === 0 || requested.has("default");
     const isWanted = (name: string): boolean =>
       all || (byDefault && !NON_DEFAULT_SECTIONS.has(name)) || requested.has(name.toLowerCase());
-    return renderSections(this.read(isWanted));
+    // Redis 7.0 has no Hotkeys section, so an empty one appears only on request.
+    const isShown = ([name, fields]: Section): boolean =>
+      name !== "Hotkeys" || fields.length > 0 || requested.has("hotkeys");
+    return renderSections(this.read(isWanted).filter(isShown));
   }
 }
