@@ -36,6 +36,7 @@ const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = 
   acl: async (args) => (await import("./acl/run.ts")).runAcl(args),
   chaos: async (args) => (await import("./chaos/run.ts")).runChaos(args),
   status: async (args) => (await import("./status/run.ts")).runStatus(args),
+  hotkeys: async (args) => (await import("./hotkeys/run.ts")).runHotKeys(args),
   "check-config": check,
   completion: complete,
 };

@@ -181,6 +181,23 @@ export const COMMANDS = {
       [INTERRUPTED]: "interrupted by Ctrl-C",
     },
   },
+  hotkeys: {
+    summary: "find the keys with the most CPU time or network traffic in a running cluster or server",
+    synopsis: "[host:port] [--duration 5] [--count 10] [--by cpu|net] [--json]",
+    flags: {
+      ...CONNECTION_FLAGS,
+      duration: { value: "seconds", about: "how long to track (default: 5)" },
+      count: { value: "count", about: "number of keys to show, at most 64 (default: 10)" },
+      by: { value: "metric", choices: ["cpu", "net"], about: "what to sort by: cpu or net (default: cpu)" },
+      existing: { about: "show the results of the current or last tracking instead of starting one" },
+      json: { about: "print one line of JSON instead of a table" },
+    },
+    exits: {
+      0: "all nodes returned results",
+      1: "a node is unreachable, lacks HOTKEYS, or is already tracking",
+      [INTERRUPTED]: "interrupted by Ctrl-C",
+    },
+  },
   rebalance: {
     summary: "balance the slots of a running cluster across its masters",
     synopsis: "[--by slots|keys|memory|load] [--weight node=2] [--watch]",
@@ -286,6 +303,7 @@ export type Operation = (typeof OPERATIONS)[number];
 /** Subcommands that act on a running cluster. They also accept a prefix: `slotmesh cluster drain`. */
 export const RUNNING_CLUSTER_COMMANDS = [
   "status",
+  "hotkeys",
   "acl",
   "chaos",
   "dashboard",

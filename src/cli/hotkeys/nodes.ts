@@ -1,0 +1,44 @@
+// Finds the nodes that `slotmesh hotkeys` queries.
+import type { NodeFailure } from "../../admin/keys/model.ts";
+import type { NamedNode } from "../../admin/keys/node-queries.ts";
+import { LiveCluster, namesOf, NodeReplyError } from "../../admin/live-cluster.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { reasonOf } from "../../io/reason.ts";
+import { CLUSTER_DISABLED } from "../../resp/errors.ts";
+
+const REPLY_TIMEOUT_MS = 3000;
+
+export interface Deployment {
+  readonly isCluster: boolean;
+  readonly nodes: readonly NamedNode[];
+  readonly unreachable: readonly NodeFailure[];
+}
+
+/** Returns the masters and replicas of the cluster of `entry`, or only `entry` if it is a standalone server. */
+export async function findNodes(entry: Target): Promise<Deployment> {
+  try {
+    const cluster = await LiveCluster.connect(entry, REPLY_TIMEOUT_MS);
+    return await membersOf(cluster).finally(() => cluster.close());
+  } catch (error) {
+    if (!(error instanceof NodeReplyError && error.reply === CLUSTER_DISABLED.message)) throw error;
+    return { isCluster: false, nodes: [{ name: `${entry.port}`, target: entry }], unreachable: [] };
+  }
+}
+
+async function membersOf(cluster: LiveCluster): Promise<Deployment> {
+  const lines = cluster.entry.initialView.nodes.filter(({ flags }) => !flags.has("handshake"));
+  const nameOf = namesOf(lines);
+  const members = await Promise.all(
+    lines.map((line) =>
+      cluster.connectTo(line).then(
+        ({ target }): NamedNode => ({ name: nameOf(line.id), target }),
+        (error: unknown): NodeFailure => ({ node: nameOf(line.id), reason: reasonOf(error) }),
+      ),
+    ),
+  );
+  return {
+    isCluster: true,
+    nodes: members.filter((member) => "target" in member),
+    unreachable: members.filter((member) => "reason" in member),
+  };
+}

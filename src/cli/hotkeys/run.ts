@@ -1,0 +1,61 @@
+// Implements `slotmesh hotkeys`: tracks hot keys on all nodes and prints one merged list.
+import { count } from "../../admin/counts.ts";
+import { hottest, readHotKeys, trackHotKeys } from "../../admin/keys/hot-keys.ts";
+import type { HotKey, Merged } from "../../admin/keys/model.ts";
+import type { NamedNode } from "../../admin/keys/node-queries.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import { MAX_HOT_KEYS, MAX_TRACKING_SECONDS } from "../../commands/hot-keys.ts";
+import { exit, exitAtEnd, onSignal, print, printError } from "../../io/process.ts";
+import { onOutputClosed } from "../../io/terminal.ts";
+import { INTERRUPTED } from "../command-line/commands.ts";
+import { readEntry } from "../command-line/connection.ts";
+import { Flags, usageError } from "../command-line/flags.ts";
+import { findNodes } from "./nodes.ts";
+import { hotKeysJson, hotKeysTable } from "./texts.ts";
+
+/** @param args the arguments after `hotkeys`, as byte strings (one character per byte) */
+export async function runHotKeys(args: readonly string[]): Promise<void> {
+  try {
+    onOutputClosed(() => exit(0));
+    exitAtEnd(await showHotKeys(new Flags("hotkeys", args)));
+  } catch (error) {
+    if (!(error instanceof OperatorError)) throw error;
+    printError(`slotmesh hotkeys: ${error.message}\n`);
+    exitAtEnd(1);
+  }
+}
+
+/** Returns the exit status. */
+async function showHotKeys(flags: Flags): Promise<number> {
+  if (flags.words.length > 1) throw usageError("hotkeys", "expected at most one address");
+  if (flags.has("existing") && flags.has("duration"))
+    throw usageError("hotkeys", "--existing and --duration cannot be used together");
+  const seconds = positiveInteger(flags, "duration", MAX_TRACKING_SECONDS) ?? 5;
+  const limit = positiveInteger(flags, "count", MAX_HOT_KEYS) ?? 10;
+  const { isCluster, nodes, unreachable } = await findNodes(readEntry(flags, flags.words[0]));
+
+  const interrupt = new AbortController();
+  onSignal("SIGINT", () => interrupt.abort());
+  const found = await (flags.has("existing") ? readHotKeys(nodes) : track(nodes, seconds, interrupt.signal));
+
+  const items = hottest(found.items, flags.value("by") === "net" ? "networkBytes" : "cpuUs", limit);
+  const failures = [...unreachable, ...found.failures];
+  print((flags.has("json") ? hotKeysJson : hotKeysTable)({ items, failures, isCluster }));
+  for (const { node, reason } of failures)
+    printError(`slotmesh hotkeys: no results from ${node}: ${reason}\n`);
+  if (interrupt.signal.aborted) return INTERRUPTED;
+  return failures.length === 0 ? 0 : 1;
+}
+
+function track(nodes: readonly NamedNode[], seconds: number, signal: AbortSignal): Promise<Merged<HotKey>> {
+  printError(`Tracking ${count(nodes.length, "node")} for ${seconds} s. Ctrl-C shows the results so far.\n`);
+  return trackHotKeys(nodes, { seconds, signal });
+}
+
+function positiveInteger(flags: Flags, name: string, max: number): number | undefined {
+  const text = flags.text(name);
+  if (text === undefined) return undefined;
+  if (!/^[1-9]\d*$/.test(text) || Number(text) > max)
+    throw usageError("hotkeys", `--${name} must be an integer from 1 to ${max}, not ${text}`);
+  return Number(text);
+}

@@ -1,0 +1,36 @@
+// Formats the result of `slotmesh hotkeys`.
+import { grouped } from "../../admin/counts.ts";
+import { unescapeBytes } from "../../admin/keys/key-text.ts";
+import type { HotKey, Merged } from "../../admin/keys/model.ts";
+import { columns } from "../../admin/table.ts";
+import { slotOf } from "../../proxy/routing/slots.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+
+const MAX_COLUMN_WIDTH = 60;
+
+export interface HotKeysResult extends Merged<HotKey> {
+  readonly isCluster: boolean;
+}
+
+function slotOfHotKey({ key, isTruncated }: HotKey, isCluster: boolean): number | undefined {
+  if (!isCluster || isTruncated === true) return undefined;
+  const bytes = bytesOf(unescapeBytes(key));
+  return slotOf(bytes, 0, bytes.length);
+}
+
+export function hotKeysTable({ items, failures, isCluster }: HotKeysResult): string {
+  if (items.length === 0) return failures.length === 0 ? "No key accesses were recorded.\n" : "";
+  const rows = items.map((item) => [
+    item.isTruncated === true ? `${item.key}...` : item.key || '""',
+    String(slotOfHotKey(item, isCluster) ?? "-"),
+    item.node,
+    ...[item.cpuUs, item.networkBytes].map((value) => (value === undefined ? "-" : grouped(value))),
+  ]);
+  const header = ["key", "slot", "node", "CPU us", "network bytes"];
+  return `${columns([header, ...rows], 1, MAX_COLUMN_WIDTH).join("\n")}\n`;
+}
+
+export function hotKeysJson({ items, failures, isCluster }: HotKeysResult): string {
+  const keys = items.map((item) => ({ ...item, slot: slotOfHotKey(item, isCluster) }));
+  return `${JSON.stringify({ keys, failures }, (_, value: unknown) => value ?? null)}\n`;
+}
