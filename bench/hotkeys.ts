@@ -24,7 +24,7 @@ async function measureBoth(
 export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   const size = isQuick ? 20_000 : 1_000_000;
   const loads = (["set", "get"] as const).flatMap((command) =>
-    [size, 100].map((keys) => ({ command, keys, pipeline: 16, requests: isQuick ? 80_000 : 1_000_000 })),
+    [size, 100].map((keys) => ({ command, keys, pipeline: 16, requests: isQuick ? 80_000 : 320_000 })),
   );
   const scope = new Scope();
   try {
