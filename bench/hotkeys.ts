@@ -4,7 +4,10 @@ import { ask } from "../test/support/client.ts";
 import { fill, type Load, ourTarget, runBenchmark, type Target } from "./load.ts";
 import { type Findings, median, type Options, pairedRatio, times } from "./report.ts";
 
-/** Returns the CPU microseconds per request of each round. A first round warms up the JIT. */
+/** The CPU time of the process includes the JIT compiler, so every load runs before any is measured. */
+const WARM_UP_ROUNDS = 2;
+
+/** Returns the CPU microseconds per request of each round. */
 async function measureBoth(
   target: Target,
   load: Load,
@@ -12,13 +15,13 @@ async function measureBoth(
 ): Promise<Record<"off" | "on", number[]>> {
   const off: number[] = [];
   const on: number[] = [];
-  for (let round = 0; round <= rounds; round++) {
+  for (let round = 0; round < rounds; round++) {
     off.push((await runBenchmark(target, load)).processorUs);
     await ask(target, "HOTKEYS", "START", "METRICS", "2", "CPU", "NET");
     on.push((await runBenchmark(target, load)).processorUs);
     if ((await ask(target, "HOTKEYS", "STOP")) !== "OK") throw new Error("HOTKEYS was not tracking");
   }
-  return { off: off.slice(1), on: on.slice(1) };
+  return { off, on };
 }
 
 export async function run({ isQuick, rounds }: Options): Promise<Findings> {
@@ -30,6 +33,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   try {
     const target = await ourTarget(scope, "bun", "slotmesh");
     await fill(target, size);
+    for (const load of loads) await measureBoth(target, load, WARM_UP_ROUNDS);
     const figures: Record<string, number> = {};
     const rows: string[][] = [];
     for (const load of loads) {
