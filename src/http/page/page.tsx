@@ -1,4 +1,5 @@
 // The entry point of the dashboard's page.
 import { render } from "preact";
+import { App } from "./app.tsx";
 
-render(<h1>slotmesh</h1>, document.querySelector("#app")!);
+render(<App />, document.querySelector("#app")!);

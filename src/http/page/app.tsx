@@ -1,0 +1,76 @@
+// The frame of the page: the header, the connection notice and the current view.
+import type { VNode } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { Actions } from "./actions/actions.tsx";
+import { Status } from "./components/status.tsx";
+import { DashboardContext, type MapMode } from "./hooks/dashboard.ts";
+import { useHash } from "./hooks/hash.ts";
+import { useLiveState } from "./hooks/stream.ts";
+import { useTheme } from "./hooks/theme.ts";
+import { Keys } from "./keys/keys.tsx";
+import { overallCondition } from "./model/conditions.ts";
+import { Overview } from "./overview/overview.tsx";
+import { Timeline } from "./timeline/timeline.tsx";
+
+const VIEWS = [
+  { hash: "#overview", title: "Overview", Content: Overview },
+  { hash: "#timeline", title: "Timeline", Content: Timeline },
+  { hash: "#keys", title: "Keys", Content: Keys },
+  { hash: "#actions", title: "Actions", Content: Actions },
+] as const;
+
+export function App(): VNode {
+  const live = useLiveState();
+  const hash = useHash();
+  const [theme, toggleTheme] = useTheme();
+  const [mapMode, setMapMode] = useState<MapMode>("owner");
+  const view = VIEWS.find((each) => each.hash === hash) ?? VIEWS[0];
+  const { snapshot, isStale } = live;
+  const condition = overallCondition(live);
+  useEffect(() => {
+    document.title = `${condition.text} · ${view.title} · slotmesh`;
+  }, [condition.text, view]);
+  return (
+    <>
+      <header class="masthead">
+        <h1>
+          <img src="icon.svg" alt="" width={20} height={20} />
+          slotmesh
+        </h1>
+        <nav aria-label="Views">
+          {VIEWS.map((each) => (
+            <a key={each.hash} href={each.hash} aria-current={each === view && "page"}>
+              {each.title}
+            </a>
+          ))}
+        </nav>
+        <p role="status">
+          <Status {...condition} />
+        </p>
+        <button type="button" onClick={toggleTheme}>
+          {theme === "dark" ? "Light" : "Dark"} theme
+        </button>
+      </header>
+      <main class="stack">
+        {isStale && <Disconnected />}
+        {snapshot !== undefined && (
+          // A hidden view keeps what the user has typed. The timeline describes the past, so it is never stale.
+          <div class="stack" hidden={isStale && view.Content !== Timeline}>
+            <DashboardContext.Provider value={{ ...live, snapshot, theme, mapMode, setMapMode }}>
+              <view.Content />
+            </DashboardContext.Provider>
+          </div>
+        )}
+      </main>
+    </>
+  );
+}
+
+function Disconnected(): VNode {
+  return (
+    <div class="card empty" role="alert">
+      <h2>The dashboard server is not responding</h2>
+      <p>Reconnecting… If you restarted the server, open the new URL that it printed.</p>
+    </div>
+  );
+}

@@ -1,0 +1,47 @@
+import type { VNode } from "preact";
+import { count } from "../../../admin/counts.ts";
+import type { BigKeys } from "../../../admin/keys/model.ts";
+import { Button } from "../components/button.tsx";
+import { Card } from "../components/card.tsx";
+import { Problems } from "../components/problems.tsx";
+import { type Column, Table } from "../components/table.tsx";
+import { useRequest } from "../hooks/request.ts";
+import { bytes } from "../model/format.ts";
+import { mergeBigKeys } from "../model/key-results.ts";
+import { keyColumns, type KeyListProps } from "./key-columns.tsx";
+
+const COLUMNS: readonly Column<BigKeys["items"][number]>[] = [
+  { title: "Type", cell: ({ type }) => type },
+  { title: "Memory", kind: "number", cell: ({ memoryBytes }) => bytes(memoryBytes) },
+];
+
+export function BigKeyList({ onSelect }: KeyListProps): VNode {
+  const { run, result, error, isPending } = useRequest<BigKeys>();
+  const unfinished = result?.cursor === undefined ? undefined : result;
+  const scan = (): Promise<void> =>
+    run(async (call) => mergeBigKeys(unfinished, await call("bigKeys", { cursor: unfinished?.cursor })));
+  const summary = result && `${count(result.scanned, "key")} examined${unfinished ? " so far" : ""}`;
+  const tools = (
+    <>
+      <p class="small muted" role="status">
+        {isPending ? "Scanning…" : summary}
+      </p>
+      <Button isDisabled={isPending} onClick={scan}>
+        {unfinished ? "Scan more" : "Scan"}
+      </Button>
+    </>
+  );
+  return (
+    <Card title="Big keys" tools={tools}>
+      <Problems error={error} failures={result?.failures} />
+      <Table
+        label="Big keys"
+        rows={result?.items ?? []}
+        columns={[...keyColumns(onSelect), ...COLUMNS]}
+        empty={
+          result === undefined ? "Scan the masters for the keys that use the most memory." : "No keys found."
+        }
+      />
+    </Card>
+  );
+}

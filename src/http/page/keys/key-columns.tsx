@@ -1,0 +1,28 @@
+import type { KeyRef } from "../../../admin/keys/model.ts";
+import { Button } from "../components/button.tsx";
+import type { Column } from "../components/table.tsx";
+
+export interface KeyListProps {
+  readonly onSelect: (item: KeyRef) => void;
+}
+
+/** The first columns of every list of keys. */
+export function keyColumns(onSelect: KeyListProps["onSelect"]): Column<KeyRef>[] {
+  return [
+    {
+      title: "Key",
+      kind: "data",
+      cell: (item) =>
+        item.isTruncated ? (
+          <>
+            {item.key} <i class="muted">(truncated)</i>
+          </>
+        ) : (
+          <Button kind="link" onClick={() => onSelect(item)}>
+            {item.key || <i>(empty name)</i>}
+          </Button>
+        ),
+    },
+    { title: "Node", cell: ({ node }) => node },
+  ];
+}

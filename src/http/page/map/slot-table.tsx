@@ -1,0 +1,44 @@
+// The text alternative of the slot map.
+import type { VNode } from "preact";
+import { grouped } from "../../../admin/counts.ts";
+import type { NodeState } from "../../../admin/monitor/model.ts";
+import { Status } from "../components/status.tsx";
+import { type Column, Table } from "../components/table.tsx";
+import { useDashboard } from "../hooks/dashboard.ts";
+import { nodeCondition } from "../model/conditions.ts";
+import { orDash, rangeList } from "../model/format.ts";
+import type { Heat } from "../model/heat.ts";
+import { slotOwners } from "../model/shards.ts";
+import { rangesWhere, slotCount } from "../model/slots.ts";
+
+const MAX_RANGES = 100;
+
+const COLUMNS: readonly Column<NodeState>[] = [
+  { title: "Owner", cell: ({ name }) => name },
+  { title: "State", cell: (node) => <Status {...nodeCondition(node)} /> },
+  { title: "Ranges", kind: "data", cell: ({ slots }) => rangeList(slots, MAX_RANGES) },
+  { title: "Slots", kind: "number", cell: ({ slots }) => grouped(slotCount(slots)) },
+];
+
+function heatColumn({ unit, values }: Heat): Column<NodeState> {
+  const total = ({ slots }: NodeState): number | null =>
+    slots
+      .flatMap(({ start, end }) => values.slice(start, end + 1))
+      .reduce((sum, value) => (value === null ? sum : (sum ?? 0) + value), null);
+  return { title: unit, kind: "number", cell: (node) => orDash(total(node), grouped) };
+}
+
+export function SlotTable({ heat }: { readonly heat: Heat | undefined }): VNode {
+  const { snapshot, owners } = useDashboard();
+  const unassigned = rangesWhere((slot) => owners[slot] === undefined);
+  return (
+    <>
+      <Table
+        label="Slots by owner"
+        columns={heat === undefined ? COLUMNS : [...COLUMNS, heatColumn(heat)]}
+        rows={slotOwners(snapshot.nodes)}
+      />
+      {unassigned.length > 0 && <p>Slots without an owner: {rangeList(unassigned, MAX_RANGES)}</p>}
+    </>
+  );
+}

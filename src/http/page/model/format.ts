@@ -1,0 +1,46 @@
+// Formats measurements for display.
+import { grouped } from "../../../admin/counts.ts";
+import type { Range } from "../../../admin/monitor/model.ts";
+
+export type Format = (value: number) => string;
+
+const { format: threeDigits } = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 });
+
+/** Formats a value in the largest unit that it reaches. `units` has the size of each unit, smallest first. */
+function scaled(value: number, units: Readonly<Record<string, number>>): string {
+  const all = Object.entries(units);
+  const [name, size] = all.findLast((unit) => value >= unit[1]) ?? all[0]!;
+  return `${threeDigits(value / size)} ${name}`;
+}
+
+export const compact: Format = new Intl.NumberFormat("en-US", {
+  notation: "compact",
+  maximumSignificantDigits: 3,
+}).format;
+export const bytes: Format = (value) =>
+  scaled(value, { B: 1, KB: 2 ** 10, MB: 2 ** 20, GB: 2 ** 30, TB: 2 ** 40 });
+export const milliseconds: Format = (ms) =>
+  scaled(ms, { ms: 1, s: 1000, min: 60_000, h: 3_600_000, d: 86_400_000 });
+export const microseconds: Format = (us) => scaled(us, { µs: 1, ms: 1e3, s: 1e6 });
+
+/** The local time of day: `14:03:27`. */
+export const clock: Format = (atMs) => new Date(atMs).toTimeString().slice(0, 8);
+export const preciseClock: Format = (atMs) =>
+  `${clock(atMs)}.${String(new Date(atMs).getMilliseconds()).padStart(3, "0")}`;
+
+export function orDash(value: number | null | undefined, format: Format): string {
+  return value === null || value === undefined ? "–" : format(value);
+}
+
+/** Lists the first `limit` items and counts the others. */
+export function shortList(items: readonly string[], limit: number): string {
+  const shown = items.slice(0, limit).join(", ");
+  return items.length > limit ? `${shown} and ${grouped(items.length - limit)} more` : shown;
+}
+
+export function rangeList(ranges: readonly Range[], limit: number): string {
+  return shortList(
+    ranges.map(({ start, end }) => (start === end ? `${start}` : `${start}–${end}`)),
+    limit,
+  );
+}

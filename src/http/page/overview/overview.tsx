@@ -1,0 +1,22 @@
+import type { VNode } from "preact";
+import { useDashboard } from "../hooks/dashboard.ts";
+import { SlotMap } from "../map/slot-map.tsx";
+import { LatestEntry } from "../timeline/latest-entry.tsx";
+import { Charts } from "./charts.tsx";
+import { Sentinels } from "./sentinels.tsx";
+import { Shards } from "./shards.tsx";
+import { Totals } from "./totals.tsx";
+
+export function Overview(): VNode {
+  const { kind } = useDashboard().snapshot;
+  return (
+    <>
+      <Totals />
+      {kind === "cluster" && <SlotMap />}
+      <LatestEntry />
+      <Charts />
+      <Shards />
+      {kind === "sentinel" && <Sentinels />}
+    </>
+  );
+}

@@ -1,0 +1,63 @@
+// Configures uPlot for the small time-series charts.
+import type uPlot from "uplot";
+import { themeValue } from "../hooks/theme.ts";
+import { clock, type Format } from "../model/format.ts";
+import type { Metric } from "../model/series.ts";
+
+export interface ChartSpec {
+  readonly title: string;
+  readonly format: Format;
+  /** The allowed distances between grid lines. Default: round decimal numbers. */
+  readonly steps?: number[];
+  /** The first line is solid, and the second is dashed. */
+  readonly lines: readonly { readonly label: string; readonly metric: Metric }[];
+}
+
+const HEIGHT = 104;
+const MIN_SPAN_MS = 30_000;
+
+/** `onCursor` receives the index of the data point under the pointer. */
+export function plotOptions(
+  { format, steps, lines }: ChartSpec,
+  width: number,
+  onCursor: (index: number | undefined) => void,
+): uPlot.Options {
+  const axis = {
+    stroke: themeValue("--muted"),
+    font: `11px ${themeValue("--font")}`,
+    ticks: { show: false },
+  };
+  const styles = [
+    { stroke: themeValue("--accent"), fill: themeValue("--accent-area") },
+    { stroke: themeValue("--second-line"), dash: [4 * devicePixelRatio, 3 * devicePixelRatio] },
+  ];
+  return {
+    width,
+    height: HEIGHT,
+    ms: 1,
+    padding: [8, 22, 0, 0],
+    legend: { show: false },
+    cursor: { y: false, drag: { x: false, y: false } },
+    hooks: { setCursor: [({ cursor }) => onCursor(cursor.idx ?? undefined)] },
+    scales: {
+      x: { range: ({ data: [times] }) => timeRange(times[0] ?? 0, times[times.length - 1] ?? 0) },
+      y: { range: (_plot, _min, max) => [0, Math.max(1, max) * 1.15] },
+    },
+    axes: [
+      { ...axis, size: 20, space: 70, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
+      {
+        ...axis,
+        ...(steps && { incrs: steps }),
+        size: 50,
+        space: 20,
+        grid: { stroke: themeValue("--line"), width: 1 },
+        values: (_, ticks) => ticks.map(format),
+      },
+    ],
+    series: [{}, ...lines.map((_, i) => ({ ...styles[i], width: 1.5, points: { show: false } }))],
+  };
+}
+
+function timeRange(firstAtMs: number, lastAtMs: number): [number, number] {
+  return [Math.min(firstAtMs, lastAtMs - MIN_SPAN_MS), lastAtMs];
+}

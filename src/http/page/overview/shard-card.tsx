@@ -1,0 +1,70 @@
+// One master and its replicas.
+import type { VNode } from "preact";
+import { count } from "../../../admin/counts.ts";
+import type { NodeMetrics, NodeState } from "../../../admin/monitor/model.ts";
+import { Status } from "../components/status.tsx";
+import { Swatch } from "../components/swatch.tsx";
+import { hasProblem, nodeCondition } from "../model/conditions.ts";
+import { bytes, compact, orDash, rangeList } from "../model/format.ts";
+import type { Shard } from "../model/shards.ts";
+import { slotCount } from "../model/slots.ts";
+
+const METRICS: readonly (readonly [title: string, text: (metrics: NodeMetrics) => string])[] = [
+  ["Lag", ({ lagBytes }) => orDash(lagBytes, bytes)],
+  ["Keys", ({ keys }) => compact(keys)],
+  ["Memory", ({ memoryBytes }) => bytes(memoryBytes)],
+  ["Ops/s", ({ opsPerSecond }) => orDash(opsPerSecond, (rate) => compact(Math.round(rate)))],
+];
+
+export function ShardCard({ nodes }: Shard): VNode {
+  const { id, name, masterName, slots } = nodes[0]!;
+  return (
+    <article class="card shard" data-problem={nodes.some(hasProblem)}>
+      <header class="row">
+        {slots.length > 0 && <Swatch nodeId={id} />}
+        <h3 class="grow">{masterName ?? count(slotCount(slots), "slot")}</h3>
+        <p class="muted">{rangeList(slots, 2)}</p>
+      </header>
+      <table aria-label={`Shard of ${name}`}>
+        <thead>
+          <tr>
+            <th scope="col">Node</th>
+            <th scope="col">State</th>
+            {METRICS.map(([title]) => (
+              <th scope="col" class="number">
+                {title}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {nodes.map((node) => (
+            <NodeRow key={node.id} node={node} />
+          ))}
+        </tbody>
+      </table>
+    </article>
+  );
+}
+
+function NodeRow({ node }: { readonly node: NodeState }): VNode {
+  const { id, name, host, port, role, health, reading } = node;
+  return (
+    <tr>
+      <th scope="row" title={`${host}:${port}\n${id}`}>
+        <b>{name}</b> <span class="muted">{role}</span>
+      </th>
+      <td>
+        <Status {...nodeCondition(node)} />
+      </td>
+      {reading.kind === "reachable" ? (
+        METRICS.map(([, text]) => <td class="number">{text(reading)}</td>)
+      ) : (
+        <td class="reason" colSpan={METRICS.length}>
+          {health !== "ok" && `${reading.kind}: `}
+          {reading.reason}
+        </td>
+      )}
+    </tr>
+  );
+}

@@ -1,0 +1,60 @@
+import type { VNode } from "preact";
+import { count } from "../../../admin/counts.ts";
+import type { TimelineEntry } from "../../../admin/monitor/model.ts";
+import { Card } from "../components/card.tsx";
+import { useDashboard } from "../hooks/dashboard.ts";
+import { clock, milliseconds, preciseClock } from "../model/format.ts";
+
+export function Timeline(): VNode {
+  const { timeline } = useDashboard();
+  return (
+    <Card
+      title="Timeline"
+      tools={<p class="small muted">Newest first. Times show when the dashboard observed each step.</p>}
+    >
+      {timeline.length === 0 ? (
+        <p class="empty">
+          No events yet. Outages, failovers and slot moves are recorded only while a dashboard page is open.
+        </p>
+      ) : (
+        <ol class="timeline">
+          {timeline.toReversed().map((entry) => (
+            <li key={entry.id}>
+              <Entry {...entry} />
+            </li>
+          ))}
+        </ol>
+      )}
+    </Card>
+  );
+}
+
+function Entry({ kind, title, steps }: TimelineEntry): VNode {
+  const startAtMs = steps[0]!.atMs;
+  const durationMs = steps.at(-1)!.atMs - startAtMs;
+  return (
+    <details>
+      <summary class="row">
+        <time class="muted" title={new Date(startAtMs).toLocaleString()}>
+          {clock(startAtMs)}
+        </time>
+        <span class={`tag ${kind}`}>{kind}</span>
+        <b class="grow">{title}</b>
+        <span class="small muted">
+          {count(steps.length, "step")}
+          {durationMs > 0 && ` in ${milliseconds(durationMs)}`}
+        </span>
+      </summary>
+      <ol class="steps">
+        {steps.map((step) => (
+          <li>
+            <time class="muted">{preciseClock(step.atMs)}</time>
+            <span class="number muted">+{milliseconds(step.atMs - startAtMs)}</span>
+            <b>{step.kind}</b>
+            <p>{step.text}</p>
+          </li>
+        ))}
+      </ol>
+    </details>
+  );
+}
