@@ -6,6 +6,7 @@ import type { FaultRequest } from "../../protocol.ts";
 import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";
+import { Scroller } from "../components/scroller.tsx";
 import { Status } from "../components/status.tsx";
 import { Swatch } from "../components/swatch.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
@@ -44,7 +45,7 @@ export function Faults(): VNode {
       <p class="small muted">
         Faults apply at once. A partition separates the selected nodes from all others.
       </p>
-      <div class="scroller node-choices" role="group" aria-label="Nodes">
+      <Scroller label="Nodes">
         {snapshot.nodes.map((node) => (
           <NodeChoice
             key={node.id}
@@ -53,7 +54,7 @@ export function Faults(): VNode {
             onToggle={() => toggle(node.id)}
           />
         ))}
-      </div>
+      </Scroller>
       <div class="row small">
         <p class="grow muted">
           Selected:{" "}
@@ -89,8 +90,8 @@ interface ChoiceProps {
 
 function NodeChoice({ node, isSelected, onToggle }: ChoiceProps): VNode {
   return (
-    <label class="row">
-      <input type="checkbox" checked={isSelected} onChange={onToggle} />
+    <label class="row node-choice">
+      <input type="checkbox" tabIndex={-1} checked={isSelected} onChange={onToggle} />
       <b>{node.name}</b>
       <span class="muted">{node.role}</span>
       {node.slots.length > 0 && <Swatch nodeId={node.id} />}

@@ -48,7 +48,7 @@ function operationsOf({ kind, nodes }: Snapshot): Operation[] {
   return [
     { name: "failover", label: "Promote a replica", choices: failovers },
     { name: "rebalance", label: "Balance the masters", choices: rebalances },
-    { name: "drain", label: "Move all slots off a master", choices: drains },
+    { name: "drain", label: "Move a master's slots away and remove it", choices: drains },
   ];
 }
 

@@ -1,4 +1,5 @@
 import type { ComponentChildren, VNode } from "preact";
+import { Scroller } from "./scroller.tsx";
 
 export interface Column<Row> {
   readonly title: string;
@@ -19,7 +20,7 @@ interface Props<Row> {
 export function Table<Row>({ label, columns, rows, empty }: Props<Row>): VNode | null {
   if (rows.length === 0) return empty === undefined ? null : <p class="empty">{empty}</p>;
   return (
-    <div class="scroller" tabIndex={0} role="group" aria-label={label}>
+    <Scroller label={label}>
       <table>
         <thead>
           <tr>
@@ -40,6 +41,6 @@ export function Table<Row>({ label, columns, rows, empty }: Props<Row>): VNode |
           ))}
         </tbody>
       </table>
-    </div>
+    </Scroller>
   );
 }

@@ -1,4 +1,5 @@
 import type { VNode } from "preact";
+import { useEffect, useState } from "preact/hooks";
 import { count } from "../../../admin/counts.ts";
 import type { BigKeys } from "../../../admin/keys/model.ts";
 import { Button } from "../components/button.tsx";
@@ -15,20 +16,31 @@ const COLUMNS: readonly Column<BigKeys["items"][number]>[] = [
   { title: "Memory", kind: "number", cell: ({ memoryBytes }) => bytes(memoryBytes) },
 ];
 
+/** A scan updates the list after each request, until it has examined all keys or the user pauses it. */
 export function BigKeyList({ onSelect }: KeyListProps): VNode {
   const { run, result, error, isPending } = useRequest<BigKeys>();
+  const [isPaused, setPaused] = useState(false);
   const unfinished = result?.cursor === undefined ? undefined : result;
   const scan = (): Promise<void> =>
     run(async (call) => mergeBigKeys(unfinished, await call("bigKeys", { cursor: unfinished?.cursor })));
+  useEffect(() => {
+    if (unfinished !== undefined && !isPaused) void scan();
+  }, [unfinished]);
+
+  const isScanning = !isPaused && (isPending || unfinished !== undefined);
+  function toggle(): void {
+    setPaused(isScanning);
+    if (!isScanning) void scan();
+  }
+
+  const startLabel = unfinished ? "Continue" : "Scan";
   const summary = result && `${count(result.scanned, "key")} examined${unfinished ? " so far" : ""}`;
   const tools = (
     <>
-      <p class="small muted" role="status">
-        {isPending ? "Scanning…" : summary}
+      <p class="small muted" role="status" aria-live={isScanning ? "off" : "polite"}>
+        {summary}
       </p>
-      <Button isDisabled={isPending} onClick={scan}>
-        {unfinished ? "Scan more" : "Scan"}
-      </Button>
+      <Button onClick={toggle}>{isScanning ? "Pause" : startLabel}</Button>
     </>
   );
   return (

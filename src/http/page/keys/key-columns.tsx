@@ -1,5 +1,4 @@
 import type { KeyRef } from "../../../admin/keys/model.ts";
-import { Button } from "../components/button.tsx";
 import type { Column } from "../components/table.tsx";
 
 export interface KeyListProps {
@@ -18,9 +17,9 @@ export function keyColumns(onSelect: KeyListProps["onSelect"]): Column<KeyRef>[]
             {item.key} <i class="muted">(truncated)</i>
           </>
         ) : (
-          <Button kind="link" onClick={() => onSelect(item)}>
+          <button type="button" class="link" tabIndex={-1} onClick={() => onSelect(item)}>
             {item.key || <i>(empty name)</i>}
-          </Button>
+          </button>
         ),
     },
     { title: "Node", cell: ({ node }) => node },

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
+import { grouped } from "../../../admin/counts.ts";
 import { Swatch } from "../components/swatch.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
-import { compact } from "../model/format.ts";
 import type { Heat } from "../model/heat.ts";
 import { slotOwners } from "../model/shards.ts";
 
@@ -49,7 +49,7 @@ function HeatItems({ heat }: { readonly heat: Heat | undefined }): VNode {
       {heat?.values.some((value) => value !== null) && (
         <li>
           0<span class="swatch ramp" />
-          {compact(heat.max)} {heat.unit}
+          {grouped(heat.max)} {heat.unit}
         </li>
       )}
       {heat?.peakSlot !== undefined && (

@@ -24,7 +24,7 @@ export function paintMap(
   painter.hatch(rangesWhere((slot) => !isServing(owners[slot])));
   painter.outline(
     masters.flatMap(({ slots }) => slots),
-    mapMode === "owner" ? "--surface" : "--muted",
+    mapMode === "owner" ? "--surface" : "--text",
   );
   for (const { name, slots } of masters) for (const range of slots) painter.label(range, name);
   if (heat?.peakSlot !== undefined) painter.circle(heat.peakSlot);
@@ -54,6 +54,7 @@ class Painter {
 
   outline(ranges: readonly Range[], colour: string): void {
     this.#context.strokeStyle = themeValue(colour);
+    this.#context.lineWidth = 1.5;
     this.#context.stroke(this.#path(ranges));
   }
 

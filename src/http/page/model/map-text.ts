@@ -1,8 +1,8 @@
 // The readout of the slot map.
-import { count } from "../../../admin/counts.ts";
+import { count, grouped } from "../../../admin/counts.ts";
 import type { Snapshot } from "../../../admin/monitor/model.ts";
 import { isServing } from "./conditions.ts";
-import { compact, shortList } from "./format.ts";
+import { shortList } from "./format.ts";
 import type { Heat } from "./heat.ts";
 import { type Owners, slotCount } from "./slots.ts";
 
@@ -19,7 +19,7 @@ export function describeSlot(slot: number, snapshot: Snapshot, owners: Owners, h
   if (migration !== undefined) parts.push(`migrating to ${nameOf(snapshot, migration.targetId)}`);
   if (heat !== undefined) {
     const value = heat.values[slot] ?? null;
-    parts.push(value === null ? "no data" : `${heat.unit}: ${compact(value)}`);
+    parts.push(value === null ? "no data" : `${heat.unit}: ${grouped(value)}`);
   }
   return parts.join(" · ");
 }

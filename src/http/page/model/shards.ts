@@ -44,9 +44,11 @@ export function numberShards(nodes: readonly NodeState[], previous: ShardNumbers
   return numbers;
 }
 
+/** Shards without slots come last. */
 export function shardsOf(nodes: readonly NodeState[], numbers: ShardNumbers): Shard[] {
   const servers = ["master", "replica"].flatMap((role) => nodes.filter((node) => node.role === role));
-  const position = ({ id }: Shard): number => numbers.get(id) ?? Number.MAX_SAFE_INTEGER;
+  const position = (shard: Shard): number =>
+    shard.nodes[0]!.slots.length > 0 ? numbers.get(shard.id)! : Number.MAX_SAFE_INTEGER;
   return groupsOf(servers, (node) => node.masterName ?? node.masterId ?? node.id)
     .map(([id, members]) => ({ id, nodes: members }))
     .toSorted((a, b) => position(a) - position(b) || a.id.localeCompare(b.id));

@@ -13,7 +13,7 @@ export interface ChartSpec {
   readonly lines: readonly { readonly label: string; readonly metric: Metric }[];
 }
 
-const HEIGHT = 104;
+const HEIGHT = 124;
 const MIN_SPAN_MS = 30_000;
 
 /** `onCursor` receives the index of the data point under the pointer. */
@@ -29,7 +29,7 @@ export function plotOptions(
   };
   const styles = [
     { stroke: themeValue("--accent"), fill: themeValue("--accent-area") },
-    { stroke: themeValue("--second-line"), dash: [4 * devicePixelRatio, 3 * devicePixelRatio] },
+    { stroke: themeValue("--second-line"), dash: [2 * devicePixelRatio, 2 * devicePixelRatio] },
   ];
   return {
     width,
@@ -44,12 +44,12 @@ export function plotOptions(
       y: { range: (_plot, _min, max) => [0, Math.max(1, max) * 1.15] },
     },
     axes: [
-      { ...axis, size: 20, space: 70, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
+      { ...axis, size: 24, gap: 8, space: 70, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
       {
         ...axis,
         ...(steps && { incrs: steps }),
         size: 50,
-        space: 20,
+        space: 22,
         grid: { stroke: themeValue("--line"), width: 1 },
         values: (_, ticks) => ticks.map(format),
       },

@@ -21,6 +21,8 @@ export function Totals(): VNode {
   const withRole = (role: NodeState["role"]): NodeState[] => nodes.filter((node) => node.role === role);
   const [masters, replicas] = [withRole("master"), withRole("replica")];
   const servers = [...masters, ...replicas];
+  // A failed master that has been replaced does not make the totals partial.
+  const active = masters.filter((node) => kind === "sentinel" || node.slots.length > 0 || isServing(node));
   return (
     <dl class="card totals">
       <Tile
@@ -33,11 +35,11 @@ export function Totals(): VNode {
       ) : (
         <Tile label="Healthy sentinels" note="all sentinels" {...healthy(withRole("sentinel"))} />
       )}
-      <Tile label="Keys" note="on masters" {...summed(totalOf(masters, "keys"), grouped)} />
+      <Tile label="Keys" note="on masters" {...summed(totalOf(active, "keys"), grouped)} />
       <Tile
         label="Operations per second"
         note="on masters"
-        {...summed(totalOf(masters, "opsPerSecond"), grouped)}
+        {...summed(totalOf(active, "opsPerSecond"), grouped)}
       />
       <Tile
         label="Memory"
