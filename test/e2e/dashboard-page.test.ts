@@ -1,0 +1,184 @@
+// Uses the dashboard in Chromium. Every test also fails on a page error, a dialog or a CSP violation.
+import { afterEach, beforeAll, describe, expect, test } from "bun:test";
+import type { Browser, Locator, Page, Route } from "playwright-core";
+import type { ClusterOptions, EmbeddedCluster } from "../../src/embed/api.ts";
+import { startCluster, startSentinels } from "../../src/embed/index.ts";
+import { hasChromium, launchBrowser, openPage } from "../support/browser.ts";
+import { fileScope, Scope } from "../support/cleanup.ts";
+import { Client } from "../support/client.ts";
+import { createWithCli, untilOk } from "../support/cluster.ts";
+import { eventually } from "../support/eventually.ts";
+import { hasPeer, PEERS, startPeer } from "../support/peers.ts";
+import { type Child, spawn } from "../support/process.ts";
+import { slotmesh } from "../support/runtimes.ts";
+import { redisCli } from "../support/servers.ts";
+
+const MARKUP = "<img src=x onerror=alert(1)>";
+const WAIT_MS = 30_000;
+
+const browserScope = fileScope();
+const scope = new Scope();
+let browser: Browser;
+let page: Page;
+
+const region = (name: string): Locator => page.getByRole("region", { name, exact: true });
+const button = (name: string): Locator => page.getByRole("button", { name, exact: true });
+const nodeRow = (port: number, role: string): Locator => page.getByRole("row", { name: `${port} ${role}` });
+const openView = (name: string): Promise<void> => page.getByRole("link", { name, exact: true }).click();
+const see = (text: string | RegExp, within: Locator | Page = page): Promise<void> =>
+  within.getByText(text, { exact: true }).first().waitFor();
+
+/** Returns the colour of the slot map at a fraction of its width, above the labels. */
+function mapColour(x: number): Promise<string> {
+  return page.evaluate(`{
+    const canvas = document.querySelector(".map canvas");
+    canvas.getContext("2d").getImageData(canvas.width * ${x}, 20, 1, 1).data.join();
+  }`);
+}
+
+async function openCluster(options: ClusterOptions): Promise<EmbeddedCluster> {
+  const cluster = await startCluster(options);
+  scope.defer(() => cluster.stop());
+  page = await openPage(scope, browser, await cluster.dashboard());
+  await see("Healthy");
+  return cluster;
+}
+
+/** Runs `slotmesh dashboard` and opens its URL. */
+async function openRunning(port: number): Promise<Child> {
+  const child = spawn(scope, [...slotmesh("bun"), "dashboard", `127.0.0.1:${port}`]);
+  const url = /(http:\S+)\s/;
+  await child.waitForOutput(url, WAIT_MS);
+  page = await openPage(scope, browser, url.exec(child.output)![1]!);
+  await see("Healthy");
+  return child;
+}
+
+describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SLOTMESH_CHROMIUM)", () => {
+  beforeAll(async () => {
+    browser = await launchBrowser(browserScope);
+  });
+  afterEach(() => scope.close());
+
+  test("killing a master shows the promotion and its steps", async () => {
+    const cluster = await openCluster({ masters: 3, replicas: 1 });
+    const [master, replica] = [cluster.ownerOf("key").port, cluster.replicaOf("key")!.port];
+    await openView("Actions");
+    await page.getByRole("checkbox", { name: `${master} master` }).check();
+    await button("Kill").click();
+    await openView("Overview");
+    await see(/^unreachable/, nodeRow(master, "master"));
+    expect(await nodeRow(master, "master").locator(".number").count()).toBe(0);
+    await see("partial: 1 node missing");
+    // With a short timeout from the start, a stall could cause a failover before the kill.
+    for (const port of cluster.ports)
+      if (port !== master) await redisCli(["-p", port, "config", "set", "cluster-node-timeout", 2000]);
+    await see("ok", nodeRow(replica, "master"));
+
+    await openView("Timeline");
+    const entry = page.locator("details", { hasText: `${replica} replaced ${master}` });
+    await entry.locator("summary").press("Enter");
+    for (const step of ["unreachable", "failed", "elected", "promoted"]) await see(step, entry);
+  });
+
+  test("a rebalance waits for confirmation and changes the map", async () => {
+    const cluster = await openCluster({ masters: 2, replicas: 0 });
+    const [first, second] = cluster.nodes;
+    await cluster.reshard({ slots: [{ start: 8192, end: 16_000 }], to: first! });
+    await see("16,001 slots");
+    await openView("Actions");
+    await button("Plan rebalance").click();
+    await button("Cancel").click();
+    await see("Cancelled");
+    await button("Plan rebalance").click();
+    await see("Needs confirmation");
+    expect(second!.slots).toEqual([{ start: 16_001, end: 16_383 }]);
+    const countColours = async (): Promise<number> =>
+      new Set(await Promise.all([0.1, 0.3, 0.7, 0.9].map(mapColour))).size;
+    await eventually(async () => (await countColours()) === 1, WAIT_MS);
+
+    await page.locator("pre:focus").press("Tab");
+    await page.keyboard.press("Enter");
+    await see("Done");
+    await eventually(async () => (await countColours()) === 2, WAIT_MS);
+    await button("Show table").click();
+    await see("8,192", nodeRow(second!.port, "ok"));
+    await page.getByRole("slider").press("End");
+    await see(`Slot 16383 · owner ${second!.port}`);
+  });
+
+  test("markup in a key, a value and a client name is shown as text", async () => {
+    const { ports } = await openCluster({
+      masters: 1,
+      replicas: 0,
+      config: { "slowlog-log-slower-than": 0 },
+    });
+    // A client name cannot contain spaces.
+    const clientName = '<img/src="x"/onerror=alert(1)>';
+    const client = await Client.open(ports[0]!);
+    scope.defer(() => client.close());
+    await client.pipeline([
+      ["SLOWLOG", "RESET"],
+      ["CLIENT", "SETNAME", clientName],
+      ["SET", MARKUP, MARKUP],
+      ["CONFIG", "SET", "slowlog-log-slower-than", -1],
+    ]);
+    await openView("Keys");
+    await page.getByLabel("Matching keys").press("ArrowDown");
+    await button(MARKUP).and(page.locator(":focus")).press("Enter");
+    await see(MARKUP, region("Look up a key").getByRole("table"));
+    await see(clientName, region("Slow log"));
+    await button("Scan").click();
+    await see(MARKUP, region("Big keys"));
+    expect(await page.locator("main img").count()).toBe(0);
+  });
+
+  test("typing another key cancels a lookup that has no reply yet", async () => {
+    await openCluster({ masters: 1, replicas: 0 });
+    await openView("Keys");
+    const delayed = Promise.withResolvers<Route>();
+    await page.route("**/api/key", (route) =>
+      route.request().postDataJSON().key === "slow" ? delayed.resolve(route) : route.continue(),
+    );
+    await page.getByLabel("Key name").fill("slow");
+    await delayed.promise;
+    await Promise.all([page.waitForEvent("requestfailed"), page.getByLabel("Key name").fill("user:{foo}")]);
+    for (const text of ["foo", "12182", "This key does not exist."]) await see(text);
+  });
+
+  test("a Sentinel set has no slots, and a silent server's numbers are hidden until it answers", async () => {
+    const set = await startSentinels();
+    scope.defer(() => set.stop());
+    const server = await openRunning(set.sentinels[0]!.port);
+    for (const { port } of set.sentinels) await see(String(port), region("Sentinels"));
+    expect(await region("Slot map").count()).toBe(0);
+
+    server.kill("SIGSTOP");
+    await see("Disconnected");
+    await region("Shards").waitFor({ state: "hidden" });
+    server.kill("SIGCONT");
+    await see(set.masters[0]!.name, region("Shards"));
+
+    await openView("Actions");
+    await see("--allow-changes");
+    expect(await page.locator(".operation button").allTextContents()).toEqual(["Plan failover"]);
+    expect(await button("Plan failover").isDisabled()).toBe(true);
+  });
+
+  for (const peer of PEERS)
+    test.skipIf(!hasPeer(peer))(`the overview of a ${peer} cluster`, async () => {
+      const servers = await Promise.all(
+        [1, 2, 3].map(() => startPeer(scope, peer, { "cluster-enabled": "yes" })),
+      );
+      const ports = servers.map(({ port }) => port);
+      await createWithCli(servers, 0);
+      await openRunning(ports[0]!);
+      await untilOk(ports);
+      await redisCli(["-c", "-p", ports[0]!, "set", "foo", "bar"]);
+      await see({ redis: /^Redis 8\.8/, valkey: /^Valkey 9\.1/ }[peer]);
+      for (const port of ports) await see(/^[\d.]+ [KM]B$/, nodeRow(port, "master"));
+      for (const figure of ["3 of 3", "16,384", "1"]) await see(figure, page.locator(".totals"));
+      await button("Keys").click();
+      await see("highest: slot 12182");
+    });
+});
