@@ -28,6 +28,11 @@ const openView = (name: string): Promise<void> => page.getByRole("link", { name,
 const see = (text: string | RegExp, within: Locator | Page = page): Promise<void> =>
   within.getByText(text, { exact: true }).first().waitFor();
 
+/** Repeats the key press, because the page hides its content and ignores keys while this process is stalled. */
+async function pressUntil(target: Locator, key: string, expected: Locator): Promise<void> {
+  await eventually(() => target.press(key).then(() => expected.isVisible()), WAIT_MS);
+}
+
 /** Returns the colour of the slot map at a fraction of its width, above the labels. */
 function mapColour(x: number): Promise<string> {
   return page.evaluate(`{
@@ -97,14 +102,12 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
       new Set(await Promise.all([0.1, 0.3, 0.7, 0.9].map(mapColour))).size;
     await eventually(async () => (await countColours()) === 1, WAIT_MS);
 
-    await page.locator("pre:focus").press("Tab");
-    await page.keyboard.press("Enter");
+    await button("Confirm").click();
     await see("Done");
     await eventually(async () => (await countColours()) === 2, WAIT_MS);
     await button("Show table").click();
     await see("8,192", nodeRow(second!.port, "ok"));
-    await page.getByRole("slider").press("End");
-    await see(`Slot 16383 · owner ${second!.port}`);
+    await pressUntil(page.getByRole("slider"), "End", page.getByText(`Slot 16383 · owner ${second!.port}`));
   });
 
   test("markup in a key, a value and a client name is shown as text", async () => {
@@ -124,8 +127,8 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
       ["CONFIG", "SET", "slowlog-log-slower-than", -1],
     ]);
     await openView("Keys");
-    await page.getByLabel("Matching keys").press("ArrowDown");
-    await button(MARKUP).and(page.locator(":focus")).press("Enter");
+    await pressUntil(page.getByLabel("Matching keys"), "ArrowDown", page.locator("td button:focus"));
+    await button(MARKUP).click();
     await see(MARKUP, region("Look up a key").getByRole("table"));
     await see(clientName, region("Slow log"));
     await button("Scan").click();
@@ -153,11 +156,13 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     for (const { port } of set.sentinels) await see(String(port), region("Sentinels"));
     expect(await region("Slot map").count()).toBe(0);
 
+    await region("Sentinels").getByRole("group").click();
     server.kill("SIGSTOP");
     await see("Disconnected");
     await region("Shards").waitFor({ state: "hidden" });
     server.kill("SIGCONT");
     await see(set.masters[0]!.name, region("Shards"));
+    await region("Sentinels").locator(":focus").waitFor();
 
     await openView("Actions");
     await see("--allow-changes");

@@ -2,6 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { Actions } from "./actions/actions.tsx";
+import { Hideable } from "./components/hideable.tsx";
 import { Status } from "./components/status.tsx";
 import { DashboardContext, type MapMode } from "./hooks/dashboard.ts";
 import { useHash } from "./hooks/hash.ts";
@@ -54,12 +55,12 @@ export function App(): VNode {
       <main class="stack">
         {isStale && <Disconnected />}
         {snapshot !== undefined && (
-          // A hidden view keeps what the user has typed. The timeline describes the past, so it is never stale.
-          <div class="stack" hidden={isStale && view.Content !== Timeline}>
+          // The timeline describes the past, so it is never stale.
+          <Hideable isHidden={isStale && view.Content !== Timeline}>
             <DashboardContext.Provider value={{ ...live, snapshot, theme, mapMode, setMapMode }}>
               <view.Content />
             </DashboardContext.Provider>
-          </div>
+          </Hideable>
         )}
       </main>
     </>

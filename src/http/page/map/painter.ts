@@ -10,6 +10,8 @@ import { rangesWhere, slotCount } from "../model/slots.ts";
 
 const LABEL_HEIGHT = 16;
 const HATCH_SPACING = 8;
+/** More bold outlines than this would obscure the slots between them. */
+const MAX_BOLD_OUTLINES = 16;
 
 export function paintMap(
   canvas: HTMLCanvasElement,
@@ -54,7 +56,7 @@ class Painter {
 
   outline(ranges: readonly Range[], colour: string): void {
     this.#context.strokeStyle = themeValue(colour);
-    this.#context.lineWidth = 1.5;
+    this.#context.lineWidth = ranges.length > MAX_BOLD_OUTLINES ? 0.6 : 1.5;
     this.#context.stroke(this.#path(ranges));
   }
 

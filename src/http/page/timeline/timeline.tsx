@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { count } from "../../../admin/counts.ts";
 import type { TimelineEntry } from "../../../admin/monitor/model.ts";
 import { Card } from "../components/card.tsx";
+import { Scroller } from "../components/scroller.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { clock, milliseconds, preciseClock } from "../model/format.ts";
 
@@ -45,16 +46,18 @@ function Entry({ kind, title, steps }: TimelineEntry): VNode {
           {durationMs > 0 && ` in ${milliseconds(durationMs)}`}
         </span>
       </summary>
-      <ol class="steps">
-        {steps.map((step) => (
-          <li>
-            <time class="muted">{preciseClock(step.atMs)}</time>
-            <span class="number muted">+{milliseconds(step.atMs - startAtMs)}</span>
-            <b>{step.kind}</b>
-            <p>{step.text}</p>
-          </li>
-        ))}
-      </ol>
+      <Scroller label="Steps">
+        <ol class="steps">
+          {steps.map((step) => (
+            <li>
+              <time class="muted">{preciseClock(step.atMs)}</time>
+              <span class="number muted">+{milliseconds(step.atMs - startAtMs)}</span>
+              <b>{step.kind}</b>
+              <p>{step.text}</p>
+            </li>
+          ))}
+        </ol>
+      </Scroller>
     </details>
   );
 }
