@@ -29,3 +29,5 @@ export async function buildPage(): Promise<Bun.BuildOutput> {
   for (const name of ["index.html", "icon.svg"]) update(name, readFileSync(`${SOURCES}${name}`, "utf8"));
   return build;
 }
+
+if (import.meta.main) await buildPage();

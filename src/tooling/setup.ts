@@ -8,7 +8,6 @@ import { fileURLToPath } from "node:url";
 import { spawnSync } from "node:child_process";
 import { commandOf, executable } from "../io/process.ts";
 import { runtimeName } from "../io/runtime.ts";
-import { buildPage } from "./page.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 /** The modules to compile: the target in asconfig.json, the entry file, and the output name in build/. */
@@ -94,4 +93,5 @@ if (existsSync(`${root}bun.lock`)) {
   build(allocator, hash);
   if (wantsDebug) build(debug, hash);
 }
-if (runtimeName === "Bun") await buildPage();
+// This needs a new process, because Bun does not find packages that were installed after it started.
+if (runtimeName === "Bun") run(commandOf("src/tooling/page.ts"));
