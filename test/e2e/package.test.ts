@@ -76,8 +76,10 @@ function expectNotices(folder: string): string {
     (file) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
   );
   expect(bundled).toContain("../node_modules/msgpackr");
-  for (const each of [...bundled, "../node_modules/assemblyscript", "../node_modules/wasmoon-lua5.1"])
-    expect(notices).toContain(readFileSync(`${ROOT}dist/${each}/LICENSE`, "utf8").trim());
+  for (const each of [...bundled, "../node_modules/assemblyscript", "../node_modules/wasmoon-lua5.1"]) {
+    const [licence] = new Bun.Glob("LICENSE*").scanSync({ cwd: `${ROOT}dist/${each}`, absolute: true });
+    expect(notices).toContain(readFileSync(licence!, "utf8").trim());
+  }
   expect(notices).toContain("Lua.org, PUC-Rio");
   for (const name of ["preact", "uplot"]) expect(notices).toContain(`\n${name} `);
   return notices;
