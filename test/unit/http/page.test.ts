@@ -10,7 +10,7 @@ import { failureLines, mergeBigKeys, scanMore } from "../../../src/http/page/mod
 import { INITIAL_STATE, type LiveState, withUpdate } from "../../../src/http/page/model/live-state.ts";
 import { outlineOf, slotAfterKey, slotAt } from "../../../src/http/page/model/map-geometry.ts";
 import { describeMigrations, describeSlot } from "../../../src/http/page/model/map-text.ts";
-import { columnsOf, withPoint } from "../../../src/http/page/model/series.ts";
+import { columnsOf, isolatedIndexes, withPoint } from "../../../src/http/page/model/series.ts";
 import { matchesFilter, shardsOf } from "../../../src/http/page/model/shards.ts";
 import { ownersOf } from "../../../src/http/page/model/slots.ts";
 import { totalOf } from "../../../src/http/page/model/totals.ts";
@@ -176,6 +176,10 @@ describe("charts", () => {
     expect(withPoint([0, 1, 300_001, 400_000].map(pointAt), pointAt(300_001))).toEqual(
       [1, 300_001].map(pointAt),
     );
+  });
+
+  test("a value between two gaps is drawn as a dot", () => {
+    expect(isolatedIndexes([0, null, 1, 2, null, 3, null])).toEqual([0, 5]);
   });
 
   test("a pause in the samples becomes a gap", () => {

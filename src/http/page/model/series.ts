@@ -23,3 +23,9 @@ export function columnsOf(
   });
   return [rows.map(({ atMs }) => atMs), ...metrics.map((metric) => rows.map((row) => row[metric] ?? null))];
 }
+
+/** Finds the values that have a gap on both sides, which a line cannot show. */
+export function isolatedIndexes(values: readonly (number | null | undefined)[]): number[] {
+  const has = (i: number): boolean => typeof values[i] === "number";
+  return [...values.keys()].filter((i) => has(i) && !has(i - 1) && !has(i + 1));
+}

@@ -2,7 +2,7 @@
 import type uPlot from "uplot";
 import { themeValue } from "../hooks/theme.ts";
 import { clock, type Format } from "../model/format.ts";
-import type { Metric } from "../model/series.ts";
+import { isolatedIndexes, type Metric } from "../model/series.ts";
 
 export interface ChartSpec {
   readonly title: string;
@@ -31,6 +31,11 @@ export function plotOptions(
     { stroke: themeValue("--accent"), fill: themeValue("--accent-area") },
     { stroke: themeValue("--second-line"), dash: [2 * devicePixelRatio, 2 * devicePixelRatio] },
   ];
+  const points: uPlot.Series.Points = {
+    show: false,
+    size: 4,
+    filter: ({ data }, i) => isolatedIndexes([...data[i]!]),
+  };
   return {
     width,
     height: HEIGHT,
@@ -54,7 +59,7 @@ export function plotOptions(
         values: (_, ticks) => ticks.map(format),
       },
     ],
-    series: [{}, ...lines.map((_, i) => ({ ...styles[i], width: 1.5, points: { show: false } }))],
+    series: [{}, ...lines.map((_, i) => ({ ...styles[i], width: 1.5, points }))],
   };
 }
 
