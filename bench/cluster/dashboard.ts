@@ -33,13 +33,15 @@ async function measure(scope: Scope, product: Product, { rounds, isQuick }: Opti
     return median(shares);
   };
 
-  const { url } = await spawnDashboard(scope, ["dashboard", port, "--allow-changes"]);
-  const idle = await usage();
+  const { url, child: dashboard } = await spawnDashboard(scope, ["dashboard", port, "--allow-changes"]);
   const page = await DashboardClient.open(scope, url);
+  await usage(); // the garbage collector is still busy after the load
   const owner = await usage();
   const keys = await usage(() => page.call("slots", { by: "keys" }));
   const { phase } = await page.answer(await page.plan({ kind: "enable-slot-stats" }));
   const load = phase.kind === "done" ? [await usage(() => page.call("slots", { by: "load" }))] : [];
+  await dashboard.stop();
+  const idle = await usage();
   return [idle, ...[owner, keys, ...load].map((share) => share - idle)];
 }
 

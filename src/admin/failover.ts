@@ -12,6 +12,8 @@ const CLUSTER_TIMEOUT_MS = 6000;
 const SENTINEL_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 10;
 
+const interruptMessage = (): string => "Interrupted. The failover continues in the background.";
+
 /** Runs CLUSTER FAILOVER on a replica. Returns false if the replica is not promoted in time. */
 export async function promote(replica: Pick<CommandLink, "text">): Promise<boolean> {
   await replica.text("CLUSTER", "FAILOVER");
@@ -38,7 +40,7 @@ export async function failover(
     `${masterName} becomes a replica of ${name}`,
   ];
   if (!(await dialogue.confirm(plan.join("\n"), `Promote ${name}?`))) return;
-  dialogue.interruptMessage = () => "Interrupted. The failover continues in the background.";
+  dialogue.interruptMessage = interruptMessage;
   if (!(await promote(await cluster.connectTo(replica))))
     throw new OperatorError(
       `${name} was not promoted, and ${masterName} is still the master: see the log of ${name}`,
@@ -83,6 +85,7 @@ export async function sentinelFailover(
     `${old} becomes a replica, and loses the writes that it accepts in the meantime`,
   ];
   if (!(await dialogue.confirm(plan.join("\n"), `Fail over ${masterName}?`))) return;
+  dialogue.interruptMessage = interruptMessage;
   await sentinel.ask("SENTINEL", "FAILOVER", masterName);
   if (!(await becomesTrue(SENTINEL_TIMEOUT_MS, async () => (await masterAddress()) !== old)))
     throw new OperatorError(

@@ -75,6 +75,7 @@ export class Calls {
       this.actions.answer(id, isConfirmed);
       return {};
     },
+    interrupt: ({ id }) => this.actions.interrupt(id).then(() => ({})),
     fault: async (request) => ({ message: await this.#injectFault(request) }),
   };
 

@@ -41,6 +41,8 @@ export interface Api {
   plan(request: ActionRequest): { readonly id: number };
   /** Confirms or cancels the plan of an action. */
   answer(request: { id: number; isConfirmed: boolean }): object;
+  /** Stops an action as Ctrl-C would. */
+  interrupt(request: { id: number }): object;
   /** Also needs `canInjectFaults`. Replies when the fault is in effect. */
   fault(request: FaultRequest): { readonly message: string };
 }

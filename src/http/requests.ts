@@ -22,6 +22,7 @@ const SCHEMAS: { readonly [Name in keyof Api]: v.GenericSchema<unknown, RequestO
     v.object({ kind: v.literal("enable-slot-stats") }),
   ]),
   answer: v.object({ id: v.number(), isConfirmed: v.boolean() }),
+  interrupt: v.object({ id: v.number() }),
   fault: v.variant("kind", [
     v.object({
       kind: v.picklist(["kill", "pause", "resume", "restart", "partition"]),

@@ -62,6 +62,8 @@ export interface HotKey extends KeyRef {
   readonly networkBytes?: number | undefined;
 }
 
+export type HotKeyMetric = "cpuUs" | "networkBytes";
+
 export interface SlowCommand {
   readonly node: string;
   readonly atMs: number;

@@ -95,6 +95,7 @@ export interface TimelineStep {
     | "failed"
     | "elected"
     | "promoted"
+    | "demoted"
     | "recovered"
     | "migrating"
     | "moved"

@@ -6,8 +6,8 @@ import type { NodeMetrics } from "./model.ts";
 
 /** One request per section, because Redis 6 accepts only one section name. */
 const SECTIONS = ["clients", "memory", "replication", "keyspace", "commandstats"] as const;
-/** Commands that monitors and replicas send even when no application is running. */
-const BACKGROUND_COMMANDS = /^cmdstat_(info|cluster|ping|replconf)\b/;
+/** Commands that monitors and replicas send. They would distort the figures of the application. */
+const BACKGROUND_COMMANDS = /^cmdstat_(info|cluster|ping|replconf|memory|config|slowlog|hotkeys)\b/;
 
 export interface InfoSample {
   readonly atMs: number;
@@ -44,7 +44,7 @@ export function metricsOf(server: string, now: InfoSample, before: InfoSample | 
     server,
     keys: now.keys,
     memoryBytes: Number(now.fields.get("used_memory") ?? 0),
-    clients: Number(now.fields.get("connected_clients") ?? 0),
+    clients: Number(now.fields.get("connected_clients") ?? 1) - 1, // without the monitor
     link: linkState(now),
     ...(before && ratesBetween(before, now)),
   };

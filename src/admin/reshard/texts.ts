@@ -11,8 +11,8 @@ export const byNumber = new Intl.Collator("en", { numeric: true });
 const MAX_RANGES_SHOWN = 6;
 
 /** Formats slot ranges as `4096-5460 7000`. A long list is truncated. */
-export function rangesText(ranges: readonly SlotRange[]): string {
-  const shown = ranges.slice(0, MAX_RANGES_SHOWN).map(rangeText).join(" ");
+export function rangesText(ranges: readonly SlotRange[], separator = " "): string {
+  const shown = ranges.slice(0, MAX_RANGES_SHOWN).map(rangeText).join(separator);
   return ranges.length > MAX_RANGES_SHOWN
     ? `${shown} and ${ranges.length - MAX_RANGES_SHOWN} more ranges`
     : shown;

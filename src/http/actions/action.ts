@@ -18,11 +18,12 @@ interface Closable {
 }
 
 export class Action implements Dialogue {
-  interruptMessage: Dialogue["interruptMessage"] = () => "";
+  interruptMessage: Dialogue["interruptMessage"] = () => "Nothing was changed.";
   cleanUp: Dialogue["cleanUp"] = async () => {};
   state: ActionState;
   readonly #connections: Closable[] = [];
   #isAborted = false;
+  #isDisconnected = false;
   #onAnswer: ((answer: boolean | Error) => void) | undefined;
 
   /** @param readTopology returns text that changes whenever roles or slots change */
@@ -45,11 +46,11 @@ export class Action implements Dialogue {
     try {
       await this.operation.run(this, (connection) => {
         this.#connections.push(connection);
-        if (this.#isAborted) connection.close();
+        if (this.#isDisconnected) connection.close();
       });
       this.#enter({ kind: this.state.phase.kind === "confirming" ? "cancelled" : "done" });
     } catch (error) {
-      this.#enter({ kind: "failed", reason: reasonOf(error) });
+      this.#enter(this.#isDisconnected ? { kind: "cancelled" } : { kind: "failed", reason: reasonOf(error) });
     }
     this.#disconnect();
   }
@@ -66,6 +67,8 @@ export class Action implements Dialogue {
     this.#isAborted = true;
     if (this.hasEnded || this.answer(false) || this.interruptMessage === undefined) return;
     await waitAtMost(CLEANUP_TIMEOUT_MS, this.cleanUp());
+    if (this.#isDisconnected || this.interruptMessage === undefined) return; // the operation has moved on
+    this.printLine(this.interruptMessage());
     this.#disconnect();
   }
 
@@ -112,6 +115,7 @@ export class Action implements Dialogue {
   }
 
   #disconnect(): void {
+    this.#isDisconnected = true;
     for (const connection of this.#connections) connection.close();
   }
 }

@@ -72,6 +72,7 @@ async function enableSlotStats(nodes: Nodes, dialogue: Dialogue): Promise<void> 
     `CONFIG SET ${SLOT_STATS_DIRECTIVE} makes each node measure the load of its slots.\n` +
     "This costs some throughput, until you set it back or restart the node.";
   if (!(await dialogue.confirm(plan, `Enable slot statistics on ${count(nodes.length, "node")}?`))) return;
+  dialogue.interruptMessage = undefined;
   const { items, failures } = await queryNodes(nodes, async (link) => [await enableLoadStats(link)]);
   dialogue.printLine(`Enabled on ${count(items.length, "node")}.`);
   if (failures.length > 0)

@@ -44,6 +44,10 @@ export class ActionRunner {
       throw new HttpError(409, "this plan is not waiting for an answer");
   }
 
+  async interrupt(id: number): Promise<void> {
+    if (this.#action?.state.id === id) await this.#action.abort();
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#action?.abort();

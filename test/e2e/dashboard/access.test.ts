@@ -85,7 +85,7 @@ describe.each(["bun", "node", "deno"] as const)("on %s", (runtime) => {
 
   test("without --allow-changes, every change is refused", async () => {
     expect(page.events.permissions).toEqual({ canChange: false, canInjectFaults: false });
-    for (const call of ["plan", "answer", "fault", "trackHotKeys"] as const)
+    for (const call of ["plan", "answer", "interrupt", "fault", "trackHotKeys"] as const)
       expect(await page.call(call, {} as never).catch(String)).toContain("403 this dashboard is read-only");
   });
 

@@ -51,7 +51,7 @@ test("a failover has the CLI's plan, and runs only after confirmation", async ()
   expect(replica.role).toBe("replica");
 
   expect((await page.answer(await page.plan(request))).phase).toEqual({ kind: "done" });
-  await page.untilEntry(`${replica.port} replaced ${master.port} as master`, "recovered");
+  await page.untilEntry(`${replica.port} replaced ${master.port} as master`, "demoted");
   await cluster.until("ok");
   expect(await cli(replica.port, "--yes")).toContain(`name the replica to promote: ${master.port}`);
   expect(await cli(master.port, "--yes")).toEndWith(`${master.port} was promoted to master.\n`);
@@ -74,6 +74,17 @@ test("an outdated plan is refused, and a drained node leaves the overview", asyn
   expect(page.received).toContain('"progress":{"fraction":1,');
   await page.untilEntry(`${first!.port} was removed`);
   await page.untilOk(2);
+});
+
+test("interrupting a load measurement restores the nodes' settings", async () => {
+  await using cluster = await startCluster({ masters: 2, replicas: 0, config });
+  const page = await openPage(cluster);
+  const { id } = await page.call("plan", { kind: "rebalance", by: "load" });
+  await page.until(() => page.events.action?.output.includes("Turned on"));
+  await page.call("interrupt", { id });
+  await page.until(() => page.events.action!.phase.kind === "cancelled");
+  for (const port of cluster.ports)
+    expect(await redisCli(["-p", port, "config", "get", "cluster-slot-stats-enabled"])).toEndWith("\nno\n");
 });
 
 test("a migration in progress and a paused node are reported", async () => {
@@ -110,7 +121,7 @@ test("a partitioned master is replaced, although the dashboard still reaches it"
   );
   expect(page.node(master.port).slots).toEqual([]);
   await page.call("fault", { kind: "heal" });
-  await page.untilEntry(title, "recovered");
+  await page.untilEntry(title, "demoted");
 });
 
 const LAUNCHERS = {

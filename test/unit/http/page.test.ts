@@ -64,7 +64,13 @@ test("the page is under 150 KB compressed", () => {
 });
 
 test("measurements use the largest unit that they reach", () => {
-  expect([0, 999, 1024, 1.5 * 2 ** 30].map(bytes)).toEqual(["0 B", "999 B", "1 KB", "1.5 GB"]);
+  expect([0, 999, 1010, 1024, 1.5 * 2 ** 30].map(bytes)).toEqual([
+    "0 B",
+    "999 B",
+    "0.986 KB",
+    "1 KB",
+    "1.5 GB",
+  ]);
   expect([0.25, 1234].map(microseconds)).toEqual(["0.25 µs", "1.23 ms"]);
   expect([0, 90_000, null].map((ms) => orDash(ms, milliseconds))).toEqual(["0 ms", "1.5 min", "–"]);
 });
@@ -150,7 +156,7 @@ describe("slot map", () => {
   });
 
   test("a small value stays visible beside a very large one", () => {
-    expect([0, 1, 1e9].map((value) => intensity(value, 1e9))).toEqual([0, 0.1, 1]);
+    expect([0, 1, 1e9].map((value) => intensity(value, 1e9))).toEqual([0, 0.2, 1]);
   });
 
   test("the readout names migrations, and has no value from an unreachable owner", () => {

@@ -70,8 +70,9 @@ export class Incidents {
     const isReplaced = this.#has(node.id, "promoted");
     const awaitsDemotion = isReplaced && node.role === "master" && !servesKeys(node);
     if (hasSymptom(node) || awaitsDemotion) return;
-    const verb = isReplaced ? "is now" : "is back as";
-    this.#add(node.id, change.step("recovered", `${node.name} ${verb} ${change.roleOf(node)}`));
+    const isDemoted = isReplaced && node.role === "replica";
+    const text = `${node.name} ${isDemoted ? "is now" : "is back as"} ${change.roleOf(node)}`;
+    this.#add(node.id, change.step(isDemoted ? "demoted" : "recovered", text));
     this.#open.delete(node.id);
   }
 

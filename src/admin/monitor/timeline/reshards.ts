@@ -38,7 +38,7 @@ export class Reshards {
   #add(change: Transition, kind: "migrating" | "moved", { sourceId, targetId, slots }: Migration): void {
     const [source, target] = [change.nameOf(sourceId), change.nameOf(targetId)];
     const verb = kind === "moved" ? "moved" : "started to migrate";
-    const text = `${count(countSlots(slots), "slot")} ${verb} from ${source} to ${target}: ${rangesText(slots)}`;
+    const text = `${count(countSlots(slots), "slot")} ${verb} from ${source} to ${target}: ${rangesText(slots, ", ")}`;
     const step = change.step(kind, text);
     if (this.#current !== undefined) this.log.addStep(this.#current.entryId, step);
     const reshard = (this.#current ??= {

@@ -30,19 +30,27 @@ export function CurrentAction({ id, title, output, phase }: ActionState): VNode 
       log.current!.scrollTop = log.current!.scrollHeight;
   }, [output, phase.kind]);
 
-  function answer(isConfirmed: boolean): void {
+  function send(request: Parameters<typeof run>[0]): void {
     // The button that has the focus is about to disappear.
     log.current!.focus();
-    void run((call) => call("answer", { id, isConfirmed }));
+    void run(request);
   }
+  const answer = (isConfirmed: boolean): void => send((call) => call("answer", { id, isConfirmed }));
 
   return (
     <Card
       title={title}
       tools={
-        <p role="status">
-          <Status {...PHASES[phase.kind]} />
-        </p>
+        <>
+          <p role="status">
+            <Status {...PHASES[phase.kind]} />
+          </p>
+          {(phase.kind === "planning" || phase.kind === "running") && (
+            <Button isDisabled={isPending} onClick={() => send((call) => call("interrupt", { id }))}>
+              Stop
+            </Button>
+          )}
+        </>
       }
     >
       <pre class="scroller" ref={log} tabIndex={0} role="group" aria-label="Plan and output">

@@ -39,16 +39,14 @@ function operationsOf({ kind, nodes }: Snapshot): Operation[] {
       })),
   );
   const rebalances = MEASURES.map((by): Choice => ({ text: `by ${by}`, request: { kind: "rebalance", by } }));
-  const drains = masters
-    .filter(({ slots }) => slots.length > 0)
-    .map(({ id, name, slots }): Choice => ({
-      text: `${name}, ${count(slotCount(slots), "slot")}`,
-      request: { kind: "drain", nodeId: id },
-    }));
+  const drains = nodes.map(({ id, name, role, slots }): Choice => ({
+    text: `${name}, ${role === "master" ? count(slotCount(slots), "slot") : role}`,
+    request: { kind: "drain", nodeId: id },
+  }));
   return [
     { name: "failover", label: "Promote a replica", choices: failovers },
     { name: "rebalance", label: "Balance the masters", choices: rebalances },
-    { name: "drain", label: "Move a master's slots away and remove it", choices: drains },
+    { name: "drain", label: "Move a node's slots away and remove it", choices: drains },
   ];
 }
 

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { HotKey, Merged } from "../../../admin/keys/model.ts";
+import type { HotKey, HotKeyMetric, Merged } from "../../../admin/keys/model.ts";
 import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";
@@ -20,6 +20,7 @@ const COLUMNS: readonly Column<HotKey>[] = [
 export function HotKeyList({ onSelect }: KeyListProps): VNode {
   const { canChange } = useDashboard().permissions;
   const [seconds, setSeconds] = useState(5);
+  const [metric, setMetric] = useState<HotKeyMetric>("cpuUs");
   const { run, result, error, isPending } = useRequest<Merged<HotKey>>();
   const refresh = (): Promise<void> => run((call) => call("hotKeys", {}));
   const track = (): Promise<void> => run((call) => call("trackHotKeys", { seconds }));
@@ -29,6 +30,14 @@ export function HotKeyList({ onSelect }: KeyListProps): VNode {
       <p class="small muted" role="status">
         {isPending && "Collecting…"}
       </p>
+      <select
+        aria-label="Order"
+        value={metric}
+        onChange={(event) => setMetric(event.currentTarget.value as HotKeyMetric)}
+      >
+        <option value="cpuUs">by CPU time</option>
+        <option value="networkBytes">by network</option>
+      </select>
       {canChange && (
         <select
           aria-label="Tracking time"
@@ -54,7 +63,7 @@ export function HotKeyList({ onSelect }: KeyListProps): VNode {
       {result !== undefined && (
         <Table
           label="Hot keys"
-          rows={result.items}
+          rows={result.items.toSorted((a, b) => (b[metric] ?? 0) - (a[metric] ?? 0))}
           columns={[...keyColumns(onSelect), ...COLUMNS]}
           empty={`No hot keys recorded. ${hint}`}
         />

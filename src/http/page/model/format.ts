@@ -6,10 +6,14 @@ export type Format = (value: number) => string;
 
 const { format: threeDigits } = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 });
 
-/** Formats a value in the largest unit that it reaches. `units` has the size of each unit, smallest first. */
+/** Formats a value with three digits and a unit. `units` has the size of each unit, smallest first. */
 function scaled(value: number, units: Readonly<Record<string, number>>): string {
   const all = Object.entries(units);
-  const [name, size] = all.findLast((unit) => value >= unit[1]) ?? all[0]!;
+  const reached = Math.max(
+    0,
+    all.findLastIndex((unit) => value >= unit[1]),
+  );
+  const [name, size] = all.slice(reached).find((unit) => Math.round(value / unit[1]) < 1000) ?? all.at(-1)!;
   return `${threeDigits(value / size)} ${name}`;
 }
 

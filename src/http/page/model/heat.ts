@@ -19,5 +19,5 @@ export function heatOf(reported: SlotValues, owners: Owners): Heat {
 
 /** Returns 0 to 1. The square root and the minimum keep small values visible beside one very hot slot. */
 export function intensity(value: number, max: number): number {
-  return value > 0 ? Math.max(0.1, Math.sqrt(value / max)) : 0;
+  return value > 0 ? Math.max(0.2, Math.sqrt(value / max)) : 0;
 }

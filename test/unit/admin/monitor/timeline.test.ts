@@ -60,7 +60,7 @@ test("an automatic failover is one entry, and its slots do not count as moved", 
   observe({ a: UP });
   observe({ a: replicaOf("r") });
   expect(summary()).toEqual([
-    "r replaced a as master: unreachable@1 suspected@2 failed@3 elected@4 promoted@4 reassigned@5 recovered@7",
+    "r replaced a as master: unreachable@1 suspected@2 failed@3 elected@4 promoted@4 reassigned@5 demoted@7",
   ]);
 });
 
@@ -70,7 +70,7 @@ test("a takeover has no election, and includes a replica that switches late", ()
   observe({ s: replicaOf("r") });
   observe({ s: replicaOf("b") });
   expect(summary()).toEqual([
-    "r replaced a as master: promoted@1 recovered@1 reassigned@2",
+    "r replaced a as master: promoted@1 demoted@1 reassigned@2",
     "s is now a replica of b: reassigned@3",
   ]);
 });

@@ -1,17 +1,17 @@
 // Uses the dashboard in Chromium. Every test also fails on a page error, a dialog or a CSP violation.
 import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, Locator, Page, Route } from "playwright-core";
-import type { ClusterOptions, EmbeddedCluster } from "../../src/embed/api.ts";
-import { startCluster, startSentinels } from "../../src/embed/index.ts";
-import { hasChromium, launchBrowser, openPage } from "../support/browser.ts";
-import { fileScope, Scope } from "../support/cleanup.ts";
-import { Client } from "../support/client.ts";
-import { createWithCli, untilOk } from "../support/cluster.ts";
-import { eventually } from "../support/eventually.ts";
-import { hasPeer, PEERS, startPeer } from "../support/peers.ts";
-import { type Child, spawn } from "../support/process.ts";
-import { slotmesh } from "../support/runtimes.ts";
-import { redisCli } from "../support/servers.ts";
+import type { ClusterOptions, EmbeddedCluster } from "../../../src/embed/api.ts";
+import { startCluster, startSentinels } from "../../../src/embed/index.ts";
+import { hasChromium, launchBrowser, openPage } from "../../support/browser.ts";
+import { fileScope, Scope } from "../../support/cleanup.ts";
+import { Client } from "../../support/client.ts";
+import { createWithCli, untilOk } from "../../support/cluster.ts";
+import { eventually } from "../../support/eventually.ts";
+import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
+import type { Child } from "../../support/process.ts";
+import { spawnDashboard } from "../../support/dashboard-client.ts";
+import { redisCli } from "../../support/servers.ts";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
 const WAIT_MS = 30_000;
@@ -51,10 +51,8 @@ async function openCluster(options: ClusterOptions): Promise<EmbeddedCluster> {
 
 /** Runs `slotmesh dashboard` and opens its URL. */
 async function openRunning(port: number): Promise<Child> {
-  const child = spawn(scope, [...slotmesh("bun"), "dashboard", `127.0.0.1:${port}`]);
-  const url = /(http:\S+)\s/;
-  await child.waitForOutput(url, WAIT_MS);
-  page = await openPage(scope, browser, url.exec(child.output)![1]!);
+  const { child, url } = await spawnDashboard(scope, ["dashboard", port]);
+  page = await openPage(scope, browser, url);
   await see("Healthy");
   return child;
 }
