@@ -153,7 +153,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   dashboard: {
     run: dashboard,
-    seconds: 600,
+    seconds: 480,
     topic: "CPU time that an open dashboard costs a node",
     needs: ["redis-cli", "redis-benchmark"],
   },

@@ -1,61 +1,64 @@
 // Measures the CPU time that an open dashboard adds to the masters of an idle cluster, for each mode of the
-// slot map.
+// slot map. The baseline is a second cluster at the same time, because idle CPU usage falls as the JIT settles.
 import { Scope } from "../../test/support/cleanup.ts";
 import { createWithCli, untilOk } from "../../test/support/cluster.ts";
 import { DashboardClient, spawnDashboard } from "../../test/support/dashboard-client.ts";
 import { run as runProgram } from "../../test/support/process.ts";
+import type { Server } from "../../test/support/servers.ts";
 import { processorMs } from "../load.ts";
 import { installedProducts, type Product, startProduct } from "../peers/products.ts";
 import { type Findings, median, type Options } from "../report.ts";
 
 const MASTERS = 3;
 const WINDOW_S = 10;
-const MODES = ["owner", "keys", "load"] as const;
+const COLUMNS = ["warm-up", "map by owner", "map by keys", "map by load"];
 
-/** Returns the percentage of a core that a master uses without a dashboard, and what each mode adds. */
-async function measure(scope: Scope, product: Product, { rounds, isQuick }: Options): Promise<number[]> {
-  const start = () => startProduct(scope, product, { "cluster-enabled": "yes" });
+/** Starts a cluster with one replica per master, and returns its masters. */
+async function startFilled(scope: Scope, product: Product): Promise<Server[]> {
+  const start = (): Promise<Server> => startProduct(scope, product, { "cluster-enabled": "yes" });
   const servers = await Promise.all(Array.from({ length: 2 * MASTERS }, start));
-  const masters = servers.slice(0, MASTERS);
-  const { port } = servers[0]!;
   await createWithCli(servers, 1);
-  await untilOk(servers.map((server) => server.port));
-  await runProgram(`redis-benchmark --cluster -p ${port} -t set,get,incr,hset -r 100000 -P 16 -q`.split(" "));
+  await untilOk(servers.map(({ port }) => port));
+  await runProgram(
+    `redis-benchmark --cluster -p ${servers[0]!.port} -t set,get,incr,hset -r 100000 -P 16 -q`.split(" "),
+  );
+  return servers.slice(0, MASTERS);
+}
 
-  const usedMs = (): number => masters.reduce((sum, { child }) => sum + processorMs(child.pid), 0) / MASTERS;
-  const usage = async (eachSecond?: () => Promise<unknown>): Promise<number> => {
+const meanCpuMs = (masters: readonly Server[]): number =>
+  masters.reduce((sum, { child }) => sum + processorMs(child.pid), 0) / MASTERS;
+
+/** Returns a percentage of a core for each column. Omits the last if the server has no load statistics. */
+async function measure(scope: Scope, product: Product, { rounds, isQuick }: Options): Promise<number[]> {
+  const [watched, baseline] = await Promise.all([startFilled(scope, product), startFilled(scope, product)]);
+  const extraMs = (): number => meanCpuMs(watched) - meanCpuMs(baseline);
+  const { url } = await spawnDashboard(scope, ["dashboard", watched[0]!.port, "--allow-changes"]);
+  const page = await DashboardClient.open(scope, url);
+  const usage = async (by?: "keys" | "load"): Promise<number> => {
     const shares: number[] = [];
     for (let round = 0; round < rounds; round++) {
-      const [beforeMs, startedAtMs] = [usedMs(), performance.now()];
-      for (let i = 0; i < (isQuick ? 1 : WINDOW_S); i++) await Promise.all([Bun.sleep(1000), eachSecond?.()]);
-      shares.push((100 * (usedMs() - beforeMs)) / (performance.now() - startedAtMs));
+      const [beforeMs, startedAtMs] = [extraMs(), performance.now()];
+      for (let i = 0; i < (isQuick ? 1 : WINDOW_S); i++)
+        await Promise.all([Bun.sleep(1000), by && page.call("slots", { by })]);
+      shares.push((100 * (extraMs() - beforeMs)) / (performance.now() - startedAtMs));
     }
     return median(shares);
   };
-
-  const { url, child: dashboard } = await spawnDashboard(scope, ["dashboard", port, "--allow-changes"]);
-  const page = await DashboardClient.open(scope, url);
-  await usage(); // the garbage collector is still busy after the load
-  const owner = await usage();
-  const keys = await usage(() => page.call("slots", { by: "keys" }));
+  const shares = [await usage(), await usage(), await usage("keys")];
   const { phase } = await page.answer(await page.plan({ kind: "enable-slot-stats" }));
-  const load = phase.kind === "done" ? [await usage(() => page.call("slots", { by: "load" }))] : [];
-  await dashboard.stop();
-  const idle = await usage();
-  return [idle, ...[owner, keys, ...load].map((share) => share - idle)];
+  return phase.kind === "done" ? [...shares, await usage("load")] : shares;
 }
 
 export async function run(options: Options): Promise<Findings> {
-  const columns = ["no page", ...MODES.map((mode) => `map by ${mode}`)];
   const figures: Record<string, number> = {};
   const rows: string[][] = [];
   for (const product of installedProducts().filter(({ name }) => name.includes(options.only))) {
     const scope = new Scope();
     const shares = await measure(scope, product, options).finally(() => scope.close());
-    for (const [i, share] of shares.entries()) figures[`${product.name}: ${columns[i]}, % of a core`] = share;
-    rows.push([product.name, ...columns.map((_, i) => shares[i]?.toFixed(2) ?? "-")]);
+    for (const [i, share] of shares.entries()) figures[`${product.name}: ${COLUMNS[i]}, % of a core`] = share;
+    rows.push([product.name, ...COLUMNS.map((_, i) => shares[i]?.toFixed(2) ?? "-")]);
   }
-  const title = "CPU time of a master in an idle six-node cluster, in % of a core";
-  const note = `the map columns are what one open page adds; medians of ${options.rounds} windows`;
-  return { tables: rows.length === 0 ? [] : [{ title, note, columns: ["", ...columns], rows }], figures };
+  const title = "CPU time that an open page adds to a master of an idle six-node cluster, in % of a core";
+  const note = `medians of ${options.rounds} windows`;
+  return { tables: rows.length === 0 ? [] : [{ title, note, columns: ["", ...COLUMNS], rows }], figures };
 }
