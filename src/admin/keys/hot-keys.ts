@@ -4,12 +4,10 @@ import { MAX_HOT_KEYS } from "../../commands/hot-keys.ts";
 import { after } from "../../io/clock.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import { keyRef } from "./key-text.ts";
-import type { HotKey, HotKeyMetric, Merged } from "./model.ts";
+import type { HotKey, Merged, RankedField } from "./model.ts";
 import { type NamedNode, queryNodes } from "./node-queries.ts";
 
 const START_TIME = "collection-start-time-unix-ms";
-
-export type RankedField = "cpuUs" | "networkBytes";
 
 export interface TrackOptions {
   /** A positive integer. */

@@ -62,7 +62,7 @@ export interface HotKey extends KeyRef {
   readonly networkBytes?: number | undefined;
 }
 
-export type HotKeyMetric = "cpuUs" | "networkBytes";
+export type RankedField = "cpuUs" | "networkBytes";
 
 export interface SlowCommand {
   readonly node: string;

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { HotKey, HotKeyMetric, Merged } from "../../../admin/keys/model.ts";
+import type { HotKey, RankedField, Merged } from "../../../admin/keys/model.ts";
 import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";
@@ -20,7 +20,7 @@ const COLUMNS: readonly Column<HotKey>[] = [
 export function HotKeyList({ onSelect }: KeyListProps): VNode {
   const { canChange } = useDashboard().permissions;
   const [seconds, setSeconds] = useState(5);
-  const [metric, setMetric] = useState<HotKeyMetric>("cpuUs");
+  const [metric, setMetric] = useState<RankedField>("cpuUs");
   const { run, result, error, isPending } = useRequest<Merged<HotKey>>();
   const refresh = (): Promise<void> => run((call) => call("hotKeys", {}));
   const track = (): Promise<void> => run((call) => call("trackHotKeys", { seconds }));
@@ -33,7 +33,7 @@ export function HotKeyList({ onSelect }: KeyListProps): VNode {
       <select
         aria-label="Order"
         value={metric}
-        onChange={(event) => setMetric(event.currentTarget.value as HotKeyMetric)}
+        onChange={(event) => setMetric(event.currentTarget.value as RankedField)}
       >
         <option value="cpuUs">by CPU time</option>
         <option value="networkBytes">by network</option>
