@@ -161,7 +161,7 @@ async function buildPackage(): Promise<void> {
       plugins: [withEngine, withPage, withPortableRequire],
     });
     inputs.push(...inputsOf(build));
-    removeEmbeddedModules(`${fresh}/${file}.map`);
+    trimSourceMap(`${fresh}/${file}.map`);
   }
   writeFileSync(`${fresh}/${NOTICES_FILE}`, thirdPartyNotices(inputs, "package"));
   // api.ts is self-contained, so it serves as the declaration file unchanged.
@@ -171,11 +171,12 @@ async function buildPackage(): Promise<void> {
   putInPlace(fresh);
 }
 
-/** Removes the second copy of the embedded files, which a source map has as source text. */
-function removeEmbeddedModules(mapFile: string): void {
+/** Removes the source text of embedded files and of dependencies. Their positions are still mapped. */
+function trimSourceMap(mapFile: string): void {
   const map = JSON.parse(readFileSync(mapFile, "utf8")) as { sources: string[]; sourcesContent: string[] };
-  const isEmbedded = (source: string): boolean => WASM_FILES.test(source) || PAGE_FILES.test(source);
-  const sourcesContent = map.sourcesContent.map((text, i) => (isEmbedded(map.sources[i]!) ? "" : text));
+  const isOmitted = (source: string): boolean =>
+    WASM_FILES.test(source) || PAGE_FILES.test(source) || source.includes("node_modules");
+  const sourcesContent = map.sourcesContent.map((text, i) => (isOmitted(map.sources[i]!) ? "" : text));
   writeFileSync(mapFile, JSON.stringify({ ...map, sourcesContent }));
 }
 
