@@ -58,7 +58,9 @@ test.each(
   const { code, stdout } = await status(`127.0.0.1:${master.port}`);
   expect(code).toBe(0);
   expect(stdout).toMatch(new RegExp(`^  ${master.port}  master +0-16383 +16,384 +1 `, "m"));
-  expect(stdout).toMatch(new RegExp(`^  ${replica.port}  replica +replica of ${master.port} .*connect`, "m"));
+  expect(stdout).toMatch(
+    new RegExp(`^  ${replica.port}  replica +replica of ${master.port} .*Connection refused`, "m"),
+  );
 });
 
 test("the slots of a dead master are reported as unreachable before the cluster detects the failure", async () => {

@@ -46,7 +46,13 @@ each("%s has a summary, a version and consistent flags", (_, { command }) => {
  * Commands whose arity allows fewer arguments than their documented syntax, as in Redis. Their
  * implementations handle such short requests.
  */
-const LOOSE_ARITY: ReadonlySet<string> = new Set(["cluster|migrateslots", "geohash", "geopos", "pfmerge"]);
+const LOOSE_ARITY: ReadonlySet<string> = new Set([
+  "cluster|migrateslots",
+  "geohash",
+  "geopos",
+  "hotkeys|start",
+  "pfmerge",
+]);
 
 each("%s has a syntax that matches its arity and key specs", (_, row) => {
   const { command } = row;
