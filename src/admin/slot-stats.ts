@@ -1,6 +1,6 @@
 // Reads CLUSTER SLOT-STATS from slotmesh, Redis and Valkey nodes, and enables its load statistics.
 import type { CommandLink } from "../client/command-link.ts";
-import type { SlotRange } from "../cluster/bus/slot-bitmap.ts";
+import { type SlotRange, slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import type { SlotMetric } from "../commands/administration.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
@@ -34,6 +34,18 @@ export async function readSlotMetric(
     withoutMetricOption.add(node);
   }
   return metric === "command-count" ? undefined : parseRows(await ask(), metric);
+}
+
+/** Returns the key count of each slot. Takes one request per slot if CLUSTER SLOT-STATS is missing or denied. */
+export async function countKeys(node: Connection, slots: readonly SlotRange[]): Promise<SlotReading> {
+  const countOne = async (slot: number): Promise<[number, number]> => [
+    slot,
+    Number(await node.ask("CLUSTER", "COUNTKEYSINSLOT", slot)),
+  ];
+  const counts = await readSlotMetric(node, "key-count").catch(() => undefined);
+  if (counts !== undefined) return counts;
+  await countOne(0); // if this is denied too, fail before thousands of requests do
+  return new Map(await Promise.all(slotsIn(slots).map(countOne)));
 }
 
 function parsePairs(reply: ReplyValue): SlotReading | undefined {

@@ -6,7 +6,7 @@ import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { pause, processMs, Sequence } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { count } from "../counts.ts";
-import { readSlotMetric, SLOT_STATS_DIRECTIVE, type SlotReading } from "../slot-stats.ts";
+import { countKeys, readSlotMetric, SLOT_STATS_DIRECTIVE, type SlotReading } from "../slot-stats.ts";
 import type { SlotValues } from "./model.ts";
 import type { ConnectableNode, Monitor } from "./monitor.ts";
 
@@ -84,7 +84,7 @@ class MetricReader {
     const refreshMs = isOtherServer(master) ? PEER_REFRESH_MS : REFRESH_MS;
     if (cached !== undefined && atMs - cached.atMs < refreshMs) return cached.values;
     const values = await (this.metric === "key-count"
-      ? countKeys(link, slotsIn(slots))
+      ? countKeys(link, slots)
       : this.#readRates(link, slots[0]!.start));
     this.#results.set(link, { atMs, values });
     return values;
@@ -108,14 +108,6 @@ class MetricReader {
     if (values === undefined) throw new Error(STATS_OFF);
     return { atMs: processMs(), values };
   }
-}
-
-async function countKeys(link: CommandLink, slots: readonly number[]): Promise<SlotReading> {
-  const countOne = async (slot: number): Promise<[number, number]> => [
-    slot,
-    Number(await link.ask("CLUSTER", "COUNTKEYSINSLOT", slot)),
-  ];
-  return (await readSlotMetric(link, "key-count")) ?? new Map(await Promise.all(slots.map(countOne)));
 }
 
 /** Queries a single slot, which is cheap enough to repeat while the statistics are off. */

@@ -18,7 +18,7 @@ import type { Dialogue } from "../dialogue.ts";
 import type { Measure } from "./operation.ts";
 import { groupByKeys, loadOf } from "./slot-plan.ts";
 import { redisCliFor } from "../redis-cli.ts";
-import { readSlotMetric, type SlotReading } from "../slot-stats.ts";
+import { countKeys, readSlotMetric, type SlotReading } from "../slot-stats.ts";
 
 const POLL_INTERVAL_MS = 100;
 /** slotmesh measures this many keys in about a second, well within the reply timeout. */
@@ -54,7 +54,7 @@ export async function surveyCluster(cluster: LiveCluster, dialogue: Dialogue): P
   return { nodes, masters, keys, loads, nameOf };
 }
 
-/** Fills in a survey's `keys` and `loads`. This takes one request per slot, so call it only to move slots. */
+/** Fills in a survey's `keys` and `loads`. This can be slow, so call it only to move slots. */
 export async function measureSlots(
   cluster: LiveCluster,
   { masters, keys, loads }: Survey,
@@ -63,7 +63,7 @@ export async function measureSlots(
   await Promise.all(
     masters.map(async ({ id, slots }) => {
       const node = cluster.node(id);
-      await countKeys(node, slots, keys);
+      for (const [slot, count] of await countKeys(node, slots)) keys[slot] = count;
       if (by !== "slots") await computeLoads(node, slots, by, keys, loads);
     }),
   );
@@ -124,19 +124,6 @@ export async function exportsOf(node: LiveNode): Promise<Job[] | undefined> {
     if (error instanceof NodeReplyError && /unknown (sub)?command/i.test(error.reply)) return undefined;
     throw error;
   }
-}
-
-async function countKeys(node: LiveNode, slots: readonly SlotRange[], keys: Float64Array): Promise<void> {
-  const counts: Promise<void>[] = [];
-  for (const { start, end } of slots) {
-    for (let slot = start; slot <= end; slot++)
-      counts.push(
-        node.ask("CLUSTER", "COUNTKEYSINSLOT", slot).then((count) => {
-          keys[slot] = Number(count);
-        }),
-      );
-  }
-  await Promise.all(counts);
 }
 
 /**
