@@ -38,14 +38,15 @@ export class TerminalDialogue implements Dialogue {
   #printedAtMs = nowMs();
 
   constructor(private readonly options: Confirmation) {
-    onSignal("SIGINT", () => this.#onInterrupt());
-    onSignal("SIGTERM", () => this.#onInterrupt());
-    if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.#onInterrupt());
+    onSignal("SIGINT", () => this.interrupt());
+    onSignal("SIGTERM", () => this.interrupt());
+    if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.interrupt());
   }
 
-  #onInterrupt(): void {
+  interrupt(): void {
     if (this.interruptMessage === undefined) return;
     this.printLine(this.interruptMessage());
+    this.interruptMessage = undefined;
     after(CLEANUP_TIMEOUT_MS, () => exit(INTERRUPTED));
     void this.cleanUp().then(() => exit(INTERRUPTED));
   }

@@ -72,7 +72,10 @@ test(
     await traffic.measureShares(servers);
     await traffic.start();
     expect(await run(servers[2], "rebalance")).toMatch(
-      new RegExp(`Slot ${slotOf("hot")} alone receives 100.0%.*slotmesh hotkeys.*no move would improve`, "s"),
+      new RegExp(
+        `Slot ${slotOf("hot")} alone receives 100.0%.*slotmesh hotkeys.*no available move would improve`,
+        "s",
+      ),
     );
     expect(await layoutOf(servers)).toBe(layout);
     expect(traffic.errors).toEqual([]);

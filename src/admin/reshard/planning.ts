@@ -33,6 +33,6 @@ export async function makePlan(
   const received = Math.min(totalOf(sample.ranking), totalOf(sample.requests));
   throw new IdleClusterError(
     `the cluster is idle or nearly so. It received ${count(received, "request")} in half of the window, ` +
-      `and a plan needs ${grouped(MIN_REQUESTS_PER_MASTER * masters.length)}. Use a longer --window, or another --by.`,
+      `and a plan needs ${grouped(MIN_REQUESTS_PER_MASTER * masters.length)}. Choose another measure, or a longer --window on the command line.`,
   );
 }

@@ -64,7 +64,7 @@ export class SlotMoves {
     const { load } = this.plan;
     const table = planText(this.masters, this.#moves, this.survey.keys, this.survey.nameOf, load?.fractions);
     const verdict =
-      this.isEmpty && load?.isUneven ? ["The load is uneven, but no move would improve it."] : [];
+      this.isEmpty && load?.isUneven ? ["The load is uneven, but no available move would improve it."] : [];
     return [table, ...(load?.notes ?? []), ...verdict].join("\n");
   }
 

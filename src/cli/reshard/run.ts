@@ -1,5 +1,6 @@
 // The entry point of `slotmesh rebalance`, `add-node`, `drain` and `failover`, which act on a running cluster.
 import { exit, printError } from "../../io/process.ts";
+import { onOutputClosed } from "../../io/terminal.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { addNode } from "../../admin/reshard/add-node.ts";
 import { TerminalDialogue } from "../dialogue.ts";
@@ -18,6 +19,7 @@ export async function runOperation(operation: Operation, args: readonly string[]
   try {
     const options = readOptions(operation, args);
     const dialogue = new TerminalDialogue(options);
+    if (options.isWatching) onOutputClosed(() => dialogue.interrupt());
     const cluster = await LiveCluster.connect(options.entry);
     const run = options.isWatching ? watchLoad : RUN[operation];
     await run(cluster, options, dialogue);

@@ -88,6 +88,17 @@ test("a slot that is too hot is reported, and its master's cold data stays", () 
   expect(plan).toEqual({ moves: [], hotSlots: [7], fullMasters: [] });
 });
 
+test("the owner of a hot slot is emptied only if that relieves it substantially", () => {
+  const movedWith = (hot: number) => movedSlots(planFor(THREE, exactSample(skewed(1).with(7, hot)))).length;
+  expect(movedWith(17_000)).toBe(0);
+  expect(movedWith(16_000)).toBeGreaterThan(5000);
+});
+
+test("cold slots do not move to close a small remaining gap", () => {
+  const requests = skewed(1.05).fill(2000, 0, 12);
+  expect(movedSlots(planFor(THREE, exactSample(requests)))).toHaveLength(8);
+});
+
 test("two hot slots of one master are separated", () => {
   expect(movedSlots(planFor(THREE, exactSample(skewed(1).with(7, 200_000).with(8, 190_000))))).toEqual([8]);
 });

@@ -53,6 +53,7 @@ test.each<[string, (watch: Watch) => void]>([
   ["a balanced window", (watch) => expect(watch.run(EVEN, 1)).toBe("b")],
   ["an idle window", (watch) => expect(watch.run(IDLE, 1)).toBe("i")],
   ["the opposite imbalance", (watch) => expect(watch.run(busy([6000, 12_000]), 1)).toBe("u")],
+  ["a load that shifts to one other master", (watch) => expect(watch.run(busy([6000]), 1)).toBe("u")],
   ["a failure", (watch) => watch.policy.onFailure()],
   ["a failover", (watch) => watch.failOver()],
 ])("%s restarts the count", (_, interrupt) => {

@@ -38,7 +38,7 @@ export async function planByLoad(
   const notes = [
     ...hotSlots.map(
       (slot) =>
-        `Slot ${slot} alone receives ${percent(fractions[slot]!)} of the requests, which is too hot for any move to help. ` +
+        `Slot ${slot} alone receives ${percent(fractions[slot]!)} of the requests: it is too hot for any move to balance its master. ` +
         "Find its keys with slotmesh hotkeys.",
     ),
     ...fullMasters.map((id) => `${nameOf(id)} is too close to its maxmemory to take more of the load.`),

@@ -11,6 +11,11 @@ import { densitiesOf, imbalancesOf, LOAD_TOLERANCE, type LoadSample, totalOf } f
 const MARGIN = LOAD_TOLERANCE / 2;
 /** A smaller gap counts as filled. Otherwise it would attract every slot that the sample missed. */
 const MIN_GAP_REQUESTS = 2;
+/** Once all masters are this close to their goals, a plan does not continue with far colder slots. */
+const CLOSE_ENOUGH = LOAD_TOLERANCE / 3;
+const FAR_COLDER_FACTOR = 4;
+/** The owner of a too hot slot stays overloaded. Emptying it is worthwhile only above this fraction of its goal. */
+const MIN_RELIEF = 1 / 3;
 
 export interface LoadInput extends LoadSample {
   readonly masters: readonly Master[];
@@ -61,6 +66,8 @@ const isLeaving = ({ master }: Account): boolean => master.weight === 0;
 /** A master that lost its last slot would become a replica. */
 const canGive = (giver: Account): boolean => giver.slotCount > 1 || isLeaving(giver);
 
+const isCloseToGoal = ({ load, goal }: Account): boolean => Math.abs(load - goal) <= goal * CLOSE_ENOUGH;
+
 const leastLoaded = (takers: readonly Account[], added: number): Account | undefined =>
   maxBy(takers, ({ load, share }) => -(load + added) / share);
 
@@ -77,6 +84,8 @@ class LoadPlanner {
   readonly #heavyLimit: number;
   readonly #moves = new MoveList();
   readonly #fullMasters = new Set<string>();
+  /** The density of the slot that moved last. */
+  #lastDensity = 0;
 
   constructor(private readonly input: LoadInput) {
     const { masters, requests } = input;
@@ -153,10 +162,13 @@ class LoadPlanner {
   }
 
   #giveDensestSlots(giver: Account): void {
+    const staysOverloaded = giver.goal > giver.share * (1 + LOAD_TOLERANCE);
+    // All slots that are this cold together have little load, but may have most of the data.
+    const coldDensity = giver.goal * (staysOverloaded ? MIN_RELIEF : LOAD_TOLERANCE);
     for (const candidate of giver.candidates) {
-      // All slots that are this cold together have less load than the tolerance, but may have most of the data.
-      const isCold = candidate.density <= giver.goal * LOAD_TOLERANCE;
-      if (isCold || giver.load <= giver.goal || !canGive(giver)) return;
+      if (candidate.density <= coldDensity || giver.load <= giver.goal || !canGive(giver)) return;
+      if (candidate.density * FAR_COLDER_FACTOR < this.#lastDensity && this.#accounts.every(isCloseToGoal))
+        return;
       this.#moveIntoGap(candidate, giver);
     }
   }
@@ -201,6 +213,7 @@ class LoadPlanner {
     taker.load += load;
     taker.heavyLoad += heavyLoad;
     taker.freeBytes -= bytes; // the giver frees its memory only later, so it gets no credit
+    this.#lastDensity = candidate.density;
     this.#moves.add(slot, giver.master.id, taker.master.id);
   }
 }

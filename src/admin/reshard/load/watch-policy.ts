@@ -12,6 +12,8 @@ const MAX_MERGED_WINDOWS = 10;
 /** A slot stays in place for this long after its first move. Each further move doubles the time. */
 export const PIN_MS = 3_600_000;
 
+const OPPOSITE = { above: "below", below: "above" } as const;
+
 export type Decision =
   | { readonly kind: "idle" | "collecting" | "balanced" | "uneven" }
   | { readonly kind: "rebalance"; readonly sample: LoadSample; readonly pinned: ReadonlySet<number> };
@@ -88,7 +90,11 @@ export class WatchPolicy {
   }
 
   #extendStreaks(masters: readonly Master[], sample: LoadSample): void {
-    const keys = Array.from(imbalancesOf(masters, sample.requests), (imbalance) => imbalance.join());
+    const imbalances = [...imbalancesOf(masters, sample.requests)];
+    // If a master has changed sides, the earlier windows describe a load that has ended.
+    if (imbalances.some(([id, side]) => this.#streaks.has([id, OPPOSITE[side]].join())))
+      this.#streaks.clear();
+    const keys = imbalances.map((imbalance) => imbalance.join());
     this.#streaks = new Map(keys.map((key) => [key, (this.#streaks.get(key) ?? 0) + 1]));
     this.#recent = [...this.#recent, sample].slice(-LASTING_WINDOWS);
   }
