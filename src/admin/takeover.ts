@@ -29,6 +29,12 @@ export async function untilTakenOver(
   return await isTakenOver(port, others, nowMs() + TAKEOVER_TIMEOUT_MS);
 }
 
+/** A paused replica is marked as failed, so `untilTakenOver` does not wait for it, although it has the keys. */
+export const pausedNodeError = (port: number, pausedPort: number): Error =>
+  new Error(
+    `resume ${pausedPort} before you restart ${port}: a paused node may have the only copy of its keys`,
+  );
+
 async function isTakenOver(port: number, others: () => readonly Target[], untilMs: number): Promise<boolean> {
   while (nowMs() < untilMs) {
     const views = await Promise.all(others().map((target) => tryQuery(target, viewOf)));

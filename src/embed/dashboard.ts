@@ -1,6 +1,6 @@
 // Implements `cluster.dashboard()`, including the faults that the page can inject into embedded nodes.
 import type { NodeAddress } from "../admin/monitor/source.ts";
-import { untilTakenOver } from "../admin/takeover.ts";
+import { pausedNodeError, untilTakenOver } from "../admin/takeover.ts";
 import type { Target } from "../client/resp-client.ts";
 import { Dashboard } from "../http/dashboard.ts";
 import type { FaultRequest } from "../http/protocol.ts";
@@ -70,8 +70,10 @@ async function heal(cluster: Cluster): Promise<void> {
 /** A running node keeps its keys. A stopped master waits until its replica, which has the keys, is promoted. */
 async function restartSafely({ members }: Cluster, node: EmbeddedNode): Promise<void> {
   if (node.isRunning) return node.restartWithData();
-  const others = (): Target[] =>
-    members.filter((each) => each.node.isRunning).map((each) => each.node.clientSettings);
+  const running = (): EmbeddedNode[] => members.map((each) => each.node).filter(({ isRunning }) => isRunning);
+  const paused = running().find(({ domain }) => domain.isPaused);
+  if (paused !== undefined) throw pausedNodeError(node.port, paused.port);
+  const others = (): Target[] => running().map(({ clientSettings }) => clientSettings);
   if (!(await untilTakenOver(node.port, others, nowMs() + READY_TIMEOUT_MS)))
     throw new Error(
       `node ${node.port} is not restarted, because its replica has the data but was not promoted`,

@@ -7,6 +7,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import { type CommandLink, withLink } from "../../client/command-link.ts";
 import { promote } from "../../admin/failover.ts";
 import { type NodeLine, viewOf } from "../../admin/node-view.ts";
+import { pausedNodeError } from "../../admin/takeover.ts";
 import { COMMANDS } from "../command-line/commands.ts";
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import { suggestion } from "../../config/nearest.ts";
@@ -236,6 +237,8 @@ export class Faults {
    * the master's files, which may be older than the replica's data.
    */
   async #startOnceReplaced(node: RunningNode): Promise<string> {
+    const paused = this.cluster.nodes.find(({ state }) => state === "paused");
+    if (paused !== undefined) throw pausedNodeError(node.port, paused.port);
     const reason = await this.cluster.untilReplaced(node.port);
     if (reason !== undefined) throw new Error(`node ${node.port} is not restarted, because ${reason}`);
     await this.cluster.start(node);

@@ -146,6 +146,12 @@ test.each(Object.entries(LAUNCHERS))("%s: restarting a master keeps the keys", a
   const { id, port } = await owner();
   expect(await redisCli(["-p", port], { stdin: "set key value\nwait 1 0\n" })).toBe("OK\n1\n");
   await page.call("fault", { kind: "kill", nodeIds: [id] });
+  const replica = page.snapshot.nodes.find(({ masterId }) => masterId === id)!;
+  await page.call("fault", { kind: "pause", nodeIds: [replica.id] });
+  expect(await page.call("fault", { kind: "restart", nodeIds: [id] }).catch(String)).toContain(
+    `resume ${replica.port}`,
+  );
+  await page.call("fault", { kind: "resume", nodeIds: [replica.id] });
   await page.call("fault", { kind: "restart", nodeIds: [id] });
   await page.until(() => page.node(port).role === "replica");
   expect(await rows()).toEqual([["value"]]);
