@@ -13,7 +13,7 @@ interface Props<Row> {
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
   /** Replaces a table without rows. */
-  readonly empty?: string;
+  readonly empty?: string | undefined;
 }
 
 /** A table that scrolls if it is long. */

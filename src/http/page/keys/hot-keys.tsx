@@ -65,7 +65,7 @@ export function HotKeyList({ onSelect }: KeyListProps): VNode {
           label="Hot keys"
           rows={result.items.toSorted((a, b) => (b[metric] ?? 0) - (a[metric] ?? 0))}
           columns={[...keyColumns(onSelect), ...COLUMNS]}
-          empty={`No hot keys recorded. ${hint}`}
+          empty={result.failures.length > 0 ? undefined : `No hot keys recorded. ${hint}`}
         />
       )}
     </Card>

@@ -36,7 +36,7 @@ export function SlowLog(): VNode {
           label="Slow commands"
           rows={result.items}
           columns={COLUMNS}
-          empty="No slow commands recorded."
+          empty={result.failures.length > 0 ? undefined : "No slow commands recorded."}
         />
       )}
     </Card>

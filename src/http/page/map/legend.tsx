@@ -49,7 +49,7 @@ function HeatItems({ heat }: { readonly heat: Heat | undefined }): VNode {
       {heat?.values.some((value) => value !== null) && (
         <li>
           0<span class="swatch ramp" />
-          {grouped(heat.max)} {heat.unit}
+          {grouped(heat.max)} ({heat.unit})
         </li>
       )}
       {heat?.peakSlot !== undefined && (

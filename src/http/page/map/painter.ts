@@ -24,10 +24,11 @@ export function paintMap(
     for (const { id, slots } of masters) painter.fill(slots, colourProperty(shardNumbers, id));
   if (heat !== undefined) painter.shade(heat);
   painter.hatch(rangesWhere((slot) => !isServing(owners[slot])));
-  painter.outline(
-    masters.flatMap(({ slots }) => slots),
-    mapMode === "owner" ? "--surface" : "--text",
-  );
+  const ranges = masters.flatMap(({ slots }) => slots);
+  // The outlines of short ranges would hide their shading.
+  const longRanges = ranges.filter((range) => slotCount([range]) >= ROWS);
+  if (mapMode === "owner") painter.outline(ranges, "--surface");
+  else painter.outline(longRanges, "--text");
   for (const { name, slots } of masters) for (const range of slots) painter.label(range, name);
   if (heat?.peakSlot !== undefined) painter.circle(heat.peakSlot);
 }

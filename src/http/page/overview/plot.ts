@@ -13,6 +13,7 @@ export interface ChartSpec {
   readonly lines: readonly { readonly label: string; readonly metric: Metric }[];
 }
 
+const TICK_STEPS_MS = [5, 10, 15, 30, 60, 120, 300].map((seconds) => seconds * 1000);
 const HEIGHT = 124;
 const MIN_SPAN_MS = 30_000;
 
@@ -49,7 +50,15 @@ export function plotOptions(
       y: { range: (_plot, _min, max) => [0, Math.max(1, max) * 1.15] },
     },
     axes: [
-      { ...axis, size: 24, gap: 8, space: 70, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
+      {
+        ...axis,
+        size: 24,
+        gap: 8,
+        space: 70,
+        incrs: TICK_STEPS_MS,
+        grid: { show: false },
+        values: (_, ticks) => ticks.map(clock),
+      },
       {
         ...axis,
         ...(steps && { incrs: steps }),
