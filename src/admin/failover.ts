@@ -45,13 +45,15 @@ export async function failover(
     throw new OperatorError(
       `${name} was not promoted, and ${masterName} is still the master: see the log of ${name}`,
     );
-  await cluster.untilAgreed();
+  if ((await findNode((await cluster.untilAgreed()).nodes, replica.id)).masterId !== undefined)
+    throw new OperatorError(`${name} was promoted, but is a replica again: see its log`);
   dialogue.printLine(`${name} was promoted to master.`);
 }
 
 function masterToReplace(replica: NodeLine, nodes: readonly NodeLine[]): NodeLine {
   const nameOf = namesOf(nodes);
   const name = nameOf(replica.id);
+  if (!isAlive(replica)) throw new OperatorError(`${name} is down`);
   const master = nodes.find(({ id }) => id === replica.masterId);
   if (master === undefined) {
     const names = nodes
@@ -63,11 +65,8 @@ function masterToReplace(replica: NodeLine, nodes: readonly NodeLine[]): NodeLin
         : `${name} is a master; name the replica to promote: ${names.join(" or ")}`,
     );
   }
-  const down = [replica, master].find((line) => !isAlive(line));
-  if (down !== undefined)
-    throw new OperatorError(
-      `a manual failover needs the replica and its master, and ${nameOf(down.id)} is down`,
-    );
+  if (!isAlive(master))
+    throw new OperatorError(`a manual failover needs the master, and ${nameOf(master.id)} is down`);
   if (master.slots.length === 0) throw new OperatorError(`${nameOf(master.id)} has no slots to fail over`);
   return master;
 }

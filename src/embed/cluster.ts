@@ -189,7 +189,11 @@ export class Cluster {
   async dashboard(): Promise<string> {
     const { startDashboard } = await import("./dashboard.ts");
     this.#requireStarted();
-    return (await (this.#dashboard ??= startDashboard(this))).url;
+    this.#dashboard ??= startDashboard(this).catch((error: unknown) => {
+      this.#dashboard = undefined; // a later call tries again
+      throw error;
+    });
+    return (await this.#dashboard).url;
   }
 
   async stop(): Promise<void> {

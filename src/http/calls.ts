@@ -46,7 +46,9 @@ export class Calls {
     if (!this.options.canChange && !READ_ONLY_CALLS.has(name))
       throw new HttpError(403, "this dashboard is read-only: start it with --allow-changes");
     const request = parseRequest(name, body);
-    if (this.#running >= MAX_CONCURRENT_CALLS) throw new HttpError(429, "too many requests are in progress");
+    const isExempt = name === "answer" || name === "interrupt"; // slow reads must not block these
+    if (this.#running >= MAX_CONCURRENT_CALLS && !isExempt)
+      throw new HttpError(429, "too many requests are in progress");
     this.#running++;
     return await this.#handlers[name](request).finally(() => this.#running--);
   }

@@ -12,8 +12,6 @@ const START_TIME = "collection-start-time-unix-ms";
 export interface TrackOptions {
   /** A positive integer. */
   readonly seconds: number;
-  /** The number of keys per metric. Default: MAX_HOT_KEYS. */
-  readonly count?: number | undefined;
   /** Ends the tracking early. The result covers the time until then. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -26,7 +24,7 @@ export async function readHotKeys(nodes: readonly NamedNode[]): Promise<Merged<H
   const { items, failures } = await queryNodes(nodes, async (link, { name }) =>
     keysOf(await readReport(link), name),
   );
-  return { items: merge(items, MAX_HOT_KEYS), failures };
+  return { items: merge(items), failures };
 }
 
 /**
@@ -35,12 +33,12 @@ export async function readHotKeys(nodes: readonly NamedNode[]): Promise<Merged<H
  */
 export async function trackHotKeys(
   nodes: readonly NamedNode[],
-  { seconds, count = MAX_HOT_KEYS, signal }: TrackOptions,
+  { seconds, signal }: TrackOptions,
 ): Promise<Merged<HotKey>> {
   // DURATION 0 would track forever.
   if (!Number.isInteger(seconds) || seconds < 1) throw new RangeError("seconds must be a positive integer");
   const started = await queryNodes(nodes, async (link, node) => {
-    await askHotKeys(link, `START METRICS 2 CPU NET COUNT ${count} DURATION ${seconds}`);
+    await askHotKeys(link, `START METRICS 2 CPU NET COUNT ${MAX_HOT_KEYS} DURATION ${seconds}`);
     return [{ ...node, startTime: (await readReport(link)).get(START_TIME) }];
   });
   if (started.items.length > 0) await wait(seconds * 1000, signal);
@@ -51,7 +49,7 @@ export async function trackHotKeys(
     if (report.get("tracking-active") === 1) await askHotKeys(link, "STOP");
     return keysOf(report, name);
   });
-  return { items: merge(items, count), failures: [...started.failures, ...failures] };
+  return { items: merge(items), failures: [...started.failures, ...failures] };
 }
 
 /** Returns the `count` keys with the highest `metric`, in descending order. */
@@ -61,8 +59,11 @@ export const hottest = (keys: readonly HotKey[], metric: RankedField, count: num
     .toSorted((a, b) => b[metric]! - a[metric]!)
     .slice(0, count);
 
-function merge(keys: readonly HotKey[], count: number): HotKey[] {
-  const kept = new Set([...hottest(keys, "networkBytes", count), ...hottest(keys, "cpuUs", count)]);
+function merge(keys: readonly HotKey[]): HotKey[] {
+  const kept = new Set([
+    ...hottest(keys, "networkBytes", MAX_HOT_KEYS),
+    ...hottest(keys, "cpuUs", MAX_HOT_KEYS),
+  ]);
   return [...kept].toSorted((a, b) => (b.cpuUs ?? -1) - (a.cpuUs ?? -1));
 }
 

@@ -38,7 +38,10 @@ export async function discover(entry: Target, sentinelCredentials?: Credentials)
       error instanceof ReplyError && (await kindOf(anonymous).catch(reasonOf)) === "sentinel";
     if (isOpenSentinel) return deployment("sentinel", anonymous);
     const reason = reasonOf(error);
-    throw new OperatorError(`${addressText(entry)}: ${reason}${connectionHint(reason, first)}`);
+    const note = /^(NOAUTH|WRONGPASS)/.test(reason)
+      ? "; a sentinel's own password goes in SLOTMESH_SENTINEL_AUTH"
+      : "";
+    throw new OperatorError(`${addressText(entry)}: ${reason}${connectionHint(reason, first)}${note}`);
   }
 }
 

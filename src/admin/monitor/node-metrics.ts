@@ -40,12 +40,14 @@ export async function serverOf(link: CommandLink): Promise<string> {
 }
 
 export function metricsOf(server: string, now: InfoSample, before: InfoSample | undefined): NodeMetrics {
+  const link = linkState(now);
+  const internalClients = link === "up" ? 2 : 1; // the monitor, and a replica's master
   return {
     server,
     keys: now.keys,
     memoryBytes: Number(now.fields.get("used_memory") ?? 0),
-    clients: Number(now.fields.get("connected_clients") ?? 1) - 1, // without the monitor
-    link: linkState(now),
+    clients: Math.max(0, Number(now.fields.get("connected_clients") ?? 0) - internalClients),
+    link,
     ...(before && ratesBetween(before, now)),
   };
 }

@@ -50,7 +50,7 @@ export class Probe {
   async poll(): Promise<void> {
     if (this.#askedAtMs !== undefined) return;
     this.#askedAtMs = processMs();
-    this.#result = await this.#query().catch((error: unknown) => ({
+    this.#result = await this.#queryWithRetry().catch((error: unknown) => ({
       kind: isErrorReply(error, "LOADING ") ? "loading" : "unreachable",
       reason: reasonOf(error),
     }));
@@ -60,6 +60,13 @@ export class Probe {
   close(): void {
     this.#isClosed = true;
     this.#link?.close();
+  }
+
+  /** A healthy node can close the connection, as Sentinel's CLIENT KILL does in every failover. */
+  #queryWithRetry(): Promise<ProbeResult> {
+    return this.#query().catch((error: unknown) =>
+      this.#result.kind === "reachable" && !this.#isClosed ? this.#query() : Promise.reject(error),
+    );
   }
 
   async #query(): Promise<ProbeResult> {

@@ -29,14 +29,16 @@ export function snapshotOf(
 function readingOf(own: ProbeResult, master: ProbeResult | undefined): Reading {
   if (own.kind !== "reachable") return own;
   const lagBytes = master?.kind === "reachable" ? lagBetween(master.info, own.info) : undefined;
-  return { kind: "reachable", ...own.metrics, lagBytes };
+  // After a Sentinel failover, the old master is listed as a replica before it becomes one.
+  const link = own.metrics.link ?? (master === undefined ? undefined : "down");
+  return { kind: "reachable", ...own.metrics, link, lagBytes };
 }
 
 /** True for a master that owns slots, or that sentinels monitor. */
 export const servesKeys = ({ role, slots, masterName }: NodeState): boolean =>
   role === "master" && (slots.length > 0 || masterName !== undefined);
 
-export const isReachable = ({ reading }: NodeState): boolean => reading.kind === "reachable";
+const isReachable = ({ reading }: NodeState): boolean => reading.kind === "reachable";
 
 export const isHealthy = (node: NodeState): boolean => isReachable(node) && node.health === "ok";
 

@@ -80,6 +80,7 @@ export class Action implements Dialogue {
     this.#enter({ kind: "running" });
     if ((await this.readTopology()) !== topology)
       throw new Error("roles or slots have changed since the plan was made. Nothing was changed: plan again");
+    if (this.#isAborted) throw new Error("interrupted");
     return true;
   }
 

@@ -6,7 +6,7 @@ import { queryNodes } from "../../admin/keys/node-queries.ts";
 import { LiveCluster } from "../../admin/live-cluster.ts";
 import type { Snapshot } from "../../admin/monitor/model.ts";
 import type { ConnectableNode } from "../../admin/monitor/monitor.ts";
-import { isHealthy, isReachable } from "../../admin/monitor/snapshot.ts";
+import { isHealthy } from "../../admin/monitor/snapshot.ts";
 import { drain } from "../../admin/reshard/drain.ts";
 import type { Options } from "../../admin/reshard/operation.ts";
 import { rebalance } from "../../admin/reshard/rebalance.ts";
@@ -24,7 +24,7 @@ type Nodes = readonly ConnectableNode[];
 /** Throws an HttpError if the request does not apply to these nodes. */
 export function operationFor(request: ActionRequest, kind: Snapshot["kind"], nodes: Nodes): Operation {
   if (kind === "sentinel") return sentinelOperation(request, nodes);
-  const { target } = firstHealthy(nodes);
+  const { target } = entryNode(nodes);
   const onCluster = (title: string, operate: typeof drain, options: Partial<Options>): Operation => ({
     title,
     async run(dialogue, own) {
@@ -45,7 +45,11 @@ export function operationFor(request: ActionRequest, kind: Snapshot["kind"], nod
     case "enable-slot-stats":
       return {
         title: "Enable slot statistics",
-        run: (dialogue) => enableSlotStats(nodes.filter(isReachable), dialogue),
+        run: (dialogue) =>
+          enableSlotStats(
+            nodes.filter(({ health }) => health !== "failed"),
+            dialogue,
+          ),
       };
     default:
       return request satisfies never;
@@ -56,7 +60,7 @@ function sentinelOperation(request: ActionRequest, nodes: Nodes): Operation {
   if (request.kind !== "failover") throw new HttpError(400, "a Sentinel set has no slots");
   const { name, role, masterName = "" } = nodeWithId(nodes, request.nodeId);
   if (role !== "master") throw new HttpError(400, `${name} is not a master`);
-  const { target } = firstHealthy(nodes.filter((node) => node.role === "sentinel"));
+  const { target } = entryNode(nodes.filter((node) => node.role === "sentinel"));
   return {
     title: `Fail over ${masterName}`,
     async run(dialogue, own) {
@@ -85,8 +89,8 @@ export function nodeWithId(nodes: Nodes, id: string): ConnectableNode {
   return node;
 }
 
-function firstHealthy(nodes: Nodes): ConnectableNode {
-  const node = nodes.find(isHealthy);
-  if (node === undefined) throw new HttpError(503, "no node that could run this action is reachable");
+function entryNode(nodes: Nodes): ConnectableNode {
+  const node = nodes.find(isHealthy) ?? nodes[0]; // a slow node may still answer
+  if (node === undefined) throw new HttpError(503, "no node has answered yet");
   return node;
 }

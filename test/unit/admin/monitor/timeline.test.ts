@@ -16,7 +16,7 @@ const replicaOf = (masterId: string) => ({ role: "replica", masterId, slots: [] 
 const splitAt = (slot: number) => ({ a: master(0, slot - 1), b: master(slot, 199) });
 
 /** Masters a and b, and two replicas of a. Each `observe` is one millisecond later, unless `afterMs` is set. */
-function watch() {
+function watch(kind: "cluster" | "sentinel" = "cluster") {
   const timeline = new Timeline();
   const nodes = new Map<string, NodeState>();
   let atMs = -1;
@@ -37,10 +37,7 @@ function watch() {
       };
       nodes.set(id, { ...fresh, ...nodes.get(id), ...change });
     }
-    timeline.observe(
-      { kind: "cluster", state: "ok", nodes: [...nodes.values()], migrations },
-      (atMs += afterMs),
-    );
+    timeline.observe({ kind, state: "ok", nodes: [...nodes.values()], migrations }, (atMs += afterMs));
   };
   observe({ ...splitAt(100), r: {}, s: {} });
   const summary = () =>
@@ -72,6 +69,17 @@ test("a takeover has no election, and includes a replica that switches late", ()
   expect(summary()).toEqual([
     "r replaced a as master: promoted@1 demoted@1 reassigned@2",
     "s is now a replica of b: reassigned@3",
+  ]);
+});
+
+test("a Sentinel failover has an election only if the master was suspected", () => {
+  const { observe, summary } = watch("sentinel");
+  observe({ a: replicaOf("r"), r: master(0, 99) });
+  observe({ r: { ...DOWN, health: "suspected" } });
+  observe({ r: replicaOf("a"), a: master(0, 99) });
+  expect(summary()).toEqual([
+    "r replaced a as master: promoted@1 demoted@1",
+    "a replaced r as master: unreachable@2 suspected@2 failed@3 elected@3 promoted@3",
   ]);
 });
 
