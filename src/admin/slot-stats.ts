@@ -43,7 +43,8 @@ export async function countKeys(node: Connection, slots: readonly SlotRange[]): 
     Number(await node.ask("CLUSTER", "COUNTKEYSINSLOT", slot)),
   ];
   const counts = await readSlotMetric(node, "key-count").catch(() => undefined);
-  if (counts !== undefined) return counts;
+  // A node that has not joined a cluster yet reports all slots.
+  if (counts !== undefined) return new Map(slotsIn(slots).map((slot) => [slot, counts.get(slot) ?? 0]));
   await countOne(0); // if this is denied too, fail before thousands of requests do
   return new Map(await Promise.all(slotsIn(slots).map(countOne)));
 }

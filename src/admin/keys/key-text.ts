@@ -5,7 +5,7 @@ import { printableLine } from "../../resp/printable.ts";
 import type { KeyRef } from "./model.ts";
 
 /** Longer names are truncated in lists. */
-export const MAX_KEY_BYTES = 4096;
+const MAX_KEY_BYTES = 4096;
 
 /** Matches what may need escaping: a UTF-8 sequence, or any other byte that is not printable ASCII. */
 const NON_ASCII = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -~]/g;
