@@ -12,6 +12,7 @@ const PARAMETERS = {
   listen: ["i32", "i32"],
   madvise: ["u64", "u64", "i32"],
   open: ["buffer", "i32"],
+  poll: ["buffer", "u64", "i32"],
   sched_yield: [],
   sendto: ["i32", "buffer", "u64", "i32", "buffer", "i32"],
   setrlimit: ["i32", "buffer"],

@@ -90,6 +90,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   received(chunk: Uint8Array): void {
+    if (this.blockedRequest !== undefined && this.connection.probeEof()) return this.ended();
     this.#input.receive(chunk);
     if (!this.#isInputSuspended) this.#run();
     if (!this.#isInputSuspended || this.#input.bufferedBytes <= MAX_INPUT_BYTES) return;
@@ -329,7 +330,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
    * input is suspended until this request's reply arrives.
    */
   forwardDedicated(partition: number, isBlocking: boolean): void {
-    if (isBlocking && this.#hasInputEnded) return this.finish();
+    if (isBlocking && this.connection.probeEof()) return this.finish();
     const bytes = this.request();
     const { redirects } = this.#set;
     const link = this.dedicatedLink(partition);

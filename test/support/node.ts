@@ -71,6 +71,10 @@ export class Peer {
     this.#user = user;
   }
 
+  probeEof(): boolean {
+    return this.isClosed;
+  }
+
   get queuedBlocks(): number {
     return this.queuedBytes > 0 ? 1 : 0;
   }

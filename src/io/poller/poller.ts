@@ -35,7 +35,7 @@ export interface PollerParts {
   readonly readsPerSecond: number;
 }
 
-/** Reads the socket that is ready. At EOF or after an error, the runtime reports the event later. */
+/** Reads the socket that is ready. After an error, the runtime reports the event later. */
 export interface SocketSource {
   /** Returns the number of bytes read, which may be 0. */
   readInto(bytes: Uint8Array, at: number, length: number): number;
@@ -45,6 +45,8 @@ export interface SocketSource {
 
 export interface SocketReader {
   onReadable(source: SocketSource): void;
+  /** Called after a read has found EOF, before any other socket is read. */
+  onPolledEof(): void;
 }
 
 type PausableSocket = Pick<RawSocket<unknown>, "fd" | "pause" | "resume">;
@@ -53,7 +55,11 @@ export class Poller implements SocketSource {
   /** A closed socket no longer reports its descriptor. */
   readonly #adopted = new Map<SocketReader, { readonly fd: number; readonly socket: PausableSocket }>();
   readonly #readerByFd: (SocketReader | undefined)[] = [];
+  /** The ready descriptors of the last wait, from `#nextReady` up to `#readyCount`, are not handled yet. */
+  #nextReady = 0;
+  #readyCount = 0;
   #readyFd = -1;
+  #isAtEof = false;
   #chunk: Uint8Array | undefined;
   readonly #immediates: (() => void)[] = [];
   /** True while a slice is running or scheduled. */
@@ -102,6 +108,7 @@ export class Poller implements SocketSource {
   readInto(bytes: Uint8Array, at: number, length: number): number {
     const count = this.parts.sockets.read(this.#readyFd, bytes, at, length);
     if (count > 0) return count;
+    this.#isAtEof = count === 0;
     this.release(this.#readerByFd[this.#readyFd]!);
     return 0;
   }
@@ -129,8 +136,9 @@ export class Poller implements SocketSource {
 
   #scheduleSlice(): void {
     this.#isRunning = this.#adopted.size + this.#immediates.length > 0;
-    if (this.#isRunning) this.parts.setImmediate(this.#runSlice);
-    else this.#resetLoad();
+    if (this.#isRunning) return this.parts.setImmediate(this.#runSlice);
+    this.#readyCount = 0;
+    this.#resetLoad();
   }
 
   readonly #runSlice = (): void => {
@@ -147,23 +155,27 @@ export class Poller implements SocketSource {
     this.#scheduleSlice();
   };
 
-  /** Returns false if the runtime may have events to handle. */
+  /**
+   * Returns false if the runtime may have events to handle. Sockets that became ready after those events are
+   * read in the next slice, so that requests run in their order of arrival.
+   */
   #readSockets(timeoutMs: number): boolean {
     const { sockets, drainMicrotasks } = this.parts;
-    const count = sockets.wait(timeoutMs);
-    let isRuntimeIdle = count >= 0;
-    for (let i = 0; i < count; i++) {
-      this.#readyFd = sockets.readyAt(i);
+    if (this.#nextReady >= this.#readyCount) {
+      this.#readyCount = sockets.wait(timeoutMs);
+      this.#nextReady = 0;
+    }
+    while (this.#nextReady < this.#readyCount) {
+      this.#readyFd = sockets.readyAt(this.#nextReady++);
       const reader = this.#readerByFd[this.#readyFd];
-      if (reader === undefined) {
-        isRuntimeIdle = false; // the runtime's own descriptor, or a socket that was just released
-        continue;
-      }
+      if (reader === undefined) return false; // the runtime's own descriptor, or a released socket
       this.#windowReads++;
       reader.onReadable(this);
+      if (this.#isAtEof) reader.onPolledEof();
+      this.#isAtEof = false;
       drainMicrotasks();
     }
-    return isRuntimeIdle;
+    return this.#readyCount >= 0;
   }
 
   /** Callbacks that are added meanwhile run in the next iteration. */

@@ -11,6 +11,7 @@ import { monotonicUs } from "../clock.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
 import type { SocketReader, SocketSource } from "../poller/poller.ts";
 import { poller } from "../poller/process-poller.ts";
+import { hasHungUp } from "./hang-up.ts";
 import type { RawSocket, SocketEvents } from "./transport.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "../time/real-time.ts";
 import { NO_RUN, type Outlet, type OutputBuffer } from "../output/gathered-output.ts";
@@ -196,6 +197,16 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     return this.#isPaused;
   }
 
+  /**
+   * Returns true if the peer has closed or half-closed, even if the handler has not been notified yet. Costs a
+   * system call.
+   */
+  probeEof(): boolean {
+    if (this.#peerEnded || this.#closed) return true;
+    if (this.socket.data !== this) return false; // an injected fault delays the EOF too
+    return hasHungUp(this.descriptor) ?? this.socket.probeEof?.() ?? false;
+  }
+
   /** Number of blocks in the output queue. */
   get queuedBlocks(): number {
     return this.#queue.length;
@@ -333,6 +344,10 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     handle(this, Connection.#read, source);
   }
 
+  onPolledEof(): void {
+    handle(this, ended, undefined);
+  }
+
   static #read(connection: Connection, source: SocketSource): void {
     if (connection.#handler?.readable?.(source) === true) return;
     const chunk = source.read();
@@ -365,7 +380,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
         return this.#deliverLater();
     }
     if (!this.#finishing && !this.#isInputPaused) this.#resume();
-    if (this.#peerEnded) this.onEnd();
+    if (this.#peerEnded) this.#deliverEof();
   };
 
   #deliverLater(): void {
@@ -432,7 +447,12 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
    * Handles EOF from the peer. The peer may still be reading, so queued output is written before the close.
    */
   onEnd(): void {
+    if (this.#peerEnded) return; // the runtime repeats an EOF that the poller has reported
     this.#peerEnded = true;
+    this.#deliverEof();
+  }
+
+  #deliverEof(): void {
     if (this.#unread.length > 0 || this.#closed) return; // `#deliver` calls this method again after delivering the unread input
     if (!this.#finishing) return this.#handler?.ended === undefined ? this.finish() : this.#handler.ended();
     if (this.#hasWrittenAll && this.queuedBytes === 0) this.#shutdown();

@@ -3,16 +3,24 @@
 // Output for a slow peer then accumulates in the queue of the `Connection` (connection.ts), where it is counted
 // and limited.
 import { Buffer } from "node:buffer";
+import { readSync } from "node:fs";
 import type { ListenOptions, Socket } from "node:net";
 import { plainBytes } from "../../resp/copies.ts";
-import { builtin, isPermitted } from "../runtime.ts";
+import { libc } from "../native.ts";
+import { codeOf } from "../reason.ts";
+import { builtin, isPermitted, runtimeName } from "../runtime.ts";
 import { startTimeout } from "../time/real-time.ts";
+import { hasHungUp } from "./hang-up.ts";
 import type { Attempt, RawListener, RawSocket, SocketEvents, Transport } from "./transport.ts";
 
 /** High-water mark of node:net's write buffer, and the largest single write, in bytes. */
 const HIGH_WATER_BYTES = 262_144;
 /** Time allowed for flushing buffered output when the socket is closed. */
 const FLUSH_MS = 5_000;
+
+/** `#readAhead` stops when the stream buffers this much input. */
+const MAX_READ_AHEAD_BYTES = 1_048_576;
+const readAheadBuffer = new Uint8Array(65_536);
 
 /** Default listen backlog. */
 const BACKLOG = 511;
@@ -64,6 +72,42 @@ export class NodeSocket<T> implements RawSocket<T> {
       at = end;
     }
     return at - from;
+  }
+
+  probeEof(): boolean {
+    return this.socket.destroyed || (runtimeName === "Node" ? this.#readAhead() : this.#probeDuplicate());
+  }
+
+  /** Deno exposes only a duplicate of a TCP socket's descriptor. */
+  #probeDuplicate(): boolean {
+    if (libc === undefined) return false;
+    const handle = Reflect.get(this.tcp, "_handle") as { fdForIpc?(): number } | null | undefined;
+    const fd = handle?.fdForIpc?.() ?? -1;
+    if (fd < 0) return false;
+    const isAtEof = hasHungUp(fd) === true;
+    libc.close(fd);
+    return isAtEof;
+  }
+
+  /** Moves the input that has arrived into the stream. Returns true if EOF or a reset follows it. */
+  #readAhead(): boolean {
+    const { socket, fd = -1 } = this;
+    if (socket !== this.tcp || fd < 0) return false; // only the runtime may read TLS records
+    while (socket.readableLength < MAX_READ_AHEAD_BYTES) {
+      let length: number;
+      try {
+        length = readSync(fd, readAheadBuffer);
+      } catch (error) {
+        return codeOf(error) === "ECONNRESET";
+      }
+      if (length === 0) return true;
+      // A flowing stream would emit the chunk inside this call. `resume` emits it in the next tick.
+      const isFlowing = !socket.isPaused();
+      socket.pause();
+      socket.push(readAheadBuffer.slice(0, length));
+      if (isFlowing) socket.resume();
+    }
+    return false;
   }
 
   pause(): void {

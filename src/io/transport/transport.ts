@@ -19,6 +19,8 @@ export interface RawSocket<T> {
   write(bytes: Uint8Array, from: number, length: number): number;
   /** True if accepted bytes are still buffered in the runtime. Undefined if the runtime never buffers. */
   readonly isBusy?: boolean;
+  /** Returns true if EOF or a reset has arrived. Used where hang-up.ts lacks FFI or a descriptor. */
+  probeEof?(): boolean;
   pause(): void;
   resume(): void;
   /** Shuts down the sending side after all written data. */

@@ -42,6 +42,7 @@ export interface ClientHost {
   onRepliesSent(client: ClientConnection, byteCount: number): void;
   /** Returns the enabled user that the verified certificate names, if `tls-auth-clients-user` is set. */
   certificateUser(connection: Connection): User | undefined;
+  detach(client: ClientConnection): void;
   remove(client: ClientConnection): void;
 }
 
@@ -192,6 +193,10 @@ export class ClientConnection implements Client, ConnectionHandler {
     this.onDrained?.();
   }
 
+  ended(): void {
+    this.end();
+  }
+
   /** Removes the client after its last reply, because the peer may keep the socket open for a long time. */
   finished(): void {
     this.closed();
@@ -217,9 +222,11 @@ export class ClientConnection implements Client, ConnectionHandler {
     this.#enter(CLOSING);
   }
 
-  /** Like `finish`, outside of a batch. */
+  /** Like `finish`, outside of a batch. The client stops waiting now, although its output may take long. */
   end(): void {
     this.finish();
+    this.#bufferedInput.clear();
+    this.host.detach(this);
     this.connection.finish();
   }
 

@@ -38,7 +38,7 @@ interface ClientsParts {
 }
 
 export class Clients implements ClientHost {
-  /** Emitted after a client was removed. May be emitted again for the same client. */
+  /** Emitted when a client can run no more requests. May be emitted again for the same client. */
   readonly clientClosed = new Emitter<[ClientConnection]>();
   /** Must be set before the first client connects. */
   dispatcher!: ClientHost["dispatcher"];
@@ -127,6 +127,11 @@ export class Clients implements ClientHost {
   /** Unregisters a client, without closing its connection. */
   remove(client: ClientConnection): void {
     this.#all.delete(client.id);
+    this.detach(client);
+  }
+
+  /** Ends a client's waits and subscriptions. Its unsent output still counts towards the limits. */
+  detach(client: ClientConnection): void {
     client.isMonitor = false;
     this.clientClosed.emit(client);
   }

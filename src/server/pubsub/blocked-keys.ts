@@ -297,6 +297,8 @@ export class BlockedKeys implements Blocking {
   }
 
   #serveClient({ client, want, request }: BlockedClient, key: Uint8Array): void {
+    // An element for a closed client would be lost. The EOF event follows, and removes the client.
+    if (client.connection.probeEof()) return;
     const { acl, memory, blockedClients } = this.parts;
     const refusal = client.user.isRestricted ? acl.refusal(client, client.lastCommand, request) : undefined;
     if (refusal !== undefined) return blockedClients.unblockWithError(client, refusal);

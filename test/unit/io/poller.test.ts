@@ -49,6 +49,7 @@ function setUp(readsPerSecond = 0) {
         log.push(Buffer.from(source.read()).toString());
         afterRead();
       },
+      onPolledEof: (): void => void log.push("EOF"),
     };
     poller.offer(socket, socket);
     return socket;
@@ -95,14 +96,23 @@ test("callbacks run after the reads of their iteration, and nested callbacks one
   expect(log).toEqual(["a", "b", "flush", "c", "nested"]);
 });
 
-test("a slice ends when the runtime has an event", () => {
+test("an event of the runtime ends a slice, and precedes the sockets that became ready later", () => {
   const { log, waits, open, runSlice } = setUp();
   open(10);
   waits.push({ [RUNTIME_FD]: "", 10: "a" }, { 10: "b" });
   runSlice();
-  expect(log).toEqual(["a"]);
+  expect(log).toEqual([]);
   runSlice();
   expect(log).toEqual(["a", "b"]);
+});
+
+test("EOF is reported before the next socket is read", () => {
+  const { log, waits, open, runSlice } = setUp();
+  open(10);
+  open(11);
+  waits.push({ 10: "", 11: "a" });
+  runSlice();
+  expect(log).toEqual(["", "EOF", "a"]);
 });
 
 test("endless callbacks neither wait nor starve the runtime", () => {
@@ -124,7 +134,7 @@ test("EOF returns the socket to the runtime, and pending callbacks still run", (
   waits.push({ 10: "" });
   runSlice();
   runSlice();
-  expect([socket.isPaused, log, scheduled]).toEqual([false, ["", "late"], []]);
+  expect([socket.isPaused, log, scheduled]).toEqual([false, ["", "EOF", "late"], []]);
 });
 
 test("a ready socket is not read after its release", () => {
