@@ -36,6 +36,7 @@ interface Findings {
   readonly ignored: Map<string, Entry>;
   /** Number of directives that are set to their default value. */
   defaultCount: number;
+  readonly warnings: string[];
   readonly errors: FatalConfigError[];
 }
 
@@ -83,6 +84,7 @@ async function collectFindings(args: readonly string[], sources: Sources, mode: 
     set: new Map(),
     ignored: new Map(),
     defaultCount: 0,
+    warnings: [],
     errors: [],
   };
   try {
@@ -143,7 +145,7 @@ async function examine(
   renameCommands(commands, config.renames, refuse);
   configuredUsers(config, commands, refuse);
   sentinelRole?.readState(config, refuse);
-  loadTlsContext(config);
+  findings.warnings.push(...(loadTlsContext(config)?.warnings ?? []));
 }
 
 function noSentinel(): never {
@@ -162,7 +164,7 @@ function textOf(config: Config, name: Name): string {
 /** Sorts by file and line number. */
 const byPlace = (a = "~", b = "~"): number => a.localeCompare(b, "en", { numeric: true });
 
-function describe({ subject, set, ignored, defaultCount, errors }: Findings): string {
+function describe({ subject, set, ignored, defaultCount, warnings, errors }: Findings): string {
   const inOrder = errors.toSorted((a, b) => byPlace(a.line?.place, b.line?.place));
   const count = errors.length === 1 ? "1 error" : `${errors.length} errors`;
   const verdict =
@@ -172,6 +174,7 @@ function describe({ subject, set, ignored, defaultCount, errors }: Findings): st
   return [
     ...table("Set:", [...set.values()]),
     ...table("Ignored:", [...ignored.values()]),
+    ...(warnings.length === 0 ? [] : ["Warnings:", ...warnings.map((each) => `  ${each}`), ""]),
     ...(errors.length === 0 ? [] : ["Errors:", ...inOrder.map(describeError), ""]),
     ...(defaultCount === 0 ? [] : [`Directives set to their default value (not listed): ${defaultCount}`]),
     verdict,

@@ -36,5 +36,6 @@ export function loadTlsContext(config: Config): TlsContext | undefined {
   const settings = tlsSettingsOf(config);
   requireServerSettings(settings, hasTlsPeers || config.value("tls-auth-clients") !== "no");
   if (config.mode === "cluster" && config.flag("tls-cluster")) return new TlsContext(settings, "cluster");
-  return new TlsContext(settings, config.number("tls-port") === 0 ? "outbound" : "listener");
+  if (config.number("tls-port") === 0) return new TlsContext(settings, "outbound");
+  return new TlsContext(settings, config.flag("tls-replication") ? "replication" : "listener");
 }

@@ -11,7 +11,7 @@ import { digest } from "../io/hash.ts";
 import { fromUnicode, toUnicode } from "../resp/byte-text.ts";
 import { onOneLine } from "../resp/words.ts";
 import type { Config } from "./config.ts";
-import { decodeFile } from "./file-text.ts";
+import { decodeFile } from "../resp/file-encoding.ts";
 import {
   type ConfigErrorHandler,
   FatalConfigError,

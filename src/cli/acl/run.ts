@@ -3,7 +3,7 @@ import { LiveCluster } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { applyUsers } from "../../admin/users/apply.ts";
 import { parseUsersFile } from "../../admin/users/definitions.ts";
-import { decodeFile } from "../../config/file-text.ts";
+import { decodeFile } from "../../resp/file-encoding.ts";
 import { DiskError, pathAndReasonOf, readByteText } from "../../io/disk.ts";
 import { exit, printError } from "../../io/process.ts";
 import { toUnicode } from "../../resp/byte-text.ts";

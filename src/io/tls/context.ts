@@ -5,16 +5,18 @@ import type { SecureContext } from "node:tls";
 import { versionOf } from "../disk.ts";
 import { reasonOf } from "../reason.ts";
 import { builtin, runtimeName } from "../runtime.ts";
-import { type Identity, listCaDirectory, readAuthorities, readIdentity } from "./pem-files.ts";
+import type { Purpose } from "./extensions.ts";
+import {
+  type Authorities,
+  type Identity,
+  listCaDirectory,
+  readAuthorities,
+  readIdentity,
+} from "./pem-files.ts";
 import { protocolOptionsOf } from "./protocol-options.ts";
+import { supportedSettings } from "./runtime-support.ts";
 import { TlsSettingError, type TlsSettings } from "./settings.ts";
-import { requireKnownIssuer, requirePurpose } from "./suitability.ts";
-
-/**
- * What the certificates must be suitable for. A `cluster` node is both a server and a client of peers that trust
- * the same CAs.
- */
-export type TlsUse = "outbound" | "listener" | "cluster";
+import { checkSuitability, type TlsUse } from "./suitability.ts";
 
 /** Expiry times in Unix milliseconds. A time is undefined if its certificate is not set. */
 export interface TlsExpiry {
@@ -34,8 +36,10 @@ interface Material {
   readonly version: string;
   readonly server: SecureContext;
   readonly client: SecureContext;
-  readonly authorities: readonly X509Certificate[] | undefined;
+  readonly authorities: Authorities | undefined;
   readonly expiry: TlsExpiry;
+  readonly warnings: readonly string[];
+  readonly clientCertificate: X509Certificate | undefined;
 }
 
 /** Refused files are retried at this interval, because a certificate can become valid without a change. */
@@ -62,9 +66,20 @@ export class TlsContext {
     return this.#material.expiry;
   }
 
-  /** The configured CAs. */
-  get authorities(): readonly X509Certificate[] | undefined {
-    return this.#material.authorities;
+  /** Describes the settings that have no effect, and the certificates that some peers reject. */
+  get warnings(): readonly string[] {
+    return this.#material.warnings;
+  }
+
+  /** The CN of the certificate for outbound connections. */
+  get commonName(): string | undefined {
+    const name: unknown = this.#material.clientCertificate?.toLegacyObject().subject?.CN;
+    return typeof name === "string" ? name : undefined;
+  }
+
+  /** Returns the configured CAs for a peer in this role. */
+  authoritiesFor(peer: Purpose): readonly X509Certificate[] | undefined {
+    return this.#material.authorities?.trusted[peer];
   }
 
   /** False if the runtime's root CAs are trusted instead of configured CAs. */
@@ -115,18 +130,17 @@ function versionOfFiles(settings: TlsSettings): string {
 
 function load(settings: TlsSettings, use: TlsUse): Material {
   const version = versionOfFiles(settings);
-  const options = protocolOptionsOf(settings);
+  const supported = supportedSettings(settings);
+  const options = protocolOptionsOf(supported.settings);
   const server = readIdentity(settings, "server");
   const client = readIdentity(settings, "client");
   const authorities = readAuthorities(settings);
-  if (server !== undefined && use !== "outbound") requirePurpose(server, "server");
-  if (server !== undefined && authorities !== undefined && use === "cluster") {
-    requirePurpose(client ?? server, "client");
-    for (const identity of new Set([server, client ?? server])) requireKnownIssuer(identity, authorities);
-  }
-  const contextOf = (identity: Identity | undefined): SecureContext => {
+  const warnings =
+    server === undefined ? [] : checkSuitability({ server, client: client ?? server }, authorities, use);
+  const contextOf = (identity: Identity | undefined, peer: Purpose): SecureContext => {
+    const ca = authorities && [...new Set(authorities.trusted[peer].map(String))];
     try {
-      return builtin("node:tls").createSecureContext({ ...options, ...identity?.pem, ca: authorities?.pem });
+      return builtin("node:tls").createSecureContext({ ...options, ...identity?.pem, ca });
     } catch (error) {
       throw new TlsSettingError(
         identity?.setting ?? "caCertFile",
@@ -137,9 +151,11 @@ function load(settings: TlsSettings, use: TlsUse): Material {
   return {
     settings: { ...settings },
     version,
-    server: contextOf(server),
-    client: contextOf(client ?? server),
-    authorities: authorities?.certificates,
+    server: contextOf(server, "client"),
+    client: contextOf(client ?? server, "server"),
+    authorities,
+    warnings: [...supported.warnings, ...warnings],
+    clientCertificate: (client ?? server)?.chain[0],
     expiry: {
       serverAtMs: server?.expiresAtMs,
       clientAtMs: client?.expiresAtMs,

@@ -43,6 +43,7 @@ const PATTERNS: readonly (readonly [RegExp, TlsFailureKind, detail?: string])[] 
   [/alertcertificateexpired/, "rejected", "expired"],
   [/alert(badcertificate|unsupportedcertificate|certificate|decrypterror|accessdenied)/, "rejected"],
   [/didnotreturnacertificate/, "no-certificate"],
+  [/keyusagebitincorrect/, "bad-certificate", "keyUsage lacks digitalSignature"],
   [/certhasexpired/, "expired"],
   [/certnotyetvalid/, "not-yet-valid"],
   [/selfsigned|unabletogetissuer|unabletoverifyleaf|certsignaturefailure|unknownissuer/, "unknown-ca"],

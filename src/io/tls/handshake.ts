@@ -6,7 +6,7 @@ import { builtin, runtimeName } from "../runtime.ts";
 import { startBunTls } from "../transport/bun-tls.ts";
 import { startNodeTls } from "../transport/node-tls.ts";
 import type { RawSocket, StartTls, TlsPeer, TlsRole } from "../transport/transport.ts";
-import { isChainTrusted } from "./chain.ts";
+import { verifyChain } from "./chain.ts";
 import type { TlsContext } from "./context.ts";
 import { TlsError, tlsErrorOf } from "./errors.ts";
 import { requireServerSettings } from "./settings.ts";
@@ -209,11 +209,12 @@ function verifyPeer(
     if (Date.parse(certificate.valid_from) > systemTimeMs()) return new TlsError("not-yet-valid");
     return tlsErrorOf(verifyError, "bad-certificate");
   }
-  if (
-    runtimeName === "Deno" &&
-    !isChainTrusted(certificate, role.isServer ? "client" : "server", context.authorities)
-  )
-    return new TlsError("unknown-ca");
+  const purpose = role.isServer ? "client" : "server";
+  const authorities = context.authoritiesFor(purpose);
+  // A runtime may replace an empty list with its own root CAs.
+  if (authorities?.length === 0) return new TlsError("unknown-ca");
+  const error = runtimeName === "Deno" ? verifyChain(certificate, purpose, authorities) : undefined;
+  if (error !== undefined) return error;
   const isMatch =
     name === undefined || builtin("node:tls").checkServerIdentity(name, certificate) === undefined;
   return isMatch ? undefined : new TlsError("wrong-name", name);

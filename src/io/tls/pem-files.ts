@@ -3,14 +3,18 @@ import type { KeyObject, X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { fs } from "../files/file-system.ts";
 import { reasonOf } from "../reason.ts";
-import { builtin } from "../runtime.ts";
+import { builtin, runtimeName } from "../runtime.ts";
+import { decodeDer } from "./der.ts";
+import { type Purpose, trustedPurposes } from "./extensions.ts";
+import { parsePem, type PemBlock } from "./pem.ts";
+import { openPrivateKey } from "./private-key.ts";
 import { TlsSettingError, type TlsSettingKey, type TlsSettings } from "./settings.ts";
 import { systemTimeMs } from "./system-time.ts";
 
 /** A bundle of all public root CAs has about 250 KB. */
 const MAX_FILE_BYTES = 4 * 1_048_576;
 const MAX_DIRECTORY_ENTRIES = 4096;
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?/g;
+const CERTIFICATE_LABEL = /^(TRUSTED |X509 )?CERTIFICATE$/;
 
 const IDENTITY_KEYS = {
   server: ["certFile", "keyFile", "keyFilePass"],
@@ -27,9 +31,15 @@ export interface Identity {
 }
 
 export interface Authorities {
-  readonly certificates: readonly X509Certificate[];
-  readonly pem: string[];
+  /** The CAs that are trusted to identify a server, and a client. */
+  readonly trusted: Readonly<Record<Purpose, readonly X509Certificate[]>>;
   readonly expiresAtMs: number;
+}
+
+interface Entry {
+  readonly certificate: X509Certificate;
+  /** The purposes for which the file trusts the certificate as a CA. */
+  readonly purposes: readonly Purpose[];
 }
 
 function reading<T>(key: TlsSettingKey, path: string, read: () => T): T {
@@ -40,20 +50,28 @@ function reading<T>(key: TlsSettingKey, path: string, read: () => T): T {
   }
 }
 
-export function readPem(key: TlsSettingKey, path: string): string {
+export function readPem(key: TlsSettingKey, path: string): PemBlock[] {
   return reading(key, path, () => {
     const stats = fs.statSync(path);
     if (!stats.isFile()) throw new Error("Not a regular file");
     if (stats.size > MAX_FILE_BYTES) throw new Error("File too large");
-    return fs.readFileSync(path, "latin1");
+    return parsePem(fs.readFileSync(path, "latin1"));
   });
 }
 
-function certificatesIn(key: TlsSettingKey, path: string): X509Certificate[] {
-  const crypto = builtin("node:crypto");
-  const blocks = readPem(key, path).match(CERTIFICATE) ?? [];
+function entryOf({ label, bytes }: PemBlock): Entry {
+  const settings = label.startsWith("TRUSTED") ? decodeDer(bytes).rest : new Uint8Array();
+  const der = bytes.subarray(0, bytes.length - settings.length);
+  return {
+    certificate: new (builtin("node:crypto").X509Certificate)(der),
+    purposes: trustedPurposes(settings),
+  };
+}
+
+function certificatesIn(key: TlsSettingKey, path: string): Entry[] {
+  const blocks = readPem(key, path).filter(({ label }) => CERTIFICATE_LABEL.test(label));
   try {
-    return blocks.map((block) => new crypto.X509Certificate(block));
+    return blocks.map(entryOf);
   } catch {
     throw new TlsSettingError(key, `${path} contains a damaged certificate`);
   }
@@ -65,22 +83,29 @@ export function validityProblemOf({ validFrom, validTo }: X509Certificate): stri
 }
 
 /** Throws unless at least one of the certificates is valid now. CA bundles often include expired CAs. */
-function requireValid(key: TlsSettingKey, path: string, certificates: X509Certificate[]): X509Certificate[] {
-  if (certificates.length === 0) throw new TlsSettingError(key, `${path} contains no PEM certificate`);
-  const problems = certificates.map(validityProblemOf);
-  if (problems.includes(undefined)) return certificates;
+function requireValid(key: TlsSettingKey, path: string, entries: Entry[]): Entry[] {
+  if (entries.length === 0) throw new TlsSettingError(key, `${path} contains no PEM certificate`);
+  const problems = entries.map(({ certificate }) => validityProblemOf(certificate));
+  if (problems.includes(undefined)) return entries;
   throw new TlsSettingError(key, `the certificate in ${path} ${problems[0]}`);
 }
 
 function readKey(key: TlsSettingKey, path: string, passKey: TlsSettingKey, passphrase = ""): KeyObject {
-  const pem = readPem(key, path);
-  const isEncrypted = /BEGIN ENCRYPTED|4,ENCRYPTED/.test(pem);
-  try {
-    return builtin("node:crypto").createPrivateKey(isEncrypted ? { key: pem, passphrase } : pem);
-  } catch {
-    if (!isEncrypted) throw new TlsSettingError(key, `${path} contains no PEM private key`);
-    throw new TlsSettingError(passKey, `the passphrase for ${path} is ${passphrase ? "wrong" : "missing"}`);
-  }
+  const block = readPem(key, path).find(({ label }) => label.endsWith("PRIVATE KEY"));
+  if (block === undefined) throw new TlsSettingError(key, `${path} contains no PEM private key`);
+  const result = openPrivateKey(block, passphrase);
+  if (typeof result !== "string") return result;
+  if (result === "damaged")
+    throw new TlsSettingError(
+      key,
+      `the key in ${path} is damaged, or ${runtimeName} does not support its type`,
+    );
+  throw new TlsSettingError(
+    passKey,
+    result === "passphrase"
+      ? `the passphrase for ${path} is ${passphrase ? "wrong" : "missing"}`
+      : `${runtimeName} does not support the encryption of ${path}, or the passphrase is wrong: convert the key with 'openssl pkcs8 -topk8 -v2 aes256'`,
+  );
 }
 
 /** Returns undefined if neither the certificate nor the key is set. */
@@ -90,18 +115,20 @@ export function readIdentity(settings: TlsSettings, role: keyof typeof IDENTITY_
   if (!certPath && !keyPath) return undefined;
   if (!certPath) throw new TlsSettingError(certSetting, "a private key is set without its certificate");
   if (!keyPath) throw new TlsSettingError(keySetting, "a certificate is set without its private key");
-  const chain = certificatesIn(certSetting, certPath);
-  const leaf = requireValid(certSetting, certPath, chain.slice(0, 1))[0]!;
+  const entries = certificatesIn(certSetting, certPath);
+  const chain = entries.map(({ certificate }) => certificate);
+  const leaf = requireValid(certSetting, certPath, entries.slice(0, 1))[0]!.certificate;
   const key = readKey(keySetting, keyPath, passSetting, settings[passSetting]);
   if (!reading(keySetting, keyPath, () => leaf.checkPrivateKey(key)))
     throw new TlsSettingError(
       keySetting,
       `the key in ${keyPath} does not match the certificate in ${certPath}`,
     );
+  const plainKey = reading(keySetting, keyPath, () => key.export({ type: "pkcs8", format: "pem" }));
   return {
     setting: certSetting,
     chain,
-    pem: { cert: chain.join("\n"), key: String(key.export({ type: "pkcs8", format: "pem" })) },
+    pem: { cert: chain.join("\n"), key: String(plainKey) },
     expiresAtMs: Date.parse(leaf.validTo),
   };
 }
@@ -115,13 +142,13 @@ export function listCaDirectory(path: string): string[] {
 }
 
 /** Skips subdirectories, dangling links, files without certificates, and leaf certificates issued by a CA. */
-function authoritiesInDirectory(directory: string): X509Certificate[] {
+function authoritiesInDirectory(directory: string): Entry[] {
   return listCaDirectory(directory)
     .filter((path) =>
       reading("caCertDir", path, () => fs.statSync(path, { throwIfNoEntry: false })?.isFile()),
     )
     .flatMap((path) => certificatesIn("caCertDir", path))
-    .filter(({ ca, subject, issuer }) => ca || subject === issuer);
+    .filter(({ certificate: { ca, subject, issuer } }) => ca || subject === issuer);
 }
 
 /** Returns undefined if no CA is set. */
@@ -131,9 +158,10 @@ export function readAuthorities({ caCertFile, caCertDir }: TlsSettings): Authori
     ...(caCertDir ? requireValid("caCertDir", caCertDir, authoritiesInDirectory(caCertDir)) : []),
   ];
   if (all.length === 0) return undefined;
+  const trustedFor = (purpose: Purpose): X509Certificate[] =>
+    all.filter(({ purposes }) => purposes.includes(purpose)).map(({ certificate }) => certificate);
   return {
-    certificates: all,
-    pem: [...new Set(all.map(String))],
-    expiresAtMs: Math.min(...all.map(({ validTo }) => Date.parse(validTo))),
+    trusted: { server: trustedFor("server"), client: trustedFor("client") },
+    expiresAtMs: Math.min(...all.map(({ certificate }) => Date.parse(certificate.validTo))),
   };
 }

@@ -1,48 +1,22 @@
-// Converts the protocol, cipher and session settings to node:tls options. Bun (BoringSSL) and Deno (rustls)
-// silently ignore some of these options, so the corresponding settings are refused here.
+// Converts the protocol, cipher and session settings to node:tls options.
 import type { SecureContextOptions, SecureVersion } from "node:tls";
-import { builtin, runtime, runtimeName, type RuntimeName } from "../runtime.ts";
+import { builtin, runtimeName } from "../runtime.ts";
+import { formatPem } from "./pem.ts";
 import { readPem } from "./pem-files.ts";
-import {
-  DEFAULT_SESSION_CACHE_SIZE,
-  DEFAULT_SESSION_TIMEOUT_S,
-  TlsSettingError,
-  type TlsSettingKey,
-  type TlsSettings,
-} from "./settings.ts";
+import { DEFAULT_SESSION_TIMEOUT_S, TlsSettingError, type TlsSettings } from "./settings.ts";
 
-const VERSIONS: readonly SecureVersion[] = ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"];
+export const VERSIONS: readonly SecureVersion[] = ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"];
 const SSL_OP_NO_TICKET = 0x4000;
-/** Major and minor version of the oldest Deno whose node:tls is known to verify client certificates. */
-const OLDEST_DENO = "2.9";
 
-const DEFAULTS: TlsSettings = {
-  preferServerCiphers: false,
-  sessionCaching: true,
-  sessionCacheTimeout: DEFAULT_SESSION_TIMEOUT_S,
-};
-
-const UNSUPPORTED: Readonly<Record<RuntimeName, readonly TlsSettingKey[]>> = {
-  Node: [],
-  Bun: ["ciphersuites", "dhParamsFile"],
-  Deno: [
-    "ciphers",
-    "ciphersuites",
-    "dhParamsFile",
-    "preferServerCiphers",
-    "sessionCaching",
-    "sessionCacheTimeout",
-  ],
-};
-
-/** Throws a TlsSettingError for a setting that is invalid, or that has no effect on this runtime. */
+/** Throws a TlsSettingError for an invalid setting. */
 export function protocolOptionsOf(settings: TlsSettings): SecureContextOptions {
-  refuseUnsupported(settings);
+  const versions = versionsOf(settings);
   const { sessionCaching = true, sessionCacheTimeout = DEFAULT_SESSION_TIMEOUT_S, dhParamsFile } = settings;
   if (!Number.isInteger(sessionCacheTimeout) || sessionCacheTimeout < 0 || sessionCacheTimeout >= 2 ** 31)
     throw new TlsSettingError("sessionCacheTimeout", "must be between 0 and 2147483647 seconds");
   return {
-    ...versionsOf(settings.protocols?.trim() || "TLSv1.2 TLSv1.3"),
+    minVersion: versions[0],
+    maxVersion: versions.at(-1),
     ...ciphersOf(settings),
     ...(dhParamsFile ? dhParamsOf(dhParamsFile) : {}),
     honorCipherOrder: settings.preferServerCiphers === true,
@@ -52,38 +26,14 @@ export function protocolOptionsOf(settings: TlsSettings): SecureContextOptions {
   };
 }
 
-function refuseUnsupported(settings: TlsSettings): void {
-  if (runtimeName === "Deno" && runtime.localeCompare(`Deno ${OLDEST_DENO}`, "en", { numeric: true }) < 0)
-    throw new TlsSettingError(
-      settings.certFile ? "certFile" : "caCertFile",
-      `TLS requires Deno ${OLDEST_DENO} or later, but this is ${runtime}`,
-    );
-  for (const key of UNSUPPORTED[runtimeName]) {
-    const isDefault = [undefined, "", DEFAULTS[key]].includes(settings[key]);
-    if (!isDefault)
-      throw new TlsSettingError(key, `not supported on ${runtimeName}: remove the setting, or use Node`);
-  }
-  if ((settings.sessionCacheSize ?? DEFAULT_SESSION_CACHE_SIZE) !== DEFAULT_SESSION_CACHE_SIZE)
-    throw new TlsSettingError(
-      "sessionCacheSize",
-      "not supported: sessions are stored in tickets, not in a cache",
-    );
-}
-
-function versionsOf(protocols: string): SecureContextOptions {
-  const indexes = protocols.split(/\s+/).map((word) => {
-    const index = VERSIONS.findIndex((version) => version.toLowerCase() === word.toLowerCase());
-    if (index < 0)
-      throw new TlsSettingError("protocols", `unknown protocol '${word}': use TLSv1.2 or TLSv1.3`);
-    if (index < VERSIONS.indexOf("TLSv1.2") && runtimeName !== "Bun")
-      throw new TlsSettingError("protocols", `${word} is not supported on ${runtimeName}`);
-    return index;
+/** Returns the versions that the settings list, oldest first. Throws a TlsSettingError. */
+export function versionsOf({ protocols }: TlsSettings): SecureVersion[] {
+  const listed = (protocols?.trim() || "TLSv1.2 TLSv1.3").split(/\s+/).map((word) => {
+    const version = VERSIONS.find((each) => each.toLowerCase() === word.toLowerCase());
+    if (version !== undefined) return version;
+    throw new TlsSettingError("protocols", `unknown protocol '${word}': use TLSv1.2 or TLSv1.3`);
   });
-  const unique = new Set(indexes);
-  const [min, max] = [Math.min(...unique), Math.max(...unique)];
-  if (unique.size !== max - min + 1)
-    throw new TlsSettingError("protocols", "the versions must be consecutive");
-  return { minVersion: VERSIONS[min], maxVersion: VERSIONS[max] };
+  return VERSIONS.filter((version) => listed.includes(version));
 }
 
 const isSuite = (name: string): boolean => /^!?TLS_/.test(name);
@@ -104,8 +54,9 @@ function ciphersOf({ ciphers, ciphersuites }: TlsSettings): SecureContextOptions
 }
 
 function dhParamsOf(path: string): SecureContextOptions {
-  const dhparam = readPem("dhParamsFile", path);
-  if (dhparam.includes("-----BEGIN DH PARAMETERS-----") && isAccepted({ dhparam })) return { dhparam };
+  const block = readPem("dhParamsFile", path).find(({ label }) => label === "DH PARAMETERS");
+  const dhparam = block && formatPem(block);
+  if (dhparam !== undefined && isAccepted({ dhparam })) return { dhparam };
   throw new TlsSettingError("dhParamsFile", `${path} contains no usable PEM DH parameters`);
 }
 

@@ -24,7 +24,7 @@ interface Values {
   dhParamsFile: string;
   /** Lets clients resume sessions. Default: true. */
   sessionCaching: boolean;
-  /** Only the default is accepted: sessions are stored in tickets, so the server has no cache. */
+  /** Has no effect: sessions are stored in tickets, so the server has no cache. */
   sessionCacheSize: number;
   /** Seconds for which a session can be resumed. Default: 300; always 12 hours under Deno. */
   sessionCacheTimeout: number;

@@ -1,7 +1,7 @@
 // Reads the proxy's YAML file from disk, with the same tolerance for encodings and line ends as redis.conf.
 import { readByteText } from "../../io/disk.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
-import { decodeFile } from "../../config/file-text.ts";
+import { decodeFile } from "../../resp/file-encoding.ts";
 import { describeInvisibleMargin, describeLookalike } from "../../config/lookalikes.ts";
 import type { SettingsSource } from "./pool-fields.ts";
 import { type PoolSettings, readSettings } from "./settings.ts";

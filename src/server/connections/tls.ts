@@ -87,7 +87,10 @@ export class NodeTls {
     if (this.#context === undefined || monotonicMs() - this.#polledAtMs < POLL_MS) return;
     this.#polledAtMs = monotonicMs();
     const reload = this.#context.reloadIfChanged();
-    if (reload?.kind === "reloaded") this.log.write("notice", "TLS certificates reloaded");
+    if (reload?.kind === "reloaded") {
+      this.log.write("notice", "TLS certificates reloaded");
+      this.#logWarnings(this.#context);
+    }
     if (reload?.kind === "refused") this.#logRefusal(reload.error.message);
   }
 
@@ -101,13 +104,19 @@ export class NodeTls {
     return () => void (this.#context = context);
   }
 
+  #logWarnings(context: TlsContext | undefined): void {
+    for (const warning of context?.warnings ?? []) this.log.warn(warning);
+  }
+
   #logRefusal(reason: string): void {
     this.log.warn(`Unable to update TLS configuration, keeping the previous one: ${reason}`);
   }
 
   #load(refusal: (reason: string) => Error): TlsContext | undefined {
     try {
-      return loadTlsContext(this.config);
+      const context = loadTlsContext(this.config);
+      this.#logWarnings(context);
+      return context;
     } catch (error) {
       throw error instanceof TlsSettingError ? refusal(error.message) : error;
     }

@@ -1,12 +1,23 @@
 // Validation and reloading of TLS settings, and development certificates.
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { execFileSync } from "node:child_process";
 import { createPrivateKey } from "node:crypto";
-import { copyFileSync, mkdtempSync, rmSync, statSync, symlinkSync, truncateSync } from "node:fs";
+import {
+  copyFileSync,
+  mkdtempSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { runtimeName } from "../../../../src/io/runtime.ts";
+import { TlsContext } from "../../../../src/io/tls/context.ts";
 import { createDevCertificates, writeDevCertificates } from "../../../../src/io/tls/dev-certificates.ts";
 import type { TlsSettings } from "../../../../src/io/tls/settings.ts";
+import { openssl, opensslCertificate } from "../../../support/openssl.ts";
 import { TestCa, validDays } from "../../../support/tls.ts";
 import { exchange, type Fixture, type Scenarios } from "./fixture.ts";
 
@@ -38,11 +49,12 @@ export const contextScenarios: Scenarios = {
       [{ caCertFile: new TestCa(f.directory, validDays(-2, -1)).caCertFile }, /expired/],
       [{ caCertDir: mkdtempSync(join(f.directory, "empty")) }, /no PEM certificate/],
       [{ protocols: "SSLv3" }, /unknown protocol/],
-      [{ protocols: "TLSv1.1 TLSv1.3" }, runtimeName === "Bun" ? /consecutive/ : /not supported/],
       [{ ciphers: "NOPE" }, runtimeName === "Deno" ? /not supported/ : /no cipher/],
       [{ ciphersuites: "TLS_NOPE" }, runtimeName === "Node" ? /unknown/ : /not supported/],
-      [{ dhParamsFile: f.ca.caCertFile }, runtimeName === "Node" ? /no usable/ : /not supported/],
-      [{ sessionCacheSize: 5 }, /not supported/],
+      [{ keyFile: f.ca.write(f.server.pem.key.slice(0, 99)) }, /damaged/],
+      runtimeName === "Node"
+        ? [{ dhParamsFile: f.ca.caCertFile }, /no usable/]
+        : [{ ciphersuites: "TLS_AES_256_GCM_SHA384" }, /not supported/],
     ];
     for (const [change, reason] of cases) expectRefusal(f, change, reason);
     f.context.reconfigure({
@@ -68,6 +80,106 @@ export const contextScenarios: Scenarios = {
     f.context.reconfigure({ ...f.server.files, keyFilePass: "secret", keyFile });
     await f.listen();
     await f.pair();
+  },
+
+  "keys open with every common encryption"(f) {
+    const encrypt = (options: string): string =>
+      f.ca.write(openssl(`${options} -passout pass:sécret`, f.server.pem.key));
+    const digests = ["SHA1", "SHA224", "SHA384", "SHA512"].map((name) => `-v2 aes256 -v2prf hmacWith${name}`);
+    const schemes = [...digests, "-v2 des3", "-scrypt"].map((scheme) => `pkcs8 -topk8 ${scheme}`);
+    for (const keyFile of [...schemes, "ec -aes128"].map(encrypt)) {
+      expectRefusal(f, { keyFilePass: "other", keyFile }, /^the passphrase .* is wrong$/);
+      assert.ok(new TlsContext({ ...f.server.files, keyFile, keyFilePass: "sécret" }));
+    }
+    if (runtimeName === "Node") return;
+    const keyFile = encrypt("pkcs8 -topk8 -v2 aria256");
+    expectRefusal(f, { keyFilePass: "sécret", keyFile }, /does not support the encryption/);
+  },
+
+  async "PEM files load as editors and templates save them"(f) {
+    const variants: ((text: string) => string | Buffer)[] = [
+      (text) => `\ufeff${text}`,
+      (text) => Buffer.from(`\ufeff${text}`, "utf16le"),
+      (text) => `Bag Attributes\n  friendlyName: é\n${text.trim()}`,
+      ...["\r\n", "\r", " \t\n", "\n\n", "\n  ", " ", "\\n"].map(
+        (end) => (text: string) => text.replaceAll("\n", end),
+      ),
+    ];
+    const { pem, files } = f.server;
+    const caCertFile = f.ca.write("");
+    await f.listen();
+    for (const save of variants) {
+      writeFileSync(files.keyFile, save(pem.key));
+      writeFileSync(files.certFile, save(pem.key + pem.cert));
+      writeFileSync(caCertFile, save(openssl("x509 -setalias root", pem.ca)));
+      f.context.reconfigure({ ...files, caCertFile });
+      await f.pair();
+    }
+  },
+
+  async "a CA that is commented out or rejected is not trusted"(f) {
+    const other = new TestCa(f.directory, { commonName: "other" }).pem.cert;
+    await f.listen();
+    for (const text of [
+      `${f.ca.pem.cert.replaceAll(/^/gm, "# ")}\n${other}`,
+      openssl("x509 -addreject serverAuth", f.ca.pem.cert),
+    ])
+      await assert.rejects(f.connect({ ...f.client.files, caCertFile: f.ca.write(text) }), {
+        kind: "unknown-ca",
+      });
+  },
+
+  async "a harmless setting that the runtime lacks gives a warning"(f) {
+    const dhParamsFile = f.ca.write(openssl("genpkey -genparam -algorithm DH -pkeyopt group:ffdhe2048"));
+    const ciphersuites = "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256";
+    await f.listen();
+    for (const [change, warnsUnder] of [
+      [{}, ""],
+      [{ sessionCacheSize: 5 }, "Bun Deno Node"],
+      [{ protocols: "TLSv1.1 TLSv1.3" }, "Bun Deno Node"],
+      [{ protocols: "TLSv1 TLSv1.1 TLSv1.2" }, "Deno Node"],
+      [{ dhParamsFile }, "Bun Deno"],
+      [{ ciphersuites }, "Bun Deno"],
+      [{ ciphers: "HIGH:!MD5" }, "Deno"],
+      [{ ciphers: "DEFAULT:!MEDIUM" }, "Deno"],
+      [{ preferServerCiphers: true }, "Deno"],
+    ] as const) {
+      f.context.reconfigure({ ...f.server.files, ...change });
+      assert.equal(
+        f.context.warnings.length,
+        Number(warnsUnder.includes(runtimeName)),
+        JSON.stringify(change),
+      );
+      await f.pair();
+    }
+  },
+
+  async "a certificate that other nodes would reject is reported when it is loaded"(f) {
+    const settingsOf = (extensions: string, options: string): TlsSettings => {
+      const { cert, key } = opensslCertificate(
+        f.directory,
+        { subject: "/CN=node", extensions, options },
+        f.ca.pem,
+      );
+      return { ...f.server.files, certFile: f.ca.write(cert), keyFile: f.ca.write(key) };
+    };
+    const settings = settingsOf("keyUsage=keyEncipherment,dataEncipherment", "-newkey rsa:2048");
+    const reason = /keyUsage lacks digitalSignature/;
+    assert.throws(() => new TlsContext(settings, "cluster"), reason);
+    assert.match(
+      new TlsContext(settings, runtimeName === "Bun" ? "listener" : "replication").warnings[0]!,
+      reason,
+    );
+    assert.deepEqual(new TlsContext(f.server.files, "cluster").warnings, []);
+    if (runtimeName !== "Node") {
+      const { keyFile, certFile } = settingsOf("", "-newkey rsa-pss");
+      expectRefusal(f, { keyFile, certFile }, /not support/);
+    }
+    f.context.reconfigure(settings);
+    await f.listen();
+    if (runtimeName !== "Bun") return void (await f.pair());
+    assert.throws(() => new TlsContext(settings, "replication"), reason);
+    await assert.rejects(f.connect(), reason);
   },
 
   async "changed files are reloaded, and each outcome is reported once"(f) {

@@ -4,8 +4,10 @@ import { Buffer } from "node:buffer";
 import net from "node:net";
 import tls from "node:tls";
 import { runtimeName } from "../../../../src/io/runtime.ts";
+import { TlsContext } from "../../../../src/io/tls/context.ts";
 import type { ClientAuth } from "../../../../src/io/tls/handshake.ts";
 import { issueCertificate } from "../../../../src/io/tls/issuer.ts";
+import { opensslCertificate } from "../../../support/openssl.ts";
 import { TestCa, validDays } from "../../../support/tls.ts";
 import { exchange, type Scenarios, until } from "./fixture.ts";
 
@@ -20,6 +22,27 @@ export const handshakeScenarios: Scenarios = {
       );
       assert.equal(ends[0].connection.localPort, ends[1].connection.remotePort);
       await exchange(...ends);
+    }
+  },
+
+  async "only a subject with exactly one CN names the peer"(f) {
+    await f.listen();
+    const subjects = {
+      "/O=acme/CN=app": "app",
+      "/CN=app,O=acme": "app,O=acme",
+      "/CN=app/O=acme\nCN=admin": "app",
+      "/O=acme,CN=admin": undefined,
+      "/CN=app/CN=admin": undefined,
+    };
+    for (const [subject, name] of Object.entries(subjects)) {
+      const { cert, key } = opensslCertificate(
+        f.directory,
+        { subject, extensions: "basicConstraints=CA:FALSE" },
+        f.ca.pem,
+      );
+      const settings = { ...f.client.files, certFile: f.ca.write(cert), keyFile: f.ca.write(key) };
+      const [, { connection }] = await f.pair(settings);
+      assert.deepEqual([connection.tls?.peerCommonName, new TlsContext(settings).commonName], [name, name]);
     }
   },
 
