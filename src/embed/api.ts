@@ -10,7 +10,7 @@ export type DirectiveValue = string | number | boolean | readonly (string | numb
 
 /**
  * Configuration directives, named as in redis.conf: `{ maxmemory: "1gb", "cluster-node-timeout": 2000 }`. The
- * process-level directives `daemonize`, `pidfile` and `supervised` are rejected.
+ * process-level directives `daemonize`, `pidfile` and `supervised` are ignored with a warning.
  */
 export type Directives = Readonly<Record<string, DirectiveValue>>;
 
@@ -201,7 +201,8 @@ export interface EmbeddedClock {
    * the clock has reached the new time. Rejects with an Error unless `ms` is a finite number of 0 or more.
    *
    * `reset` and `restart` do not set the clock back. The clock returns to real time when `startServer`,
-   * `startCluster` or `startSentinels` is called while no node is running.
+   * `startCluster` or `startSentinels` is called while no node is running. Time never goes back for a directory
+   * that this process has used: unless the directory was emptied, a start in it advances the shared clock again.
    */
   advance(ms: number): Promise<void>;
 }
@@ -329,6 +330,16 @@ export type ClusterEvent =
       readonly state: "ok" | "fail" | "down";
     };
 
+/** Options for `reset`. */
+export interface ResetOptions {
+  /**
+   * Only deletes the keys and undoes injected faults and topology changes. Keeps function libraries, `CONFIG SET`,
+   * users, statistics, subscriptions and blocked commands. If the nodes have to restart, only function libraries
+   * and cached scripts are kept. Default: false.
+   */
+  readonly keepSetup?: boolean | undefined;
+}
+
 /** Options for `addNode`. */
 export interface AddedNode {
   /** The master that the new node replicates. Default: none; the new node is a master without slots. */
@@ -388,10 +399,10 @@ export interface EmbeddedCluster extends TlsAccess {
    */
   fill(count: number): Promise<readonly string[]>;
   /**
-   * Returns the cluster to the state of a fresh start, for the next test. Deletes keys, function libraries
-   * and cached scripts, undoes `CONFIG SET`, changes to users and injected faults, and clears statistics and
+   * Returns the cluster to the state of a fresh start, for the next test. Deletes keys and function
+   * libraries, undoes `CONFIG SET`, changes to users and injected faults, and clears statistics and
    * `ACL LOG`. Blocking commands time out. Clients that use Pub/Sub, `MONITOR`, `CLIENT TRACKING`,
-   * `MULTI` or `WATCH` are disconnected.
+   * `MULTI` or `WATCH` are disconnected. Cached scripts are kept, because clients remember which ones they have loaded.
    *
    * Idle clients normally stay connected. In the following cases, `reset` restarts all nodes, which disconnects every
    * client:
@@ -403,6 +414,8 @@ export interface EmbeddedCluster extends TlsAccess {
    *
    * Rejects with an Error if the cluster was stopped, or does not become healthy again.
    */
+  reset(options?: ResetOptions): Promise<void>;
+  /** The form for a test hook: `afterEach(cluster.reset)`. Ignores the argument that the runner passes. */
   reset(): Promise<void>;
   /**
    * Starts a new node and adds it to the cluster. Resolves with the node when all running nodes know it. By

@@ -1,6 +1,7 @@
 // Validates the arguments that callers pass to the library. JavaScript callers have no type checker, so each
 // error names the argument and the value.
 import { nearest } from "../config/nearest.ts";
+import { warn } from "./warnings.ts";
 
 /** An invalid option or argument. */
 export class ArgumentError extends Error {}
@@ -26,14 +27,25 @@ export function describe(value: unknown): string {
 export const invalid = (name: string, expected: string, value: unknown): ArgumentError =>
   new ArgumentError(`${name} must be ${expected}, not ${describe(value)}`);
 
-export function readObject(name: string, value: unknown): Options {
-  if (typeOf(value) !== "Object" && typeOf(value) !== "Module") throw invalid(name, "an object", value);
-  return value as Options;
+/** Warns about an invalid optional argument. The result stands for an argument that is not set. */
+export function ignoreInvalid(name: string, expected: string, value: unknown): undefined {
+  warn(`${invalid(name, expected, value).message} (ignored)`);
+  return undefined;
 }
 
+export const isObject = (value: unknown): value is Options =>
+  typeof value === "object" && value !== null && !(Symbol.iterator in value) && typeOf(value) !== "Promise";
+
+export function readObject(name: string, value: unknown): Options {
+  if (!isObject(value)) throw invalid(name, "an object", value);
+  return value;
+}
+
+type KnownOptions<Name extends string> = Partial<Record<Name, unknown>>;
+
 /**
- * Reads an options object and rejects unknown options. An option that is `undefined` or `null` counts as not
- * set.
+ * Reads an options object. An unknown property causes only a warning, because callers share one object with a
+ * client library. An option that is `undefined` or `null` counts as not set.
  * @param explain returns a hint for an unknown option, to use instead of suggesting the most similar name
  */
 export function readOptions<Name extends string>(
@@ -41,29 +53,50 @@ export function readOptions<Name extends string>(
   value: unknown,
   names: readonly Name[],
   explain: (name: string) => string | undefined = () => undefined,
-): Partial<Record<Name, unknown>> {
+): KnownOptions<Name> {
   const options = readObject(`the options of ${method}`, value);
-  const unknown = Object.keys(options).find(
-    (name) => options[name] !== undefined && !names.includes(name as Name),
-  );
-  if (unknown !== undefined) {
-    const byLowerCase = new Map<string | undefined, Name>(names.map((name) => [name.toLowerCase(), name]));
-    const near = byLowerCase.get(
-      nearest(
-        unknown,
-        names.map((name) => name.toLowerCase()),
-      ),
-    );
-    const hint = near === undefined ? `its options are ${names.join(", ")}` : `did you mean '${near}'?`;
-    throw new ArgumentError(`${method} has no option '${unknown}': ${explain(unknown) ?? hint}`);
+  for (const name of Object.keys(options)) {
+    if (options[name] !== undefined && !names.includes(name as Name))
+      warn(`${method} ignores the unknown option '${name}': ${explain(name) ?? hintFor(name, names)}`);
   }
-  return Object.fromEntries(names.map((name) => [name, options[name] ?? undefined])) as Record<Name, unknown>;
+  return Object.fromEntries(names.map((name) => [name, options[name] ?? undefined])) as KnownOptions<Name>;
+}
+
+/** Like `readOptions`, for a method that needs no option. Ignores an argument that is not an object. */
+export const readOptionalOptions: typeof readOptions = (method, value, names, explain) => {
+  if (isObject(value)) return readOptions(method, value, names, explain);
+  if (value) ignoreInvalid(`the options of ${method}`, "an object", value);
+  return {};
+};
+
+/**
+ * Reads the only option of a method that also serves as a test hook. The runner then passes its own argument,
+ * which needs no warning: a function in Vitest, and an instance of a class in node:test.
+ */
+export function readHookFlag(method: string, value: unknown, name: string): boolean {
+  if (typeof value === "function") return false;
+  const isInstance = isObject(value) && ![undefined, "Object"].includes(value.constructor?.name);
+  const flag = (isInstance ? value : readOptionalOptions(method, value, [name]))[name] ?? false;
+  if (typeof flag !== "boolean") throw invalid(name, "a boolean", flag);
+  return flag;
+}
+
+function hintFor(unknown: string, names: readonly string[]): string {
+  const near = nearest(
+    unknown,
+    names.map((name) => name.toLowerCase()),
+  );
+  const meant = names.find((name) => name.toLowerCase() === near);
+  return meant === undefined ? `its options are ${names.join(", ")}` : `did you mean '${meant}'?`;
 }
 
 export function readString(name: string, value: unknown): string {
   if (typeof value !== "string") throw invalid(name, "a string", value);
   return value;
 }
+
+const parseNumeric = (value: unknown): unknown =>
+  typeof value === "string" && value.trim() !== "" ? Number(value) : value;
 
 /** Reads a number. Also accepts a numeric string, such as the value of an environment variable. */
 export function readNumber(
@@ -72,7 +105,7 @@ export function readNumber(
   expected: string,
   isValid: (n: number) => boolean,
 ): number {
-  const number = typeof value === "string" && value.trim() !== "" ? Number(value) : value;
+  const number = parseNumeric(value);
   if (typeof number !== "number" || !isValid(number)) throw invalid(name, expected, value);
   return number;
 }
@@ -89,6 +122,14 @@ export const readInteger = (name: string, value: unknown, min: number, max: numb
 export const readAmount = (name: string, value: unknown): number =>
   readNumber(name, value, "a number of 0 or more", (n) => n >= 0 && n < Infinity);
 
-/** Reads a timeout in milliseconds. `Infinity` disables the timeout. */
-export const readTimeout = (value: unknown): number =>
-  value === Infinity ? value : readAmount("timeoutMs", value);
+/**
+ * Reads a timeout in milliseconds, or returns undefined for the default. `Infinity` disables the timeout. A
+ * negative timeout, such as the time left until a past deadline, counts as 0.
+ */
+export function readTimeout(value: unknown): number | undefined {
+  if (value === undefined || value === null) return undefined;
+  const ms = parseNumeric(value);
+  return typeof ms === "number" && !Number.isNaN(ms)
+    ? Math.max(0, ms)
+    : ignoreInvalid("timeoutMs", "a number", value);
+}

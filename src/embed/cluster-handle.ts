@@ -13,15 +13,17 @@ import type {
 import {
   ArgumentError,
   invalid,
+  readHookFlag,
   readInteger,
   readNumber,
   readObject,
+  readOptionalOptions,
   readOptions,
   readTimeout,
   typeOf,
 } from "./arguments.ts";
 import type { Cluster } from "./cluster.ts";
-import { addressOf, createHandle, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
+import { addressOf, asHook, createHandle, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
 import type { EmbeddedNode } from "./node.ts";
 import { READY_TIMEOUT_MS } from "./readiness.ts";
 
@@ -92,15 +94,17 @@ export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefi
     ownerOf: (key) => cluster.ownerOf(readKey(key)).handle,
     replicaOf: (key) => cluster.replicaOf(readKey(key))?.handle,
     until: async (what, timeoutMs) =>
-      cluster.until(readCondition(what), handle, readTimeout(timeoutMs ?? READY_TIMEOUT_MS)),
+      cluster.until(readCondition(what), handle, readTimeout(timeoutMs) ?? READY_TIMEOUT_MS),
     failover: async (replica) => cluster.failover(nodeOf("replica", replica)),
     fill: async (count) =>
       cluster.fill(
         readNumber("count", count, `a number from 0 to ${MAX_KEYS}`, (n) => n >= 0 && n <= MAX_KEYS),
       ),
-    reset: () => cluster.reset().catch(rethrowWithPath),
+    reset: asHook(async (options) =>
+      cluster.reset(readHookFlag("reset", options, "keepSetup")).catch(rethrowWithPath),
+    ),
     addNode: async (options = {}) => {
-      const { replicaOf } = readOptions("addNode", options, ["replicaOf"]);
+      const { replicaOf } = readOptionalOptions("addNode", options, ["replicaOf"]);
       return cluster
         .addNode(replicaOf === undefined ? undefined : nodeOf("replicaOf", replicaOf))
         .catch(rethrowWithPath);

@@ -105,12 +105,12 @@ export class Cluster {
     return fill(count, (key) => this.ownerOf(key));
   }
 
-  reset(): Promise<void> {
+  reset(keepsSetup: boolean): Promise<void> {
     return this.#resets.run(async () => {
       this.#requireStarted();
       this.#resetCount++;
       this.heal();
-      await this.#reset.run().finally(() => this.#updateHandles());
+      await this.#reset.run(keepsSetup).finally(() => this.#updateHandles());
       this.#conditions.forgetFailovers();
     });
   }

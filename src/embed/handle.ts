@@ -11,6 +11,7 @@ import {
   invalid,
   type Options,
   readAmount,
+  readHookFlag,
   readNumber,
   readOptions,
   readString,
@@ -66,10 +67,10 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
   return {
     kill: () => node.kill(),
     stop: () => node.stop(),
-    // The default value keeps the function's `length` at 0. In `afterEach(node.restart)`, Jest and Bun would
-    // treat a declared parameter as a `done` callback.
-    restart: async (options = {}) =>
-      (readKeepData(options) ? node.restartWithData() : node.restart()).catch(rethrowWithPath),
+    restart: asHook(async (options) => {
+      const keepsData = readHookFlag("restart", options, "keepData");
+      await (keepsData ? node.restartWithData() : node.restart()).catch(rethrowWithPath);
+    }),
     pause: () => node.pause(),
     resume: () => node.resume(),
     failOn: (value) => {
@@ -92,14 +93,13 @@ export function rethrowWithPath(error: unknown): never {
   throw error instanceof DiskError ? new StartError(`cannot use ${pathAndReasonOf(error)}`) : error;
 }
 
-function readKeepData(value: unknown): boolean {
-  // In `afterEach(node.restart)`, the test runner passes its own argument instead of options. Vitest passes a
-  // function, and node:test passes an instance of a class. Ignore both.
-  const isInstance = typeOf(value) === "Object" && ![undefined, "Object"].includes(value!.constructor?.name);
-  if (typeof value === "function" || isInstance) return false;
-  const { keepData = false } = readOptions("restart", value, ["keepData"]);
-  if (typeof keepData !== "boolean") throw invalid("keepData", "a boolean", keepData);
-  return keepData;
+/**
+ * Hides a method's parameter from test runners, for `afterEach(cluster.reset)`. Jest, Mocha and Bun wait for a
+ * `done` callback if the function's `length` is not 0. Vitest and Playwright parse its source text for fixture
+ * names, and a bound function has no source text.
+ */
+export function asHook(method: (options?: unknown) => Promise<void>): (options?: unknown) => Promise<void> {
+  return Object.defineProperty(method.bind(undefined), "length", { value: 0 });
 }
 
 function readPattern({ command, key, times = Infinity }: Options): Omit<RequestFault, "answer"> {

@@ -5,7 +5,7 @@
 //   const redis = new Redis.Cluster(cluster.ports.map((port) => ({ host: cluster.host, port })));
 //   ...
 //   await cluster.stop();
-import { absolute, removeDirectory } from "../io/disk.ts";
+import { absolute, makeDirectory, removeDirectory } from "../io/disk.ts";
 import { CommandLink, withLinks } from "../client/command-link.ts";
 import { join } from "../admin/join.ts";
 import { makeNodeDirectories } from "../admin/node-directories.ts";
@@ -19,7 +19,7 @@ import type {
   ServerOptions,
 } from "./api.ts";
 import { ArgumentError } from "./arguments.ts";
-import { prepareClock } from "./clock.ts";
+import { resumeClock, withClock } from "./clock.ts";
 import { createClusterHandle, createMember, type Member } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";
 import { addressOf, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
@@ -48,9 +48,8 @@ export function startSentinels(options: SentinelsOptions = {}): Promise<Embedded
 
 /** Runs `launch`, and reports an invalid option or an unusable path as a StartError. */
 async function start<Handle>(launch: () => Promise<Handle>): Promise<Handle> {
-  prepareClock();
   try {
-    return await launch();
+    return await withClock(launch);
   } catch (error) {
     if (error instanceof ArgumentError) throw new StartError(error.message);
     return rethrowWithPath(error);
@@ -62,6 +61,8 @@ async function launchServer(options: ServerOptions): Promise<EmbeddedServer> {
   const dir = isTemporary ? makeWorkDirectory() : absolute(options.dir);
   let node: EmbeddedNode | undefined;
   try {
+    makeDirectory(dir);
+    resumeClock(dir); // before the certificates are written, while a new directory is still empty
     const certificates = await certificatesFor(options, dir);
     node = await startNode({
       ...options,
@@ -99,6 +100,7 @@ async function launchCluster(options: ClusterOptions): Promise<EmbeddedCluster> 
   };
   try {
     const dirs = makeNodeDirectories(dir, masters * (1 + replicas));
+    for (const each of dirs) resumeClock(each);
     const shared = { ...options, certificates: await certificatesFor(options, dir) };
     const started = await startMembers(dirs, masters, shared);
     nodes.push(...started.nodes);

@@ -157,34 +157,67 @@ function isStateful(client: ClientConnection): boolean {
   );
 }
 
+/** Undoes DEBUG switches such as SET-ACTIVE-EXPIRE. */
+export function restoreDebugSettings(node: Node): void {
+  inDomain(node, () => node.admin.debugging.restoreDefaults());
+}
+
+export const librariesOf = ({ functions }: Node): readonly Uint8Array[] =>
+  Array.from(functions.catalogue.libraries, ({ code }) => code);
+
 /**
- * Deletes keys, functions and cached scripts, and restores the settings that DEBUG changed. Call this
- * function on every node. On a replica it normally leaves the keys and functions alone, because the master
- * propagates FLUSHALL and FUNCTION FLUSH.
+ * Deletes all keys. Call this function on every node. A replica normally does nothing, because its master
+ * propagates the changes.
+ * @param libraries the function libraries that replace the current ones. Default: no change.
  */
-export function flushData(node: Node): void {
+export function flushData(node: Node, libraries?: readonly Uint8Array[]): void {
   const { changes, config, databases, functions } = node;
   const isRenamed = config.renames.some(({ words }) => /^(flushall|function)$/i.test(words[1] ?? ""));
   inDomain(node, () => {
-    node.admin.debugging.restoreDefaults();
-    node.scripting.flush();
     node.frame.run(() => {
       if (isRenamed) {
         // FLUSHALL or FUNCTION is renamed, so replicas and the AOF loader would not recognize the propagated
         // command. Each node discards its own data instead.
+        const kept = libraries ?? librariesOf(node);
         databases.discard(false);
+        loadEach(node, kept, (code) => functions.load(code, false, false));
         databases.finishLoad();
         node.persistence.saveFlushed(0);
       } else if (!node.role.isReplica) {
-        // Delete the functions first, because FLUSHALL saves a snapshot.
-        functions.clear();
-        changes.propagate(0, ["FUNCTION", "FLUSH"]);
+        // Replace the functions first, because FLUSHALL saves a snapshot.
+        if (libraries !== undefined) replaceLibraries(node, libraries);
         databases.flush();
         changes.propagate(0, ["FLUSHALL"]);
       }
     });
     changes.sinceSave = 0;
   });
+}
+
+function replaceLibraries(node: Node, libraries: readonly Uint8Array[]): void {
+  const { changes, functions } = node;
+  functions.clear();
+  changes.propagate(0, ["FUNCTION", "FLUSH"]);
+  loadEach(node, libraries, (code) => {
+    functions.load(code, false, false);
+    changes.propagate(0, ["FUNCTION", "LOAD", code]);
+  });
+}
+
+export function loadScripts(node: Node, scripts: readonly Uint8Array[]): void {
+  inDomain(node, () => loadEach(node, scripts, (code) => node.scripting.load(code)));
+}
+
+/** Skips code that no longer loads, for example because the restart has lowered `lua-memory-limit`. */
+function loadEach({ log }: Node, sources: readonly Uint8Array[], load: (code: Uint8Array) => void): void {
+  for (const code of sources) {
+    try {
+      load(code);
+    } catch (error) {
+      if (!(error instanceof ReplyError)) throw error;
+      log.warn(`The reset could not keep a script or a function library: ${error.message}`);
+    }
+  }
 }
 
 export function resetStatistics(node: Node): void {

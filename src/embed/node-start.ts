@@ -18,9 +18,11 @@ import { PortInUseError, StartError } from "../io/serving/start-error.ts";
 import { configure } from "../config/start.ts";
 import { Node } from "../server/node.ts";
 import type { AclUsers, Directives, DirectiveValue, ServerOptions } from "./api.ts";
+import { resumeClock } from "./clock.ts";
 import { EmbeddedNode } from "./node.ts";
 import { EmbeddedTls } from "./tls.ts";
 import { userLines } from "./users.ts";
+import { warn } from "./warnings.ts";
 
 /** The options that all nodes of a handle share. */
 export interface SharedOptions extends Pick<ServerOptions, "config" | "users" | "onCrash"> {
@@ -51,6 +53,7 @@ export const randomPort = (): number => LOWEST_PORT + Math.floor(randomFraction(
 export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   const { dir, ownsDir = false, isTemporary } = options;
   makeDirectory(dir);
+  resumeClock(dir);
   return await startOnFreePort(options.port, (port) => {
     const make = (): Node => {
       options.certificates?.restoreFiles();
@@ -123,7 +126,7 @@ export function nodeConfig(
   return configOf(certificates?.directives(port, directives) ?? directives, isDurable, users);
 }
 
-/** Directives that apply to a whole process. An embedded node rejects them. */
+/** Directives that apply to a whole process. An embedded node ignores them. */
 const PROCESS_DIRECTIVES = ["daemonize", "pidfile", "supervised"] as const;
 
 /**
@@ -140,9 +143,8 @@ export function configOf(directives: Directives, isDurable: boolean, users: AclU
   withStartError(() => applyLines(config, [...lines, ...userLines(users)], { read: readByteText, expand }));
   const conflict = config.conflict();
   if (conflict !== undefined) throw new StartError(conflict);
-  const unsupported = PROCESS_DIRECTIVES.find((name) => !config.isDefault(name));
-  if (unsupported !== undefined)
-    throw new StartError(`${unsupported} is not supported for an embedded node: remove it from config`);
+  for (const name of PROCESS_DIRECTIVES)
+    if (!config.isDefault(name)) warn(`the directive '${name}' has no effect on an embedded node`);
   return config;
 }
 

@@ -15,8 +15,9 @@ import type { Cluster } from "../server/cluster/cluster.ts";
 import { logStartupError } from "../server/lifecycle/startup-errors.ts";
 import type { Node } from "../server/node.ts";
 import type { OnCrash } from "./api.ts";
-import { trackNode } from "./clock.ts";
+import { resumeClock, trackNode } from "./clock.ts";
 import { DataFiles } from "./data-files.ts";
+import { librariesOf } from "./node-reset.ts";
 import { libraryLogin } from "./users.ts";
 
 /** Interval for polling whether a shutdown has finished. */
@@ -76,6 +77,11 @@ export class EmbeddedNode {
   /** The node's cluster state, which stays readable after the node has stopped. */
   get cluster(): Cluster {
     return this.node.cluster!;
+  }
+
+  /** The node's Lua source code, which stays readable after the node has stopped. */
+  get code(): Readonly<Record<"libraries" | "scripts", readonly Uint8Array[]>> {
+    return { libraries: librariesOf(this.node), scripts: this.node.scripting.sources };
   }
 
   get host(): string {
@@ -198,6 +204,7 @@ export class EmbeddedNode {
 
   async #startAgain(prepare?: () => void): Promise<void> {
     makeDirectory(this.dir);
+    resumeClock(this.dir);
     prepare?.();
     this.node = this.remake();
     await this.start();

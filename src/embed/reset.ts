@@ -12,8 +12,10 @@ import {
   finishRequests,
   flushData,
   isBusy,
+  loadScripts,
   releaseRequests,
   resetStatistics,
+  restoreDebugSettings,
   restoreSettings,
   restoreUsers,
   type Settings,
@@ -37,6 +39,7 @@ interface InitialState {
 export class ClusterReset {
   readonly #initial: readonly InitialState[];
   #topology: string;
+  #epochs: string;
 
   /**
    * @param members the cluster's own member array, not a copy; a reset removes the nodes that were added
@@ -55,41 +58,61 @@ export class ClusterReset {
       users: new UsersSnapshot(node.running.acl.users),
     }));
     this.#topology = this.#describeTopology();
+    this.#epochs = this.#describeEpochs();
   }
 
-  async run(): Promise<void> {
+  /** @param keepsSetup true to undo only writes to keys, injected faults and topology changes */
+  async run(keepsSetup: boolean): Promise<void> {
     for (const { node } of this.members) node.resume();
     for (const node of this.#running) releaseRequests(node);
     await pause(1); // let postponed and in-flight requests run before the data is deleted
-    await Promise.all(this.#running.map(unblockClients));
-    if (!(await this.#resetInPlace())) {
-      await this.#restartAll();
-      await this.#flush(READY_TIMEOUT_MS);
-      this.#topology = this.#describeTopology();
-    }
+    if (!keepsSetup) await Promise.all(this.#running.map(unblockClients));
+    if (!(await this.#resetInPlace(keepsSetup))) await this.#resetByRestart(keepsSetup);
+    if (keepsSetup) return;
     for (const { node } of this.members) node.files.removeUnmaintainedSnapshot();
     for (const node of this.#running) resetStatistics(node);
   }
 
   /** @returns false if the nodes have to restart */
-  async #resetInPlace(): Promise<boolean> {
+  async #resetInPlace(keepsSetup: boolean): Promise<boolean> {
     if (!this.#isIntact) return false;
-    if (this.#initial.some(({ node, users }) => users.needsRestart(node.running.acl.users))) return false;
-    if (!this.#initial.every(({ node, settings }) => restoreSettings(node.running, settings))) return false;
-    const ports = this.members.map(({ node }) => node.port);
-    for (const node of this.#running) disconnectStatefulClients(node, ports);
+    if (!keepsSetup && !this.#undoSetup()) return false;
+    for (const node of this.#running) flushData(node, keepsSetup ? undefined : []);
     try {
-      await this.#flush(IN_PLACE_TIMEOUT_MS);
+      await this.untilOk(IN_PLACE_TIMEOUT_MS);
     } catch {
       return false;
     }
     return this.#isIntact; // check again: an election that was in progress may have changed the topology
   }
 
-  async #flush(timeoutMs: number): Promise<void> {
-    for (const { node, users } of this.#initial) restoreUsers(node.running, users);
-    for (const node of this.#running) flushData(node);
-    await this.untilOk(timeoutMs);
+  /** @returns false if the nodes have to restart */
+  #undoSetup(): boolean {
+    if (this.#describeEpochs() !== this.#epochs) return false;
+    if (this.#initial.some(({ node, users }) => users.needsRestart(node.running.acl.users))) return false;
+    if (!this.#initial.every(({ node, settings }) => restoreSettings(node.running, settings))) return false;
+    const ports = this.members.map(({ node }) => node.port);
+    for (const { node, users } of this.#initial) {
+      const { running } = node;
+      disconnectStatefulClients(running, ports);
+      restoreUsers(running, users);
+      restoreDebugSettings(running);
+    }
+    return true;
+  }
+
+  async #resetByRestart(keepsSetup: boolean): Promise<void> {
+    if (keepsSetup) await Promise.all(this.#running.map(unblockClients));
+    const states = this.#initial.map(({ node, users }) => ({ node, users, ...node.code }));
+    await this.#restartAll();
+    for (const { node, users, libraries, scripts } of states) {
+      if (!keepsSetup) restoreUsers(node.running, users);
+      flushData(node.running, keepsSetup ? libraries : []);
+      loadScripts(node.running, scripts);
+    }
+    await this.untilOk(READY_TIMEOUT_MS);
+    this.#topology = this.#describeTopology();
+    this.#epochs = this.#describeEpochs();
   }
 
   async #restartAll(): Promise<void> {
@@ -125,17 +148,20 @@ export class ClusterReset {
     );
   }
 
-  /**
-   * Serializes each node's view of the cluster for comparison: the known nodes with their masters and slots,
-   * and a master's own configEpoch.
-   */
+  /** Serializes each master's own configEpoch for comparison. */
+  #describeEpochs(): string {
+    const nodes = this.members.map(({ node }) => node.cluster.state.myself);
+    return nodes.map(({ masterId, configEpoch }) => (masterId === null ? configEpoch : "")).join();
+  }
+
+  /** Serializes each node's view of the cluster for comparison: the known nodes with their masters and slots. */
   #describeTopology(): string {
     const views = this.members.map(({ node }) => {
-      const { myself, nodes } = node.cluster.state;
+      const { nodes } = node.cluster.state;
       const known = [...nodes.values()].map(({ id, masterId, slots }) =>
         JSON.stringify([id, masterId, slotRanges(slots)]),
       );
-      return [myself.masterId === null ? myself.configEpoch : "", ...known.toSorted()].join();
+      return known.toSorted().join();
     });
     return views.join("\n");
   }

@@ -1,15 +1,17 @@
-// Validates the options of `startServer`, `startCluster` and `startSentinels`. Invalid options cause an
-// ArgumentError.
+// Validates the options of `startServer`, `startCluster` and `startSentinels`. An invalid option causes an
+// ArgumentError, or a warning if it can be ignored.
 import { findDirective } from "../config/directives.ts";
 import type { ClusterOptions, Directives, OnCrash, SentinelsOptions, ServerOptions } from "./api.ts";
 import {
   ArgumentError,
   describe,
+  ignoreInvalid,
   invalid,
+  isObject,
   type Options,
   readInteger,
   readObject,
-  readOptions,
+  readOptionalOptions,
   readString,
   readTimeout,
 } from "./arguments.ts";
@@ -32,17 +34,15 @@ const READERS = {
   },
   downAfterMs: (value: unknown) => readInteger("downAfterMs", value, 1, Number.MAX_SAFE_INTEGER),
   timeoutMs: readTimeout,
-  onCrash: (value: unknown) => {
-    if (typeof value !== "function") throw invalid("onCrash", "a function", value);
-    return value as OnCrash;
-  },
+  onCrash: (value: unknown) =>
+    typeof value === "function" ? (value as OnCrash) : ignoreInvalid("onCrash", "a function", value),
 };
 
 type Name = keyof typeof READERS;
 type Values<N extends Name> = { readonly [K in N]?: ReturnType<(typeof READERS)[K]> };
 
 function read<N extends Name>(method: string, value: unknown, names: readonly N[]): Values<N> {
-  const options: Options = readOptions(method, value, names, (name) =>
+  const options: Options = readOptionalOptions(method, value, names, (name) =>
     !(name in READERS) && findDirective(name) !== undefined
       ? `'${name}' is a directive and belongs in config`
       : undefined,
@@ -104,7 +104,10 @@ function readCount(name: string, value: unknown, min: number): number {
  * Checks only the types of the directives; the configuration parser checks names and values. Omits directives
  * that are `undefined`.
  */
-function readDirectives(value: unknown): Directives {
+function readDirectives(value: unknown): Directives | undefined {
+  // A value without properties sets no directive, as in `config: isDurable && { appendonly: true }`.
+  if (!isObject(value) && Object.keys(value as object).length === 0)
+    return value ? ignoreInvalid("config", "an object", value) : undefined;
   const isWord = (word: unknown): boolean => ["string", "number", "bigint", "boolean"].includes(typeof word);
   const entries = Object.entries(readObject("config", value)).filter(([, words]) => words !== undefined);
   for (const [name, words] of entries) {

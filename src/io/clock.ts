@@ -179,10 +179,18 @@ function skip(ms: number): void {
   wallAheadMs += ms;
 }
 
-/** Undoes `advance` for the wall clock. The monotonic clock stays ahead, because pending timers depend on it. */
-export function restoreWallClock(): void {
+/**
+ * Undoes `advance` for the wall clock, and returns the milliseconds by which that clock was ahead. The monotonic
+ * clock stays ahead, because pending timers depend on it.
+ */
+export function restoreWallClock(): number {
+  const ms = wallAheadMs;
   wallAheadMs = 0;
+  return ms;
 }
+
+/** Moves the clocks forward in one jump, unless the wall clock is already `ms` or more ahead of real time. */
+export const ensureAhead = (ms: number): void => skip(Math.max(0, ms - wallAheadMs));
 
 /** Returns a timer that stops when the current fault domain ends. */
 function owned(clear: () => void): Timer {

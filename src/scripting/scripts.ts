@@ -47,6 +47,10 @@ export class Scripts {
     return undefined;
   }
 
+  all(): readonly Script[] {
+    return [...this.#byPrefix.values()].flat().map(({ script }) => script);
+  }
+
   clear(): void {
     this.#byPrefix.clear();
     this.count = this.codeBytes = 0;

@@ -82,9 +82,6 @@ describe("startServer", () => {
     await expect(startServer({ port: taken.port })).rejects.toThrow(/Address already in use/);
     await expect(startServer({ config: { maxmemori: "1gb" } })).rejects.toThrow(/did you mean 'maxmemory'/);
     await expect(startServer({ config: { maxmemory: "much" } })).rejects.toThrow(StartError);
-    await expect(startServer({ config: { daemonize: true } })).rejects.toThrow(
-      /daemonize is not supported for an embedded node/,
-    );
     await expect(startServer({ port: 60_000 })).rejects.toThrow(/port number too high: the cluster bus port/);
   });
 });

@@ -25,12 +25,10 @@ const untilBlocked = ({ port }: ClusterMember): Promise<unknown> =>
 
 async function describeNode(node: ClusterMember): Promise<unknown> {
   const { db0 } = await info(node.port, "keyspace");
-  const { number_of_cached_scripts: scripts } = await info(node.port, "memory");
   const view = String(await ask(node, "CLUSTER", "NODES")).trim();
   return {
     ...node,
     db0,
-    scripts,
     functions: await ask(node, "FUNCTION", "LIST"),
     config: await ask(node, "CONFIG", "GET", "*"),
     knownNodes: view.split("\n").length,
@@ -64,7 +62,6 @@ describe("a master with a replica", () => {
 
   test.each([
     [["FUNCTION", "LOAD", LIBRARY]],
-    [["SCRIPT", "LOAD", "return 1"]],
     [["CONFIG", "SET", "maxmemory", "1", "notify-keyspace-events", "KEA", "save", "1 1"]],
     [["CONFIG", "SET", "min-replicas-to-write", "3"]],
     [["CONFIG", "SET", "requirepass", "secret", "masterauth", "other"]],

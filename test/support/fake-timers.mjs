@@ -1,8 +1,13 @@
 // Tests the clock of embedded nodes under `bun test`, with and without fake timers.
 // test/e2e/virtual-time.test.ts runs this file in its own process, so that no other test's nodes are running.
 import { afterEach, expect, jest, setSystemTime, test } from "bun:test";
+import { rmSync, symlinkSync } from "node:fs";
+import { fileScope } from "./cleanup.ts";
 import { ask } from "./first-reply.mjs";
+import { freePortRun } from "./ports.ts";
+import { tempDir } from "./temp.ts";
 
+const scope = fileScope();
 const startedAtSec = Math.floor(Date.now() / 1000);
 const FAKE_DATE = new Date("2001-01-01");
 
@@ -37,6 +42,42 @@ test("starting a server resets the clock to real time, unless another node is ru
   await using third = await startServer();
   expect(await existsAfterSet(third)).toBe(":1\r\n");
   expect(await ask(third, "BLPOP list 0.01")).toBe("*-1\r\n");
+});
+
+/** Stores a key, stops the handle, and advances the clock until the key has expired. */
+async function expireWhileStopped(handle) {
+  expect(await ask({ port: handle.ports[0] }, "SET key value EX 3600")).toBe("+OK\r\n");
+  await handle.stop();
+  await handle.clock.advance(7_200_000);
+}
+
+const expectExpired = async ({ ports }) => expect(await ask({ port: ports[0] }, "GET key")).toBe("$-1\r\n");
+
+test.each([
+  ["server", (dir) => startServer({ dir })],
+  ["cluster", (dir) => startCluster({ dir, masters: 1, replicas: 0 })],
+])("time does not go back for the directory of a %s, until it is deleted", async (_, start) => {
+  const parent = tempDir(scope);
+  await expireWhileStopped(await start(`${parent}/data`));
+  symlinkSync(`${parent}/data`, `${parent}/link`);
+  const handles = await Promise.all([start(`${parent}/link`), startServer()]);
+  try {
+    await expectExpired(handles[0]);
+  } finally {
+    for (const handle of handles) await handle.stop();
+  }
+  rmSync(`${parent}/data`, { recursive: true });
+  await using fresh = await start(`${parent}/data`);
+  await expectRealTime({ port: fresh.ports[0] });
+});
+
+test("time does not go back for a restarted server after another server has run at real time", async () => {
+  await using server = await startServer({ dir: tempDir(scope), port: await freePortRun(1) });
+  await expireWhileStopped(server);
+  await using other = await startServer({ dir: tempDir(scope) });
+  await expectRealTime(other);
+  await server.restart();
+  await expectExpired(server);
 });
 
 test("a fake date does not expire keys", async () => {

@@ -11,7 +11,7 @@ import { startScriptedServer } from "../../support/scripted-server.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
-scope.defer(restoreWallClock);
+scope.defer(() => void restoreWallClock());
 
 async function createPool(lines: string): Promise<Pool> {
   const [settings] = readSettings(`a:\n  listen: 127.0.0.1:${await freePort()}\n  ${lines}\n`, "proxy.yml");

@@ -112,6 +112,11 @@ export class NodeScripting implements Scripting, ScriptHost {
     return this.#engine.scripts.find(sha, 0, sha.length);
   }
 
+  /** The source code of the cached scripts. */
+  get sources(): readonly Uint8Array[] {
+    return this.#engine.scripts.all().map(({ code }) => code);
+  }
+
   flush(): void {
     this.#engine.clear();
   }
