@@ -4,6 +4,7 @@ import { processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { NodeMetrics, Reading } from "./model.ts";
 import { type InfoSample, metricsOf, sampleInfo, serverOf } from "./node-metrics.ts";
+import { finishesWithin } from "./running-time.ts";
 import type { Deployment, NodeAddress, Report, Source } from "./source.ts";
 
 /** A node counts as unreachable while its answer is this late. */
@@ -26,8 +27,7 @@ export class Probe {
   #link: CommandLink | undefined;
   #server = "";
   #result: ProbeResult = NO_ANSWER;
-  /** The start of the poll in progress. */
-  #askedAtMs: number | undefined;
+  #state: "idle" | "waiting" | "overdue" = "idle";
   #isClosed = false;
 
   constructor(
@@ -37,8 +37,7 @@ export class Probe {
   ) {}
 
   get result(): ProbeResult {
-    const isOverdue = this.#askedAtMs !== undefined && processMs() - this.#askedAtMs > OVERDUE_MS;
-    return isOverdue ? NO_ANSWER : this.#result;
+    return this.#state === "overdue" ? NO_ANSWER : this.#result;
   }
 
   /** The latest connection, which may be closed. */
@@ -48,13 +47,15 @@ export class Probe {
 
   /** Updates `result`, and never rejects. Returns at once if the previous poll is still unanswered. */
   async poll(): Promise<void> {
-    if (this.#askedAtMs !== undefined) return;
-    this.#askedAtMs = processMs();
-    this.#result = await this.#queryWithRetry().catch((error: unknown) => ({
+    if (this.#state !== "idle") return;
+    this.#state = "waiting";
+    const result = this.#queryWithRetry().catch((error: unknown): ProbeResult => ({
       kind: isErrorReply(error, "LOADING ") ? "loading" : "unreachable",
       reason: reasonOf(error),
     }));
-    this.#askedAtMs = undefined;
+    if (!(await finishesWithin(OVERDUE_MS, result))) this.#state = "overdue";
+    this.#result = await result;
+    this.#state = "idle";
   }
 
   close(): void {
@@ -62,11 +63,18 @@ export class Probe {
     this.#link?.close();
   }
 
-  /** A healthy node can close the connection, as Sentinel's CLIENT KILL does in every failover. */
-  #queryWithRetry(): Promise<ProbeResult> {
-    return this.#query().catch((error: unknown) =>
-      this.#result.kind === "reachable" && !this.#isClosed ? this.#query() : Promise.reject(error),
-    );
+  async #queryWithRetry(): Promise<ProbeResult> {
+    // A healthy node can close the connection, as Sentinel's CLIENT KILL does in every failover.
+    for (let canRetry = this.#result.kind === "reachable"; ; canRetry = false) {
+      const startedAtMs = processMs();
+      try {
+        return await this.#query();
+      } catch (error) {
+        // Only a stall of this process lets the timeout expire before the answer is overdue.
+        const wasStalled = this.#state === "waiting" && processMs() - startedAtMs >= TIMEOUT_MS;
+        if (this.#isClosed || !(canRetry || wasStalled)) throw error;
+      }
+    }
   }
 
   async #query(): Promise<ProbeResult> {

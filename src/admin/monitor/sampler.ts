@@ -2,10 +2,10 @@
 import { addressText } from "../../client/address.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { untilSoon, waitAtMost } from "../../io/clock.ts";
 import { clusterSource } from "./cluster-source.ts";
 import type { Snapshot } from "./model.ts";
 import { NO_ANSWER, Probe, type ProbeResult } from "./probe.ts";
+import { finishesWithin } from "./running-time.ts";
 import { sentinelSource } from "./sentinel-source.ts";
 import { snapshotOf } from "./snapshot.ts";
 import type { Deployment, LocatedMember, NodeAddress, Report, Source, Topology } from "./source.ts";
@@ -65,8 +65,8 @@ export class Sampler {
   async #poll(addresses: readonly NodeAddress[]): Promise<void> {
     const known = this.#probes.size;
     const polls = addresses.map((address) => this.#probeAt(address).poll());
-    await waitAtMost(this.#probes.size > known ? FIRST_ANSWER_WAIT_MS : ANSWER_WAIT_MS, Promise.all(polls));
-    await untilSoon(); // if this process was stalled, read the answers that arrived meanwhile
+    const waitMs = this.#probes.size > known ? FIRST_ANSWER_WAIT_MS : ANSWER_WAIT_MS;
+    await finishesWithin(waitMs, Promise.all(polls));
     const reports = [...this.#probes.values()].flatMap(({ result }) =>
       result.kind === "reachable" ? result.report : [],
     );
