@@ -5,7 +5,8 @@ import type { SlotBitmap } from "../cluster/bus/message.ts";
 export const MAX_HOT_KEYS = 64;
 export const MAX_TRACKING_SECONDS = 1_000_000;
 
-export type HotKeyMetric = "CPU" | "NET";
+/** Redis has no REQUESTS metric. */
+export type HotKeyMetric = "CPU" | "NET" | "REQUESTS";
 
 export interface HotKeyOptions {
   readonly metrics: ReadonlySet<HotKeyMetric>;
@@ -40,6 +41,7 @@ export interface HotKeyReport {
   /** In descending order. Undefined if the metric is not tracked. */
   readonly byCpu: readonly WeightedKey[] | undefined;
   readonly byNetwork: readonly WeightedKey[] | undefined;
+  readonly byRequests: readonly WeightedKey[] | undefined;
 }
 
 export interface HotKeys {

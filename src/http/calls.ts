@@ -68,10 +68,10 @@ export class Calls {
     },
     scan: async ({ pattern, cursor }) => scanKeys(await this.#masters(), pattern, cursor),
     bigKeys: async ({ cursor }) => findBigKeys(await this.#masters(), cursor),
-    hotKeys: async () => readHotKeys(await this.#servers()),
+    hotKeys: async (query) => readHotKeys(await this.#servers(), query),
     slowLog: async () => readSlowLog(await this.#servers()),
-    trackHotKeys: async ({ seconds }) =>
-      trackHotKeys(await this.#servers(), { seconds, signal: this.#stopping.signal }),
+    trackHotKeys: async (query) =>
+      trackHotKeys(await this.#servers(), { ...query, signal: this.#stopping.signal }),
     plan: async (request) => ({ id: await this.actions.plan(request) }),
     answer: async ({ id, isConfirmed }) => {
       this.actions.answer(id, isConfirmed);

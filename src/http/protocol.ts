@@ -1,6 +1,14 @@
 // The messages between the dashboard's server and its page. Paths are relative to the page's URL, which contains
 // the access token. The page ships with its server, so this is not a public interface.
-import type { BigKeys, HotKey, KeyDetails, KeyPage, Merged, SlowCommand } from "../admin/keys/model.ts";
+import type {
+  BigKeys,
+  HotKeyQuery,
+  HotKeyResults,
+  KeyDetails,
+  KeyPage,
+  Merged,
+  SlowCommand,
+} from "../admin/keys/model.ts";
 import type { Point, SlotValues, Snapshot, TimelineEntry } from "../admin/monitor/model.ts";
 import type { Measure } from "../admin/reshard/operation.ts";
 
@@ -31,12 +39,12 @@ export interface Api {
   scan(request: { pattern: string; cursor?: string | undefined }): KeyPage;
   bigKeys(request: { cursor?: string | undefined }): BigKeys;
   /** Returns what the nodes tracked last. */
-  hotKeys(request: object): Merged<HotKey>;
+  hotKeys(request: HotKeyQuery): HotKeyResults;
   slowLog(request: object): Merged<SlowCommand>;
 
   // The remaining calls need `canChange`.
   /** Tracks hot keys for 1 to 60 seconds. */
-  trackHotKeys(request: { seconds: number }): Merged<HotKey>;
+  trackHotKeys(request: HotKeyQuery & { seconds: number }): HotKeyResults;
   /** Starts to plan an action. `action` events report its progress. */
   plan(request: ActionRequest): { readonly id: number };
   /** Confirms or cancels the plan of an action. */

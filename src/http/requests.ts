@@ -7,15 +7,19 @@ import type { Api } from "./protocol.ts";
 export type RequestOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
 
 const cursor = v.optional(v.string());
+const withRequests = v.optional(v.boolean());
 
 const SCHEMAS: { readonly [Name in keyof Api]: v.GenericSchema<unknown, RequestOf<Name>> } = {
   slots: v.object({ by: v.picklist(["keys", "load"]) }),
   key: v.object({ key: v.string(), node: v.optional(v.string()) }),
   scan: v.object({ pattern: v.string(), cursor }),
   bigKeys: v.object({ cursor }),
-  hotKeys: v.object({}),
+  hotKeys: v.object({ withRequests }),
   slowLog: v.object({}),
-  trackHotKeys: v.object({ seconds: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(60)) }),
+  trackHotKeys: v.object({
+    seconds: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(60)),
+    withRequests,
+  }),
   plan: v.variant("kind", [
     v.object({ kind: v.literal("rebalance"), by: v.picklist(MEASURES) }),
     v.object({ kind: v.picklist(["failover", "drain"]), nodeId: v.string() }),

@@ -82,6 +82,27 @@ test.skipIf(!hasPeer("redis"))("tracks Redis 8.8", async () =>
   checkStandalone(await startPeer(scope, "redis")),
 );
 
+test("--by requests finds a cheap, frequent key among costly keys that are used once", async () => {
+  const server = await startSlotmesh(scope, { "cluster-enabled": "no" });
+  const client = await server.connect();
+  expect(String(await client.ask("HOTKEYS", "START", "METRICS", 3, "CPU", "NET", "x"))).toContain("<= 2");
+  const child = spawn(scope, command(server, "--duration", "600", "--by", "requests", "--count", "1"));
+  await eventually(() => isTracking(client), 20_000, "tracking starts");
+  await client.pipeline([
+    ["GET", "hot"],
+    ["MGET", "hot", "other"],
+    ...Array.from({ length: 500 }, (_, i) => ["SET", `once:${i}`, "x".repeat(1000)]),
+    ["GET", "hot"],
+  ]);
+  expect((await child.stop("SIGINT")).output).toMatch(/ requests\n +hot .* 3\n$/);
+  expect((await hotkeys(server, "--existing", "--json")).stdout).not.toContain("requests");
+
+  await client.pipeline([START, ["GET", "a"]]);
+  expect(await hotkeys(server, "--existing", "--by", "requests")).toMatchObject(
+    failure("did not count requests"),
+  );
+});
+
 test("does not stop a tracking that has replaced its own", async () => {
   const server = await startSlotmesh(scope);
   const client = await server.connect();

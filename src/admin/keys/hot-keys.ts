@@ -4,12 +4,13 @@ import { MAX_HOT_KEYS } from "../../commands/hot-keys.ts";
 import { after } from "../../io/clock.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import { keyRef } from "./key-text.ts";
-import type { HotKey, Merged, RankedField } from "./model.ts";
+import type { HotKey, HotKeyQuery, HotKeyResults, RankedField } from "./model.ts";
 import { type NamedNode, queryNodes } from "./node-queries.ts";
 
 const START_TIME = "collection-start-time-unix-ms";
+const RANKED_FIELDS: readonly RankedField[] = ["networkBytes", "cpuUs", "requests"];
 
-export interface TrackOptions {
+export interface TrackOptions extends HotKeyQuery {
   /** A positive integer. */
   readonly seconds: number;
   /** Ends the tracking early. The result covers the time until then. */
@@ -20,11 +21,11 @@ export interface TrackOptions {
 type Report = ReadonlyMap<string, ReplyValue>;
 
 /** Returns the results of each node's current or last tracking, sorted by CPU time. Changes nothing. */
-export async function readHotKeys(nodes: readonly NamedNode[]): Promise<Merged<HotKey>> {
+export async function readHotKeys(nodes: readonly NamedNode[], query: HotKeyQuery): Promise<HotKeyResults> {
   const { items, failures } = await queryNodes(nodes, async (link, { name }) =>
-    keysOf(await readReport(link), name),
+    keysOf(await readReport(link), name, query),
   );
-  return { items: merge(items), failures };
+  return { ...merge(items, query), failures };
 }
 
 /**
@@ -33,12 +34,12 @@ export async function readHotKeys(nodes: readonly NamedNode[]): Promise<Merged<H
  */
 export async function trackHotKeys(
   nodes: readonly NamedNode[],
-  { seconds, signal }: TrackOptions,
-): Promise<Merged<HotKey>> {
+  { seconds, signal, ...query }: TrackOptions,
+): Promise<HotKeyResults> {
   // DURATION 0 would track forever.
   if (!Number.isInteger(seconds) || seconds < 1) throw new RangeError("seconds must be a positive integer");
   const started = await queryNodes(nodes, async (link, node) => {
-    await askHotKeys(link, `START METRICS 2 CPU NET COUNT ${MAX_HOT_KEYS} DURATION ${seconds}`);
+    await startTracking(link, seconds);
     return [{ ...node, startTime: (await readReport(link)).get(START_TIME) }];
   });
   if (started.items.length > 0) await wait(seconds * 1000, signal);
@@ -47,9 +48,9 @@ export async function trackHotKeys(
     if (report.get(START_TIME) !== startTime)
       throw new Error("the results were discarded by a restart or by another client");
     if (report.get("tracking-active") === 1) await askHotKeys(link, "STOP");
-    return keysOf(report, name);
+    return keysOf(report, name, query);
   });
-  return { items: merge(items), failures: [...started.failures, ...failures] };
+  return { ...merge(items, query), failures: [...started.failures, ...failures] };
 }
 
 /** Returns the `count` keys with the highest `metric`, in descending order. */
@@ -59,12 +60,24 @@ export const hottest = (keys: readonly HotKey[], metric: RankedField, count: num
     .toSorted((a, b) => b[metric]! - a[metric]!)
     .slice(0, count);
 
-function merge(keys: readonly HotKey[]): HotKey[] {
-  const kept = new Set([
-    ...hottest(keys, "networkBytes", MAX_HOT_KEYS),
-    ...hottest(keys, "cpuUs", MAX_HOT_KEYS),
-  ]);
-  return [...kept].toSorted((a, b) => (b.cpuUs ?? -1) - (a.cpuUs ?? -1));
+function merge(keys: readonly HotKey[], { withRequests }: HotKeyQuery): Omit<HotKeyResults, "failures"> {
+  const kept = new Set(RANKED_FIELDS.flatMap((field) => hottest(keys, field, MAX_HOT_KEYS)));
+  const items = [...kept].toSorted((a, b) => (b.cpuUs ?? -1) - (a.cpuUs ?? -1));
+  if (!withRequests) return { items };
+  const uncounted = new Set(keys.map(({ node }) => node));
+  for (const { node, requests } of keys) if (requests !== undefined) uncounted.delete(node);
+  return { items, uncountedNodes: [...uncounted] };
+}
+
+/** Tracks every metric that the node supports, so that a later reader can rank by any of them. */
+async function startTracking(link: CommandLink, seconds: number): Promise<void> {
+  const options = `COUNT ${MAX_HOT_KEYS} DURATION ${seconds}`;
+  try {
+    await askHotKeys(link, `START METRICS 3 CPU NET REQUESTS ${options}`);
+  } catch (error) {
+    if (!isErrorReply(error, "ERR METRICS")) throw error;
+    await askHotKeys(link, `START METRICS 2 CPU NET ${options}`);
+  }
 }
 
 async function askHotKeys(link: CommandLink, words: string): Promise<ReplyValue> {
@@ -85,13 +98,15 @@ async function readReport(link: CommandLink): Promise<Report> {
   return fieldsOf(reports[0]);
 }
 
-function keysOf(report: Report, node: string): HotKey[] {
+function keysOf(report: Report, node: string, { withRequests }: HotKeyQuery): HotKey[] {
   const cpu = fieldsOf(report.get("by-cpu-time-us"));
   const network = fieldsOf(report.get("by-net-bytes"));
-  return Array.from(new Set([...cpu.keys(), ...network.keys()]), (key) => ({
+  const requests = fieldsOf(withRequests ? report.get("by-requests") : undefined);
+  return Array.from(new Set([...cpu.keys(), ...network.keys(), ...requests.keys()]), (key) => ({
     ...keyRef(key, node),
     cpuUs: numberOf(cpu.get(key)),
     networkBytes: numberOf(network.get(key)),
+    ...(withRequests && { requests: numberOf(requests.get(key)) }),
   }));
 }
 

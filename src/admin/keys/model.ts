@@ -60,9 +60,20 @@ export interface HotKey extends KeyRef {
   /** Undefined if the key is not among its node's top keys by this metric. */
   readonly cpuUs?: number | undefined;
   readonly networkBytes?: number | undefined;
+  readonly requests?: number | undefined;
 }
 
-export type RankedField = "cpuUs" | "networkBytes";
+export interface HotKeyQuery {
+  /** Adds `requests`, `uncountedNodes` and the keys with the most requests to the result. Default: false. */
+  readonly withRequests?: boolean | undefined;
+}
+
+export interface HotKeyResults extends Merged<HotKey> {
+  /** The nodes that reported keys without request counts, as Redis does. */
+  readonly uncountedNodes?: readonly string[];
+}
+
+export type RankedField = "cpuUs" | "networkBytes" | "requests";
 
 export interface SlowCommand {
   readonly node: string;

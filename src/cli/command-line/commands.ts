@@ -182,19 +182,23 @@ export const COMMANDS = {
     },
   },
   hotkeys: {
-    summary: "find the keys with the most CPU time or network traffic in a running cluster or server",
-    synopsis: "[host:port] [--duration 5] [--count 10] [--by cpu|net] [--json]",
+    summary: "find the keys with the most CPU time, traffic or requests in a running cluster or server",
+    synopsis: "[host:port] [--duration 5] [--count 10] [--by cpu|net|requests] [--json]",
     flags: {
       ...CONNECTION_FLAGS,
       duration: { value: "seconds", about: "how long to track (default: 5)" },
       count: { value: "count", about: "number of keys to show, at most 64 (default: 10)" },
-      by: { value: "metric", choices: ["cpu", "net"], about: "what to sort by: cpu or net (default: cpu)" },
+      by: {
+        value: "metric",
+        choices: ["cpu", "net", "requests"],
+        about: "what to sort by: cpu, net or requests (default: cpu)",
+      },
       existing: { about: "show the results of the current or last tracking instead of starting one" },
       json: { about: "print one line of JSON instead of a table" },
     },
     exits: {
       0: "all nodes returned results",
-      1: "a node is unreachable, lacks HOTKEYS, or is already tracking",
+      1: "a node is unreachable, lacks HOTKEYS or the metric, or is already tracking",
       [INTERRUPTED]: "interrupted by Ctrl-C",
     },
   },

@@ -1,7 +1,7 @@
 // Implements `slotmesh hotkeys`: tracks hot keys on all nodes and prints one merged list.
 import { count } from "../../admin/counts.ts";
-import { hottest, readHotKeys, trackHotKeys } from "../../admin/keys/hot-keys.ts";
-import type { HotKey, Merged } from "../../admin/keys/model.ts";
+import { hottest, readHotKeys, trackHotKeys, type TrackOptions } from "../../admin/keys/hot-keys.ts";
+import type { HotKeyResults, RankedField } from "../../admin/keys/model.ts";
 import type { NamedNode } from "../../admin/keys/node-queries.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { MAX_HOT_KEYS, MAX_TRACKING_SECONDS } from "../../commands/hot-keys.ts";
@@ -12,6 +12,13 @@ import { readEntry } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { findNodes } from "./nodes.ts";
 import { hotKeysJson, hotKeysTable } from "./texts.ts";
+
+const FIELDS: Readonly<Record<string, RankedField>> = {
+  cpu: "cpuUs",
+  net: "networkBytes",
+  requests: "requests",
+};
+const UNCOUNTED = "this node did not count requests; use --by net or --by cpu";
 
 /** @param args the arguments after `hotkeys`, as byte strings (one character per byte) */
 export async function runHotKeys(args: readonly string[]): Promise<void> {
@@ -32,14 +39,17 @@ async function showHotKeys(flags: Flags): Promise<number> {
     throw usageError("hotkeys", "--existing and --duration cannot be used together");
   const seconds = positiveInteger(flags, "duration", MAX_TRACKING_SECONDS) ?? 5;
   const limit = positiveInteger(flags, "count", MAX_HOT_KEYS) ?? 10;
+  const field = FIELDS[flags.value("by") ?? "cpu"]!;
   const { isCluster, nodes, unreachable } = await findNodes(readEntry(flags, flags.words[0]));
 
   const interrupt = new AbortController();
   onSignal("SIGINT", () => interrupt.abort());
-  const found = await (flags.has("existing") ? readHotKeys(nodes) : track(nodes, seconds, interrupt.signal));
+  const options = { seconds, signal: interrupt.signal, withRequests: field === "requests" };
+  const found = await (flags.has("existing") ? readHotKeys : track)(nodes, options);
 
-  const items = hottest(found.items, flags.value("by") === "net" ? "networkBytes" : "cpuUs", limit);
-  const failures = [...unreachable, ...found.failures];
+  const items = hottest(found.items, field, limit);
+  const uncounted = (found.uncountedNodes ?? []).map((node) => ({ node, reason: UNCOUNTED }));
+  const failures = [...unreachable, ...found.failures, ...uncounted];
   print((flags.has("json") ? hotKeysJson : hotKeysTable)({ items, failures, isCluster }));
   for (const { node, reason } of failures)
     printError(`slotmesh hotkeys: no results from ${node}: ${reason}\n`);
@@ -47,9 +57,10 @@ async function showHotKeys(flags: Flags): Promise<number> {
   return failures.length === 0 ? 0 : 1;
 }
 
-function track(nodes: readonly NamedNode[], seconds: number, signal: AbortSignal): Promise<Merged<HotKey>> {
+function track(nodes: readonly NamedNode[], options: TrackOptions): Promise<HotKeyResults> {
+  const { seconds } = options;
   printError(`Tracking ${count(nodes.length, "node")} for ${seconds} s. Ctrl-C shows the results so far.\n`);
-  return trackHotKeys(nodes, { seconds, signal });
+  return trackHotKeys(nodes, options);
 }
 
 function positiveInteger(flags: Flags, name: string, max: number): number | undefined {

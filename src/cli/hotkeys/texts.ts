@@ -25,8 +25,10 @@ export function hotKeysTable({ items, failures, isCluster }: HotKeysResult): str
     String(slotOfHotKey(item, isCluster) ?? "-"),
     item.node,
     ...[item.cpuUs, item.networkBytes].map((value) => (value === undefined ? "-" : grouped(value))),
+    ...(item.requests === undefined ? [] : [grouped(item.requests)]),
   ]);
   const header = ["key", "slot", "node", "CPU us", "network bytes"];
+  if (items.some(({ requests }) => requests !== undefined)) header.push("requests");
   return `${columns([header, ...rows], 1, MAX_COLUMN_WIDTH).join("\n")}\n`;
 }
 

@@ -7,7 +7,7 @@ import { ReplyError, SYNTAX } from "../../resp/errors.ts";
 import { slotAt } from "../cluster/slot-arguments.ts";
 import { type HotKeyMetric, type HotKeyOptions, MAX_HOT_KEYS, MAX_TRACKING_SECONDS } from "../hot-keys.ts";
 
-const METRICS = ["CPU", "NET"] as const;
+const METRICS = ["CPU", "NET", "REQUESTS"] as const;
 const FIRST_METRIC = 4;
 
 type Range = readonly [min: number, max: number, error: string];
@@ -25,7 +25,7 @@ const SLOTS: Range = [1, SLOT_COUNT, `ERR SLOTS count must be between 1 and ${SL
 export function parseHotKeyOptions(args: Args, selectable: SlotBitmap | undefined): HotKeyOptions {
   if (args.count < FIRST_METRIC || !args.is(2, "METRICS"))
     throw new ReplyError("ERR METRICS parameter is required");
-  const metricsEnd = FIRST_METRIC + numberIn(METRIC_COUNT, args, 3);
+  const metricsEnd = FIRST_METRIC + metricCount(args);
   const options: HotKeyOptions = { metrics: parseMetrics(args, metricsEnd), count: 10, sampleRatio: 1 };
   for (let at = metricsEnd; at < args.count; at += 2) {
     if (at + 1 === args.count) throw SYNTAX;
@@ -42,6 +42,14 @@ export function parseHotKeyOptions(args: Args, selectable: SlotBitmap | undefine
     } else throw SYNTAX;
   }
   return options;
+}
+
+/** Redis's limit of two metrics applies unless the request names all three. */
+function metricCount(args: Args): number {
+  const { length } = METRICS;
+  const isNamed = (name: string): boolean => METRICS.some((_, i) => args.is(FIRST_METRIC + i, name));
+  const hasAll = args.number(3) === length && args.count >= FIRST_METRIC + length && METRICS.every(isNamed);
+  return hasAll ? length : numberIn(METRIC_COUNT, args, 3);
 }
 
 /** As in Redis, an unknown metric is ignored if the other one is valid. */

@@ -11,7 +11,7 @@ import { parseHotKeyOptions } from "./hot-key-options.ts";
 
 const HELP: readonly HelpLine[] = [
   [
-    "START METRICS <count> [CPU] [NET] [COUNT <k>] [DURATION <seconds>] [SAMPLE <ratio>] [SLOTS <count> <slot> ...]",
+    "START METRICS <count> [CPU] [NET] [REQUESTS] [COUNT <k>] [DURATION <seconds>] [SAMPLE <ratio>] [SLOTS <count> <slot> ...]",
     "Track the top <k> keys (default: 10) by each metric, sampling one in <ratio> commands (default: 1).",
   ],
   ["STOP", "Stop tracking and keep the results."],
@@ -88,6 +88,7 @@ function reportFields(server: Server, report: HotKeyReport): Field[] {
     ["total-net-bytes", byNetwork && report.keyBytes],
     ["by-cpu-time-us", byCpu?.flatMap(pairOf)],
     ["by-net-bytes", byNetwork?.flatMap(pairOf)],
+    ["by-requests", report.byRequests?.flatMap(pairOf)],
   ];
 }
 

@@ -1,29 +1,33 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { HotKey, RankedField, Merged } from "../../../admin/keys/model.ts";
+import { grouped } from "../../../admin/counts.ts";
+import type { HotKey, HotKeyResults, RankedField } from "../../../admin/keys/model.ts";
 import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";
 import { type Column, Table } from "../components/table.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { useRequest } from "../hooks/request.ts";
-import { bytes, microseconds, orDash } from "../model/format.ts";
+import { bytes, microseconds, orDash, shortList } from "../model/format.ts";
 import { keyColumns, type KeyListProps } from "./key-columns.tsx";
 
 const DURATIONS_SECONDS = [1, 5, 15, 60];
 
 const COLUMNS: readonly Column<HotKey>[] = [
+  { title: "Requests", kind: "number", cell: ({ requests }) => orDash(requests, grouped) },
   { title: "CPU time", kind: "number", cell: ({ cpuUs }) => orDash(cpuUs, microseconds) },
   { title: "Network", kind: "number", cell: ({ networkBytes }) => orDash(networkBytes, bytes) },
 ];
 
+const compare = (a: HotKey, b: HotKey, field: RankedField): number => (b[field] ?? 0) - (a[field] ?? 0);
+
 export function HotKeyList({ onSelect }: KeyListProps): VNode {
   const { canChange } = useDashboard().permissions;
   const [seconds, setSeconds] = useState(5);
-  const [metric, setMetric] = useState<RankedField>("cpuUs");
-  const { run, result, error, isPending } = useRequest<Merged<HotKey>>();
-  const refresh = (): Promise<void> => run((call) => call("hotKeys", {}));
-  const track = (): Promise<void> => run((call) => call("trackHotKeys", { seconds }));
+  const [metric, setMetric] = useState<RankedField>("requests");
+  const { run, result, error, isPending } = useRequest<HotKeyResults>();
+  const refresh = (): Promise<void> => run((call) => call("hotKeys", { withRequests: true }));
+  const track = (): Promise<void> => run((call) => call("trackHotKeys", { seconds, withRequests: true }));
   useEffect(() => void refresh(), []);
   const tools = (
     <>
@@ -35,6 +39,7 @@ export function HotKeyList({ onSelect }: KeyListProps): VNode {
         value={metric}
         onChange={(event) => setMetric(event.currentTarget.value as RankedField)}
       >
+        <option value="requests">by requests</option>
         <option value="cpuUs">by CPU time</option>
         <option value="networkBytes">by network</option>
       </select>
@@ -54,6 +59,7 @@ export function HotKeyList({ onSelect }: KeyListProps): VNode {
       </Button>
     </>
   );
+  const uncounted = result?.uncountedNodes ?? [];
   const hint = canChange
     ? "Track while clients are sending requests."
     : "Tracking from this page needs --allow-changes.";
@@ -63,10 +69,16 @@ export function HotKeyList({ onSelect }: KeyListProps): VNode {
       {result !== undefined && (
         <Table
           label="Hot keys"
-          rows={result.items.toSorted((a, b) => (b[metric] ?? 0) - (a[metric] ?? 0))}
+          rows={result.items.toSorted((a, b) => compare(a, b, metric) || compare(a, b, "networkBytes"))}
           columns={[...keyColumns(onSelect), ...COLUMNS]}
           empty={result.failures.length > 0 ? undefined : `No hot keys recorded. ${hint}`}
         />
+      )}
+      {metric === "requests" && uncounted.length > 0 && (
+        <p class="small muted">
+          {shortList(uncounted, 3)} did not count requests. Keys without a count are ordered by network
+          traffic.
+        </p>
       )}
     </Card>
   );

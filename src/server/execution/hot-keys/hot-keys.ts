@@ -68,6 +68,7 @@ export class NodeHotKeys implements HotKeys {
       keyBytes,
       byCpu: rankings.byCpu?.top(options.count),
       byNetwork: rankings.byNetwork?.top(options.count),
+      byRequests: rankings.byRequests?.top(options.count),
     };
   }
 

@@ -1,4 +1,4 @@
-// Ranks keys by CPU time and by network bytes. Each access is buffered as a sample, because its duration is
+// Ranks keys by CPU time, bytes and requests. Each access is buffered as a sample, because its duration is
 // known only after its request is gone. Ranking the samples in bulk also lets the cache misses overlap.
 import type { HotKeyMetric } from "../../../commands/hot-keys.ts";
 import { monotonicMs } from "../../../io/clock.ts";
@@ -8,6 +8,7 @@ import { TopKeys } from "./top-keys.ts";
 export const MAX_NAME_BYTES = 8192;
 const MAX_SAMPLES = 1024;
 const NAME_BUFFER_BYTES = 65_536;
+const ONE_PER_SAMPLE = new Float64Array(MAX_SAMPLES).fill(1);
 
 function mix(hash: number, word: number): number {
   const product = Math.imul(hash ^ word, 0x9e3779b1);
@@ -17,6 +18,7 @@ function mix(hash: number, word: number): number {
 export class KeyRankings {
   readonly byCpu: TopKeys | undefined;
   readonly byNetwork: TopKeys | undefined;
+  readonly byRequests: TopKeys | undefined;
   /** The time spent ranking samples. */
   rankingMs = 0;
   readonly #names = new DataView(new ArrayBuffer(NAME_BUFFER_BYTES));
@@ -37,6 +39,7 @@ export class KeyRankings {
       new Uint8Array(this.#names.buffer.slice(this.#nameOffsets[i], this.#nameOffsets[i + 1]));
     this.byCpu = metrics.has("CPU") ? new TopKeys(nameOf) : undefined;
     this.byNetwork = metrics.has("NET") ? new TopKeys(nameOf) : undefined;
+    this.byRequests = metrics.has("REQUESTS") ? new TopKeys(nameOf) : undefined;
   }
 
   /** If true, `setDuration` must be called before the next `add`. */
@@ -70,6 +73,7 @@ export class KeyRankings {
     const startMs = monotonicMs();
     if (this.byCpu !== undefined) this.#rank(this.byCpu, this.#us);
     if (this.byNetwork !== undefined) this.#rank(this.byNetwork, this.#bytes);
+    if (this.byRequests !== undefined) this.#rank(this.byRequests, ONE_PER_SAMPLE);
     this.#count = this.#timedCount = 0;
     this.rankingMs += monotonicMs() - startMs;
   }
