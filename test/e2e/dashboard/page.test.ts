@@ -33,6 +33,9 @@ async function pressUntil(target: Locator, key: string, expected: Locator): Prom
   await eventually(() => target.press(key).then(() => expected.isVisible()), WAIT_MS);
 }
 
+const heightOf = (target: Locator): Promise<number> =>
+  eventually(async () => (await target.boundingBox())?.height, WAIT_MS);
+
 /** Returns the colour of the slot map at a fraction of its width, above the labels. */
 function mapColour(x: number): Promise<string> {
   return page.evaluate(`{
@@ -134,6 +137,37 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     expect(await page.locator("main img").count()).toBe(0);
   });
 
+  test("at 375 px, the tabs, a long key name and a value with line breaks are readable", async () => {
+    const { ports } = await openCluster({ masters: 1, replicas: 0 });
+    await page.setViewportSize({ width: 375, height: 800 });
+    const name = "long".repeat(500);
+    await redisCli(["-p", ports[0]!, "set", name, "first\nsecond"]);
+    await openView("Keys");
+    await button("Scan").click();
+    const link = region("Big keys").getByRole("button", { name });
+    await link.click();
+    expect({
+      value: await region("Look up a key").locator("td").textContent(),
+      isNameShort: (await heightOf(link)) < 50,
+      areTabsOnOneLine: (await heightOf(page.locator("nav"))) < 55,
+      width: await page.evaluate("document.documentElement.scrollWidth"),
+    }).toEqual({ value: "first\nsecond", isNameShort: true, areTabsOnOneLine: true, width: 375 });
+  });
+
+  test("hot keys are ranked by requests by default", async () => {
+    const { ports } = await openCluster({ masters: 1, replicas: 0 });
+    const client = await Client.open(ports[0]!);
+    scope.defer(() => client.close());
+    await client.ok("HOTKEYS", "START", "METRICS", 3, "CPU", "NET", "REQUESTS");
+    await client.ok("SET", "large", "x".repeat(100_000));
+    for (let i = 0; i < 3; i++) await client.ask("GET", "frequent");
+    await openView("Keys");
+    const firstRow = region("Hot keys").locator("tbody tr").first();
+    for (const text of ["frequent", "3"]) await see(text, firstRow);
+    await page.getByLabel("Order").selectOption("by network");
+    await see("large", firstRow);
+  });
+
   test("typing another key cancels a lookup that has no reply yet", async () => {
     await openCluster({ masters: 1, replicas: 0 });
     await openView("Keys");
@@ -182,6 +216,6 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
       for (const port of ports) await see(/^[\d.]+ [KM]B$/, nodeRow(port, "master"));
       for (const figure of ["3 of 3", "16,384", "1"]) await see(figure, page.locator(".totals"));
       await button("Keys").click();
-      await see("highest: slot 12182");
+      for (const text of ["highest: slot 12182 · 100%", `highest owner: ${ports[2]} · 100%`]) await see(text);
     });
 });

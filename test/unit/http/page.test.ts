@@ -1,11 +1,24 @@
 // The size of the dashboard's page, and the parts of its logic that need no browser.
 import { describe, expect, test } from "bun:test";
 import type { BigKeys, KeyPage } from "../../../src/admin/keys/model.ts";
-import type { NodeState, Point, Snapshot } from "../../../src/admin/monitor/model.ts";
+import type {
+  NodeState,
+  Point,
+  Snapshot,
+  TimelineEntry,
+  TimelineStep,
+} from "../../../src/admin/monitor/model.ts";
 import { readPageFiles } from "../../../src/http/page-files.ts";
 import { nodeCondition } from "../../../src/http/page/model/conditions.ts";
-import { bytes, microseconds, milliseconds, orDash } from "../../../src/http/page/model/format.ts";
-import { heatOf, intensity } from "../../../src/http/page/model/heat.ts";
+import {
+  bytes,
+  microseconds,
+  milliseconds,
+  multiline,
+  orDash,
+  percent,
+} from "../../../src/http/page/model/format.ts";
+import { heatOf, intensity, ownerLabel } from "../../../src/http/page/model/heat.ts";
 import { failureLines, mergeBigKeys, scanMore } from "../../../src/http/page/model/key-results.ts";
 import { INITIAL_STATE, type LiveState, withUpdate } from "../../../src/http/page/model/live-state.ts";
 import { outlineOf, slotAfterKey, slotAt } from "../../../src/http/page/model/map-geometry.ts";
@@ -13,6 +26,7 @@ import { describeMigrations, describeSlot } from "../../../src/http/page/model/m
 import { columnsOf, isolatedIndexes, withPoint } from "../../../src/http/page/model/series.ts";
 import { matchesFilter, shardsOf } from "../../../src/http/page/model/shards.ts";
 import { ownersOf } from "../../../src/http/page/model/slots.ts";
+import { describeSteps, titleAtMs } from "../../../src/http/page/model/timeline-text.ts";
 import { totalOf } from "../../../src/http/page/model/totals.ts";
 
 const READING = { kind: "reachable", server: "slotmesh", keys: 5, memoryBytes: 1, clients: 1 } as const;
@@ -240,4 +254,32 @@ describe("key lists", () => {
       scanned: 7,
     });
   });
+});
+
+test("the map names each owner's share, even if the load is spread over many slots", () => {
+  const nodes = [master("a", 0, 82), master("b", 83, 83), unreachable(master("c", 84, 84))];
+  const labels = (values: number[]): string[] => {
+    const heat = heatOf({ values, unit: "requests", needsSlotStats: false }, ownersOf(nodes));
+    return nodes.map((owner) => ownerLabel(owner, heat));
+  };
+  expect(labels([...Array<number>(83).fill(1), 17, 50])).toEqual(["a · 83%", "b · 17%", "c"]);
+  expect(labels(Array<number>(85).fill(0))).toEqual(["a", "b", "c"]);
+  expect([0, 0.001, 1].map(percent)).toEqual(["0%", "<1%", "100%"]);
+});
+
+test("a failover lasts until the promotion, not until the old master returns", () => {
+  const steps: TimelineStep[] = [
+    { kind: "unreachable", atMs: 1000, text: "" },
+    { kind: "promoted", atMs: 4000, text: "" },
+    { kind: "demoted", atMs: 21_100, text: "" },
+  ];
+  const entry: TimelineEntry = { id: 1, kind: "failover", title: "", steps };
+  expect([describeSteps(entry), titleAtMs(entry)]).toEqual(["3 steps, promoted after 3 s", 4000]);
+  expect(describeSteps({ ...entry, steps: steps.slice(1) })).toBe("2 steps");
+  expect(describeSteps({ ...entry, kind: "outage", steps: steps.toSpliced(1, 1) })).toBe("2 steps in 20.1 s");
+});
+
+test("line breaks and tabs are shown in text, but stay escaped in binary data and blank values", () => {
+  expect(multiline(String.raw`a\x0ab\x0d\x0a\x09c \x5cx0a`)).toBe("a\nb\n\tc \\x5cx0a");
+  for (const text of [String.raw`\xff\x0a`, String.raw`\x0a`]) expect(multiline(text)).toBe(text);
 });

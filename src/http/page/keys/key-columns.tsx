@@ -1,3 +1,4 @@
+import type { VNode } from "preact";
 import type { KeyRef } from "../../../admin/keys/model.ts";
 import type { Column } from "../components/table.tsx";
 
@@ -14,14 +15,23 @@ export function keyColumns(onSelect: KeyListProps["onSelect"]): Column<KeyRef>[]
       cell: (item) =>
         item.isTruncated ? (
           <>
-            {item.key} <i class="muted">(truncated)</i>
+            <KeyName name={item.key} />
+            <i class="muted">(truncated)</i>
           </>
         ) : (
           <button type="button" class="link" tabIndex={-1} onClick={() => onSelect(item)}>
-            {item.key || <i>(empty name)</i>}
+            <KeyName name={item.key} />
           </button>
         ),
     },
     { title: "Node", cell: ({ node }) => node },
   ];
+}
+
+function KeyName({ name }: { readonly name: string }): VNode {
+  return (
+    <span class="clamped" title={name}>
+      {name || <i>(empty name)</i>}
+    </span>
+  );
 }

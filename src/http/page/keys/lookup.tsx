@@ -7,7 +7,7 @@ import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";
 import { type Column, Table } from "../components/table.tsx";
 import { useRequest } from "../hooks/request.ts";
-import { bytes, milliseconds, orDash } from "../model/format.ts";
+import { bytes, milliseconds, multiline, orDash } from "../model/format.ts";
 
 export type Selection = Parameters<Api["key"]>[0];
 
@@ -68,7 +68,7 @@ function Preview({ type, size = "–", memoryBytes, ttlMs, columns, rows, notice
   const toColumn = (title: string, i: number): Column<readonly string[]> => ({
     title,
     kind: "data",
-    cell: (row) => row[i],
+    cell: (row) => multiline(row[i] ?? ""),
   });
   return (
     <>
@@ -92,7 +92,9 @@ function Facts({ facts }: { readonly facts: Readonly<Record<string, string>> }):
       {Object.entries(facts).map(([name, text]) => (
         <div key={name}>
           <dt>{name}</dt>
-          <dd>{text}</dd>
+          <dd class="clamped" title={text}>
+            {text}
+          </dd>
         </div>
       ))}
     </dl>

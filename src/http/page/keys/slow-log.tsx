@@ -6,13 +6,13 @@ import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";
 import { type Column, Table } from "../components/table.tsx";
 import { useRequest } from "../hooks/request.ts";
-import { clock, microseconds } from "../model/format.ts";
+import { clock, microseconds, multiline } from "../model/format.ts";
 
 const COLUMNS: readonly Column<SlowCommand>[] = [
   { title: "Time", cell: ({ atMs }) => `${new Date(atMs).toLocaleDateString()} ${clock(atMs)}` },
   { title: "Node", cell: ({ node }) => node },
   { title: "Duration", kind: "number", cell: ({ durationUs }) => microseconds(durationUs) },
-  { title: "Command", kind: "data", cell: ({ command }) => command },
+  { title: "Command", kind: "data", cell: ({ command }) => <div class="excerpt">{multiline(command)}</div> },
   { title: "Client", cell: ({ clientAddress }) => clientAddress },
   { title: "Client name", kind: "data", cell: ({ clientName }) => clientName },
 ];

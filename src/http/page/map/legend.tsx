@@ -2,7 +2,8 @@ import type { VNode } from "preact";
 import { grouped } from "../../../admin/counts.ts";
 import { Swatch } from "../components/swatch.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
-import type { Heat } from "../model/heat.ts";
+import { percent } from "../model/format.ts";
+import { type Heat, ownerLabel, shareOf } from "../model/heat.ts";
 import { slotOwners } from "../model/shards.ts";
 
 const MAX_LISTED_OWNERS = 10;
@@ -52,16 +53,26 @@ function HeatItems({ heat }: { readonly heat: Heat | undefined }): VNode {
           {grouped(heat.max)} ({heat.unit})
         </li>
       )}
-      {heat?.peakSlot !== undefined && (
-        <li>
-          <span class="swatch peak" />
-          highest: slot {heat.peakSlot}
-        </li>
-      )}
+      {heat?.peakSlot !== undefined && <PeakItems heat={heat} />}
       <li>
         <span class="swatch no-data" />
         no data
       </li>
+    </>
+  );
+}
+
+function PeakItems({ heat }: { readonly heat: Heat }): VNode {
+  const [owner] = slotOwners(useDashboard().snapshot.nodes).toSorted(
+    (a, b) => (shareOf(b, heat) ?? 0) - (shareOf(a, heat) ?? 0),
+  );
+  return (
+    <>
+      <li>
+        <span class="swatch peak" />
+        highest: slot {heat.peakSlot} · {percent(heat.max / heat.total)}
+      </li>
+      {owner !== undefined && <li>highest owner: {ownerLabel(owner, heat)}</li>}
     </>
   );
 }

@@ -3,7 +3,7 @@ import type { Range } from "../../../admin/monitor/model.ts";
 import type { Dashboard } from "../hooks/dashboard.ts";
 import { themeValue } from "../hooks/theme.ts";
 import { isServing } from "../model/conditions.ts";
-import { type Heat, intensity } from "../model/heat.ts";
+import { type Heat, intensity, ownerLabel } from "../model/heat.ts";
 import { cellOf, COLUMNS, outlineOf, ROWS } from "../model/map-geometry.ts";
 import { colourProperty, slotOwners } from "../model/shards.ts";
 import { rangesWhere, slotCount } from "../model/slots.ts";
@@ -29,7 +29,11 @@ export function paintMap(
   const longRanges = ranges.filter((range) => slotCount([range]) >= ROWS);
   if (mapMode === "owner") painter.outline(ranges, "--surface");
   else painter.outline(longRanges, "--text");
-  for (const { name, slots } of masters) for (const range of slots) painter.label(range, name);
+  for (const master of masters) {
+    // The share covers all of a master's ranges, so only the longest range shows it.
+    const byLength = master.slots.toSorted((a, b) => slotCount([b]) - slotCount([a]));
+    byLength.forEach((range, i) => painter.label(range, i === 0 ? ownerLabel(master, heat) : master.name));
+  }
   if (heat?.peakSlot !== undefined) painter.circle(heat.peakSlot);
 }
 

@@ -6,8 +6,8 @@ import { Status } from "../components/status.tsx";
 import { type Column, Table } from "../components/table.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { nodeCondition } from "../model/conditions.ts";
-import { orDash, rangeList } from "../model/format.ts";
-import type { Heat } from "../model/heat.ts";
+import { orDash, percent, rangeList } from "../model/format.ts";
+import { type Heat, shareOf } from "../model/heat.ts";
 import { slotOwners } from "../model/shards.ts";
 import { rangesWhere, slotCount } from "../model/slots.ts";
 
@@ -20,13 +20,10 @@ const COLUMNS: readonly Column<NodeState>[] = [
   { title: "Slots", kind: "number", cell: ({ slots }) => grouped(slotCount(slots)) },
 ];
 
-function heatColumn({ unit, values }: Heat): Column<NodeState> {
-  const total = ({ slots }: NodeState): number | null =>
-    slots
-      .flatMap(({ start, end }) => values.slice(start, end + 1))
-      .reduce((sum, value) => (value === null ? sum : (sum ?? 0) + value), null);
-  return { title: unit, kind: "number", cell: (node) => orDash(total(node), grouped) };
-}
+const heatColumns = (heat: Heat): Column<NodeState>[] => [
+  { title: heat.unit, kind: "number", cell: ({ id }) => orDash(heat.ownerTotals.get(id), grouped) },
+  { title: "Share", kind: "number", cell: (node) => orDash(shareOf(node, heat), percent) },
+];
 
 export function SlotTable({ heat }: { readonly heat: Heat | undefined }): VNode {
   const { snapshot, owners } = useDashboard();
@@ -35,7 +32,7 @@ export function SlotTable({ heat }: { readonly heat: Heat | undefined }): VNode 
     <>
       <Table
         label="Slots by owner"
-        columns={heat === undefined ? COLUMNS : [...COLUMNS, heatColumn(heat)]}
+        columns={heat === undefined ? COLUMNS : [...COLUMNS, ...heatColumns(heat)]}
         rows={slotOwners(snapshot.nodes)}
       />
       {unassigned.length > 0 && <p>Slots without an owner: {rangeList(unassigned, MAX_RANGES)}</p>}

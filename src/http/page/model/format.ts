@@ -26,6 +26,8 @@ export const bytes: Format = (value) =>
 export const milliseconds: Format = (ms) =>
   scaled(ms, { ms: 1, s: 1000, min: 60_000, h: 3_600_000, d: 86_400_000 });
 export const microseconds: Format = (us) => scaled(us, { µs: 1, ms: 1e3, s: 1e6 });
+export const percent: Format = (fraction) =>
+  fraction > 0 && fraction < 0.01 ? "<1%" : `${Math.round(fraction * 100)}%`;
 
 /** The local time of day: `14:03:27`. */
 export const clock: Format = (atMs) => new Date(atMs).toTimeString().slice(0, 8);
@@ -47,4 +49,11 @@ export function rangeList(ranges: readonly Range[], limit: number): string {
     ranges.map(({ start, end }) => (start === end ? `${start}` : `${start}–${end}`)),
     limit,
   );
+}
+
+/** Restores the line breaks and tabs of an escaped value, unless the value is binary or would be invisible. */
+export function multiline(escaped: string): string {
+  const text = escaped.replaceAll(/(?:\\x0d)?\\x0a/g, "\n").replaceAll("\\x09", "\t");
+  const isBinary = /\\x(?:0[0-8]|f[5-9a-f])/.test(text); // bytes that do not occur in UTF-8 text
+  return isBinary || text.trim() === "" ? escaped : text;
 }

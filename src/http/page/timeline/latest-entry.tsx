@@ -1,14 +1,12 @@
 import type { VNode } from "preact";
-import type { TimelineEntry } from "../../../admin/monitor/model.ts";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { clock } from "../model/format.ts";
+import { titleAtMs } from "../model/timeline-text.ts";
 
-const changedAtMs = ({ steps }: TimelineEntry): number => steps.at(-1)!.atMs;
-
-/** One line about the timeline entry that changed last. */
+/** One line about the timeline entry whose title is the most recent. */
 export function LatestEntry(): VNode {
   const entry = useDashboard()
-    .timeline.toSorted((a, b) => changedAtMs(a) - changedAtMs(b))
+    .timeline.toSorted((a, b) => titleAtMs(a) - titleAtMs(b))
     .at(-1);
   return (
     <section class="card row latest" aria-label="Latest event">
@@ -18,7 +16,7 @@ export function LatestEntry(): VNode {
           <span class="muted">None yet</span>
         ) : (
           <>
-            <time class="muted">{clock(changedAtMs(entry))}</time>
+            <time class="muted">{clock(titleAtMs(entry))}</time>
             <span class={`tag ${entry.kind}`}>{entry.kind}</span>
             <span>{entry.title}</span>
           </>

@@ -1,10 +1,10 @@
 import type { VNode } from "preact";
-import { count } from "../../../admin/counts.ts";
 import type { TimelineEntry } from "../../../admin/monitor/model.ts";
 import { Card } from "../components/card.tsx";
 import { Scroller } from "../components/scroller.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { clock, milliseconds, preciseClock } from "../model/format.ts";
+import { describeSteps } from "../model/timeline-text.ts";
 
 export function Timeline(): VNode {
   const { timeline } = useDashboard();
@@ -30,9 +30,9 @@ export function Timeline(): VNode {
   );
 }
 
-function Entry({ kind, title, steps }: TimelineEntry): VNode {
+function Entry(entry: TimelineEntry): VNode {
+  const { kind, title, steps } = entry;
   const startAtMs = steps[0]!.atMs;
-  const durationMs = steps.at(-1)!.atMs - startAtMs;
   return (
     <details>
       <summary class="row">
@@ -41,10 +41,7 @@ function Entry({ kind, title, steps }: TimelineEntry): VNode {
         </time>
         <span class={`tag ${kind}`}>{kind}</span>
         <b class="grow">{title}</b>
-        <span class="small muted">
-          {count(steps.length, "step")}
-          {durationMs > 0 && ` in ${milliseconds(durationMs)}`}
-        </span>
+        <span class="small muted">{describeSteps(entry)}</span>
       </summary>
       <Scroller label="Steps">
         <ol class="steps">
