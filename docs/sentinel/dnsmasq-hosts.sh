@@ -5,7 +5,7 @@
 #
 # Arguments: <master name> <role> <state> <from ip> <from port> <to ip> <to port>
 # Settings: DOMAIN and HOSTS, set here or in the environment. The name is <master name>.<DOMAIN>. DRY_RUN=1 only prints the new
-# file.
+# file. If PID_FILE names dnsmasq's pid file, only that process reloads; by default, every dnsmasq on the machine does.
 set -eu
 : "${DOMAIN:=redis.cache.example.internal}" "${HOSTS:=/etc/slotmesh/hosts}"
 name="$1.$DOMAIN"
@@ -25,4 +25,5 @@ temporary=$(mktemp "$HOSTS.XXXXXX")
 printf '%s\n' "$text" > "$temporary"
 chmod 644 "$temporary"
 mv "$temporary" "$HOSTS"
-pkill -HUP -x dnsmasq || echo "dnsmasq is not running; it will read the file when it starts" >&2
+if [ -n "${PID_FILE:-}" ]; then kill -HUP "$(cat "$PID_FILE")"; else pkill -HUP -x dnsmasq; fi ||
+  echo "dnsmasq is not running; it will read the file when it starts" >&2

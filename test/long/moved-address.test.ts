@@ -151,6 +151,8 @@ test.skipIf(!isPossible)(
       "--bind-interfaces",
     ]);
     await dns.waitForOutput("started");
+    const pidFile = `${hosts}.pid`;
+    writeFileSync(pidFile, String(dns.pid));
     const resolver = new Resolver();
     resolver.setServers(["127.0.0.1:5353"]);
     const canWrite = async (): Promise<boolean> => {
@@ -161,7 +163,7 @@ test.skipIf(!isPossible)(
     const master = startServer("a");
     const replica = startServer("b", "--replicaof", `${HOSTS.a} 6379`);
     await replica.waitForOutput("Ready");
-    const name = { HOSTS: hosts, DOMAIN: NAME.slice("mymaster.".length) };
+    const name = { HOSTS: hosts, PID_FILE: pidFile, DOMAIN: NAME.slice("mymaster.".length) };
     await startSentinels("dnsmasq-hosts.sh", name);
     const byName = await outageMs(master, canWrite);
     console.log(`name: ${Math.round(byName)} ms`);
