@@ -52,6 +52,7 @@ export class Peer {
   readonly localPort = 1;
   readonly isPaused = false;
   readonly descriptor = -1;
+  readonly barrierBytes = 0;
   queuedBytes = 0;
   isClosed = false;
   isFinished = false;

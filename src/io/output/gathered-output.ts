@@ -11,6 +11,9 @@ export interface Outlet {
   readonly hasPriority?: boolean;
   /** Scratch space of `GatheredOutput`. A map from outlets to runs would allocate in every flush. */
   firstRun?: number;
+  /** Bytes that wait at the reply barrier, which maintains this count. */
+  barrierBytes?: number;
+  readonly isClosed?: boolean;
 }
 
 export interface OutputBuffer {
@@ -108,6 +111,21 @@ export class GatheredOutput {
       if (!next.take(outlet, this.#bytes, from, to)) outlet.write(this.#bytes, from, to);
     }
     this.#clear();
+  }
+
+  eachRun(visit: (outlet: Outlet, from: number, to: number) => void): void {
+    for (let run = 0; run < this.#runCount; run++)
+      visit(this.#outlets[run]!, this.#starts[run]!, this.#starts[run + 1]!);
+  }
+
+  /** Returns a copy without the runs of closed destinations, or this buffer if it has no such run. */
+  withoutClosed(): GatheredOutput {
+    let length = 0;
+    this.eachRun((outlet, from, to) => (length += outlet.isClosed === true ? 0 : to - from));
+    if (length === this.length) return this;
+    const copy = new GatheredOutput(length);
+    this.eachRun((outlet, from, to) => outlet.isClosed === true || copy.add(outlet, this.#bytes, from, to));
+    return copy;
   }
 
   /** Discards all runs and adds their destinations to `outlets`. */

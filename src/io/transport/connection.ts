@@ -140,6 +140,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   isPartitioned = false;
   hasPriority = false;
   firstRun = NO_RUN;
+  barrierBytes = 0;
 
   #handler: ConnectionHandler | undefined;
   #queue: Uint8Array[] = [];

@@ -22,6 +22,11 @@ export class ClientEviction {
     config.watch("maxmemory", updateLimit);
   }
 
+  /** One pipeline could exhaust the memory before the cron runs. */
+  checkOutput(client: ClientConnection): void {
+    if (client.outputBytes > this.#limitBytes) this.evictIfNeeded([client]);
+  }
+
   /** Called by the cron. */
   evictIfNeeded(clients: Iterable<ClientConnection>): void {
     if (this.#limitBytes === Infinity) return;

@@ -60,7 +60,8 @@ export interface Logs {
 
 /** Process memory per idle connection, mostly JavaScript objects. */
 const CONNECTION_BYTES = 2048;
-const WATCH_OR_SUBSCRIPTION_BYTES = 512;
+/** Memory per watched key, subscription or tracking prefix, without its name. */
+const ENTRY_BYTES = 512;
 
 export class ClientConnection implements Client, ConnectionHandler {
   /** Only this class assigns the state. */
@@ -127,6 +128,8 @@ export class ClientConnection implements Client, ConnectionHandler {
   /** The script's declared keys. Under `compat-version 7.0`, tracking records them, whatever the script reads. */
   scriptKeys: readonly string[] | undefined;
   watchedCount = 0;
+  /** Total length of the watched keys, and of the subscribed channels and patterns. */
+  entryNameBytes = 0;
   readonly traffic: ClientTraffic = {
     inputBytes: 0,
     outputBytes: 0,
@@ -362,7 +365,7 @@ export class ClientConnection implements Client, ConnectionHandler {
       replyPeakBytes: this.replyPeakBytes,
       replyBytes: this.isRunning ? memory.getU32(STATE_REPLY_END) - from : 0,
       queuedBlocks: connection.queuedBlocks,
-      queuedBytes: connection.queuedBytes,
+      queuedBytes: this.outputBytes,
     };
   }
 
@@ -374,8 +377,10 @@ export class ClientConnection implements Client, ConnectionHandler {
     return this.connection.descriptor;
   }
 
+  /** Output that waits for the socket or at the reply barrier. */
   get outputBytes(): number {
-    return this.connection.queuedBytes;
+    const { connection } = this;
+    return connection.isClosed ? 0 : connection.queuedBytes + connection.barrierBytes;
   }
 
   get memoryBytes(): number {
@@ -387,7 +392,10 @@ export class ClientConnection implements Client, ConnectionHandler {
     const all = this.#subscriptions;
     const entryCount = this.watchedCount + (all ? all.channel.size + all.pattern.size + all.shard.size : 0);
     const bufferedBytes = this.#bufferedInput.byteCount + this.outputBytes;
-    return CONNECTION_BYTES + entryCount * WATCH_OR_SUBSCRIPTION_BYTES + bufferedBytes;
+    let bytes = CONNECTION_BYTES + entryCount * ENTRY_BYTES + this.entryNameBytes + bufferedBytes;
+    for (const prefix of this.tracking?.prefixes ?? []) bytes += ENTRY_BYTES + prefix.length;
+    if (this.isBlockedOnKeys) bytes += this.argumentBytes;
+    return bytes + this.name.length + this.libraryName.length + this.libraryVersion.length;
   }
 
   /** `timeout` does not apply to clients that wait for others. Replication links have their own. */

@@ -128,6 +128,8 @@ export class Clients implements ClientHost {
   remove(client: ClientConnection): void {
     this.#all.delete(client.id);
     this.detach(client);
+    const { connection, output } = client;
+    if (connection.isClosed) this.parts.replyBarrier.onClosed(output, connection.barrierBytes);
   }
 
   /** Ends a client's waits and subscriptions. Its unsent output still counts towards the limits. */
@@ -153,7 +155,9 @@ export class Clients implements ClientHost {
     stats.totals.outputBytes += byteCount;
     client.traffic.outputBytes += byteCount;
     client.lastActiveAtMs = memory.nowMs;
-    if (client.outputBytes > 0) this.outputLimits.check(client, memory.nowMs);
+    if (client.outputBytes === 0) return;
+    this.outputLimits.check(client, memory.nowMs);
+    this.eviction.checkOutput(client);
   }
 
   /** Called by the cron. */

@@ -4,7 +4,7 @@ import type { ClientConnection } from "./client.ts";
 import type { Config } from "../../config/config.ts";
 import type { OutputLimit, OutputLimits as Limits } from "../../config/lists.ts";
 
-/** As in Redis, this much of a new reply does not count: it fits Redis's static per-client buffer. */
+/** As in Redis, this much of the newest output does not count: it fits Redis's static per-client buffer. */
 const EXEMPT_BYTES = 16_384;
 const NO_LIMIT: OutputLimit = { hardBytes: 0, softBytes: 0, softSeconds: 0 };
 
@@ -28,7 +28,8 @@ export class OutputLimits {
     if (kind !== "normal" && kind !== "pubsub") return;
     const { hardBytes, softBytes, softSeconds } = this.#limits[kind];
     if (hardBytes === 0 && softBytes === 0) return;
-    const outputBytes = client.outputBytes + Math.max(0, pendingBytes - EXEMPT_BYTES);
+    const { barrierBytes, queuedBytes } = client.connection;
+    const outputBytes = queuedBytes + Math.max(0, barrierBytes + pendingBytes - EXEMPT_BYTES);
     if (hardBytes > 0 && outputBytes >= hardBytes)
       return client.close("overcoming of output buffer limits (client-output-buffer-limit, hard limit)");
     if (softBytes === 0 || outputBytes < softBytes) return void this.#overSoftSinceMs.delete(client);

@@ -31,8 +31,12 @@ type Part = GatheredOutput | (() => void);
 
 interface SealedBatch {
   readonly requiredOffset: number;
-  readonly parts: readonly Part[];
+  parts: readonly Part[];
   readonly count: number;
+}
+
+function uncount(outlet: Outlet, from: number, to: number): void {
+  outlet.barrierBytes! -= to - from;
 }
 
 export class ReplyQueue implements OutputBuffer {
@@ -70,15 +74,36 @@ export class ReplyQueue implements OutputBuffer {
       return this.next.take(outlet, bytes, from, to);
     const length = to - from;
     this.byteCount += length;
+    outlet.barrierBytes = (outlet.barrierBytes ?? 0) + length;
     this.count++;
     this.#unsealedCount++;
     condition.onQueued();
     const last = this.#unsealed.at(-1);
     if (last instanceof GatheredOutput && last.add(outlet, bytes, from, to)) return true;
-    const buffer =
-      length > this.longBytes ? new GatheredOutput(length) : (this.#spare.pop() ?? new GatheredOutput());
+    const buffer = this.#bufferFor(length, last instanceof GatheredOutput ? last.length : 0);
     this.#unsealed.push(buffer);
     return buffer.add(outlet, bytes, from, to);
+  }
+
+  #bufferFor(length: number, previousLength: number): GatheredOutput {
+    if (length > this.longBytes) return new GatheredOutput(length);
+    const spare = this.#spare.pop();
+    if (spare !== undefined) return spare;
+    if (this.#sealed.length + this.#unsealed.length < MAX_SPARE_BUFFERS) return new GatheredOutput();
+    // The queue is stalled. A full-size buffer per batch would take far more memory than the limits count.
+    return new GatheredOutput(Math.min(2 * (length + previousLength), LONG_BYTES));
+  }
+
+  /** Frees the output of closed connections. */
+  dropClosed(): void {
+    const compact = (part: Part): Part[] => {
+      if (!(part instanceof GatheredOutput)) return [part];
+      const rest = part.withoutClosed();
+      this.byteCount -= part.length - rest.length;
+      return rest.length === 0 ? [] : [rest];
+    };
+    for (const batch of this.#sealed) batch.parts = batch.parts.flatMap(compact);
+    this.#unsealed = this.#unsealed.flatMap(compact);
   }
 
   afterAll(then: () => void): void {
@@ -91,7 +116,7 @@ export class ReplyQueue implements OutputBuffer {
 
   /** Records that the output queued since the last call depends on the log up to `requiredOffset`. */
   seal(requiredOffset: number): void {
-    if (this.#unsealed.length === 0) return;
+    if (this.#unsealed.length + this.#unsealedCount === 0) return;
     this.#sealed.push({ requiredOffset, parts: this.#unsealed, count: this.#unsealedCount });
     this.#unsealed = [];
     this.#unsealedCount = 0;
@@ -106,7 +131,6 @@ export class ReplyQueue implements OutputBuffer {
     if (next === undefined) writeBatch.flush();
     for (const part of parts) {
       if (part instanceof GatheredOutput) {
-        this.byteCount -= part.length;
         if (next === undefined) part.write();
         else part.passTo(next);
         if (part.hasDefaultCapacity && this.#spare.length < MAX_SPARE_BUFFERS) this.#spare.push(part);
@@ -123,7 +147,6 @@ export class ReplyQueue implements OutputBuffer {
   /** Removes all output without sending it, and all callbacks without running them. */
   discard(): readonly Part[] {
     this.seal(0);
-    this.byteCount = 0;
     return this.#remove(Infinity);
   }
 
@@ -141,7 +164,13 @@ export class ReplyQueue implements OutputBuffer {
     const firstPending = this.#sealed.findIndex(({ requiredOffset }) => requiredOffset > reachedOffset);
     const batches = this.#sealed.splice(0, firstPending < 0 ? this.#sealed.length : firstPending);
     for (const { count } of batches) this.count -= count;
-    return batches.length === 1 ? batches[0]!.parts : batches.flatMap(({ parts }) => parts);
+    const removed = batches.length === 1 ? batches[0]!.parts : batches.flatMap(({ parts }) => parts);
+    for (const part of removed) {
+      if (!(part instanceof GatheredOutput)) continue;
+      this.byteCount -= part.length;
+      part.eachRun(uncount);
+    }
+    return removed;
   }
 }
 
@@ -151,6 +180,18 @@ export class ReplyBarrier {
   /** The sequence number of the last subscription of each client that waits for a confirmation. */
   readonly #unconfirmed = new Map<ClientOutput, number>();
   #removeWriteHook: (() => void) | undefined;
+  /** An upper bound of the queued output of closed connections. */
+  #closedBytes = 0;
+
+  /** No client's limit covers the output of a closed connection, so it may fill at most half of the queues. */
+  onClosed(output: ClientOutput, barrierBytes: number): void {
+    this.#unconfirmed.delete(output);
+    this.#closedBytes += barrierBytes;
+    if (this.#closedBytes * 2 <= this.acks.byteCount + this.fsync.byteCount) return;
+    this.#closedBytes = 0;
+    this.acks.dropClosed();
+    this.fsync.dropClosed();
+  }
 
   /** Calls `write` before any output is written to a socket. `undefined` removes this condition. */
   requireWrite(write: (() => void) | undefined): void {

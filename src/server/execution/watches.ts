@@ -50,6 +50,7 @@ export class Watches implements KeyListener {
     const hadExpired = !existed && this.keys.isStored(database, bytes);
     const watch = { client, database, key: bytes, qualifiedKey, existed, hadExpired };
     keyWatches.push(watch);
+    client.entryNameBytes += bytes.length;
     client.watchedCount = clientWatches.push(watch);
     this.#byKey.set(qualifiedKey, keyWatches);
     this.#byClient.set(client.id, clientWatches);
@@ -61,7 +62,8 @@ export class Watches implements KeyListener {
     if (clientWatches === undefined) return;
     this.#byClient.delete(client.id);
     client.watchedCount = 0;
-    for (const { qualifiedKey } of clientWatches) {
+    for (const { key, qualifiedKey } of clientWatches) {
+      client.entryNameBytes -= key.length;
       const remaining = (this.#byKey.get(qualifiedKey) ?? []).filter((watch) => watch.client !== client);
       if (remaining.length > 0) this.#byKey.set(qualifiedKey, remaining);
       else this.#byKey.delete(qualifiedKey);

@@ -120,6 +120,7 @@ export class NodePubSub implements PubSub {
     const all = (connection.subscriptions ??= { channel: new Set(), pattern: new Set(), shard: new Set() });
     if (!all[kind].has(name)) {
       all[kind].add(name);
+      connection.entryNameBytes += name.length;
       (this.#subscribersOf(kind, name) ?? this.#addFirstSubscriber(kind, name)).add(connection);
     }
     this.#bufferUntilConfirmed(connection);
@@ -250,6 +251,7 @@ export class NodePubSub implements PubSub {
   #remove(client: ClientConnection, kind: SubscriptionKind, name: string): void {
     const all = client.subscriptions;
     if (all === undefined || !all[kind].delete(name)) return;
+    client.entryNameBytes -= name.length;
     if (all.channel.size + all.pattern.size + all.shard.size === 0) client.subscriptions = undefined;
     const subscribers = this.#subscribersOf(kind, name);
     if (subscribers?.delete(client) !== true || subscribers.size > 0) return;

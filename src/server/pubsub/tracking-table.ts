@@ -1,11 +1,17 @@
 // Records which clients may have cached which keys. A key stays until it changes or the table is too large.
-// IDs of closed clients remain, which is harmless because IDs are not reused.
+// IDs are not reused, so the IDs of closed clients remain until they are the majority for a key.
+
+/** A smaller set of IDs is not searched for closed clients. */
+const MIN_PRUNED_IDS = 16;
 
 export class TrackingTable {
   /** Client IDs by key (one character per byte). */
   readonly #ids = new Map<string, number | Set<number>>();
   /** Total number of client IDs. */
   itemCount = 0;
+
+  /** @param connectedIds the connected clients that have ever enabled tracking */
+  constructor(private readonly connectedIds: ReadonlySet<number>) {}
 
   get keyCount(): number {
     return this.#ids.size;
@@ -21,8 +27,13 @@ export class TrackingTable {
     if (before === undefined) this.#ids.set(key, id);
     else if (typeof before === "number") this.#ids.set(key, new Set([before, id]));
     else if (before.has(id)) return;
-    else before.add(id);
+    else this.#prune(before.add(id));
     this.itemCount++;
+  }
+
+  #prune(ids: Set<number>): void {
+    if (ids.size < MIN_PRUNED_IDS || ids.size <= 2 * this.connectedIds.size) return;
+    for (const id of ids) if (!this.connectedIds.has(id) && ids.delete(id)) this.itemCount--;
   }
 
   /** Removes the key and returns its clients. They must read it again to get another invalidation. */

@@ -57,7 +57,7 @@ export class KeyTracking implements Tracking, KeyListener {
   maxKeys = 0;
   /** Connected clients that have ever enabled tracking. The table may contain their IDs. */
   readonly #members = new Set<number>();
-  readonly #table = new TrackingTable();
+  readonly #table = new TrackingTable(this.#members);
   readonly #broadcasts = new Broadcasts();
   readonly #keyPositions = new KeyPositions();
   /** By row ID: 1 if the command does not reset the CLIENT CACHING flag. */

@@ -1,4 +1,4 @@
-// Clients that close while they wait, when the reply barrier delays the end of their connection.
+// Clients that close, or exceed a limit, while the reply barrier delays their output.
 import { expect } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
 import type { Server } from "../server.ts";
@@ -63,3 +63,22 @@ scenario("a subscriber that has closed no longer counts", async (sim) => {
     expect(await master.connect().call("PUBSUB", "NUMSUB", "news")).toEqual(["news", 0]);
   });
 });
+
+for (const limit of [
+  ["client-output-buffer-limit", "normal 1mb 0 0"],
+  ["client-output-buffer-limit", "normal 0 1mb 1"],
+  ["maxmemory-clients", "1mb"],
+])
+  scenario(`replies that wait for a replica count towards ${limit.join(" ")}`, async (sim) => {
+    await withStalledReplies(sim, async (master) => {
+      const [operator, reader] = [master.connect(), master.connect()];
+      expect(await operator.call("CONFIG", "SET", ...limit)).toBe("OK");
+      const reads = Array.from({ length: 6 }, () => ["GET", "large"]);
+      void reader.pipeline([["SET", "large", "x".repeat(100_000)], ...reads]);
+      await sim.sleep(2000);
+      expect(await operator.call("CLIENT", "LIST")).toContain(" omem=600071 ");
+      void reader.pipeline(reads);
+      await sim.sleep(2000);
+      expect(reader.isClosed).toBe(true);
+    });
+  });

@@ -10,6 +10,8 @@ const NEXT_RELEASE = { onQueued: () => {} };
 
 class Client implements Outlet {
   readonly output: ClientOutput;
+  barrierBytes = 0;
+  isClosed = false;
   #received = "";
 
   constructor(barrier: ReplyBarrier, waitsForAcks = false) {
@@ -200,4 +202,38 @@ test.each(pickSeeds(3))("replies stay in order while conditions come and go (see
   barrier.acks.releaseAll();
   barrier.fsync.releaseAll();
   for (const { client, sent } of peers) expect(client.received).toBe(sent);
+});
+
+test("a reply counts for its client until it has passed the last queue", () => {
+  const barrier = new ReplyBarrier();
+  barrier.acks.register(NEVER_MET);
+  barrier.fsync.register(NEXT_RELEASE);
+  const client = new Client(barrier, true);
+  barrier.awaitSubscription(client.output, 1);
+  client.reply("abc");
+  expect(client.barrierBytes).toBe(3);
+  barrier.confirmSubscriptions(1);
+  barrier.acks.releaseAll();
+  expect(client.barrierBytes).toBe(3);
+  barrier.fsync.releaseAll();
+  expect([client.barrierBytes, client.received]).toEqual([0, "abc"]);
+});
+
+test("the replies of a closed client are freed, and other replies keep their order", () => {
+  const barrier = new ReplyBarrier();
+  barrier.acks.register(NEVER_MET);
+  const [open, closed] = [new Client(barrier, true), new Client(barrier, true)];
+  for (let offset = 0; offset < 10; offset++) {
+    open.reply(String(offset));
+    closed.reply("x".repeat(1 + offset * 5000));
+    barrier.acks.seal(offset);
+  }
+  closed.reply("unsealed");
+  closed.isClosed = true;
+  barrier.onClosed(closed.output, closed.barrierBytes);
+  expect(barrier.acks.byteCount).toBe(10);
+  barrier.acks.release(4);
+  expect(open.received).toBe("01234");
+  barrier.acks.releaseAll();
+  expect([open.received, barrier.acks.byteCount, barrier.acks.count]).toEqual(["0123456789", 0, 0]);
 });

@@ -7,7 +7,7 @@ import { seeded } from "../../../support/random.ts";
 
 test("the tracking table behaves like a map from keys to sets of client IDs", () =>
   seeded((random) => {
-    const table = new TrackingTable();
+    const table = new TrackingTable(new Set([0, 1, 2, 3, 4]));
     const model = new Map<string, Set<number>>();
     for (let step = 0; step < 5000; step++) {
       const key = `k${random.below(40)}`;
