@@ -139,6 +139,10 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "tracking-table-max-keys": "maximum number of keys tracked for client-side caching; 0 = no limit",
   "lua-memory-limit":
     "memory limit of each Lua interpreter (one for scripts, one for functions); a script that exceeds it fails",
+  "lua-load-limit":
+    "size limit of the sources from SCRIPT LOAD, and separately of function libraries; 0 = no limit",
+  "lua-write-limit":
+    "size of a script's writes for the AOF and replicas at which the script fails; 0 = no limit",
   "busy-reply-threshold":
     "milliseconds that a script may run before other clients get BUSY and can kill it; 0 = never",
   "acl-pubsub-default": "whether a new user or selector starts with all Pub/Sub channels",

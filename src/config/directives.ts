@@ -252,6 +252,8 @@ const monitoring = {
   "tracking-table-max-keys": count(1000000, 0, LONG_MAX),
   /** slotmesh only: the limit per Lua interpreter. Scripts and functions have one interpreter each. */
   "lua-memory-limit": row(memory({ min: 4194304 }), "256mb"),
+  "lua-load-limit": row(memory({}), "0"),
+  "lua-write-limit": row(memory({}), "0"),
   "busy-reply-threshold": count(5000, 0, LONG_MAX, { alias: "lua-time-limit" }),
   "acl-pubsub-default": row(choice("allchannels", "resetchannels"), "resetchannels"),
   "acllog-max-len": count(128, 0, LONG_MAX),

@@ -51,6 +51,8 @@ export class MutationLog {
   isMuted = false;
   /** Total size of all records so far, in bytes. */
   loggedBytes = 0;
+  /** Memory of the records that unfinished units have not appended yet. */
+  pendingBytes = 0;
   #all: readonly RecordReader[] = [];
   /** The readers that are not currently excluded. */
   #readers: readonly RecordReader[] = [];

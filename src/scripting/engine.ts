@@ -10,7 +10,21 @@ import { type Script, Scripts } from "./scripts.ts";
 import { readShebang } from "./shebang.ts";
 import { ScriptRuntime, type RuntimeParts } from "./runtime.ts";
 
+/** Redis 8 keeps this many scripts of EVAL. */
+const MAX_EVAL_SCRIPTS = 500;
+/** The share of the memory limit that the sources of EVAL scripts may take, outside the interpreter. */
+const MAX_SOURCE_SHARE = 0.9;
+/**
+ * Lua collects garbage only when its heap has doubled, so compiled scripts must stay well below half of the
+ * memory limit. The first share triggers a collection. If more than the second remains, they are released.
+ */
+const COLLECT_SHARE = 1 / 3;
+const MAX_COMPILED_SHARE = 1 / 4;
+/** The generation of a script without compiled code. */
+const NOT_COMPILED = -1;
+
 export class ScriptEngine {
+  onEvicted: () => void = () => {};
   readonly scripts = new Scripts();
   readonly #recent = new RecentSources();
   #runtime: ScriptRuntime | undefined;
@@ -38,27 +52,81 @@ export class ScriptEngine {
 
   /**
    * Returns the cached script for `code`, compiling it first if necessary. Throws a ReplyError if compilation
-   * fails.
+   * fails. The script is never evicted.
    */
   load(code: Uint8Array): Script {
+    const script = this.#findOrAdd(code);
+    this.scripts.pin(script);
+    return script;
+  }
+
+  #findOrAdd(code: Uint8Array): Script {
     const sha = this.parts.host.sha1(code);
     const cached = this.find(sha);
     if (cached !== undefined) return cached;
     const { flags } = readShebang(code);
-    const reference = compile(this.#ensureRuntime(), code);
-    const script = { name: sha, code, flags, generation: this.#generation, reference };
+    const reference = this.#compile(code);
+    const script: Script = {
+      name: sha,
+      code,
+      flags,
+      generation: this.#generation,
+      reference,
+      isEvictable: true,
+      older: undefined,
+      newer: undefined,
+    };
     this.scripts.add(script);
     return script;
   }
 
-  /** Like `load`, for the source in an argument of the current request. */
+  /** Like `load`, for the source in an argument of the current request. The script may be evicted later. */
   loadArgument(index: number): Script {
     const { args } = this.parts;
     const recent = this.#recent.find(args.buffer, args.ptr(index), args.length(index));
     if (recent !== undefined) return recent;
-    const script = this.load(args.bytes(index));
+    const script = this.#findOrAdd(args.bytes(index));
     this.#recent.add(script);
+    this.scripts.touch(script);
+    this.#evictIfNeeded();
     return script;
+  }
+
+  /** Always keeps the most recent script, which is about to run. */
+  #evictIfNeeded(): void {
+    const { parts, scripts } = this;
+    const maxCount = parts.requests.memory.compatVersion === "8" ? MAX_EVAL_SCRIPTS : Infinity;
+    const maxBytes = parts.limitBytes() * MAX_SOURCE_SHARE;
+    while (scripts.evictableCount > (scripts.evictableBytes > maxBytes ? 1 : maxCount)) {
+      const script = scripts.evict();
+      this.#recent.delete(script);
+      this.#release(script);
+      this.onEvicted();
+    }
+  }
+
+  /** Frees the compiled code. The script's next call compiles it again. */
+  #release(script: Script): void {
+    if (script.generation === this.#generation) this.#runtime?.sandbox.release(script.reference);
+    script.generation = NOT_COMPILED;
+  }
+
+  /** Compiles a script and returns its Lua registry reference. Throws a ReplyError on failure. */
+  #compile(code: Uint8Array): number {
+    this.#limitCompiledCode();
+    const { sandbox } = this.#ensureRuntime();
+    const reference = sandbox.compile(code.subarray(readShebang(code).length), "@user_script");
+    if (typeof reference === "number") return reference;
+    throw new ReplyError(`ERR Error compiling script (new function): ${reference}`);
+  }
+
+  #limitCompiledCode(): void {
+    const limitBytes = this.parts.limitBytes();
+    if (this.memoryBytes <= limitBytes * COLLECT_SHARE) return;
+    this.#runtime?.sandbox.collectGarbage();
+    if (this.memoryBytes <= limitBytes * MAX_COMPILED_SHARE) return;
+    for (const script of this.scripts.all()) this.#release(script);
+    this.#runtime?.sandbox.collectGarbage();
   }
 
   find(sha: string): Script | undefined {
@@ -78,12 +146,13 @@ export class ScriptEngine {
    * @param keyAt index of the first of the `keyCount` KEYS arguments; the remaining arguments become ARGV
    */
   run(script: Script, keyAt: number, keyCount: number): ScriptStop | undefined {
+    this.scripts.touch(script);
     this.#keyAt = keyAt;
     this.#keyCount = keyCount;
     if (this.#runtime?.isOutdated) this.#runtime = undefined;
     if (this.#runtime === undefined || script.generation !== this.#generation) {
       try {
-        script.reference = compile(this.#ensureRuntime(), script.code);
+        script.reference = this.#compile(script.code);
         script.generation = this.#generation;
       } catch (error) {
         if (error instanceof ReplyError) return failureOf(error.message);
@@ -112,11 +181,4 @@ export class ScriptEngine {
     runtime.sandbox.setGlobal(lua.name("ARGV"));
     return 0;
   };
-}
-
-/** Compiles a script and returns its Lua registry reference. Throws a ReplyError on failure. */
-function compile({ sandbox }: ScriptRuntime, code: Uint8Array): number {
-  const reference = sandbox.compile(code.subarray(readShebang(code).length), "@user_script");
-  if (typeof reference === "number") return reference;
-  throw new ReplyError(`ERR Error compiling script (new function): ${reference}`);
 }

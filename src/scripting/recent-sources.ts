@@ -33,6 +33,13 @@ export class RecentSources {
     return undefined;
   }
 
+  delete(script: Script): void {
+    const { length } = script.code;
+    const others = this.#byLength.get(length)?.filter((entry) => entry.script !== script) ?? [];
+    if (others.length === 0) this.#byLength.delete(length);
+    else this.#byLength.set(length, others);
+  }
+
   clear(): void {
     this.#byLength.clear();
   }

@@ -4,6 +4,10 @@ import type { ScriptFlag } from "./shebang.ts";
 
 export const DIGEST_LENGTH = 40;
 const PREFIX_DIGITS = 8;
+/** Memory per cached script, beyond its source. */
+const ENTRY_BYTES = 512;
+
+export const cachedSize = (code: Uint8Array): number => code.length + ENTRY_BYTES;
 
 export interface Script {
   /** The SHA-1 digest, as 40 lowercase hexadecimal digits. */
@@ -17,6 +21,11 @@ export interface Script {
    */
   generation: number;
   reference: number;
+  /** True unless SCRIPT LOAD has loaded the script. */
+  isEvictable: boolean;
+  /** The neighbours in the LRU list of evictable scripts. */
+  older: Script | undefined;
+  newer: Script | undefined;
 }
 
 export class Scripts {
@@ -24,7 +33,14 @@ export class Scripts {
   count = 0;
   /** Total size of the source code of all scripts. */
   codeBytes = 0;
+  evictableCount = 0;
+  /** The total `cachedSize` of the evictable scripts, and of the others. */
+  evictableBytes = 0;
+  pinnedBytes = 0;
+  #oldest: Script | undefined;
+  #newest: Script | undefined;
 
+  /** Adds an evictable script. */
   add(script: Script): void {
     const digest = new TextEncoder().encode(script.name);
     const prefix = prefixOf(digest, 0);
@@ -33,6 +49,62 @@ export class Scripts {
     else others.push({ digest, script });
     this.count++;
     this.codeBytes += script.code.length;
+    this.evictableCount++;
+    this.evictableBytes += cachedSize(script.code);
+    this.#append(script);
+  }
+
+  /** Exempts a script from eviction. */
+  pin(script: Script): void {
+    if (!script.isEvictable) return;
+    this.#removeEvictable(script);
+    this.pinnedBytes += cachedSize(script.code);
+  }
+
+  touch(script: Script): void {
+    if (!script.isEvictable || script === this.#newest) return;
+    this.#unlink(script);
+    this.#append(script);
+  }
+
+  /** Removes and returns the least recently used evictable script, which must exist. */
+  evict(): Script {
+    const script = this.#oldest!;
+    this.#removeEvictable(script);
+    const prefix = Number.parseInt(script.name.slice(0, PREFIX_DIGITS), 16) | 0;
+    const others = this.#byPrefix.get(prefix)!.filter((entry) => entry.script !== script);
+    if (others.length === 0) this.#byPrefix.delete(prefix);
+    else this.#byPrefix.set(prefix, others);
+    this.count--;
+    this.codeBytes -= script.code.length;
+    return script;
+  }
+
+  #removeEvictable(script: Script): void {
+    this.#unlink(script);
+    script.isEvictable = false;
+    this.evictableCount--;
+    this.evictableBytes -= cachedSize(script.code);
+  }
+
+  #append(script: Script): void {
+    script.older = this.#newest;
+    if (this.#newest === undefined) this.#oldest = script;
+    else this.#newest.newer = script;
+    this.#newest = script;
+  }
+
+  #unlink(script: Script): void {
+    const { older, newer } = script;
+    if (older === undefined) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.#newest = older;
+    else newer.older = older;
+    script.older = script.newer = undefined;
+  }
+
+  *all(): Generator<Script> {
+    for (const entries of this.#byPrefix.values()) for (const { script } of entries) yield script;
   }
 
   /**
@@ -53,7 +125,8 @@ export class Scripts {
 
   clear(): void {
     this.#byPrefix.clear();
-    this.count = this.codeBytes = 0;
+    this.count = this.codeBytes = this.evictableCount = this.evictableBytes = this.pinnedBytes = 0;
+    this.#oldest = this.#newest = undefined;
   }
 }
 

@@ -10,6 +10,7 @@ const zeroTotals = () => ({
   rejectedConnections: 0,
   /** Closed because of `maxmemory-clients`. */
   evictedClients: 0,
+  evictedScripts: 0,
   inputBytes: 0,
   outputBytes: 0,
   replicationInputBytes: 0,

@@ -4,6 +4,8 @@ import type { PropagationTarget, LogRecord, MutationLog } from "../../log/mutati
 import type { LongRequest } from "../../resp/encode.ts";
 
 const BLOCK_BYTES = 16_384;
+/** Memory of an entry, without its records. */
+const ENTRY_BYTES = 96;
 const NO_BLOCK = new Uint8Array(0);
 
 interface Entry {
@@ -24,6 +26,7 @@ export class PendingRecords {
   #entries: Entry[] = [];
   #block = NO_BLOCK;
   #usedBytes = 0;
+  #memoryBytes = 0;
 
   constructor(private readonly log: MutationLog) {}
 
@@ -43,6 +46,9 @@ export class PendingRecords {
       last.isMessage === isMessage &&
       last.excludedReaders === excludedReaders &&
       (last.slot === slot || !bySlot);
+    const addedBytes = record.length + (continuesLast ? 0 : ENTRY_BYTES);
+    this.#memoryBytes += addedBytes;
+    this.log.pendingBytes += addedBytes;
     if (continuesLast) last.to = to;
     else this.#entries.push({ database, slot, isMessage, excludedReaders, source: this.#block, from, to });
   }
@@ -59,7 +65,8 @@ export class PendingRecords {
     }
     log.exclude(current);
     this.#entries = [];
-    this.count = this.#usedBytes = 0;
+    log.pendingBytes -= this.#memoryBytes;
+    this.count = this.#usedBytes = this.#memoryBytes = 0;
     if (this.#block.length > BLOCK_BYTES) this.#block = NO_BLOCK;
   }
 

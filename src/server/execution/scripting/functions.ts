@@ -39,6 +39,7 @@ export class NodeFunctions implements Functions {
   }
 
   load(code: Uint8Array, replaces: boolean, isLimited: boolean): string {
+    if (isLimited) this.scripting.checkLoadLimit(() => this.catalogue.codeBytes + code.length);
     return this.#engine.load(code, replaces, isLimited ? deadlineIn(LOAD_LIMIT_MS) : undefined);
   }
 
@@ -53,7 +54,18 @@ export class NodeFunctions implements Functions {
   }
 
   restore(codes: Iterable<Uint8Array>, policy: RestorePolicy, isLimited: boolean): void {
-    this.#engine.restore(codes, policy, isLimited ? deadlineIn(RESTORE_LIMIT_MS) : undefined);
+    if (!isLimited) return this.#engine.restore(codes, policy);
+    const keptBytes = policy === "flush" ? 0 : this.catalogue.codeBytes;
+    this.#engine.restore(this.#withinLoadLimit(codes, keptBytes), policy, deadlineIn(RESTORE_LIMIT_MS));
+  }
+
+  *#withinLoadLimit(codes: Iterable<Uint8Array>, keptBytes: number): Generator<Uint8Array> {
+    let totalBytes = keptBytes;
+    for (const code of codes) {
+      totalBytes += code.length;
+      this.scripting.checkLoadLimit(() => totalBytes);
+      yield code;
+    }
   }
 
   delete(name: string): boolean {

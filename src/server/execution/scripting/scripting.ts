@@ -13,7 +13,7 @@ import type { PropagationTarget } from "../../../log/mutation-log.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import { NO_SCRIPT, ReplyError } from "../../../resp/errors.ts";
 import { ScriptEngine } from "../../../scripting/engine.ts";
-import type { Script } from "../../../scripting/scripts.ts";
+import { cachedSize, type Script } from "../../../scripting/scripts.ts";
 import { compileLua, type LuaModules } from "../../../scripting/lua/compile.ts";
 import type { Verdict } from "../../../scripting/sandbox/long-runs.ts";
 import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../../../scripting/sandbox/sandbox.ts";
@@ -33,6 +33,9 @@ import type { Parts } from "../parts.ts";
 const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
 /** Index of the first key in EVAL and FCALL. */
 const KEYS_AT = 3;
+
+const OVER_WRITE_LIMIT = { error: "ERR Script aborted: its writes exceed lua-write-limit" };
+const OVER_LOAD_LIMIT = new ReplyError("OOM the loaded Lua code would exceed lua-load-limit");
 
 /** The interpreter for scripts, or the one for functions. */
 interface Engine<Code> {
@@ -80,6 +83,10 @@ export class NodeScripting implements Scripting, ScriptHost {
   #excludedReaders: readonly PropagationTarget[] = [];
   allowsAll = false;
   #protocol: 2 | 3 = 2;
+  #writeLimitBytes = 0;
+  /** The value of `#writtenBytes` above which the running script is aborted; 0 without a limit. */
+  #maxWrittenBytes = 0;
+  #isOverWriteLimit = false;
 
   constructor(private readonly parts: ScriptingParts) {
     const { requests, replies, args, reply, config, stats } = parts;
@@ -97,6 +104,8 @@ export class NodeScripting implements Scripting, ScriptHost {
       },
     };
     this.#engine = new ScriptEngine(this.runtime);
+    this.#engine.onEvicted = () => void stats.totals.evictedScripts++;
+    config.watch("lua-write-limit", () => (this.#writeLimitBytes = config.number("lua-write-limit")));
   }
 
   get facts(): ScriptStats {
@@ -105,7 +114,16 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   load(code: Uint8Array): string {
-    return this.#engine.load(code).name;
+    const engine = this.#engine;
+    const isLoaded = engine.find(this.sha1(code))?.isEvictable === false;
+    if (!isLoaded) this.checkLoadLimit(() => engine.scripts.pinnedBytes + cachedSize(code));
+    return engine.load(code).name;
+  }
+
+  /** Throws a ReplyError if sources of this total size exceed `lua-load-limit`. */
+  checkLoadLimit(totalBytes: () => number): void {
+    const limitBytes = this.parts.config.number("lua-load-limit");
+    if (limitBytes > 0 && totalBytes() > limitBytes) throw OVER_LOAD_LIMIT;
   }
 
   find(sha: Uint8Array): Script | undefined {
@@ -144,6 +162,7 @@ export class NodeScripting implements Scripting, ScriptHost {
 
   checkProgress(canSuspend: boolean): Verdict {
     if (this.isRunning) this.calls.excludeScriptTime();
+    if (this.#isOverWriteLimit) return OVER_WRITE_LIMIT; // the script has caught the error of a call
     return this.parts.longScripts.checkProgress(canSuspend);
   }
 
@@ -175,6 +194,8 @@ export class NodeScripting implements Scripting, ScriptHost {
       client.scriptKeys = declaredKeys(args, keyCount);
     calls.begin(client);
     changes.deferUnit();
+    const isLimited = this.#writeLimitBytes > 0 && !client.isMaster;
+    this.#maxWrittenBytes = isLimited ? this.#writtenBytes + this.#writeLimitBytes : 0;
     this.parts.longScripts.begin(client, kind, calls);
     if (!byDigest) calls.excludeScriptTime(); // excludes compilation
     const stop = engine.run(code, KEYS_AT, keyCount);
@@ -204,6 +225,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     changes.handleEvents();
     if (this.#excludedReaders.length > 0) changes.excludeReaders([]);
     calls.end();
+    this.#isOverWriteLimit = false;
     if (stop === SUSPENDED) {
       changes.suspendUnit();
       calls.pinRoutes();
@@ -257,7 +279,16 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   call(): string | undefined {
-    return this.calls.call();
+    if (this.#maxWrittenBytes === 0 || this.#writtenBytes <= this.#maxWrittenBytes) return this.calls.call();
+    this.#isOverWriteLimit = true;
+    this.parts.stats.recordErrorReply(OVER_WRITE_LIMIT.error);
+    return OVER_WRITE_LIMIT.error;
+  }
+
+  /** A running total. After an earlier write of the same transaction, a script's records are logged at once. */
+  get #writtenBytes(): number {
+    const { changes } = this.parts;
+    return changes.loggedBytes + changes.log.pendingBytes;
   }
 
   get replyAt(): number {

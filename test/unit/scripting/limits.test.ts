@@ -1,0 +1,70 @@
+// Tests the limits of the script cache, of loaded code and of a script's writes.
+import { expect, test } from "bun:test";
+import { createHash } from "node:crypto";
+import { fileScope } from "../../support/cleanup.ts";
+import { bareNode, Peer } from "../../support/node.ts";
+
+const scope = fileScope();
+const sha = (code: string): string => createHash("sha1").update(code).digest("hex");
+const isCached = (peer: Peer, code: string): boolean =>
+  peer.ask("SCRIPT", "EXISTS", sha(code)) === "*1\r\n:1\r\n";
+const large = (n: number): string => `local text = '${String(n).padEnd(8000, "x")}' return ${n}`;
+const library = (n: number): string =>
+  `#!lua name=l${n}\nredis.register_function('f${n}', function() ${large(n)} end)`;
+
+test.each([
+  ["8", 502, 102],
+  ["7.0", 604, 0],
+])("compat-version %s keeps %d of 604 scripts", (version, count, evicted) => {
+  const node = bareNode(scope, { "compat-version": version });
+  const peer = new Peer(node);
+  const [loaded, loadedLater, used, unused] = ["return -1", "return -2", "return -3", "return -4"] as const;
+  peer.ask("SCRIPT", "LOAD", loaded);
+  for (const code of [loaded, loadedLater, used, unused]) peer.ask("EVAL", code, 0);
+  peer.ask("SCRIPT", "LOAD", loadedLater);
+  for (let n = 0; n < 600; n++) {
+    expect(peer.ask("EVAL", `return ${n} -- generated`, 0)).toBe(`:${n}\r\n`);
+    expect(peer.ask("EVALSHA", sha(used), 0)).toBe(":-3\r\n");
+  }
+  expect(peer.ask("INFO", "memory")).toContain(`number_of_cached_scripts:${count}\r`);
+  expect(node.stats.totals.evictedScripts).toBe(evicted);
+  expect([loaded, loadedLater, unused].map((code) => isCached(peer, code))).toEqual([
+    true,
+    true,
+    evicted === 0,
+  ]);
+  expect([peer.ask("EVAL", unused, 0), isCached(peer, unused)]).toEqual([":-4\r\n", true]);
+});
+
+test("EVAL evicts only near lua-memory-limit, and no script fails", () => {
+  const peer = new Peer(bareNode(scope, { "lua-memory-limit": "8mb" }));
+  for (let n = 0; n < 2000; n++) {
+    expect(peer.ask("EVAL", large(n), 0)).toBe(`:${n}\r\n`);
+    if (n === 800 || n === 1000) expect(isCached(peer, large(0))).toBe(n === 800);
+  }
+});
+
+test("loaded scripts still run when their compiled code exceeds lua-memory-limit", () => {
+  const peer = new Peer(bareNode(scope, { "lua-memory-limit": "8mb" }));
+  for (let n = 0; n < 1200; n++) expect(peer.ask("SCRIPT", "LOAD", large(n))).toContain(sha(large(n)));
+  for (let n = 0; n < 1200; n++) expect(peer.ask("EVALSHA", sha(large(n)), 0)).toBe(`:${n}\r\n`);
+});
+
+test("lua-load-limit refuses further scripts and libraries", () => {
+  const peer = new Peer(bareNode(scope, { "lua-load-limit": "20kb" }));
+  const isRefused = (...request: (string | Buffer)[]) => /^-OOM .*lua-load-limit/.test(peer.ask(...request));
+  expect([0, 1, 2, 0].map((n) => isRefused("SCRIPT", "LOAD", large(n)))).toEqual([false, false, true, false]);
+  expect([0, 1, 2].map((n) => isRefused("FUNCTION", "LOAD", library(n)))).toEqual([false, false, true]);
+  const dump = Buffer.from(
+    peer
+      .ask("FUNCTION", "DUMP")
+      .replace(/^.*\r\n/, "")
+      .slice(0, -2),
+    "latin1",
+  );
+  expect(peer.ask("FUNCTION", "RESTORE", dump, "FLUSH")).toBe("+OK\r\n");
+  peer.ask("CONFIG", "SET", "lua-load-limit", "10kb");
+  expect(isRefused("FUNCTION", "RESTORE", dump, "FLUSH")).toBe(true);
+  peer.ask("SCRIPT", "FLUSH");
+  expect(isRefused("SCRIPT", "LOAD", large(2))).toBe(false);
+});
