@@ -380,6 +380,7 @@ export class ClusterState extends PersistedState {
    * peer's gossip could add the node again.
    */
   forget(id: NodeId, nowMs: number, forMs = BLACKLIST_MS): void {
+    for (const [other, untilMs] of this.blacklist) if (untilMs < nowMs) this.blacklist.delete(other);
     this.blacklist.set(id, nowMs + forMs);
     for (const node of this.peers()) node.needsForgottenList = true;
   }

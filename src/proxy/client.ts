@@ -34,6 +34,8 @@ import { Transaction } from "./transaction.ts";
 const MAX_INPUT_BYTES = 1_048_576;
 /** The default of redis-server's hard `client-output-buffer-limit` for subscribers. */
 const PUBSUB_OUTPUT_LIMIT_BYTES = 33_554_432;
+/** Memory per queued request or subscription, beyond its bytes. */
+const ENTRY_BYTES = 64;
 
 export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   readonly createdAtMs = nowMs();
@@ -44,6 +46,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   readonly transaction: Transaction;
   readonly subscriptions = noSubscriptions();
   subscriptionCount = 0;
+  /** Total length of the subscribed names. */
+  subscriptionBytes = 0;
   profile: ConnectionProfile;
   readonly decoder = new Decoder();
   readonly #input: ProxyInput;
@@ -65,6 +69,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   #hasProtocolError = false;
   /** Pub/Sub messages that wait for a partly sent reply or for a subscription's confirmation. */
   #pushes: Uint8Array[] = [];
+  #pushBytes = 0;
   isSubscribing = false;
   #isRunning = false;
   #set: ShardSet;
@@ -91,12 +96,20 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
 
   received(chunk: Uint8Array): void {
     if (this.blockedRequest !== undefined && this.connection.probeEof()) return this.ended();
+    if (this.#inputBytes + chunk.length > this.pool.settings.inputLimitBytes)
+      return this.pool.closeClient(this, "its requests and subscriptions exceed client_input_limit");
     this.#input.receive(chunk);
     if (!this.#isInputSuspended) this.#run();
     if (!this.#isInputSuspended || this.#input.bufferedBytes <= MAX_INPUT_BYTES) return;
     // Keep reading from a blocked client: if its disconnect went unnoticed, a popped element would be lost.
     if (this.blockedRequest === undefined) this.connection.pauseInput();
     else if (this.#input.bufferedBytes > BACKPRESSURE_BYTES) this.connection.close();
+  }
+
+  get #inputBytes(): number {
+    const { queuedBytes, queuedCount } = this.transaction;
+    const entryCount = Math.max(0, queuedCount) + this.subscriptionCount;
+    return this.#input.bufferedBytes + queuedBytes + this.subscriptionBytes + entryCount * ENTRY_BYTES;
   }
 
   drained(): void {
@@ -477,14 +490,16 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
 
   /** Sends a Pub/Sub message between two replies, never inside one. */
   push(message: Uint8Array): void {
-    const { queuedBytes } = this.connection;
+    const queuedBytes = this.connection.queuedBytes + this.#pushBytes;
     if (queuedBytes > PUBSUB_OUTPUT_LIMIT_BYTES) return this.pool.closeForOutputLimit(this, queuedBytes);
     this.#pushes.push(message);
+    this.#pushBytes += message.length;
     this.#releasePushes();
   }
 
   #releasePushes(): void {
     if (this.isSubscribing || this.#pendingReplies.first?.isPartial === true) return;
+    this.#pushBytes = 0;
     for (const message of this.#pushes.splice(0)) this.#outbox.put(message, 0, message.length);
   }
 

@@ -67,6 +67,8 @@ export function sendToAllShards(client: ProxyClient, merge: Merge, skipsUnreacha
 /** Merges the shards' replies once all have arrived. */
 class FanOutReply {
   readonly #merger = new Merger();
+  /** Size of the parts that wait for slower shards. They count towards the client's output limit. */
+  #bufferedBytes = 0;
 
   constructor(
     private readonly pendingReply: PendingReply,
@@ -82,6 +84,11 @@ class FanOutReply {
 
   add(reply: Uint8Array, from: number, to: number, part: number): void {
     const merger = this.#merger;
+    const { client } = this.pendingReply;
+    if (merger.count === 0) client.onReplyStarted();
+    if (client.isDisconnected) return;
+    this.#bufferedBytes += to - from;
+    client.bufferedReplyBytes += to - from;
     merger.add(reply, from, to, this.skipsUnreachable ? merger.count : part);
     if (merger.count === this.count) this.#merge();
   }
@@ -97,6 +104,7 @@ class FanOutReply {
 
   #merge(): void {
     const merger = this.#merger;
+    this.pendingReply.client.bufferedReplyBytes -= this.#bufferedBytes;
     try {
       const [start, end] = merger.merge(this.merge, this.keys);
       this.pendingReply.take(merger.bytes, start, end, true);

@@ -22,7 +22,7 @@ export class PendingReply implements ReplyReceiver {
   #buffered: Uint8Array[] | undefined;
   #hasBegun = false;
 
-  constructor(private readonly client: ReplyQueueOwner) {}
+  constructor(readonly client: ReplyQueueOwner) {}
 
   get isPartial(): boolean {
     return this.#hasBegun && !this.isComplete;

@@ -169,12 +169,14 @@ export class Pool {
     this.set.stop();
   }
 
-  closeForOutputLimit({ id, connection }: ProxyClient, unread: number): void {
+  closeForOutputLimit(client: ProxyClient, unread: number): void {
+    this.closeClient(client, `output buffer limit exceeded with ${unread} unread bytes`);
+  }
+
+  closeClient({ id, connection }: ProxyClient, reason: string): void {
     if (connection.isClosed) return;
     const address = formatAddress(connection.remoteAddress, connection.remotePort);
-    this.log.warn(
-      `Closing client ${id} at ${address}: output buffer limit exceeded with ${unread} unread bytes`,
-    );
+    this.log.warn(`Closing client ${id} at ${address}: ${reason}`);
     connection.close();
   }
 

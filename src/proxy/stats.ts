@@ -2,6 +2,7 @@
 // request, or a connection that sends nothing, receives the statistics in Twemproxy's format.
 import { after, nowMs, pause } from "../io/clock.ts";
 import { machineName } from "../io/process.ts";
+import { ConnectionLimit } from "../io/serving/connection-limit.ts";
 import type { Connection, ConnectionHandler, Listener } from "../io/sockets.ts";
 import { aggregateStats, type StatsTree } from "./stats-tree.ts";
 import { byteText } from "../resp/byte-text.ts";
@@ -26,6 +27,7 @@ const PING = encodeRequest(["PING"]);
 
 export class StatsServer {
   #listeners: readonly Listener[] = [];
+  readonly #connections = new ConnectionLimit();
 
   /** @param workerCounters returns the pool's counters from the other worker processes */
   constructor(
@@ -45,6 +47,7 @@ export class StatsServer {
   }
 
   #accept(connection: Connection): ConnectionHandler {
+    this.#connections.add(connection);
     let isAnswered = false;
     const respond = (request?: HttpRequest): void => {
       if (isAnswered) return;

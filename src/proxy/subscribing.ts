@@ -32,7 +32,10 @@ const subscribe =
     const names = Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1));
     const { subscriptions } = client;
     const confirmations = names.map((name) => {
-      if (!subscriptions[kind].has(name)) client.subscriptionCount++;
+      if (!subscriptions[kind].has(name)) {
+        client.subscriptionCount++;
+        client.subscriptionBytes += name.length;
+      }
       subscriptions[kind].add(name);
       return confirmation(client, VERBS[kind][0], name, countOf(subscriptions, kind));
     });
@@ -58,6 +61,7 @@ const subscribe =
 function removeSubscription(client: ProxyClient, kind: TopicKind, name: string): void {
   if (!client.subscriptions[kind].delete(name)) return;
   client.subscriptionCount--;
+  client.subscriptionBytes -= name.length;
   client.pool.hub.unsubscribe(client, kind, name);
 }
 

@@ -35,6 +35,8 @@ interface Watch {
 
 export class Transaction {
   isOpen = false;
+  /** Size of the queued requests. */
+  queuedBytes = 0;
   #requests: Uint8Array[] = [];
   /** True if a command was rejected, so EXEC must fail. */
   #isAborted = false;
@@ -92,7 +94,9 @@ export class Transaction {
       if (!(error instanceof ReplyError)) throw error;
       return this.abortWith(error);
     }
-    this.#requests.push(this.client.request());
+    const request = this.client.request();
+    this.#requests.push(request);
+    this.queuedBytes += request.length;
     this.client.reply((reply) => reply.simple("QUEUED"));
   }
 
@@ -186,6 +190,7 @@ export class Transaction {
   #close(): void {
     this.isOpen = false;
     this.#requests = [];
+    this.queuedBytes = 0;
     this.#isAborted = false;
     this.#partition = undefined;
   }

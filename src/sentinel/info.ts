@@ -3,7 +3,7 @@
 import { infoFields } from "../resp/info-fields.ts";
 import { sendReplicaOf, confirmPromotion } from "./failover.ts";
 import type { Master, Replica, Role, Server } from "./instance.ts";
-import { addReplica } from "./masters.ts";
+import { addReplica, pruneReplicas } from "./masters.ts";
 import { isPromoted } from "./phase.ts";
 import { parseAddress } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
@@ -60,6 +60,7 @@ function discoverReplicas(step: StepContext, master: Master, fields: ReadonlyMap
     const replica = addReplica(step.state, master, address, step.nowMs);
     if (replica === undefined) continue;
     step.emitInstanceEvent("notice", "+slave", replica);
+    pruneReplicas(step, master);
     step.save();
   }
 }

@@ -13,9 +13,12 @@ import {
   type Replica,
 } from "./instance.ts";
 import { createLink, type Link } from "./link.ts";
-import { currentAddress } from "./phase.ts";
+import { currentAddress, isPromoted } from "./phase.ts";
 import type { SentinelState } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
+
+/** Replicas are never forgotten otherwise, and each restart may give a replica a new address. */
+const MAX_REPLICAS = 1024;
 
 function attachToLink<I extends Instance>(instance: I): I {
   instance.link.owners.add(instance);
@@ -102,6 +105,16 @@ export function removeMaster(step: StepContext, master: Master): void {
   for (const peer of master.sentinels.values()) removePeer(step, peer);
   release(step, master);
   step.state.masters.delete(master.name);
+}
+
+/** Above MAX_REPLICAS, forgets replicas that are down, in the order of their discovery. */
+export function pruneReplicas(step: StepContext, { replicas }: Master): void {
+  for (const replica of replicas.values()) {
+    if (replicas.size <= MAX_REPLICAS) return;
+    if (!replica.isDown || isPromoted(replica)) continue;
+    replicas.delete(replica.name);
+    release(step, replica);
+  }
 }
 
 function removeReplicas(step: StepContext, { replicas }: Master): void {

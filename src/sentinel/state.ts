@@ -7,6 +7,9 @@ import type { ScriptQueue } from "./scripts.ts";
 import { parseInteger } from "./number.ts";
 import { DEFAULT_TIMINGS, type Timings } from "./timings.ts";
 
+/** Any client can name a host in a hello, so resolved hostnames must not accumulate. */
+const MAX_UNUSED_ADDRESSES = 1024;
+
 export interface SentinelSettings {
   /**
    * The IP address announced to other sentinels, together with `announcePort`. An empty IP means the
@@ -74,6 +77,7 @@ export class SentinelState {
   isSaved = true;
   /** The last resolved IP address of each hostname. */
   readonly #addresses = new Map<string, string>();
+  #maxAddresses = MAX_UNUSED_ADDRESSES;
 
   constructor(
     readonly id: string,
@@ -87,7 +91,16 @@ export class SentinelState {
   }
 
   learnAddress(host: string, ip: string): void {
+    if (this.#addresses.size >= this.#maxAddresses) this.#forgetUnusedAddresses();
     this.#addresses.set(host.toLowerCase(), ip);
+  }
+
+  #forgetUnusedAddresses(): void {
+    const used = new Set(Array.from(this.instances(), ({ address }) => address.host.toLowerCase()));
+    for (const { formerAddress } of this.masters.values())
+      if (formerAddress !== undefined) used.add(formerAddress.host.toLowerCase());
+    for (const host of this.#addresses.keys()) if (!used.has(host)) this.#addresses.delete(host);
+    this.#maxAddresses = this.#addresses.size + MAX_UNUSED_ADDRESSES;
   }
 
   /**

@@ -19,6 +19,7 @@ const DEFAULTS = {
   timeout: 0,
   preconnect: false,
   client_connections: 0,
+  client_input_limit: "2gb",
   client_output_limit: "512mb",
   server_connections: 1,
   auto_eject_hosts: false,

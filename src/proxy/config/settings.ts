@@ -58,6 +58,8 @@ export interface PoolSettings extends PoolTls {
   readonly statsPort: number;
   /** Limit per process. 0 = limited only by open files. */
   readonly maxClients: number;
+  /** Limit on a client's undecoded input, open transaction and subscriptions. */
+  readonly inputLimitBytes: number;
   /** Limit on a client's unread replies. A single reply may exceed it. */
   readonly outputLimitBytes: number;
   /** Reply timeout of a shard. 0 = none. */
@@ -181,6 +183,7 @@ class PoolReader {
       statsPort: fields.number("stats_port"),
       workerCount: this.#workers(),
       maxClients: fields.number("client_connections"),
+      inputLimitBytes: fields.memory("client_input_limit"),
       outputLimitBytes: fields.memory("client_output_limit"),
       timeoutMs: fields.number("timeout"),
       preconnects: fields.flag("preconnect"),

@@ -31,6 +31,9 @@ import type { Log } from "../../io/serving/log.ts";
 import type { NodePubSub } from "../pubsub/pubsub.ts";
 import { Channels } from "./channels.ts";
 
+/** Limits the concurrent DNS lookups. The state machine requests a skipped lookup again. */
+const MAX_LOOKUPS = 1024;
+
 const TICK_MS = 50;
 
 export interface SentinelParts {
@@ -49,6 +52,8 @@ export class Sentinel implements SentinelApi {
   readonly #machine: SentinelMachine;
   readonly #channels: Channels;
   readonly #scripts = new Map<number, Script>();
+  /** The hostnames that are being resolved. */
+  readonly #lookups = new Set<string>();
   readonly #file: string;
   #timer: Timer | undefined;
 
@@ -134,7 +139,10 @@ export class Sentinel implements SentinelApi {
   }
 
   #resolve(host: string): void {
+    if (this.#lookups.has(host) || this.#lookups.size >= MAX_LOOKUPS) return;
+    this.#lookups.add(host);
     const found = contained((ip: string | undefined) => {
+      this.#lookups.delete(host);
       if (ip !== undefined && this.state.ipOf({ host, port: 0 }) !== ip)
         this.#feed({ type: "resolved", host, ip });
     });

@@ -9,7 +9,7 @@ import type { Config } from "../../config/config.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { KeyFeed, KeyListener } from "./key-feed.ts";
 
-/** Keys checked per cron run. */
+/** Keys checked per cron run, plus two for each new entry, so that writes cannot outpace the cleanup. */
 const KEYS_PER_CYCLE = 256;
 
 interface ReplicaExpiriesParts {
@@ -25,6 +25,7 @@ export class ReplicaExpiries implements KeyListener {
   isActive = false;
   /** Indexed by database and key. */
   readonly #changed = new Map<string, readonly [database: number, key: string]>();
+  #sizeAfterCycle = 0;
 
   constructor(private readonly parts: ReplicaExpiriesParts) {
     parts.feed.add(this);
@@ -54,9 +55,10 @@ export class ReplicaExpiries implements KeyListener {
   expireCycle(): void {
     const { keys, memory } = this.parts;
     // A live key moves to the end of the map. The limit ensures that it is checked only once per cycle.
-    let remaining = Math.min(KEYS_PER_CYCLE, this.#changed.size);
+    const addedCount = Math.max(0, this.#changed.size - this.#sizeAfterCycle);
+    let remaining = Math.min(KEYS_PER_CYCLE + 2 * addedCount, this.#changed.size);
     for (const [qualifiedKey, [database, name]] of this.#changed) {
-      if (remaining-- === 0) return;
+      if (remaining-- === 0) break;
       this.#changed.delete(qualifiedKey);
       memory.database = database;
       const key = bytesOf(name);
@@ -68,5 +70,6 @@ export class ReplicaExpiries implements KeyListener {
       }
       memory.withExpired(EXPIRED_DELETED, () => keys.has(key));
     }
+    this.#sizeAfterCycle = this.#changed.size;
   }
 }

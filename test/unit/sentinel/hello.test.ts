@@ -4,6 +4,7 @@
 import { expect, test } from "bun:test";
 import { readingOrder, readLine, writeLines } from "../../../src/sentinel/configuration.ts";
 import { handleHello } from "../../../src/sentinel/hello.ts";
+import { addReplica, pruneReplicas } from "../../../src/sentinel/masters.ts";
 import { SentinelMachine } from "../../../src/sentinel/machine.ts";
 import { viewOfMaster } from "../../../src/sentinel/requests.ts";
 import { ScriptQueue } from "../../../src/sentinel/scripts.ts";
@@ -112,4 +113,21 @@ test("the number of known sentinels is limited to 128", () => {
     );
   }
   expect(machine.state.masters.get("m")!.sentinels.size).toBe(128);
+});
+
+test("resolved hostnames that no instance uses do not accumulate", () => {
+  const { state } = sentinel();
+  addReplica(state, state.masters.get("m")!, { host: "HOST0", port: 1 }, 0);
+  for (let i = 0; i < 2000; i++) state.learnAddress(`host${i}`, "10.0.0.9");
+  const ips = [0, 1, 1999].map((i) => state.ipOf({ host: `host${i}`, port: 1 }));
+  expect(ips).toEqual(["10.0.0.9", "", "10.0.0.9"]);
+});
+
+test("above 1024 replicas, the oldest ones that are down are forgotten", () => {
+  const machine = sentinel();
+  const master = machine.state.masters.get("m")!;
+  for (let port = 1; port <= 1026; port++)
+    addReplica(machine.state, master, { host: "10.0.0.2", port }, 0)!.isDown = port > 1;
+  machine.runRequest((step) => pruneReplicas(step, master), 0);
+  expect([...master.replicas.keys()].slice(0, 2)).toEqual(["10.0.0.2:1", "10.0.0.2:4"]);
 });

@@ -2,6 +2,7 @@
 import { after } from "../../../io/clock.ts";
 import { contained } from "../../../io/fault-domain.ts";
 import { reasonOf } from "../../../io/reason.ts";
+import { ConnectionLimit } from "../../../io/serving/connection-limit.ts";
 import type { Connection, ConnectionHandler } from "../../../io/sockets.ts";
 import { byteText } from "../../../resp/byte-text.ts";
 import {
@@ -19,6 +20,7 @@ const MAX_REQUEST_LINE_BYTES = 8192;
 
 export class MetricsPort {
   readonly #ports: Ports;
+  readonly #connections = new ConnectionLimit();
 
   constructor(
     private readonly parts: PortsParts,
@@ -38,6 +40,7 @@ export class MetricsPort {
   }
 
   #accept(connection: Connection): ConnectionHandler {
+    this.#connections.add(connection);
     const timeout = after(REQUEST_TIMEOUT_MS, () => connection.close());
     let input = "";
     let isAnswered = false;
