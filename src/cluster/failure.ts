@@ -9,6 +9,8 @@
 // A "stall" is a period in which the local process did not run, for example because it was suspended. `step`
 // is the context of the event being handled (see step-context.ts).
 import { FLAG_FAIL, FLAG_PFAIL, type NodeId } from "./bus/message.ts";
+import { isVoter } from "./failover/majority.ts";
+import { sendToPeer } from "./failover/write-acks/messages.ts";
 import { cancelDelayedFail, broadcastFail } from "./gossip/fail-broadcast.ts";
 import {
   addFlags,
@@ -21,11 +23,12 @@ import {
   isSuspectedOrFailed,
   type ClusterNode,
 } from "./node.ts";
+import { electionMs } from "./options.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
  * Length of the time window, in node timeouts. A failure report is valid for this long, and a master with
- * slots stays FAIL for at least this long.
+ * slots stays FAIL for this long unless it is reinstated.
  */
 const WINDOW_IN_TIMEOUTS = 2;
 
@@ -132,6 +135,8 @@ export function handleFail(step: StepContext, sender: ClusterNode, failing: Node
   // The sender is a replica that reports its own master as failed. Ignore the message if this node has seen
   // that master alive recently, because the replica itself may be the node that stalled or lost its network.
   if (sender.masterId === failing && wasSeenRecently(step, node)) return;
+  // The message may predate the master's return. The master relies on this voter's confirmation by now.
+  if (isVoter(step.state.myself) && isVoter(node) && hasJustReturned(step, node)) return;
   // If this node is a replica that has just resumed from a stall, a FAIL message about its master may be old.
   // The master may have recovered since, so ignore the message.
   const mayBeStale = step.nowMs - step.state.resumedAtMs < STALE_MESSAGES_MS;
@@ -152,6 +157,9 @@ function wasSeenRecently(
   return nowMs - Math.max(dataReceivedAtMs, pongReceivedAtMs) < state.options.nodeTimeoutMs * 0.75;
 }
 
+const hasJustReturned = (step: StepContext, node: ClusterNode): boolean =>
+  step.nowMs - node.recoveredAtMs < windowMs(step) && node.linkUp && wasSeenRecently(step, node);
+
 function markFailed(step: StepContext, node: ClusterNode): void {
   dropFlags(node, FLAG_PFAIL);
   addFlags(node, FLAG_FAIL);
@@ -162,23 +170,33 @@ function markFailed(step: StepContext, node: ClusterNode): void {
 
 /** Called when a node replies to a PING. Clears PFAIL, or clears FAIL if that is allowed. */
 export function clearFailureIfNeeded(step: StepContext, node: ClusterNode): void {
-  if (isSuspected(node)) {
-    dropFlags(node, FLAG_PFAIL);
-    step.saveSoon();
-    step.markTopologyChanged();
-  } else if (hasFailed(node) && mayClearFailure(step, node)) {
-    dropFlags(node, FLAG_FAIL);
+  if (isSuspected(node) || (hasFailed(node) && mayClearFailure(step, node))) clearFailure(step, node);
+}
+
+/** Clears PFAIL or FAIL. */
+export function clearFailure(step: StepContext, node: ClusterNode): void {
+  if (hasFailed(node)) {
     step.log("notice", `Clear FAIL state for node ${node.id}: node is reachable again.`);
-    step.saveSoon();
-    step.markTopologyChanged();
+    reportValidVote(step, node);
   }
+  dropFlags(node, FLAG_PFAIL | FLAG_FAIL);
+  node.recoveredAtMs = step.nowMs;
+  step.saveSoon();
+  step.markTopologyChanged();
+}
+
+/** Notifies a master that has returned of this node's vote for one of its replicas, if the vote still counts. */
+function reportValidVote(step: StepContext, master: ClusterNode): void {
+  const validMs = master.votedAtMs + electionMs(step.state.options) - step.nowMs;
+  if (master.votedFor !== undefined && master.slotCount > 0 && validMs > 0)
+    sendToPeer(step, master, "voteNotice", `${master.votedFor.id} ${validMs}`);
 }
 
 /**
  * Returns true if the FAIL flag of a node that is reachable again may be cleared.
  * 1. A replica, or a master without slots, is cleared immediately, because no failover can be replacing it.
  * 2. A master with slots is cleared only after it has been FAIL for the whole time window, because one of its
- *    replicas may be in the middle of an election.
+ *    replicas may be in the middle of an election. The master can end this wait (failover/reinstatement.ts).
  */
 function mayClearFailure(step: StepContext, node: ClusterNode): boolean {
   if (isReplica(node) || node.slotCount === 0) return true;

@@ -1,4 +1,5 @@
 // Computes cluster_state (ok or fail), which decides whether this node serves requests.
+import { driveReinstatement } from "./failover/reinstatement.ts";
 import { isAwaitingCandidates } from "./failover/write-acks/fencing.ts";
 import { hasFailed, isInHandshake, isMaster, isSuspectedOrFailed } from "./node.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
@@ -41,6 +42,7 @@ export class Health {
     this.startedAtMs = step.nowMs;
     this.#isWaitingForPeers = true;
     state.isCurrent = false;
+    state.reinstatement?.confirmed.clear();
     step.pending.health = true;
     for (const node of state.peers()) {
       step.dropLink(node);
@@ -70,10 +72,12 @@ export class Health {
     const hasQuorum = reachable >= quorum(step);
     // If no master owns a slot, this node cannot be in a minority partition.
     if (!hasQuorum && state.size > 0) this.#minorityAtMs = nowMs;
-    const ok = hasQuorum && (!state.options.requireFullCoverage || isCovered(step));
+    driveReinstatement(step);
+    const isConfirmed = hasQuorum && state.reinstatement === undefined;
+    const ok = isConfirmed && (!state.options.requireFullCoverage || isCovered(step));
     const rejoinMs = Math.min(REJOIN_MAX_MS, Math.max(REJOIN_MIN_MS, state.options.nodeTimeoutMs));
     const isBack = nowMs - this.#minorityAtMs >= rejoinMs;
-    state.isCurrent = hasQuorum && isBack;
+    state.isCurrent = isConfirmed && isBack;
     if (ok === state.ok) return !ok;
     if (ok && isMaster(state.myself) && !isBack) return true;
     state.ok = ok;

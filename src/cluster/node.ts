@@ -78,6 +78,8 @@ export interface ClusterNode {
   dataReceivedAtMs: number;
   /** When FAIL was set. */
   failedAtMs: number;
+  /** When PFAIL or FAIL was last cleared. */
+  recoveredAtMs: number;
   /** When a replica of this master last requested a vote while the master was marked FAIL. */
   candidateAskedAtMs: number;
   /** When the local node last voted for a replica of this master. */
@@ -183,6 +185,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     metAtMs: 0,
     dataReceivedAtMs: 0,
     failedAtMs: 0,
+    recoveredAtMs: 0,
     candidateAskedAtMs: 0,
     votedAtMs: 0,
     promotedAtMs: 0,

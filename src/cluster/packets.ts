@@ -3,6 +3,7 @@
 // this node opened it. A "heartbeat" is a PING, PONG or MEET.
 import { byteText } from "../resp/byte-text.ts";
 import { handleAuthAck, handleElectionDenied } from "./failover/election.ts";
+import { handleReinstate, handleVoteNotice, noteOwnFlags } from "./failover/reinstatement.ts";
 import { handleAuthRequest } from "./failover/voting.ts";
 import { handleFail, clearFailureIfNeeded } from "./failure.ts";
 import { applyClaims, applyHeader, handleUpdate, updateAddress, updateOtherPort } from "./claims.ts";
@@ -156,6 +157,10 @@ function handleModuleMessage(
       return handleGrant(step, sender, Number(text));
     case KINDS.cancelReservation:
       return handleCancellation(step, sender, Number(text));
+    case KINDS.reinstate:
+      return handleReinstate(step, sender);
+    case KINDS.voteNotice:
+      return handleVoteNotice(step, text);
     case KINDS.deny:
       handleElectionDenied(step, sender, Number(text));
       return handleReservationDenied(step, sender, Number(text));
@@ -193,6 +198,7 @@ function handleHeartbeat(
   applyExtensions(step, sender, body.extensions);
   updateDialect(step, sender, dialect);
   applyAttributes(step, sender, body.extensions.attributes);
+  noteOwnFlags(step, sender, body.gossip, body.type === "pong");
 }
 
 /** Sends this node's attributes as soon as the peer is known to understand them. */

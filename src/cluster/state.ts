@@ -40,6 +40,7 @@ import type {
   Election,
   ManualFailover,
   Fence,
+  Reinstatement,
   ReplicaStatuses,
   ShardChange,
   Reservation,
@@ -220,6 +221,8 @@ export class ClusterState extends PersistedState {
    * it finished a long load of its data.
    */
   resumedAtMs = -Infinity;
+  /** Set while this master must not serve, because a replica could still be elected in its place. */
+  reinstatement: Reinstatement | undefined;
   /**
    * Local Pub/Sub subscriptions are numbered in sequence. `lastSubscription` is the number of the latest one.
    * `knownSubscription` is the number of the latest one that all publishing peers know about.

@@ -9,7 +9,14 @@
 // that learns of a new node through gossip forwards the news to a few peers at the next tick
 // (gossip-section.ts), so that chains of MEETs also converge. Each node sends each piece of news to each peer
 // at most once, so the traffic is bounded by the number of changes.
-import { FLAG_MEET, type Extensions, type GossipEntry, type Header, type NodeId } from "../bus/message.ts";
+import {
+  FLAG_MEET,
+  FLAG_PFAIL,
+  type Extensions,
+  type GossipEntry,
+  type Header,
+  type NodeId,
+} from "../bus/message.ts";
 import { hasNoAddress, isInHandshake, isSuspected, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { ClusterState } from "../state.ts";
 import type { Link } from "../state/link.ts";
@@ -112,7 +119,22 @@ function selectGossip(step: StepContext, to: ClusterNode | undefined, atLeast: n
   // Always include the PFAIL nodes.
   step.suspects ??= all.filter((node) => isSuspected(node) && isGossipable(node));
   for (const node of step.suspects) chosen.add(node);
-  return Array.from(chosen, toEntry);
+  const warning = to && failoverWarning(state, to);
+  if (warning === undefined) return Array.from(chosen, toEntry);
+  return [...[...chosen].filter((node) => node !== to).map(toEntry), warning];
+}
+
+/**
+ * Returns a gossip entry about the receiver itself if the receiver is a master that an election may replace
+ * (see ../failover/reinstatement.ts). A manual failover is reported as PFAIL, because a master that has
+ * restarted no longer pauses writes for it.
+ */
+function failoverWarning({ myself, manual }: ClusterState, to: ClusterNode): GossipEntry | undefined {
+  if (to.slotCount === 0) return undefined;
+  if (isSuspectedOrFailed(to)) return toEntry(to);
+  const isTakingOver =
+    myself.masterId === to.id && (manual.phase === "catchingUp" || manual.phase === "ready");
+  return isTakingOver ? { ...toEntry(to), flags: toEntry(to).flags | FLAG_PFAIL } : undefined;
 }
 
 const usualEntries = ({ nodes }: ClusterState): number =>

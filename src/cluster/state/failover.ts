@@ -27,6 +27,17 @@ export type Election =
   /** The last attempt failed. The next attempt may start at `untilMs`. */
   | { readonly phase: "backoff"; readonly untilMs: number };
 
+/** What a returning master knows about elections that could replace it. See ../failover/reinstatement.ts. */
+export interface Reinstatement {
+  /** The peers that flag this master, with the time of their last heartbeat. */
+  readonly flaggedAtMs: Map<NodeId, number>;
+  /** The peers that have replied without a flag. */
+  readonly confirmed: Set<NodeId>;
+  /** The candidates that have received a vote, with the time at which the vote expires. */
+  readonly votesEndAtMs: Map<NodeId, number>;
+  readonly askedAtMs: Map<NodeId, number>;
+}
+
 /** State of a CLUSTER FAILOVER, on the master or on the replica. */
 export type ManualFailover =
   | { readonly phase: "idle" }

@@ -12,7 +12,8 @@ import { ReplyError } from "../../resp/errors.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { Changes } from "./changes.ts";
 
-const STALL_MS = 1000;
+/** Shorter than any stall during which a failover can complete, even with a short node timeout. */
+const STALL_MS = 200;
 
 /** The modules of higher layers that act in every frame. They are called directly: this is the hot path. */
 interface FrameHooks {

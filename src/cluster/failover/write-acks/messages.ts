@@ -1,10 +1,11 @@
 // Cluster bus messages that only slotmesh nodes exchange. They are sent as MODULE messages, which
-// redis-server counts and ignores. They serve two features:
+// redis-server counts and ignores. They serve three features:
 //
 // - Failover with cluster-write-acks, where a write is acknowledged only after enough replicas have it. A
 //   "candidate" is a replica that tries to replace its master.
 // - Atomic slot migration. Before a master takes slots from another master, it "reserves" a new epoch: it
 //   asks the masters to vote for that epoch, so that no election can use the same one.
+// - The return of a master that is flagged FAIL (../reinstatement.ts).
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
 import type { ClusterNode } from "../../node.ts";
@@ -49,6 +50,10 @@ export const KINDS = {
   cancelReservation: 9,
   /** Asks a candidate to send `withdraw` if it did not replace the master. Payload: `masterId`. */
   outcomeRequest: 10,
+  /** A master that has returned asks the receiver to clear its FAIL flag. */
+  reinstate: 11,
+  /** The sender has voted for a replica of the receiver. Payload: `candidateId validMs`. */
+  voteNotice: 12,
 } as const;
 
 export function isSlotmeshMessage({ moduleId }: ModuleMessage): boolean {
