@@ -57,6 +57,8 @@ interface Endpoint {
 export class Socket implements RawSocket<unknown> {
   peer: Socket = this;
   isClosed = false;
+  /** When the process read the end of the stream or lost the socket. */
+  inputEndedAtMs = Infinity;
   readonly #route: Route;
   /** Sent segments that have not arrived yet. */
   readonly #inTransit: Segment[] = [];
@@ -145,6 +147,7 @@ export class Socket implements RawSocket<unknown> {
       this.#route.whenOpen(() => this.peer.#onAcknowledged(chunk.length));
       this.events.data(this, chunk);
     } else if (this.#unread.shift() === "fin") {
+      this.#noteEndOfInput();
       this.events.end(this);
     } else {
       this.#markClosed();
@@ -201,7 +204,13 @@ export class Socket implements RawSocket<unknown> {
     }
   }
 
+  #noteEndOfInput(): void {
+    const nowMs = Math.max(this.process.localMs, this.network.scheduler.nowMs);
+    this.inputEndedAtMs = Math.min(this.inputEndedAtMs, nowMs);
+  }
+
   #markClosed(): void {
+    this.#noteEndOfInput();
     this.isClosed = true;
     this.#unread = [];
     this.network.sockets.delete(this);

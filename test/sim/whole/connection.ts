@@ -1,6 +1,6 @@
 // A RESP client connection on the simulated network. It uses the tests' own parser, not the one in src.
-import type { RawSocket } from "../../../src/io/transport/transport.ts";
 import { type Argument, encodeRequest, type Plain, plain, ReplyReader } from "../../support/resp.ts";
+import type { Socket } from "../io/network.ts";
 import type { Simulation } from "../io/simulation.ts";
 
 export const PORT = 6379;
@@ -15,7 +15,7 @@ export class Connection {
   isClosed = false;
   /** Replies that no request was waiting for, such as Pub/Sub messages. */
   readonly pushes: Plain[] = [];
-  #socket: RawSocket<undefined> | undefined;
+  #socket: Socket | undefined;
   #unsent: Buffer = Buffer.alloc(0);
   readonly #waiting: ((reply: Plain) => void)[] = [];
 
@@ -28,9 +28,9 @@ export class Connection {
     const close = (): void => this.close();
     const attempt = sim.network.connect<undefined>(host, port, undefined, {
       open: (socket) => {
-        this.#socket = socket;
-        if (this.isClosed) socket.terminate();
-        else this.#flush();
+        if (this.isClosed) return socket.terminate();
+        this.#socket = socket as Socket;
+        this.#flush();
       },
       data: (_socket, chunk) => {
         reader.feed(chunk);
@@ -46,6 +46,11 @@ export class Connection {
       error: close,
     });
     attempt.ended.catch(close);
+  }
+
+  /** When the server saw this connection close. Infinity until then, and 0 if the connection never opened. */
+  get closeSeenAtMs(): number {
+    return this.#socket?.peer.inputEndedAtMs ?? 0;
   }
 
   /** Sends one request. An error reply is a string that starts with "-". */

@@ -1,11 +1,13 @@
 // A cluster client: sends each request to the owner of its slot and follows MOVED and ASK.
 import type { Argument, Plain } from "../../support/resp.ts";
 import type { Cluster } from "./cluster.ts";
-import { Connections, isError, NO_REPLY } from "./connection.ts";
+import { type Connection, Connections, isError, NO_REPLY } from "./connection.ts";
 
 const MAX_REDIRECTS = 4;
 
 export class Router {
+  /** The connection that carried the last request. */
+  lastConnection: Connection | undefined;
   readonly #connections: Connections;
   readonly #hosts = new Map<number, string>();
 
@@ -32,7 +34,8 @@ export class Router {
     let isAsking = false;
     for (let redirects = 0; ; redirects++) {
       const sent = isAsking ? [["ASKING"], ...requests] : requests;
-      const replies = await this.#connections.to(host).pipeline(sent, this.timeoutMs);
+      this.lastConnection = this.#connections.to(host);
+      const replies = await this.lastConnection.pipeline(sent, this.timeoutMs);
       const last = replies.at(-1)!;
       const reply = isError(last) && last.startsWith("-EXECABORT") ? replies.find(isError)! : last;
       const redirect = isError(reply) ? /^-(MOVED|ASK) \d+ (.*):/.exec(reply) : null;

@@ -1,22 +1,27 @@
 // The checker must report each kind of broken promise, and nothing in a correct history.
 import { expect, test } from "bun:test";
 import { check } from "./checker.ts";
-import { type FinalState, TagHistory, valueOf, type Write } from "./history.ts";
+import { type FinalState, type Outcome, TagHistory, valueOf, type Write } from "./history.ts";
 
-const acknowledged = (id: number, result = 0): Write => ({ id, outcome: "acknowledged", result });
+/** The ID is also the time at which the write was sent. */
+const write = (id: number, outcome: Outcome): Write => ({ id, sentAtMs: id, outcome });
+const acknowledged = (id: number, result = 0): Write => ({ ...write(id, "acknowledged"), result });
 const keys = (...ids: number[]) => new Map(ids.map((id) => [id, { value: valueOf(id), ttlMs: -1 }]));
 
 function sampleHistory(): TagHistory {
   const history = new TagHistory("t", 1);
-  history.appends.push(acknowledged(1, 1), { id: 2, outcome: "unknown" }, { id: 3, outcome: "rejected" });
-  history.reads.push([1, 2]);
-  history.increments.push(acknowledged(4, 1), { id: 5, outcome: "unknown" });
+  history.appends.push(acknowledged(1, 1), write(2, "unknown"), write(3, "rejected"));
+  history.reads.push({ ids: [1, 2], acknowledgedLength: 1, isFromReplacedMaster: false });
+  history.increments.push(acknowledged(4, 1), write(5, "unknown"));
   history.keys.set(6, { set: acknowledged(6), ttlMs: undefined });
   history.keys.set(7, { set: acknowledged(7), ttlMs: undefined, deletion: acknowledged(8, 1) });
   history.keys.set(9, { set: acknowledged(9), ttlMs: 100 });
   history.transfers.push(acknowledged(10, 1));
   history.pushes.push(acknowledged(11), acknowledged(12));
   history.pops.push(acknowledged(13, 11));
+  history.fields.set(20, { set: acknowledged(20), ttlMs: undefined });
+  history.fields.set(21, { set: acknowledged(21), ttlMs: 100 });
+  history.jobs.push(acknowledged(22));
   return history;
 }
 
@@ -28,6 +33,8 @@ const CORRECT: FinalState = {
   to: 1,
   ledger: [10],
   queue: [12],
+  fields: keys(20),
+  jobs: [22],
 };
 
 const ALWAYS_WRONG: [Partial<FinalState>, string][] = [
@@ -38,6 +45,7 @@ const ALWAYS_WRONG: [Partial<FinalState>, string][] = [
   [{ keys: keys(6, 9) }, "key 9 has not expired"],
   [{ keys: new Map([[6, { value: "x", ttlMs: -1 }]]) }, "key 6 has a value that was never written"],
   [{ keys: new Map([[6, { value: valueOf(6), ttlMs: 5 }]]) }, "key 6 has a wrong TTL"],
+  [{ fields: keys(20, 21) }, "field 21 has not expired"],
   [{ from: -2 }, "a transfer is partial"],
 ];
 
@@ -48,6 +56,8 @@ const LOSSES: [Partial<FinalState>, string][] = [
   [{ keys: keys() }, "key 6 is lost"],
   [{ keys: keys(6, 7) }, "deleted key 7 is back"],
   [{ from: 0, to: 0, ledger: [] }, "transfer 10 was acknowledged at position 1 and is lost"],
+  [{ fields: keys() }, "field 20 is lost"],
+  [{ jobs: [] }, "job 22 is lost"],
   [{ queue: [11, 12] }, "a popped element came back"],
   [{ queue: [] }, "pushed elements are lost: 12"],
 ];
@@ -69,16 +79,30 @@ test("a DEL that found no key does not excuse the loss of the key", () => {
   const history = sampleHistory();
   history.keys.get(7)!.deletion = acknowledged(8, 0);
   expect(check(history, CORRECT, true).join()).toContain("key 7 is lost");
-  history.keys.get(7)!.deletion = { id: 8, outcome: "unknown" };
+  history.keys.get(7)!.deletion = write(8, "unknown");
   expect(check(history, CORRECT, true)).toEqual([]);
 });
 
 test("each unanswered pop excuses one missing element", () => {
   const history = sampleHistory();
-  history.pops.push({ id: 14, outcome: "unknown" });
+  history.pops.push({ ...write(14, "unknown"), connection: { closeSeenAtMs: 16 } });
   expect(check(history, { ...CORRECT, queue: [] }, true)).toEqual([]);
   history.pushes.push(acknowledged(15));
   expect(check(history, { ...CORRECT, queue: [] }, true).join()).toContain("pushed elements are lost: 12,15");
+});
+
+test("an unanswered pop excuses no element that was pushed after the server saw the close", () => {
+  const history = sampleHistory();
+  history.pops.push({ ...write(10, "unknown"), connection: { closeSeenAtMs: 11 } });
+  expect(check(history, { ...CORRECT, queue: [] }, true).join()).toContain("pushed elements are lost: 12");
+});
+
+test("only a replaced master may miss an acknowledged append", () => {
+  const history = sampleHistory();
+  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: true });
+  expect(check(history, CORRECT, true)).toEqual([]);
+  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: false });
+  expect(check(history, CORRECT, true).join()).toContain("a read returned 0 of 1 acknowledged elements");
 });
 
 test("an interrupted migration excuses losses and partial transfers, but no invented data", () => {

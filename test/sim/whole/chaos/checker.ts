@@ -1,5 +1,13 @@
 // Verifies a history against the promises in docs/acknowledged-writes.md.
-import { type FinalState, SHORT_TTL_MS, type TagHistory, valueOf, type Write } from "./history.ts";
+import {
+  type FinalState,
+  type KeyHistory,
+  SHORT_TTL_MS,
+  type StoredValues,
+  type TagHistory,
+  valueOf,
+  type Write,
+} from "./history.ts";
 
 /**
  * Returns the violated promises for one hash tag.
@@ -10,7 +18,8 @@ export function check(history: TagHistory, final: FinalState, isDurable: boolean
   // An interrupted key-by-key migration can leave each key of the slot at a different point in its history.
   if (!history.wasInterrupted) {
     problems.push(...partialTransfers(history, final));
-    if (isDurable) problems.push(...lostWrites(history, final));
+    if (isDurable)
+      problems.push(...lostWrites(history, final), ...lostElements(history, final), ...staleReads(history));
   }
   return problems.map((problem) => `{${history.tag}} in slot ${history.slot}: ${problem}`);
 }
@@ -24,7 +33,7 @@ const poppedIds = (history: TagHistory): number[] =>
 
 /** Nothing is duplicated or invented, and a rejected write has no effect. */
 function* inventedData(history: TagHistory, final: FinalState): Generator<string> {
-  for (const list of [final.list, ...history.reads])
+  for (const list of [final.list, ...history.reads.map(({ ids }) => ids)])
     yield* inventedElements("the list", list, history.appends);
   yield* inventedElements("the ledger", final.ledger, history.transfers);
   yield* inventedElements("the queue", final.queue, history.pushes);
@@ -32,13 +41,24 @@ function* inventedData(history: TagHistory, final: FinalState): Generator<string
   const increments = mayHaveRun(history.increments).length;
   if (final.counter > increments)
     yield `the counter is ${final.counter} after at most ${increments} increments`;
-  for (const [id, { value, ttlMs }] of final.keys) {
-    const key = history.keys.get(id);
-    if (key === undefined || key.set.outcome === "rejected") yield `key ${id} exists but was never written`;
-    else if (value !== valueOf(id)) yield `key ${id} has a value that was never written`;
-    else if (key.ttlMs !== undefined && key.ttlMs <= SHORT_TTL_MS) yield `key ${id} has not expired`;
+  yield* inventedElements("the jobs", final.jobs, history.jobs);
+  yield* inventedValues("key", history.keys, final.keys);
+  yield* inventedValues("field", history.fields, final.fields);
+}
+
+function* inventedValues(
+  noun: string,
+  written: ReadonlyMap<number, KeyHistory>,
+  stored: StoredValues,
+): Generator<string> {
+  for (const [id, { value, ttlMs }] of stored) {
+    const key = written.get(id);
+    if (key === undefined || key.set.outcome === "rejected")
+      yield `${noun} ${id} exists but was never written`;
+    else if (value !== valueOf(id)) yield `${noun} ${id} has a value that was never written`;
+    else if (key.ttlMs !== undefined && key.ttlMs <= SHORT_TTL_MS) yield `${noun} ${id} has not expired`;
     else if (key.ttlMs === undefined ? ttlMs !== -1 : ttlMs < 0)
-      yield `key ${id} has a wrong TTL of ${ttlMs}`;
+      yield `${noun} ${id} has a wrong TTL of ${ttlMs}`;
   }
 }
 
@@ -68,26 +88,52 @@ function* lostWrites(history: TagHistory, final: FinalState): Generator<string> 
   for (const { id, result } of acknowledged(history.transfers))
     if (final.ledger[result! - 1] !== id)
       yield `transfer ${id} was acknowledged at position ${result} and is lost`;
-  for (const read of history.reads)
+  for (const { ids: read } of history.reads)
     if (read.some((id, at) => final.list[at] !== id)) yield `a read of ${read.length} elements is lost`;
 
   const counts = acknowledged(history.increments).map(({ result }) => result!);
   if (new Set(counts).size < counts.length || counts.some((count) => count > final.counter))
     yield `an acknowledged increment is lost: the counter is ${final.counter} after the replies ${counts}`;
 
-  for (const [id, { set, ttlMs, deletion }] of history.keys) {
+  yield* lostValues("key", history.keys, final.keys);
+  yield* lostValues("field", history.fields, final.fields);
+}
+
+function* lostValues(
+  noun: string,
+  written: ReadonlyMap<number, KeyHistory>,
+  stored: StoredValues,
+): Generator<string> {
+  for (const [id, { set, ttlMs, deletion }] of written) {
     // A DEL that replied 0 found the key missing already.
     const mayBeDeleted = deletion?.outcome === "unknown" || deletion?.result === 1;
     const mayBeGone = (ttlMs ?? Infinity) <= SHORT_TTL_MS || mayBeDeleted;
-    if (deletion?.outcome === "acknowledged" && final.keys.has(id)) yield `deleted key ${id} is back`;
-    if (set.outcome === "acknowledged" && !mayBeGone && !final.keys.has(id)) yield `key ${id} is lost`;
+    if (deletion?.outcome === "acknowledged" && stored.has(id)) yield `deleted ${noun} ${id} is back`;
+    if (set.outcome === "acknowledged" && !mayBeGone && !stored.has(id)) yield `${noun} ${id} is lost`;
   }
+}
+
+/** Each pushed element is delivered once or stays in its list. */
+function* lostElements(history: TagHistory, final: FinalState): Generator<string> {
+  for (const { id } of acknowledged(history.jobs))
+    if (!final.jobs.includes(id)) yield `job ${id} is lost, although its consumer had closed before the push`;
 
   const delivered = [...poppedIds(history), ...final.queue];
   const found = new Set(delivered);
   if (found.size < delivered.length) yield "a popped element came back";
   const missing = acknowledged(history.pushes).filter(({ id }) => !found.has(id));
-  // A pop without a reply may have removed one element.
-  if (missing.length > history.pops.filter(({ outcome }) => outcome === "unknown").length)
+  // A pop without a reply may have removed one element, but only until the server saw its client close.
+  // Pair the latest push with the latest such pop, and so on.
+  const closesAtMs = history.pops
+    .flatMap(({ connection }) => connection?.closeSeenAtMs ?? [])
+    .toSorted((a, b) => b - a);
+  if (missing.toReversed().some(({ sentAtMs }, rank) => sentAtMs >= (closesAtMs[rank] ?? 0)))
     yield `pushed elements are lost: ${missing.map(({ id }) => id)}`;
+}
+
+/** A read returns every append that was acknowledged before the read was sent. */
+function* staleReads(history: TagHistory): Generator<string> {
+  for (const { ids, acknowledgedLength, isFromReplacedMaster } of history.reads)
+    if (ids.length < acknowledgedLength && !isFromReplacedMaster)
+      yield `a read returned ${ids.length} of ${acknowledgedLength} acknowledged elements`;
 }

@@ -11,6 +11,9 @@ import type { SyncMonitor } from "./sync-monitor.ts";
 /** The wall clock of a machine is never further than this from the true time. */
 export const MAX_CLOCK_OFFSET_MS = 2000;
 
+/** A network delay that is too short to make a node look failed. */
+const SHORT_DELAY_MS = 100;
+
 /** Log lines at which a node is in the middle of something. */
 const CRITICAL_MOMENT = /^computing|election|resync|sync:|rewrit|migration/i;
 
@@ -82,6 +85,12 @@ export class Faults {
     ];
     if (profile.crashes === "none") return mild;
     const group = (): Server[] => (this.#random.chance(0.6) ? cluster.shardOf(any()) : cluster.servers);
+    if (profile.crashes === "wholeShards")
+      return [
+        [2, () => this.#blackout(group())],
+        [2, () => this.#delay(any(), SHORT_DELAY_MS)],
+        [1, () => this.#resetConnections(any())],
+      ];
     return [
       [4, () => this.#crash(any())],
       ...mild,
@@ -111,9 +120,9 @@ export class Faults {
     return peers.map(({ host }) => this.#sim.network.route(server.host, host));
   }
 
-  async #delay(server: Server): Promise<void> {
+  async #delay(server: Server, maxMs = 400): Promise<void> {
     const routes = this.#routesFrom(server);
-    const delayMs = Math.ceil(this.#someTimeUpTo(400));
+    const delayMs = Math.ceil(this.#someTimeUpTo(maxMs));
     for (const route of routes) route.extraDelayMs = delayMs;
     await this.#lasts(`delay from ${server.name} to ${routes.length} nodes by ${delayMs} ms`, 2500);
     for (const route of routes) route.extraDelayMs = 0;
@@ -210,8 +219,24 @@ export class Faults {
   }
 
   async #blackout(servers: readonly Server[]): Promise<void> {
+    // With asynchronous replication, a promotion that the old master has not learned of can lose writes.
+    const isSettled = (server: Server): boolean =>
+      server.isRunning && this.cluster.shardOf(server).filter(({ isMaster }) => isMaster).length === 1;
+    if (this.profile.crashes === "wholeShards" && !servers.every(isSettled)) return;
+    const late = servers.filter(({ isMaster }) => this.#random.chance(isMaster ? 0.4 : 0.1));
     for (const server of servers) server.losePower();
-    await Promise.all(servers.map((server) => this.#restartLater(server)));
+    await Promise.all(
+      servers.map((server) =>
+        late.includes(server) ? this.#restartSecondsLater(server) : this.#restartLater(server),
+      ),
+    );
+  }
+
+  /** Restarts a server after its peers have flagged it FAIL. A delay stretches the steps of its return. */
+  async #restartSecondsLater(server: Server): Promise<void> {
+    await this.#sim.sleep(this.#random.between(2000, 5000));
+    this.#restart(server);
+    await Promise.all(this.cluster.shardOf(server).map((member) => this.#delay(member, SHORT_DELAY_MS)));
   }
 
   async #restartLater(server: Server): Promise<void> {

@@ -10,10 +10,11 @@ export interface Profile {
   readonly isDurable: boolean;
   /**
    * Which nodes may crash. `any`: any number at any time. `onePerShard`: one node of a shard, and only while
-   * the other nodes of that shard are in sync. `idleDisk`: a node whose disk is healthy and not syncing. `none` also rules out every other fault that can cause an
-   * automatic failover.
+   * the other nodes of that shard are in sync. `idleDisk`: a node whose disk is healthy and not syncing.
+   * `wholeShards`: all nodes of a shard at once. `wholeShards` and `none` also rule out every other fault that
+   * can cause an automatic failover.
    */
-  readonly crashes: "any" | "onePerShard" | "idleDisk" | "none";
+  readonly crashes: "any" | "onePerShard" | "idleDisk" | "wholeShards" | "none";
   /** True if a crash may take the machine with it, and not only the process. */
   readonly losesPower: boolean;
   /** True if all machines of a shard, or of the cluster, may lose power at once. */
@@ -81,7 +82,14 @@ const everysec = (): Variant => ({
   hasBlackouts: false,
 });
 
-const VARIANTS = { asynchronous, planned, writeAcks, writeAcksAndAlways, always, everysec };
+const powerFailures = (random: Random): Variant => ({
+  ...always(),
+  replicas: random.between(1, 2),
+  directives: { ...ALWAYS, "cluster-node-timeout": 1500 },
+  crashes: "wholeShards",
+});
+
+const VARIANTS = { asynchronous, planned, writeAcks, writeAcksAndAlways, always, everysec, powerFailures };
 
 /** Each variant twice: with occasional slot migrations, and with little else than slot migrations. */
 export const PROFILE_COUNT = 2 * Object.keys(VARIANTS).length;

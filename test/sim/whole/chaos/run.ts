@@ -8,6 +8,7 @@ import { repairSlot } from "../migrations.ts";
 import { Router } from "../router.ts";
 import { check } from "./checker.ts";
 import { Faults, MAX_CLOCK_OFFSET_MS } from "./faults.ts";
+import { readFinalState } from "./final-state.ts";
 import { SHORT_TTL_MS, type TagHistory } from "./history.ts";
 import { Operator } from "./operator.ts";
 import { profileOf } from "./profiles.ts";
@@ -66,7 +67,7 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
 
   const problems: string[] = [];
   for (const history of histories)
-    problems.push(...check(history, await workload.readFinalState(history), profile.isDurable));
+    problems.push(...check(history, await readFinalState(cluster, history), profile.isDurable));
   if (problems.length > 0) throw new Error(`${problems.slice(0, 8).join("\n")}\nprofile ${profile.name}`);
 
   const add = (name: string, count: number): void => void (counts[name] = (counts[name] ?? 0) + count);

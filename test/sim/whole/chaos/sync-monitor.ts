@@ -2,12 +2,26 @@
 // failover counts as such a loss. A shard can afford the next loss once all its replicas have caught up
 // and its master has announced them.
 import type { Cluster, Shard } from "../cluster.ts";
+import type { Server } from "../server.ts";
 
 const CHECK_INTERVAL_MS = 150;
 
 /** Changes whenever a node of the shard starts, stops, joins, leaves or changes its role. */
 export const stateOf = (shard: Shard): string =>
   shard.map(({ name, starts, isRunning, isMaster }) => [name, starts, isRunning, isMaster].join(" ")).join();
+
+/** Returns the nodes that still act as masters, although their shard knows of a master with a later epoch. */
+export function replacedMasters(cluster: Cluster): Server[] {
+  return cluster.servers.filter((server) => {
+    if (!server.isMaster) return false;
+    const ownEpoch = server.node!.cluster!.state.myself.configEpoch;
+    const others = cluster.shardOf(server).filter((other) => other !== server);
+    const known = others.flatMap(({ node }) =>
+      others.flatMap(({ id }) => node?.cluster!.state.nodes.get(id) ?? []),
+    );
+    return known.some(({ slotCount, configEpoch }) => slotCount > 0 && configEpoch >= ownEpoch);
+  });
+}
 
 export class SyncMonitor {
   /** The state of each shard when it was last found in sync. */

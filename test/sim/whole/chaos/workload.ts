@@ -2,9 +2,11 @@
 import type { Argument, Plain } from "../../../support/resp.ts";
 import { luaComputingFor } from "../../io/simulation.ts";
 import type { Cluster } from "../cluster.ts";
-import { isError, NO_REPLY } from "../connection.ts";
+import { Connection, isError, NO_REPLY } from "../connection.ts";
 import { Router } from "../router.ts";
-import { type FinalState, SHORT_TTL_MS, TagHistory, valueOf, type Write } from "./history.ts";
+import { numbersOf } from "./final-state.ts";
+import { SHORT_TTL_MS, TagHistory, valueOf, type Write } from "./history.ts";
+import { replacedMasters } from "./sync-monitor.ts";
 
 const TAG_COUNT = 9;
 const CLIENT_COUNT = 6;
@@ -24,8 +26,6 @@ redis.call('DECR', KEYS[1])
 for _ = 1, tonumber(ARGV[2]) do ${luaComputingFor(80)} end
 redis.call('INCR', KEYS[2])
 return redis.call('RPUSH', KEYS[3], ARGV[1])`;
-
-const numbersOf = (reply: Plain): number[] => (reply as Plain[]).map(Number);
 
 export class Workload {
   readonly histories: TagHistory[] = [];
@@ -76,10 +76,13 @@ export class Workload {
     const spin = random.chance(0.04) ? random.between(1, 4) : 0;
     return random.weighted<Promise<unknown>>([
       [4, () => write(history.appends, (id) => [["RPUSH", history.key("list"), id]])],
-      [1, () => this.#readList(router, history)],
+      [2, () => this.#readList(router, history)],
       [2, () => write(history.increments, () => [["INCR", history.key("counter")]])],
-      [3, () => this.#setKey(router, history)],
-      [2, () => this.#deleteKey(router, history)],
+      [2.5, () => this.#set(router, history, "keys")],
+      [1.5, () => this.#set(router, history, "fields")],
+      [1.5, () => this.#delete(router, history, "keys")],
+      [0.7, () => this.#delete(router, history, "fields")],
+      [0.7, () => this.#closeWhileBlocked(router, history)],
       [
         2,
         () =>
@@ -99,12 +102,12 @@ export class Workload {
   }
 
   #newWrite(): Write {
-    return { id: ++this.#lastId, outcome: "unknown" };
+    return { id: ++this.#lastId, sentAtMs: this.cluster.sim.nowMs, outcome: "unknown" };
   }
 
   async #run(router: Router, { slot }: TagHistory, write: Write, requests: Argument[][]): Promise<void> {
     const reply = await router.send(slot, requests);
-    if (reply === NO_REPLY) return;
+    if (reply === NO_REPLY) return void (write.connection = router.lastConnection!);
     const last: Plain = Array.isArray(reply) ? reply.at(-1) : reply;
     if (isError(last) && (last !== reply || !REJECTIONS.test(last)))
       throw new Error(`unexpected reply to ${requests.join(" ").slice(0, 200)}: ${reply}`);
@@ -112,30 +115,61 @@ export class Workload {
     if (!isError(reply) && last !== null) write.result = Number(last);
   }
 
-  #setKey(router: Router, history: TagHistory): Promise<void> {
+  #set(router: Router, history: TagHistory, kind: "keys" | "fields"): Promise<void> {
     const { random } = this.cluster.sim;
     const set = this.#newWrite();
     const ttlMs = random.chance(0.5)
       ? undefined
       : random.pick([LONG_TTL_MS, random.between(1, SHORT_TTL_MS)]);
-    history.keys.set(set.id, { set, ttlMs });
+    history[kind].set(set.id, { set, ttlMs });
     const expiry = ttlMs === undefined ? [] : ["PX", ttlMs];
-    return this.#run(router, history, set, [["SET", history.key(set.id), valueOf(set.id), ...expiry]]);
+    const request =
+      kind === "keys"
+        ? ["SET", history.key(set.id), valueOf(set.id), ...expiry]
+        : ["HSETEX", history.key("hash"), ...expiry, "FIELDS", 1, set.id, valueOf(set.id)];
+    return this.#run(router, history, set, [request]);
   }
 
-  async #deleteKey(router: Router, history: TagHistory): Promise<void> {
-    const keys = [...history.keys.values()].filter(
+  async #delete(router: Router, history: TagHistory, kind: "keys" | "fields"): Promise<void> {
+    const keys = [...history[kind].values()].filter(
       ({ set, deletion }) => set.outcome === "acknowledged" && !deletion,
     );
     if (keys.length === 0) return;
     const key = this.cluster.sim.random.pick(keys);
     key.deletion = this.#newWrite();
-    await this.#run(router, history, key.deletion, [["DEL", history.key(key.set.id)]]);
+    const { id } = key.set;
+    const request = kind === "keys" ? ["DEL", history.key(id)] : ["HDEL", history.key("hash"), id];
+    await this.#run(router, history, key.deletion, [request]);
+  }
+
+  /** A consumer blocks on a new list and closes. A job is pushed as soon as the server has seen the close. */
+  async #closeWhileBlocked(router: Router, history: TagHistory): Promise<void> {
+    const { sim } = this.cluster;
+    const job = this.#newWrite();
+    const key = history.key(`job${job.id}`);
+    if (isError(await router.call(history.slot, "LLEN", key))) return;
+    const consumer = new Connection(sim, router.lastConnection!.host);
+    await consumer.pipeline([["PING"]], CLIENT_TIMEOUT_MS);
+    // The reply to the write can wait at the reply barrier, which keeps the server's socket open.
+    void consumer.pipeline([
+      ["SET", history.key("probe"), 1],
+      ["BLPOP", key, 0],
+    ]);
+    await sim.sleep(sim.random.pick([0, 0, 1, 20]));
+    consumer.close();
+    const isSeen = (): boolean => consumer.closeSeenAtMs < Infinity;
+    if (!(await sim.poll(isSeen, 1, 0.05)) && !(await sim.poll(isSeen, 200, 5))) return;
+    history.jobs.push(job);
+    await this.#run(router, history, job, [["RPUSH", key, job.id]]);
   }
 
   async #readList(router: Router, history: TagHistory): Promise<void> {
+    const acknowledgedLength = Math.max(0, ...history.appends.map(({ result }) => result ?? 0));
+    const replaced = replacedMasters(this.cluster);
     const reply = await router.call(history.slot, "LRANGE", history.key("list"), 0, -1);
-    if (!isError(reply)) history.reads.push(numbersOf(reply));
+    if (isError(reply)) return;
+    const isFromReplacedMaster = replaced.some(({ host }) => host === router.lastConnection!.host);
+    history.reads.push({ ids: numbersOf(reply), acknowledgedLength, isFromReplacedMaster });
   }
 
   /** Reads from any server, so replicas are checked too. Most servers reply with a redirect. */
@@ -155,31 +189,5 @@ export class Workload {
     if (!server.isMaster && sentAtMs < history.keyMigrationEndedAtMs) return;
     const [from = 0, to = 0, ledgerLength = 0] = numbersOf(replies.at(-1)!);
     history.balances.push({ from, to, ledgerLength });
-  }
-
-  /** Reads all data of a hash tag from the owner of its slot. The cluster must be healthy. */
-  async readFinalState(history: TagHistory): Promise<FinalState> {
-    const owner = (await this.cluster.ownerOf(history.slot))!;
-    const number = async (name: string): Promise<number> =>
-      Number(await owner.must("GET", history.key(name)));
-    const list = async (name: string): Promise<number[]> =>
-      numbersOf(await owner.must("LRANGE", history.key(name), 0, -1));
-    const keys = new Map<number, { value: string; ttlMs: number }>();
-    const readKey = async (key: string): Promise<void> => {
-      const id = /:(\d+)$/.exec(key)?.[1];
-      if (id === undefined) return;
-      const [value, ttlMs] = await Promise.all([owner.must("GET", key), owner.must("PTTL", key)]);
-      if (value !== null) keys.set(Number(id), { value: String(value), ttlMs: Number(ttlMs) });
-    };
-    await Promise.all(((await owner.must("KEYS", history.key("*"))) as string[]).map(readKey));
-    return {
-      list: await list("list"),
-      counter: await number("counter"),
-      keys,
-      from: await number("from"),
-      to: await number("to"),
-      ledger: await list("ledger"),
-      queue: await list("queue"),
-    };
   }
 }

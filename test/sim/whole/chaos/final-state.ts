@@ -1,0 +1,43 @@
+// Reads the clients' data after a run.
+import type { Argument, Plain } from "../../../support/resp.ts";
+import type { Cluster } from "../cluster.ts";
+import type { FinalState, StoredValues, TagHistory } from "./history.ts";
+
+export const numbersOf = (reply: Plain): number[] => (reply as Plain[]).map(Number);
+
+/** Reads all data of a hash tag from the owner of its slot. The cluster must be healthy. */
+export async function readFinalState(cluster: Cluster, history: TagHistory): Promise<FinalState> {
+  const owner = (await cluster.ownerOf(history.slot))!;
+  const number = async (name: string): Promise<number> => Number(await owner.must("GET", history.key(name)));
+  const list = async (name: string): Promise<number[]> =>
+    numbersOf(await owner.must("LRANGE", history.key(name), 0, -1));
+  /** Each name ends in an ID. `requestsOf` returns the requests for the value and for the time to live. */
+  const values = async (names: Plain, requestsOf: (name: string) => Argument[][]): Promise<StoredValues> => {
+    const stored = new Map<number, { value: string; ttlMs: number }>();
+    const read = async (name: string): Promise<void> => {
+      const [value, ttlMs] = await Promise.all(requestsOf(name).map((request) => owner.must(...request)));
+      if (value !== null)
+        stored.set(Number(name.split(":").at(-1)), { value: String(value), ttlMs: Number(ttlMs) });
+    };
+    await Promise.all((names as string[]).map(read));
+    return stored;
+  };
+  const hash = history.key("hash");
+  return {
+    list: await list("list"),
+    counter: await number("counter"),
+    keys: await values(await owner.must("KEYS", history.key("[0-9]*")), (key) => [
+      ["GET", key],
+      ["PTTL", key],
+    ]),
+    fields: await values(await owner.must("HKEYS", hash), (field) => [
+      ["HGET", hash, field],
+      ["HPTTL", hash, "FIELDS", 1, field],
+    ]),
+    from: await number("from"),
+    to: await number("to"),
+    ledger: await list("ledger"),
+    queue: await list("queue"),
+    jobs: (await Promise.all(history.jobs.map(({ id }) => list(`job${id}`)))).flat(),
+  };
+}
