@@ -1,5 +1,6 @@
 // The ACL file format, which is also the format of ACL LIST: one `user <name> <rule> ...` line per user. Words
 // are separated by spaces. Unlike in redis.conf, quotes are ordinary characters.
+import { describeInvisible, describeLookalike } from "../resp/lookalikes.ts";
 import type { AclEnvironment } from "./catalog.ts";
 import { RuleError } from "./rule-error.ts";
 import { UserRules } from "./user-rules.ts";
@@ -9,6 +10,8 @@ export interface AclFile {
   readonly users: UserDefinitions;
   /** One sentence per invalid line. The sentences contain no passwords. */
   readonly errors: readonly string[];
+  /** One sentence per valid line in which an invisible character is part of a name, password or pattern. */
+  readonly warnings: readonly string[];
 }
 
 export function formatUserLine({ name, rules }: Pick<User, "name" | "rules">): string {
@@ -28,20 +31,29 @@ export function parseUser(environment: AclEnvironment, name: string, words: read
 export function parseAclFile(environment: AclEnvironment, text: string, fileName: string): AclFile {
   const users = new Map<string, UserRules>();
   const errors: string[] = [];
+  const warnings: string[] = [];
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     if (/^[ \t]*(#|$)/.test(line)) continue;
     const [keyword, name, ...words] = splitUserLine(line);
     const place = `${fileName}:${index + 1}`;
+    const refuse = (error: string): void => {
+      const lookalike = describeLookalike(line);
+      errors.push(lookalike === undefined ? error : `${error} ${lookalike}.`);
+    };
     try {
       if (keyword !== "user" || name === undefined || (name === "" && words.join("") === ""))
-        errors.push(`${place} should start with user keyword followed by the username.`);
-      else if (words.includes("#")) errors.push(`${place}: a comment must be on its own line.`);
+        refuse(`${place} should start with user keyword followed by the username.`);
+      else if (words.includes("#")) refuse(`${place}: a comment must be on its own line.`);
       else if (users.has(name)) errors.push(`WARNING: Duplicate user '${name}' found on line ${index + 1}.`);
-      else users.set(name, parseUser(environment, name, words));
+      else {
+        users.set(name, parseUser(environment, name, words));
+        const invisible = describeInvisible(line);
+        if (invisible !== undefined) warnings.push(`${place}: ${invisible}.`);
+      }
     } catch (error) {
       if (!(error instanceof RuleError)) throw error;
-      errors.push(`${place}: ${error.safeMessage}.`);
+      refuse(`${place}: ${error.safeMessage}.`);
     }
   }
-  return { users, errors };
+  return { users, errors, warnings };
 }

@@ -4,7 +4,7 @@ import { bytesOf, byteText } from "../resp/byte-text.ts";
 export type DenialContext = "toplevel" | "multi" | "lua";
 
 export interface DenialEvent {
-  readonly reason: "command" | "key" | "channel" | "auth";
+  readonly reason: "command" | "key" | "channel" | "auth" | "tls-cert";
   readonly context: DenialContext;
   /** The command, key or channel. */
   readonly object: string;
@@ -30,12 +30,21 @@ const MERGE_WITHIN_ENTRIES = 10;
 export class DenialLog {
   /** `acllog-max-len`. A lower value takes effect with the next new entry. */
   maxLength = 128;
+  /** All events since the start. As in Redis, neither ACL LOG RESET nor CONFIG RESETSTAT resets them. */
+  readonly totals: Record<DenialEvent["reason"], number> = {
+    auth: 0,
+    command: 0,
+    key: 0,
+    channel: 0,
+    "tls-cert": 0,
+  };
   /** Oldest first. */
   #entries: DenialEntry[] = [];
   #nextId = 0;
 
   add({ username, clientInfo, ...rest }: DenialEvent): void {
     const event = { ...rest, username: truncated(username), clientInfo: truncated(clientInfo) };
+    this.totals[event.reason]++;
     const entries = this.#entries;
     const previous = entries.slice(-MERGE_WITHIN_ENTRIES).findLast((entry) => isRepetition(entry, event));
     const { id, createdAtMs, count } = previous ?? { id: this.#nextId++, createdAtMs: event.atMs, count: 0 };

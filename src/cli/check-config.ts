@@ -143,7 +143,7 @@ async function examine(
   const sentinelRole = config.isSentinel ? await import("../server/sentinel/role.ts") : undefined;
   const commands = sentinelRole?.sentinelTable(noSentinel) ?? commandTable;
   renameCommands(commands, config.renames, refuse);
-  configuredUsers(config, commands, refuse);
+  configuredUsers(config, commands, refuse, (text) => findings.warnings.push(text));
   sentinelRole?.readState(config, refuse);
   findings.warnings.push(...(loadTlsContext(config)?.warnings ?? []));
 }

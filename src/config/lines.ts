@@ -2,7 +2,7 @@
 import { toUnicode } from "../resp/byte-text.ts";
 import { splitWords } from "../resp/words.ts";
 import { fileLines } from "./file-text.ts";
-import { describeInvisibleMargin, describeLookalike } from "./lookalikes.ts";
+import { describeInvisibleMargin, describeLookalike } from "../resp/lookalikes.ts";
 
 /** One directive as written. */
 export interface Line {

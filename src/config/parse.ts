@@ -19,7 +19,7 @@ import {
   readFileLines,
   type ConfigErrorHandler,
 } from "./lines.ts";
-import { describeLookalike } from "./lookalikes.ts";
+import { describeLookalike } from "../resp/lookalikes.ts";
 import { nearest } from "./nearest.ts";
 
 /** File access for `include`. */

@@ -38,6 +38,7 @@ export function aclEnvironment(table: CommandTable, config?: Config): AclEnviron
 export function readAclFile(environment: AclEnvironment, path: string, shownPath = path): AclFile {
   const failure = (reason: string): AclFile => ({
     users: new Map(),
+    warnings: [],
     errors: [fromUnicode(`Error loading ACLs, opening file '${shownPath}': ${reason}`)],
   });
   try {
@@ -53,12 +54,17 @@ export const aclFilePath = (config: Config): string => absolute(config.path("acl
 
 /** Reads `aclfile`. If the file does not define the default user, `requirepass` does. */
 export function readConfiguredAclFile(environment: AclEnvironment, config: Config): AclFile {
-  const { users, errors } = readAclFile(environment, aclFilePath(config), config.path("aclfile"));
-  return { users: new Map([[DEFAULT_USER, impliedDefaultUser(environment, config)], ...users]), errors };
+  const { users, ...problems } = readAclFile(environment, aclFilePath(config), config.path("aclfile"));
+  return { users: new Map([[DEFAULT_USER, impliedDefaultUser(environment, config)], ...users]), ...problems };
 }
 
 /** Returns the users that a node starts with. */
-export function configuredUsers(config: Config, table: CommandTable, refuse = throwConfigError): Users {
+export function configuredUsers(
+  config: Config,
+  table: CommandTable,
+  refuse = throwConfigError,
+  warn?: (text: string) => void,
+): Users {
   const environment = aclEnvironment(table, config);
   const users = new Users(environment);
   if (config.text("aclfile") === "") {
@@ -67,6 +73,7 @@ export function configuredUsers(config: Config, table: CommandTable, refuse = th
   }
   const file = readConfiguredAclFile(environment, config);
   for (const error of file.errors) refuse(new FatalConfigError(onOneLine(toUnicode(error))));
+  for (const warning of file.warnings) warn?.(toUnicode(warning));
   users.replaceAll(file.users);
   return users;
 }

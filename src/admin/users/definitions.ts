@@ -33,11 +33,12 @@ export const environment = aclEnvironment(commandTable);
 export const displayed = (text: string): string => printableLine(toUnicode(text));
 
 /** Parses an ACL file. Throws an OperatorError that lists every invalid line. */
-export function parseUsersFile(text: string, path: string): Definitions {
-  const { users, errors } = parseAclFile(environment, text, fromUnicode(path));
+export function parseUsersFile(text: string, path: string, warn?: (text: string) => void): Definitions {
+  const { users, errors, warnings } = parseAclFile(environment, text, fromUnicode(path));
   if (errors.length > 0)
     throw new OperatorError([`${path} is invalid:`, ...errors.map(displayed)].join("\n  "));
   if (users.size === 0) throw new OperatorError(`${path} defines no users`);
+  for (const warning of warnings) warn?.(displayed(warning));
   return parseUserLines(text.split(/[\r\n]+/));
 }
 

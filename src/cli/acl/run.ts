@@ -23,7 +23,9 @@ export async function runAcl(args: readonly string[]): Promise<void> {
       throw usageError("acl", "expected apply, an ACL file and at most one address");
     const entry = readEntry(flags, address);
     const path = toUnicode(file);
-    const users = parseUsersFile(decodeFile(readByteText(path)), path);
+    const users = parseUsersFile(decodeFile(readByteText(path)), path, (text) =>
+      printError(`Warning: ${text}\n`),
+    );
     const options = readConfirmation(flags);
     const dialogue = new TerminalDialogue(options);
     const cluster = await LiveCluster.connect(entry, REPLY_TIMEOUT_MS);

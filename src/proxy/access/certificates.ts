@@ -8,10 +8,16 @@ import { describeTlsError, type LoadedTls, type PoolTls } from "../config/tls.ts
 const contextsOf = ({ listenerTls, shardTls, sentinelTls }: PoolTls): readonly LoadedTls[] =>
   [...new Set([listenerTls, shardTls, sentinelTls])].filter((tls) => tls !== undefined);
 
+/** The lists of warnings that have been logged. Each reload creates a new list. */
+const logged = new WeakSet<readonly string[]>();
+
 /** Established connections are not affected. */
 export function reloadChangedCertificates(settings: PoolSettings, log: Log): void {
   for (const { group, context } of contextsOf(settings)) {
     const outcome = context.reloadIfChanged();
+    if (!logged.has(context.warnings))
+      for (const warning of context.warnings) log.warn(`Pool ${settings.name}, '${group}': ${warning}`);
+    logged.add(context.warnings);
     if (outcome === undefined) continue;
     if (outcome.kind === "reloaded")
       log.notice(`Pool ${settings.name}: reloaded the '${group}' certificates`);

@@ -2,7 +2,7 @@
 import { readByteText } from "../../io/disk.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
-import { describeInvisibleMargin, describeLookalike } from "../../config/lookalikes.ts";
+import { describeInvisibleMargin, describeLookalike } from "../../resp/lookalikes.ts";
 import type { SettingsSource } from "./pool-fields.ts";
 import { type PoolSettings, readSettings } from "./settings.ts";
 import { StartError } from "../../io/serving/start-error.ts";

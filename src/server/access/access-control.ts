@@ -11,6 +11,7 @@ import type { Config } from "../../config/config.ts";
 import type { Args } from "../../engine/args.ts";
 import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
+import type { Field } from "../../resp/info-fields.ts";
 import { ReplyError, WRONG_PASSWORD } from "../../resp/errors.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
@@ -40,6 +41,9 @@ export class NodeAccessControl implements AccessControl {
     this.permissions = new PermissionCheck(table);
     this.file = new NodeAclFile(users, config, log);
     users.onChanged = (changed) => this.#updateClients(changed);
+    parts.clients.certificateUnmatched.on((client, username) =>
+      this.#record(client, { reason: "tls-cert", object: "", username }),
+    );
     config.watch("acllog-max-len", (count) => (this.denials.maxLength = count));
     config.onSet(["requirepass"], (hasChanged) => () => {
       if (hasChanged) users.set(DEFAULT_USER, passwordRules(config.text("requirepass")));
@@ -75,6 +79,16 @@ export class NodeAccessControl implements AccessControl {
       return isInScript ? new ReplyError(scriptCallDenied(denial)) : requestDenied(denial, row);
     const prefix = isInScript ? "ERR ACL failure in script:" : "NOPERM";
     return new ReplyError(`${prefix} ${denialText(denial, row, user.name)}`);
+  }
+
+  /** Returns the INFO fields that count denials, which Redis 7.0 lacks. */
+  denialFields(): Field[] {
+    if (this.parts.config.value("compat-version") === "7.0") return [];
+    const { auth, command: cmd, key, channel, "tls-cert": tls_cert } = this.denials.totals;
+    return Object.entries({ auth, cmd, key, channel, tls_cert }).map(([name, count]) => [
+      `acl_access_denied_${name}`,
+      count,
+    ]);
   }
 
   #record(client: ClientConnection, event: Pick<DenialEvent, "reason" | "object" | "username">): void {

@@ -6,7 +6,7 @@ import { aclFilePath, readConfiguredAclFile } from "../../config/users.ts";
 import { problemOf } from "../../io/disk.ts";
 import { rewriteFile } from "../../io/files/rewrite-file.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf, toUnicode } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 
 const NO_FILE =
@@ -26,8 +26,9 @@ export class NodeAclFile {
 
   load(): void {
     if (this.config.text("aclfile") === "") throw new ReplyError(NO_FILE);
-    const { users, errors } = readConfiguredAclFile(this.users.environment, this.config);
+    const { users, errors, warnings } = readConfiguredAclFile(this.users.environment, this.config);
     if (errors.length > 0) throw new ReplyError(`ERR ${errors.join(" ")} ${NOT_LOADED}`);
+    for (const warning of warnings) this.log.warn(toUnicode(warning));
     this.users.replaceAll(users);
   }
 

@@ -40,6 +40,8 @@ interface ClientsParts {
 export class Clients implements ClientHost {
   /** Emitted when a client can run no more requests. May be emitted again for the same client. */
   readonly clientClosed = new Emitter<[ClientConnection]>();
+  /** Emitted with the CN if a new client's certificate should select a user, but names no enabled one. */
+  readonly certificateUnmatched = new Emitter<[ClientConnection, string]>();
   /** Must be set before the first client connects. */
   dispatcher!: ClientHost["dispatcher"];
   /** The links of the cluster bus count towards `maxclients`. */
@@ -98,6 +100,9 @@ export class Clients implements ClientHost {
     const client = this.#add(connection);
     this.#applyLimits(client);
     client.setGate(NEEDS_ACKS, this.parts.replyBarrier.acks.hasCondition);
+    const name = this.#certifiedName(connection);
+    if (name !== undefined && this.certificateUser(connection) === undefined)
+      this.certificateUnmatched.emit(client, name);
     return client;
   }
 
@@ -108,10 +113,14 @@ export class Clients implements ClientHost {
     return false;
   }
 
-  certificateUser({ tls }: Connection): User | undefined {
+  #certifiedName({ tls }: Connection): string | undefined {
     const name = tls?.peerCommonName;
-    if (!name || this.parts.config.value("tls-auth-clients-user") === "off") return undefined;
-    const user = this.users.get(fromUnicode(name));
+    return name && this.parts.config.value("tls-auth-clients-user") !== "off" ? fromUnicode(name) : undefined;
+  }
+
+  certificateUser(connection: Connection): User | undefined {
+    const name = this.#certifiedName(connection);
+    const user = name === undefined ? undefined : this.users.get(name);
     return user?.rules.isEnabled === true ? user : undefined;
   }
 

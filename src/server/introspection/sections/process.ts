@@ -14,6 +14,7 @@ import {
 import { randomHex } from "../../../io/random.ts";
 import { runtime } from "../../../io/runtime.ts";
 import { serviceManager } from "../../../io/service-manager.ts";
+import { commonNameFields } from "../../../io/tls/common-name.ts";
 import { expiryFields } from "../../../io/tls/expiry.ts";
 import { fromUnicode } from "../../../resp/byte-text.ts";
 import { REDIS_VERSIONS } from "../../../resp/compatibility.ts";
@@ -66,6 +67,7 @@ export function processSections(
       ["io_threads_active", 0],
       ...(zone === "" ? [] : [["availability_zone", zone] as const]),
       ...expiryFields(tls.context),
+      ...commonNameFields(tls.context),
       ...(remainingMs === undefined ? [] : [["shutdown_in_milliseconds", remainingMs] as const]),
     ];
   };

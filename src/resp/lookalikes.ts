@@ -1,11 +1,12 @@
 // Detects characters that look like a space, a quote or a hyphen, or are invisible, so that error messages
 // can name them. Text pasted from a web page or a word processor often contains them.
-import { isUnicode, toUnicode } from "../resp/byte-text.ts";
+import { isUnicode, toUnicode } from "./byte-text.ts";
 
 /** Unicode spaces other than U+0020, and format characters such as the zero-width space. */
 const INVISIBLE = String.raw`(?! )[\p{Z}\p{Cf}]`;
 const PUNCTUATION = String.raw`[\u2010-\u2015\u2212\u2018-\u201f]`;
 const LOOKALIKE = new RegExp(`${INVISIBLE}|${PUNCTUATION}`, "u");
+const ANY_INVISIBLE = new RegExp(INVISIBLE, "u");
 const AT_WORD_EDGE = new RegExp(`(?<=^|[ \t])${INVISIBLE}|${INVISIBLE}(?=$|[ \t])`, "u");
 const QUOTED = /"(?:\\.|[^"\\])*"|'(?:\\'|[^'])*'/gs;
 
@@ -20,6 +21,9 @@ const KINDS: readonly (readonly [pattern: RegExp, name: string, fix: string])[] 
 
 /** Describes the first lookalike character in a byte string, if any. */
 export const describeLookalike = (line: string): string | undefined => describe(decode(line), LOOKALIKE);
+
+/** Describes the first invisible character or Unicode space in a byte string, if any. */
+export const describeInvisible = (line: string): string | undefined => describe(decode(line), ANY_INVISIBLE);
 
 /**
  * Describes an invisible character at the start or end of an unquoted word in a byte string, if any. The
