@@ -44,6 +44,8 @@ const MAX_U64_DIGITS: u32 = 19;
 const MAX_DIGITS: u32 = 770;
 /** Exponents are clamped to this magnitude. Any larger exponent gives infinity or zero anyway. */
 const MAX_EXPONENT: i32 = 1 << 28;
+/** An exponent in the text stops growing here. No text has enough digits to compensate for it. */
+const MAX_WRITTEN_EXPONENT: i64 = 0x10000000000;
 
 /** Result of the last parse. */
 export let parsedDouble: f64 = 0;
@@ -137,7 +139,7 @@ function readWord(at: usize, end: usize): usize {
 function readDecimal(from: usize, end: usize): usize {
   let digits: u64 = 0;
   let count: u32 = 0; // number of significant digits
-  let exponent: i32 = 0;
+  let exponent: i64 = 0;
   let point: usize = 0;
   let first: usize = 0; // address of the first significant digit
   let at = from;
@@ -159,13 +161,13 @@ function readDecimal(from: usize, end: usize): usize {
   if (at < end && (load<u8>(at) | 0x20) == 0x65) {
     const stop = readExponent(at + 1, end);
     if (stop != at + 1) {
-      exponent = clamp(<i64>exponent + <i64>parsedExponent);
+      exponent += parsedExponent;
       at = stop;
     }
   }
   if (count == 0) return at;
   parsedDouble =
-    count <= MAX_U64_DIGITS ? fromDigits(digits, exponent) : fromText(first, last, count, exponent);
+    count <= MAX_U64_DIGITS ? fromDigits(digits, clamp(exponent)) : fromText(first, last, count, exponent);
   isOutOfRange = parsedDouble == 0 || parsedDouble == Infinity;
   return at;
 }
@@ -175,7 +177,7 @@ function clamp(exponent: i64): i32 {
 }
 
 /** Result of `readExponent`. */
-let parsedExponent: i32 = 0;
+let parsedExponent: i64 = 0;
 
 /** Parses the exponent after "e" or "p". Returns the address after it, or `from` if there are no digits. */
 function readExponent(from: usize, end: usize): usize {
@@ -184,13 +186,13 @@ function readExponent(from: usize, end: usize): usize {
   const sign = <u32>load<u8>(at);
   if (sign == 0x2d || sign == 0x2b) at++;
   const digits = at;
-  let power: i32 = 0;
+  let power: i64 = 0;
   for (; at < end; at++) {
     const digit = <u32>load<u8>(at) - 48;
     if (digit > 9) break;
-    if (power < MAX_EXPONENT) power = power * 10 + digit;
+    if (power < MAX_WRITTEN_EXPONENT) power = power * 10 + <i64>digit;
   }
-  parsedExponent = sign == 0x2d ? -min(power, MAX_EXPONENT) : min(power, MAX_EXPONENT);
+  parsedExponent = sign == 0x2d ? -power : power;
   return at == digits ? from : at;
 }
 
@@ -284,9 +286,9 @@ function divideByFives(digits: u64, power: i32): f64 {
  * Converts a number with more than 19 digits. The text from `first` to `last` has `count` significant digits
  * and may contain a decimal point.
  */
-function fromText(first: usize, last: usize, count: u32, exponent: i32): f64 {
+function fromText(first: usize, last: usize, count: u32, exponent: i64): f64 {
   // The number is at least 10^(count + exponent - 1) and less than 10^(count + exponent).
-  const size = <i64>count + <i64>exponent;
+  const size = <i64>count + exponent;
   if (size > 310) return Infinity;
   if (size < -345) return 0;
   setBig(DIVIDEND, 0);
@@ -302,14 +304,14 @@ function fromText(first: usize, last: usize, count: u32, exponent: i32): f64 {
       isSticky = isSticky || digit != 0;
     }
   }
-  let dropped = <i32>(count - kept);
+  let dropped = <i64>(count - kept);
   if (isSticky) {
     // Append one non-zero digit in place of the dropped digits, so that the number to round is slightly
     // greater than the kept digits alone.
     multiplyBig(DIVIDEND, 10, 1);
     dropped--;
   }
-  return fromBig(exponent + dropped);
+  return fromBig(<i32>(exponent + dropped));
 }
 
 /** Returns the DIVIDEND register * 10^exponent as a double. */

@@ -132,7 +132,7 @@ export class Args {
     if (length > 17) return undefined;
     const isNegative = bytes[ptr] === MINUS;
     let value = 0;
-    for (let i = isNegative ? 1 : 0; i < length; i++) value = value * 10 + (bytes[ptr + i] as number) - 48;
+    for (let i = isNegative ? 1 : 0; i < length; i++) value = value * 10 + (bytes[ptr + i]! - 48);
     if (value > Number.MAX_SAFE_INTEGER) return undefined;
     return isNegative ? -value : value;
   }

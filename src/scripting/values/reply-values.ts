@@ -154,7 +154,7 @@ export class ReplyValues {
     if (isNegative) at++;
     const from = at;
     let value = 0;
-    for (let byte = bytes[at]!; byte !== 13; byte = bytes[++at]!) value = value * 10 + byte - 48;
+    for (let byte = bytes[at]!; byte !== 13; byte = bytes[++at]!) value = value * 10 + (byte - 48);
     if (value > Number.MAX_SAFE_INTEGER) value = Number(byteText(bytes, from, at));
     this.#at = at + 2;
     return isNegative ? -value : value;

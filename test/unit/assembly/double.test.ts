@@ -166,6 +166,7 @@ test("the parser accepts valid number syntax and rejects invalid or out-of-range
 test("a range bound is parsed like strtod", () => {
   const bounds: Record<string, number | undefined> = {
     "": 0, " 5": 5, "\t\n5": 5, "5\0x": 5, "\0": 0, "1e400": Infinity, "-1e400": -Infinity, "1e-400": 0,
+    "1e2200000000": Infinity, "1e-2200000000": 0, "0x1p2147483648": Infinity, "1e18446744073709551617": Infinity,
     " ": undefined, "5 ": undefined, x: undefined, nan: undefined,
   }; // prettier-ignore
   for (const [text, value] of Object.entries(bounds))
