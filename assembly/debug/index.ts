@@ -3,3 +3,4 @@
 // its assertions are compiled out, and no code outside this folder imports the checks.
 export * from "../index";
 export { checkAll, checkBytes, checkKey, checkRequest, checkSome, noteBytes, noteRequest } from "./check";
+export { countModification, modificationCount } from "../keyspace/events";

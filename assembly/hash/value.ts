@@ -230,7 +230,7 @@ export function finishRemoval(slot: u32, entry: usize): void {
   if (countFields(entry) != 0) {
     assert(shrinkHash(entry) != 0);
   } else {
-    Events.changed(EVENT_DEL, Entry.key(entry), Entry.keyLength(entry));
+    Events.signal(EVENT_DEL, Entry.key(entry), Entry.keyLength(entry)); // the last field may have expired
     removeFound(slot);
   }
 }

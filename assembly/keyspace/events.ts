@@ -48,12 +48,28 @@ export function initEvents(): void {
 const CREATED: u32 = (1 << (CLASS_NEW >> 8)) | (1 << (CLASS_READY >> 8));
 const MODIFIED: u32 = 1 << (CLASS_MODIFIED >> 8);
 
+let modifications: u32 = 0;
+
+/** Debug build only: counts modified keys, so that the host can check that each write is propagated. */
+export function countModification(): void {
+  modifications++;
+}
+
+export function modificationCount(): u32 {
+  return modifications;
+}
+
 export abstract class Events {
   /**
    * Reports that a key in the selected database was modified. `kind` is an EVENT_ constant. The event is
    * recorded if its class or CLASS_MODIFIED is enabled. Every command that modifies a key must call this.
    */
   @inline static changed(kind: u32, key: usize, length: u32): void {
+    if (!ASC_NO_ASSERT) countModification();
+    Events.signal(kind, key, length);
+  }
+  /** Like `changed`, for an event that may occur although the command has nothing to propagate. */
+  @inline static signal(kind: u32, key: usize, length: u32): void {
     if ((load<u32>(STATE_EVENTS_WANTED) & ((1 << (kind >> 8)) | MODIFIED)) != 0) record(kind, key, length);
   }
   /** Records an event that is not a modification, if its class is enabled. */

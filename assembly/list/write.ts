@@ -293,7 +293,7 @@ export function ltrim(): i32 {
     removeElements(count - after, after);
     removeElements(0, before);
     removed = before + after;
-    Events.changed(EVENT_LTRIM, Args.ptr(1), Args.length(1));
+    Events.signal(EVENT_LTRIM, Args.ptr(1), Args.length(1)); // as in Redis, even if nothing was removed
     endRemoval(Args.slot(), Args.ptr(1), Args.length(1));
   }
   replyOk();

@@ -20,7 +20,23 @@ export interface Checks {
   checkSome(): void;
   /** Validates all data. */
   checkAll(): void;
+  /** Changes whenever a command modifies a key. Expiry and eviction do not count. */
+  modificationCount(): number;
+  countModification(): void;
 }
+
+/** Exports with which a handler modifies a key, each with the lowest result that means a modification. */
+const MODIFIED_FROM: Readonly<Record<string, number>> = {
+  setString: 0,
+  setField: 0,
+  setList: 0,
+  setExpiry: 1,
+  deleteKey: 1,
+  moveKey: 1,
+  renameKey: 1,
+  copyKey: 1,
+  rdbStore: 1,
+};
 
 /**
  * Exports that modify the keys passed to them, with the parameter index of each key's address. The key's
@@ -73,8 +89,8 @@ export function withChecks(exports: Exports): Exports {
   const checks = exports as Exports & Checks;
   const all = Object.entries(exports).map(([name, value]): [string, unknown] => {
     if (typeof value !== "function") return [name, value];
-    const call = value as Call;
-    if (call.length === 0) {
+    const call = countingModifications(checks, value as Call, MODIFIED_FROM[name]);
+    if (value.length === 0) {
       const checkedCall = wrapCall(checks.noteRequest, call, checks.checkRequest);
       return [name, () => (isCommand(name) ? checkedCall() : call())];
     }
@@ -102,6 +118,15 @@ function checkedTable(): object {
       set: (index: number, run: () => number) => (functions[index] = run),
     },
     runCommand: (index: number) => functions[index]!(),
+  };
+}
+
+function countingModifications(checks: Checks, call: Call, modifiedFrom: number | undefined): Call {
+  if (modifiedFrom === undefined) return call;
+  return (...args) => {
+    const result = call(...args) as number;
+    if (result >= modifiedFrom) checks.countModification();
+    return result;
   };
 }
 

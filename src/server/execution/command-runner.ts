@@ -22,6 +22,7 @@ import {
 import { engineRefusal, wrongArity } from "../../commands/refusal.ts";
 import type { Handler } from "../../commands/row.ts";
 import { UNKNOWN } from "../../commands/table.ts";
+import { chosenEngine } from "../../engine/binary.ts";
 import { registerCommands } from "../../engine/exports.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { bulkBytes } from "../../resp/encode.ts";
@@ -30,6 +31,7 @@ import type { CallTimer } from "./call-timer.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import { canSendInPlace } from "../connections/in-place-reply.ts";
 import type { CommandObserver } from "./observer.ts";
+import { withPropagationCheck } from "./propagation-check.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { RequestContext } from "./request-context.ts";
 import type { Parts } from "./parts.ts";
@@ -86,6 +88,7 @@ export class CommandRunner {
     this.#handlers = table.rows.map(({ command: { run, blockingHandler } }) =>
       typeof run === "function" ? run : blockingHandler,
     );
+    if (chosenEngine() === "debug") this.run = withPropagationCheck(parts, this.run.bind(this));
   }
 
   withTimer(timer: CallTimer): CommandRunner {
