@@ -17,6 +17,7 @@ import {
   handleTakeOver,
   handleStatusReply,
 } from "./failover/write-acks/eligibility.ts";
+import { handleInvitation } from "./failover/failover-invitation.ts";
 import { releaseFence } from "./failover/write-acks/fencing.ts";
 import { claimInbound } from "./links.ts";
 import { handleManualStart, handlePausedMaster } from "./failover/manual-failover.ts";
@@ -115,6 +116,7 @@ function dispatchFromKnown(step: StepContext, sender: ClusterNode, header: Heade
     case "authAck":
       return handleAuthAck(step, sender, header);
     case "mfStart":
+      handleInvitation(step, sender, header);
       return handleManualStart(step, sender);
     case "module":
       return handleModuleMessage(step, sender, header, body);

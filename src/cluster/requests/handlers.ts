@@ -4,6 +4,7 @@ import { unfence } from "../failover/write-acks/fencing.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { hasImportedKeys } from "../claims.ts";
 import { takeOver, driveElection } from "../failover/election.ts";
+import { inviteReplica } from "../failover/failover-invitation.ts";
 import { hasNextEpoch } from "../packet-validation.ts";
 import { giveSlots, freezeSlots, releaseSlots, takeSlots } from "./ownership-transfer.ts";
 import { startMeet } from "../gossip/handshake.ts";
@@ -34,6 +35,7 @@ export function answerRequest(step: StepContext, request: ClusterRequest): Answe
     return OK;
   }
   if (request.type === "meet") return meet(step, request);
+  if (request.type === "inviteReplica") return inviteReplica(step, request.node);
   // These requests come from an atomic slot migration (see ownership-transfer.ts). They are handled before
   // the check for a save error below. The migration's target has taken the slots or not, whether or not this
   // node can save nodes.conf, so this node must be able to act on that outcome.
@@ -53,7 +55,7 @@ function answerChange(
   step: StepContext,
   request: Exclude<
     ClusterRequest,
-    { type: "publish" | "meet" | "giveSlots" | "reserveEpoch" | "cancelReservations" }
+    { type: "publish" | "meet" | "inviteReplica" | "giveSlots" | "reserveEpoch" | "cancelReservations" }
   >,
 ): Answer {
   switch (request.type) {

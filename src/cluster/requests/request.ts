@@ -33,6 +33,8 @@ export type ClusterRequest =
    */
   | { readonly type: "setSlot"; readonly to: "unreadable"; readonly refusal: Refusal }
   | { readonly type: "failover"; readonly how: "normal" | "force" | "takeover" }
+  /** Asks a replica of this master to start a manual failover. */
+  | { readonly type: "inviteReplica"; readonly node: NodeId }
   /**
    * Asks the masters to vote for a new epoch, with which this node can take `slots` from the node `from`.
    * This request and the next five are internal to atomic slot migration (see ownership-transfer.ts).

@@ -1,18 +1,22 @@
 // Implements `auto-failover-on-shutdown`: before a master shuts down, it fails over to its best replica, so
-// clients wait for milliseconds instead of the node timeout. The master sends CLUSTER FAILOVER, which a
-// redis-server replica understands too. If that replica does not take over, the master asks the next one.
+// clients wait for milliseconds instead of the node timeout. The master invites a slotmesh replica over the bus,
+// which needs no permission. Redis, Valkey and a replica that ignores the invitation get CLUSTER FAILOVER. If the
+// replica does not take over, the master asks the next one.
 import type { NodeTls } from "../connections/tls.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import { isBarredFromFailover, isMaster, isSuspectedOrFailed, type ClusterNode } from "../../cluster/node.ts";
 import type { Config } from "../../config/config.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { after, type Timer } from "../../io/clock.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import { PeerLink } from "../migration/peer-link.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import type { ReplicaLink } from "../replication/replica-link.ts";
 
 /** Equal to a replica's timeout for a manual failover. */
 const ATTEMPT_TIMEOUT_MS = 5000;
+/** How long a replica has to accept the invitation before it gets the command. */
+const INVITATION_TIMEOUT_MS = 500;
 
 /**
  * Returns the replicas that may take over, or none if this master has no slots. Sorts by bus link, then by
@@ -27,7 +31,8 @@ function failoverCandidates(state: Readonly<ClusterState>, links: readonly Repli
   if (!isMaster(myself) || myself.slotCount === 0) return [];
   return state
     .replicasOf(myself)
-    .filter((node) => node.replicationOffset > 0 && !isSuspectedOrFailed(node) && !isBarredFromFailover(node))
+    .filter((node) => node.replicationOffset > 0 || isOnline(node))
+    .filter((node) => !isSuspectedOrFailed(node) && !isBarredFromFailover(node))
     .toSorted(
       (a, b) =>
         Number(b.linkUp) - Number(a.linkUp) ||
@@ -41,12 +46,18 @@ export interface FailoverParts {
   readonly tls: NodeTls;
   readonly log: Log;
   readonly replication: NodeReplication;
-  readonly cluster: { readonly state: Readonly<ClusterState> } | undefined;
+  readonly cluster: Pick<Cluster, "state" | "ask"> | undefined;
+}
+
+interface Attempt {
+  readonly candidate: ClusterNode;
+  readonly timers: Timer[];
+  link?: PeerLink;
 }
 
 export class ShutdownFailover {
   /** The current request. Undefined if no candidate is left. */
-  #attempt: { readonly link: PeerLink; readonly timer: Timer } | undefined;
+  #attempt: Attempt | undefined;
   readonly #asked = new Set<ClusterNode>();
 
   /** Returns undefined if there is no candidate. */
@@ -70,13 +81,13 @@ export class ShutdownFailover {
   }
 
   end(): void {
-    this.#attempt?.link.close();
-    this.#attempt?.timer.stop();
+    this.#attempt?.link?.close();
+    for (const timer of this.#attempt?.timers ?? []) timer.stop();
     this.#attempt = undefined;
   }
 
   #askNext(): void {
-    const { log, replication } = this.parts;
+    const { cluster, log, replication } = this.parts;
     // Recompute the candidates: a replica that has switched masters meanwhile would replace the wrong master.
     const candidate = failoverCandidates(this.state, replication.master.replicas).find(
       (replica) => !this.#asked.has(replica),
@@ -84,16 +95,39 @@ export class ShutdownFailover {
     if (candidate === undefined) return;
     this.#asked.add(candidate);
     log.write("notice", `Failover on shutdown: asking replica ${candidate.id} to take over.`);
-    const fail = (reason: string): void => {
-      log.write("warning", `Failover on shutdown: replica ${candidate.id} did not take over: ${reason}`);
-      this.end();
-      this.#askNext();
+    const attempt: Attempt = {
+      candidate,
+      timers: [after(ATTEMPT_TIMEOUT_MS, () => this.#fail(attempt, "timeout"))],
     };
-    const link: PeerLink = new PeerLink(this.parts, candidate, ATTEMPT_TIMEOUT_MS, {
-      connected: () => link.request("CLUSTER", "FAILOVER"),
-      onLine: (line) => line.startsWith("-") && fail(line.slice(1)),
-      closed: fail,
+    this.#attempt = attempt;
+    const isSlotmesh = replication.master.replicas.some(({ member }) => member?.id === candidate.id);
+    if (!isSlotmesh) return this.#sendCommand(attempt);
+    attempt.timers.push(after(INVITATION_TIMEOUT_MS, () => this.#sendCommand(attempt)));
+    cluster!.ask({ type: "inviteReplica", node: candidate.id });
+  }
+
+  #sendCommand(attempt: Attempt): void {
+    if (this.#hasStarted(attempt)) return;
+    const onRefused = (reason: string): void => {
+      if (!this.#hasStarted(attempt)) this.#fail(attempt, reason);
+    };
+    attempt.link = new PeerLink(this.parts, attempt.candidate, ATTEMPT_TIMEOUT_MS, {
+      connected: () => attempt.link!.request("CLUSTER", "FAILOVER"),
+      onLine: (line) => line.startsWith("-") && onRefused(line.slice(1)),
+      closed: onRefused,
     });
-    this.#attempt = { link, timer: after(ATTEMPT_TIMEOUT_MS, () => fail("timeout")) };
+  }
+
+  #hasStarted({ candidate }: Attempt): boolean {
+    const { manual } = this.state;
+    return (
+      this.isOver || (candidate.linkUp && manual.phase === "yielding" && manual.replica === candidate.id)
+    );
+  }
+
+  #fail({ candidate }: Attempt, reason: string): void {
+    this.parts.log.warn(`Failover on shutdown: replica ${candidate.id} did not take over: ${reason}`);
+    this.end();
+    this.#askNext();
   }
 }

@@ -1,5 +1,5 @@
 // Scenarios that decide whether and when a replica replaces its master. No acknowledged key may be lost.
-import { expect } from "bun:test";
+import { expect, spyOn } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
 import { type Cluster, NODE_TIMEOUT_MS } from "../cluster.ts";
 import { isError, NO_REPLY } from "../connection.ts";
@@ -74,9 +74,13 @@ scenario(
   },
 );
 
-const DISABLERS: Readonly<Record<string, (replica: Server) => unknown>> = {
+const DISABLERS: Readonly<Record<string, (replica: Server, master: Server) => unknown>> = {
   "is dead": (replica) => replica.kill(),
-  refuses: (replica) => replica.must("CONFIG", "SET", "requirepass", "unknown"),
+  refuses: (replica, master) => {
+    // Without invitations, both replicas behave like those of an earlier release, and get the command.
+    spyOn(master.node!.cluster!, "ask").mockReturnValue({ status: "OK" });
+    return replica.must("CONFIG", "SET", "requirepass", "unknown");
+  },
   "is paused": (replica) => (replica.process!.isPaused = true),
 };
 
@@ -97,7 +101,7 @@ for (const [how, disable] of Object.entries(DISABLERS))
     });
     for (const server of cluster.servers) await server.must("CONFIG", "SET", "cluster-node-timeout", 60_000);
     const [first, second] = replicas.toSorted((a, b) => (a.id < b.id ? -1 : 1));
-    await disable(first!);
+    await disable(first!, master);
     await shutDown(sim, master);
     expect(second!.isMaster).toBe(true);
   });
