@@ -14,11 +14,15 @@ export type PeerRecord =
   | { readonly type: "progress" };
 
 const PROGRESS: PeerRecord = { type: "progress" };
-const VALKEY_STEPS: ReadonlySet<string> = new Set([
+const PROTOCOL_STEPS: ReadonlySet<string> = new Set([
   "ACK",
   "CAPA",
   "SNAPSHOT-EOF",
+  "STREAM-EOF",
+  "FAIL",
+  "REQUEST-PAUSE",
   "PAUSED",
+  "REQUEST-FAILOVER",
   "FAILOVER-GRANTED",
 ]);
 
@@ -38,7 +42,7 @@ export function parsePeerRecord(words: readonly string[]): PeerRecord | undefine
     case "CONF":
       return option === "ASM-TASK" ? parseRedisTask(value) : PROGRESS;
     default:
-      return VALKEY_STEPS.has(subcommand) ? PROGRESS : undefined;
+      return PROTOCOL_STEPS.has(subcommand) ? PROGRESS : undefined;
   }
 }
 

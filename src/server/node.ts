@@ -503,7 +503,7 @@ export class Node {
     blocking.hooks = { context, observer, keysInFlight, snapshots, cluster, backlog, aof, frame, gates };
 
     // startup
-    const recovery = { config, frame, persistence, aof, replication, slotDeletions, cluster };
+    const recovery = { config, stats, frame, persistence, aof, replication, slotDeletions, cluster };
     const loadStep = (us?: number): boolean => recoverStep({ ...recovery, admin: this.admin }, us);
     const services = { cron, clients, ports, tlsPorts, metrics, replication, cluster, sentinel };
     this.#startup = { ...services, config, status, conditions, stats, loadStep };

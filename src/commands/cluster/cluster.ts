@@ -3,7 +3,7 @@
 // subcommands are in info.ts.
 import { isRefusal, parseRequest } from "../../cluster/requests/request.ts";
 import type { Args } from "../../engine/args.ts";
-import { ReplyError } from "../../resp/errors.ts";
+import { NOT_IN_STREAM, ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { textsFrom } from "../arguments.ts";
 import { clusterOf } from "./info.ts";
@@ -39,6 +39,16 @@ export function meet(ctx: Context, args: Args, reply: Reply): void {
 export function setSlot(ctx: Context, args: Args, reply: Reply): void {
   if (ctx.client.kind === "master") reply.ok();
   else changeCluster(ctx, args, reply);
+}
+
+/**
+ * CLUSTER FAILOVER. A Valkey master that shuts down propagates `FORCE REPLICAID id` to all of its replicas. It
+ * always names a Valkey replica, so a slotmesh replica ignores the request.
+ */
+export function failover(ctx: Context, args: Args, reply: Reply): void {
+  if (ctx.client.kind !== "master") return changeCluster(ctx, args, reply);
+  if (!args.is(3, "REPLICAID")) throw NOT_IN_STREAM;
+  reply.ok();
 }
 
 function execute(

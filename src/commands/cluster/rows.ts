@@ -1,7 +1,7 @@
 // Command table entries for CLUSTER and its subcommands, and for the other commands of cluster mode.
 import { family } from "../family.ts";
 import type { Command } from "../row.ts";
-import { changeCluster, meet, asking, readOnly, readWrite, setSlot } from "./cluster.ts";
+import { changeCluster, failover, meet, asking, readOnly, readWrite, setSlot } from "./cluster.ts";
 import { migration } from "./redis-migrations.ts";
 import { syncSlots } from "./slot-migrations.ts";
 import { cancelSlotMigrations, getSlotMigrations, migrateSlots } from "./valkey-migrations.ts";
@@ -101,7 +101,8 @@ const mutatingSubcommands: readonly Command[] = [
     complexity: "O(1)",
     summary: "Promotes this replica to replace its master.",
     syntax: "[options(FORCE | TAKEOVER)]",
-    run: changeCluster,
+    allowedInReplicationStream: true,
+    run: failover,
   },
   {
     name: "flushslot",

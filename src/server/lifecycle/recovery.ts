@@ -1,5 +1,6 @@
 // Loads the data of the previous run from disk, and recovers the slot migrations that were in progress.
 import type { Config } from "../../config/config.ts";
+import type { Stats } from "../base/stats.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
@@ -9,6 +10,7 @@ import type { ExecutionFrame } from "../writes/frame.ts";
 
 interface RecoveryParts {
   readonly config: Config;
+  readonly stats: Stats;
   readonly frame: ExecutionFrame;
   readonly persistence: NodePersistence;
   readonly aof: NodeAof;
@@ -27,7 +29,10 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
   if (!persistence.continueLoading(budgetUs)) return false;
   if (config.flag("appendonly")) {
     parts.aof.begin();
-    parts.admin.resetStatistics(); // replayed commands do not count
+    // Replayed commands do not count, except those that failed.
+    const { replayErrors } = parts.stats.totals;
+    parts.admin.resetStatistics();
+    parts.stats.totals.replayErrors = replayErrors;
   }
   if (!isMaster) return true;
   // Delete the keys that this node must not have before the cluster sees them.

@@ -181,3 +181,12 @@ test("a replica connects to its master only after it has loaded its own data", a
   await eventually(async () => (await client.ask("GET", "key")) === "value", 5000, "the full sync completes");
   expect(await role()).toEqual(["slave", "127.0.0.1", master.port, "connected", expect.any(Number)]);
 });
+
+test("of the commands in an AOF, the statistics count only the failures", async () => {
+  const aof = Buffer.concat([encodeRequest(["SET", "k", "v"]), encodeRequest(["INCR", "k"])]);
+  const { client, started, resumeLoading } = await startLoading(aof, { appendonly: "yes" });
+  resumeLoading();
+  await started;
+  expect(await client.text("INFO", "stats")).toContain("unexpected_error_replies:1\r\n");
+  expect(await client.text("INFO", "commandstats")).not.toContain("cmdstat_set");
+});

@@ -47,8 +47,19 @@ test.each([
   "TRIMSLOTS RANGES 1 16383 0",
   "CLUSTER SYNCSLOTS SOMETHING-NEW",
   `CLUSTER SYNCSLOTS ${ESTABLISH} 5`,
-])("%s is a syntax error, which stops replication", (request) => {
+])("%s is a syntax error", (request) => {
   expect(replay(request)).toEqual({ keys: ["a"], staleSlots: [], errors: ["ERR syntax error"] });
+});
+
+test.each([
+  "CLUSTER SYNCSLOTS SNAPSHOT-EOF",
+  "CLUSTER SYNCSLOTS STREAM-EOF",
+  "CLUSTER SYNCSLOTS FAIL reason",
+  "CLUSTER SYNCSLOTS REQUEST-PAUSE",
+  "CLUSTER SYNCSLOTS REQUEST-FAILOVER",
+  `CLUSTER FAILOVER FORCE REPLICAID ${"a".repeat(40)}`,
+])("%s is ignored", (request) => {
+  expect(replay(request, "SET b 1")).toEqual({ keys: ["a", "b"], staleSlots: [], errors: [] });
 });
 
 test("a client cannot run TRIMSLOTS", () => {
