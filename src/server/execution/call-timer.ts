@@ -48,6 +48,9 @@ export class CallTimer {
     this.stop();
   }
 
+  /** Attributes the running call, which declares no keys, to the slot that it turns out to use. */
+  attributeTo(_slot: number): void {}
+
   /** The average duration of the calls in the current measurement, so far. */
   elapsedUsPerCall(): number {
     return (monotonicUs() - this.sinceUs) / Math.max(1, this.#calls);

@@ -251,11 +251,11 @@ export class ScriptCalls {
     const rejection = router.route(id, argc, client);
     if (rejection !== undefined)
       return routingErrorText(rejection, this.parts.table.rows[id]!.fullName, this.#isCompat8);
-    if (!router.bindsKeys) return undefined;
     const slot = requests.memory.u32[SLOT]!;
     if (slot === NO_SLOT || slot === this.#slot || this.#permissions.allowsCrossSlot) return undefined;
-    if (this.#slot !== NO_SLOT) return CROSS_SLOT;
+    if (this.#slot !== NO_SLOT) return router.bindsKeys ? CROSS_SLOT : undefined;
     this.#slot = slot;
+    this.parts.dispatcher.timer.attributeTo(slot);
     return undefined;
   }
 }

@@ -91,6 +91,10 @@ export class SlotTimer extends CallTimer {
     if (transaction.slot >= 0) this.#addSample(transaction.slot, transaction.streamBytes + at - start);
   }
 
+  override attributeTo(slot: number): void {
+    if (this.#count > this.#timedCount) this.#samples[(this.#count - 1) << SAMPLE_SHIFT] = slot;
+  }
+
   override stop(client?: ClientConnection): void {
     const { sinceUs } = this;
     super.stop(client);

@@ -404,3 +404,18 @@ describe("CLUSTER SLOT-STATS", () => {
     expect(metricsBySlot(solo, ["key-count"])).toEqual({ [KEY_SLOT]: [1] });
   });
 });
+
+test("a script that declares no keys counts for the slot that it uses, unless it may use several", () => {
+  const node = clusterNode("yes");
+  const peer = new Peer(node);
+  const body = "return redis.call('set', 'key', 1)";
+  peer.ask("FUNCTION", "LOAD", `#!lua name=l\nredis.register_function('f', function() ${body} end)`);
+  peer.ask("EVAL", `#!lua flags=allow-cross-slot-keys\n${body}`, 0);
+  expect(metricsBySlot(node, NET)).toEqual({});
+  const counted = Buffer.concat([
+    encodeRequest(["EVAL", `#!lua\n${body}`, 0]),
+    encodeRequest(["FCALL", "f", 0]),
+  ]);
+  peer.chunk(Buffer.concat([counted, encodeRequest(["EVAL", "#!lua\nreturn 1", 0])]));
+  expect(metricsBySlot(node, NET)).toEqual({ [KEY_SLOT]: [counted.length, 10] });
+});
