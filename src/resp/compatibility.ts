@@ -448,6 +448,11 @@ export const DIFFERENCES = {
       v7: "separate shard",
       v8: "former shard",
     },
+    {
+      what: "`SPUBLISH` in a transaction, on a replica or in a migrating slot",
+      v7: "redirected",
+      v8: "served",
+    },
   ],
   // Handlers throw the 7.0 error. In these rows, `v7` is the start of its text, which `errorText` replaces.
   "Reworded errors": [

@@ -51,6 +51,11 @@ export class SlotRouting implements SlotAuthority {
   ): RouteRejection | undefined {
     const { table, keys, memory } = this.parts;
     const row = table.rows[id]!;
+    // Redis 7.0 routes the shard channels of a transaction like keys.
+    const isChannelOf = (command: number): boolean =>
+      table.rows[memory.compatVersion === "8" ? command : id]!.group === "pubsub";
+    let hasOnlyChannels = true;
+    eachKey((_, command) => (hasOnlyChannels &&= isChannelOf(command)));
     const verdict = route(this.state, {
       slot,
       client,
@@ -60,11 +65,15 @@ export class SlotRouting implements SlotAuthority {
       asking: client.asking || (flags & flagBit.asking) !== 0,
       readonly: client.readsReplica,
       migrate: row.command.migratesKeys === true,
-      shardPubsub: row.group === "pubsub",
+      shardPubsub: hasOnlyChannels,
       countKeys: () => {
         let present = 0;
         let missing = 0;
-        eachKey((key) => (keys.has(key, LOOKUP_PEEK) ? present++ : missing++));
+        eachKey((key, command) => {
+          if (isChannelOf(command) && memory.compatVersion === "8") return;
+          if (keys.has(key, LOOKUP_PEEK)) present++;
+          else missing++;
+        });
         return { present, missing };
       },
     });

@@ -33,6 +33,9 @@ export interface SlotAuthority {
   pinned(): SlotAuthority;
 }
 
+/** Receives a key or a shard channel, and the id of the command that names it. */
+type KeyVisitor = (key: Slice, id: number) => void;
+
 /** A request or a whole transaction. `slot` is the slot of its first key. */
 export interface SlotRequest {
   readonly slot: number;
@@ -41,7 +44,7 @@ export interface SlotRequest {
   readonly id: number;
   /** The command's flag bits. For a transaction, those of all its commands. */
   readonly flags: number;
-  eachKey(visit: (key: Slice) => void): void;
+  eachKey(visit: KeyVisitor): void;
 }
 
 export class Router {
@@ -120,7 +123,7 @@ export class Router {
     const { slot, isCrossSlot } = transaction;
     if (authority === undefined || authority.isAlone || client.isMaster) return undefined;
     if (authority.serveHere[slot] === 1 && !isCrossSlot) return undefined;
-    const eachKey = (visit: (key: Slice) => void): void =>
+    const eachKey = (visit: KeyVisitor): void =>
       this.eachRequest(id, transaction, (queued) => void this.eachKey(queued, visit));
     return authority.refusal({ slot, isCrossSlot, id, flags: transaction.flags, eachKey }, client);
   }
@@ -157,10 +160,10 @@ export class Router {
   }
 
   /** Visits each key of the current request. Returns false if it has none. */
-  eachKey(id: number, visit: (key: Slice) => void): boolean {
+  eachKey(id: number, visit: KeyVisitor): boolean {
     const { args, table } = this;
     if (this.hasKeys[id] === 0 || !findKeys(table, id, args, this.#keyPositions)) return false;
-    for (let n = 0; n < this.#keyPositions.count; n++) visit(args.at(this.#keyPositions.position(n)));
+    for (let n = 0; n < this.#keyPositions.count; n++) visit(args.at(this.#keyPositions.position(n)), id);
     return this.#keyPositions.count > 0;
   }
 

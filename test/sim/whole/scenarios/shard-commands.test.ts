@@ -128,3 +128,26 @@ bedScenario(
     expect(await target.call("CLUSTERSCAN", cursor)).toStartWith("-TRYAGAIN");
   },
 );
+
+bedScenario(
+  "compat-version 8 routes the shard channels of a transaction as channels",
+  { replicas: [1, 0] },
+  async (bed) => {
+    const publish = `SPUBLISH ${keyIn(0, "channel")} x`;
+    const exec = async (name: string, ...lines: string[]): Promise<unknown> => {
+      const requests = ["MULTI", ...lines, "EXEC"].map((line) => line.split(" "));
+      return (await bed.server(name).connect().pipeline(requests)).at(-1);
+    };
+    expect(await exec("r0a", publish)).toStartWith("-MOVED");
+    for (const name of bed.names) await bed.must(name, "CONFIG SET compat-version 8");
+    expect(await exec("r0a", publish, "PING")).toEqual([0, "PONG"]);
+    expect(await exec("r0a", publish, `GET ${keyIn(0, 0)}`)).toStartWith("-EXECABORT");
+    await bed.fill("m0", 0, 1);
+    await bed.must("m0", "CLUSTER SETSLOT 0 MIGRATING $m1");
+    expect(await exec("m0", publish)).toEqual([0]);
+    expect(await exec("m0", publish, `GET ${keyIn(0, 0)}`)).toEqual([0, "0"]);
+    bed.kill("m1");
+    await bed.until(() => !bed.state("m0").ok, WAIT_MS);
+    expect(await exec("m0", publish)).toEqual([0]);
+  },
+);
