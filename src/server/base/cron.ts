@@ -78,7 +78,7 @@ export class Cron {
     if (this.isPaused) return;
     const { frame, memory, stats } = this.parts;
     frame.run(() => {
-      stats.observeMemory(memory.usedBytes);
+      stats.observeMemory(memory.usedBytes, memory.nowMs);
       for (const task of this.#periodic) task.tick();
       if (this.#needsFullRate) this.#idleDetector.noteWork();
       this.#background.wake();

@@ -11,6 +11,15 @@ const zeroTotals = () => ({
   /** Closed because of `maxmemory-clients`. */
   evictedClients: 0,
   evictedScripts: 0,
+  /** Closed because of `client-query-buffer-limit` and `client-output-buffer-limit`. */
+  inputLimitDisconnections: 0,
+  outputLimitDisconnections: 0,
+  /** Runs of the request loop, and their total duration. */
+  batches: 0,
+  batchUs: 0,
+  /** Batches with at least one complete request, and their requests. */
+  pipelines: 0,
+  pipelinedRequests: 0,
   inputBytes: 0,
   outputBytes: 0,
   replicationInputBytes: 0,
@@ -18,6 +27,8 @@ const zeroTotals = () => ({
   /** Numbers of socket reads and writes for clients. */
   reads: 0,
   writes: 0,
+  activelyExpiredKeys: 0,
+  activelyExpiredFields: 0,
   expireTimeCapCount: 0,
   expireCycleMs: 0,
   /** Not a sum: the estimated fraction, from 0 to 1, of the keys with a TTL that have already expired. */
@@ -61,6 +72,7 @@ export class Stats {
   /** Error replies by code, in order of first occurrence. */
   readonly errors = new Map<string, number>();
   peakMemoryBytes = 0;
+  peakMemoryAtMs = 0;
   /** The value of `latency-tracking`. */
   tracksLatency = true;
 
@@ -126,8 +138,10 @@ export class Stats {
     return this.#rates[of].perSecond.reduce((sum, value) => sum + value, 0) / SAMPLES;
   }
 
-  observeMemory(usedBytes: number): void {
-    if (usedBytes > this.peakMemoryBytes) this.peakMemoryBytes = usedBytes;
+  observeMemory(usedBytes: number, nowMs: number): void {
+    if (usedBytes <= this.peakMemoryBytes) return;
+    this.peakMemoryBytes = usedBytes;
+    this.peakMemoryAtMs = nowMs;
   }
 
   /** CONFIG RESETSTAT. */

@@ -65,7 +65,7 @@ export class Clients implements ClientHost {
     this.requests = parts.requests;
     this.log = parts.log;
     this.users = parts.users;
-    this.outputLimits = new OutputLimits(config);
+    this.outputLimits = new OutputLimits(config, parts.stats);
     this.eviction = new ClientEviction(config, parts.stats);
     const applyLimits = (): void => {
       for (const client of this.#all.values()) if (!client.isMaster) this.#applyLimits(client);
@@ -155,6 +155,11 @@ export class Clients implements ClientHost {
     const { outputLimits } = this;
     if (byteCount >= outputLimits.checkThresholdBytes)
       outputLimits.check(client, client.lastActiveAtMs, byteCount);
+  }
+
+  closeOverInputLimit(client: ClientConnection): void {
+    if (!client.connection.isClosed) this.parts.stats.totals.inputLimitDisconnections++;
+    client.close("reached max query buffer length (client-query-buffer-limit)");
   }
 
   onRepliesSent(client: ClientConnection, byteCount: number): void {

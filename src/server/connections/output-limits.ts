@@ -3,6 +3,7 @@
 import type { ClientConnection } from "./client.ts";
 import type { Config } from "../../config/config.ts";
 import type { OutputLimit, OutputLimits as Limits } from "../../config/lists.ts";
+import type { Stats } from "../base/stats.ts";
 
 /** As in Redis, this much of the newest output does not count: it fits Redis's static per-client buffer. */
 const EXEMPT_BYTES = 16_384;
@@ -14,7 +15,10 @@ export class OutputLimits {
   checkThresholdBytes = Infinity;
   readonly #overSoftSinceMs = new WeakMap<ClientConnection, number>();
 
-  constructor(config: Config) {
+  constructor(
+    config: Config,
+    private readonly stats: Stats,
+  ) {
     config.watch("client-output-buffer-limit", (limits) => {
       this.#limits = limits;
       const minHardBytes = Math.min(limits.normal.hardBytes || Infinity, limits.pubsub.hardBytes || Infinity);
@@ -30,12 +34,15 @@ export class OutputLimits {
     if (hardBytes === 0 && softBytes === 0) return;
     const { barrierBytes, queuedBytes } = client.connection;
     const outputBytes = queuedBytes + Math.max(0, barrierBytes + pendingBytes - EXEMPT_BYTES);
-    if (hardBytes > 0 && outputBytes >= hardBytes)
-      return client.close("overcoming of output buffer limits (client-output-buffer-limit, hard limit)");
+    if (hardBytes > 0 && outputBytes >= hardBytes) return this.#close(client, "hard");
     if (softBytes === 0 || outputBytes < softBytes) return void this.#overSoftSinceMs.delete(client);
     const since = this.#overSoftSinceMs.get(client);
     if (since === undefined) this.#overSoftSinceMs.set(client, nowMs);
-    else if (nowMs - since > softSeconds * 1000)
-      client.close("overcoming of output buffer limits (client-output-buffer-limit, soft limit)");
+    else if (nowMs - since > softSeconds * 1000) this.#close(client, "soft");
+  }
+
+  #close(client: ClientConnection, limit: "hard" | "soft"): void {
+    if (!client.connection.isClosed) this.stats.totals.outputLimitDisconnections++;
+    client.close(`overcoming of output buffer limits (client-output-buffer-limit, ${limit} limit)`);
   }
 }

@@ -5,6 +5,8 @@ import { joinBytes } from "../../resp/copies.ts";
 export class CommandLog implements CommandLogEntries {
   /** The smallest value that is logged. Infinity disables the log. */
   threshold = Infinity;
+  /** Of the values that reached the threshold since CONFIG RESETSTAT. */
+  totals = { count: 0, sum: 0, max: 0 };
   #limit = 128;
   /** Newest first. */
   #entries: CommandLogEntry[] = [];
@@ -20,6 +22,8 @@ export class CommandLog implements CommandLogEntries {
   }
 
   add(entry: Omit<CommandLogEntry, "id">): void {
+    const { count, sum, max } = this.totals;
+    this.totals = { count: count + 1, sum: sum + entry.value, max: Math.max(max, entry.value) };
     if (this.#limit === 0) return;
     this.#entries.unshift({ id: this.#nextId++, ...entry });
     if (this.#entries.length > this.#limit) this.#entries.length = this.#limit;
@@ -27,6 +31,10 @@ export class CommandLog implements CommandLogEntries {
 
   newest(count: number): readonly CommandLogEntry[] {
     return this.#entries.slice(0, count);
+  }
+
+  resetTotals(): void {
+    this.totals = { count: 0, sum: 0, max: 0 };
   }
 
   reset(): void {

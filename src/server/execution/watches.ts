@@ -34,6 +34,10 @@ export class Watches implements KeyListener {
     return this.#byClient.size > 0;
   }
 
+  get keyCount(): number {
+    return this.#byKey.size;
+  }
+
   get hasWatchedKeys(): boolean {
     return this.isActive;
   }

@@ -47,6 +47,7 @@ export class NodePersistence implements Persistence {
   lastSeconds = -1;
   /** Saves started by SAVE, BGSAVE or a save point. DEBUG RELOAD and shutdown do not count. */
   saves = 0;
+  consecutiveFailures = 0;
   /** RDB files started for any reason. */
   filesStarted = 0;
   #loaded: Loaded = { keys: 0, expired: 0 };
@@ -382,11 +383,13 @@ export class NodePersistence implements Persistence {
     this.savedAtMs = nowMs();
     this.savedAtClockMs = monotonicMs();
     this.parts.conditions.hasSaveFailed.value = false;
+    this.consecutiveFailures = 0;
   }
 
   #failed(error: unknown, isFinal: boolean): void {
     this.parts.log.warn(`Background saving error: ${this.path}: ${dataErrorText(error)}`);
     if (isFinal) return;
     this.parts.conditions.hasSaveFailed.value = true;
+    this.consecutiveFailures++;
   }
 }

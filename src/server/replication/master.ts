@@ -384,10 +384,12 @@ export class ReplicationMaster {
       );
     }
     const limit = config.value("client-output-buffer-limit").replica;
-    const close = (kind: string): void =>
+    const close = (kind: string): void => {
+      this.parts.stats.totals.outputLimitDisconnections++;
       link.client.close(
         `overcoming of output buffer limits (${kind} limit for replicas in client-output-buffer-limit)`,
       );
+    };
     const waiting = link.lagBytes(backlog);
     if (limit.hardBytes > 0 && waiting > limit.hardBytes) return close("hard");
     if (limit.softBytes === 0 || waiting <= limit.softBytes) link.overSoftSinceMs = 0;

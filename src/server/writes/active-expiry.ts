@@ -65,8 +65,11 @@ export class ActiveExpiry {
       return false;
     }
     const startUs = monotonicUs();
+    const { expiredFields } = keys;
     const { expired, examined } = keys.expireCycle(STEP_LINES);
     const hasDueFields = keys.expireFields(STEP_FIELDS);
+    stats.totals.activelyExpiredKeys += expired;
+    stats.totals.activelyExpiredFields += keys.expiredFields - expiredFields;
     changes.handleEvents();
     const us = monotonicUs() - startUs;
     stats.totals.expireCycleMs += us / 1000;

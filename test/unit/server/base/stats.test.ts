@@ -84,7 +84,7 @@ describe("stats", () => {
     const stats = new Stats(1);
     stats.recordCall(0, 5);
     stats.recordErrorReply("ERR x");
-    stats.observeMemory(1000);
+    stats.observeMemory(1000, 1);
     stats.reset(500);
     expect([stats.calls[0], stats.us[0], stats.errors.size, stats.totals.commands]).toEqual([0, 0, 0, 0]);
     expect(stats.latency[0]).toBeUndefined();
