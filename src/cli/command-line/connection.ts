@@ -1,8 +1,8 @@
 // Reads the flags that specify how to connect to a running cluster.
-import { parseAddress } from "../../admin/live-cluster.ts";
+import { LiveCluster, NodeReplyError, parseAddress } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { environment } from "../../io/process.ts";
+import { environment, printError } from "../../io/process.ts";
 import { TlsContext } from "../../io/tls/context.ts";
 import { TlsSettingError } from "../../io/tls/settings.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
@@ -31,6 +31,23 @@ export function readEntry(flags: Flags, address = flags.value("port") ?? "8001")
     tls: readTls(flags),
     tlsServerName: flags.text("sni"),
   };
+}
+
+/**
+ * Connects to the cluster. If `--user` is given without a password and is rejected, uses the default user, as
+ * redis-cli does. A script can then pass `--user` to clusters with and without authentication.
+ */
+export async function connectCluster(entry: Target, replyTimeoutMs?: number): Promise<LiveCluster> {
+  try {
+    return await LiveCluster.connect(entry, replyTimeoutMs);
+  } catch (error) {
+    const isRejected = error instanceof NodeReplyError && error.reply.startsWith("WRONGPASS");
+    if (!isRejected || entry.password?.length !== 0) throw error;
+    const anonymous = { ...entry, username: undefined, password: undefined };
+    const cluster = await LiveCluster.connect(anonymous, replyTimeoutMs).catch(() => Promise.reject(error));
+    printError(`slotmesh: warning: --user ${entry.username} is ignored, because no password is given\n`);
+    return cluster;
+  }
 }
 
 function readTls(flags: Flags): TlsContext | undefined {

@@ -6,7 +6,7 @@ import { addNode } from "../../admin/reshard/add-node.ts";
 import { TerminalDialogue } from "../dialogue.ts";
 import { drain } from "../../admin/reshard/drain.ts";
 import { failover } from "../../admin/failover.ts";
-import { LiveCluster } from "../../admin/live-cluster.ts";
+import { connectCluster } from "../command-line/connection.ts";
 import type { Operation } from "../command-line/commands.ts";
 import { readOptions } from "./options.ts";
 import { rebalance } from "../../admin/reshard/rebalance.ts";
@@ -20,7 +20,7 @@ export async function runOperation(operation: Operation, args: readonly string[]
     const options = readOptions(operation, args);
     const dialogue = new TerminalDialogue(options);
     if (options.isWatching) onOutputClosed(() => dialogue.interrupt());
-    const cluster = await LiveCluster.connect(options.entry);
+    const cluster = await connectCluster(options.entry);
     const run = options.isWatching ? watchLoad : RUN[operation];
     await run(cluster, options, dialogue);
     exit(0); // standard input may still be open

@@ -4,8 +4,7 @@ import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
 import { onOutputClosed, replaceScreen } from "../../io/terminal.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
-import { LiveCluster } from "../../admin/live-cluster.ts";
-import { readEntry } from "../command-line/connection.ts";
+import { connectCluster, readEntry } from "../command-line/connection.ts";
 import { StatusCollector } from "../../admin/status.ts";
 import { statusJson, statusTable } from "./texts.ts";
 
@@ -19,7 +18,7 @@ export async function runStatus(args: readonly string[]): Promise<void> {
     const flags = new Flags("status", args);
     const [address, ...more] = flags.words;
     if (more.length > 0) throw usageError("status", "expected at most one address");
-    const cluster = await LiveCluster.connect(readEntry(flags, address), REPLY_TIMEOUT_MS);
+    const cluster = await connectCluster(readEntry(flags, address), REPLY_TIMEOUT_MS);
     const collector = new StatusCollector(cluster);
     const [textOf, show] = flags.has("json") ? [statusJson, print] : [statusTable, replaceScreen];
     onOutputClosed(() => exit(0));
