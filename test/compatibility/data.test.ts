@@ -19,10 +19,9 @@ import {
   keysOf,
   serverCommands,
 } from "./dataset.ts";
-import { restore, storedPath } from "./stored.ts";
+import { restore, storedIdentity } from "./stored.ts";
 import {
   consecutivePorts,
-  type Release,
   RELEASES,
   spawnSlotmesh,
   START_MS,
@@ -64,13 +63,6 @@ async function startFromFile(
 function fieldsOf(reply: unknown): Record<string, string> {
   const words = reply as string[];
   return Object.fromEntries(words.flatMap((word, i) => (i % 2 === 0 ? [[word, words[i + 1]!]] : [])));
-}
-
-/** Returns the node ID and configEpoch from the `myself` line of a stored nodes.conf. */
-function storedIdentity(release: Release, file: string): { id: string; configEpoch: number } {
-  const lines = readFileSync(storedPath(release, file), "utf8").split("\n");
-  const words = lines.find((line) => line.includes("myself"))!.split(" ");
-  return { id: words[0]!, configEpoch: Number(words[6]) };
 }
 
 describe.each([...RELEASES])("%s", (release) => {
@@ -117,9 +109,8 @@ describe.each([...RELEASES])("%s", (release) => {
   });
 });
 
-describe("b2bb7648", () => {
-  const release = "b2bb7648";
-
+// 6c12dee has no AOF, no journals and no Sentinel.
+describe.each(RELEASES.slice(1))("%s", (release) => {
   test("loads an AOF whose last writes are only in its journal", async () => {
     const dir = restore(scope, release, "aof");
     const commands = [...serverCommands(release), ...INCREMENT_COMMANDS, ...JOURNAL_COMMANDS];

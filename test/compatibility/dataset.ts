@@ -6,7 +6,7 @@ import type { Release } from "./subject.ts";
 
 export type Command = readonly [name: string, ...args: Argument[]];
 
-const YEAR_2100_MS = 4_102_444_800_000;
+export const YEAR_2100_MS = 4_102_444_800_000;
 const series = (count: number, make: (i: number) => Argument | Argument[]): Argument[] =>
   Array.from({ length: count }, (_, i) => make(i)).flat();
 
@@ -83,7 +83,10 @@ export const JOURNAL_COMMANDS: readonly Command[] = [
 
 /** Runs commands one by one. Throws on an error reply. */
 export async function apply(client: Client, commands: readonly Command[]): Promise<void> {
-  for (const command of commands) await client.ask(...command);
+  for (const command of commands) {
+    const { raw, value } = await client.reply(...command);
+    if (value.kind === "error") throw new Error(`${command[0]}: ${raw}`);
+  }
 }
 
 async function valueOf(client: Client, key: string, type: string): Promise<unknown> {

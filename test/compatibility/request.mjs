@@ -1,9 +1,10 @@
 // A minimal client for the library programs, which have no dependency but slotmesh.
 import { connect } from "node:net";
+import { connect as connectTls } from "node:tls";
 
 /** Sends inline commands on a new connection. Resolves with the lines of the replies, without the bulk length lines. */
-export async function request({ host, port }, ...commands) {
-  const socket = connect(port, host).setEncoding("utf8");
+export async function request({ host, port, tls }, ...commands) {
+  const socket = (tls === undefined ? connect(port, host) : connectTls(port, host, tls)).setEncoding("utf8");
   socket.write(`${[...commands, "QUIT"].join("\r\n")}\r\n`);
   let replies = "";
   for await (const chunk of socket) replies += chunk;

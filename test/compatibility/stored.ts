@@ -70,3 +70,10 @@ export function restore(scope: Scope, release: Release, name: string, ports: rea
   }
   return dir;
 }
+
+/** Returns the node ID and configEpoch from the `myself` line of a stored nodes.conf. */
+export function storedIdentity(release: Release, file: string): { id: string; configEpoch: number } {
+  const lines = readFileSync(storedPath(release, file), "utf8").split("\n");
+  const words = lines.find((line) => line.includes("myself"))!.split(" ");
+  return { id: words[0]!, configEpoch: Number(words[6]) };
+}

@@ -1,14 +1,17 @@
 // Helpers that start slotmesh for the compatibility tests. They run this checkout by default. To test another
 // checkout, build it and set the environment variable SLOTMESH_CHECKOUT to its path.
+import { equal } from "node:assert/strict";
 import { copyFileSync, mkdirSync, symlinkSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import type { Scope } from "../support/cleanup.ts";
+import type { Client } from "../support/client.ts";
+import { eventually } from "../support/eventually.ts";
 import { freePortRun } from "../support/ports.ts";
 import { type Child, run, spawn, type SpawnOptions } from "../support/process.ts";
 import { type Flags, MAIN, ROOT, type Server, start, type StartOptions } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
-export const RELEASES = ["6c12dee", "b2bb7648"] as const;
+export const RELEASES = ["6c12dee", "b2bb7648", "e0e89448"] as const;
 export type Release = (typeof RELEASES)[number];
 
 const CHECKOUT = resolve(process.env["SLOTMESH_CHECKOUT"] ?? ROOT);
@@ -20,6 +23,15 @@ type Words = readonly (string | number)[];
 /** Runs a slotmesh command to completion. */
 export const runSlotmesh = (args: Words, options?: SpawnOptions): ReturnType<typeof run> =>
   run([...SLOTMESH, ...args.map(String)], options);
+
+/** Returns a function that runs a command line, expects an exit code, and returns the standard output. */
+export const commandRunner =
+  (scope: Scope) =>
+  async (code: number, line: string, cwd = tempDir(scope)): Promise<string> => {
+    const ended = await runSlotmesh(line.split(" "), { cwd });
+    equal(ended.code, code, `slotmesh ${line} exited with ${ended.code}:\n${ended.output}`);
+    return ended.stdout;
+  };
 
 export const spawnSlotmesh = (scope: Scope, args: Words, options?: SpawnOptions): Child =>
   spawn(scope, [...SLOTMESH, ...args.map(String)], options);
@@ -37,6 +49,13 @@ export async function startSupervisor(scope: Scope, firstPort: number, args: Wor
   const child = spawnSlotmesh(scope, ["cluster", "--port", firstPort, ...args]);
   await child.waitForOutput(args.includes("--json") ? "}\n" : "next: redis-cli", START_MS);
   return child;
+}
+
+export async function rewriteAof(client: Client): Promise<void> {
+  await client.text("BGREWRITEAOF");
+  const isRewritten = async (): Promise<boolean> =>
+    /aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/.test(await client.text("INFO", "persistence"));
+  await eventually(isRewritten, START_MS, "the rewrite");
 }
 
 export async function consecutivePorts(count: number): Promise<readonly [number, ...number[]]> {

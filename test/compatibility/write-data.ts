@@ -10,8 +10,17 @@ import { eventually } from "../support/eventually.ts";
 import { encodeRequest } from "../support/resp.ts";
 import { tempDir } from "../support/temp.ts";
 import { apply, INCREMENT_COMMANDS, JOURNAL_COMMANDS, keyCommands, serverCommands } from "./dataset.ts";
+import { writeDialects, writeTlsCluster, writeUsers } from "./e0e89448/writers.ts";
 import { store, storedPath } from "./stored.ts";
-import { consecutivePorts, type Release, RELEASES, START_MS, startNode, startSupervisor } from "./subject.ts";
+import {
+  consecutivePorts,
+  type Release,
+  RELEASES,
+  rewriteAof,
+  START_MS,
+  startNode,
+  startSupervisor,
+} from "./subject.ts";
 
 const STANDALONE = { "cluster-enabled": "no" };
 /**
@@ -90,10 +99,8 @@ async function writeAof(release: Release): Promise<void> {
     save: "",
   });
   const client = await server.connect();
-  await apply(client, [...serverCommands(release), ["BGREWRITEAOF"]]);
-  const isRewritten = async (): Promise<boolean> =>
-    /aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/.test(await client.text("INFO", "persistence"));
-  await eventually(isRewritten, START_MS, "the rewrite");
+  await apply(client, serverCommands(release));
+  await rewriteAof(client);
   await apply(client, INCREMENT_COMMANDS);
   const folder = `${server.dir}/appendonlydir`;
   const increment = `${folder}/${readdirSync(folder).find((file) => file.endsWith(".incr.aof"))}`;
@@ -171,11 +178,17 @@ if (release === undefined || process.env["SLOTMESH_CHECKOUT"] === undefined)
     `set SLOTMESH_CHECKOUT to a release's checkout, and name the release: ${RELEASES.join(", ")}`,
   );
 rmSync(storedPath(release, ""), { recursive: true, force: true });
-const writers = [writeServer, writeInventory, writeCluster];
+const writers: ((release: Release, scope: Scope) => Promise<void>)[] = [
+  writeServer,
+  writeInventory,
+  writeCluster,
+];
 // 6c12dee has no AOF, no journals and no Sentinel.
 if (release !== "6c12dee") writers.push(retried(writeAof), retried(writeNodesJournal), writeSentinel);
+if (RELEASES.indexOf(release) >= RELEASES.indexOf("e0e89448"))
+  writers.push(writeDialects, writeUsers, writeTlsCluster);
 try {
-  for (const write of writers) await write(release);
+  for (const write of writers) await write(release, scope);
 } finally {
   await scope.close();
 }

@@ -42,6 +42,17 @@ const onCrash = (error) => assert.fail(error);
   await server.stop();
 }
 
+// A key that expires while its server is stopped.
+{
+  const first = await startServer({ dir: "stopped" });
+  await request(first, "SET key value EX 600");
+  await first.stop();
+  await first.clock.advance(3_600_000);
+  const second = await startServer({ dir: "stopped" });
+  assert.deepEqual(await request(second, "GET key"), ["$-1"]);
+  await second.stop();
+}
+
 // Operations on a cluster.
 {
   const cluster = await startCluster({ onCrash });

@@ -9,9 +9,9 @@ import { eventually } from "../../support/eventually.ts";
 import { freePort, freePorts } from "../../support/ports.ts";
 import { tempDir } from "../../support/temp.ts";
 import {
+  commandRunner,
   consecutivePorts,
   runProgram,
-  runSlotmesh,
   spawnSlotmesh,
   START_MS,
   startNode,
@@ -19,13 +19,7 @@ import {
 } from "../subject.ts";
 
 const scope = fileScope();
-
-/** Runs a command line, expects an exit code, and returns the standard output. */
-async function exits(code: number, line: string, cwd = tempDir(scope)): Promise<string> {
-  const ended = await runSlotmesh(line.split(" "), { cwd });
-  expect({ line, ...ended }).toMatchObject({ code });
-  return ended.stdout;
-}
+const exits = commandRunner(scope);
 
 test("a program that uses the library runs under Node", async () => {
   const [port] = await consecutivePorts(2);
@@ -86,6 +80,8 @@ test("cluster --json, status, add-node, rebalance, drain and chaos keep their fl
   await exits(0, `add-node ${added.address} ${at} --by slots --weight ${added.port}=0.01 --yes`);
   expect((await nodesOf(added.port)).find((node) => node.port === added.port)!.slots).not.toEqual([]);
   await exits(0, `cluster rebalance ${at} --by keys --dry-run`);
+  await exits(0, `rebalance ${at} --user admin --dry-run`); // without a password, the user need not exist
+  await exits(1, `rebalance ${at} --user admin --pass wrong --dry-run`);
   await exits(1, `rebalance ${at} --by colour`);
   await exits(0, `drain ${added.port} ${at} --yes`);
   expect(await nodesOf(port)).toHaveLength(2);
