@@ -24,15 +24,15 @@ const RELEASE_STEP: u32 = 64;
 let lastDatabase: u32 = 0;
 
 /**
- * Frees memory until at most `ceiling` bytes are in use, for up to `steps` steps. A step evicts one key or
+ * Frees memory until at most `limit` bytes are in use, for up to `steps` steps. A step evicts one key or
  * continues the pending lazy frees. Lazy frees are completed before any key is evicted, because deleted
  * values still count as used memory. Each eviction is recorded as a key event (keyspace/events.ts).
- * @returns false if memory is above the ceiling and no evictable key was found
+ * @returns false if memory is above the limit and no evictable key was found
  */
-export function evict(ceiling: f64, steps: u32): bool {
+export function evict(limit: f64, steps: u32): bool {
   const selected = load<u32>(STATE_DB);
   let canEvict = true;
-  for (let step: u32 = 0; step < steps && canEvict && usedBytes() > ceiling; step++) {
+  for (let step: u32 = 0; step < steps && canEvict && usedBytes() > limit; step++) {
     if (hasPendingFrees()) releaseWaiting(RELEASE_STEP);
     else canEvict = evictOne();
   }
@@ -81,7 +81,6 @@ function evictFromPool(): bool {
  * - The key was deleted after it was sampled, or its eviction score has dropped (for example by an access).
  * - The key has no expiry, and the policy is a volatile-* policy.
  * - The key is pinned by a snapshot in progress, so deleting it would not free memory yet.
- * - There is no memory to record the eviction event.
  */
 function evictCandidate(candidate: usize): bool {
   const index = Candidate.database(candidate);
@@ -98,7 +97,7 @@ function evictCandidate(candidate: usize): bool {
   if (scoreOf(entry) < Candidate.score(candidate)) return false;
   if (pinCount != 0 && isPinned(entry)) return false;
   store<u32>(STATE_DB, index);
-  if (!recordEvent(EVENT_EVICTED, Entry.key(entry), Entry.keyLength(entry))) return false;
+  recordEvent(EVENT_EVICTED, Entry.key(entry), Entry.keyLength(entry));
   assert(removeAt(db, slot, first, cell) == entry);
   shrink(record);
   dispose(entry);

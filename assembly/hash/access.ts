@@ -6,7 +6,7 @@ import { lookup, lookupWrite } from "../keyspace/expiry";
 import { putField } from "./create";
 import { findField, isHash, readValue, textLength, textPtr, fieldTime } from "./value";
 import { KEEP_TIME, NEVER } from "../base/fieldtime";
-import { LazyExpiry, NO_MEMORY } from "./expired";
+import { LazyExpiry } from "./expired";
 import { Live } from "./live";
 import { TimedHash } from "../kinds/timedhash";
 
@@ -41,7 +41,6 @@ export function setField(
 ): i32 {
   const slot = slotOf(key, keyLength);
   const entry = LazyExpiry.beforeWrite(lookupWrite(slot, key, keyLength), field, fieldLength);
-  if (entry == NO_MEMORY) return REFUSED_OUT_OF_MEMORY;
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
   const position: usize = entry != 0 && TimedHash.is(entry) ? findField(entry, field, fieldLength) : 0;
   const expires = position != 0 && fieldTime(entry, position) != NEVER;

@@ -15,7 +15,7 @@ import { findField, isHash, readValue, textLength, textPtr } from "./value";
 import { parse, parsed, render } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { KEEP_TIME } from "../base/fieldtime";
-import { LazyExpiry, NO_MEMORY } from "./expired";
+import { LazyExpiry } from "./expired";
 
 const DIGITS: usize = memory.data(24);
 
@@ -26,7 +26,6 @@ export function hincrby(): i32 {
   const by = parsed;
   const found = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   const entry = LazyExpiry.beforeWrite(found, Args.ptr(2), Args.length(2));
-  if (entry == NO_MEMORY) return REFUSED_OUT_OF_MEMORY;
   let value: i64 = 0;
   if (entry != 0) {
     if (!isHash(entry)) return REFUSED_WRONG_TYPE;

@@ -15,7 +15,7 @@ import { Members } from "../prefetch/members";
 import { Args } from "../wire/args";
 import { replyArray, replyBulk, replyInteger, replyNull } from "../wire/reply";
 import { prepareForExpiry } from "./convert";
-import { LazyExpiry, NO_MEMORY, countAsExpired } from "./expired";
+import { LazyExpiry, countAsExpired } from "./expired";
 import { AS_HDEL, AS_HPERSIST, AS_HPEXPIREAT, Propagation } from "./propagate";
 import {
   GT,
@@ -115,7 +115,7 @@ function run(refused: i32, flags: u32): i32 {
 function prepare(flags: u32, deletes: bool): bool {
   const gets = (flags & GETS) != 0;
   if (gets) hash = LazyExpiry.beforeWriteOfMany(hash, Request.from, Request.to, 1);
-  if (hash == NO_MEMORY || !reserveFieldReplies(gets ? valueBytes() : 0)) return false;
+  if (!reserveFieldReplies(gets ? valueBytes() : 0)) return false;
   if (hash == 0 || Request.atMs == KEEP_TIME) return true;
   if (!Propagation.begin(deletes ? AS_HDEL : Request.hasTime() ? AS_HPEXPIREAT : AS_HPERSIST)) return false;
   if ((flags & CONVERTS) == 0) return true;

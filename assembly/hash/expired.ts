@@ -2,7 +2,7 @@
 //
 // Each deleted field is recorded as an event, followed by one event for the key. The host propagates these
 // events as one HDEL. A read or the active cycle only hides an expired field if the node must keep expired
-// data, if the hash is partly serialised, or if there is no memory for the events.
+// data, or if the hash is partly serialised.
 import {
   EVENT_FIELD_EXPIRED,
   EVENT_HEXPIRED,
@@ -15,7 +15,7 @@ import { slotOf } from "../base/crc16";
 import { currentMs, liveFromMs } from "../base/fieldtime";
 import { Listpack } from "../formats/listpack";
 import { NewAddress } from "../heap/heap";
-import { record, reserveEvents } from "../keyspace/events";
+import { record } from "../keyspace/events";
 import { hasExpired, lookup } from "../keyspace/expiry";
 import { FieldSchedule } from "../keyspace/fieldschedule";
 import { isBeingSerialised } from "../keyspace/pins";
@@ -40,14 +40,10 @@ import {
 
 /** Budget cost of visiting a hash, where deleting one field costs 1. */
 const HASH_COST: i32 = 2;
-/** Result of a lookup for writing if an expired field could not be deleted. No entry has this address. */
-export const NO_MEMORY: usize = 1;
 
 let expiredTotal: f64 = 0;
 /** Number of fields deleted from the current hash. */
 let deleted: u32 = 0;
-/** True if the last `expireArguments` had to leave an expired field. */
-let isOutOfMemory: bool = false;
 
 /** Returns `expired_subkeys`. */
 export function expiredFields(): f64 {
@@ -66,20 +62,17 @@ function canDeleteOnRead(entry: usize): bool {
   return load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_DELETED && !isBeingSerialised(entry);
 }
 
-/** Deletes the field that `findField` has just found. Returns false if out of memory. */
-function expire(entry: usize, position: usize): bool {
+/** Deletes the field that `findField` has just found. */
+function expire(entry: usize, position: usize): void {
   readField(entry, position);
-  if (!reserveEvents(2, textLength + Entry.keyLength(entry))) return false;
   record(EVENT_FIELD_EXPIRED, textPtr, textLength);
   removeField(entry, position);
   deleted++;
-  return true;
 }
 
-/** Returns false if the field has expired and there is no memory to delete it. */
-function expireIfDue(entry: usize, field: usize, length: u32): bool {
+function expireIfDue(entry: usize, field: usize, length: u32): void {
   const position = findField(entry, field, length);
-  return position == 0 || fieldTime(entry, position) >= liveFromMs() || expire(entry, position);
+  if (position != 0 && fieldTime(entry, position) < liveFromMs()) expire(entry, position);
 }
 
 /** Reports the deleted fields with the event `kind`. Returns the entry, or 0 if the key was deleted. */
@@ -107,27 +100,25 @@ export abstract class LazyExpiry {
     return entry != 0 && TimedHash.hasExpiredField(entry) ? expireForRead(entry) : entry;
   }
 
-  /** For a write that depends on one field. May return NO_MEMORY. */
+  /** For a write that depends on one field. */
   @inline static beforeWrite(entry: usize, field: usize, length: u32): NewAddress {
     if (entry == 0 || !TimedHash.hasExpiredField(entry)) return entry;
     deleted = 0;
-    return expireIfDue(entry, field, length) ? finishLookup(entry) : NO_MEMORY;
+    expireIfDue(entry, field, length);
+    return finishLookup(entry);
   }
 
-  /** For a write that depends on the fields in every `step`th argument. May return NO_MEMORY. */
+  /** For a write that depends on the fields in every `step`th argument. */
   static beforeWriteOfMany(entry: usize, from: u32, to: u32, step: u32): NewAddress {
     if (entry == 0 || !TimedHash.hasExpiredField(entry)) return entry;
     expireArguments(entry, from, to, step);
-    const hash = finish(entry, EVENT_HEXPIRED);
-    return isOutOfMemory ? NO_MEMORY : hash;
+    return finish(entry, EVENT_HEXPIRED);
   }
 }
 
 function expireArguments(entry: usize, from: u32, to: u32, step: u32): void {
   deleted = 0;
-  isOutOfMemory = false;
-  for (let i = from; i < to && !isOutOfMemory; i += step)
-    isOutOfMemory = !expireIfDue(entry, Args.ptr(i), Args.length(i));
+  for (let i = from; i < to; i += step) expireIfDue(entry, Args.ptr(i), Args.length(i));
 }
 
 function expireForRead(entry: usize): NewAddress {
@@ -143,7 +134,8 @@ function expireForRead(entry: usize): NewAddress {
 export function expireEarliest(entry: usize, limit: u32): NewAddress {
   deleted = 0;
   if (!TimedHash.hasExpiredField(entry) || !canDeleteOnRead(entry)) return entry;
-  while (expire(entry, findEarliest(entry)) && deleted < limit && TimedHash.hasExpiredField(entry)) {}
+  do expire(entry, findEarliest(entry));
+  while (deleted < limit && TimedHash.hasExpiredField(entry));
   return finish(entry, EVENT_HEXPIRED);
 }
 

@@ -9,7 +9,7 @@ import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
 import { Members } from "../prefetch/members";
 import { NEVER } from "../base/fieldtime";
 import { hasRoomForPairs } from "./room";
-import { LazyExpiry, NO_MEMORY } from "./expired";
+import { LazyExpiry } from "./expired";
 import { isCompat8 } from "../wire/compat";
 
 /** HSET key field value … */
@@ -33,7 +33,6 @@ export function hsetnx(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   const entry = LazyExpiry.beforeWrite(found, Args.ptr(2), Args.length(2));
-  if (entry == NO_MEMORY) return REFUSED_OUT_OF_MEMORY;
   if (entry != 0) {
     if (!isHash(entry)) return REFUSED_WRONG_TYPE;
     if (findField(entry, Args.ptr(2), Args.length(2)) != 0) {

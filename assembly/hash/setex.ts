@@ -16,7 +16,7 @@ import { Args } from "../wire/args";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { prepareForExpiry } from "./convert";
 import { createForPairs, convertForPairs } from "./create";
-import { LazyExpiry, NO_MEMORY, countAsExpired } from "./expired";
+import { LazyExpiry, countAsExpired } from "./expired";
 import { AS_HDEL, AS_HSETEX, Propagation } from "./propagate";
 import { FNX, FXX, NX, Request, XX, parseOptions } from "./request";
 import { hasRoomForPairs } from "./room";
@@ -30,7 +30,6 @@ export function hsetex(): i32 {
   let entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
   if (Request.has(FNX | FXX)) entry = LazyExpiry.beforeWriteOfMany(entry, Request.from, Request.to, 2);
-  if (entry == NO_MEMORY) return REFUSED_OUT_OF_MEMORY;
   if (!meetsConditions(entry)) {
     replyInteger(0);
     return 0;

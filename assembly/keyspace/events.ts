@@ -27,16 +27,14 @@ import {
 } from "../abi";
 import { Bytes } from "../base/bytes";
 import { slotOf } from "../base/crc16";
+import { spillEvents } from "../env";
 import { Entry } from "../table/entry";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
 
-/**
- * The buffer is allocated at startup, so that some expirations and evictions can be recorded even when memory
- * is full.
- */
 const INITIAL_CAPACITY: u32 = 4096;
 const MAX_RETAINED_CAPACITY: u32 = 65536;
 const HEAD: u32 = 16;
+const SPILLED_HEAD: usize = memory.data(16);
 
 let list: usize = 0;
 let listLength: u32 = 0;
@@ -112,28 +110,35 @@ function emitCreated(entry: usize): void {
     Events.emit(EVENT_READY + type, Entry.key(entry), Entry.keyLength(entry));
 }
 
-/** Makes room for `count` events with `keyBytes` bytes of keys in total. Returns false if out of memory. */
-export function reserveEvents(count: u32, keyBytes: u32): bool {
-  const needed = listLength + count * (HEAD + 3) + keyBytes;
+/** Makes room for `size` more bytes. Returns false if out of memory. */
+function reserve(size: u32): bool {
+  const needed = listLength + size;
   if (needed <= sizeOf(list)) return true;
   const moved = resize(list, listLength, max(needed, sizeOf(list) * 2));
   if (moved != 0) list = moved;
   return moved != 0;
 }
 
-/** Appends an event to the buffer. Returns false if out of memory. */
-export function record(kind: u32, key: usize, length: u32): bool {
-  if (!reserveEvents(1, length)) return false;
+/**
+ * Appends an event. If the buffer cannot grow, the host takes the events instead: a lost event would hide a
+ * deletion from replicas, or a change from WATCH.
+ */
+export function record(kind: u32, key: usize, length: u32): void {
   const size = (HEAD + length + 3) & ~3;
-  const at = list + listLength;
+  const fits = reserve(size);
+  const at = fits ? list + listLength : SPILLED_HEAD;
   store<u32>(at, kind | (load<u32>(STATE_DB) << 16));
   store<u32>(at, length, 4);
   store<u32>(at, load<u32>(STATE_REPLY_END) - load<u32>(STATE_REPLY), 8);
   store<u32>(at, slotOf(key, length), 12);
-  Bytes.copy(at + HEAD, key, length);
-  listLength += size;
   store<u32>(STATE_EVENT_COUNT, load<u32>(STATE_EVENT_COUNT) + 1);
-  return true;
+  if (fits) {
+    Bytes.copy(at + HEAD, key, length);
+    listLength += size;
+  } else {
+    spillEvents(list, listLength, at, key);
+    listLength = 0;
+  }
 }
 
 /**

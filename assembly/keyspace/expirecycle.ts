@@ -98,7 +98,8 @@ function sweepChain(db: usize, first: usize): f64 {
       examined += 1;
       cost += 0.25;
       const restMs = Entry.expireAt(entry) - nowMs;
-      if (restMs < 0 && recordExpired(entry)) {
+      if (restMs < 0) {
+        recordExpired(entry);
         const isLast = Bucket.next(line) == 0;
         dispose(removeAt(db, slot, first, Cell.of(line, index)));
         expired++;

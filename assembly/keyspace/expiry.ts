@@ -52,8 +52,8 @@ export function lookupForDelete(slot: u32, key: usize, length: u32): usize {
  * was deleted.
  */
 function removeExpired(slot: u32, entry: usize): bool {
-  // If there is no memory for the event, keep the key. A later lookup or sweep deletes it.
-  if (load<u32>(STATE_KEEP_EXPIRED) != EXPIRED_DELETED || !recordExpired(entry)) return false;
+  if (load<u32>(STATE_KEEP_EXPIRED) != EXPIRED_DELETED) return false;
+  recordExpired(entry);
   removeFound(slot);
   return true;
 }
@@ -103,7 +103,7 @@ export function lookupWrite(slot: u32, key: usize, length: u32): usize {
   return entry;
 }
 
-/** Records an `expired` event for a key in the selected database. Returns false if out of memory. */
-export function recordExpired(entry: usize): bool {
-  return record(EVENT_EXPIRED, Entry.key(entry), Entry.keyLength(entry));
+/** Records an `expired` event for a key in the selected database. */
+export function recordExpired(entry: usize): void {
+  record(EVENT_EXPIRED, Entry.key(entry), Entry.keyLength(entry));
 }

@@ -24,8 +24,7 @@ let slot: u32 = 0;
 
 /**
  * Stores a random key of the selected database in STATE_RESULT_PTR and STATE_RESULT_LENGTH. Expired keys are
- * deleted or skipped, except as described at TRIES. Returns false if the database is empty, or if there is no
- * memory to record an expiry event.
+ * deleted or skipped, except as described at TRIES. Returns false if the database is empty.
  */
 export function randomKey(seed: f64): bool {
   seedRandom(reinterpret<u64>(seed));
@@ -40,7 +39,7 @@ export function randomKey(seed: f64): bool {
       return true;
     }
     if (keep) continue;
-    if (!recordExpired(entry)) return false;
+    recordExpired(entry);
     removeDrawn(db, cell);
   }
   return false;

@@ -8,6 +8,8 @@ import type { Exports } from "./exports.ts";
 export interface EngineCallbacks {
   /** Called when linear memory has grown, which replaces its buffer. */
   readonly grown: () => void;
+  /** Called with a key event that does not fit in linear memory: see assembly/env.ts. */
+  readonly spillEvents: (list: number, listLength: number, header: number, key: number) => void;
   /** Called when an assertion fails. Must throw. */
   readonly abort: (message: number, file: number, line: number) => never;
 }
@@ -34,8 +36,8 @@ export function dropSpareMemories(): void {
  * Instantiates the engine build (release or debug) that binary.ts has selected. The engine calls no callback
  * before its `init` export is called. Throws EngineMissing.
  */
-export function makeEngine({ grown, abort }: EngineCallbacks): Exports {
+export function makeEngine(callbacks: EngineCallbacks): Exports {
   const memory = spare.pop() ?? new WebAssembly.Memory(MEMORY_SIZE);
-  const { exports } = new WebAssembly.Instance(engineModule(), { env: { memory, grown, abort } });
+  const { exports } = new WebAssembly.Instance(engineModule(), { env: { memory, ...callbacks } });
   return exports as unknown as Exports;
 }

@@ -17,6 +17,8 @@ import { makeEngine } from "./instances.ts";
 /** Maximum size of linear memory in bytes, and therefore of the data on one node. */
 export const MEMORY_CEILING = 2 ** 32 - 65536;
 
+const EVENT_HEADER_BYTES = 16;
+
 /** A key event that the engine recorded. */
 export interface EngineEvent {
   /** An EVENT_ constant. */
@@ -48,10 +50,16 @@ export class Memory {
   /** Linear memory for unaligned access. */
   unaligned = new DataView(new ArrayBuffer(0));
   readonly wasm: Exports;
+  /** Events that precede those in the engine's buffer. */
+  #events: EngineEvent[] = [];
 
   constructor(options: MemoryOptions) {
     const exports = makeEngine({
       grown: () => this.refresh(),
+      spillEvents: (list, listLength, header, key) => {
+        this.#copyEvents({ ptr: list >>> 0, length: listLength >>> 0 });
+        this.#copyEvent(header >>> 0, key >>> 0);
+      },
       abort: (message, file, line) => {
         throw failedAssertion(this.bytes, message, file, line);
       },
@@ -269,26 +277,30 @@ export class Memory {
     return this.wasm.slotOf(key.ptr, key.length);
   }
 
-  /**
-   * Visits the key events recorded since the previous call, in order, and clears them.
-   * @param visit must not call the engine
-   */
+  /** Visits the key events recorded since the previous call, in order, and clears them. */
   takeEvents(visit: (event: EngineEvent) => void): void {
     if (this.getU32(abi.STATE_EVENT_COUNT) === 0) return;
     this.wasm.takeEvents();
-    const list = this.result();
-    for (let at = list.ptr; at < list.ptr + list.length;) {
-      const head = this.getU32(at);
-      const length = this.getU32(at + 4);
-      visit({
-        kind: head & 0xffff,
-        database: head >>> 16,
-        slot: this.getU32(at + 12),
-        key: this.copy({ ptr: at + 16, length }),
-        replyOffset: this.getU32(at + 8),
-      });
-      at += (16 + length + 3) & ~3;
-    }
+    this.#copyEvents(this.result());
     this.wasm.clearEvents();
+    const events = this.#events;
+    this.#events = [];
+    for (const event of events) visit(event);
+  }
+
+  #copyEvents({ ptr, length }: Slice): void {
+    for (let at = ptr; at < ptr + length; at += (EVENT_HEADER_BYTES + this.getU32(at + 4) + 3) & ~3)
+      this.#copyEvent(at, at + EVENT_HEADER_BYTES);
+  }
+
+  #copyEvent(header: number, key: number): void {
+    const head = this.getU32(header);
+    this.#events.push({
+      kind: head & 0xffff,
+      database: head >>> 16,
+      slot: this.getU32(header + 12),
+      key: this.copy({ ptr: key, length: this.getU32(header + 4) }),
+      replyOffset: this.getU32(header + 8),
+    });
   }
 }

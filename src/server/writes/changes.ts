@@ -183,18 +183,16 @@ export class Changes {
   /** Drains the engine's key events to the listener, and logs the deletions by expiry and eviction. */
   handleEvents(): void {
     if (this.memory.u32[EVENT_COUNT] === 0) return;
-    const events: EngineEvent[] = [];
     const expiredFields: Uint8Array[] = [];
-    this.memory.takeEvents((event) => events.push(event));
-    for (const event of events) {
+    this.memory.takeEvents((event) => {
       if (event.kind === EVENT_FIELD_EXPIRED) {
         expiredFields.push(event.key);
-        continue;
+        return;
       }
       if (event.kind === EVENT_EXPIRED || event.kind === EVENT_EVICTED) this.#propagateRemoval(event);
       else if (isFieldExpiry(event.kind)) this.#logDeletion(event, "HDEL", expiredFields.splice(0));
       this.listener(event);
-    }
+    });
   }
 
   /** Reports a key event on behalf of a handler. */

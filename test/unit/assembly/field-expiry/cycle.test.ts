@@ -143,7 +143,7 @@ test("a hash does not change while a snapshot is partway through it", () => {
   expect(engine.keys.size(0)).toBe(0);
 });
 
-test("a field is not deleted while there is no memory to propagate the deletion", async () => {
+test("the deletion of a field is propagated although there is no memory for its event", async () => {
   await seeded((random) => {
     const engine = new Engine({ limitBytes: 16 * 2 ** 20 });
     const prefix = "f".repeat(20_000);
@@ -151,14 +151,11 @@ test("a field is not deleted while there is no memory to propagate the deletion"
     engine.fill("h", prefix, 1, 1);
     engine.fill("other", "f", 1, 2);
     engine.memory.nowMs += 3;
-    const pressure = new MemoryPressure(engine.memory, random);
-    pressure.fill();
-    expect(engine.ask("HGET", "h", field)).toBeNull();
-    expect(engine.ask("HSETNX", "h", field, 1)).toStartWith("-OOM");
-    expect(engine.expireAll()).toEqual([["HDEL", "other", "f0"]]);
-    pressure.release();
-    engine.memory.nowMs += 1;
-    expect(engine.expireAll()).toEqual([["HDEL", "h", field]]);
+    new MemoryPressure(engine.memory, random).fill();
+    expect(engine.expireAll()).toEqual([
+      ["HDEL", "h", field],
+      ["HDEL", "other", "f0"],
+    ]);
   });
 });
 

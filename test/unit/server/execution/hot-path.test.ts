@@ -2,13 +2,14 @@
 // commands must be propagated intact, and a command whose reply does not fit must get an error.
 import { describe, expect, test } from "bun:test";
 import { STATE_MEMORY_LIMIT } from "../../../../assembly/abi.ts";
+import { nowMs } from "../../../../src/io/clock.ts";
 import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
+import { eventually } from "../../../support/eventually.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
-const PAGE = 65536;
 
 /** Returns a function that reads what the node has propagated since the previous read. */
 function logOf(node: Node): () => string {
@@ -25,15 +26,10 @@ function logOf(node: Node): () => string {
   };
 }
 
-/** Limits the engine's memory to `pages` more WebAssembly pages, then fills it until SET replies OOM. */
-function fill(node: Node, peer: Peer, pages: number): void {
-  node.memory.setF64(STATE_MEMORY_LIMIT, node.memory.bytes.length + pages * PAGE);
-  for (const size of [30_000, 1000, 1]) {
-    let reply = "+OK\r\n";
-    for (let i = 0; reply === "+OK\r\n"; i++)
-      reply = peer.ask("SET", `filler:${size}:${i}`, "x".repeat(size));
-    expect(reply).toStartWith("-OOM");
-  }
+/** Allocates all memory that the engine has or may get, including the reserve. */
+function fill({ memory }: Node): void {
+  memory.setF64(STATE_MEMORY_LIMIT, memory.bytes.length);
+  for (const size of [30_000, 1000, 1]) while (memory.wasm.alloc(size) !== 0);
 }
 
 describe("when a connection is closed in the middle of its pipeline", () => {
@@ -77,7 +73,7 @@ describe("at the engine's memory limit", () => {
     const node = bareNode(scope);
     const peer = new Peer(node);
     peer.ask("SET", "small", "x".repeat(1000));
-    fill(node, peer, 4);
+    fill(node);
     const count = 5000;
     const batch = Buffer.concat(Array.from({ length: count }, () => encodeRequest(request)));
     let received = "";
@@ -90,11 +86,40 @@ describe("at the engine's memory limit", () => {
     const node = bareNode(scope);
     const peer = new Peer(node);
     peer.ask("SET", "big", "x".repeat(1_000_000));
-    fill(node, peer, 4);
+    fill(node);
     expect(peer.ask("GETRANGE", "big", "0", "-1")).toStartWith("-OOM");
     expect(peer.ask("GET", "big")).toStartWith("$1000000\r\nxxx"); // sent in place
     expect(peer.ask("CONFIG", "GET", "z".repeat(100))).toBe("*0\r\n");
     expect(peer.ask("DEL", "big")).toBe(":1\r\n");
-    expect(peer.ask("SET", "key", "value")).toBe("+OK\r\n");
+    expect(peer.ask("ECHO", "y".repeat(200_000))).toStartWith("$200000\r\nyyy");
+  });
+
+  const longKey = "k".repeat(6000);
+
+  test.each(["INCR", "GET", "PERSIST"])(
+    "%s propagates the expiry of a key with a long name",
+    async (name) => {
+      const node = bareNode(scope);
+      const peer = new Peer(node);
+      peer.ask("DEBUG", "SET-ACTIVE-EXPIRE", 0);
+      expect(peer.ask("SET", longKey, 1, "PX", 1)).toBe("+OK\r\n");
+      const expiredAtMs = node.memory.nowMs + 2;
+      await eventually(() => nowMs() > expiredAtMs, 5000, "the key has expired");
+      const logged = logOf(node);
+      fill(node);
+      peer.ask(name, longKey);
+      expect(logged()).toContain(`${encodeRequest(["DEL", longKey])}`);
+    },
+  );
+
+  test("subscribers get the events of a command in order, although the event buffer cannot grow", () => {
+    const node = bareNode(scope, { "notify-keyspace-events": "Eg", "cluster-enabled": "no" });
+    const [peer, subscriber] = [new Peer(node), new Peer(node)];
+    const keys = ["key-a", `key-${longKey}`, "key-b"];
+    for (const key of keys) peer.ask("SET", key, 1);
+    subscriber.ask("SUBSCRIBE", "__keyevent@0__:del");
+    fill(node);
+    expect(peer.ask("DEL", ...keys)).toBe(":3\r\n");
+    expect([...subscriber.ask("PING").match(/key-\w+/g)!]).toEqual(keys);
   });
 });
