@@ -90,6 +90,22 @@ export const STATE_LRM = 264;
 /** u32 each: set-max-listpack-entries and set-max-listpack-value. */
 export const STATE_SET_MAX_ENTRIES = 268;
 export const STATE_SET_MAX_VALUE = 272;
+/** u32: size of the reserve below STATE_MEMORY_LIMIT (heap/reserve.ts), in pages. */
+export const STATE_RESERVE_PAGES = 320;
+/** u32: a WRITE_ constant, which decides how much of the reserve the running command may use. */
+export const STATE_WRITE_KIND = 324;
+/** u32: the number of consecutive pages that the last failed allocation needed. The host resets it to 0. */
+export const STATE_LACKED_RUN = 328;
+/** u32: the total of free pages that it needed; 0 if enough pages were free, but not consecutive. */
+export const STATE_LACKED_PAGES = 332;
+
+export const PAGE_BYTES = 65536;
+/** Not a client's write: a read, a background task, or data from a master or a file. */
+export const WRITE_NONE = 0;
+/** A write that a full node admits, such as LPOP or EXPIRE. */
+export const WRITE_CHANGES = 1;
+/** A write with the `denyoom` flag. */
+export const WRITE_ADDS = 2;
 
 // --- Return value of an engine command ---------------------------------------------------------------------
 // n >= 0: success. The reply is in the arena and n is the number of changes (0 = nothing to propagate).

@@ -4,10 +4,19 @@
 
 // Initialisation and memory
 export { init } from "./start";
-export { beginQuarantine, endQuarantine, sparseBytes, takeMovedCount } from "./heap/sparse";
+export {
+  beginQuarantine,
+  endQuarantine,
+  quarantineSurplus,
+  sparseBytes,
+  surplusSlabs,
+  takeMovedCount,
+} from "./heap/sparse";
 export { beginDefrag, defrag } from "./host/defrag";
-export { alloc, free, resize, sizeOf, usedBytes } from "./heap/heap";
-export { activeBytes, idleBytes, reserve, takeIdle } from "./heap/pages";
+export { compact, trimBuffers } from "./host/compact";
+export { allocBuffer as alloc, resizeBuffer as resize } from "./heap/buffers";
+export { free, headroomBytes, reservedBytes, sizeOf, usedBytes } from "./heap/heap";
+export { activeBytes, availablePages, hasRun, heapPages, idleBytes, reserve, takeIdle } from "./heap/pages";
 export { scoreText } from "./wire/compat";
 export { replyResult, reserveReply, resetReply } from "./wire/reply";
 export { runCommand } from "./wire/run";

@@ -1,7 +1,8 @@
 // Consistency checks for the allocator (heap/heap.ts): slabs and their free lists, runs of consecutive pages,
 // and block addresses. A slab is a page that is divided into blocks of one size.
-import { BUMP, CLASS, CLASS_CAPACITY, CLASS_SIZE, CLASS_SLAB, USED } from "../heap/heap";
-import { FIRST, FREE, KIND, LARGE, NEXT, PAGE, PREV, Page, SLAB, freePageCount } from "../heap/pages";
+import { CARVED, CLASS_CAPACITY, CLASS_SIZE, CLASS_SLAB, USED } from "../heap/heap";
+import { CLASS, FIRST, FREE, KIND, LARGE, NEXT, PAGE, PREV, Page, SLAB, freePageCount } from "../heap/pages";
+import { Quarantine } from "../heap/quarantine";
 
 /** Maximum number of slabs and page runs to check, to limit the time taken. */
 const MAX_CHECKED_SPANS: u32 = 16384;
@@ -19,7 +20,7 @@ export function assertBlock(ptr: usize): void {
   assert(load<u8>(record, KIND) == SLAB, "a pointer is in a page that contains no blocks");
   const size = load<u32>(CLASS_SIZE + ((<u32>load<u8>(record, CLASS)) << 2));
   assert(
-    offset % size == 0 && offset < load<u32>(record, BUMP),
+    offset % size == 0 && offset < size * load<u16>(record, CARVED),
     "a pointer is not the start of a block in its slab",
   );
 }
@@ -58,8 +59,8 @@ export function checkHeap(): void {
 function checkSlab(page: u32, record: usize): void {
   const index = (<u32>load<u8>(record, CLASS)) << 2;
   const size = load<u32>(CLASS_SIZE + index);
-  const bump = load<u32>(record, BUMP);
-  assert(bump % size == 0 && bump <= PAGE, "a slab's bump offset is not on a block boundary within the page");
+  const bump = size * load<u16>(record, CARVED);
+  assert(bump <= PAGE, "a slab has more blocks than fit in its page");
   const carved = bump / size;
   let freed: u32 = 0;
   for (let block: usize = load<u32>(record, FIRST); block != 0; block = load<u32>(block)) {
@@ -73,8 +74,11 @@ function checkSlab(page: u32, record: usize): void {
   }
   const used = <u32>load<u16>(record, USED);
   assert(used == carved - freed, "a slab's count of used blocks is wrong");
+  if (Quarantine.has(Page.start(page))) return;
   const isListed =
-    load<u32>(CLASS_SLAB + index) == page || load<u32>(record, PREV) != 0 || load<u32>(record, NEXT) != 0;
+    load<u32>(CLASS_SLAB + index) == page ||
+    <u32>load<u16>(record, PREV) != 0 ||
+    <u32>load<u16>(record, NEXT) != 0;
   const isFull = used == load<u32>(CLASS_CAPACITY + index);
   assert(isFull != isListed, "a slab with free space is not in its class's list, or a full slab is");
 }

@@ -1,5 +1,6 @@
 // Copying, memory accounting and defragmentation for the B+tree of stream IDs (idtree.ts).
 import { alloc, sizeOf } from "../heap/heap";
+import { noteOwner } from "../heap/slide";
 import { relocate } from "../heap/sparse";
 import { copyPack } from "./entrypack";
 import { INNER_CELL, IdNode, IdPath, IdTree, NODE_HEAD } from "./idtree";
@@ -91,5 +92,8 @@ export function relocatePath(tree: usize): void {
   }
   IdPath.end(node, IdNode.count(node) - 1);
   if (IdTree.cellBytes(tree) != INNER_CELL) return;
-  for (let i: u32 = 0; i < IdNode.count(node); i++) IdNode.setChild(node, i, relocate(IdNode.child(node, i)));
+  for (let i: u32 = 0; i < IdNode.count(node); i++) {
+    IdNode.setChild(node, i, relocate(IdNode.child(node, i)));
+    noteOwner(IdNode.childPointer(node, i));
+  }
 }

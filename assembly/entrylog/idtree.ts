@@ -69,6 +69,10 @@ export abstract class IdNode {
   @inline static child(node: usize, index: u32): usize {
     return load<u32>(IdNode.cell(node, index, INNER_CELL), ID_BYTES);
   }
+  /** Returns the address of the pointer to a child. */
+  @inline static childPointer(node: usize, index: u32): usize {
+    return IdNode.cell(node, index, INNER_CELL) + ID_BYTES;
+  }
   @inline static setChild(node: usize, index: u32, child: usize): void {
     store<u32>(IdNode.cell(node, index, INNER_CELL), <u32>child, ID_BYTES);
   }

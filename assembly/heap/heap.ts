@@ -4,20 +4,22 @@
 // is a multiple of 64 are cache-line aligned. A large block is a run of consecutive pages. A slab's page
 // record is:
 //
-//   | kind u8 | class u8 | used u16 | free u32 | bump u32 | prev u32 | next u32 | … |
+//   | kind u8 | class u8 | … | free u32 | used u16 | carved u16 | prev u16 | next u16 |
 //
 //   class       size class
 //   used        number of allocated blocks
 //   free        head of the list of freed blocks
-//   bump        offset of the first block that has never been allocated
+//   carved      index of the first block that has never been allocated
 //   prev, next  links in the class's list of slabs that have free space
 //
 // Space that has never been allocated is not written to, so it does not count towards the process's resident
 // memory. A failed allocation returns 0 and never traps.
 //
 // Defragmentation can quarantine sparsely used slabs (sparse.ts) in order to empty and free them.
+import { STATE_RESERVE_PAGES, STATE_WRITE_KIND, WRITE_NONE } from "../abi";
 import { QUARANTINED, unmarkQuarantined } from "./quarantine";
 import {
+  CLASS,
   FIRST,
   KIND,
   LARGE,
@@ -27,10 +29,9 @@ import {
   PREV,
   Page,
   SLAB,
-  freePageCount,
   freeRun,
-  growablePages,
   hasRun,
+  heapPages,
   initPages,
   link,
   resizeRun,
@@ -38,6 +39,15 @@ import {
   unlink,
 } from "./pages";
 import { reclaim } from "./reclaim";
+import {
+  bufferPages,
+  isBuffer,
+  largestPages,
+  mayTake,
+  reportLack,
+  trackLarge,
+  untrackLarge,
+} from "./reserve";
 
 /** Maximum size in bytes of a block in a slab. */
 const SMALL_LIMIT: u32 = 32768;
@@ -71,9 +81,8 @@ const FREED_WORD: u32 = 0xdddddddd;
 const FREED_MARK: u64 = 0x9e3779b97f4a7c15;
 const MAX_POISON_BYTES: u32 = 4096;
 
-export const CLASS: usize = 1;
-export const USED: usize = 2;
-export const BUMP: usize = 8;
+export const USED: usize = 8;
+export const CARVED: usize = 10;
 
 export const CLASS_SIZE: usize = memory.data(512);
 export const CLASS_CAPACITY: usize = memory.data(512);
@@ -84,6 +93,8 @@ const FINE: usize = memory.data(264);
 const COARSE: usize = memory.data(520);
 
 let used: u64 = 0;
+/** Bytes at the ends of all slabs that are too short for a block. */
+let tailBytes: u32 = 0;
 let allocatedSinceReclaim: u64 = 0;
 /** Number of size classes, at most 128. */
 export let classes: u32 = 0;
@@ -93,6 +104,20 @@ let coarseEnd: u32 = (FINE_LIMIT >> 6) + 1;
 /** Returns the total size in bytes of all allocated blocks. */
 export function usedBytes(): f64 {
   return <f64>used;
+}
+
+/** Returns the size of the reserve (reserve.ts). Buffers beyond a quarter of its fixed part enlarge it. */
+export function reservedBytes(): f64 {
+  const fixed = load<u32>(STATE_RESERVE_PAGES);
+  return <f64>(fixed + max(largestPages(), bufferPages - min(bufferPages, fixed >> 2))) * <f64>PAGE;
+}
+
+/**
+ * Returns the bytes of data that still fit below the reserve; negative if the data extends into it. Gaps between
+ * blocks count as free, because compaction can close them.
+ */
+export function headroomBytes(): f64 {
+  return <f64>(heapPages() + bufferPages) * <f64>PAGE - <f64>(used + tailBytes) - reservedBytes();
 }
 
 export function initHeap(): void {
@@ -179,9 +204,9 @@ export function alloc(size: u32): usize {
     if (!ASC_NO_ASSERT) checkFreed(block, bytes);
     store<u32>(record, load<u32>(block), FIRST);
   } else {
-    const bump = load<u32>(record, BUMP);
-    block = ((<usize>page) << PAGE_SHIFT) + bump;
-    store<u32>(record, bump + bytes, BUMP);
+    const carved = <u32>load<u16>(record, CARVED);
+    block = ((<usize>page) << PAGE_SHIFT) + carved * bytes;
+    store<u16>(record, <u16>(carved + 1), CARVED);
   }
   const inUse = <u32>load<u16>(record, USED) + 1;
   store<u16>(record, <u16>inUse, USED);
@@ -198,6 +223,7 @@ export function free(ptr: usize): void {
     assert(ptr == Page.start(page), "free: the address is inside a large block");
     const length = load<u32>(record, FIRST);
     used -= (<u64>length) << PAGE_SHIFT;
+    untrackLarge(page);
     return freeRun(page, length);
   }
   if (!ASC_NO_ASSERT) markFreed(ptr, record);
@@ -209,15 +235,25 @@ export function free(ptr: usize): void {
   store<u16>(record, <u16>(inUse - 1), USED);
   used -= load<u32>(CLASS_SIZE + (index << 2));
   if (inUse == load<u32>(CLASS_CAPACITY + (index << 2))) {
-    link(head, page, record);
-  } else if (inUse == 1 && load<u32>(record, PREV) + load<u32>(record, NEXT) != 0) {
+    if (<u32>load<u16>(record, PREV) != QUARANTINED) link(head, page, record);
+  } else if (inUse == 1 && <u32>load<u16>(record, PREV) + <u32>load<u16>(record, NEXT) != 0) {
     // The slab is empty and is not the class's only slab with free space, so release its page. A class keeps
     // its last slab. Otherwise, repeatedly allocating and freeing one block would acquire and release a page
     // each time.
-    if (load<u32>(record, PREV) == QUARANTINED) unmarkQuarantined(page);
+    if (<u32>load<u16>(record, PREV) == QUARANTINED) unmarkQuarantined(page);
     else unlink(head, record);
-    freeRun(page, 1);
+    freeSlab(page);
   }
+}
+
+/** Releases the page of an empty slab that is in no list. */
+export function freeSlab(page: u32): void {
+  tailBytes -= tailOf(load<u8>(Page.record(page), CLASS));
+  freeRun(page, 1);
+}
+
+function tailOf(index: u32): u32 {
+  return PAGE % load<u32>(CLASS_SIZE + (index << 2));
 }
 
 /**
@@ -232,7 +268,7 @@ function markFreed(ptr: usize, record: usize): void {
     "free: the address is not the start of a block",
   );
   assert(
-    offset < load<u32>(record, BUMP) && load<u16>(record, USED) != 0,
+    offset < size * load<u16>(record, CARVED) && load<u16>(record, USED) != 0,
     "free: the block was never allocated",
   );
   assert(size < 16 || load<u64>(ptr, 8) != FREED_MARK, "free: the block was already freed");
@@ -273,20 +309,19 @@ export function resize(ptr: usize, keep: u32, size: u32): NewAddress {
  * succeed. Completes pending lazy frees if necessary.
  */
 export function canAllocate(small: f64, large: f64): bool {
-  while (!canAllocateNow(small, large)) if (!reclaim()) return canAllocateNow(small, large);
+  const estimate = large / <f64>PAGE + small / <f64>MIN_USABLE_PAGE_BYTES + <f64>SPARE_PAGES;
+  let pages = <u32>Math.ceil(min(estimate, 1e6));
+  // Counting the size classes takes time, and matters only if memory is nearly full.
+  pages += hasRun((pages + classes) << 3) ? classes : classesOf(small);
+  // Slabs fit anywhere. Larger blocks need a run that is long enough for everything.
+  const run = large > <f64>PAGE ? pages : 1;
+  while (!hasRun(run) && reclaim()) {}
+  if (!mayTake(pages, 0) || !hasRun(run)) {
+    reportLack(pages, 0, run);
+    return false;
+  }
+  store<u32>(STATE_WRITE_KIND, WRITE_NONE); // the reserve must not stop the command halfway
   return true;
-}
-
-function canAllocateNow(small: f64, large: f64): bool {
-  const needLarge = large / <f64>PAGE;
-  const needSmall = small / <f64>MIN_USABLE_PAGE_BYTES + <f64>SPARE_PAGES - <f64>freePageCount();
-  const growable = <f64>growablePages();
-  if (growable >= needLarge + max(0, needSmall + <f64>classes)) return true;
-  const classCount = <f64>classesOf(small);
-  if (growable >= needLarge + max(0, needSmall + classCount)) return true;
-  // Memory cannot grow enough, so require a single free run that is long enough for everything.
-  const totalPages = needLarge + small / <f64>MIN_USABLE_PAGE_BYTES + <f64>SPARE_PAGES + classCount;
-  return totalPages < <f64>freePageCount() && hasRun(<u32>Math.ceil(totalPages));
 }
 
 /**
@@ -302,35 +337,48 @@ function classesOf(bytes: f64): u32 {
   return index;
 }
 
+function acquirePages(length: u32): u32 {
+  const page = mayTake(length, length) ? takePages(length) : 0;
+  if (page == 0) reportLack(length, length, length);
+  return page;
+}
+
 function newSlab(index: u32): u32 {
-  const page = takePages(1);
+  const page = acquirePages(1);
   if (page == 0) return 0;
   const record = Page.record(page);
   store<u8>(record, SLAB, KIND);
   store<u8>(record, <u8>index, CLASS);
   store<u16>(record, 0, USED);
   store<u32>(record, 0, FIRST);
-  store<u32>(record, 0, BUMP);
+  store<u16>(record, 0, CARVED);
+  tailBytes += tailOf(index);
   link(CLASS_SLAB + (index << 2), page, record);
   return page;
 }
 
 function allocRun(size: u32): usize {
   const length = pagesFor(size);
-  const page = takePages(length);
+  const page = acquirePages(length);
   if (page == 0) return 0;
   const record = Page.record(page);
   store<u8>(record, LARGE, KIND);
   store<u32>(record, length, FIRST);
+  trackLarge(page, false);
   used += (<u64>length) << PAGE_SHIFT;
   return (<usize>page) << PAGE_SHIFT;
 }
 
 function resizeLarge(ptr: usize, size: u32): bool {
   const oldSize = sizeOf(ptr);
-  if (!resizeRun(Page.of(ptr), pagesFor(size))) return false;
+  const page = Page.of(ptr);
+  const length = pagesFor(size);
+  if (size > oldSize && !mayTake(length - Page.span(page), length)) return false;
+  untrackLarge(page);
+  const isResized = resizeRun(page, length);
+  trackLarge(page, isBuffer(page));
   used += <u64>sizeOf(ptr) - <u64>oldSize;
-  return true;
+  return isResized;
 }
 
 function pagesFor(size: u32): u32 {

@@ -3,11 +3,12 @@
 //
 // Page metadata is stored in a separate page map, which is an array of page records indexed by page number:
 //
-//   page record (32 bytes)
-//   | kind u8 | class u8 | used u16 | free u32 | bump u32 | prev u32 | next u32 | touched u8 | unused 11 |
+//   page record (16 bytes)
+//   | kind u8 | class u8 | touched u8 | fixed u8 | free u32 | used u16 | carved u16 | prev u16 | next u16 |
 //
 //   slab          a page divided into small blocks; heap.ts describes its fields
-//   large block   `free` = length in pages, stored in the first page's record
+//   large block   `free` = length in pages, stored in the first page's record; `class` = 1 for a buffer
+//                 (reserve.ts); the last 8 bytes and `fixed` are used only during compaction (slide.ts)
 //   free run      `free` = length in pages, stored in the first and last page's records;
 //                 `prev` and `next` link runs of similar length
 //   inside a run  only `touched` is valid
@@ -22,7 +23,7 @@ import { reclaim } from "./reclaim";
 export const PAGE_SHIFT: u32 = 16;
 export const PAGE: u32 = 65536;
 const MAX_PAGES: u32 = 65535;
-const MAP_PAGES: u32 = 32;
+const MAP_PAGES: u32 = 16;
 
 const INSIDE: u8 = 0;
 export const SLAB: u8 = 1;
@@ -30,10 +31,11 @@ export const LARGE: u8 = 2;
 export const FREE: u8 = 3;
 
 export const KIND: usize = 0;
+export const CLASS: usize = 1;
 export const FIRST: usize = 4;
 export const PREV: usize = 12;
-export const NEXT: usize = 16;
-const TOUCHED: usize = 20;
+export const NEXT: usize = 14;
+const TOUCHED: usize = 2;
 
 /** Heads of the lists of free runs, indexed by floor(log2(length)). */
 const RUNS: usize = memory.data(68);
@@ -50,10 +52,13 @@ let freePages: u32 = 0;
 let idlePages: u32 = 0;
 /** Page at which `takeIdle` resumes its search. */
 let idleCursor: u32 = 0;
+/** Free runs that overlap the pages [fenceFrom, fenceTo) are not allocated, because compaction empties these. */
+let fenceFrom: u32 = 0;
+let fenceTo: u32 = 0;
 
 export abstract class Page {
   @inline static record(page: u32): usize {
-    return map + ((<usize>page) << 5);
+    return map + ((<usize>page) << 4);
   }
   @inline static of(ptr: usize): u32 {
     return <u32>(ptr >> PAGE_SHIFT);
@@ -146,6 +151,22 @@ export function freePageCount(): u32 {
   return freePages;
 }
 
+/** Returns the number of pages that are free, or by which memory may still grow. */
+export function availablePages(): u32 {
+  return freePages + growablePages();
+}
+
+/** Returns the number of pages that the heap has at the memory limit. */
+export function heapPages(): u32 {
+  return pages + growablePages() - firstPage;
+}
+
+/** Call with two zeros to remove the fence. */
+export function setFence(from: u32, to: u32): void {
+  fenceFrom = from;
+  fenceTo = to;
+}
+
 function pageLimit(): u32 {
   const limit = load<f64>(STATE_MEMORY_LIMIT) / <f64>PAGE;
   return limit > 0 && limit < <f64>MAX_PAGES ? <u32>limit : MAX_PAGES;
@@ -178,7 +199,7 @@ export function resizeRun(page: u32, length: u32): bool {
 export function takePages(length: u32): u32 {
   let page = findRun(length);
   while (page == 0) {
-    if (growBy(length)) {
+    if (fenceTo == 0 && growBy(length)) {
       page = pages - load<u32>(Page.record(pages - 1), FIRST);
     } else {
       const hasMore = reclaim();
@@ -191,6 +212,30 @@ export function takePages(length: u32): u32 {
   touch(page, length);
   if (found > length) addRun(page + length, found - length);
   return page;
+}
+
+/** Moves a large block to the start of the free run before it, if there is one. Returns its first page. */
+export function slideRun(page: u32): u32 {
+  const before = Page.record(page - 1);
+  if (load<u8>(before, KIND) != FREE) return page;
+  const gap = load<u32>(before, FIRST);
+  const length = Page.span(page);
+  const target = page - gap;
+  const vacated = min(gap, length);
+  removeRun(target);
+  touch(target, vacated);
+  moveRun(page, target);
+  if (gap > length) addRun(target + length, gap - length);
+  freeRun(page + length - vacated, vacated);
+  idleCursor = firstPage;
+  return target;
+}
+
+/** Moves a large block's bytes and its record. The caller allocates the new pages and frees the old ones. */
+export function moveRun(page: u32, target: u32): void {
+  memory.copy(Page.start(target), Page.start(page), Page.span(page) << PAGE_SHIFT);
+  v128.store(Page.record(target), v128.load(Page.record(page)));
+  store<u8>(Page.record(page), INSIDE, KIND);
 }
 
 /** Frees a run of allocated pages. */
@@ -226,24 +271,33 @@ function addRun(page: u32, length: u32): void {
   if (idleCursor > first && idleCursor < first + count) idleCursor = first;
 }
 
-/** Returns true if a free run of at least `length` pages is found. */
+/** Returns true if `length` consecutive pages are free, or would be after memory has grown. */
 export function hasRun(length: u32): bool {
-  return findRun(length) != 0;
+  return length <= freePagesAtEnd() + growablePages() || findRun(length) != 0;
+}
+
+function freePagesAtEnd(): u32 {
+  const last = Page.record(pages - 1);
+  return load<u8>(last, KIND) == FREE ? load<u32>(last, FIRST) : 0;
 }
 
 function findRun(length: u32): u32 {
   // A bin is one of the lists in RUNS. Runs in the bin for `length` may be too short. Any run in a higher bin
-  // is long enough.
-  let bin: u32 = 31 - clz(length);
+  // is long enough, so the higher bins come before a long search.
+  if (length > freePages) return 0;
+  const ownBin: u32 = 31 - clz(length);
+  let page = findInBin(ownBin, length, 16);
+  for (let bin = ownBin + 1; page == 0 && bin <= 16; bin++) page = findInBin(bin, length, MAX_PAGES);
+  return page != 0 ? page : findInBin(ownBin, length, MAX_PAGES);
+}
+
+function findInBin(bin: u32, length: u32, maxTries: u32): u32 {
   let page = load<u32>(RUNS + (bin << 2));
-  for (let tries = 0; page != 0 && tries < 16; tries++) {
+  for (let tries: u32 = 0; page != 0 && tries < maxTries; tries++) {
     const record = Page.record(page);
-    if (load<u32>(record, FIRST) >= length) return page;
-    page = load<u32>(record, NEXT);
-  }
-  for (bin++; bin <= 16; bin++) {
-    page = load<u32>(RUNS + (bin << 2));
-    if (page != 0) return page;
+    const run = load<u32>(record, FIRST);
+    if (run >= length && (page >= fenceTo || page + run <= fenceFrom)) return page;
+    page = <u32>load<u16>(record, NEXT);
   }
   return 0;
 }
@@ -265,9 +319,7 @@ export function reserve(bytes: f64): bool {
  */
 function growBy(length: u32): bool {
   const limit = pageLimit();
-  let need = length;
-  const last = Page.record(pages - 1);
-  if (load<u8>(last, KIND) == FREE) need -= min(need, load<u32>(last, FIRST));
+  const need = length - min(length, freePagesAtEnd());
   if (need == 0) return true;
   if (pages + need > limit) return false;
   let step = min(max(need, min(max(pages >> 2, 64), 4096)), limit - pages);
@@ -281,6 +333,11 @@ function growBy(length: u32): bool {
   addRun(from, step);
   grown();
   return true;
+}
+
+/** Returns false if the operating system refuses. */
+export function growToLimit(): bool {
+  return growBy(freePagesAtEnd() + growablePages());
 }
 
 /** Marks newly allocated pages as touched (backed by physical memory). */
@@ -315,18 +372,18 @@ function markRun(page: u32, length: u32, kind: u8): void {
 /** Inserts a page at the front of a doubly linked list. `head` is the address of the list's head pointer. */
 export function link(head: usize, page: u32, record: usize): void {
   const next = load<u32>(head);
-  store<u32>(record, 0, PREV);
-  store<u32>(record, next, NEXT);
-  if (next != 0) store<u32>(Page.record(next), page, PREV);
+  store<u16>(record, 0, PREV);
+  store<u16>(record, next, NEXT);
+  if (next != 0) store<u16>(Page.record(next), page, PREV);
   store<u32>(head, page);
 }
 
 export function unlink(head: usize, record: usize): void {
-  const prev = load<u32>(record, PREV);
-  const next = load<u32>(record, NEXT);
-  if (prev != 0) store<u32>(Page.record(prev), next, NEXT);
+  const prev = <u32>load<u16>(record, PREV);
+  const next = <u32>load<u16>(record, NEXT);
+  if (prev != 0) store<u16>(Page.record(prev), next, NEXT);
   else store<u32>(head, next);
-  if (next != 0) store<u32>(Page.record(next), prev, PREV);
-  store<u32>(record, 0, PREV);
-  store<u32>(record, 0, NEXT);
+  if (next != 0) store<u16>(Page.record(next), prev, PREV);
+  store<u16>(record, 0, PREV);
+  store<u16>(record, 0, NEXT);
 }

@@ -7,7 +7,7 @@
 // against this bitmap, which is small enough to stay in the CPU cache.
 import { PAGE_SHIFT, PREV, Page } from "./pages";
 
-export const QUARANTINED: u32 = 0xffffffff;
+export const QUARANTINED: u32 = 0xffff;
 /** Bitmap with one bit per page, set if the page is a quarantined slab. */
 const MAP: usize = memory.data(8192);
 const MAP_END: usize = MAP + 8192;
@@ -21,14 +21,14 @@ export abstract class Quarantine {
 
 /** Marks a slab as quarantined. The caller must have unlinked it from its list. */
 export function markQuarantined(page: u32): void {
-  store<u32>(Page.record(page), QUARANTINED, PREV);
+  store<u16>(Page.record(page), QUARANTINED, PREV);
   const at = MAP + (page >> 3);
   store<u8>(at, load<u8>(at) | ((<u8>1) << ((<u8>page) & 7)));
 }
 
 /** Clears the quarantine mark. Does not link the slab back into a list. */
 export function unmarkQuarantined(page: u32): void {
-  store<u32>(Page.record(page), 0, PREV);
+  store<u16>(Page.record(page), 0, PREV);
   const at = MAP + (page >> 3);
   store<u8>(at, load<u8>(at) & ~((<u8>1) << ((<u8>page) & 7)));
 }

@@ -5,7 +5,6 @@
 // significantly fewer slabs, the emptiest slabs are quarantined: the allocator stops allocating from them,
 // host/defrag.ts moves their blocks elsewhere, and each slab is freed when it becomes empty.
 import {
-  CLASS,
   CLASS_CAPACITY,
   CLASS_SIZE,
   CLASS_SLAB,
@@ -14,10 +13,11 @@ import {
   alloc,
   classes,
   free,
+  freeSlab,
   sizeOf,
 } from "./heap";
 import { Quarantine, unmarkQuarantined, markQuarantined, nextQuarantined } from "./quarantine";
-import { KIND, PAGE, Page, SLAB, link, unlink } from "./pages";
+import { CLASS, KIND, PAGE, Page, SLAB, link, unlink } from "./pages";
 
 /** Number of blocks moved since the last `takeMovedCount`. */
 let movedCount: u32 = 0;
@@ -65,6 +65,8 @@ const MAX_THRESHOLD_LEVEL: u32 = 12;
  * (u32 each).
  */
 const TALLY: usize = memory.data(16384);
+/** Per size class, the number of free blocks that `surplusSlabs` counted (u32). */
+const FREE_BLOCKS: usize = memory.data(512);
 
 abstract class Tally {
   @inline static slabs(index: u32, level: u32): usize {
@@ -120,10 +122,44 @@ export function beginQuarantine(): u32 {
     const record = Page.record(page);
     if (!isPartlyUsed(record)) continue;
     if (Tally.level(record) >= load<u32>(Tally.slabs(load<u8>(record, CLASS), 0))) continue;
-    quarantine(page, record);
+    quarantine(page);
     count++;
   }
   return count;
+}
+
+/** Returns the number of slabs that would be free if each size class were packed tightly. Scans every page. */
+export function surplusSlabs(): u32 {
+  memory.fill(FREE_BLOCKS, 0, classes << 2);
+  for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
+    const record = Page.record(page);
+    if (load<u8>(record, KIND) != SLAB) continue;
+    const at = (<u32>load<u8>(record, CLASS)) << 2;
+    const unused = load<u32>(CLASS_CAPACITY + at) - load<u16>(record, USED);
+    store<u32>(FREE_BLOCKS + at, load<u32>(FREE_BLOCKS + at) + unused);
+  }
+  let count: u32 = 0;
+  for (let at: u32 = 0; at < classes << 2; at += 4)
+    count += load<u32>(FREE_BLOCKS + at) / load<u32>(CLASS_CAPACITY + at);
+  return count;
+}
+
+/**
+ * Like `beginQuarantine`, for all surplus slabs, however full they are. It selects each class's slabs with the
+ * highest addresses, so that the freed pages tend to be consecutive.
+ */
+export function quarantineSurplus(): void {
+  endQuarantine();
+  if (surplusSlabs() == 0) return;
+  for (let page = Page.end() - 1; page >= Page.first(); page--) {
+    const record = Page.record(page);
+    if (load<u8>(record, KIND) != SLAB) continue;
+    const at = (<u32>load<u8>(record, CLASS)) << 2;
+    const capacity = load<u32>(CLASS_CAPACITY + at);
+    if (load<u32>(FREE_BLOCKS + at) < capacity) continue;
+    store<u32>(FREE_BLOCKS + at, load<u32>(FREE_BLOCKS + at) - capacity);
+    quarantine(page);
+  }
 }
 
 /** Makes all slabs that are still quarantined available for allocation again. */
@@ -131,14 +167,16 @@ export function endQuarantine(): void {
   for (let page = nextQuarantined(0); page != 0; page = nextQuarantined(page)) {
     const record = Page.record(page);
     unmarkQuarantined(page);
-    link(CLASS_SLAB + ((<u32>load<u8>(record, CLASS)) << 2), page, record);
+    if (!isFull(record)) link(CLASS_SLAB + ((<u32>load<u8>(record, CLASS)) << 2), page, record);
   }
 }
 
 function isPartlyUsed(record: usize): bool {
-  if (load<u8>(record, KIND) != SLAB) return false;
-  const inUse = <u32>load<u16>(record, USED);
-  return inUse != 0 && inUse < load<u32>(CLASS_CAPACITY + ((<u32>load<u8>(record, CLASS)) << 2));
+  return load<u8>(record, KIND) == SLAB && load<u16>(record, USED) != 0 && !isFull(record);
+}
+
+function isFull(record: usize): bool {
+  return <u32>load<u16>(record, USED) == load<u32>(CLASS_CAPACITY + ((<u32>load<u8>(record, CLASS)) << 2));
 }
 
 /**
@@ -169,7 +207,10 @@ function thresholdLevel(index: u32): u32 {
   return 0;
 }
 
-function quarantine(page: u32, record: usize): void {
-  unlink(CLASS_SLAB + ((<u32>load<u8>(record, CLASS)) << 2), record);
-  markQuarantined(page);
+/** Quarantines a slab, or frees it if it is empty. */
+export function quarantine(page: u32): void {
+  const record = Page.record(page);
+  if (!isFull(record)) unlink(CLASS_SLAB + ((<u32>load<u8>(record, CLASS)) << 2), record);
+  if (load<u16>(record, USED) == 0) freeSlab(page);
+  else markQuarantined(page);
 }

@@ -6,6 +6,7 @@
 // Insertions, deletions and table resizes during a pass can cause blocks to be missed; the next pass handles
 // the missed blocks.
 import { ALL_DATABASES, SLOT_COUNT } from "../abi";
+import { noteOwner } from "../heap/slide";
 import { copyIfQuarantined } from "../heap/sparse";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
@@ -81,7 +82,10 @@ function defragEntries(first: usize): bool {
       const entry = relocateEntry(Cell.element(cell));
       Cell.setElement(cell, entry);
       DefragBudget.left--;
-      if (isInlineValue(entry)) continue;
+      if (isInlineValue(entry)) {
+        if (!TimedHash.is(entry) && (pinCount == 0 || !isPinned(entry))) noteOwner(cell);
+        continue;
+      }
       valueCursor = relocateRecord(entry, currentEntry == 0 ? 0 : valueCursor);
       currentEntry = valueCursor == RELOCATED ? 0 : entry;
       if (currentEntry != 0) return false;

@@ -12,8 +12,8 @@ import {
   TYPE_STREAM,
 } from "../abi";
 import { slotOf } from "../base/crc16";
-import { CLASS, CLASS_CAPACITY, CLASS_SIZE, USED, classes, sizeOf } from "../heap/heap";
-import { FREE, KIND, LARGE, Page, SLAB } from "../heap/pages";
+import { CLASS_CAPACITY, CLASS_SIZE, USED, classes, sizeOf } from "../heap/heap";
+import { CLASS, FREE, KIND, LARGE, Page, SLAB } from "../heap/pages";
 import { Database } from "../keyspace/database";
 import { find } from "../keyspace/slottable";
 import { Bucket, bucketAt } from "../table/bucket";

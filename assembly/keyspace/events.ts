@@ -29,7 +29,8 @@ import { Bytes } from "../base/bytes";
 import { slotOf } from "../base/crc16";
 import { spillEvents } from "../env";
 import { Entry } from "../table/entry";
-import { alloc, free, resize, sizeOf } from "../heap/heap";
+import { allocBuffer, resizeBuffer } from "../heap/buffers";
+import { free, sizeOf } from "../heap/heap";
 
 const INITIAL_CAPACITY: u32 = 4096;
 const MAX_RETAINED_CAPACITY: u32 = 65536;
@@ -40,7 +41,7 @@ let list: usize = 0;
 let listLength: u32 = 0;
 
 export function initEvents(): void {
-  list = alloc(INITIAL_CAPACITY);
+  list = allocBuffer(INITIAL_CAPACITY);
 }
 
 const CREATED: u32 = (1 << (CLASS_NEW >> 8)) | (1 << (CLASS_READY >> 8));
@@ -114,7 +115,7 @@ function emitCreated(entry: usize): void {
 function reserve(size: u32): bool {
   const needed = listLength + size;
   if (needed <= sizeOf(list)) return true;
-  const moved = resize(list, listLength, max(needed, sizeOf(list) * 2));
+  const moved = resizeBuffer(list, listLength, max(needed, sizeOf(list) * 2));
   if (moved != 0) list = moved;
   return moved != 0;
 }
@@ -154,7 +155,7 @@ export function clearEvents(): void {
   store<u32>(STATE_EVENT_COUNT, 0);
   listLength = 0;
   if (sizeOf(list) <= MAX_RETAINED_CAPACITY) return;
-  const fresh = alloc(INITIAL_CAPACITY);
+  const fresh = allocBuffer(INITIAL_CAPACITY);
   if (fresh == 0) return;
   free(list);
   list = fresh;

@@ -2,7 +2,8 @@
 // The pointers refer to the stored keys and are valid only until the next call that may modify the keyspace.
 import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { Entry } from "../table/entry";
-import { alloc, free, resize, sizeOf } from "../heap/heap";
+import { allocBuffer, resizeBuffer } from "../heap/buffers";
+import { free, sizeOf } from "../heap/heap";
 
 const TRIPLE: u32 = 12;
 const MAX_RETAINED_CAPACITY: u32 = 65536;
@@ -23,11 +24,11 @@ export function beginList(): void {
  */
 export function addToList(entry: usize, type: u32 = Entry.type(entry)): bool {
   if (list == 0) {
-    list = alloc(1024);
+    list = allocBuffer(1024);
     if (list == 0) return false;
   }
   if ((count + 1) * TRIPLE > sizeOf(list)) {
-    const moved = resize(list, count * TRIPLE, sizeOf(list) * 2);
+    const moved = resizeBuffer(list, count * TRIPLE, sizeOf(list) * 2);
     if (moved == 0) return false;
     list = moved;
   }

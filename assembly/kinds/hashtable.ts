@@ -3,6 +3,8 @@
 // of one field and its value.
 import { TYPE_HASH, TYPE_ZSET } from "../abi";
 import { alloc, free } from "../heap/heap";
+import { Page } from "../heap/pages";
+import { isLarge, noteOwner } from "../heap/slide";
 import { copyIfQuarantined, relocate } from "../heap/sparse";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
@@ -102,6 +104,7 @@ export function relocateItems(record: usize, from: u32, tree: usize): u32 {
         const cell = Cell.of(line, ctz(taken));
         const item = Cell.element(cell);
         DefragBudget.left--;
+        if (tree == 0 && isLarge(Page.of(item))) noteOwners(record, cell);
         const moved = copyIfQuarantined(item);
         if (moved == 0) continue;
         Cell.setElement(cell, moved);
@@ -114,4 +117,9 @@ export function relocateItems(record: usize, from: u32, tree: usize): u32 {
     }
   }
   return RELOCATED;
+}
+
+function noteOwners(record: usize, cell: usize): void {
+  const queuedAt = ItemExpiry.indexOf(record, Cell.element(cell));
+  noteOwner(cell, queuedAt == NOT_QUEUED ? 0 : Deadlines.cell(ItemExpiry.queue(record), queuedAt));
 }

@@ -4,7 +4,8 @@
 //   cache entry: | node u32 | listpack buffer u32 |    both 0 if unused
 //
 // A cache entry is freed together with its node, so a deleted list leaves nothing behind.
-import { alloc, free, sizeOf } from "../heap/heap";
+import { allocBuffer } from "../heap/buffers";
+import { free, sizeOf } from "../heap/heap";
 
 const CACHE_SIZE: u32 = 4;
 const cache: usize = memory.data(32);
@@ -35,7 +36,7 @@ export function reserveCacheEntry(node: usize, bytes: u32): usize {
   let block: usize = load<u32>(cacheEntry, 4);
   if (block == 0 || sizeOf(block) < bytes) {
     release(cacheEntry);
-    block = alloc(bytes);
+    block = allocBuffer(bytes);
     if (block == 0) return 0;
     store<u32>(cacheEntry, <u32>block, 4);
   }

@@ -8,6 +8,7 @@
 // The gaps allow pushing and popping at either end without moving the other elements. Nodes far from both
 // ends of a list are compressed to save memory. A compressed node is read through a small cache
 // (decompressioncache.ts) and is decompressed permanently when it is modified.
+import { noteOwner } from "../heap/slide";
 import { relocate } from "../heap/sparse";
 import { NewAddress, alloc, free, roundUp, sizeOf } from "../heap/heap";
 import { Quarantine } from "../heap/quarantine";
@@ -150,7 +151,9 @@ export function relocateNode(node: usize): NewAddress {
     nodeGeneration++;
     if (isCompressed) evictFromCache(node);
   }
-  return relocate(node);
+  const moved = relocate(node);
+  noteOwner(moved + BLOCK, isCompressed ? 0 : moved + LISTPACK);
+  return moved;
 }
 
 /**

@@ -21,7 +21,8 @@ import { isInlineValue } from "../kinds/kind";
 import { hasExpired } from "../keyspace/expiry";
 import { hashOf } from "../base/siphash";
 import { isReplayed } from "../base/replay";
-import { alloc, free } from "../heap/heap";
+import { allocBuffer } from "../heap/buffers";
+import { free } from "../heap/heap";
 import { RDB_DUMP_GONE, RDB_DUMP_OPEN, RDB_DUMP_WHOLE } from "./format";
 import { LongText } from "./text";
 import { WriteCursor, endWriting, isWriting, rdbTypeOf, writeMore, writeValue } from "./value";
@@ -83,7 +84,7 @@ export function rdbDumpBegin(slot: u32, key: usize, keyLength: u32, version: u32
   const database = load<u32>(STATE_DB);
   const entry = entryOf(database, slot, key, keyLength);
   if (entry == 0) return 0;
-  const dump = alloc(KEY + keyLength);
+  const dump = allocBuffer(KEY + keyLength);
   if (dump == 0) return REFUSED_OUT_OF_MEMORY;
   memory.fill(dump, 0, KEY);
   store<u32>(dump, database);

@@ -37,7 +37,8 @@ import { Entry } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookup, lookupRead } from "../keyspace/expiry";
 import { tableCapacityFor } from "../heap/distinct";
-import { alloc, free } from "../heap/heap";
+import { allocBuffer } from "../heap/buffers";
+import { free } from "../heap/heap";
 import { RDB_DUMP_OPEN } from "./format";
 import { writeSmall } from "./dump";
 import { Out } from "./write";
@@ -117,7 +118,7 @@ export function collectMoving(from: u32, to: u32): i32 {
   const cellCount = to - from > MAX_UNINDEXED_KEYS ? tableCapacityFor(to - from) : 0;
   let totalBytes: u64 = KEYS_HEAD + 4 * <u64>cellCount;
   for (let i = from; i < to; i++) totalBytes += Key.size(Args.length(i));
-  const keys: usize = totalBytes > <u64>i32.MAX_VALUE ? 0 : alloc(<u32>totalBytes);
+  const keys: usize = totalBytes > <u64>i32.MAX_VALUE ? 0 : allocBuffer(<u32>totalBytes);
   if (keys == 0) return REFUSED_OUT_OF_MEMORY;
   let count: i32 = 0;
   let key = Moving.first(keys);

@@ -5,7 +5,8 @@
 // set, the input is incomplete, and at least `Input.wanted()` more bytes are needed.
 import { LARGEST_STRING, REFUSED_OUT_OF_MEMORY, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { parseDouble, parsedDouble } from "../base/double";
-import { alloc, free, sizeOf } from "../heap/heap";
+import { allocBuffer } from "../heap/buffers";
+import { free, sizeOf } from "../heap/heap";
 import { render } from "../base/integers";
 import { lzfDecompress } from "../base/lzf";
 import {
@@ -231,13 +232,23 @@ function expand(ptr: usize, packed: u32, size: u32, which: u32): bool {
   return lzfDecompress(ptr, packed, block, size) || failCorrupt();
 }
 
+/** Frees the buffers for decompressed strings that have grown large. */
+export function trimReadBuffers(): void {
+  for (let at = BLOCKS; at < BLOCKS + 8; at += 4) {
+    const block = <usize>load<u32>(at);
+    if (block == 0 || sizeOf(block) <= KEPT_ROOM) continue;
+    free(block);
+    store<u32>(at, 0);
+  }
+}
+
 function blockFor(which: u32, size: u32): usize {
   const blockAt = BLOCKS + (which << 2);
   const existing = <usize>load<u32>(blockAt);
   if (existing != 0 && size <= sizeOf(existing) && (size > KEPT_ROOM || sizeOf(existing) <= KEPT_ROOM))
     return existing;
   if (existing != 0) free(existing);
-  const fresh = alloc(max(size, 64));
+  const fresh = allocBuffer(max(size, 64));
   store<u32>(blockAt, <u32>fresh);
   return fresh;
 }

@@ -20,7 +20,8 @@
 import { EVICT_LFU, EVICT_LRU, REFUSED_OUT_OF_MEMORY, STATE_ACCESS_CLOCK } from "../abi";
 import { hashOf } from "../base/siphash";
 import { evictionRule } from "../eviction/rule";
-import { alloc, free } from "../heap/heap";
+import { allocBuffer } from "../heap/buffers";
+import { free } from "../heap/heap";
 import { Database } from "../keyspace/database";
 import { dispose } from "../keyspace/lazyfree";
 import { pin, unpin } from "../keyspace/pins";
@@ -101,7 +102,7 @@ abstract class Early {
 
 /** Creates a writer for a slot. Returns its address, or 0 if out of memory. */
 export function rdbSlotOpen(database: u32, slot: u32, version: u32): usize {
-  const writer = alloc(SIZE);
+  const writer = allocBuffer(SIZE);
   if (writer == 0) return 0;
   memory.fill(writer, 0, SIZE);
   store<u32>(writer, database);

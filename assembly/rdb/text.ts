@@ -7,7 +7,8 @@
 //
 //   job  | LzfSteps state, 20 bytes | compressed size u32 | 40 unused bytes |
 //        | LZF table, LZF_TABLE bytes | compressed bytes |
-import { alloc, free } from "../heap/heap";
+import { allocBuffer } from "../heap/buffers";
+import { free } from "../heap/heap";
 import { LZF_UNFINISHED, LZF_STEPS, LZF_TABLE, LzfSteps } from "../base/lzf";
 import { Out, shouldCompress, reserve, writeCompressedHead, writeLength, writeString } from "./write";
 
@@ -84,8 +85,8 @@ export function writeText(ptr: usize, size: u32, budget: u32): bool {
 function beginText(size: u32): bool {
   if (!shouldCompress(size)) return beginCopy(size);
   const bytes = <u64>HEAD + LZF_TABLE + size;
-  job = bytes > LARGEST ? 0 : alloc(<u32>bytes);
-  if (job == 0) return false;
+  job = bytes > LARGEST ? 0 : allocBuffer(<u32>bytes);
+  if (job == 0) return beginCopy(size); // an uncompressed string needs no memory
   const table = job + HEAD;
   LzfSteps.begin(job, size, size - 4, table);
   phase = COMPRESSING;

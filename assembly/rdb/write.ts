@@ -6,7 +6,8 @@
 //   string:   | length | bytes |, an encoded integer, or LZF data, whichever Redis would choose
 import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { crc64 } from "../base/crc64";
-import { alloc, free, resize, sizeOf } from "../heap/heap";
+import { resizeBuffer } from "../heap/buffers";
+import { free, sizeOf } from "../heap/heap";
 import { parse, parsed, render } from "../base/integers";
 import { lzfCompress } from "../base/lzf";
 import {
@@ -93,8 +94,13 @@ export function shouldCompress(size: u32): bool {
  */
 export function beginWriting(upTo: u32, version: u32): void {
   readerVersion = version;
-  length = 0;
   compressUpTo = upTo;
+  trimOutput();
+}
+
+/** Empties the output buffer, and frees it if it has grown large. */
+export function trimOutput(): void {
+  length = 0;
   if (capacity <= KEPT_ROOM) return;
   free(block);
   block = 0;
@@ -132,7 +138,7 @@ export function reserve(more: u32): bool {
 
 function growTo(size: u32): bool {
   const wanted = max(size, FIRST_ROOM);
-  const moved = block == 0 ? alloc(wanted) : resize(block, length, wanted);
+  const moved = resizeBuffer(block, length, wanted);
   if (moved == 0) return false;
   block = moved;
   capacity = sizeOf(moved);

@@ -29,7 +29,11 @@ export abstract class Deadlines {
     return load<u64>(bucketAt(queue, index / ARITY) + ((index % ARITY) << 3));
   }
   @inline static block(queue: usize, index: u32): usize {
-    return load<u32>(bucketAt(queue, index / ARITY) + ((index % ARITY) << 2), BLOCKS);
+    return load<u32>(Deadlines.cell(queue, index));
+  }
+  /** Returns the address of the pointer to a block. */
+  @inline static cell(queue: usize, index: u32): usize {
+    return bucketAt(queue, index / ARITY) + ((index % ARITY) << 2) + BLOCKS;
   }
   @inline static bytes(queue: usize): f64 {
     return <f64>TableRecord.buckets(queue) * LINE;

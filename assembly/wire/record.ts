@@ -5,7 +5,8 @@
 // must set the RECORDED bit in its return value.
 import { STATE_RECORD_LENGTH, STATE_RECORD_PTR } from "../abi";
 import { Bytes } from "../base/bytes";
-import { alloc, free, resize, sizeOf } from "../heap/heap";
+import { allocBuffer, resizeBuffer } from "../heap/buffers";
+import { free, sizeOf } from "../heap/heap";
 import { render, width } from "../base/integers";
 import { writeHead } from "./head";
 
@@ -41,7 +42,7 @@ export abstract class Record {
     const written = load<u32>(STATE_RECORD_LENGTH);
     const need = max(written + length, INITIAL_CAPACITY);
     if (block != 0 && need <= sizeOf(block)) return true;
-    const moved = block == 0 ? alloc(need) : resize(block, written, max(need, sizeOf(block) * 2));
+    const moved = block == 0 ? allocBuffer(need) : resizeBuffer(block, written, max(need, sizeOf(block) * 2));
     if (moved == 0) return false;
     block = moved;
     store<u32>(STATE_RECORD_PTR, <u32>moved);

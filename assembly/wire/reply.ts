@@ -15,7 +15,8 @@ import {
 } from "../abi";
 import { Bytes } from "../base/bytes";
 import { MAX_DOUBLE_BYTES } from "../base/doubletext";
-import { alloc, free, resize, roundUp } from "../heap/heap";
+import { allocBuffer, resizeBuffer } from "../heap/buffers";
+import { free, roundUp } from "../heap/heap";
 import { render, width } from "../base/integers";
 import { renderScore } from "./compat";
 import { writeHead } from "./head";
@@ -66,7 +67,7 @@ export function reserveReply(length: u32): bool {
  */
 function moveArena(written: u32, size: u32): bool {
   const start = load<u32>(STATE_REPLY);
-  const moved = start == 0 ? alloc(size) : resize(start, written, size);
+  const moved = resizeBuffer(start, written, size);
   if (moved == 0) return false;
   store<u32>(STATE_REPLY, <u32>moved);
   store<u32>(STATE_REPLY_END, <u32>moved + written);
@@ -79,7 +80,7 @@ export function resetReply(): void {
   const start = load<u32>(STATE_REPLY);
   store<u32>(STATE_REPLY_END, start);
   if (load<u32>(STATE_REPLY_LIMIT) - start <= 1048576) return;
-  const fresh = alloc(INITIAL_CAPACITY);
+  const fresh = allocBuffer(INITIAL_CAPACITY);
   if (fresh == 0) return;
   free(start);
   store<u32>(STATE_REPLY, <u32>fresh);

@@ -68,6 +68,7 @@ const READING: Readonly<Record<string, number>> = {
 
 /** Exports that may modify any key. */
 const MODIFYING_ANY_KEY = new Set([
+  "compact",
   "defrag",
   "dropMoved",
   "evict",

@@ -1,0 +1,83 @@
+// The reserve: pages below the memory limit that clients cannot fill with data. A full node needs them for its
+// buffers, and a replica or a restart needs them because the same data is laid out differently there.
+//
+// The host refuses writes when the data reaches the reserve. A command, a script or a transaction that has been
+// admitted may continue into it, so the allocator enforces a second limit: a write that adds data leaves half of
+// the reserve, and any other write a quarter.
+//
+// The reserve grows by the largest block of data, because reading or loading that block needs a buffer of its
+// size.
+import {
+  STATE_LACKED_PAGES,
+  STATE_LACKED_RUN,
+  STATE_RESERVE_PAGES,
+  STATE_WRITE_KIND,
+  WRITE_ADDS,
+  WRITE_NONE,
+} from "../abi";
+import { CLASS, KIND, LARGE, Page, availablePages } from "./pages";
+import { reclaim } from "./reclaim";
+
+/** The fixed part of the reserve covers blocks of up to this many pages. */
+const COVERED_PAGES: u32 = 16;
+
+/** Pages of the large blocks that are buffers (buffers.ts). */
+export let bufferPages: u32 = 0;
+/** Length of the largest block of data, or 0 if all are covered. Only an upper bound while `isLargestStale`. */
+let largest: u32 = 0;
+let isLargestStale: bool = false;
+
+export function isBuffer(page: u32): bool {
+  return load<u8>(Page.record(page), CLASS) != 0;
+}
+
+/** Call after a large block was allocated or resized. */
+export function trackLarge(page: u32, asBuffer: bool): void {
+  const length = Page.span(page);
+  store<u8>(Page.record(page), <u8>asBuffer, CLASS);
+  if (asBuffer) bufferPages += length;
+  else if (length > COVERED_PAGES) largest = max(largest, length);
+}
+
+/** Call before a large block is freed or resized. */
+export function untrackLarge(page: u32): void {
+  if (isBuffer(page)) bufferPages -= Page.span(page);
+  else if (Page.span(page) == largest) isLargestStale = true;
+}
+
+/** Returns the pages that the reserve has for the largest block. May scan every page. */
+export function largestPages(): u32 {
+  if (!isLargestStale) return largest;
+  isLargestStale = false;
+  largest = 0;
+  for (let page = Page.first(); page < Page.end(); page += Page.span(page))
+    if (load<u8>(Page.record(page), KIND) == LARGE && !isBuffer(page)) trackLarge(page, false);
+  return largest;
+}
+
+/**
+ * Returns true if the running command may take `length` more pages. Completes lazy frees if necessary.
+ * @param blockPages the resulting length of the block that gets the pages
+ */
+export function mayTake(length: u32, blockPages: u32): bool {
+  if (requiredPages(length, blockPages, largest) <= availablePages()) return true;
+  while (requiredPages(length, blockPages, largestPages()) > availablePages() && reclaim()) {}
+  return requiredPages(length, blockPages, largestPages()) <= availablePages();
+}
+
+function requiredPages(length: u32, blockPages: u32, largestBlock: u32): u32 {
+  const kind = load<u32>(STATE_WRITE_KIND);
+  if (kind == WRITE_NONE) return length;
+  const reserve = load<u32>(STATE_RESERVE_PAGES);
+  const block = max(largestBlock, blockPages);
+  const forBuffer = block - min(block, bufferPages);
+  // EXPIRE and RENAME copy a string and then free the original, so they may borrow the pages for the buffer.
+  return kind == WRITE_ADDS ? length + forBuffer + (reserve >> 1) : max(length, forBuffer) + (reserve >> 2);
+}
+
+/** Records for the host what a failed allocation of `length` pages needed. `run` of them are consecutive. */
+export function reportLack(length: u32, blockPages: u32, run: u32): void {
+  const required = requiredPages(length, blockPages, largestPages());
+  store<u32>(STATE_LACKED_RUN, run);
+  store<u32>(STATE_LACKED_PAGES, required > availablePages() ? required : 0);
+}

@@ -1,0 +1,106 @@
+// Compaction: moves data when enough memory is unused, but not in a form that an allocation can take. It runs
+// whole defragmentation passes (defrag.ts) without a pause, so it frees more than is needed at once.
+//
+// Values move, so the host calls it only between commands.
+import { STATE_NOW_MS, STATE_RESERVE_PAGES } from "../abi";
+import { KIND, Page, SLAB, availablePages, growToLimit, hasRun, setFence } from "../heap/pages";
+import { Quarantine } from "../heap/quarantine";
+import { reclaim } from "../heap/reclaim";
+import { isBuffer } from "../heap/reserve";
+import { FIXED, forgetOwners, isLarge, isMovable, slideBlocks } from "../heap/slide";
+import { endQuarantine, quarantine, quarantineSurplus, surplusSlabs } from "../heap/sparse";
+import { Window, selectCheapest, selectLongest } from "../heap/window";
+import { beginList } from "../keyspace/keylist";
+import { trimReadBuffers } from "../rdb/read";
+import { trimOutput } from "../rdb/write";
+import { Record } from "../wire/record";
+import { beginDefrag, defrag } from "./defrag";
+
+/** A window fails if the pass finds a fixed block in it. The next window avoids that block. */
+const MAX_WINDOWS: u32 = 4;
+const MAX_FORCED_WINDOWS: u32 = 16;
+/** 64 MiB. */
+const PREFERRED_RUN: u32 = 1024;
+/** Pause after a failed compaction, per page of memory: some times the duration of a slow pass. */
+const PAUSE_MS_PER_PAGE: f64 = 0.5;
+
+/** The run that the last failed compaction could not free, and its time. */
+let failedRun: u32 = u32.MAX_VALUE;
+let failedAtMs: f64 = 0;
+
+/** Frees the buffers that an earlier command has left large. */
+export function trimBuffers(): void {
+  beginList();
+  Record.begin();
+  trimOutput();
+  trimReadBuffers();
+}
+
+/**
+ * Tries to make `pages` pages available, of which `run` are consecutive. Returns true if they are.
+ * @param isForced true if the data must be stored at any cost. Otherwise a pass that would gain little, or would
+ * repeat a recent failure, is skipped: clients must not be able to stall a full node with each request.
+ */
+export function compact(run: u32, pages: u32, isForced: bool): bool {
+  if (hasRoom(run, pages)) return true;
+  trimBuffers();
+  while (!hasRoom(run, pages) && reclaim()) {}
+  if (hasRoom(run, pages)) return true;
+  const nowMs = load<f64>(STATE_NOW_MS);
+  if (!isForced && run >= failedRun && abs(nowMs - failedAtMs) < PAUSE_MS_PER_PAGE * Page.end()) return false;
+  const total = max(run, pages);
+  if (availablePages() < total) {
+    const worthwhile: u32 = isForced ? 1 : max(total - availablePages(), load<u32>(STATE_RESERVE_PAGES) >> 4);
+    if (surplusSlabs() < worthwhile) return false;
+    quarantineSurplus();
+    runPass();
+    endQuarantine();
+  }
+  if (availablePages() >= total) joinFreePages(run, isForced ? MAX_FORCED_WINDOWS : MAX_WINDOWS);
+  if (hasRoom(run, pages)) return true;
+  failedRun = run;
+  failedAtMs = nowMs;
+  return false;
+}
+
+function hasRoom(run: u32, pages: u32): bool {
+  return availablePages() >= pages && hasRun(run);
+}
+
+function runPass(): void {
+  while (reclaim()) {} // the pass does not visit deleted values
+  beginDefrag();
+  while (defrag(i32.MAX_VALUE >> 1)) {}
+}
+
+function joinFreePages(run: u32, maxWindows: u32): void {
+  if (!growToLimit()) return;
+  for (let page = Page.first(); page < Page.end(); page++)
+    store<u8>(Page.record(page), <u8>(isLarge(page) && isBuffer(page)), FIXED);
+  const preferred = max(run, min(availablePages() >> 1, PREFERRED_RUN));
+  for (let windows: u32 = 0; windows < maxWindows && !hasRun(run); windows++) {
+    const isLast = !selectCheapest(preferred) && !selectCheapest(run);
+    if (isLast && !selectLongest(run)) return;
+    setFence(Window.from, Window.to);
+    emptySlabs();
+    // Fixed blocks divide the free pages. Joining the gaps outside the window lets more blocks leave it.
+    if (isLast) slideBlocks(Page.first(), Page.end(), false);
+    slideBlocks(Window.from, Window.to, true);
+    setFence(0, 0);
+    if (isLast) return;
+  }
+}
+
+/** Moves the small blocks out of the window. The same pass finds the owners of all large blocks. */
+function emptySlabs(): void {
+  endQuarantine();
+  for (let page = Window.from; page < Window.to; page++)
+    if (load<u8>(Page.record(page), KIND) == SLAB) quarantine(page);
+  forgetOwners();
+  runPass();
+  for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
+    if (isLarge(page)) store<u8>(Page.record(page), <u8>!isMovable(page), FIXED);
+    else if (Quarantine.has(Page.start(page))) store<u8>(Page.record(page), 1, FIXED);
+  }
+  endQuarantine();
+}
