@@ -112,6 +112,10 @@ export interface MemoryStats {
   readonly engineActive: number;
   readonly engineResident: number;
   readonly engineReserved: number;
+  /** `memory-ceiling`, the reserve below it, and the data that still fits below the reserve. */
+  readonly ceiling: number;
+  readonly reserve: number;
+  readonly headroom: number;
   readonly systemMemory: number;
   readonly backlog: number;
   /** Data waiting to be written to the AOF. */
@@ -185,9 +189,9 @@ export interface Debugging {
   /**
    * Lets running snapshots save a key's old value before the key is written. The server does this
    * automatically for the key arguments of a request. A handler must call this method before it writes any
-   * other key, as DEBUG POPULATE does.
+   * other key, as DEBUG POPULATE does. Throws OUT_OF_MEMORY if the key would extend into the memory reserve.
    */
-  beforeWrite(key: Uint8Array): void;
+  beforeWrite(key: Uint8Array, valueBytes: number): void;
   /**
    * Sets the size, such as `1kb`, from which a pushed list element gets its own quicklist node. `0` disables
    * the threshold. Returns false if the text is not a valid size.

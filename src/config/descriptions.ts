@@ -83,7 +83,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "availability-zone": "zone reported in HELLO, INFO, CLUSTER SLOTS and CLUSTER SHARDS",
   "extended-redis-compatibility": "the server always identifies itself as Redis 7.0",
 
-  maxmemory: "memory limit for keys and values; 0 = the maximum of 4 GiB",
+  maxmemory: "memory limit for keys and values; 0 = up to memory-ceiling",
+  "memory-ceiling": "size of the engine's memory, including its reserve; from 16mb to 4gb",
   "maxmemory-policy": "which keys to evict when maxmemory is reached",
   "maxmemory-samples": "number of keys sampled for each eviction",
   "maxmemory-eviction-tenacity": "how long eviction may delay a command, from 0 (lowest latency) to 100",

@@ -6,7 +6,6 @@
 // memory is freed).
 import { MAX_SECRETS } from "../cluster/bus/signed/connection.ts";
 import { ADDRESS_LENGTH, hasAddressCharacters } from "../cluster/packet-validation.ts";
-import { MEMORY_CEILING } from "../engine/memory.ts";
 import { canSetProcessTitle } from "../io/process.ts";
 import {
   type Directive,
@@ -174,13 +173,8 @@ const general = {
 };
 
 const keyspace = {
-  maxmemory: row(
-    memory({
-      max: MEMORY_CEILING,
-      tooLargeMessage: `argument must be at most ${MEMORY_CEILING}: a node's keyspace is limited to 4 GiB`,
-    }),
-    "0",
-  ),
+  maxmemory: row(memory({ max: 2n ** 64n - 1n }), "0"),
+  "memory-ceiling": row(memory({ min: 2 ** 24, max: 2 ** 32 }), "4gb", { ...START, hidden: "row" }),
   "maxmemory-policy": row(
     extendedChoice(
       [

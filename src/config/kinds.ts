@@ -119,8 +119,6 @@ export interface MemoryOptions {
   readonly max?: number | bigint;
   /** Smaller values are silently raised to this value. */
   readonly atLeast?: number;
-  /** Replaces the range error for a value above `max`. */
-  readonly tooLargeMessage?: string;
   /** Also accepts a percentage. `5%` is stored as -5. */
   readonly percent?: boolean;
   /** Also accepts -1. */
@@ -142,8 +140,6 @@ export function memory(options: MemoryOptions = {}): Kind<number> {
       if (options.unlimited === true && word === "-1") return { value: -1, text: word };
       const bytes = parseMemory(word);
       if (bytes === undefined) throw new ConfigError(`argument must be a ${wanted} value`);
-      if (bytes > max && options.tooLargeMessage !== undefined)
-        throw new ConfigError(options.tooLargeMessage);
       if (bytes < min || bytes > max)
         throw new ConfigError(`argument must be between ${min} and ${max} inclusive`);
       const value = Math.max(Number(bytes), options.atLeast ?? 0);

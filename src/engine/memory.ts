@@ -9,13 +9,11 @@ import type { CompatVersion } from "../resp/compatibility.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { chosenEngine } from "./binary.ts";
+import { Ceiling, MEMORY_CEILING } from "./ceiling.ts";
 import { withChecks, failedAssertion } from "./checked.ts";
 import { isChange } from "./events.ts";
 import type { Exports } from "./exports.ts";
 import { makeEngine } from "./instances.ts";
-
-/** Maximum size of linear memory in bytes, and therefore of the data on one node. */
-export const MEMORY_CEILING = 2 ** 32 - 65536;
 
 const EVENT_HEADER_BYTES = 16;
 
@@ -50,6 +48,7 @@ export class Memory {
   /** Linear memory for unaligned access. */
   unaligned = new DataView(new ArrayBuffer(0));
   readonly wasm: Exports;
+  readonly ceiling: Ceiling = new Ceiling(this);
   /** Events that precede those in the engine's buffer. */
   #events: EngineEvent[] = [];
 
@@ -66,7 +65,7 @@ export class Memory {
     });
     this.wasm = chosenEngine() === "debug" ? withChecks(exports) : exports;
     this.refresh();
-    this.setF64(abi.STATE_MEMORY_LIMIT, Math.min(options.limitBytes ?? MEMORY_CEILING, MEMORY_CEILING));
+    this.ceiling.set(options.limitBytes ?? MEMORY_CEILING, 0);
     this.setU32(abi.STATE_PROTOCOL, 2);
     this.setU32(abi.STATE_STRING_MAX, abi.STRING_LIMIT);
     this.wasm.init(...options.seed);
@@ -78,6 +77,7 @@ export class Memory {
     this.u32 = new Uint32Array(buffer);
     this.f64 = new Float64Array(buffer);
     this.unaligned = new DataView(buffer);
+    this.ceiling.onGrown();
   }
 
   get compatVersion(): CompatVersion {
@@ -239,6 +239,12 @@ export class Memory {
   beginDefrag(): boolean {
     this.wasm.beginDefrag();
     return this.wasm.beginQuarantine() > 0;
+  }
+
+  /** Starts a defragmentation pass that packs all small blocks tightly. */
+  beginPacking(): void {
+    this.wasm.beginDefrag();
+    this.wasm.quarantineSurplus();
   }
 
   /**

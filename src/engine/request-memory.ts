@@ -44,6 +44,7 @@ export class RequestArena implements RequestMemory {
     if (count <= this.#capacity) return true;
     const capacity = Math.max(count, this.#capacity * 2);
     const { memory } = this;
+    memory.ceiling.compact(capacity * PAIR_BYTES, true);
     const moved =
       memory.wasm.resize(memory.u32[ARGV]!, this.#capacity * PAIR_BYTES, capacity * PAIR_BYTES) >>> 0;
     if (moved === 0) return false;

@@ -7,7 +7,7 @@ import {
   RDB_PAYLOAD_REJECTED,
   RDB_TYPE_STRING,
 } from "../../assembly/rdb/format.ts";
-import { PAYLOAD_DAMAGED, PAYLOAD_REJECTED, ReplyError } from "../resp/errors.ts";
+import { OUT_OF_MEMORY, PAYLOAD_DAMAGED, PAYLOAD_REJECTED, ReplyError } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { IncomingValue } from "./incoming.ts";
 import type { Memory } from "./memory.ts";
@@ -60,6 +60,11 @@ export class SteppedRestore {
       this.#refusal = error;
       this.isDone = true;
     }
+  }
+
+  /** True if the payload is invalid, or if its value is decoded and has not been taken. */
+  get hasResult(): boolean {
+    return this.#refusal === undefined ? this.#incoming !== undefined : this.#refusal !== OUT_OF_MEMORY;
   }
 
   /**

@@ -16,3 +16,8 @@ export class UnsupportedDataError extends RdbError {}
 /** Formats a key for an error message: escaped, and truncated to 100 bytes. */
 export const keyText = (key: Uint8Array): string =>
   quoteIfNeeded(byteText(key, 0, Math.min(key.length, 100)));
+
+/** Describes the content of a file or a replication stream that ran out of memory. `maxmemory` plays no part. */
+export const TOO_MUCH_DATA =
+  "more data than fits in this node's memory (the limit is memory-ceiling, at most 4 GiB: " +
+  "raise it if it is lower, or spread the data over several masters)";

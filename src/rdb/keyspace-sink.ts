@@ -50,6 +50,8 @@ export interface KeyspaceSinkOptions {
   library?(code: Uint8Array): void;
   /** Returns false to skip a key; its value is still validated. Default: all keys are kept. */
   shouldKeep?(keyInfo: RdbKey): boolean;
+  /** True if the sink may run in the middle of a command, where it must not compact memory. Default: false. */
+  readonly isInsideCommands?: boolean;
   /** Destination database for all keys. Default: the databases that the file specifies. */
   readonly database?: number;
   /**
@@ -92,6 +94,7 @@ export class KeyspaceSink implements RdbSink {
 
   piece(bytes: Uint8Array): RdbPiece | undefined {
     const { parts, options } = this;
+    this.#makeRoom(bytes.length);
     const liveFromMs = options.shouldKeep === undefined ? 0 : options.keepsFromMs;
     if (liveFromMs === undefined || bytes.length > MAX_CHUNK_BYTES) return undefined;
     const { ptr, length } = parts.rdb.copyIn(bytes);
@@ -109,6 +112,7 @@ export class KeyspaceSink implements RdbSink {
 
   string(keyInfo: RdbKey, value: Uint8Array): void {
     if (!this.#shouldKeep(keyInfo)) return;
+    if (value.length > MAX_CHUNK_BYTES) this.#makeRoom(value.length);
     storeString(this.parts, this.#withTargetDatabase(keyInfo), value);
     this.keys++;
   }
@@ -131,6 +135,14 @@ export class KeyspaceSink implements RdbSink {
       this.#shouldKeep(keyInfo),
       () => this.keys++,
     );
+  }
+
+  /** A value that runs out of memory cannot be loaded again, so fragmented memory is compacted beforehand. */
+  #makeRoom(inputBytes: number): void {
+    if (this.options.isInsideCommands === true) return;
+    const { ceiling } = this.parts.memory;
+    if (inputBytes > MAX_CHUNK_BYTES) ceiling.compactForInput(inputBytes, true);
+    else ceiling.keepWorkingRoom();
   }
 
   #withTargetDatabase(keyInfo: RdbKey): RdbKey {
@@ -194,6 +206,7 @@ class LargeStringSink implements RdbValue {
   ) {
     this.#left = length;
     if (!isKept) return;
+    parts.memory.ceiling.compact(keyInfo.key.length + length + MAX_CHUNK_BYTES, true);
     this.#incoming = parts.rdb.incoming(keyInfo.key, RDB_TYPE_STRING, keyInfo.expireAtMs ?? 0, true, () => {
       throw new RdbError("a string value is corrupt");
     });

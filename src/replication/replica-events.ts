@@ -66,6 +66,8 @@ export type ReplicaEvent =
   | { readonly type: "loadFailed"; readonly reason: string }
   /** The RDB or the stream contains data that this server cannot store. Another sync would probably fail too. */
   | { readonly type: "unsupported"; readonly reason: string }
+  /** The RDB does not fit in memory. Each further attempt costs the master gigabytes. */
+  | { readonly type: "tooLarge"; readonly reason: string }
   /** The replication stream contained REPLCONF GETACK. */
   | { readonly type: "acknowledge" }
   | { readonly type: "tick" };

@@ -171,6 +171,9 @@ export class ReplicaMachine {
       case "unsupported":
         if (this.#hasLink()) this.#backOff(event.reason);
         break;
+      case "tooLarge":
+        if (this.#hasLink()) this.#backOff(event.reason, BACKOFF_MAX_MS);
+        break;
       case "acknowledge":
         if (this.#phase.name === "online") this.#acknowledge();
         break;
@@ -413,8 +416,7 @@ export class ReplicaMachine {
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MAX_MS);
   }
 
-  #backOff(reason: string): void {
-    const delayMs = this.#backoffMs;
+  #backOff(reason: string, delayMs = this.#backoffMs): void {
     this.#backoffMs = Math.min(delayMs * BACKOFF_FACTOR, BACKOFF_MAX_MS);
     this.#unsupportedReason = reason;
     const context = this.state === "sync" ? LOAD_FAILED : "";

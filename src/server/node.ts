@@ -43,6 +43,7 @@ import { Eviction } from "./writes/eviction.ts";
 import { ExecutionFrame } from "./writes/frame.ts";
 import { IdleMemory, lazyFree } from "./writes/idle-memory.ts";
 import { KeyFeed } from "./writes/key-feed.ts";
+import { MemoryCeiling } from "./writes/memory-ceiling.ts";
 import { Pauses } from "./writes/pauses.ts";
 import { ReplicaExpiries } from "./writes/replica-expiries.ts";
 import { SlotKeyInvalidator } from "./writes/slot-key-invalidator.ts";
@@ -251,6 +252,7 @@ export class Node {
     const pauses = (this.pauses = new Pauses({ gates, clients, memory, role, conditions }));
     const deletions = { config, keys, changes, latencyMonitor, pauses };
     const eviction = (this.eviction = new Eviction({ ...deletions, memory, role, conditions, cron }));
+    const memoryCeiling = new MemoryCeiling({ config, log, memory, conditions, eviction });
     const replicaExpiries = new ReplicaExpiries({ clients, config, feed, keys, memory, role });
     const expiry = new ActiveExpiry({ ...deletions, stats, replicaExpiries });
     const defrag = (this.defrag = new Defrag({ config, memory, keys }));
@@ -288,7 +290,7 @@ export class Node {
     const hotKeys = (this.hotKeys = new NodeHotKeys({ args, memory, table, observer }));
     const output = new ReplyOutput(memory, replies, reply);
     const errors = new RequestErrors({ ...request, output, stats, observer, tracking, transactions });
-    const replying = { ...request, output, errors };
+    const replying = { ...request, output, errors, memoryCeiling };
     const effects = { changes, pushes, notifications };
     const timer = new CallTimer(stats, observer);
     const runner = new CommandRunner({ ...replying, ...effects, context, observer, feed, tracking }, timer);

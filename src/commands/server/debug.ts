@@ -177,7 +177,7 @@ function populate(ctx: Context, args: Args, reply: Reply): void {
     if (ctx.keys.has(key)) continue;
     const text = encoder.encode(`value:${i}`);
     if (size > 0) sized.fill(0, 0, 32).set(text.subarray(0, size));
-    ctx.server.admin.debugging.beforeWrite(key);
+    ctx.server.admin.debugging.beforeWrite(key, size);
     ctx.keys.setString(key, size > 0 ? sized : text, { plain: true });
     ctx.notify(EVENT_MODIFIED, key);
   }

@@ -120,7 +120,7 @@ export function doctor(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 function* engineFindings(memory: MemoryStats): Iterable<string> {
-  const { engineUsed, engineResident, engineReserved, systemMemory, peak, resident, used } = memory;
+  const { engineUsed, engineResident, headroom, systemMemory, peak, resident, used } = memory;
   if (engineResident > 64 * MEGABYTE && engineResident > engineUsed * 1.5) {
     yield `${megabytes(engineResident - engineUsed)} of the engine's memory is unused because keys were deleted. New keys will reuse ` +
       "it. MEMORY PURGE returns it to the operating system, and activedefrag does so incrementally.";
@@ -130,7 +130,8 @@ function* engineFindings(memory: MemoryStats): Iterable<string> {
   }
   if (resident > systemMemory * 0.9)
     yield `The process uses ${megabytes(resident)}, more than 90% of the machine's memory.`;
-  if (engineReserved > 3.5 * 2 ** 30) yield "The keyspace is approaching the limit of 4 GiB per node.";
+  if (headroom < engineUsed / 8)
+    yield `Only ${megabytes(headroom)} more data fits below memory-ceiling. Add a master, or set an eviction policy.`;
 }
 
 function* clientFindings({ server: { admin } }: Context): Iterable<string> {

@@ -103,6 +103,7 @@ export class CallArguments {
       length + 3,
       Math.min(this.#capacity * 2, MAX_DOUBLING_CAPACITY),
     );
+    this.requests.memory.ceiling.compact(capacity, false);
     const block = this.requests.memory.wasm.alloc(capacity) >>> 0;
     if (block === 0) return false;
     if (this.#block !== 0) this.#outgrown.push(this.#block);

@@ -36,6 +36,8 @@ export class Conditions {
   readonly lacksAcksSinceMs = new Observable<number | undefined>(undefined, this.changed);
   /** Writes have lacked acknowledgements for too long. They may be lost, so reads are refused too. */
   readonly areKeysUnavailable = new Observable(false, this.changed);
+  /** Requests must be checked against the memory ceiling. */
+  readonly isNearMemoryCeiling = new Observable(false, this.changed);
   readonly hasSaveFailed = new Observable(false, this.changed);
   /** Why appending to the AOF fails. */
   readonly aofWriteError = new Observable<string | undefined>(undefined, this.changed);
@@ -79,6 +81,10 @@ export class Conditions {
 
   get isLoading(): boolean {
     return this.isStarting.value || this.isLoadingSync.value;
+  }
+
+  get isMemoryLimited(): boolean {
+    return this.maxMemoryBytes.value > 0 || this.isNearMemoryCeiling.value;
   }
 
   get isReadOnlyReplica(): boolean {

@@ -50,7 +50,7 @@ export const PRE_RUN_GATES = NEEDS_SNAPSHOT | NEEDS_TRACKING | NEEDS_ACKS;
 
 const DERIVED_GATES: readonly (readonly [gate: number, isClosed: (conditions: Conditions) => boolean])[] = [
   [NEEDS_PERMISSION, (c) => c.debugAccess.value !== "yes"],
-  [NEEDS_MEMORY | NEEDS_EVICTION, (c) => c.maxMemoryBytes.value > 0],
+  [NEEDS_MEMORY | NEEDS_EVICTION, (c) => c.isMemoryLimited],
   [NEEDS_WRITABLE, (c) => c.isReadOnlyReplica || c.hasTooFewReplicas],
   [NEEDS_FRESH, (c) => c.isStale],
   [NEEDS_ACKS, (c) => c.areKeysUnavailable.value],

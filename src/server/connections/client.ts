@@ -177,7 +177,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   readable(source: SocketSource): boolean {
-    if (this.state !== READY || !this.input.canReceiveInPlace) return false;
+    if (this.state !== READY) return false;
     const { requests, dispatcher } = this.host;
     const length = source.readInto(requests.bytes, requests.ptr, this.chunkBytes);
     if (length > 0) {

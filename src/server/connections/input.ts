@@ -3,9 +3,12 @@
 // Nearly every chunk ends with a complete request. Such a chunk is decoded in the shared request arena. An
 // incomplete request moves to the client's own block in the engine's heap. Later chunks are appended to that
 // block, so a value of any size is copied once on its way in.
+//
+// While the engine's memory is short, the input is "spilled" instead: it waits on the JavaScript heap until the
+// decoder can continue, and then takes a block of its exact size. Slow uploads thus do not occupy the reserve.
 import type { RequestArena } from "../../engine/request-memory.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import type { Decoder } from "../../resp/decoder.ts";
+import { GrowingBytes } from "../../resp/growing-bytes.ts";
 
 const MIN_BLOCK_BYTES = 1024;
 /** Above this size, grow the block towards the declared bulk length instead of doubling it. */
@@ -27,8 +30,7 @@ export class Input {
   #capacity = 0;
   /** Address of the first buffered byte in the block. */
   #from = 0;
-  /** Replaces the block while the engine's heap is full: clients must still be able to delete keys. */
-  #spilled: Uint8Array | undefined;
+  #spilled: GrowingBytes | undefined;
 
   constructor(
     private readonly arena: RequestArena,
@@ -36,43 +38,66 @@ export class Input {
   ) {}
 
   get bufferedBytes(): number {
-    return this.#block === 0 ? (this.#spilled?.length ?? 0) : this.end - this.#from;
+    return this.#block === 0 ? (this.#spilled?.end ?? 0) : this.end - this.#from;
   }
 
   get capacityBytes(): number {
-    return this.#capacity;
+    return this.#spilled?.bytes.length ?? this.#capacity;
   }
 
-  /** Copies a chunk in and positions the decoder. Returns false if out of memory. */
-  receive(received: Uint8Array): boolean {
-    const chunk = this.#spilled === undefined ? received : joinBytes([this.#spilled, received]);
-    this.#spilled = undefined;
+  /** True while the input is outside the engine's memory. It cannot run before `load`. */
+  get isSpilled(): boolean {
+    return this.#spilled !== undefined;
+  }
+
+  /** Copies a chunk in and positions the decoder, or spills the input. */
+  receive(chunk: Uint8Array): void {
     const at = this.#append(chunk.length);
-    if (at !== 0) this.arena.bytes.set(chunk, at);
-    return at !== 0;
-  }
-
-  /** False while the input is outside the engine's memory. */
-  get canReceiveInPlace(): boolean {
-    return this.#spilled === undefined;
+    if (at === 0) this.#spill(chunk);
+    else this.arena.bytes.set(chunk, at);
   }
 
   /** Like `receive`, for a chunk that was read to the start of the arena. */
-  receiveInPlace(length: number): boolean {
+  receiveInPlace(length: number): void {
     const { arena } = this;
     const at = this.#append(length);
-    if (at !== 0 && at !== arena.ptr) arena.bytes.copyWithin(at, arena.ptr, arena.ptr + length);
-    return at !== 0;
+    if (at === 0) this.#spill(arena.bytes.subarray(arena.ptr, arena.ptr + length));
+    else if (at !== arena.ptr) arena.bytes.copyWithin(at, arena.ptr, arena.ptr + length);
   }
 
-  /** Extends the input and positions the decoder. Returns the new bytes' address, or 0 if out of memory. */
+  /**
+   * Moves spilled input to the engine's memory and positions the decoder. Returns false if out of memory.
+   * @param isForced see `Ceiling.compact`
+   */
+  load(isForced: boolean): boolean {
+    const { arena } = this;
+    const { bytes, end: length } = this.#spilled!;
+    let at = arena.ptr;
+    if (length > arena.sizeBytes) {
+      arena.memory.ceiling.compactForInput(length, isForced);
+      at = arena.memory.wasm.alloc(length) >>> 0;
+      if (at === 0) return false;
+      this.#use(at, length, at, length);
+    }
+    arena.bytes.set(bytes.subarray(0, length), at);
+    this.#spilled = undefined;
+    this.end = at + length;
+    this.decoder.resume(at);
+    return true;
+  }
+
+  /** Extends the input and positions the decoder. Returns the new bytes' address, or 0 to spill them. */
   #append(length: number): number {
+    if (this.#spilled !== undefined) return 0;
     const { arena, decoder } = this;
     if (this.#block === 0 && length <= arena.sizeBytes) {
       this.end = arena.ptr;
       decoder.resume(arena.ptr);
     } else {
-      if (!this.#ensureCapacity(length)) return 0;
+      if (!this.#ensureCapacity(length)) {
+        this.#spillBlock();
+        return 0;
+      }
       decoder.resume(this.#from);
     }
     this.end += length;
@@ -88,15 +113,14 @@ export class Input {
     if (length === 0) return this.release();
     decoder.suspend(arena);
     if (this.#block !== 0) {
+      const isRequestDone = from !== this.#from;
       this.#from = from;
+      if (isRequestDone && this.#isShortOf(this.#capacity)) this.#spillBlock();
       return;
     }
     const capacity = Math.max(MIN_BLOCK_BYTES, length);
     const block = memory.wasm.alloc(capacity) >>> 0;
-    if (block === 0) {
-      this.#spilled = memory.bytes.slice(from, this.end);
-      return;
-    }
+    if (block === 0) return this.#spill(memory.bytes.subarray(from, this.end));
     memory.bytes.copyWithin(block, from, this.end);
     this.#use(block, capacity, block, length);
   }
@@ -142,6 +166,26 @@ export class Input {
     this.end = from + length;
   }
 
+  /** True if a buffer of this size and the value from it would leave less than half of the reserve. */
+  #isShortOf(bytes: number): boolean {
+    const { ceiling } = this.arena.memory;
+    return ceiling.isNear && !ceiling.hasContiguous(2 * bytes + ceiling.fixedReserveBytes / 2);
+  }
+
+  #spill(bytes: Uint8Array): void {
+    const spilled = (this.#spilled ??= new GrowingBytes(bytes.length));
+    spilled.reserve(bytes.length);
+    spilled.bytes.set(bytes, spilled.end);
+    spilled.end += bytes.length;
+  }
+
+  #spillBlock(): void {
+    if (this.#block === 0) return;
+    this.#spill(this.arena.bytes.subarray(this.#from, this.end));
+    this.arena.memory.free(this.#block);
+    this.#use(0, 0, 0, 0);
+  }
+
   /** Grows the block, in place if possible. On failure, returns false and changes nothing. */
   #extend(bufferedLength: number, capacity: number): boolean {
     if (this.#block === 0 || this.#from !== this.#block) return false;
@@ -164,12 +208,13 @@ export class Input {
       const doubled = Math.max(MIN_BLOCK_BYTES, needed * 2);
       const maxGrowth = needed < LARGE_BULK_BYTES ? doubled : needed * 32;
       let capacity = decoder.wanted > needed ? Math.min(maxGrowth, decoder.wanted) : doubled;
+      if (this.#isShortOf(Math.max(capacity, decoder.wanted))) {
+        // Spilling copies the buffered input, so a request of many arguments must not spill for each.
+        if (decoder.wanted >= 2 * bufferedLength) return false;
+        capacity = Math.max(needed, decoder.wanted);
+      }
       if (this.#extend(bufferedLength, capacity)) return true;
       target = memory.wasm.alloc(capacity) >>> 0;
-      if (target === 0) {
-        capacity = needed;
-        target = memory.wasm.alloc(capacity) >>> 0;
-      }
       if (target === 0) return false;
       this.#capacity = capacity;
     }

@@ -124,11 +124,14 @@ export class Admission {
     if ((closed & NEEDS_ACKS & client.closedGates) !== 0) this.parts.clients.requireAcksFor(client);
   }
 
-  /** Evicts keys as far as the policy allows. Returns true if memory usage still exceeds `maxmemory`. */
+  /** Evicts keys as far as the policy allows. Returns true if the node is still too full for the request. */
   lacksMemory(client: ClientConnection): boolean {
     const { conditions, eviction, tracking } = this.parts;
-    if (conditions.maxMemoryBytes.value === 0) return false;
-    const hasRoom = eviction.freeMemory();
+    if (!conditions.isMemoryLimited) return false;
+    const { decoder, transaction } = client;
+    const requestBytes = decoder.at - decoder.start + (transaction?.queue.length ?? 0);
+    // EXEC has already made room for the scripts in its transaction.
+    const hasRoom = eviction.freeMemory(client.isExecuting ? 0 : requestBytes);
     tracking.onEvicted(client);
     return !hasRoom;
   }

@@ -12,13 +12,19 @@ import {
   STATE_ARGC,
   STATE_DB,
   STATE_EVENT_COUNT,
+  STATE_LACKED_RUN,
   STATE_NO_TOUCH,
   STATE_PROTOCOL,
   STATE_REPLY,
   STATE_REPLY_END,
   STATE_SLOT,
   STATE_STRING_MAX,
+  STATE_WRITE_KIND,
+  WRITE_ADDS,
+  WRITE_CHANGES,
+  WRITE_NONE,
 } from "../../../assembly/abi.ts";
+import { flagBit } from "../../commands/flags.ts";
 import { engineRefusal, wrongArity } from "../../commands/refusal.ts";
 import type { Handler } from "../../commands/row.ts";
 import { UNKNOWN } from "../../commands/table.ts";
@@ -26,7 +32,7 @@ import { chosenEngine } from "../../engine/binary.ts";
 import { registerCommands } from "../../engine/exports.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { bulkBytes } from "../../resp/encode.ts";
-import { ReplyError } from "../../resp/errors.ts";
+import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import { canSendInPlace } from "../connections/in-place-reply.ts";
@@ -45,6 +51,13 @@ const EVENT_COUNT = STATE_EVENT_COUNT >> 2;
 const REPLY = STATE_REPLY >> 2;
 const SLOT = STATE_SLOT >> 2;
 const REPLY_END = STATE_REPLY_END >> 2;
+const WRITE_KIND = STATE_WRITE_KIND >> 2;
+const LACKED_RUN = STATE_LACKED_RUN >> 2;
+
+function writeKindOf(flags: number): number {
+  if ((flags & flagBit.write) === 0) return WRITE_NONE;
+  return (flags & flagBit.denyoom) === 0 ? WRITE_CHANGES : WRITE_ADDS;
+}
 
 interface RunnerParts extends Parts<
   | "requests"
@@ -54,6 +67,7 @@ interface RunnerParts extends Parts<
   | "table"
   | "output"
   | "changes"
+  | "memoryCeiling"
   | "feed"
   | "tracking"
   | "pushes"
@@ -70,6 +84,8 @@ export class CommandRunner {
   /** By command id, the argument count that the engine handles: 0 means any, -1 means none. */
   readonly #engineArgc: Int32Array;
   readonly #handlers: (Handler | undefined)[];
+  /** By command id, a WRITE_ constant. */
+  readonly #writeKinds: Uint8Array;
 
   constructor(
     private readonly parts: RunnerParts,
@@ -85,6 +101,7 @@ export class CommandRunner {
     this.#engineArgc = Int32Array.from(table.rows, ({ id, command }) =>
       commands[id] === undefined ? -1 : (command.shortcut?.count ?? 0),
     );
+    this.#writeKinds = Uint8Array.from(table.flags, writeKindOf);
     this.#handlers = table.rows.map(({ command: { run, blockingHandler } }) =>
       typeof run === "function" ? run : blockingHandler,
     );
@@ -118,9 +135,8 @@ export class CommandRunner {
     const engineArgc = this.#engineArgc[id]!;
     let replyAt = u32[REPLY_END]! - u32[REPLY]!;
     if (engineArgc !== 0 && engineArgc !== u32[ARGC]) return this.#runHandler(client, id, source, replyAt);
-    const command = this.#firstCommand + id;
     this.timer.join(id);
-    let status = wasm.runCommand(command);
+    let status = this.#runInEngine(client, id);
     let sentBytes = 0;
     if (status < 0) {
       if (status === LEFT_TO_HANDLER) {
@@ -132,12 +148,14 @@ export class CommandRunner {
         status = sentBytes > 0 ? 0 : wasm.replyResult();
       }
       if (client.isMaster && (status === REFUSED_STRING_TOO_LONG || status === REFUSED_BIT_OFFSET))
-        status = this.#runUnlimited(command);
-      if (status === REFUSED_OUT_OF_MEMORY && replyAt > 0) {
+        status = this.#runUnlimited(this.#firstCommand + id);
+      for (let attempt = 0; status === REFUSED_OUT_OF_MEMORY; attempt++) {
+        this.parts.replies.truncate(replyAt);
         // Earlier replies may be using the memory.
-        client.sendReplies(this.parts.replies);
+        if (replyAt > 0) client.sendReplies(this.parts.replies);
+        else if (!this.#makeRoom(client, id, attempt)) break;
         replyAt = 0;
-        status = wasm.runCommand(command);
+        status = this.#runInEngine(client, id);
         if (status === REPLY_BY_REFERENCE) status = wasm.replyResult();
       }
       if (status < 0) {
@@ -152,6 +170,27 @@ export class CommandRunner {
       return this.#propagateAndNotify(client, id, source, status, replyAt);
     this.#propagate(client, source, status);
     if (observer.isTimingEachCall) this.timer.stop(client);
+  }
+
+  #runInEngine(client: ClientConnection, id: number): number {
+    const { memory } = this.parts.requests;
+    this.#limitMemory(client, id);
+    const status = memory.wasm.runCommand(this.#firstCommand + id);
+    memory.u32[WRITE_KIND] = WRITE_NONE;
+    return status;
+  }
+
+  /** Sets how much of the memory reserve the command may use. Replayed commands may use all of it. */
+  #limitMemory(client: ClientConnection, id: number): void {
+    const { u32 } = this.parts.requests.memory;
+    u32[WRITE_KIND] = client.isMaster ? WRITE_NONE : this.#writeKinds[id]!;
+    u32[LACKED_RUN] = 0;
+  }
+
+  #makeRoom(client: ClientConnection, id: number, attempt: number): boolean {
+    const { memoryCeiling, replies } = this.parts;
+    if (replies.length === 0) replies.reset();
+    return memoryCeiling.makeRoom(client, this.#writeKinds[id] === WRITE_ADDS, attempt);
   }
 
   /** Sends a REPLY_BY_REFERENCE. Returns the bytes sent, or 0 if the reply must go through the arena. */
@@ -212,7 +251,7 @@ export class CommandRunner {
   }
 
   #runHandler(client: ClientConnection, id: number, source: Decoder, replyAt: number): void {
-    const { args, reply, context, changes, feed, observer, pushes } = this.parts;
+    const { reply, context, changes, feed, observer, pushes } = this.parts;
     const { database, writtenBytes } = client;
     const requestBytes = source.at - source.start; // blocking resets the decoder
     if (!client.isExecuting) pushes.begin(client, replyAt);
@@ -223,14 +262,15 @@ export class CommandRunner {
     if (isUnit) changes.beginUnit();
     if (feed.isActive) feed.currentClient = client;
     reply.protocol = client.replyProtocol;
-    const handler = this.#handlers[id];
-    try {
-      if (handler === undefined) throw wrongArity(this.parts.table, id); // a container without its subcommand
-      handler(context, args, reply);
-    } catch (error) {
-      if (!(error instanceof ReplyError)) throw error;
-      this.parts.errors.fail(client, id, replyAt, error);
+    const { sinceSave } = changes;
+    let error = this.#callHandler(client, id);
+    for (let attempt = 0; error === OUT_OF_MEMORY && this.#isRepeatable(id); attempt++) {
+      if (changes.isPending || changes.sinceSave !== sinceSave || client.writtenBytes !== writtenBytes) break;
+      this.parts.replies.truncate(replyAt);
+      if (!this.#makeRoom(client, id, attempt)) break;
+      error = this.#callHandler(client, id);
     }
+    if (error !== undefined) this.parts.errors.fail(client, id, replyAt, error);
     if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
     const { start, at, multibulk } = source;
     context.end(database, multibulk ? start : at, at);
@@ -240,6 +280,28 @@ export class CommandRunner {
     this.timer.stop(client);
     this.afterCommand(client, id);
     context.clearRedactions();
+  }
+
+  #callHandler(client: ClientConnection, id: number): ReplyError | undefined {
+    const { args, context, reply, requests, table } = this.parts;
+    const handler = this.#handlers[id];
+    if (handler === undefined) return wrongArity(table, id); // a container without its subcommand
+    this.#limitMemory(client, id);
+    try {
+      handler(context, args, reply);
+      return undefined;
+    } catch (error) {
+      if (error instanceof ReplyError) return error;
+      throw error;
+    } finally {
+      requests.memory.u32[WRITE_KIND] = WRITE_NONE;
+    }
+  }
+
+  /** True for the commands on keys, which have no effect if they fail before their first change. */
+  #isRepeatable(id: number): boolean {
+    const { flags, rows } = this.parts.table;
+    return (flags[id]! & (flagBit.write | flagBit.readonly)) !== 0 && rows[id]!.command.runs === undefined;
   }
 
   #count(client: ClientConnection, id: number, requestBytes: number, replyBytes: number): void {

@@ -16,12 +16,12 @@ import type { Parts } from "./parts.ts";
 /** With more undecoded input than this, prefetching the keys of the following requests pays off. */
 const PIPELINE_BYTES = 128;
 
-const NO_QUERY_MEMORY = "out of memory for the query buffer";
+const OVER_INPUT_LIMIT = "reached max query buffer length (client-query-buffer-limit)";
 
 const DB = STATE_DB >> 2;
 
 interface DispatchParts extends Parts<
-  "requests" | "replies" | "output" | "stats" | "logs" | "frame" | "blocking" | "tracking"
+  "requests" | "replies" | "output" | "stats" | "logs" | "frame" | "blocking" | "tracking" | "memoryCeiling"
 > {
   readonly errors: RequestErrors;
   readonly transactions: NodeTransactions;
@@ -46,21 +46,42 @@ export class Dispatcher {
   /** Appends a chunk to the client's input and runs it. */
   receive(client: ClientConnection, chunk: Uint8Array): void {
     if (client.state !== READY) return client.bufferChunk(chunk);
-    if (client.input.receive(chunk)) this.#runChunk(client, chunk.length);
-    else client.close(NO_QUERY_MEMORY);
+    client.input.receive(chunk);
+    this.#runChunk(client, chunk.length);
   }
 
   /** Like `receive`, for a chunk at the start of the request arena. The client must be ready. */
   receiveInPlace(client: ClientConnection, length: number): void {
-    if (client.input.receiveInPlace(length)) this.#runChunk(client, length);
-    else client.close(NO_QUERY_MEMORY);
+    client.input.receiveInPlace(length);
+    this.#runChunk(client, length);
   }
 
   #runChunk(client: ClientConnection, length: number): void {
     const { stats } = this.parts;
     stats.totals.reads++;
     stats.totals.inputBytes += length;
-    this.run(client);
+    if (!client.input.isSpilled || this.#loadSpilled(client)) this.run(client);
+  }
+
+  /** Moves input into the engine's memory once the decoder can continue. Returns true if the input can run. */
+  #loadSpilled(client: ClientConnection): boolean {
+    const { errors, frame, memoryCeiling, replies, requests } = this.parts;
+    const { decoder, input } = client;
+    client.lastActiveAtMs = requests.memory.nowMs;
+    if (input.bufferedBytes < decoder.wanted) {
+      if (client.isOverInputLimit) client.close(OVER_INPUT_LIMIT);
+      return false;
+    }
+    for (let attempt = 0; !input.load(client.isMaster); attempt++) {
+      const hasRoom = frame.run(() => memoryCeiling.makeRoom(client, true, attempt));
+      if (client.isFinishing) return false; // notifications of evicted keys can exceed its output limit
+      if (hasRoom) continue;
+      errors.rejectOversized(client);
+      client.sendReplies(replies);
+      input.release();
+      return false;
+    }
+    return true;
   }
 
   /** Runs every complete request in the client's input and sends the replies. */
@@ -105,8 +126,9 @@ export class Dispatcher {
     if (client.state === READY) input.bufferRemainder();
     else input.release();
     if (client.isFinishing) this.parts.transactions.onClientClosed(client);
-    if (client.isOverInputLimit) client.close("reached max query buffer length (client-query-buffer-limit)");
+    if (client.isOverInputLimit) client.close(OVER_INPUT_LIMIT);
     requests.trim();
+    memory.ceiling.keepWorkingRoom();
   }
 
   #serveBlockedClients(client: ClientConnection, timer: CallTimer): void {

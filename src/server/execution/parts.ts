@@ -22,6 +22,7 @@ import type { ReplyOutput } from "../connections/reply-output.ts";
 import type { NodeAccessControl } from "../access/access-control.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { Eviction } from "../writes/eviction.ts";
+import type { MemoryCeiling } from "../writes/memory-ceiling.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { KeyFeed } from "../writes/key-feed.ts";
 import type { Pauses } from "../writes/pauses.ts";
@@ -55,6 +56,7 @@ export interface LowerModules {
   readonly acl: NodeAccessControl;
   readonly changes: Changes;
   readonly eviction: Eviction;
+  readonly memoryCeiling: MemoryCeiling;
   readonly frame: ExecutionFrame;
   readonly feed: KeyFeed;
   readonly pauses: Pauses;

@@ -1,7 +1,7 @@
 // Replies to malformed, unknown, rejected and failed requests, and updates the statistics, the transaction
 // and client tracking.
 import { notFound } from "../../commands/refusal.ts";
-import type { ReplyError } from "../../resp/errors.ts";
+import { OUT_OF_MEMORY, type ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { CommandObserver } from "./observer.ts";
 import type { NodeTransactions } from "./transactions.ts";
@@ -70,6 +70,14 @@ export class RequestErrors {
     const text = `ERR ${client.decoder.error}`;
     this.parts.stats.recordErrorReply(text);
     this.parts.output.error(text);
+    client.finish();
+  }
+
+  /** Closes the connection, because a request that does not fit in memory cannot be parsed or skipped. */
+  rejectOversized(client: ClientConnection): void {
+    this.#reportReplayError(client, OUT_OF_MEMORY, "unknown");
+    this.parts.stats.recordErrorReply(OUT_OF_MEMORY.message);
+    if (client.replyMode === "on") this.parts.output.error(OUT_OF_MEMORY.message);
     client.finish();
   }
 

@@ -26,7 +26,9 @@ import type { Parts } from "./parts.ts";
 const QUEUED = new TextEncoder().encode("+QUEUED\r\n");
 const PRE_ROUTING_GATES = NEEDS_AUTH | NEEDS_PERMISSION | NEEDS_NORMAL_CLIENT | NEEDS_SCRIPT_FLAGS;
 
-interface ProcessorParts extends Parts<"acl" | "table" | "args" | "replies" | "reply" | "output" | "gates"> {
+interface ProcessorParts extends Parts<
+  "acl" | "table" | "args" | "replies" | "reply" | "output" | "gates" | "memoryCeiling"
+> {
   readonly errors: RequestErrors;
   readonly admission: Admission;
   readonly router: Router;
@@ -102,7 +104,9 @@ export class RequestProcessor {
     } else if (!transactions.isQueued(id)) {
       runner.run(client, id, client.decoder);
     } else {
-      if (!transactions.queue(client, transaction, id)) return errors.reject(client, id, OUT_OF_MEMORY);
+      for (let attempt = 0; !transactions.queue(client, transaction, id); attempt++)
+        if (!this.parts.memoryCeiling.makeRoom(client, true, attempt))
+          return errors.reject(client, id, OUT_OF_MEMORY);
       if ((closed & NEEDS_TRACKING) !== 0) admission.beforeRun(NEEDS_TRACKING, id, client);
       const replyAt = replies.length;
       reply.raw(QUEUED);

@@ -86,8 +86,10 @@ export class SteppedRestores implements Restores {
     return true;
   }
 
+  /** If memory ran out, the handler decodes the payload itself, because the node can make room for a handler. */
   take(): SteppedRestore | undefined {
-    return this.#running?.restore;
+    const restore = this.#running?.restore;
+    return restore?.hasResult === true ? restore : undefined;
   }
 
   onClientClosed(client: ClientConnection): void {
@@ -115,7 +117,7 @@ export class SteppedRestores implements Restores {
     const endUs = monotonicUs() + STEP_US;
     do {
       if (this.parts.changes.isLogged && !payload.isComplete) payload.copyNextBlock();
-      else restore.step(CHUNK_BYTES);
+      else this.parts.memory.ceiling.whileAdding(() => restore.step(CHUNK_BYTES));
     } while (!restore.isDone && monotonicUs() < endUs);
     if (restore.isDone) this.#finish(pending);
     else this.#pending.push(pending);

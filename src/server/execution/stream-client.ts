@@ -3,7 +3,7 @@
 // not: Redis and Valkey propagate some valid requests in a malformed form, and skip those themselves.
 import { withClusterModeHint } from "../../commands/cluster-mode.ts";
 import type { Connection } from "../../io/sockets.ts";
-import { keyText } from "../../rdb/errors.ts";
+import { keyText, TOO_MUCH_DATA } from "../../rdb/errors.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import {
   DATABASE_OUT_OF_RANGE,
@@ -25,7 +25,7 @@ const NO_DATABASE = "keys for a database that this server does not have";
 const UNREADABLE_PAYLOAD = "a RESTORE payload that slotmesh cannot read";
 /** Errors that stop the replay, each with a description of what the stream contains. */
 const FATAL_ERRORS: ReadonlyMap<string, string> = new Map([
-  [OUT_OF_MEMORY.message, "more data than fits in this server's memory"],
+  [OUT_OF_MEMORY.message, TOO_MUCH_DATA],
   [DATABASE_OUT_OF_RANGE.message, NO_DATABASE],
   [SELECT_IN_CLUSTER.message, NO_DATABASE],
   [

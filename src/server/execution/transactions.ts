@@ -93,8 +93,14 @@ export class NodeTransactions implements Transactions {
   needs(transaction: Transaction, id: number): number {
     const role = this.#roles[id];
     if (role === EXECUTES) return transaction.needs;
-    // Redis 7.0 queues no command while memory is full.
-    return role === ENDS || this.parts.conditions.compatVersion.value === "8" ? 0 : NEEDS_MEMORY;
+    if (role === ENDS) return 0;
+    const { conditions, requests } = this.parts;
+    // Redis 7.0 queues no command above `maxmemory`.
+    if (conditions.maxMemoryBytes.value > 0 && conditions.compatVersion.value !== "8") return NEEDS_MEMORY;
+    // A full node queues reads and deletions in its reserve, which snapshots need too.
+    const { ceiling } = requests.memory;
+    const isLong = ceiling.isNear && transaction.queue.length > ceiling.fixedReserveBytes / 4;
+    return isLong ? NEEDS_MEMORY : 0;
   }
 
   /** Routes the transaction if the request is EXEC. */

@@ -3,7 +3,7 @@ import { STATE_LIST_PACKED_THRESHOLD } from "../../../assembly/abi.ts";
 import type { Debugging } from "../../commands/administration.ts";
 import type { Client } from "../../commands/context.ts";
 import { blockMs, soon } from "../../io/clock.ts";
-import { MEMORY_CEILING } from "../../engine/memory.ts";
+import { MEMORY_CEILING } from "../../engine/ceiling.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { connectionOf } from "../connections/client.ts";
 import { parseMemory } from "../../config/kinds.ts";
@@ -77,7 +77,8 @@ export class NodeDebugging implements Debugging {
     this.parts.clients.peakResetMs = everyMs;
   }
 
-  beforeWrite(key: Uint8Array): void {
+  beforeWrite(key: Uint8Array, valueBytes: number): void {
+    if (this.parts.memory.ceiling.headroomBytes < key.length + 2 * valueBytes) throw OUT_OF_MEMORY;
     this.parts.snapshots.prepare(key, true);
   }
 

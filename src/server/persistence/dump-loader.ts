@@ -15,7 +15,7 @@ import { RdbError } from "../../rdb/errors.ts";
 import { RdbReader, type RdbKey } from "../../rdb/reader.ts";
 import { STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
 import type { Config } from "../../config/config.ts";
-import { cannotLoad, isDataError } from "./load-errors.ts";
+import { cannotLoad, describeDataError, isDataError } from "./load-errors.ts";
 import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "./stepped-load.ts";
 
 /** Interval between progress lines in the log. */
@@ -77,7 +77,7 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
       }
     } catch (error) {
       this.close();
-      throw isDataError(error) ? cannotLoad(this.path, error.message) : error;
+      throw isDataError(error) ? cannotLoad(this.path, describeDataError(error)) : error;
     }
     const { keys, expired } = this.loaded;
     this.options.notice(`Done loading RDB, keys loaded: ${keys}, keys expired: ${expired}.`);

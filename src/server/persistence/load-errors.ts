@@ -1,13 +1,17 @@
 // Classifies and formats the errors of loading a data file.
 import { DiskError } from "../../io/disk.ts";
-import { RdbError } from "../../rdb/errors.ts";
-import { ReplyError } from "../../resp/errors.ts";
+import { RdbError, TOO_MUCH_DATA } from "../../rdb/errors.ts";
+import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import { onOneLine } from "../../resp/words.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 
 /** True for bad content, lack of memory and disk errors. Any other error is a bug. */
 export function isDataError(error: unknown): error is RdbError | ReplyError | DiskError {
   return error instanceof RdbError || error instanceof ReplyError || error instanceof DiskError;
+}
+
+export function describeDataError(error: Error): string {
+  return error === OUT_OF_MEMORY ? `the RDB contains ${TOO_MUCH_DATA}` : error.message;
 }
 
 /**

@@ -163,7 +163,11 @@ export class SnapshotFile {
   /** Returns a function that converts RDB bytes to commands and writes them. */
   #requestWriter(): (bytes: Uint8Array) => void {
     const { config, keyspace } = this.parts;
-    const checker = new KeyspaceSink(keyspace, { aux: () => {}, shouldKeep: () => false });
+    const checker = new KeyspaceSink(keyspace, {
+      isInsideCommands: true,
+      aux: () => {},
+      shouldKeep: () => false,
+    });
     let selected = -1;
     if (config.flag("aof-timestamp-enabled"))
       this.#file.write(timestampLine(Math.floor(this.startedAtMs / 1000)));

@@ -18,9 +18,11 @@ import {
 import { STAGING_STREAM_FIELD, CONTROL_RECORD_FIELD } from "../../rdb/writer.ts";
 import { UnsupportedDataError } from "../../rdb/errors.ts";
 import { RdbReader } from "../../rdb/reader.ts";
+import { withSizeCheck } from "../../rdb/size-check.ts";
+import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { ReceivedBase } from "../persistence/aof/received-base.ts";
-import { isDataError } from "../persistence/load-errors.ts";
+import { describeDataError, isDataError } from "../persistence/load-errors.ts";
 import { StepPacer } from "../base/step-pacer.ts";
 import { type LoadProgress, SteppedLoad, WORK_US } from "../persistence/stepped-load.ts";
 import type { SyncedOffset } from "./synced-offset.ts";
@@ -102,7 +104,7 @@ export class ReplicaLoader {
       shouldKeep: () => false,
       library: (code) => functions.check(code),
     });
-    this.#checker = new RdbReader(checkOnly, codec);
+    this.#checker = new RdbReader(withSizeCheck(checkOnly, keyspace.memory.ceiling.heapBytes), codec);
     for (const reader of [this.#reader, this.#checker]) reader.expect(transfer.size ?? Infinity);
     if (this.#hadData) this.#attempt(() => (this.#spool = new Spool(persistence.directory)));
     else this.#buffered = [];
@@ -235,6 +237,7 @@ export class ReplicaLoader {
       run();
     } catch (error) {
       if (!isDataError(error)) throw error;
+      if (error === OUT_OF_MEMORY) return this.#fail("tooLarge", describeDataError(error));
       this.#fail(error instanceof UnsupportedDataError ? "unsupported" : "loadFailed", error.message);
     }
   }
@@ -248,7 +251,7 @@ export class ReplicaLoader {
     this.#spool = undefined;
   }
 
-  #fail(type: "loadFailed" | "unsupported", reason: string): void {
+  #fail(type: "loadFailed" | "unsupported" | "tooLarge", reason: string): void {
     if (this.#isOver) return;
     this.#end();
     const { conditions, databases, frame, state } = this.parts;

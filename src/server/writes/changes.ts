@@ -71,6 +71,11 @@ export class Changes {
     this.#isRewritten = false;
   }
 
+  /** True if the running handler has changed data. */
+  get isPending(): boolean {
+    return this.#count > 0;
+  }
+
   changed(count: number): void {
     this.#count += count;
   }

@@ -1,5 +1,8 @@
 // Active defragmentation (`activedefrag`). Moves blocks out of sparsely used pages, so that these can be
 // released. It runs as a background task, and its share of the time grows with the fragmentation.
+//
+// Without the directive, it runs only if fragmentation is using up the reserve below the memory ceiling. A
+// request would otherwise have to wait for a whole pass.
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { monotonicUs } from "../../io/clock.ts";
@@ -11,6 +14,8 @@ const CHECK_INTERVAL_MS = 1000;
 /** A pass that frees less than this fraction of the sparse bytes delays the next one by `BACKOFF_MS`. */
 const MIN_GAIN_FRACTION = 0.2;
 const BACKOFF_MS = 60_000;
+/** The share of the reserve that a pass near the ceiling must be able to free. */
+const MIN_PACKING_SHARE = 1 / 8;
 
 interface DefragParts {
   readonly config: Config;
@@ -42,8 +47,8 @@ export class Defrag {
 
   tick(): void {
     const { config, memory } = this.parts;
-    if (!config.flag("activedefrag")) return;
-    if (this.percent === 0 && memory.nowMs >= this.#nextCheckAtMs) this.#startIfNeeded();
+    const mayRun = config.flag("activedefrag") || memory.ceiling.isNear;
+    if (mayRun && this.percent === 0 && memory.nowMs >= this.#nextCheckAtMs) this.#startIfNeeded();
     this.#dueUs = (1e6 / config.number("hz")) * (this.percent / 100);
   }
 
@@ -69,6 +74,12 @@ export class Defrag {
     const { config, memory, keys } = this.parts;
     this.#nextCheckAtMs = memory.nowMs + CHECK_INTERVAL_MS;
     if (keys.lazyFreePendingObjects > 0) return;
+    if (this.#isUsingReserve) {
+      this.#sparseBytes = memory.sparseBytes;
+      this.percent = config.number("active-defrag-cycle-max");
+      return memory.beginPacking();
+    }
+    if (!config.flag("activedefrag")) return;
     const sparse = memory.sparseBytes;
     const percent = (sparse / Math.max(memory.usedBytes, 1)) * 100;
     const lower = config.number("active-defrag-threshold-lower");
@@ -76,6 +87,12 @@ export class Defrag {
     if (!memory.beginDefrag()) return;
     this.#sparseBytes = sparse;
     this.percent = this.#effort(percent, lower);
+  }
+
+  get #isUsingReserve(): boolean {
+    const { ceiling } = this.parts.memory;
+    const worthwhileBytes = ceiling.fixedReserveBytes * MIN_PACKING_SHARE;
+    return ceiling.availableBytes < ceiling.reserveBytes && ceiling.surplusBytes >= worthwhileBytes;
   }
 
   /** Interpolates from `active-defrag-cycle-min` at the lower threshold to `-max` at the upper one. */

@@ -1,5 +1,5 @@
-// Enforces `maxmemory`. Keys are evicted before each command. If that exceeds the time limit, the command
-// runs anyway and eviction continues as a background task.
+// Enforces `maxmemory`, and keeps the data out of the reserve below the memory ceiling. Keys are evicted before
+// each command. If that exceeds the time limit, the command runs anyway and eviction continues as a background task.
 import {
   EVICT_LFU,
   EVICT_LRU,
@@ -34,6 +34,8 @@ const RULES: Readonly<Record<string, number>> = {
   ttl: EVICT_TTL,
   random: EVICT_RANDOM,
 };
+/** The share of the reserve that data may take while eviction continues in the background. */
+const OVERSHOOT_SHARE = 1 / 8;
 const MAX_U32 = 2 ** 32 - 1;
 
 interface EvictionParts {
@@ -85,31 +87,55 @@ export class Eviction {
     memory.setU32(STATE_ACCESS_CLOCK, clock);
   }
 
-  /** Evicts keys before a command. Returns false if the command must be rejected with -OOM. */
-  freeMemory(): boolean {
-    if (!this.isOverLimit || !this.#isAllowed) return true;
+  /**
+   * Evicts keys before a command. Returns false if the command must be rejected with -OOM.
+   * @param requestBytes an estimate of the data that the command adds. It counts only at the ceiling.
+   */
+  freeMemory(requestBytes = 0): boolean {
+    if (this.#excessBytes(requestBytes) <= 0 || !this.#isAllowed) return true;
+    const { ceiling, wasm } = this.parts.memory;
+    if (ceiling.isNear) wasm.trimBuffers();
+    if (!this.#canFree(requestBytes - ceiling.headroomBytes)) return false;
     const startUs = monotonicUs();
-    const isWithinLimit = this.#evictUntil(startUs + this.#timeLimitUs);
+    const isWithinLimit = this.#evictUntil(startUs + this.#timeLimitUs, requestBytes);
     this.parts.latencyMonitor.record("eviction-cycle", (monotonicUs() - startUs) / 1000);
     if (isWithinLimit !== undefined) return isWithinLimit;
     this.#overSinceUs ??= monotonicUs();
     this.parts.cron.wake();
     // Let the request run, unless the limit can never be reached.
-    return this.#maxMemoryBytes >= this.#emptyBytes;
+    return this.#maxMemoryBytes === 0 || this.#maxMemoryBytes >= this.#emptyBytes;
+  }
+
+  /** Evicts `bytes` and, if there are enough keys, `extraBytes`. Returns false if it has freed nothing. */
+  evictNow(bytes: number, extraBytes: number): boolean {
+    if (!this.#isAllowed || !this.#canFree(bytes)) return false;
+    const { memory } = this.parts;
+    const { usedBytes } = memory;
+    const limitBytes = usedBytes - bytes - extraBytes;
+    while (memory.usedBytes > limitBytes && this.#evict(memory.usedBytes - limitBytes));
+    return memory.usedBytes < usedBytes;
+  }
+
+  /** A request that would not fit in an empty node must not evict anything. */
+  #canFree(bytes: number): boolean {
+    return bytes <= this.parts.memory.ceiling.dataBytes;
   }
 
   /** Returns whether memory is within the limit, or undefined if the time ran out first. */
-  #evictUntil(endUs: number): boolean | undefined {
+  #evictUntil(endUs: number, requestBytes: number): boolean | undefined {
+    const { ceiling } = this.parts.memory;
+    const minHeadroomBytes = requestBytes - ceiling.fixedReserveBytes * OVERSHOOT_SHARE;
     do {
-      const hasMore = this.#evict();
-      if (!this.isOverLimit) return true;
+      const hasMore = this.#evict(this.#excessBytes(requestBytes));
+      if (this.#excessBytes(requestBytes) <= 0) return true;
       if (!hasMore) return false;
-    } while (monotonicUs() < endUs);
+    } while (monotonicUs() < endUs || ceiling.headroomBytes < minHeadroomBytes);
     return undefined;
   }
 
   step(): boolean {
-    const hasMore = this.isOverLimit && this.#isAllowed && this.#evict() && this.isOverLimit;
+    const hasMore =
+      this.isOverLimit && this.#isAllowed && this.#evict(this.#excessBytes(0)) && this.isOverLimit;
     if (!hasMore) {
       this.exceededMs += this.currentExceededMs;
       this.#overSinceUs = undefined;
@@ -130,13 +156,20 @@ export class Eviction {
   }
 
   get isOverLimit(): boolean {
-    return this.#maxMemoryBytes > 0 && this.parts.memory.usedBytes > this.#maxMemoryBytes;
+    return this.#excessBytes(0) > 0;
   }
 
-  #evict(): boolean {
-    const { keys, changes } = this.parts;
+  /** Returns the bytes to free for the stricter of the two limits; 0 or less if neither is exceeded. */
+  #excessBytes(requestBytes: number): number {
+    const { memory } = this.parts;
+    const excess = this.#maxMemoryBytes > 0 ? memory.usedBytes - this.#maxMemoryBytes : 0;
+    return memory.ceiling.isNear ? Math.max(excess, requestBytes - memory.ceiling.headroomBytes) : excess;
+  }
+
+  #evict(bytes: number): boolean {
+    const { keys, changes, memory } = this.parts;
     if (this.#deleteUnserved()) return true;
-    const hasMore = keys.evict(this.#maxMemoryBytes, KEYS_PER_STEP);
+    const hasMore = keys.evict(memory.usedBytes - bytes, KEYS_PER_STEP);
     changes.handleEvents();
     return hasMore;
   }

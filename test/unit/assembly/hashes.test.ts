@@ -1,7 +1,7 @@
 // Tests the engine's hash commands against a Map model, in the listpack and hashtable encodings.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
-import { MEMORY_CEILING } from "../../../src/engine/memory.ts";
+import { MEMORY_CEILING } from "../../../src/engine/ceiling.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
 import { Keyspace } from "../../support/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";

@@ -239,7 +239,7 @@ describe("configuration at startup", () => {
     ["port 99999", "argument must be between 0 and 65535 inclusive"],
     ["maxmemory foo", "argument must be a memory value"],
     ["maxmemory 1 gb", "wrong number of arguments"],
-    ["maxmemory 5gb", "argument must be at most 4294901760: a node's keyspace is limited to 4 GiB"],
+    ["memory-ceiling 5gb", "argument must be between 16777216 and 4294967296 inclusive"],
     ["maxmemory-clients 5x", "argument must be a memory or percent value"],
     ["maxmemory-clients 101%", "percentage argument must be less or equal to 100"],
     ["repl-backlog-size 0", "argument must be between 1 and 9223372036854775807 inclusive"],

@@ -31,6 +31,9 @@ used_memory_overhead memory_used_overhead_bytes
 used_memory_startup memory_used_startup_bytes
 used_memory_dataset memory_used_dataset_bytes
 maxmemory memory_max_bytes
+memory_ceiling memory_ceiling_bytes
+memory_reserve memory_reserve_bytes
+memory_headroom memory_headroom_bytes
 mem_fragmentation_ratio
 mem_fragmentation_bytes
 mem_clients_slaves

@@ -82,6 +82,9 @@ export function memoryFields(
     ["active_defrag_running", Math.ceil(memory.defragPercent)],
     ["lazyfree_pending_objects", memory.pendingFreeObjects],
     ["lazyfreed_objects", memory.releasedObjects],
+    ["memory_ceiling", memory.ceiling],
+    ["memory_reserve", memory.reserve],
+    ["memory_headroom", memory.headroom],
     ["js_heap_used", memory.jsHeap.liveBytes],
     ["js_heap_total", memory.jsHeap.totalBytes],
   ];

@@ -6,7 +6,7 @@ import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
 import { partsOf } from "../../../log/aof-manifest.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
-import { cannotLoad, isDataError } from "../load-errors.ts";
+import { cannotLoad, describeDataError, isDataError } from "../load-errors.ts";
 import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "../stepped-load.ts";
 import type { AofFiles } from "./aof-files.ts";
 import { AofCommandError, AofReplay, type AofReplayParts } from "./aof-replay.ts";
@@ -140,5 +140,5 @@ function toStartError(path: string, error: unknown): unknown {
     const headline = error instanceof AofCommandError ? UNRECOVERABLE : BAD_FORMAT;
     return cannotLoad(`${path}, at byte ${error.offset}`, error.message, headline);
   }
-  return isDataError(error) ? cannotLoad(path, error.message, UNRECOVERABLE) : error;
+  return isDataError(error) ? cannotLoad(path, describeDataError(error), UNRECOVERABLE) : error;
 }

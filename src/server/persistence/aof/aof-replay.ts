@@ -138,7 +138,9 @@ export abstract class AofReplay implements DataReader {
       failed: (text, command) =>
         this.parts.log.warn(`A command from the append only file failed: ${text} (command '${command}')`),
       stopped: (what) => {
-        this.#unsupported ??= { what, bytesBeforeEnd: client.input.end - client.decoder.start };
+        const { decoder, input } = client;
+        const bytesBeforeEnd = input.isSpilled ? input.bufferedBytes : input.end - decoder.start;
+        this.#unsupported ??= { what, bytesBeforeEnd };
       },
     });
     client.onControlRecord = (text) => this.parts.controlRecord.emit(client, text);

@@ -21,7 +21,8 @@ test("a request with very many arguments is parsed correctly when the argv table
   const bytes = encodeRequest(words);
   for (let at = 0; at < bytes.length; at += CHUNK) {
     const chunk = bytes.subarray(at, at + CHUNK);
-    expect(input.receive(chunk)).toBe(true);
+    input.receive(chunk);
+    expect(input.isSpilled).toBe(false);
     const isLast = at + CHUNK >= bytes.length;
     expect(decoder.next(arena, input.end)).toBe(isLast ? REQUEST : INCOMPLETE);
     if (isLast) break;

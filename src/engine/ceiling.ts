@@ -1,0 +1,140 @@
+// The ceiling of the engine's memory, the reserve below it (assembly/heap/reserve.ts), and compaction
+// (assembly/host/compact.ts). All sizes are in bytes.
+import {
+  PAGE_BYTES,
+  STATE_LACKED_PAGES,
+  STATE_LACKED_RUN,
+  STATE_MEMORY_LIMIT,
+  STATE_RESERVE_PAGES,
+  STATE_WRITE_KIND,
+  WRITE_ADDS,
+} from "../../assembly/abi.ts";
+import type { Exports } from "./exports.ts";
+
+/** Maximum size of linear memory. */
+export const MEMORY_CEILING = 2 ** 32 - PAGE_BYTES;
+
+/** The share of the reserve that is kept contiguous, for replies and for the buffers of background tasks. */
+const WORKING_SHARE = 1 / 8;
+const RELEASE_BLOCKS = 65_536;
+
+/** What a failed allocation needed. */
+export interface Shortage {
+  readonly contiguousBytes: number;
+  /** 0 if enough memory was available, but not in one piece. */
+  readonly totalBytes: number;
+}
+
+interface Engine {
+  readonly wasm: Exports;
+  readonly bytes: Uint8Array;
+  getU32(at: number): number;
+  setU32(at: number, value: number): void;
+  setF64(at: number, value: number): void;
+}
+
+const pagesFor = (bytes: number): number => Math.ceil(bytes / PAGE_BYTES);
+
+export class Ceiling {
+  bytes = MEMORY_CEILING;
+  /** The reserve without the part for the largest value. */
+  fixedReserveBytes = 0;
+  /**
+   * True once memory has grown so far that one more request could reach the reserve: its value needs room
+   * twice, as data and in the reserve. Until then, requests need no check.
+   */
+  isNear = false;
+  onNear: () => void = () => {};
+
+  constructor(private readonly engine: Engine) {}
+
+  set(bytes: number, reserveBytes: number): void {
+    this.bytes = Math.min(bytes, MEMORY_CEILING);
+    this.fixedReserveBytes = reserveBytes;
+    this.engine.setF64(STATE_MEMORY_LIMIT, this.bytes);
+    this.engine.setU32(STATE_RESERVE_PAGES, pagesFor(reserveBytes));
+    this.onGrown();
+  }
+
+  onGrown(): void {
+    if (this.isNear || this.engine.bytes.length * 2 < this.bytes - this.fixedReserveBytes) return;
+    this.isNear = true;
+    this.onNear();
+  }
+
+  /** Data that still fits below the reserve; negative if the data extends into the reserve. */
+  get headroomBytes(): number {
+    return this.engine.wasm.headroomBytes();
+  }
+
+  /** Memory in use, without large buffers. */
+  get dataBytes(): number {
+    return this.heapBytes - this.reserveBytes - this.headroomBytes;
+  }
+
+  get reserveBytes(): number {
+    return this.engine.wasm.reservedBytes();
+  }
+
+  /** The memory for data, buffers and the reserve together. */
+  get heapBytes(): number {
+    return this.engine.wasm.heapPages() * PAGE_BYTES;
+  }
+
+  /** Whole pages that are unused, including those of the reserve. */
+  get availableBytes(): number {
+    return this.engine.wasm.availablePages() * PAGE_BYTES;
+  }
+
+  /** Pages that packing the small blocks would add to `availableBytes`. Scans every page. */
+  get surplusBytes(): number {
+    return this.engine.wasm.surplusSlabs() * PAGE_BYTES;
+  }
+
+  hasContiguous(bytes: number): boolean {
+    return this.engine.wasm.hasRun(pagesFor(bytes)) !== 0;
+  }
+
+  /** Returns the shortage of the last failed allocation, once. Frees what the failed command left. */
+  takeShortage(): Shortage | undefined {
+    const { engine } = this;
+    const contiguousBytes = engine.getU32(STATE_LACKED_RUN) * PAGE_BYTES;
+    if (contiguousBytes === 0) return undefined;
+    engine.setU32(STATE_LACKED_RUN, 0);
+    while (engine.wasm.releaseWaiting(RELEASE_BLOCKS) !== 0);
+    return { contiguousBytes, totalBytes: engine.getU32(STATE_LACKED_PAGES) * PAGE_BYTES };
+  }
+
+  /** Runs `work` under the limit of a command that adds data. */
+  whileAdding(work: () => void): void {
+    const kind = this.engine.getU32(STATE_WRITE_KIND);
+    this.engine.setU32(STATE_WRITE_KIND, WRITE_ADDS);
+    try {
+      work();
+    } finally {
+      this.engine.setU32(STATE_WRITE_KIND, kind);
+    }
+  }
+
+  /**
+   * Compacts memory unless it has the given room already. Returns true if it has the room afterwards. Slices of
+   * keys, values and earlier results become invalid, so call it only between commands.
+   * @param isForced true for data from a master or a file, which must be stored however long that takes
+   */
+  compact(contiguousBytes: number, isForced: boolean, totalBytes = 0): boolean {
+    return this.engine.wasm.compact(pagesFor(contiguousBytes), pagesFor(totalBytes), isForced ? 1 : 0) !== 0;
+  }
+
+  /** Like `compact`, for code that cannot compact when its allocation fails, such as a snapshot. */
+  keepWorkingRoom(): void {
+    if (this.isNear) this.compact(Math.max(1, this.fixedReserveBytes * WORKING_SHARE), false);
+  }
+
+  /**
+   * Like `compact`, for an input buffer and the value that is built from it. A buffer cannot move, so it could
+   * otherwise divide the free memory into two parts that are both too small for the value.
+   */
+  compactForInput(bytes: number, isForced: boolean): void {
+    if (!this.compact(2 * (bytes + PAGE_BYTES), isForced)) this.compact(bytes, isForced);
+  }
+}

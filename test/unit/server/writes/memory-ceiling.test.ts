@@ -1,0 +1,245 @@
+// Eviction, compaction and the reserve at the memory ceiling.
+import { describe, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Checks } from "../../../../src/engine/checked.ts";
+import { unconnected } from "../../../../src/io/sockets.ts";
+import { createStreamClient } from "../../../../src/server/execution/stream-client.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { bareNode, loadDump, Peer } from "../../../support/node.ts";
+import { pickSeeds, Random } from "../../../support/random.ts";
+import { repetitions } from "../../../support/repetitions.ts";
+import { type Argument, encodeRequest } from "../../../support/resp.ts";
+
+const scope = fileScope();
+const MIB = 2 ** 20;
+const OK = "+OK\r\n";
+const LRU = { "maxmemory-policy": "allkeys-lru" };
+const bytes = (length: number, pattern: string | number = "v") => Buffer.alloc(length, `${pattern};`);
+
+function inChunks(request: Uint8Array, deliver: (chunk: Uint8Array) => unknown) {
+  for (let at = 0; at < request.length; at += 16_384) deliver(request.subarray(at, at + 16_384));
+}
+
+class Subject {
+  readonly node;
+  readonly peer;
+
+  constructor(private readonly directives: Record<string, string> = {}) {
+    this.node = bareNode(scope, { "memory-ceiling": "64mb", "enable-debug-command": "yes", ...directives });
+    this.peer = new Peer(this.node);
+  }
+
+  ask(...args: Argument[]) {
+    let reply = "";
+    inChunks(encodeRequest(args), (chunk) => (reply += this.peer.chunk(chunk)));
+    return reply;
+  }
+
+  field(name: string) {
+    return Number(new RegExp(`\n${name}:(\\d+)`).exec(this.ask("INFO"))![1]);
+  }
+
+  /** Writes until -OOM or the first eviction. Returns the number of accepted requests. */
+  fill(requestOf: (index: number) => Argument[]) {
+    for (let index = 0; ; index++) {
+      const reply = this.ask(...requestOf(index));
+      if (this.node.changes.evictedKeys > 0) return index + 1;
+      if (!reply.startsWith("-")) continue;
+      expect(reply).toStartWith("-OOM");
+      return index;
+    }
+  }
+
+  fillWith(size: number) {
+    return this.fill((index) => ["SET", `${size}:${index}`, bytes(size, index)]);
+  }
+
+  /** Returns a function that runs bytes as the stream of a master or an AOF. */
+  replayer() {
+    const fail = (cause: string) => expect.unreachable(cause);
+    const client = createStreamClient(this.node.clients, unconnected(), { failed: fail, stopped: fail });
+    return (stream: Uint8Array) => inChunks(stream, (chunk) => this.node.dispatcher.receive(client, chunk));
+  }
+
+  get digest() {
+    (this.node.memory.wasm as Partial<Checks>).checkAll?.();
+    return this.ask("DEBUG", "DIGEST");
+  }
+
+  restarted(directives: Record<string, string> = {}) {
+    expect(this.ask("SAVE")).toBe(OK);
+    this.node.stop();
+    const next = new Subject({ ...this.directives, ...directives, dir: this.node.directory });
+    loadDump(next.node);
+    return next;
+  }
+}
+
+describe("with an eviction policy", () => {
+  test.each([
+    ["0", 250_000],
+    ["48mb", 250_000],
+    ["0", 3000],
+    ["4gb", 20_000],
+  ])("and maxmemory %s, large values replace values of %d bytes", (maxmemory, size) => {
+    const subject = new Subject({ "maxmemory-policy": "allkeys-random", maxmemory });
+    subject.fillWith(size);
+    for (let index = 0; index < 20; index++) {
+      const options = index % 2 === 0 ? [] : ["EX", 1000, "NX"];
+      expect(subject.ask("SET", `large:${index}`, bytes(2 * MIB), ...options)).toBe(OK);
+      expect(subject.node.memory.usedBytes).toBeGreaterThan(40 * MIB);
+    }
+  });
+
+  test("commands that create more data than the reserve make room", () => {
+    const subject = new Subject({ "maxmemory-policy": "volatile-random" });
+    for (let index = 0; index < 1000; index++) subject.ask("HSET", "hash", index, bytes(10_000));
+    for (const [request, reply] of [
+      [["COPY", "hash", "new"], ":1\r\n"],
+      [["SETRANGE", "new", 15e6 - 1, "x"], ":15000000\r\n"],
+      [["SET", "new", bytes(15e6)], OK],
+    ] as const) {
+      subject.ask("CONFIG", "RESETSTAT");
+      subject.fill((index) => ["SET", request[0] + index, bytes(20_000), "EX", 1000]);
+      expect(subject.ask(...request)).toBe(reply);
+      subject.ask("DEL", "new");
+    }
+  });
+
+  test("a request that can never fit evicts nothing", () => {
+    const subject = new Subject(LRU);
+    subject.ask("DEBUG", "POPULATE", 100, "key", 100_000);
+    expect(subject.ask("SETRANGE", "huge", 100 * MIB, "x")).toStartWith("-OOM");
+    expect(subject.ask("SET", "huge", bytes(40 * MIB))).toStartWith("-OOM");
+    expect(subject.peer.isFinished).toBe(false);
+    expect(subject.ask("SET", "huge", bytes(70 * MIB))).toStartWith("-OOM");
+    expect(subject.peer.isFinished).toBe(true);
+    expect(subject.node.keys.total()).toBe(100);
+  });
+});
+
+describe("compaction", () => {
+  type Write = (index: number, value: Buffer) => Argument[];
+  const KINDS: [string, Write][] = [
+    ["strings", (index, value) => ["SET", index, value]],
+    ["hash fields", (index, value) => ["HSET", "hash", index, value]],
+    ["expiring hash fields", (index, value) => ["HSETEX", "hash", "EX", 1000, "FIELDS", 1, index, value]],
+    ["set members", (_, value) => ["SADD", "set", value]],
+    ["list elements", (_, value) => ["LPUSH", "list", value]],
+    ["stream entries", (_, value) => ["XADD", "stream", "*", "field", value]],
+  ];
+
+  test.each(KINDS)("slides large %s together, although they fit in no gap", (_, write) => {
+    const subject = new Subject({ "memory-ceiling": "32mb" });
+    const { ceiling, wasm } = subject.node.memory;
+    const replay = subject.replayer();
+    const gaps = [];
+    for (let index = 0; ceiling.availableBytes > 10 * MIB; index++) {
+      replay(encodeRequest(write(index, bytes(300_000, index))));
+      gaps.push(wasm.alloc(100_000));
+    }
+    for (const gap of gaps) wasm.free(gap);
+    const { digest } = subject;
+    expect(ceiling.hasContiguous(14 * MIB)).toBe(false);
+    expect(ceiling.compact(14 * MIB, false)).toBe(true);
+    expect(subject.digest).toBe(digest);
+  });
+
+  test.each([3000, 250_000])("lets larger values use the memory of deleted values of %d bytes", (size) => {
+    const subject = new Subject();
+    const count = subject.fillWith(size);
+    for (let index = 0; index < count; index += 2) subject.ask("DEL", `${size}:${index}`);
+    expect(subject.fillWith(1_000_000)).toBeGreaterThanOrEqual(24);
+    expect(subject.field("memory_headroom")).toBeLessThan(MIB);
+  });
+
+  test.each(pickSeeds(repetitions(1, 10)))("lets a replica and a restart follow a full node, seed %d", (seed) => {
+    const random = new Random(seed);
+    const [master, replica] = [new Subject(), new Subject()];
+    const replay = replica.replayer();
+    let refused = 0;
+    for (let step = 1; step <= 600; step++) {
+      const id = random.below(40);
+      const value = bytes(random.between(1, random.pick([3000, 30_000, 300_000, 3e6])), step);
+      const request = random.pick([
+        ["SET", `s${id}`, value],
+        ["APPEND", `s${id}`, value],
+        ["HSET", `h${id}`, step, value, "other", step],
+        ["RPUSH", `l${id}`, value, step],
+        ["XADD", `x${id}`, step, "field", value],
+        ["ZADD", `z${id}`, step, value.subarray(0, 30_000)],
+        ["DEL", random.pick([..."shlxz"]) + id],
+        ["PEXPIREAT", `s${id}`, 9e12],
+      ]);
+      if (master.ask(...request).startsWith("-OOM")) {
+        expect(["DEL", "PEXPIREAT"]).not.toContain(request[0] as string);
+        refused++;
+      } else {
+        replay(encodeRequest(request));
+      }
+    }
+    expect(refused).toBeGreaterThan(0);
+    const { digest } = master;
+    expect(replica.digest).toBe(digest);
+    expect(master.restarted().digest).toBe(digest);
+  });
+});
+
+describe("the reserve", () => {
+  test.each([
+    ["a script", ["EVAL", "for i = 1, 1e6 do redis.call('SETRANGE', i, 20000, 'x') end", 0]],
+    ["DEBUG POPULATE", ["DEBUG", "POPULATE", 1e6, "key", 20_000]],
+  ])("stops %s early enough for a save and a restart", (_, request) => {
+    const subject = new Subject({ "memory-ceiling": "16mb", "busy-reply-threshold": "600000" });
+    expect(subject.ask(...request)).toStartWith("-OOM");
+    expect(subject.digest).toBe(subject.restarted().digest);
+  });
+
+  test("stops writes without the denyoom flag that keep growing the data", () => {
+    const subject = new Subject({ "memory-ceiling": "16mb" });
+    subject.fillWith(1000);
+    subject.fill((index) => ["RENAME", `1000:${index}`, bytes(20_000, index)]);
+    expect(subject.digest).toBe(subject.restarted().digest);
+  });
+
+  test("grows by the largest value, so that a full node can read and load it", () => {
+    const subject = new Subject();
+    expect(subject.ask("HSET", "slot-15999:{a}", "field", bytes(15 * MIB))).toBe(":1\r\n");
+    expect(subject.field("memory_reserve")).toBeGreaterThan(27 * MIB);
+    subject.fillWith(20_000);
+    const next = subject.restarted();
+    expect(next.ask("HGET", "slot-15999:{a}", "field").length).toBeGreaterThan(15 * MIB);
+    next.ask("DEL", "slot-15999:{a}");
+    expect(next.field("memory_reserve")).toBe(12 * MIB);
+  });
+
+  test("is not taken by unfinished uploads", () => {
+    const subject = new Subject({ "memory-ceiling": "16mb" });
+    subject.fillWith(20_000);
+    const request = encodeRequest(["SET", "key", bytes(MIB)]);
+    const peers = Array.from({ length: 20 }, () => new Peer(subject.node));
+    for (const peer of peers) inChunks(request.subarray(0, -1), (chunk) => peer.chunk(chunk));
+    expect(subject.ask("SAVE")).toBe(OK);
+    for (const peer of peers) expect(peer.chunk("\nPING\r\n")).toMatch(/^-OOM.*\r\n\+PONG/);
+  });
+
+  test("refuses a transaction as a whole", () => {
+    const subject = new Subject({ "memory-ceiling": "32mb" });
+    subject.ask("MULTI");
+    for (let index = 0; index < 20; index++) subject.ask("SET", index, bytes(1_000_000));
+    expect(subject.ask("EXEC")).toStartWith("-EXECABORT");
+    expect(subject.ask("DBSIZE")).toBe(":0\r\n");
+  });
+});
+
+test("a file that does not fit names the limit", () => {
+  const subject = new Subject();
+  subject.ask("DEBUG", "POPULATE", 200, "key", 100_000);
+  expect(() => subject.restarted({ "memory-ceiling": "16mb" })).toThrow("the limit is memory-ceiling");
+});
+
+test.each(["4gb", "64gb"])("maxmemory %s starts with a warning", (maxmemory) => {
+  const { directory } = bareNode(scope, { maxmemory });
+  expect(readFileSync(join(directory, "node.log"), "utf8")).toContain("maxmemory-policy applies at that size");
+});
