@@ -322,6 +322,11 @@ export const DIFFERENCES = {
   ],
   "Connections, ACL and scripts": [
     {
+      what: "The scripts of `EVAL` that stay cached",
+      v7: "up to lua-memory-limit",
+      v8: "500",
+    },
+    {
       what: "`TIME` inside a script",
       v7: "advances",
       v8: "is constant",

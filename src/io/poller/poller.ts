@@ -157,7 +157,7 @@ export class Poller implements SocketSource {
 
   /**
    * Returns false if the runtime may have events to handle. Sockets that became ready after those events are
-   * read in the next slice, so that requests run in their order of arrival.
+   * read in the next slice, so that requests run in the order in which they arrived.
    */
   #readSockets(timeoutMs: number): boolean {
     const { sockets, drainMicrotasks } = this.parts;

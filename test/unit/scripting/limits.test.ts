@@ -8,7 +8,8 @@ const scope = fileScope();
 const sha = (code: string): string => createHash("sha1").update(code).digest("hex");
 const isCached = (peer: Peer, code: string): boolean =>
   peer.ask("SCRIPT", "EXISTS", sha(code)) === "*1\r\n:1\r\n";
-const large = (n: number): string => `local text = '${String(n).padEnd(8000, "x")}' return ${n}`;
+const large = (n: number, length = 8000): string =>
+  `local text = '${String(n).padEnd(length, "x")}' return ${n}`;
 const library = (n: number): string =>
   `#!lua name=l${n}\nredis.register_function('f${n}', function() ${large(n)} end)`;
 
@@ -46,8 +47,9 @@ test("EVAL evicts only near lua-memory-limit, and no script fails", () => {
 
 test("loaded scripts still run when their compiled code exceeds lua-memory-limit", () => {
   const peer = new Peer(bareNode(scope, { "lua-memory-limit": "8mb" }));
-  for (let n = 0; n < 1200; n++) expect(peer.ask("SCRIPT", "LOAD", large(n))).toContain(sha(large(n)));
-  for (let n = 0; n < 1200; n++) expect(peer.ask("EVALSHA", sha(large(n)), 0)).toBe(`:${n}\r\n`);
+  const codes = Array.from({ length: 200 }, (_, n) => large(n, 100_000));
+  for (const code of codes) expect(peer.ask("SCRIPT", "LOAD", code)).toContain(sha(code));
+  for (const [n, code] of codes.entries()) expect(peer.ask("EVALSHA", sha(code), 0)).toBe(`:${n}\r\n`);
 });
 
 test("lua-load-limit refuses further scripts and libraries", () => {
