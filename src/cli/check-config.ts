@@ -156,7 +156,7 @@ const placeOf = ({ place, where }: Omit<Line, "words">): string => place ?? wher
 
 /** Formats a directive with its value as in CONFIG GET, but hides secrets. */
 function textOf(config: Config, name: Name): string {
-  const text = config.text(name);
+  const text = config.configuredText(name);
   const isHidden = config.isSecret(name) && text !== "";
   return `${name} ${isHidden ? "(secret)" : text === "" ? '""' : printable(text)}`;
 }

@@ -6,11 +6,12 @@ import { Glob } from "../resp/glob.ts";
 import { withClusterModeHint } from "../commands/cluster-mode.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../resp/byte-text.ts";
 import type { Directive } from "./directive.ts";
-import { DIRECTIVES, type Name, type NameOf, type ValueOf, findDirective } from "./directives.ts";
+import { DIRECTIVES, type Name, type NameOf, NO_MODULES, type ValueOf, findDirective } from "./directives.ts";
 import { DESCRIPTIONS } from "./descriptions.ts";
 import { UserLines } from "./user-lines.ts";
 import { ConfigError, type Setting, listWords } from "./kinds.ts";
 import type { Line } from "./lines.ts";
+import { printableLine } from "../resp/printable.ts";
 import { splitWords } from "../resp/words.ts";
 
 /** Called after a change. Throwing a ConfigError rolls back the whole CONFIG SET. */
@@ -93,6 +94,8 @@ export class Config implements Configuration {
   readonly included = new Set<Name>();
   /** Lines of `rename-command`, for renamed-commands.ts. */
   readonly renames: Line[] = [];
+  /** Ignored lines that load or configure a module. */
+  readonly moduleLines: Line[] = [];
   readonly userLines = new UserLines();
   /** Every value that a `requirepass` line has set, including those that later lines override. */
   readonly loadedPasswords: string[] = [];
@@ -186,20 +189,38 @@ export class Config implements Configuration {
     if (name === "requirepass") this.loadedPasswords.push(setting.text);
   }
 
-  /** Returns the `ignored` directives that have a non-default value. */
+  /** Returns the directives whose configured value has no effect, or only a partial one. */
   ignoredDirectives(): readonly Name[] {
-    return NAMES.filter((name) => directiveOf(name).supported === "ignored" && !this.isDefault(name));
+    return NAMES.filter(
+      (name) =>
+        this.#setting(name).ignored !== undefined ||
+        (directiveOf(name).supported === "ignored" && !this.isDefault(name)),
+    );
+  }
+
+  /** The value as it was configured, even if a substitute is in effect. */
+  configuredText(name: Name): string {
+    return this.#setting(name).ignored ?? this.text(name);
   }
 
   /** Returns a log warning per ignored directive. CONFIG SET passes `names` to limit the list. */
   ignoredDirectiveWarnings(names?: readonly string[]): readonly string[] {
     const requested = names?.map(findDirective);
-    return this.ignoredDirectives()
+    const directives = this.ignoredDirectives()
       .filter((name) => requested?.includes(name) ?? true)
       .map((name) => {
-        const value = toUnicode(this.text(name));
-        return `The directive '${name}' has no effect in slotmesh: the value '${value}' is ignored (${DESCRIPTIONS[name]})`;
+        const value = printableLine(toUnicode(this.configuredText(name)));
+        const outcome =
+          directiveOf(name).supported === true
+            ? `is limited in slotmesh: '${this.text(name)}' is used instead of '${value}'`
+            : `has no effect in slotmesh: the value '${value}' is ignored`;
+        return `The directive '${name}' ${outcome} (${DESCRIPTIONS[name]})`;
       });
+    const modules = (names === undefined ? this.moduleLines : []).map(
+      ({ words, place, where }) =>
+        `The directive '${words[0]}' (${place ?? where}) is ignored: ${NO_MODULES}`,
+    );
+    return [...directives, ...modules];
   }
 
   /** The plain port or, if there is none, the TLS port. */
@@ -245,6 +266,9 @@ export class Config implements Configuration {
       return this.isClusterByDefault ? withClusterModeHint(reason) : reason;
     }
     if (this.number("cluster-write-acks") > 0 && !this.flag("cluster-enabled")) return ACKS_WITHOUT_CLUSTER;
+    // Some clients continue in database 0 after a failed SELECT, and would overwrite its keys.
+    if (this.mode === "standalone" && this.#setting("databases").ignored !== undefined)
+      return `databases ${this.configuredText("databases")}: a node has at most ${this.text("databases")} databases. Lower the value if no client selects a higher one`;
     const port = this.clusterPort;
     if (this.flag("cluster-enabled") && port === 0 && this.clientPort !== 0)
       return this.flag("tls-cluster")
@@ -439,5 +463,7 @@ function rejectUnsupported(name: Name, setting: Setting): void {
   if (directiveOf(name).supported !== false) return;
   const { text } = defaultOf(name);
   if (setting.text === text) return;
-  throw new ConfigError(`slotmesh does not support '${name}': only its default, '${text}', is accepted`);
+  throw new ConfigError(
+    `slotmesh does not support '${name}': only its default, '${text}', is accepted (${DESCRIPTIONS[name]})`,
+  );
 }

@@ -11,8 +11,8 @@ export interface Directive<V = unknown> {
   /** True if a change at run time requires a watcher, because no other code reads the value after startup. */
   readonly watched: boolean;
   /**
-   * False: a Redis or Valkey directive without effect here, which accepts only its default. `ignored`: also
-   * without effect, but clients cannot observe that, so another value only logs a warning.
+   * `ignored`: a Redis or Valkey directive without effect here, for which a value other than the default logs a
+   * warning. False: only the default is accepted, because ignoring another value could weaken security or lose data.
    */
   readonly supported: boolean | "ignored";
   /**
@@ -34,7 +34,6 @@ export function row<V>(
 }
 
 export const START: Options = { change: "start" };
-export const UNSUPPORTED: Options = { supported: false };
 export const UNSUPPORTED_START: Options = { supported: false, change: "start" };
 export const IGNORED: Options = { supported: "ignored" };
 export const IGNORED_START: Options = { supported: "ignored", change: "start" };

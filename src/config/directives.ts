@@ -12,11 +12,9 @@ import {
   type Options,
   row,
   START,
-  UNSUPPORTED,
   UNSUPPORTED_START,
   IGNORED,
   IGNORED_START,
-  HIDDEN_UNSUPPORTED,
   HIDDEN_IGNORED,
   alias,
   hiddenAlias,
@@ -39,6 +37,7 @@ import {
   list,
   memory,
   string,
+  withSubstitute,
 } from "./kinds.ts";
 import { eventClasses, oomScores, outputLimits, percentiles, savePoints, slotCounts } from "./lists.ts";
 import { PEER_DIRECTIVES } from "./peer-directives.ts";
@@ -57,11 +56,12 @@ const signals = choices(
   ["safe", "failover"],
 );
 
-const bytewiseLocale = string((word) =>
-  /^(|POSIX|C|C\.utf-?8)$/i.test(word)
-    ? undefined
-    : "slotmesh compares strings by bytes: only the locales C and POSIX are accepted",
+const bytewiseLocale = withSubstitute(string(), (name) =>
+  /^(|POSIX|C|C\.utf-?8)$/i.test(name) ? undefined : "C",
 );
+
+const databaseCount = (max: number) =>
+  withSubstitute(integer(1, INT_MAX), (wanted) => (wanted > max ? String(max) : undefined));
 
 const hostname = string((word) => {
   if (word.length > 255) return "Hostnames must be less than 256 characters";
@@ -87,11 +87,7 @@ const ipv4 = string((word) => (word === "" || isIpv4(word) ? undefined : "Invali
 const ipv6 = string((word) => (word === "" || isIpv6(word) ? undefined : "Invalid IPv6 address"));
 
 /** A Valkey peer writes the zone to its nodes.conf without escaping. */
-const zoneName = string((word) =>
-  /^[\w./:-]{0,255}$/.test(word)
-    ? undefined
-    : "Zones may only contain up to 255 alphanumeric characters, hyphens, underscores, dots, colons or slashes",
-);
+const zoneName = withSubstitute(string(), (name) => (/^[\w./:-]{0,255}$/.test(name) ? undefined : ""));
 
 const baseName = (option: string, what = "filename", mayBeEmpty = false) =>
   fileName((word) => {
@@ -103,7 +99,7 @@ const guarded = (): Directive<"no" | "yes" | "local"> => row(choice("no", "yes",
 
 const network = {
   bind: row(list(16, "Too many bind addresses specified."), ["127.0.0.1", "-::1"]),
-  "bind-source-addr": emptyString(UNSUPPORTED),
+  "bind-source-addr": emptyString(IGNORED),
   port: port(6379),
   /** slotmesh only: serves INFO as Prometheus metrics. 0 = disabled. */
   "metrics-port": port(0),
@@ -112,6 +108,8 @@ const network = {
   timeout: count(0, 0, INT_MAX),
   unixsocket: row(fileName(), "", START),
   unixsocketperm: row(integer(0, 0o777, { octal: true }), "0", START),
+  /** From Valkey 8. */
+  unixsocketgroup: emptyString({ ...START, hidden: "row" }),
   "socket-mark-id": count(0, 0, 4294967295, UNSUPPORTED_START),
   "protected-mode": yes(),
   maxclients: count(10000, 1, 4294967295),
@@ -142,7 +140,7 @@ const general = {
     "local0",
     IGNORED_START,
   ),
-  databases: count(16, 1, 16, START),
+  databases: row(databaseCount(16), "16", START),
   dir: row(fileName(), ".", { change: "protected", watched: true }),
   "always-show-logo": no(IGNORED_START),
   "set-proc-title": yes({ ...START, ...TITLE }),
@@ -283,7 +281,7 @@ const replication = {
   ),
   "min-replicas-to-write": count(0, 0, INT_MAX, alias("min-slaves-to-write")),
   "min-replicas-max-lag": count(10, 0, INT_MAX, alias("min-slaves-max-lag")),
-  "propagation-error-behavior": row(choice("ignore", "panic", "panic-on-replicas"), "ignore", UNSUPPORTED),
+  "propagation-error-behavior": row(choice("ignore", "panic", "panic-on-replicas"), "ignore", IGNORED),
 };
 
 const cluster = {
@@ -295,7 +293,7 @@ const cluster = {
   "cluster-port": port(0, START),
   "cluster-announce-ip": row(announcedAddress(ADDRESS_LENGTH), ""),
   "cluster-announce-hostname": row(hostname, ""),
-  "cluster-announce-human-nodename": row(hostname, "", HIDDEN_IGNORED),
+  "cluster-announce-human-nodename": emptyString(HIDDEN_IGNORED),
   "cluster-announce-client-ipv4": row(ipv4, "", { hidden: "row" }),
   "cluster-announce-client-ipv6": row(ipv6, "", { hidden: "row" }),
   "cluster-announce-client-port": port(0, { hidden: "row" }),
@@ -327,7 +325,7 @@ const cluster = {
   "cluster-allow-pubsubshard-when-down": yes(),
   "cluster-slot-stats-enabled": row(slotCounts, "no"),
   /** From Valkey 9. valkey-cli reads it before it migrates keys; a cluster has one database. */
-  "cluster-databases": count(1, 1, INT_MAX, { ...UNSUPPORTED_START, hidden: "row" }),
+  "cluster-databases": row(databaseCount(1), "1", { ...IGNORED_START, hidden: "row" }),
   "cluster-link-sendbuf-limit": row(memory({ max: 2n ** 64n - 1n }), "0"),
   /** From Valkey 9. */
   "cluster-slot-migration-log-max-len": count(1000, 0, LONG_MAX),
@@ -343,7 +341,7 @@ const persistence = {
   /** slotmesh only. */
   "rdb-dialect": row(choice("redis", "valkey"), "redis"),
   "rdb-key-save-delay": count(0, -INT_MAX - 1, INT_MAX, { hidden: "row" }),
-  "key-load-delay": count(0, -INT_MAX - 1, INT_MAX, HIDDEN_UNSUPPORTED),
+  "key-load-delay": count(0, -INT_MAX - 1, INT_MAX, HIDDEN_IGNORED),
   "loading-process-events-interval-bytes": count(2097152, 1024, INT_MAX, HIDDEN_IGNORED),
   "rdb-save-incremental-fsync": yes(),
   appendonly: no(),
@@ -416,9 +414,11 @@ export type ValueOf<N extends Name> = (typeof DIRECTIVES)[N] extends Directive<i
 /** Names whose value is a V: `NameOf<number>`, `NameOf<boolean>`. */
 export type NameOf<V> = { [N in Name]: [ValueOf<N>] extends [V] ? N : never }[Name];
 
+export const NO_MODULES = "modules are not supported";
+
 /** Redis keywords that are not settings, each with the reason why slotmesh rejects it. */
 export const REJECTED_DIRECTIVES: Readonly<Record<string, string>> = {
-  loadmodule: "modules are not supported",
+  loadmodule: NO_MODULES,
   "test-memory": "slotmesh has no memory test; use memtester or memtest86",
   "check-system":
     "slotmesh has no system checks: redis-server's checks concern fork(), which slotmesh does not use",

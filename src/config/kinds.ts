@@ -12,6 +12,8 @@ export class ConfigError extends Error {
 export interface Setting<V = unknown> {
   readonly value: V;
   readonly text: string;
+  /** The configured text, if it has no effect or only a partial one. The node logs a warning. */
+  readonly ignored?: string;
 }
 
 export interface Kind<V> {
@@ -267,5 +269,21 @@ export function address(): Kind<Address | undefined> {
       return { value: { host, port: Number(port) }, text: `${host} ${port}` };
     },
     lines: ({ value }) => (value === undefined ? [] : [`${quoteIfNeeded(value.host)} ${value.port}`]),
+  };
+}
+
+/**
+ * Accepts a value that slotmesh cannot apply. CONFIG GET shows the substitute, because tools act on it, and CONFIG
+ * REWRITE keeps the configured value.
+ * @param substituteOf returns the text to apply instead, or undefined if the value is supported
+ */
+export function withSubstitute<V>(kind: Kind<V>, substituteOf: (value: V) => string | undefined): Kind<V> {
+  return {
+    parse(words) {
+      const setting = kind.parse(words);
+      const substitute = substituteOf(setting.value);
+      return substitute === undefined ? setting : { ...kind.parse([substitute]), ignored: setting.text };
+    },
+    lines: (setting) => kind.lines({ ...setting, text: setting.ignored ?? setting.text }),
   };
 }

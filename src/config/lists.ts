@@ -114,12 +114,15 @@ export const percentiles: Kind<readonly number[]> = {
 const ALL_EVENTS = "g$lshzxetd";
 /** The classes `d` (modules) and `a` (arrays) have no events here. */
 const EVENT_CLASSES = `${ALL_EVENTS}anKEm`;
+/** The classes of Redis 8 for overwritten keys, changed types and hash fields. */
+const IGNORED_CLASSES = /[ocSTIV]/g;
 
 export const eventClasses: Kind<string> = {
   parse(words): Setting<string> {
     const [word] = words;
     if (word === undefined || words.length > 1) throw new ConfigError("wrong number of arguments");
-    const given = new Set(word.replaceAll("A", ALL_EVENTS));
+    const supported = word.replaceAll(IGNORED_CLASSES, "");
+    const given = new Set(supported.replaceAll("A", ALL_EVENTS));
     for (const char of given) {
       if (!EVENT_CLASSES.includes(char)) {
         throw new ConfigError("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
@@ -128,9 +131,9 @@ export const eventClasses: Kind<string> = {
     const value = [...EVENT_CLASSES].filter((char) => given.has(char)).join("");
     // With `A`, Redis does not print `n`, although `n` stays enabled.
     const text = value.startsWith(ALL_EVENTS) ? value.replace(/^.*?da?n?/, "A") : value;
-    return { value, text };
+    return supported === word ? { value, text } : { value, text, ignored: word };
   },
-  lines: ({ text }) => [`"${text}"`],
+  lines: ({ text, ignored }) => [`"${ignored ?? text}"`],
 };
 
 /** The optional per-slot statistics. `yes` enables all of them. */

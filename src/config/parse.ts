@@ -6,6 +6,7 @@ import { ConfigError } from "./kinds.ts";
 import {
   REJECTED_DIRECTIVES,
   type Name,
+  NO_MODULES,
   OTHER_LINES,
   OBSOLETE_DIRECTIVES,
   findDirective,
@@ -21,6 +22,7 @@ import {
 } from "./lines.ts";
 import { describeLookalike } from "../resp/lookalikes.ts";
 import { nearest } from "./nearest.ts";
+import { isDataModuleLine } from "./peer-directives.ts";
 
 /** File access for `include`. */
 export interface Files {
@@ -77,7 +79,10 @@ function applyLine(config: Config, line: Line, listener: LineListener): void {
   else if (name.toLowerCase() === "rename-command" && words.length === 2) config.renames.push(line);
   else if (directive !== undefined) setDirective(config, line, directive);
   else if (isObsolete) return listener.onIgnored?.(line, "obsolete directive");
-  else throw FatalConfigError.at(line, unknownReason(name, config.isSentinel));
+  else if (isDataModuleLine(line.words)) {
+    config.moduleLines.push(line);
+    return listener.onIgnored?.(line, NO_MODULES);
+  } else throw FatalConfigError.at(line, unknownReason(name, config.isSentinel));
   listener.onApplied?.(line, directive);
 }
 

@@ -18,7 +18,6 @@ const HIDDEN_IGNORED_START: Options = { ...HIDDEN_IGNORED, ...START };
 
 export const PEER_DIRECTIVES = {
   // Connections and threads
-  unixsocketgroup: emptyString({ ...HIDDEN_UNSUPPORTED, change: "start" }),
   "max-new-connections-per-cycle": count(10, 1, 1000, HIDDEN_IGNORED),
   "max-new-tls-connections-per-cycle": count(1, 1, 1000, HIDDEN_IGNORED),
   "events-per-io-thread": count(2, 0, INT_MAX, HIDDEN_IGNORED),
@@ -30,12 +29,12 @@ export const PEER_DIRECTIVES = {
   "min-string-size-avoid-copy-reply-threaded": count(65536, 0, INT_MAX, HIDDEN_IGNORED),
   mptcp: no(HIDDEN_IGNORED_START),
   "repl-mptcp": no(HIDDEN_IGNORED_START),
-  "rdma-port": port(0, HIDDEN_UNSUPPORTED),
+  "rdma-port": port(0, HIDDEN_IGNORED),
   "rdma-bind": row(list(16, "Too many bind addresses specified."), "", HIDDEN_IGNORED),
   "rdma-completion-vector": count(-1, -1, 1024, HIDDEN_IGNORED_START),
   "rdma-rx-size": row(memory(), "1mb", HIDDEN_IGNORED_START),
-  "gopher-enabled": no(HIDDEN_UNSUPPORTED),
-  "tls-auto-reload-interval": count(0, 0, INT_MAX, HIDDEN_UNSUPPORTED),
+  "gopher-enabled": no(HIDDEN_IGNORED),
+  "tls-auto-reload-interval": count(0, 0, INT_MAX, HIDDEN_IGNORED),
 
   // Logging and debugging
   "hide-user-data-from-log": yes(HIDDEN_IGNORED),
@@ -45,7 +44,7 @@ export const PEER_DIRECTIVES = {
   "key-memory-histograms": no(HIDDEN_IGNORED),
 
   // Data and scripts
-  "hash-seed": emptyString({ ...HIDDEN_UNSUPPORTED, ...START }),
+  "hash-seed": emptyString(HIDDEN_IGNORED_START),
   "import-mode": no(HIDDEN_UNSUPPORTED),
   "lazyexpire-nested-arbitrary-keys": yes(HIDDEN_IGNORED),
   "active-defrag-cycle-us": count(500, 0, 100000, HIDDEN_IGNORED),
@@ -55,7 +54,7 @@ export const PEER_DIRECTIVES = {
   "stream-idmp-duration": count(100, 1, 86400, HIDDEN_IGNORED),
   "stream-idmp-maxsize": count(100, 1, 10000, HIDDEN_IGNORED),
   "vset-force-single-threaded-execution": no(HIDDEN_IGNORED),
-  "lua-enable-deprecated-api": no({ ...HIDDEN_UNSUPPORTED, ...START, alias: "lua-enable-insecure-api" }),
+  "lua-enable-deprecated-api": no({ ...HIDDEN_IGNORED_START, alias: "lua-enable-insecure-api" }),
 
   // Persistence and replication
   "dual-channel-replication-enabled": no(HIDDEN_IGNORED),
@@ -65,7 +64,7 @@ export const PEER_DIRECTIVES = {
   "aof-load-corrupt-tail-max-size": count(0, 0, LONG_MAX, HIDDEN_IGNORED),
 
   // Cluster
-  "cluster-blacklist-ttl": count(60, 0, LONG_MAX, HIDDEN_IGNORED),
+  "cluster-blacklist-ttl": count(60, -1, LONG_MAX, HIDDEN_IGNORED),
   "cluster-compatibility-sample-ratio": count(0, 0, 100, HIDDEN_IGNORED),
   "cluster-config-save-behavior": row(choice("sync", "best-effort"), "sync", HIDDEN_IGNORED),
   "cluster-message-gossip-perc": count(10, 1, 100, HIDDEN_IGNORED),
@@ -76,3 +75,15 @@ export const PEER_DIRECTIVES = {
   "cluster-slot-migration-write-pause-timeout": count(10000, 0, LONG_MAX, HIDDEN_IGNORED),
   "slot-migration-max-failover-repl-bytes": row(memory({ unlimited: true }), "0", HIDDEN_IGNORED),
 };
+
+const DATA_MODULE =
+  /(^|\/)(rejson|redisearch|redisbloom|redistimeseries|libjson|libsearch|libvalkey_bloom)\.(so|dylib)$/;
+const DATA_MODULE_SETTING = /^(search|json|bf|cf|ts)[-.][\w-]+$/i;
+
+/**
+ * True for a line that loads or configures a data type module of Redis 8 or Valkey. Such a line can be ignored,
+ * because a node refuses to load module data. Any other module might restrict access.
+ */
+export const isDataModuleLine = ([name = "", value]: readonly string[]): boolean =>
+  value !== undefined &&
+  (name.toLowerCase() === "loadmodule" ? DATA_MODULE.test(value) : DATA_MODULE_SETTING.test(name));

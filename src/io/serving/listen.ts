@@ -3,7 +3,7 @@ import { exists, removeSocket, setMode } from "../disk.ts";
 import { FaultDomain } from "../fault-domain.ts";
 import { machineAddresses } from "../process.ts";
 import { codeOf, reasonOf } from "../reason.ts";
-import { runtimeName } from "../runtime.ts";
+import { builtin, runtimeName } from "../runtime.ts";
 import { isServed, listen, listenAt, type Listener, type TcpListenOptions } from "../sockets.ts";
 import type { ListenOptions } from "../transport/transport.ts";
 import { PortInUseError, StartError } from "./start-error.ts";
@@ -34,12 +34,14 @@ export async function listenOnAll(
  * Listens on a Unix socket. Replaces a stale socket file, but not one in use. Rejects with a StartError.
  * @param displayPath the path that connections report
  * @param mode permissions of the file; 0 keeps the system's default
+ * @param group the group that owns the file. Default: the group of the process.
  */
 export async function listenOnPath(
   path: string,
   displayPath: string,
   mode: number,
   options: ListenOptions = {},
+  group = "",
 ): Promise<Listener> {
   const domain = FaultDomain.current; // no longer current after the first await
   const open = (): Promise<Listener> => listenAt(path, displayPath, options);
@@ -48,12 +50,26 @@ export async function listenOnPath(
     if (exists(path) && (await isServed(path))) throw new Error("the socket is in use by another process");
     removeSocket(path);
     const socket = await (domain === undefined ? open() : domain.within(open));
-    if (mode !== 0) setMode(path, mode);
+    try {
+      if (group !== "") setGroup(path, group);
+      if (mode !== 0) setMode(path, mode);
+    } catch (error) {
+      socket.stop();
+      throw error;
+    }
     return socket;
   } catch (error) {
     const reason = codeOf(error) === "EINVAL" ? "the path is too long" : reasonOf(error);
     throw new StartError(`Failed opening Unix socket ${path}: ${reason}`);
   }
+}
+
+/** Runs chgrp, because the runtimes cannot look up a group by name. */
+function setGroup(path: string, group: string): void {
+  const { status, stderr, error } = builtin("node:child_process").spawnSync("chgrp", ["--", group, path], {
+    encoding: "utf8",
+  });
+  if (status !== 0) throw new Error(`cannot apply unixsocketgroup: ${error?.message ?? stderr.trim()}`);
 }
 
 /**

@@ -43,12 +43,9 @@ export function hasPurpose(certificate: X509Certificate, purpose: Purpose): bool
 /** Describes why OpenSSL would not accept a leaf certificate for the purpose, if so. */
 export function purposeProblemOf(leaf: X509Certificate, purpose: Purpose): string | undefined {
   if (!hasPurpose(leaf, purpose)) return `extendedKeyUsage lacks ${purpose}Auth`;
-  const sufficient = [
-    "digitalSignature",
-    "keyAgreement",
-    ...(purpose === "server" ? ["keyEncipherment"] : []),
-  ];
-  const isUsable = keyUsagesOf(leaf)?.some((usage) => sufficient.includes(usage)) ?? true;
+  const sufficient = new Set(["digitalSignature", "keyAgreement"]);
+  if (purpose === "server") sufficient.add("keyEncipherment");
+  const isUsable = keyUsagesOf(leaf)?.some((usage) => sufficient.has(usage)) ?? true;
   return isUsable ? undefined : "keyUsage lacks digitalSignature";
 }
 

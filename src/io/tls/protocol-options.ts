@@ -33,7 +33,7 @@ export function versionsOf({ protocols }: TlsSettings): SecureVersion[] {
     if (version !== undefined) return version;
     throw new TlsSettingError("protocols", `unknown protocol '${word}': use TLSv1.2 or TLSv1.3`);
   });
-  return VERSIONS.filter((version) => listed.includes(version));
+  return [...new Set(listed)].toSorted();
 }
 
 const isSuite = (name: string): boolean => /^!?TLS_/.test(name);

@@ -102,7 +102,8 @@ export class Ports {
 
   #openSocket(name: string): Promise<Listener> {
     const path = absolute(name, this.parts.directory);
+    const group = this.parts.config.path("unixsocketgroup");
     const mode = this.parts.config.number("unixsocketperm");
-    return this.parts.domain.within(() => listenOnPath(path, name, mode, this.#options));
+    return this.parts.domain.within(() => listenOnPath(path, name, mode, this.#options, group));
   }
 }

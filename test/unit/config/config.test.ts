@@ -287,7 +287,10 @@ describe("configuration at startup", () => {
     ["loadmodule x", "modules are not supported"],
     ["rename-command GET", "Bad directive or wrong number of arguments"],
     ["rename-comand GET x", "Bad directive or wrong number of arguments: did you mean 'rename-command'?"],
-    ["import-mode yes", "slotmesh does not support 'import-mode': only its default, 'no', is accepted"],
+    [
+      "import-mode yes",
+      "slotmesh does not support 'import-mode': only its default, 'no', is accepted (a master always expires and evicts keys)",
+    ],
   ])("%s", (line, reason) => {
     expect(failure(() => fromFile(line))).toBe(
       `Reading the configuration file c.conf, at line 1\n>>> '${line}'\n${reason}`,

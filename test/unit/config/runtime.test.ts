@@ -64,7 +64,7 @@ describe("CONFIG GET and SET", () => {
     expect(refused(config, ["dir", "/x"])[1]).toBe(
       "this directive can be set only at startup on this server",
     );
-    expect(refused(config, ["bind-source-addr", "::1"])[1]).toStartWith("slotmesh does not support");
+    expect(refused(config, ["import-mode", "yes"])[1]).toStartWith("slotmesh does not support");
   });
 
   test("watchers are called for each change, and all changes are rolled back if a watcher throws", () => {

@@ -154,36 +154,39 @@ describe("compaction", () => {
     expect(subject.field("memory_headroom")).toBeLessThan(MIB);
   });
 
-  test.each(pickSeeds(repetitions(1, 10)))("lets a replica and a restart follow a full node, seed %d", (seed) => {
-    const random = new Random(seed);
-    const [master, replica] = [new Subject(), new Subject()];
-    const replay = replica.replayer();
-    let refused = 0;
-    for (let step = 1; step <= 600; step++) {
-      const id = random.below(40);
-      const value = bytes(random.between(1, random.pick([3000, 30_000, 300_000, 3e6])), step);
-      const request = random.pick([
-        ["SET", `s${id}`, value],
-        ["APPEND", `s${id}`, value],
-        ["HSET", `h${id}`, step, value, "other", step],
-        ["RPUSH", `l${id}`, value, step],
-        ["XADD", `x${id}`, step, "field", value],
-        ["ZADD", `z${id}`, step, value.subarray(0, 30_000)],
-        ["DEL", random.pick([..."shlxz"]) + id],
-        ["PEXPIREAT", `s${id}`, 9e12],
-      ]);
-      if (master.ask(...request).startsWith("-OOM")) {
-        expect(["DEL", "PEXPIREAT"]).not.toContain(request[0] as string);
-        refused++;
-      } else {
-        replay(encodeRequest(request));
+  test.each(pickSeeds(repetitions(1, 10)))(
+    "lets a replica and a restart follow a full node, seed %d",
+    (seed) => {
+      const random = new Random(seed);
+      const [master, replica] = [new Subject(), new Subject()];
+      const replay = replica.replayer();
+      let refused = 0;
+      for (let step = 1; step <= 600; step++) {
+        const id = random.below(40);
+        const value = bytes(random.between(1, random.pick([3000, 30_000, 300_000, 3e6])), step);
+        const request = random.pick([
+          ["SET", `s${id}`, value],
+          ["APPEND", `s${id}`, value],
+          ["HSET", `h${id}`, step, value, "other", step],
+          ["RPUSH", `l${id}`, value, step],
+          ["XADD", `x${id}`, step, "field", value],
+          ["ZADD", `z${id}`, step, value.subarray(0, 30_000)],
+          ["DEL", random.pick([..."shlxz"]) + id],
+          ["PEXPIREAT", `s${id}`, 9e12],
+        ]);
+        if (master.ask(...request).startsWith("-OOM")) {
+          expect(["DEL", "PEXPIREAT"]).not.toContain(request[0] as string);
+          refused++;
+        } else {
+          replay(encodeRequest(request));
+        }
       }
-    }
-    expect(refused).toBeGreaterThan(0);
-    const { digest } = master;
-    expect(replica.digest).toBe(digest);
-    expect(master.restarted().digest).toBe(digest);
-  });
+      expect(refused).toBeGreaterThan(0);
+      const { digest } = master;
+      expect(replica.digest).toBe(digest);
+      expect(master.restarted().digest).toBe(digest);
+    },
+  );
 });
 
 describe("the reserve", () => {
@@ -241,5 +244,7 @@ test("a file that does not fit names the limit", () => {
 
 test.each(["4gb", "64gb"])("maxmemory %s starts with a warning", (maxmemory) => {
   const { directory } = bareNode(scope, { maxmemory });
-  expect(readFileSync(join(directory, "node.log"), "utf8")).toContain("maxmemory-policy applies at that size");
+  expect(readFileSync(join(directory, "node.log"), "utf8")).toContain(
+    "maxmemory-policy applies at that size",
+  );
 });

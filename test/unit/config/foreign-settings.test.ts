@@ -1,0 +1,65 @@
+// Settings and ACL rules of Redis and Valkey that slotmesh cannot apply.
+import { expect, test } from "bun:test";
+import { parseAclFile } from "../../../src/acl/acl-file.ts";
+import { environment } from "../../../src/admin/users/definitions.ts";
+import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
+import { fromUnicode } from "../../../src/resp/byte-text.ts";
+import { failure, fromFile } from "../../support/configuration.ts";
+
+test.each([
+  "databases 256",
+  "cluster-databases 16",
+  "tls-auto-reload-interval 43200",
+  "propagation-error-behavior panic",
+  'bind-source-addr "127.0.0.1"',
+  'locale-collate "en_US.UTF-8"',
+  'availability-zone "West Europe"',
+  'cluster-announce-human-nodename "cache_1"',
+  'notify-keyspace-events "KEAocSTIV"',
+  'hash-seed "seed"',
+  "key-load-delay 10",
+  "rdma-port 6380",
+  "lua-enable-deprecated-api yes",
+  "loadmodule /usr/lib/redis/modules/rejson.so",
+  "search-timeout 100",
+])("%s gives a warning, and CONFIG REWRITE keeps it", (line) => {
+  const config = fromFile(line);
+  expect(config.ignoredDirectiveWarnings()).toEqual([expect.stringContaining(`'${line.split(" ")[0]}'`)]);
+  expect(rewriteConfiguration(line, config)).toBe(`${line}\n`);
+});
+
+test("CONFIG GET shows the value that is in effect", () => {
+  const config = fromFile("databases 17\ncluster-databases 2\nnotify-keyspace-events Exo");
+  const values = config.get(["databases", "cluster-databases", "notify-keyspace-events"]).values();
+  expect([...values]).toEqual(["16", "1", "xE"]);
+  expect(fromFile("databases 16\ncluster-enabled no").ignoredDirectiveWarnings()).toEqual([]);
+});
+
+test.each([
+  ["databases 17\ncluster-enabled no", "at most 16 databases"],
+  ["socket-mark-id 1", "firewall"],
+  ["tls-auth-clients-user URI", "off, cn"],
+  ["loadmodule libvalkey_ldap.so", "modules are not supported"],
+])("%j is refused, because ignoring it is unsafe", (text, reason) => {
+  expect(failure(() => fromFile(text))).toContain(reason);
+});
+
+const parse = (text: string) => parseAclFile(environment, fromUnicode(text), "users.acl");
+
+test("ACL rules for module commands are kept", () => {
+  const rules = "+@read +@json +@search -@timeseries +@bloom -json.del +ft._list +ft.config|get";
+  expect(parse(`user app ${rules}`).users.get("app")!.describe().join(" ")).toEndWith(rules);
+  expect(parse("user a +@jsno\nuser b +jsno.get").errors).toHaveLength(2);
+});
+
+test.each([
+  ["user\u00a0app on >secret", "errors", "no-break space (U+00A0) at column 5"],
+  ["user app on\u00a0>secret", "errors", "no-break space (U+00A0) at column 12"],
+  ["user app \u2013@admin", "errors", "typographic dash"],
+  ["user app on >secret\u00a0~*", "warnings", "no-break space"],
+  ["user app\u200b on", "warnings", "invisible character"],
+] as const)("a pasted character in %j is named", (line, list, text) => {
+  const file = parse(line);
+  expect(file[list]).toEqual([expect.stringContaining(text)]);
+  expect(file[list][0]).not.toContain("secret");
+});
