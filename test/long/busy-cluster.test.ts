@@ -13,7 +13,6 @@ import {
 import { type Child, spawn } from "../support/process.ts";
 
 const scope = fileScope();
-delete process.env["SLOTMESH_TEST_ENGINE"]; // the debug engine can need longer than the node timeout for one batch of requests
 const MINUTES = Number(process.env["SLOTMESH_MINUTES"] ?? 30);
 const TIMEOUT_MS = 300;
 const SUSPENDED_MS = 5000;
@@ -23,7 +22,9 @@ const RUNS_MS = 20_000;
 test(
   `no failover happens in ${MINUTES} minutes of full load, with a node timeout of ${TIMEOUT_MS} ms`,
   async () => {
-    const servers = await startNodes(scope, { ours: 6 }, { "cluster-node-timeout": TIMEOUT_MS });
+    // The debug engine can need longer than the node timeout for one batch of requests.
+    const flags = { "cluster-node-timeout": TIMEOUT_MS, engine: "release" };
+    const servers = await startNodes(scope, { ours: 6 }, flags);
     await createWithCli(servers, 1);
     const ports = servers.map(({ port }) => port);
     await untilOk(ports);

@@ -6,7 +6,7 @@ import { pickSeed } from "../support/random.ts";
 
 const FIRST = pickSeed();
 const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 10_000);
-const HOUR_MS = 3_600_000;
+const TIMEOUT_MS = 60_000 + RUNS * 3000;
 
 test(
   "the cluster survives a simulated minute of random faults with each seed",
@@ -21,5 +21,5 @@ test(
     }
     expect(failures).toEqual([]);
   },
-  HOUR_MS,
+  TIMEOUT_MS,
 );

@@ -8,6 +8,8 @@ import { seeded } from "../support/random.ts";
 import { startSlotmesh, startRedis } from "../support/servers.ts";
 
 const KILLS = Number(process.env["SLOTMESH_KILLS"] ?? 20);
+/** An early kill can precede every ASK redirection, so a short run continues until a client receives one. */
+const MAX_KILLS = Math.max(KILLS, 20);
 const HOUR_MS = 3_600_000;
 
 describe.each([
@@ -22,17 +24,17 @@ describe.each([
       seeded(async (random) => {
         const reshards = await Reshards.begin(scope, start, random);
         const kills: Killed[] = [];
-        while (kills.length < KILLS) kills.push(await reshards.kill(victim));
+        while (kills.length < (reshards.asked > 0 ? KILLS : MAX_KILLS))
+          kills.push(await reshards.kill(victim));
         await reshards.end();
         expect(reshards.asked).toBeGreaterThan(0);
         const sum = (read: (killed: Killed) => number): number =>
           kills.reduce((total, killed) => total + read(killed), 0);
         console.log(
-          `${name}, ${victim} killed ${KILLS} times (seed ${random.seed}): ${sum(({ fixes }) => fixes)} fixes, ` +
+          `${name}, ${victim} killed ${kills.length} times (seed ${random.seed}): ${sum(({ fixes }) => fixes)} fixes, ` +
             `${sum(({ unreplicated }) => unreplicated)} acknowledged writes that no surviving node had, ` +
             `longest failover ${Math.max(...kills.map(({ failoverMs }) => Math.round(failoverMs)))} ms`,
         );
-        expect(kills.length).toBe(KILLS);
       }),
     HOUR_MS,
   );

@@ -6,12 +6,11 @@ import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { startCluster } from "../support/cluster.ts";
 import { run } from "../support/process.ts";
+import { hasRedisPy, PYTHON } from "../support/python.ts";
 import { serverLines, startProxy } from "../support/proxy.ts";
 import { startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
-const PYTHON = "/usr/bin/python3";
-const hasRedisPy = Bun.spawnSync([PYTHON, "-c", "import redis"], { stderr: "ignore" }).success;
 
 const SCRIPT = `
 import sys, redis

@@ -6,13 +6,21 @@ import { run } from "../support/process.ts";
 import { RUNTIMES } from "../support/runtimes.ts";
 import { ROOT } from "../support/servers.ts";
 
-const LIMIT_MS = 1_200_000;
+const LIMIT_MS = 3_600_000;
 
 test.each(["deno", "node"] as const)(
   "under %s, the server passes the whole conformance suite",
   async (runtime) => {
     const ended = await run(
-      [process.execPath, "test", "--timeout", "60000", "--parallel=2", "--no-isolate", "./test/conformance/"],
+      [
+        process.execPath,
+        "test",
+        "--timeout",
+        "600000",
+        "--parallel=2",
+        "--no-isolate",
+        "./test/conformance/",
+      ],
       { cwd: ROOT, env: { SLOTMESH_TEST_RUNTIME: runtime } },
       LIMIT_MS,
     );

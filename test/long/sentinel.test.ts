@@ -4,17 +4,21 @@ import { expect, test } from "bun:test";
 import { failuresOf } from "../sim/sentinel/faults.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { spawn } from "../support/process.ts";
+import { hasRedisPy, PYTHON } from "../support/python.ts";
 import { pickSeed } from "../support/random.ts";
 import { MASTER, replaceMaster, startReplicated, watch } from "../support/sentinels.ts";
 
 const scope = fileScope();
+const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 2000);
+const TIMEOUT_MS = 60_000 + RUNS * 3000;
 
-test("the fault simulation passes with 2000 seeds", () => {
-  expect(failuresOf(pickSeed(), 2000)).toEqual([]);
-}, 900_000);
-
-const PYTHON = "/usr/bin/python3";
-const hasRedisPy = Bun.spawnSync([PYTHON, "-c", "import redis"], { stderr: "ignore" }).success;
+test(
+  `the fault simulation passes with ${RUNS} seeds`,
+  () => {
+    expect(failuresOf(pickSeed(), RUNS)).toEqual([]);
+  },
+  TIMEOUT_MS,
+);
 
 /** Writes continuously, and prints the master's port after every 100 successful writes. */
 const SCRIPT = `

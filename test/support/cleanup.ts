@@ -2,6 +2,7 @@
 // `Scope` collects cleanup functions and usually lives as long as a test file. `atExit` handles anything that
 // remains when the test process exits.
 import { afterAll, setDefaultTimeout } from "bun:test";
+import { repetitions } from "./repetitions.ts";
 
 type Undo = () => void | Promise<void>;
 
@@ -41,7 +42,7 @@ async function runAll(undo: readonly Undo[]): Promise<unknown[]> {
  * timeout, Bun kills the child processes of the whole test file. Each wait inside a test therefore has its
  * own shorter timeout.
  */
-const TEST_TIMEOUT_MS = 120_000;
+const TEST_TIMEOUT_MS = repetitions(120_000, 600_000);
 
 /** Returns a scope that closes after the last test of the calling file or describe block. */
 export function fileScope(): Scope {

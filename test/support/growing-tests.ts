@@ -31,11 +31,12 @@ export const MIXED: Pair = {
 export function describeGrowingCluster(movingSlots: number, { name, clusters }: Pair): void {
   describe(`${movingSlots} slots to a seventh node and back: ${name}`, () => {
     const scope = fileScope();
+    const timeoutMs = 600_000 + movingSlots * 300;
     let results: readonly ScenarioResult[];
 
     beforeAll(async () => {
       results = await Promise.all(clusters.map((each) => runScenario(scope, each, movingSlots)));
-    }, 600_000);
+    }, timeoutMs);
 
     test.each(STEPS)("%s: both clusters have the expected slots, roles and epochs", (step) => {
       const table = tables(movingSlots)[step];
