@@ -145,7 +145,7 @@ async function examine(
   renameCommands(commands, config.renames, refuse);
   configuredUsers(config, commands, refuse, (text) => findings.warnings.push(text));
   sentinelRole?.readState(config, refuse);
-  findings.warnings.push(...(loadTlsContext(config)?.warnings ?? []));
+  findings.warnings.push(...config.lineWarnings, ...(loadTlsContext(config)?.warnings ?? []));
 }
 
 function noSentinel(): never {

@@ -92,7 +92,7 @@ export async function runNode(
     removePidFile();
     throw error;
   }
-  logIgnoredDirectives(node);
+  logConfigWarnings(node);
   notifyReady(node, manager);
   after(BANNER_DELAY_MS, () => {
     logBanner(node);
@@ -155,8 +155,8 @@ function installSignalHandlers(node: Node, removePidFile: () => void): void {
   });
 }
 
-function logIgnoredDirectives({ config, log }: Node): void {
-  for (const warning of config.ignoredDirectiveWarnings()) log.warn(warning);
+function logConfigWarnings({ config, log }: Node): void {
+  for (const warning of [...config.lineWarnings, ...config.ignoredDirectiveWarnings()]) log.warn(warning);
 }
 
 /**

@@ -94,6 +94,8 @@ export class Config implements Configuration {
   readonly included = new Set<Name>();
   /** Lines of `rename-command`, for renamed-commands.ts. */
   readonly renames: Line[] = [];
+  /** Warnings about lines that were applied, each with the line's origin. */
+  readonly lineWarnings: string[] = [];
   /** Ignored lines that load or configure a module. */
   readonly moduleLines: Line[] = [];
   readonly userLines = new UserLines();

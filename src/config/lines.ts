@@ -14,6 +14,8 @@ export interface Line {
   /** The origin as `redis.conf:2`. Undefined if the line is not from a file. */
   readonly place?: string;
   readonly isIncluded?: boolean;
+  /** Names an invisible character that has become part of a word. */
+  readonly warning?: string;
 }
 
 const MAX_SHOWN_CHARACTERS = 200;
@@ -87,13 +89,11 @@ export function readLines(
     if (text === "" || text.startsWith("#")) continue;
     const line = { text, ...locate(index + 1) };
     const words = splitWords(text);
-    const invisible = describeInvisibleMargin(text);
+    const warning = describeInvisibleMargin(text);
     if (text.includes("\0")) refuse(FatalConfigError.at(line, nulReason(text)));
-    else if (invisible !== undefined)
-      refuse(FatalConfigError.at(line, "Invisible character outside quotes", invisible));
     else if (words === undefined)
       refuse(FatalConfigError.at(line, "Unbalanced quotes in configuration line"));
-    else if (words.length > 0) lines.push({ ...line, words });
+    else if (words.length > 0) lines.push({ ...line, words, ...(warning === undefined ? {} : { warning }) });
   }
   return lines;
 }

@@ -1,5 +1,5 @@
 // Applies configuration lines and included files to a Config. Later lines override earlier ones.
-import { absolute } from "../io/disk.ts";
+import { absolute, exists, problemOf } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import { ConfigError } from "./kinds.ts";
@@ -63,6 +63,7 @@ export function applyLines(
     try {
       if (name.toLowerCase() === "include") include(config, line, files, listener, includeStack);
       else applyLine(config, line, listener);
+      if (line.warning !== undefined) warnAt(config, line, line.warning);
     } catch (error) {
       if (!(error instanceof FatalConfigError)) throw error;
       listener.refuse(error);
@@ -99,9 +100,24 @@ function setDirective(config: Config, line: Line, name: Name): void {
   if (line.isIncluded === true) config.included.add(name);
 }
 
-/** After a `dir` line, an included path is relative to that directory. */
-function resolveIncludePath(config: Config, path: string): string {
-  return config.isDefault("dir") ? path : absolute(path, config.path("dir"));
+function warnAt(config: Config, { place, where }: Line, text: string): void {
+  config.lineWarnings.push(`${place ?? where}: ${text}`);
+}
+
+/**
+ * After a `dir` line, an included path is relative to that directory, as in Redis. A file that exists only in the
+ * working directory is read from there, because configurations for the first release rely on that.
+ */
+function resolveIncludePath(config: Config, line: Line, path: string): string {
+  if (config.isDefault("dir")) return path;
+  let resolved = absolute(path, config.path("dir"));
+  // If a path is inaccessible, the attempt to read it reports the error.
+  problemOf(() => {
+    if (exists(resolved) || !exists(path)) return;
+    warnAt(config, line, `${resolved} does not exist, so the file in the working directory is included`);
+    resolved = path;
+  });
+  return resolved;
 }
 
 function addSentinelLine({ sentinelLines }: Config, line: Line): void {
@@ -120,7 +136,7 @@ function include(
   const [, word, ...rest] = line.words;
   if (word === undefined || rest.length > 0) throw FatalConfigError.at(line, "wrong number of arguments");
   const refusal = (reason: string): FatalConfigError => FatalConfigError.at(line, reason);
-  for (const path of expandPath(resolveIncludePath(config, toUnicode(word)), files)) {
+  for (const path of expandPath(resolveIncludePath(config, line, toUnicode(word)), files)) {
     if (includeStack.includes(path) || includeStack.length >= MAX_INCLUDE_DEPTH)
       throw refusal(`include cycle, or more than ${MAX_INCLUDE_DEPTH} levels of includes`);
     const inner = readFileLines(readFile(files, path, refusal), path, listener.refuse, true);

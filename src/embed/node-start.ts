@@ -143,6 +143,7 @@ export function configOf(directives: Directives, isDurable: boolean, users: AclU
   withStartError(() => applyLines(config, [...lines, ...userLines(users)], { read: readByteText, expand }));
   const conflict = config.conflict();
   if (conflict !== undefined) throw new StartError(conflict);
+  for (const warning of config.lineWarnings) warn(warning);
   for (const name of PROCESS_DIRECTIVES)
     if (!config.isDefault(name)) warn(`the directive '${name}' has no effect on an embedded node`);
   return config;

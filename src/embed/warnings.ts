@@ -1,5 +1,5 @@
 // Reports arguments and directives that the library ignores.
-import { printError } from "../io/process.ts";
+import { printWarning } from "../io/process.ts";
 
 const printed = new Set<string>();
 
@@ -7,5 +7,5 @@ const printed = new Set<string>();
 export function warn(message: string): void {
   if (printed.has(message)) return;
   printed.add(message);
-  printError(`slotmesh: warning: ${message}\n`);
+  printWarning(message);
 }

@@ -205,6 +205,8 @@ export function printError(text: string): void {
   write(process.stderr, text);
 }
 
+export const printWarning = (message: string): void => printError(`slotmesh: warning: ${message}\n`);
+
 const streamsWithErrorHandler = new WeakSet<NodeJS.WriteStream>();
 
 /** Writes to a stream and ignores errors: a closed pipe or a full disk must not terminate the process. */

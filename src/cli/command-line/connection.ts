@@ -2,7 +2,7 @@
 import { LiveCluster, NodeReplyError, parseAddress } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { environment, printError } from "../../io/process.ts";
+import { environment, printWarning } from "../../io/process.ts";
 import { TlsContext } from "../../io/tls/context.ts";
 import { TlsSettingError } from "../../io/tls/settings.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
@@ -45,7 +45,7 @@ export async function connectCluster(entry: Target, replyTimeoutMs?: number): Pr
     if (!isRejected || entry.password?.length !== 0) throw error;
     const anonymous = { ...entry, username: undefined, password: undefined };
     const cluster = await LiveCluster.connect(anonymous, replyTimeoutMs).catch(() => Promise.reject(error));
-    printError(`slotmesh: warning: --user ${entry.username} is ignored, because no password is given\n`);
+    printWarning(`--user ${entry.username} is ignored, because no password is given`);
     return cluster;
   }
 }

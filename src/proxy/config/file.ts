@@ -1,5 +1,6 @@
 // Reads the proxy's YAML file from disk, with the same tolerance for encodings and line ends as redis.conf.
 import { readByteText } from "../../io/disk.ts";
+import { printWarning } from "../../io/process.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
 import { describeInvisibleMargin, describeLookalike } from "../../resp/lookalikes.ts";
@@ -13,6 +14,7 @@ const TRAILING_COMMENT = /(?:^|[ \t])#.*/s;
 export function readSettingsFile(
   file: string,
   onDependency?: SettingsSource["onDependency"],
+  warn: (text: string) => void = printWarning,
 ): readonly PoolSettings[] {
   const lines = decodeFile(readByteText(file)).split(/\r*\n|\r/);
   const firstFinding = (describe: (line: string) => string | undefined): string | undefined => {
@@ -20,10 +22,11 @@ export function readSettingsFile(
     const index = findings.findIndex((finding) => finding !== undefined);
     return index < 0 ? undefined : `${file}, line ${index + 1}: ${findings[index]}`;
   };
-  const invisible = firstFinding(describeInvisibleMargin);
-  if (invisible !== undefined) throw new StartError(invisible);
   try {
-    return readSettings(toUnicode(lines.join("\n")), file, onDependency);
+    const pools = readSettings(toUnicode(lines.join("\n")), file, onDependency);
+    const invisible = firstFinding(describeInvisibleMargin);
+    if (invisible !== undefined) warn(invisible);
+    return pools;
   } catch (error) {
     // YAML often reports the consequence of such a character on another line.
     const lookalike = error instanceof StartError ? firstFinding(describeLookalike) : undefined;

@@ -92,3 +92,14 @@ test("cluster takes a file and directives, refuses ports in use, and exits with 
   expect((await runSlotmesh(["cluster", ...shape])).code).toBe(1);
   expect((await supervisor.stop("SIGINT")).code).toBe(0);
 });
+
+test("an include after dir finds a file in the working directory, and a value may end in a no-break space", async () => {
+  const dir = tempDir(scope);
+  writeFileSync(`${dir}/redis.conf`, `dir ${tempDir(scope)}\ninclude shared.conf\n`);
+  writeFileSync(`${dir}/shared.conf`, "masterauth secret\u00a0\nhz 33\n");
+  const [port] = await consecutivePorts(1);
+  const server = spawnSlotmesh(scope, ["server", "redis.conf", "--port", port], { cwd: dir });
+  await server.waitForOutput("Ready to accept connections", START_MS);
+  expect(await ask({ port }, "CONFIG", "GET", "hz")).toEqual(["hz", "33"]);
+  await server.stop();
+});

@@ -1,5 +1,5 @@
 // Tests configuration files with the encodings, line endings and lookalike characters that editors produce.
-// Each file is either parsed like plain UTF-8 or rejected with an error that names the character.
+// Each file is either parsed like plain UTF-8 or causes an error or a warning that names the character.
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,10 +16,10 @@ const scope = fileScope();
 const POOL =
   "# note\npool:\n  listen: 127.0.0.1:22121\n  redis_auth: voilà\n  servers:\n    - 127.0.0.1:6379:1 a\n";
 
-function readPools(bytes: string): readonly PoolSettings[] {
+function readPools(bytes: string, warn?: (text: string) => void): readonly PoolSettings[] {
   const file = join(tempDir(scope), "proxy.yml");
   writeFileSync(file, bytes, "latin1");
-  return readSettingsFile(file);
+  return readSettingsFile(file, undefined, warn);
 }
 
 const CLEAN = 'requirepass "voilà"\n# the operator\'s note\n\nmaxmemory 1mb\n';
@@ -74,8 +74,6 @@ test.each([
   ["maxmemory\u00a01mb", "a no-break space (U+00A0) at column 10"],
   ["\u00a0\u00a0maxmemory 1mb", "a no-break space (U+00A0) at column 1"],
   ["maxmemory 1\u202f000", "a no-break space (U+202F) at column 12"],
-  ["requirepass secret\u00a0", "a no-break space (U+00A0) at column 19"],
-  ["dbfilename \u200bdump.rdb", "an invisible character (U+200B) at column 12"],
   ["port\u30007000", "a Unicode space (U+3000) at column 5"],
   ["maxmemory\u2011policy noeviction", "a typographic dash (U+2011) at column 10"],
   ["save \u201c\u201d", "a typographic quote (U+201C) at column 6"],
@@ -83,6 +81,25 @@ test.each([
   const message = failure(() => fromFile(fromUnicode(line)));
   expect(message).toContain(description);
   expect(message).not.toContain("did you mean");
+});
+
+test.each([
+  ["requirepass", "secret\u00a0", "a no-break space (U+00A0) at column 19"],
+  ["dbfilename", "\u200bdump.rdb", "an invisible character (U+200B) at column 12"],
+] as const)("%s %p keeps its bytes, and a warning names the character", (name, value, description) => {
+  const config = fromFile(fromUnicode(`${name} ${value}`));
+  expect(config.text(name)).toBe(fromUnicode(value));
+  expect(config.lineWarnings).toEqual([
+    expect.stringContaining(`c.conf:1: The line contains ${description}`),
+  ]);
+  expect(config.lineWarnings[0]).not.toContain("secret");
+});
+
+test("a shard's name keeps an invisible character, and a warning names the character", () => {
+  const warnings: string[] = [];
+  const pools = readPools(fromUnicode(POOL.replace(":1 a", ":1 a\u200b")), (text) => warnings.push(text));
+  expect(pools).toMatchObject([{ shards: [{ name: "a\u200b" }] }]);
+  expect(warnings).toEqual([expect.stringContaining("line 6: The line contains an invisible character")]);
 });
 
 test("the character is also named in Latin-1, in a flag and in a sentinel line", () => {
@@ -95,7 +112,6 @@ test("the character is also named in Latin-1, in a flag and in a sentinel line",
 test.each([
   ["listen: ", "listen:\u00a0", "line 3: The line contains a no-break space"],
   ["  servers", "\u00a0\u00a0servers", "line 5: The line contains a no-break space"],
-  [":1 a", ":1 a\u200b", "line 6: The line contains an invisible character"],
   ["- 127", "\u2013 127", "line 6: The line contains a typographic dash"],
 ])("the proxy's file with %p as %p: the error names the character", (clean, pasted, description) => {
   expect(failure(() => readPools(fromUnicode(POOL.replace(clean, pasted))))).toContain(description);
