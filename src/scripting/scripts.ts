@@ -119,10 +119,6 @@ export class Scripts {
     return undefined;
   }
 
-  all(): readonly Script[] {
-    return [...this.#byPrefix.values()].flat().map(({ script }) => script);
-  }
-
   clear(): void {
     this.#byPrefix.clear();
     this.count = this.codeBytes = this.evictableCount = this.evictableBytes = this.pinnedBytes = 0;

@@ -42,7 +42,8 @@ export async function connectCluster(entry: Target, replyTimeoutMs?: number): Pr
     return await LiveCluster.connect(entry, replyTimeoutMs);
   } catch (error) {
     const isRejected = error instanceof NodeReplyError && error.reply.startsWith("WRONGPASS");
-    if (!isRejected || entry.password?.length !== 0) throw error;
+    const isPasswordEmpty = entry.password instanceof Uint8Array && entry.password.length === 0;
+    if (!isRejected || !isPasswordEmpty) throw error;
     const anonymous = { ...entry, username: undefined, password: undefined };
     const cluster = await LiveCluster.connect(anonymous, replyTimeoutMs).catch(() => Promise.reject(error));
     printWarning(`--user ${entry.username} is ignored, because no password is given`);

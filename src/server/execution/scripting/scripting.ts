@@ -132,7 +132,7 @@ export class NodeScripting implements Scripting, ScriptHost {
 
   /** The source code of the cached scripts. */
   get sources(): readonly Uint8Array[] {
-    return this.#engine.scripts.all().map(({ code }) => code);
+    return Array.from(this.#engine.scripts.all(), ({ code }) => code);
   }
 
   flush(): void {
