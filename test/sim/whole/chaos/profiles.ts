@@ -21,6 +21,8 @@ export interface Profile {
   readonly hasBlackouts: boolean;
   /** The share of the operator's actions that are slot migrations. */
   readonly migrationShare: number;
+  /** True if the nodes have a small `memory-ceiling`, which one shard reaches. */
+  readonly fillsMemory: boolean;
 }
 
 const ALWAYS = { appendonly: "yes", appendfsync: "always" };
@@ -30,7 +32,7 @@ function anyPersistence(random: Random): Directives {
   return random.pick<Directives>([{}, { save: "2 1" }, { appendonly: "yes" }, ALWAYS]);
 }
 
-type Variant = Omit<Profile, "name" | "migrationShare">;
+type Variant = Omit<Profile, "name" | "migrationShare" | "fillsMemory">;
 
 const asynchronous = (random: Random): Variant => ({
   replicas: random.between(1, 2),
@@ -94,12 +96,17 @@ const VARIANTS = { asynchronous, planned, writeAcks, writeAcksAndAlways, always,
 /** Each variant twice: with occasional slot migrations, and with little else than slot migrations. */
 export const PROFILE_COUNT = 2 * Object.keys(VARIANTS).length;
 
+/** One seed in this many fills memory. It is coprime with PROFILE_COUNT, so every profile gets such seeds. */
+const SEEDS_PER_FILL = 5;
+
 /** Consecutive seeds get consecutive profiles. */
 export function profileOf(seed: number, random: Random): Profile {
   const index = seed % PROFILE_COUNT;
   const [name, create] = Object.entries(VARIANTS)[index >> 1]!;
   const variant = create(random);
+  const fillsMemory = seed % SEEDS_PER_FILL === 0;
   const tuning: Directives = {
+    ...(fillsMemory && { "memory-ceiling": "16mb" }),
     "busy-reply-threshold": 50,
     "cluster-fast-fail": variant.crashes !== "none" && random.chance(0.3) ? "yes" : "no",
     "cluster-node-timeout": variant.crashes === "none" ? 5000 : random.pick([500, 800]),
@@ -115,5 +122,6 @@ export function profileOf(seed: number, random: Random): Profile {
     name: index % 2 === 0 ? name : `${name}+migration`,
     directives: { ...tuning, ...variant.directives },
     migrationShare: index % 2 === 0 ? 0.15 : 0.8,
+    fillsMemory,
   };
 }

@@ -9,6 +9,7 @@ import { Router } from "../router.ts";
 import { check } from "./checker.ts";
 import { Faults, MAX_CLOCK_OFFSET_MS } from "./faults.ts";
 import { readFinalState } from "./final-state.ts";
+import { Ballast, exerciseFullNode } from "./full-memory.ts";
 import { SHORT_TTL_MS, type TagHistory } from "./history.ts";
 import { Operator } from "./operator.ts";
 import { profileOf } from "./profiles.ts";
@@ -28,9 +29,14 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
   const profile = profileOf(sim.seed, sim.random);
   sim.note(`* profile ${JSON.stringify(profile)}`);
   const cluster = await Cluster.start(sim, profile);
-  const workload = new Workload(cluster);
+  const workload = new Workload(cluster, profile.fillsMemory);
   const { histories } = workload;
-  await workload.start();
+  await workload.chooseTags();
+  const unusedTags = unusedTagPerShard(histories);
+  const ballast = profile.fillsMemory ? new Ballast(cluster, sim.random.pick(unusedTags)) : undefined;
+  // Leave a little room, so that the clients reach the ceiling during the faults.
+  await ballast?.removeLast(await ballast.fill(), sim.random.between(1, 10));
+  workload.start();
 
   const monitor = new SyncMonitor(cluster);
   const faults = new Faults(cluster, profile, monitor);
@@ -45,11 +51,12 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
 
   // Until it is repaired, an open slot may redirect in a circle.
   const intact = histories.filter(({ wasInterrupted }) => !wasInterrupted);
-  const probed = [...intact.map(({ tag }) => tag), ...unusedTagPerShard(histories)];
+  const probed = [...intact.map(({ tag }) => tag), ...unusedTags];
   await untilSolved(sim, RECOVERY_MS, async () => {
     await operator.forgetRemovedNodes();
+    const memoryProblem = await ballast?.remove();
     await operator.mergeSplitShards();
-    return (await cluster.healthProblem()) ?? (await writeProblem(cluster, probed));
+    return memoryProblem ?? (await cluster.healthProblem()) ?? (await writeProblem(cluster, probed));
   });
   for (const { slot, wasInterrupted } of histories) if (wasInterrupted) await repairSlot(cluster, slot);
   await untilSolved(sim, RECOVERY_MS, () =>
@@ -69,6 +76,7 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
   for (const history of histories)
     problems.push(...check(history, await readFinalState(cluster, history), profile.isDurable));
   if (problems.length > 0) throw new Error(`${problems.slice(0, 8).join("\n")}\nprofile ${profile.name}`);
+  if (ballast !== undefined) await exerciseFullNode(cluster, ballast);
 
   const add = (name: string, count: number): void => void (counts[name] = (counts[name] ?? 0) + count);
   for (const [name, count] of Object.entries(operator.counts)) add(name, count);

@@ -19,6 +19,7 @@ const LONG_TTL_MS = 3_600_000;
  */
 const REJECTIONS =
   /^-(EXECABORT Transaction discarded because of: )?(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|NOREPLICAS|MISCONF|READONLY|BUSY|UNBLOCKED|MASTERDOWN)\b/;
+const OUT_OF_MEMORY = /^-(EXECABORT Transaction discarded because of: )?OOM\b/;
 
 /** Transfers 1 between two accounts, and computes for ARGV[2] times 80 ms in the middle. */
 const TRANSFER = `
@@ -33,9 +34,12 @@ export class Workload {
   #isStopped = false;
   #clients: Promise<void>[] = [];
 
-  constructor(private readonly cluster: Cluster) {}
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly mayLackMemory: boolean,
+  ) {}
 
-  async start(): Promise<void> {
+  async chooseTags(): Promise<void> {
     const { sim, servers } = this.cluster;
     while (this.histories.length < TAG_COUNT) {
       const tag = `t${sim.random.below(100_000)}`;
@@ -43,6 +47,10 @@ export class Workload {
       if (this.histories.every((other) => other.slot !== slot))
         this.histories.push(new TagHistory(tag, slot));
     }
+  }
+
+  start(): void {
+    const { sim } = this.cluster;
     this.#clients = Array.from({ length: CLIENT_COUNT }, () => sim.spawn(this.#runClient()));
   }
 
@@ -109,7 +117,9 @@ export class Workload {
     const reply = await router.send(slot, requests);
     if (reply === NO_REPLY) return void (write.connection = router.lastConnection!);
     const last: Plain = Array.isArray(reply) ? reply.at(-1) : reply;
-    if (isError(last) && (last !== reply || !REJECTIONS.test(last)))
+    const isRejection = (error: string): boolean =>
+      REJECTIONS.test(error) || (this.mayLackMemory && OUT_OF_MEMORY.test(error));
+    if (isError(last) && (last !== reply || !isRejection(last)))
       throw new Error(`unexpected reply to ${requests.join(" ").slice(0, 200)}: ${reply}`);
     write.outcome = isError(reply) ? "rejected" : "acknowledged";
     if (!isError(reply) && last !== null) write.result = Number(last);
