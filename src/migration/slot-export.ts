@@ -116,6 +116,15 @@ export function unsupportedPeerMessage(reason: string, end: "Source" | "Target")
   return `${end} node does not support atomic slot migration and cannot ${what} the slots; migrate them key by key with redis-cli --cluster reshard`;
 }
 
+export const ACCESS_DENIED =
+  "set masteruser and masterauth on both nodes to a user with the rules ~* +cluster|syncslots";
+
+/** Adds the remedy to an error in which the peer denies access. */
+export function explainDenial(reason: string): string {
+  const isDenial = /NOAUTH|NOPERM|WRONGPASS|unauthenticated|masterauth failed/.test(reason);
+  return isDenial && !reason.includes(ACCESS_DENIED) ? `${reason} (${ACCESS_DENIED})` : reason;
+}
+
 export class SlotExport {
   /** Why the migration failed or was cancelled; empty on success. */
   message = "";
@@ -258,7 +267,7 @@ export class SlotExport {
   /** Handles an error reply: the target has not taken the slots and will not take them. */
   #onErrorReply(reason: string): void {
     const foreign = this.phase === "starting" ? unsupportedPeerMessage(reason, "Target") : undefined;
-    this.#fail(foreign ?? `Target replied: ${reason}`);
+    this.#fail(foreign ?? `Target replied: ${explainDenial(reason)}`);
   }
 
   #tick(fate: TransferStatus): void {

@@ -50,6 +50,8 @@ export type ImportEvent =
    * continued, the migrating keys could survive both flushes.
    */
   | { readonly type: "flushed" }
+  /** This node cannot continue. The source receives the reason. */
+  | { readonly type: "failed"; readonly reason: string }
   | { readonly type: "closed"; readonly reason: string }
   | { readonly type: "tick" };
 
@@ -149,6 +151,8 @@ export class SlotImport {
         return;
       case "flushed":
         return this.#refuse(FLUSHED);
+      case "failed":
+        return this.#refuse(event.reason);
       case "closed":
         return this.#drop(event.reason);
       case "tick":
@@ -224,7 +228,7 @@ export class SlotImport {
   }
 
   #refuse(reason: string): void {
-    this.#effects.push({ type: "send", line: `-${reason}` });
+    this.#effects.push({ type: "send", line: `-${reason.replaceAll(/[\r\n]/g, " ")}` });
     this.#drop(reason);
   }
 

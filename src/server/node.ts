@@ -372,10 +372,18 @@ export class Node {
     const importInvalidations = new ImportInvalidations({ memory, keys, tracking });
     this.importInvalidations = importInvalidations;
     const importing = { cron, eviction, blocking, dispatcher, exportTracker, importInvalidations, master };
-    const importStaging = (this.importStaging = new ImportStaging({ ...deleting, ...importing }));
+    const importStaging = (this.importStaging = new ImportStaging({ ...deleting, ...importing, config }));
     const source = { config, tls, keys, changes, pauses, scripting, snapshots, exportTracker };
     const target = { clients, pauses, waiters, importStaging };
-    const slotMigrations = new NodeSlotMigrations({ config, tls, log, blockedClients, source, target });
+    const slotMigrations = new NodeSlotMigrations({
+      config,
+      tls,
+      log,
+      table,
+      blockedClients,
+      source,
+      target,
+    });
     this.slotMigrations = slotMigrations;
     eviction.reclaimers.push(slotDeletions, importStaging);
     for (const event of [controlRecord, state.controlRecordReceived])

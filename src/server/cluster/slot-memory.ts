@@ -6,41 +6,16 @@ import type { Reply } from "../../resp/reply.ts";
 import { connectionOf, type ClientConnection } from "../connections/client.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 import type { Cron } from "../base/cron.ts";
+import { MemorySum } from "../base/memory-sum.ts";
 
 /** Up to this many keys are measured inside the request, which takes about a millisecond. */
 const MAX_IMMEDIATE_KEYS = 10_000;
-/** Buckets of about ten keys each per step, which takes tens of microseconds. */
-const STEP_BUCKETS = 64;
 
 export interface SlotMemoryParts {
   readonly cron: Cron;
   readonly keys: Keys;
   readonly reply: Reply;
   readonly blockedClients: BlockedClients;
-}
-
-class MemorySum {
-  readonly bytes = new Map<number, number>();
-  #at = 0;
-  /** The next bucket of the current slot. */
-  #bucket = 0;
-
-  constructor(
-    private readonly keys: Keys,
-    private readonly slots: readonly number[],
-  ) {}
-
-  get isDone(): boolean {
-    return this.#at === this.slots.length;
-  }
-
-  step(): void {
-    const slot = this.slots[this.#at]!;
-    const [bytes, next] = this.keys.bytesInSlot(0, slot, this.#bucket, STEP_BUCKETS);
-    this.bytes.set(slot, (this.bytes.get(slot) ?? 0) + bytes);
-    this.#bucket = next;
-    if (next === 0) this.#at++;
-  }
 }
 
 interface PendingRequest {

@@ -5,12 +5,12 @@ import type { Config } from "../../config/config.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { NodeTls } from "../connections/tls.ts";
 
-interface PeerLinkParts {
+export interface PeerLinkParts {
   readonly config: Config;
   readonly tls: NodeTls;
 }
 
-interface PeerListener {
+export interface PeerListener {
   connected(): void;
   onLine(line: string): void;
   drained?(): void;

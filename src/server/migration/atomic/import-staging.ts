@@ -33,6 +33,8 @@ import type { BlockedKeys } from "../../pubsub/blocked-keys.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import type { Cron } from "../../base/cron.ts";
 import type { ExportTracker } from "./export-tracker.ts";
+import type { Config } from "../../../config/config.ts";
+import { ImportMemory, type ImportSize } from "./import-memory.ts";
 import type { Eviction } from "../../writes/eviction.ts";
 
 /** Time limit of one `clearStep`. */
@@ -41,6 +43,7 @@ const CLEAR_BUDGET_US = 2000;
 interface ImportStagingParts extends SlotDeletionsParts {
   readonly importInvalidations: ImportInvalidations;
   readonly blocking: BlockedKeys;
+  readonly config: Config;
   readonly cron: Cron;
   readonly exportTracker: ExportTracker;
   readonly dispatcher: Pick<Dispatcher, "receive">;
@@ -53,8 +56,10 @@ interface ImportStagingParts extends SlotDeletionsParts {
 export class ImportStaging {
   cluster: ClusterAccess | undefined;
   readonly #deletions: SlotDeletions;
+  readonly #memory: ImportMemory;
 
   constructor(private readonly parts: ImportStagingParts) {
+    this.#memory = new ImportMemory(parts);
     this.#deletions = new SlotDeletions(parts, IMPORTING_DATABASE);
   }
 
@@ -105,7 +110,7 @@ export class ImportStaging {
       this.apply(stream, request);
       if (stream.isFinishing) throw OUT_OF_MEMORY;
     };
-    return new ImportSnapshotLoader(this.parts, run, onRest);
+    return new ImportSnapshotLoader(this.parts, this.#memory, run, onRest);
   }
 
   /** Suspends expiry during `work`: the source decides when an imported key expires. */
@@ -204,9 +209,11 @@ export class ImportSnapshotLoader {
   /** The bytes after the RDB in the current chunk. */
   #rest: Uint8Array | undefined;
   #lastAddedKey: Uint8Array | undefined;
+  readonly #size: ImportSize = { announcedBytes: 0, stagedBytes: 0, canEvict: undefined };
 
   constructor(
     private readonly parts: ImportStagingParts,
+    private readonly importMemory: ImportMemory,
     run: (request: Uint8Array) => void,
     private readonly onRest: ((bytes: Uint8Array) => void) | undefined,
   ) {
@@ -230,6 +237,7 @@ export class ImportSnapshotLoader {
     const requests = new RequestSink(this.#keyspace, rdb, propagate, add, () => changes.isLogged, convert);
     const saveRest = onRest && ((bytes: Uint8Array) => void (this.#rest = bytes));
     this.#reader = new RdbReader(this.#sink(requests), codecOf(rdb), true, saveRest);
+    importMemory.loading.add(this.#size);
   }
 
   get done(): boolean {
@@ -248,19 +256,15 @@ export class ImportSnapshotLoader {
     );
   }
 
-  /** Throws RdbError or OUT_OF_MEMORY. The caller must then abandon the loader and discard the keys. */
+  /** Throws RdbError or ReplyError. The caller must then abandon the loader and discard the keys. */
   feed(bytes: Uint8Array): void {
-    const { changes, eviction, frame } = this.parts;
-    const { keys } = this.parts.keyspace;
+    const { changes, frame } = this.parts;
     let failure: Error | undefined;
     frame.run(() => {
       const before = this.#keyspace.keys;
       changes.flush();
       try {
-        // Staged keys cannot be evicted, so an import that does not fit would evict all of this node's keys.
-        const isStagingLarger = keys.size(IMPORTING_DATABASE) > keys.size(0);
-        if ((isStagingLarger && eviction.isOverLimit) || !eviction.freeMemory()) throw OUT_OF_MEMORY;
-        this.#reader.feed(bytes);
+        this.#load(bytes);
       } catch (error) {
         if (!isDataError(error)) throw error;
         failure = error;
@@ -273,13 +277,28 @@ export class ImportSnapshotLoader {
     if (rest !== undefined) this.onRest?.(rest);
   }
 
+  #load(bytes: Uint8Array): void {
+    const { keyspace } = this.parts;
+    const { usedBytes } = keyspace.memory;
+    this.#reader.feed(bytes);
+    this.#size.stagedBytes += Math.max(0, keyspace.memory.usedBytes - usedBytes);
+    // A full node accepts empty slots.
+    const hasData = this.#reader.isInsideValue || keyspace.keys.size(IMPORTING_DATABASE) > 0;
+    if (hasData) this.importMemory.makeRoom(this.#size, this.done);
+    if (this.done) this.importMemory.loading.delete(this.#size);
+  }
+
   abandon(): void {
+    this.importMemory.loading.delete(this.#size);
     this.#reader.abandon();
   }
 
   #sink(requests: RequestSink): RdbSink {
     return {
-      aux: (name, value) => requests.aux(name, value),
+      aux: (name, value) => {
+        if (name === "used-mem") this.#size.announcedBytes = Number(value) || 0;
+        else requests.aux(name, value);
+      },
       string: (keyInfo, value) => requests.string(keyInfo, value),
       text: (keyInfo, length) => requests.text(keyInfo, length),
       collection: (keyInfo, type) => requests.collection(keyInfo, type),

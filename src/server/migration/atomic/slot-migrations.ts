@@ -9,6 +9,10 @@
 // On separate connections:
 //   CLUSTER SYNCSLOTS OUTCOME id source start end ...   +TAKEN epoch, or +NEVER: the source keeps the slots
 //   CLUSTER SYNCSLOTS EXPORT id target start end ...    asks the source to start; +OK or an error
+//   CLUSTER SYNCSLOTS CHECK target                      +OK if the target accepts this node's credentials
+//   CLUSTER SYNCSLOTS PING target                       +OK; sent to answer CHECK
+import { DEFAULT_USER } from "../../../acl/users.ts";
+import type { CommandTable } from "../../../commands/table.ts";
 import type { NodeTls } from "../../connections/tls.ts";
 import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
 import type { NodeId } from "../../../cluster/bus/message.ts";
@@ -29,7 +33,7 @@ import type { Client } from "../../../commands/context.ts";
 import { after, every, soon, type Timer } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";
 import { slotsByTarget } from "../../../migration/control-records.ts";
-import { type ExportPhase, unsupportedPeerMessage } from "../../../migration/slot-export.ts";
+import { explainDenial, type ExportPhase, unsupportedPeerMessage } from "../../../migration/slot-export.ts";
 import { FLUSHED, type ImportEvent, type ImportPhase } from "../../../migration/slot-import.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import { BAD_SLOT, ReplyError, SYNTAX } from "../../../resp/errors.ts";
@@ -39,7 +43,7 @@ import type { Config } from "../../../config/config.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
-import { PeerLink } from "../peer-link.ts";
+import { openMigrationLink } from "./migration-link.ts";
 import { type ExportSpec, SlotSource, type SlotSourceParts } from "./slot-source.ts";
 import { SlotTarget, type SlotTargetParts } from "./slot-target.ts";
 import { parsePeerRecord } from "../../../migration/peer-records.ts";
@@ -89,6 +93,7 @@ interface SlotMigrationsParts {
   readonly config: Config;
   readonly tls: NodeTls;
   readonly log: Log;
+  readonly table: CommandTable;
   readonly blockedClients: BlockedClients;
   readonly source: SlotSourceParts;
   readonly target: SlotTargetParts;
@@ -99,6 +104,15 @@ interface StartRequest {
   readonly client: ClientConnection;
   readonly unconfirmed: Set<SlotSource>;
   writeReply(reply: Reply): void;
+}
+
+interface PeerRequest {
+  readonly role: "source" | "target";
+  /** The arguments after SYNCSLOTS. */
+  readonly words: readonly (string | number)[];
+  readonly writeReply: (reply: Reply) => void;
+  /** Returns the client's error text for the peer's error. */
+  readonly explain: (reason: string) => string;
 }
 
 export class NodeSlotMigrations implements SlotMigrations {
@@ -129,7 +143,9 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   migrate(client: Client, requests: readonly SlotMove[]): void {
     for (const { node } of requests) requireSameProtocol(this.#cluster.state.nodes.get(node));
-    const sources = requests.map(({ ranges, node }) => this.#createExport(randomHex(20), ranges, node));
+    const sources = requests.map(({ ranges, node }) =>
+      this.#createExport(client, randomHex(20), ranges, node),
+    );
     this.#begin(client, sources, (reply) => reply.ok());
   }
 
@@ -138,27 +154,62 @@ export class NodeSlotMigrations implements SlotMigrations {
     const id = randomHex(20);
     const source = state.slots.owner(ranges[0]!.start)!;
     requireSameProtocol(source);
+    this.#askPeer(client, source, {
+      role: "source",
+      words: ["EXPORT", id, state.myself.id, ...rangeWords(ranges)],
+      writeReply: (reply) => reply.bulk(id),
+      explain: (reason) =>
+        unsupportedPeerMessage(reason, "Source") ?? `the source node did not start the migration: ${reason}`,
+    });
+  }
+
+  /** Answers CHECK with a PING to the target, which succeeds if this node may run SYNCSLOTS there. */
+  #checkAccess(client: Client, id: NodeId): void {
+    const target = this.#cluster.state.nodes.get(id);
+    if (target === undefined) throw new ReplyError(`ERR Unknown node ${id}`);
+    requireSameProtocol(target);
+    this.#askPeer(client, target, {
+      role: "target",
+      words: ["PING", id],
+      writeReply: (later) => later.ok(),
+      explain: (reason) => reason,
+    });
+  }
+
+  /** Blocks the client until another node has answered a SYNCSLOTS request. */
+  #askPeer(client: Client, peer: ClusterNode, { role, words, writeReply, explain }: PeerRequest): void {
+    const { blockedClients } = this.parts;
     const connection = connectionOf(client);
-    this.parts.blockedClients.block(connection, START_TIMEOUT_MS, {
+    blockedClients.block(connection, START_TIMEOUT_MS, {
       timedOut: () => {
-        throw new ReplyError("ERR timed out waiting for the source node");
+        throw new ReplyError(`ERR timed out waiting for the ${role} node`);
       },
       ended: () => link.close(),
     });
-    const refuse = (reason: string): void => {
-      const message =
-        unsupportedPeerMessage(reason, "Source") ?? `the source node did not start the migration: ${reason}`;
-      this.parts.blockedClients.unblockWithError(connection, new ReplyError(`ERR ${message}`));
-    };
-    const words = rangeWords(ranges);
-    const link = new PeerLink(this.parts, source, state.options.nodeTimeoutMs, {
-      connected: () => link.request("CLUSTER", "SYNCSLOTS", "EXPORT", id, state.myself.id, ...words),
-      onLine: (line) => {
-        if (line.startsWith("-")) return refuse(line.slice(1));
-        this.parts.blockedClients.unblockWithReply(connection, (reply) => reply.bulk(id));
-      },
+    const refuse = (reason: string): void =>
+      blockedClients.unblockWithError(connection, new ReplyError(`ERR ${explain(explainDenial(reason))}`));
+    const link = openMigrationLink(this.parts, this.#cluster.state, peer, {
+      canUseRequirepass: this.#knowsRequirepass(client),
+      connected: () => link.request("CLUSTER", "SYNCSLOTS", ...words),
+      onLine: (line) =>
+        line.startsWith("-")
+          ? refuse(line.slice(1))
+          : blockedClients.unblockWithReply(connection, writeReply),
       closed: refuse,
     });
+  }
+
+  /** Returns true if the client has logged in as the user of `requirepass`, or may read the directive. */
+  #knowsRequirepass(client: Client): boolean {
+    const { name, rules } = connectionOf(client).user;
+    const { table } = this.parts;
+    const row = table.named("config|get");
+    if (name === DEFAULT_USER) return true;
+    return (
+      row !== undefined &&
+      table.isCallable(row) &&
+      rules.selectors.some(({ commands }) => commands.allowed[row.id] === 1)
+    );
   }
 
   cancelExports(): number {
@@ -198,9 +249,13 @@ export class NodeSlotMigrations implements SlotMigrations {
       case "BEGIN":
         return this.#beginImport(connection, id, words[2] ?? "", readRanges(words.slice(3)));
       case "EXPORT": {
-        const source = this.#createExport(id, readRanges(words.slice(3)), words[2] ?? "");
+        const source = this.#createExport(client, id, readRanges(words.slice(3)), words[2] ?? "");
         return this.#begin(client, [source], (writeReply) => writeReply.ok());
       }
+      case "CHECK":
+        return this.#checkAccess(client, id);
+      case "PING":
+        return reply.ok();
       case "OUTCOME":
         return reply.simple(this.#outcome(words[2] ?? "", slotsIn(readRanges(words.slice(3)))));
       default:
@@ -243,14 +298,20 @@ export class NodeSlotMigrations implements SlotMigrations {
     return this.#attached;
   }
 
-  #createExport(id: string, ranges: readonly SlotRange[], target: string): SlotSource {
+  #createExport(client: Client, id: string, ranges: readonly SlotRange[], target: string): SlotSource {
     const slots = slotsIn(ranges);
     const refusal = checkCanExport(this.#cluster.state, slots, target);
     if (refusal !== undefined) throw new ReplyError(refusal.error);
     const migratingSlot = this.#firstExporting(slots);
     if (migratingSlot !== undefined)
       throw new ReplyError(`ERR I am already migrating slot ${migratingSlot}.`);
-    return this.#createSource({ id, ranges, slots, target });
+    return this.#createSource({
+      id,
+      ranges,
+      slots,
+      target,
+      canUseRequirepass: this.#knowsRequirepass(client),
+    });
   }
 
   #firstExporting(slots: readonly number[]): number | undefined {
@@ -353,7 +414,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     if (!isAlreadyLeaving && "error" in this.#cluster.ask({ type: "freezeSlots", slots, node: target }))
       return;
     this.parts.source.exportTracker.markLeaving(slots, target);
-    const spec = { id: randomHex(20), ranges: rangesOf(slots), slots, target };
+    const spec = { id: randomHex(20), ranges: rangesOf(slots), slots, target, canUseRequirepass: true };
     this.#launch([this.#createSource(spec, "unconfirmed")]);
   }
 

@@ -26,13 +26,17 @@ import type { Snapshots } from "../../persistence/snapshots.ts";
 import type { Changes } from "../../writes/changes.ts";
 import type { ExportTracker } from "./export-tracker.ts";
 import { JobTimes } from "./job-times.ts";
-import { PeerLink } from "../peer-link.ts";
+import type { PeerLink } from "../peer-link.ts";
+import { MemorySum } from "../../base/memory-sum.ts";
+import { openMigrationLink } from "./migration-link.ts";
 import { SlotLog } from "./slot-log.ts";
 
 /** Time limit of one snapshot step. */
 const BUDGET_US = 1000;
 /** How far the snapshot may run ahead of the socket. */
 const AHEAD_BYTES = 1 << 18;
+/** The measurement ends early with a partial size, well before the migration would time out. */
+const MAX_MEASUREMENT_MS = 3000;
 const BYTES_PER_ITERATION = 1 << 20;
 
 const FLUSHED = "the source was flushed";
@@ -56,6 +60,8 @@ export interface ExportSpec {
   readonly ranges: readonly SlotRange[];
   readonly slots: readonly number[];
   readonly target: string;
+  /** See `LinkRequest`. */
+  readonly canUseRequirepass: boolean;
 }
 
 export class SlotSource {
@@ -79,6 +85,9 @@ export class SlotSource {
   #isScheduled = false;
   readonly #events: ExportEvent[] = [];
   #isFeeding = false;
+  #isAbandoned = false;
+  /** The memory of the slots, from which the target decides whether to evict keys. */
+  #sizeBytes = 0;
 
   /**
    * @param onPhaseChanged called whenever the phase may have changed
@@ -110,7 +119,18 @@ export class SlotSource {
   }
 
   begin(): void {
-    this.#applyEffects(this.machine.begin());
+    const slots = this.spec.slots.filter((slot) => this.parts.keys.countInSlot(slot, 0) > 0);
+    const sum = new MemorySum(this.parts.keys, this.machine.canStop ? slots : []);
+    const endAtMs = monotonicMs() + MAX_MEASUREMENT_MS;
+    const measure = (): void => {
+      if (this.machine.isOver || this.#isAbandoned) return;
+      const endUs = monotonicUs() + BUDGET_US;
+      while (!sum.isDone && monotonicUs() < endUs) sum.step();
+      if (!sum.isDone && monotonicMs() < endAtMs) return soon(measure);
+      for (const bytes of sum.bytes.values()) this.#sizeBytes += bytes;
+      this.#applyEffects(this.machine.begin());
+    };
+    measure();
   }
 
   /** Has no effect once the target may own the slots. */
@@ -136,6 +156,7 @@ export class SlotSource {
 
   /** Closes the connection at shutdown, without notifications. */
   abandon(): void {
+    this.#isAbandoned = true;
     this.#freeBuffers();
     this.#link?.close();
   }
@@ -202,7 +223,8 @@ export class SlotSource {
     const node = this.cluster.state.nodes.get(this.spec.target);
     const closed = (reason: string): void => this.#feed({ type: "closed", reason });
     if (node === undefined) return soon(() => closed("the target is no longer a known node"));
-    const link = new PeerLink(this.parts, node, this.cluster.state.options.nodeTimeoutMs, {
+    const link = openMigrationLink(this.parts, this.cluster.state, node, {
+      canUseRequirepass: this.spec.canUseRequirepass,
       connected: () => this.#feed({ type: "connected" }),
       onLine: (line) => {
         this.times.ackedAtMs = nowMs();
@@ -245,7 +267,7 @@ export class SlotSource {
       (bytes) => this.#rdb.write(bytes),
       snapshots.oldestVersion("redis"),
     );
-    const origin = { createdAtMs: nowMs(), usedMemory: 0, aofBase: false };
+    const origin = { createdAtMs: nowMs(), usedMemory: this.#sizeBytes, aofBase: false };
     const snapshot = new Snapshot(slotSource, writer, origin);
     this.#snapshot = snapshot;
     snapshots.add(snapshot, {

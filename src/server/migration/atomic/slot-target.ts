@@ -58,7 +58,7 @@ export class SlotTarget {
     importStaging.clearNow(spec.slots);
     this.client = createStreamClient(clients, connection, {
       failed: () => {}, // the command failed on the source too
-      stopped: (cause) => this.handleEvent({ type: "closed", reason: `the source sent ${cause}` }),
+      stopped: (cause) => this.handleEvent({ type: "failed", reason: `the source sent ${cause}` }),
     });
     this.client.database = IMPORTING_DATABASE;
     this.#loader = importStaging.open(this.client, (rest) => this.#run(rest));
@@ -72,7 +72,7 @@ export class SlotTarget {
   tick(): void {
     const { source, slots } = this.spec;
     const refusal = checkCanImport(this.cluster.state, slots, source);
-    this.handleEvent(refusal === undefined ? { type: "tick" } : { type: "closed", reason: refusal.error });
+    this.handleEvent(refusal === undefined ? { type: "tick" } : { type: "failed", reason: refusal.error });
   }
 
   routesChanged(): void {
@@ -90,14 +90,14 @@ export class SlotTarget {
     if (this.machine.isOver) return;
     // The log must not grow during a pause: a failover candidate needs all of it.
     if (this.parts.pauses.areWritesPaused)
-      return this.handleEvent({ type: "closed", reason: "writes are paused on the target" });
+      return this.handleEvent({ type: "failed", reason: "writes are paused on the target" });
     if (this.#loader.done) return this.#run(bytes);
     if (this.#loader.mustWait) return this.#retryLater(bytes);
     try {
       this.parts.importStaging.run(() => this.#loader.feed(bytes));
     } catch (error) {
       if (!(error instanceof RdbError) && !(error instanceof ReplyError)) throw error;
-      this.handleEvent({ type: "closed", reason: error.message });
+      this.handleEvent({ type: "failed", reason: error.message });
     }
   }
 
@@ -119,7 +119,7 @@ export class SlotTarget {
     this.parts.importStaging.apply(this.client, bytes);
     // A real source never sends SELECT.
     if (this.client.database !== IMPORTING_DATABASE)
-      this.handleEvent({ type: "closed", reason: "the source selected another database" });
+      this.handleEvent({ type: "failed", reason: "the source selected another database" });
   }
 
   handleEvent(event: ImportEvent): void {
