@@ -95,9 +95,18 @@ export class LiveNode {
   }
 
   /** Rejects with a NodeReplyError on an error reply, or with an OperatorError if the connection fails. */
-  async ask(...request: readonly Part[]): Promise<ReplyValue> {
+  ask(...request: readonly Part[]): Promise<ReplyValue> {
+    return this.#explained(this.link.ask(...request), request);
+  }
+
+  /** Like `ask`, but the strings of the reply are byte strings. */
+  askBytes(...request: readonly Part[]): Promise<ReplyValue> {
+    return this.#explained(this.link.askBytes(...request), request);
+  }
+
+  async #explained(reply: Promise<ReplyValue>, request: readonly Part[]): Promise<ReplyValue> {
     try {
-      return await this.link.ask(...request);
+      return await reply;
     } catch (error) {
       if (error instanceof ReplyTimeout)
         throw new OperatorError(`${this.address} has not answered for ${this.replyTimeoutMs / 1000} s`);

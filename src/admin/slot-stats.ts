@@ -74,7 +74,14 @@ function parseRows(reply: ReplyValue | undefined, metric: SlotMetric): SlotReadi
  * @returns the previous value of the directive, or undefined if the node was already counting
  */
 export async function enableLoadStats(node: Connection): Promise<string | undefined> {
-  const reply = await node.ask("CONFIG", "GET", SLOT_STATS_DIRECTIVE);
+  let reply: ReplyValue;
+  try {
+    reply = await node.ask("CONFIG", "GET", SLOT_STATS_DIRECTIVE);
+  } catch (error) {
+    // CONFIG may be renamed or denied, and is not needed if the node already counts.
+    if ((await readSlotMetric(node, "cpu-usec").catch(() => undefined)) !== undefined) return undefined;
+    throw error;
+  }
   const previous = String(fieldsOf(reply).get(SLOT_STATS_DIRECTIVE) ?? "no");
   const flags = previous.split(" ").filter((flag) => flag !== "no");
   if (flags.includes("yes") || flags.includes("cpu")) return undefined;

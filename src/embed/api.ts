@@ -352,6 +352,8 @@ export interface SlotMove {
   readonly slots: readonly SlotRange[];
   /** The master that receives the slots. */
   readonly to: ClusterMember;
+  /** Migrate the slots even if the master must evict keys to make room for them. Default: false. */
+  readonly allowEviction?: boolean;
 }
 
 /**

@@ -110,8 +110,13 @@ export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefi
         .catch(rethrowWithPath);
     },
     reshard: async (move) => {
-      const { slots, to } = readOptions("reshard", move, ["slots", "to"]);
-      return cluster.reshard(readSlotRanges(slots), nodeOf("to", to));
+      const {
+        slots,
+        to,
+        allowEviction = false,
+      } = readOptions("reshard", move, ["slots", "to", "allowEviction"]);
+      if (typeof allowEviction !== "boolean") throw invalid("allowEviction", "a boolean", allowEviction);
+      return cluster.reshard(readSlotRanges(slots), nodeOf("to", to), allowEviction);
     },
     partition: (...groups) => cluster.network.partition(groups),
     heal: () => cluster.heal(),

@@ -27,6 +27,7 @@ import type { EmbeddedNode } from "./node.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";
 import { type UnmetCondition, READY_TIMEOUT_MS, pollUntilMet } from "./readiness.ts";
 import { ClusterReset } from "./reset.ts";
+import { requireCapacity } from "./reshard-capacity.ts";
 
 export class Cluster {
   /** The public `nodes` array. It mirrors `members`, but is a separate array because callers may sort it. */
@@ -154,7 +155,9 @@ export class Cluster {
     return this.#wait(check, `port ${added.port} timed out joining the cluster`);
   }
 
-  async reshard(slots: readonly SlotRange[], node: EmbeddedNode): Promise<void> {
+  async reshard(slots: readonly SlotRange[], node: EmbeddedNode, allowEviction: boolean): Promise<void> {
+    const nodes = this.members.map((member) => member.node);
+    await requireCapacity(nodes, slotsIn(slots), node, allowEviction);
     const id = await ask(node, "CLUSTER", "MIGRATION", "IMPORT", ...rangeWords(slots));
     const wanted = bitmapOf(slotsIn(slots));
     const check = (): UnmetCondition => {

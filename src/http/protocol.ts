@@ -60,10 +60,10 @@ export interface ApiError {
 }
 
 export type ActionRequest =
-  | { readonly kind: "rebalance"; readonly by: Measure }
+  | { readonly kind: "rebalance"; readonly by: Measure; readonly allowEviction?: boolean | undefined }
   /** `nodeId` is the replica to promote. In a Sentinel set, it is the master to replace. */
   | { readonly kind: "failover"; readonly nodeId: string }
-  | { readonly kind: "drain"; readonly nodeId: string }
+  | { readonly kind: "drain"; readonly nodeId: string; readonly allowEviction?: boolean | undefined }
   | { readonly kind: "enable-slot-stats" };
 
 export interface ActionState {

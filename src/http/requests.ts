@@ -6,6 +6,7 @@ import type { Api } from "./protocol.ts";
 
 export type RequestOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
 
+const allowEviction = v.optional(v.boolean());
 const cursor = v.optional(v.string());
 const withRequests = v.optional(v.boolean());
 
@@ -21,8 +22,8 @@ const SCHEMAS: { readonly [Name in keyof Api]: v.GenericSchema<unknown, RequestO
     withRequests,
   }),
   plan: v.variant("kind", [
-    v.object({ kind: v.literal("rebalance"), by: v.picklist(MEASURES) }),
-    v.object({ kind: v.picklist(["failover", "drain"]), nodeId: v.string() }),
+    v.object({ kind: v.literal("rebalance"), by: v.picklist(MEASURES), allowEviction }),
+    v.object({ kind: v.picklist(["failover", "drain"]), nodeId: v.string(), allowEviction }),
     v.object({ kind: v.literal("enable-slot-stats") }),
   ]),
   answer: v.object({ id: v.number(), isConfirmed: v.boolean() }),

@@ -108,7 +108,7 @@ test("drain divides a master's slots evenly among the other masters and removes 
   const { code, output } = await run(cluster, "drain", cluster.ports[1]!, "--yes");
   expect(code, output).toBe(0);
   expect(cluster.slotCounts.toSorted()).toEqual([0, 0, 5461, 5461, 5462]);
-  expect(cluster.requestsOf("FORGET").length).toBe(3);
+  expect(cluster.requestsOf("FORGET").filter(([, , id]) => id !== "none").length).toBe(3);
 });
 
 describe("rebalance", () => {
@@ -116,10 +116,8 @@ describe("rebalance", () => {
     const cluster = await FakeCluster.start(scope, 2);
     await run(cluster, "rebalance", "--weight", `${cluster.ports[0]}=3`, "--yes");
     expect(cluster.slotCounts).toEqual([12_288, 4096, 0]);
-    cluster.keysOfSlot = (slot) => (slot < 4096 ? 29 : 9);
+    cluster.keysOfSlot = (slot) => (slot < 4096 ? 30 : 10);
     await run(cluster, "rebalance", "--by=keys", "--yes");
-    // The planner weighs each slot as its key count plus one. The first 4096 slots weigh 30 each and the
-    // other 12 288 weigh 10 each, so the two groups have equal weight.
     expect(cluster.slotCounts).toEqual([4096, 12_288, 0]);
     expect((await run(cluster, "rebalance", "--by", "keys")).output).toContain(
       "The cluster is already balanced.",

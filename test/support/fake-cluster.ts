@@ -97,6 +97,7 @@ export class FakeCluster {
         node.isOutsideCluster = false;
         return "+OK\r\n";
       case "FORGET":
+        if (!this.#nodes.some(({ id }) => id === rest[0])) return "-ERR Unknown node\r\n";
         this.#nodes.find(({ id }) => id === rest[0])!.isOutsideCluster = true;
         return "+OK\r\n";
       default:
@@ -119,6 +120,7 @@ export class FakeCluster {
   /** Handles CLUSTER MIGRATESLOTS. The arguments are `SLOTSRANGE start end … NODE id`. */
   #begin(source: FakeNode, words: readonly string[]): string {
     const numbers = words.slice(1, -2).map(Number);
+    if (numbers.some(Number.isNaN)) return "-ERR Invalid or out of range slot\r\n";
     const slots: number[] = [];
     for (let i = 0; i < numbers.length; i += 2)
       for (let slot = numbers[i]!; slot <= numbers[i + 1]!; slot++) slots.push(slot);

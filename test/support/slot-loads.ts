@@ -3,14 +3,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { splitSlots } from "../../src/admin/node-view.ts";
 import { type LoadInput, type LoadPlan, planLoadMoves } from "../../src/admin/reshard/load/planner.ts";
 import { type LoadSample, totalOf } from "../../src/admin/reshard/load/sample.ts";
-import {
-  loadOf,
-  type Master,
-  sharesOf,
-  type SlotMove,
-  slotsAfter,
-} from "../../src/admin/reshard/slot-plan.ts";
-import { rangesOf } from "../../src/cluster/bus/slot-bitmap.ts";
+import { loadOf, type Master, sharesOf } from "../../src/admin/reshard/slot-plan.ts";
 import type { Random } from "./random.ts";
 
 export const bySlot = (valueOf: (slot: number) => number): Float64Array =>
@@ -52,9 +45,6 @@ export const planFor = (
     pinned: new Set(),
     ...rest,
   });
-
-export const applyMoves = (masters: readonly Master[], moves: readonly SlotMove[]): Master[] =>
-  masters.map((master) => ({ ...master, slots: rangesOf(slotsAfter(master, moves)) }));
 
 /** Returns the largest deviation of a master from its share, as a fraction. */
 export function worstDeviation(masters: readonly Master[], rates: Float64Array): number {

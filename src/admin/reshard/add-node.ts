@@ -17,8 +17,9 @@ import {
 } from "../live-cluster.ts";
 import type { Dialogue } from "../dialogue.ts";
 import type { Options } from "./operation.ts";
+import { Capacity } from "./memory/capacity.ts";
 import { makePlan } from "./planning.ts";
-import { mastersOf, TOLERANCE } from "./rebalance.ts";
+import { mastersOf } from "./rebalance.ts";
 import { placeReplicas } from "./replicas.ts";
 import { SlotMoves } from "./slot-moves.ts";
 import { type Survey, surveyCluster } from "./survey.ts";
@@ -49,7 +50,9 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
     }
     const master = await masterFor(survey, line, replicaOf);
     const plan = `${node.address} becomes a replica of ${survey.nameOf(master)}.`;
-    if (!(await dialogue.confirm([...users.plan, plan].join("\n"), "Add it?"))) return;
+    const capacity = await Capacity.read(cluster, survey, options.allowEviction);
+    const warnings = await capacity.checkReplica(node, survey.nameOf(node.id), master);
+    if (!(await dialogue.confirm([...users.plan, plan, ...warnings].join("\n"), "Add it?"))) return;
     await users.run(dialogue);
     if (isNew) await meet(cluster, before, node, dialogue);
     await replicate(node, master, survey, dialogue);
@@ -60,7 +63,7 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   if (line.masterId !== undefined)
     throw new OperatorError(`${node.address} is already a replica of ${survey.nameOf(line.masterId)}`);
   const masters = await mastersOf(survey, options, (id) => (id === node.id ? "take" : "give"));
-  const slotPlan = await makePlan(cluster, survey, masters, options, dialogue, isNew ? 0 : TOLERANCE);
+  const slotPlan = await makePlan(cluster, survey, masters, options, dialogue);
   const moves = new SlotMoves(cluster, survey, masters, dialogue, slotPlan);
   const join = isNew ? [`add-node ${node.address} ${cluster.entry.address}`] : [];
   await moves.check((commands) => [...join, ...commands]);

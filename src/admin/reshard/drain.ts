@@ -7,11 +7,14 @@ import { fieldsOf } from "../../resp/reply-reader.ts";
 import { findNode, isAlive, type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster.ts";
 import type { Dialogue } from "../dialogue.ts";
 import type { Options } from "./operation.ts";
+import { Capacity } from "./memory/capacity.ts";
+import { requireCommand } from "./permissions.ts";
+import { receivedBy, type SlotMove } from "./slot-plan.ts";
 import { makePlan } from "./planning.ts";
 import { mastersOf } from "./rebalance.ts";
 import { placeReplicas } from "./replicas.ts";
 import { SlotMoves } from "./slot-moves.ts";
-import { type Survey, surveyCluster } from "./survey.ts";
+import { measureBytes, type Survey, surveyCluster } from "./survey.ts";
 
 export async function drain(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
   const survey = await surveyCluster(cluster, dialogue);
@@ -27,7 +30,9 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
     id === line.id ? "give" : "take",
   );
   const slotPlan =
-    line.slots.length > 0 ? await makePlan(cluster, survey, masters, options, dialogue) : { moves: [] };
+    line.slots.length > 0
+      ? await makePlan(cluster, survey, masters, options, dialogue)
+      : { moves: [], notes: [] };
   const moves = new SlotMoves(cluster, survey, masters, dialogue, slotPlan);
   await moves.check((commands) => [...commands, `del-node ${cluster.entry.address} ${line.id}`]);
   const replicas = others.filter((each) => each.masterId === line.id && isAlive(each));
@@ -38,11 +43,13 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
       newMasters,
       ([replica, master]) => `${nameOf(replica)} becomes a replica of ${nameOf(master)}`,
     ),
+    ...(await checkReplicas(cluster, survey, slotPlan.moves, newMasters, options)),
     `${name} is removed from the cluster`,
   ];
   const question = moves.isEmpty ? `Remove ${name}?` : `Move ${moves.size} and remove ${name}?`;
   if (!(await dialogue.confirm(plan.filter(Boolean).join("\n"), question))) return;
 
+  for (const { id } of moves.isEmpty ? [] : others) await requireCommand(cluster.node(id), "FORGET", "none");
   const shardNodes = moves.isEmpty ? [] : [line, ...replicas].map(({ id }) => cluster.node(id));
   const restore = await disableReplicaMigration(shardNodes);
   dialogue.cleanUp = restore;
@@ -54,6 +61,25 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
     await restore();
   }
   dialogue.printLine(`${name} has no slots and was removed from the cluster: it can be stopped.`);
+}
+
+/** Rejects if a replica lacks the memory for the data of its new master. Returns warnings for the plan. */
+async function checkReplicas(
+  cluster: LiveCluster,
+  survey: Survey,
+  moves: readonly SlotMove[],
+  newMasters: ReadonlyMap<string, string>,
+  { allowEviction }: Options,
+): Promise<string[]> {
+  if (newMasters.size === 0) return [];
+  const { bytes, masters, nameOf } = survey;
+  const capacity = await Capacity.read(cluster, survey, allowEviction);
+  const sources = masters.filter(({ id }) => moves.some(({ source }) => source === id));
+  if (bytes.every((size) => size === 0)) await measureBytes(cluster, { ...survey, masters: sources });
+  const checks = Array.from(newMasters, ([id, master]) =>
+    capacity.checkReplica(cluster.node(id), nameOf(id), master, receivedBy(master, moves, bytes)),
+  );
+  return (await Promise.all(checks)).flat();
 }
 
 /**

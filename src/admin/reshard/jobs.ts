@@ -19,10 +19,12 @@ export interface Job {
 const TERMINAL_STATES = ["success", "failed", "cancelled"] as const;
 
 /** Returns the export jobs in a reply: the migrations in which the queried node is the source. */
-export function exportsIn(reply: ReplyValue): Job[] {
+export const exportsIn = (reply: ReplyValue): Job[] => jobsIn(reply, "EXPORT");
+
+export function jobsIn(reply: ReplyValue, operation: "EXPORT" | "IMPORT"): Job[] {
   if (!Array.isArray(reply)) return [];
   return reply.map(fieldsOf).flatMap((fields) => {
-    if (fields.get("operation") !== "EXPORT") return [];
+    if (fields.get("operation") !== operation) return [];
     const text = (name: string): string => String(fields.get(name) ?? "");
     const sent = fields.get("keys_sent");
     return {

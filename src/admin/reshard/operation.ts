@@ -12,6 +12,8 @@ export interface Options {
   readonly by: Measure;
   /** The duration of a load measurement. Default: `DEFAULT_WINDOW_MS`. */
   readonly windowMs?: number | undefined;
+  /** Accept a plan that makes a target evict keys. Default: false. */
+  readonly allowEviction?: boolean | undefined;
   /** Weights by the node name that the user typed. Nodes that are not listed have weight 1. */
   readonly weights: ReadonlyMap<string, number>;
   /**

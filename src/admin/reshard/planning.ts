@@ -6,33 +6,53 @@ import { OperatorError } from "../operator-error.ts";
 import { planByLoad } from "./load/plan.ts";
 import { isConclusive, MIN_REQUESTS_PER_MASTER, totalOf } from "./load/sample.ts";
 import { LoadSampler } from "./load/sampler.ts";
-import { DEFAULT_WINDOW_MS, type Options } from "./operation.ts";
+import { DEFAULT_WINDOW_MS, type Measure, type Options } from "./operation.ts";
 import type { Plan } from "./slot-moves.ts";
-import { type Master, planMoves } from "./slot-plan.ts";
-import { measureSlots, type Survey } from "./survey.ts";
+import type { Master } from "./slot-plan.ts";
+import { Capacity } from "./memory/capacity.ts";
+import { fitMoves } from "./memory/fitting.ts";
+import { ONE_PER_SLOT, planMoves } from "./size/planner.ts";
+import { measureBytes, measureKeys, type Survey } from "./survey.ts";
 
 /** The cluster received too few requests for a plan by load. */
 export class IdleClusterError extends OperatorError {}
 
-/** @param tolerance as for `planMoves`; plans by load have their own */
+/** Rejects with an OperatorError if the data does not fit the targets. */
 export async function makePlan(
   cluster: LiveCluster,
   survey: Survey,
   masters: readonly Master[],
-  { by, windowMs = DEFAULT_WINDOW_MS }: Options,
+  { by, windowMs = DEFAULT_WINDOW_MS, allowEviction }: Options,
   dialogue: Dialogue,
-  tolerance = 0,
 ): Promise<Plan> {
-  if (by !== "load") {
-    await measureSlots(cluster, survey, by);
-    return { moves: planMoves(masters, survey.loads, tolerance) };
-  }
+  if (by !== "load") return await planBySize(cluster, survey, masters, by, allowEviction);
   dialogue.printLine(`Measuring the load for ${windowMs / 1000} s.`);
   const sample = await LoadSampler.use(cluster, dialogue, (sampler) => sampler.sample(survey, windowMs));
-  if (isConclusive(sample, masters.length)) return await planByLoad(cluster, survey, masters, sample);
+  if (isConclusive(sample, masters.length))
+    return await planByLoad(cluster, survey, masters, sample, { allowEviction });
   const received = Math.min(totalOf(sample.ranking), totalOf(sample.requests));
   throw new IdleClusterError(
     `the cluster is idle or nearly so. It received ${count(received, "request")} in half of the window, ` +
       `and a plan needs ${grouped(MIN_REQUESTS_PER_MASTER * masters.length)}. Choose another measure, or a longer --window on the command line.`,
   );
+}
+
+async function planBySize(
+  cluster: LiveCluster,
+  survey: Survey,
+  masters: readonly Master[],
+  by: Exclude<Measure, "load">,
+  allowEviction: boolean | undefined,
+): Promise<Plan> {
+  const { keys, bytes } = survey;
+  const loads = { slots: ONE_PER_SLOT, keys, memory: bytes }[by];
+  const capacity = await Capacity.read(cluster, survey, allowEviction);
+  await measureKeys(cluster, survey);
+  if (by !== "memory") {
+    const moves = planMoves(masters, loads);
+    if (capacity.isAmpleFor(moves)) return { moves, notes: [] };
+  }
+  await measureBytes(cluster, survey);
+  const moves = fitMoves(masters, bytes, capacity, (limits) => planMoves(masters, loads, limits));
+  return { moves, capacity, notes: capacity.check(moves, bytes) };
 }

@@ -10,18 +10,13 @@ import { SlotMoves } from "./slot-moves.ts";
 import type { Master } from "./slot-plan.ts";
 import { type Survey, surveyCluster } from "./survey.ts";
 
-/** Allowed deviation from a master's target load, as a fraction, because key counts fluctuate. */
-export const TOLERANCE = 0.01;
-
 export async function rebalance(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
   const survey = await surveyCluster(cluster, dialogue);
   const masters = await mastersOf(survey, options);
-  const plan = await makePlan(cluster, survey, masters, options, dialogue, TOLERANCE).catch(
-    (error: unknown) => {
-      if (!(error instanceof IdleClusterError)) throw error;
-      dialogue.printLine(`No slots were moved: ${error.message}`);
-    },
-  );
+  const plan = await makePlan(cluster, survey, masters, options, dialogue).catch((error: unknown) => {
+    if (!(error instanceof IdleClusterError)) throw error;
+    dialogue.printLine(`No slots were moved: ${error.message}`);
+  });
   if (plan === undefined) return;
   const moves = new SlotMoves(cluster, survey, masters, dialogue, plan);
   if (moves.isEmpty && plan.load?.isUneven) return dialogue.printLine(moves.text);

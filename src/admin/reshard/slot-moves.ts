@@ -7,7 +7,9 @@ import { nowMs, pause } from "../../io/clock.ts";
 import { OperatorError } from "../operator-error.ts";
 import { copyFunctions } from "../functions.ts";
 import type { Dialogue } from "../dialogue.ts";
-import type { Job } from "./jobs.ts";
+import { type Job, jobsIn } from "./jobs.ts";
+import type { Capacity } from "./memory/capacity.ts";
+import { requireCommand, requirePeerAccess } from "./permissions.ts";
 import { ignoreErrorReply, type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster.ts";
 import { splitIntoBatches, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
 import { exportsOf, type Survey } from "./survey.ts";
@@ -19,19 +21,22 @@ import { redisCliFor } from "../redis-cli.ts";
 export const MAX_KEYS_PER_BATCH = 100_000;
 const FIRST_POLL_MS = 5;
 const MAX_POLL_MS = 200;
+const RESUME = "Run the same command again to resume.";
 
 type CommandWrapper = (commands: readonly string[]) => readonly string[];
 
 export interface Plan {
   readonly moves: readonly SlotMove[];
+  /** Warnings, and sentences about what limits the plan. */
+  readonly notes: readonly string[];
+  /** Present if the sizes of the slots were measured. */
+  readonly capacity?: Capacity;
   /** Present in a plan by load. */
   readonly load?: {
     /** Each slot's fraction of all requests. */
     readonly fractions: Float64Array;
     /** True if a master is outside the tolerance before the moves. */
     readonly isUneven: boolean;
-    /** Sentences about what limits the plan. */
-    readonly notes: readonly string[];
   };
 }
 
@@ -61,11 +66,15 @@ export class SlotMoves {
   }
 
   get text(): string {
-    const { load } = this.plan;
-    const table = planText(this.masters, this.#moves, this.survey.keys, this.survey.nameOf, load?.fractions);
+    const { load, notes, capacity } = this.plan;
+    const { keys, bytes, nameOf } = this.survey;
+    const table = planText(this.masters, this.#moves, keys, nameOf, {
+      bytes: capacity && bytes,
+      loads: load?.fractions,
+    });
     const verdict =
       this.isEmpty && load?.isUneven ? ["The load is uneven, but no available move would improve it."] : [];
-    return [table, ...(load?.notes ?? []), ...verdict].join("\n");
+    return [table, ...notes, ...verdict].join("\n");
   }
 
   get size(): string {
@@ -119,13 +128,16 @@ export class SlotMoves {
     if (this.isEmpty) return;
     const startedAtMs = nowMs();
     this.dialogue.interruptMessage = () => this.#interruptMessage();
+    await this.#checkPermissions();
     await this.#provideFunctions();
     for (const move of this.#moves) {
-      for (const batch of splitIntoBatches(move, this.survey.keys, MAX_KEYS_PER_BATCH)) {
+      for (const batch of this.#batchesOf(move)) {
         await beforeBatch?.();
         await this.#moveBatch(batch, startedAtMs).catch((error: unknown) => {
           if (!(error instanceof OperatorError)) throw error;
-          throw new OperatorError(`${error.message}\n${this.#progressSummary()}`, { cause: error });
+          throw new OperatorError(`${error.message}\n${this.#progressSummary(adviceFor(error.message))}`, {
+            cause: error,
+          });
         });
         this.#batch = undefined;
         this.#movedSlots += batch.slots.length;
@@ -134,6 +146,23 @@ export class SlotMoves {
       }
     }
     this.dialogue.printLine(`Moved ${this.size} in ${duration((nowMs() - startedAtMs) / 1000)}.`);
+  }
+
+  #batchesOf(move: SlotMove): SlotMove[] {
+    const { keys, bytes } = this.survey;
+    const maxBytes = this.plan.capacity?.maxBatchBytes(move.target) ?? Infinity;
+    return splitIntoBatches(move, keys, MAX_KEYS_PER_BATCH).flatMap((batch) =>
+      splitIntoBatches(batch, bytes, maxBytes),
+    );
+  }
+
+  /** The first move needs no check, because it fails before anything has moved. */
+  async #checkPermissions(): Promise<void> {
+    for (const { source, target } of this.#moves.slice(1)) {
+      const node = this.cluster.node(source);
+      await requireCommand(node, "MIGRATESLOTS", "SLOTSRANGE", "none", "none", "NODE", "none");
+      if (!(await isValkey(node))) await requirePeerAccess(node, this.cluster.node(target));
+    }
   }
 
   /**
@@ -175,17 +204,24 @@ export class SlotMoves {
         ({ name, target }) => !before.has(name) && target === batch.target,
       );
       if (job?.state === "success") return;
-      if (job?.state !== "active") throw this.#failureError(batch, job);
+      if (job?.state !== "active") throw await this.#failureError(batch, job);
       this.#showProgress(job.keysSent ?? 0, startedAtMs);
     }
   }
 
-  #failureError(batch: SlotMove, job: Job | undefined): OperatorError {
+  async #failureError(batch: SlotMove, job: Job | undefined): Promise<OperatorError> {
     const { nameOf } = this.survey;
     const reason =
       job === undefined ? "the source no longer lists the migration" : `${job.state}: ${job.message}`;
+    // Valkey and older releases close the connection without sending their error to the source.
+    const imports = await this.cluster
+      .node(batch.target)
+      .ask("CLUSTER", "GETSLOTMIGRATIONS")
+      .catch(() => null);
+    const cause = jobsIn(imports, "IMPORT").find(({ name }) => name === job?.name)?.message ?? "";
+    const detail = job?.state !== "failed" || reason.includes(cause) ? "" : `; the target reports: ${cause}`;
     return new OperatorError(
-      `the migration of slots ${rangesText(rangesOf(batch.slots))} from ${nameOf(batch.source)} to ${nameOf(batch.target)} did not complete: ${reason}`,
+      `the migration of slots ${rangesText(rangesOf(batch.slots))} from ${nameOf(batch.source)} to ${nameOf(batch.target)} did not complete: ${reason}${detail}`,
     );
   }
 
@@ -205,16 +241,25 @@ export class SlotMoves {
     return ["Interrupted.", inProgress, this.#progressSummary()].filter(Boolean).join("\n");
   }
 
-  #progressSummary(): string {
+  #progressSummary(advice = RESUME): string {
     return (
       `Moved so far: ${countOf(this.#movedSlots, this.#slots, "slot")}, with ${count(this.#movedKeys, "key")}. ` +
-      "Run the same command again to resume."
+      advice
     );
   }
 
   #keysOf({ slots }: SlotMove): number {
     return sumOf(slots, this.survey.keys);
   }
+}
+
+/** Repeating the command does not help if memory or a permission is missing. */
+function adviceFor(failure: string): string {
+  if (/\bOOM\b|fits in/.test(failure))
+    return "The target needs more free memory before the remaining slots can move.";
+  if (/AUTH\b|NOPERM|WRONGPASS/.test(failure))
+    return "The remaining slots can move once your user, and the masteruser and masterauth of the source, have access.";
+  return RESUME;
 }
 
 async function isValkey(node: LiveNode): Promise<boolean> {

@@ -1,28 +1,18 @@
-// Collects the input of a resharding plan from a running cluster: slot ownership, and the key count and load
-// of each slot. Load is the quantity to balance (slots, keys or memory).
+// Collects the input of a resharding plan from a running cluster: slot ownership, and the key count and size
+// of each slot.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { type SlotRange, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { pause } from "../../io/clock.ts";
 import { ALL_SLOTS, countSlots, type NodeLine, type NodeView, viewOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 import { exportsIn, type Job } from "./jobs.ts";
-import {
-  ignoreErrorReply,
-  isAlive,
-  type LiveCluster,
-  type LiveNode,
-  namesOf,
-  NodeReplyError,
-} from "../live-cluster.ts";
+import { isAlive, type LiveCluster, type LiveNode, namesOf, NodeReplyError } from "../live-cluster.ts";
 import type { Dialogue } from "../dialogue.ts";
-import type { Measure } from "./operation.ts";
-import { groupByKeys, loadOf } from "./slot-plan.ts";
+import { readSlotBytes } from "./memory/slot-bytes.ts";
 import { redisCliFor } from "../redis-cli.ts";
-import { countKeys, readSlotMetric, type SlotReading } from "../slot-stats.ts";
+import { countKeys } from "../slot-stats.ts";
 
 const POLL_INTERVAL_MS = 100;
-/** slotmesh measures this many keys in about a second, well within the reply timeout. */
-const MAX_KEYS_PER_MEASUREMENT = 1_000_000;
 
 export interface Survey {
   readonly nodes: readonly NodeLine[];
@@ -30,14 +20,14 @@ export interface Survey {
   readonly masters: readonly NodeLine[];
   /** Key count by slot. */
   readonly keys: Float64Array;
-  /** Load by slot: the quantity to balance. */
-  readonly loads: Float64Array;
+  /** Memory by slot. */
+  readonly bytes: Float64Array;
   readonly nameOf: (id: string) => string;
 }
 
 /**
  * Waits for running migrations, then queries all masters. Rejects if the cluster needs repair first. The slots
- * count as empty until `measureSlots` has run.
+ * count as empty until they are measured.
  */
 export async function surveyCluster(cluster: LiveCluster, dialogue: Dialogue): Promise<Survey> {
   const view = await untilNoMigrations(cluster, dialogue);
@@ -50,21 +40,25 @@ export async function surveyCluster(cluster: LiveCluster, dialogue: Dialogue): P
       `${SLOT_COUNT - served} slots have no reachable master: start the master, or wait for a replica to take over`,
     );
   const keys = new Float64Array(SLOT_COUNT);
-  const loads = new Float64Array(SLOT_COUNT).fill(1);
-  return { nodes, masters, keys, loads, nameOf };
+  return { nodes, masters, keys, bytes: new Float64Array(SLOT_COUNT), nameOf };
 }
 
-/** Fills in a survey's `keys` and `loads`. This can be slow, so call it only to move slots. */
-export async function measureSlots(
-  cluster: LiveCluster,
-  { masters, keys, loads }: Survey,
-  by: Exclude<Measure, "load">,
-): Promise<void> {
+/** Fills in a survey's `keys`. */
+export async function measureKeys(cluster: LiveCluster, { masters, keys }: Survey): Promise<void> {
   await Promise.all(
     masters.map(async ({ id, slots }) => {
-      const node = cluster.node(id);
-      for (const [slot, count] of await countKeys(node, slots)) keys[slot] = count;
-      if (by !== "slots") await computeLoads(node, slots, by, keys, loads);
+      for (const [slot, count] of await countKeys(cluster.node(id), slots)) keys[slot] = count;
+    }),
+  );
+}
+
+/** Fills in a survey's `bytes`, after `measureKeys`. This can take seconds. */
+export async function measureBytes(cluster: LiveCluster, { masters, keys, bytes }: Survey): Promise<void> {
+  await Promise.all(
+    masters.map(async ({ id, slots }) => {
+      const used = slotsIn(slots).filter((slot) => keys[slot]! > 0);
+      const sizes = await readSlotBytes(cluster.node(id), used, keys);
+      for (const [i, slot] of used.entries()) bytes[slot] = sizes[i]!;
     }),
   );
 }
@@ -124,49 +118,4 @@ export async function exportsOf(node: LiveNode): Promise<Job[] | undefined> {
     if (error instanceof NodeReplyError && /unknown (sub)?command/i.test(error.reply)) return undefined;
     throw error;
   }
-}
-
-/**
- * Computes the load of each of the node's slots. One extra key is added to every slot, because even an empty
- * slot will receive keys eventually.
- */
-async function computeLoads(
-  node: LiveNode,
-  slots: readonly SlotRange[],
-  by: "keys" | "memory",
-  keys: Float64Array,
-  loads: Float64Array,
-): Promise<void> {
-  const stats = by === "memory" ? await memoryOfSlots(node, slots, keys) : undefined;
-  let bytes = 1;
-  if (by === "memory" && stats === undefined) bytes = await averageKeyBytes(node, slots, keys);
-  for (const { start, end } of slots)
-    for (let slot = start; slot <= end; slot++)
-      loads[slot] = (stats?.get(slot) ?? keys[slot]! * bytes) + bytes;
-}
-
-/** Returns the bytes used by each slot, or undefined if the node does not report them. */
-async function memoryOfSlots(
-  node: LiveNode,
-  slots: readonly SlotRange[],
-  keys: Float64Array,
-): Promise<SlotReading | undefined> {
-  const found = new Map<number, number>();
-  for (const group of groupByKeys(slotsIn(slots), keys, MAX_KEYS_PER_MEASUREMENT)) {
-    const range = { start: group[0]!, end: group.at(-1)! };
-    const reading = await readSlotMetric(node, "memory-bytes", range).catch(ignoreErrorReply);
-    if (reading === undefined) return undefined;
-    for (const [slot, bytes] of reading) found.set(slot, bytes);
-  }
-  return found;
-}
-
-async function averageKeyBytes(
-  node: LiveNode,
-  slots: readonly SlotRange[],
-  keys: Float64Array,
-): Promise<number> {
-  const info = await node.text("INFO", "memory");
-  const bytes = Number(/^used_memory_dataset:(\d+)/m.exec(info)?.[1] ?? 0);
-  return Math.max(1, bytes / Math.max(1, loadOf(slots, keys)));
 }

@@ -27,16 +27,27 @@ type NameOf = (id: string) => string;
 
 export const percent = (fraction: number): string => `${(fraction * 100).toFixed(1)}%`;
 
+/** Formats a size in the units of redis.conf, where `1mb` is 2²⁰ bytes. */
+export function sizeText(bytes: number): string {
+  const exponent = Math.min(3, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${(bytes / 1024 ** exponent).toFixed(exponent === 0 ? 0 : 1)} ${["B", "KiB", "MiB", "GiB"][exponent]}`;
+}
+
+interface OptionalColumns {
+  readonly bytes?: Float64Array | undefined;
+  /** Each slot's fraction of all requests. */
+  readonly loads?: Float64Array | undefined;
+}
+
 /**
  * Formats a plan: a table of each master's slots and keys before and after, followed by the moves.
- * @param loads each slot's fraction of all requests, which adds columns for the load
  */
 export function planText(
   masters: readonly Master[],
   moves: readonly SlotMove[],
   keys: Float64Array,
   nameOf: NameOf,
-  loads?: Float64Array,
+  { bytes, loads }: OptionalColumns = {},
 ): string {
   const inOrder = masters.toSorted((a, b) => byNumber.compare(nameOf(a.id), nameOf(b.id)));
   const rows = inOrder.map((master) => {
@@ -44,10 +55,19 @@ export function planText(
     return [nameOf(master.id)].concat(
       states.map((slots) => grouped(slots.length)),
       states.map((slots) => grouped(sumOf(slots, keys))),
+      bytes ? states.map((slots) => sizeText(sumOf(slots, bytes))) : [],
       loads ? states.map((slots) => percent(sumOf(slots, loads))) : [],
     );
   });
-  const header = ["master", "slots", "after", "keys", "after", ...(loads ? ["load", "after"] : [])];
+  const header = [
+    "master",
+    "slots",
+    "after",
+    "keys",
+    "after",
+    ...(bytes ? ["memory", "after"] : []),
+    ...(loads ? ["load", "after"] : []),
+  ];
   const table = columns([header, ...rows], 1);
   return [...table, ...moves.map((move) => moveText(move, keys, nameOf))].join("\n");
 }

@@ -29,13 +29,14 @@ interface Settings {
   /** Weights by node ID. A weight applies to the node's shard, so it survives a failover. */
   readonly weights: ReadonlyMap<string, number>;
   readonly isDryRun: boolean;
+  readonly allowEviction: boolean | undefined;
 }
 
 const stoppedMessage = (): string => "Stopped watching.";
 
 /** Runs until it is interrupted, or rejects when the cluster is closed. A dry run only prints its plans. */
 export async function watchLoad(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
-  const { windowMs = DEFAULT_WINDOW_MS } = options;
+  const { windowMs = DEFAULT_WINDOW_MS, allowEviction } = options;
   const { nodes } = cluster.entry.initialView;
   const weights = await resolveWeights(nodes, options);
   const rule =
@@ -43,7 +44,7 @@ export async function watchLoad(cluster: LiveCluster, options: Options, dialogue
     `for ${LASTING_WINDOWS} windows of ${windowMs / 1000} s.`;
   const isDryRun = !(await dialogue.confirm(rule, "Keep rebalancing until Ctrl-C?"));
   await LoadSampler.use(cluster, dialogue, (sampler) =>
-    new Watcher(cluster, dialogue, sampler, { windowMs, weights, isDryRun }).run(),
+    new Watcher(cluster, dialogue, sampler, { windowMs, weights, isDryRun, allowEviction }).run(),
   );
 }
 
@@ -82,7 +83,10 @@ class Watcher {
     const decision = this.#policy.onSample(masters, sample, monotonicMs());
     if (decision.kind !== "collecting") this.#report(STATUS_TEXTS[decision.kind]);
     if (decision.kind !== "rebalance") return;
-    const plan = await planByLoad(this.cluster, survey, masters, decision.sample, decision.pinned);
+    const plan = await planByLoad(this.cluster, survey, masters, decision.sample, {
+      ...this.settings,
+      pinned: decision.pinned,
+    });
     await this.#execute(survey, masters, plan);
   }
 

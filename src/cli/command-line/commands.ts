@@ -84,6 +84,7 @@ const RESHARD_FLAGS = {
     about:
       "relative share of a master, as in 8001=2; 0 moves all its slots away; repeatable (default weight: 1)",
   },
+  "allow-eviction": { about: "move slots even if a target must evict keys to make room for them" },
   ...CONFIRMATION_FLAGS,
 } as const satisfies Record<string, Flag>;
 

@@ -38,6 +38,7 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
     by: MEASURES.find((known) => known === flags.value("by")) ?? (isWatching ? "load" : "slots"),
     windowMs: readWindowMs(flags.text("window")),
     isWatching,
+    allowEviction: flags.has("allow-eviction"),
     weights: new Map(flags.all("weight").map(readWeight)),
     replicaOf: flags.text("replica-of"),
     ...readConfirmation(flags),

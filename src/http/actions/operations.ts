@@ -35,13 +35,19 @@ export function operationFor(request: ActionRequest, kind: Snapshot["kind"], nod
   });
   switch (request.kind) {
     case "rebalance":
-      return onCluster(`Rebalance by ${request.by}`, rebalance, { by: request.by });
+      return onCluster(`Rebalance by ${request.by}`, rebalance, {
+        by: request.by,
+        allowEviction: request.allowEviction,
+      });
     case "failover":
       return onCluster(`Fail over to ${nodeWithId(nodes, request.nodeId).name}`, failover, {
         node: request.nodeId,
       });
     case "drain":
-      return onCluster(`Drain ${nodeWithId(nodes, request.nodeId).name}`, drain, { node: request.nodeId });
+      return onCluster(`Drain ${nodeWithId(nodes, request.nodeId).name}`, drain, {
+        node: request.nodeId,
+        allowEviction: request.allowEviction,
+      });
     case "enable-slot-stats":
       return {
         title: "Enable slot statistics",

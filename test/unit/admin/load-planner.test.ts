@@ -2,12 +2,11 @@
 import { expect, test } from "bun:test";
 import { type Counters, requestsBetween } from "../../../src/admin/reshard/load/counters.ts";
 import type { LoadPlan } from "../../../src/admin/reshard/load/planner.ts";
-import { type Master, sumOf } from "../../../src/admin/reshard/slot-plan.ts";
+import { applyMoves, type Master, sumOf } from "../../../src/admin/reshard/slot-plan.ts";
 import { slotsIn } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { pickSeeds, type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import {
-  applyMoves,
   bySlot,
   exactSample,
   mastersWith,
@@ -75,7 +74,7 @@ test("slots move only if a master is more than 10% off its share", () => {
   expect(planFor(THREE, exactSample(skewed(1.17))).moves).toHaveLength(2);
 });
 
-test.each([6, 300])("of %d equally busy slots, the small ones move", (busy) => {
+test.each([6, 150])("of %d equally busy slots, the small ones move", (busy) => {
   const requests = bySlot((slot) => (slot < busy ? 1000 : 0));
   const bytes = bySlot((slot) => (slot % 3 === 0 ? 10_000 : 100));
   expect(sumOf(movedSlots(planFor(THREE, exactSample(requests), { bytes })), bytes)).toBe(

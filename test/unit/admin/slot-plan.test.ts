@@ -1,5 +1,4 @@
-// Tests the resharding planner: the plans for common cases, and invariants that hold for any slot
-// distribution.
+// Tests the plans by size for common cases. plan-properties.test.ts covers random clusters.
 import { describe, expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { rangesOf, rangeText, type SlotRange } from "../../../src/cluster/bus/slot-bitmap.ts";
@@ -8,10 +7,9 @@ import {
   splitIntoBatches,
   loadOf,
   type Master,
-  planMoves,
   type SlotMove,
 } from "../../../src/admin/reshard/slot-plan.ts";
-import { pickSeed, Random } from "../../support/random.ts";
+import { planMoves } from "../../../src/admin/reshard/size/planner.ts";
 
 const UNIFORM_LOADS = new Float64Array(SLOT_COUNT).fill(1);
 
@@ -81,8 +79,9 @@ describe("balancing by slot count", () => {
     expect(planMoves([master("a", [range(0, 16383)])], UNIFORM_LOADS)).toEqual([]);
     expect(planMoves([], UNIFORM_LOADS)).toEqual([]);
     const nearly = [master("a", [range(0, 8250)]), master("b", [range(8251, 16_383)])];
-    expect(planMoves(nearly, UNIFORM_LOADS, 0.01)).toEqual([]);
-    expect(shown(planMoves(nearly, UNIFORM_LOADS))).toEqual(["a>b 8192-8250"]);
+    expect(planMoves(nearly, UNIFORM_LOADS)).toEqual([]);
+    const uneven = [master("a", [range(0, 8280)]), master("b", [range(8281, 16_383)])];
+    expect(shown(planMoves(uneven, UNIFORM_LOADS))).toEqual(["a>b 8192-8280"]);
   });
 
   test("slots are distributed by weight, and weight 0 gets no slots", () => {
@@ -103,7 +102,7 @@ describe("balancing by slot count", () => {
       master("d", [], { role: "take" }),
     ];
     // a, b and d end up with about 5333 slots each. c has fewer and is not touched.
-    expect(counts(after(joined, planMoves(joined, UNIFORM_LOADS)))).toEqual([5333, 5334, 384, 5333]);
+    expect(counts(after(joined, planMoves(joined, UNIFORM_LOADS)))).toEqual([5334, 5333, 384, 5333]);
     const leaving = without("b", uneven);
     expect(counts(after(leaving, planMoves(leaving, UNIFORM_LOADS)))).toEqual([10_000, 0, 6384]);
   });
@@ -117,86 +116,22 @@ test("a slot with most of the keys stays in place, and the other slots are balan
   expect(Math.abs(countSlots(all[1]!.slots) - countSlots(all[2]!.slots))).toBeLessThanOrEqual(1);
 });
 
-/** The load of a slot that outweighs many other slots. */
-const GIANT = 1_000_000;
-
-/** Generates random masters, with slot ranges, weights and roles, and a random load for each slot. */
-function draw(random: Random): { masters: Master[]; loads: Float64Array } {
-  const count = 2 + random.below(9);
-  const dealt = Array.from({ length: count }, (): SlotRange[] => []);
-  for (let start = 0; start < SLOT_COUNT;) {
-    const end = Math.min(SLOT_COUNT - 1, start + random.below(random.pick([3, 500, 5000])));
-    dealt[random.below(count)]!.push(range(start, end));
-    start = end + 1;
-  }
-  const kind = random.pick(["rebalance", "add", "drain"]);
-  const masters = dealt.map((slots, i) => {
-    const isSubject = i === 0;
-    if (kind === "rebalance") return master(`m${i}`, slots, { weight: random.pick([1, 1, 1, 2, 0.5]) });
-    if (kind === "add") return master(`m${i}`, slots, { role: isSubject ? "take" : "give" });
-    return master(`m${i}`, slots, isSubject ? { role: "give", weight: 0 } : { role: "take" });
-  });
-  const spread = random.pick([0, 5, 1000]);
-  const loads = UNIFORM_LOADS.map(() => 1 + random.below(spread + 1));
-  if (random.below(3) === 0) loads[random.below(SLOT_COUNT)] = GIANT;
-  return { masters, loads };
-}
-
-test("in every plan, each slot has one owner and moves at most once, no master both gives and takes, and no further move helps", () => {
-  const seed = pickSeed();
-  const random = new Random(seed);
-  for (let round = 0; round < 25; round++) {
-    const { masters, loads } = draw(random);
-    const moves = planMoves(masters, loads);
-    const ended = after(masters, moves);
-    const context = `seed ${seed}, round ${round}`;
-    expect(
-      counts(ended).reduce((sum, each) => sum + each, 0),
-      context,
-    ).toBe(SLOT_COUNT);
-    const givers = new Set(moves.map(({ source }) => source));
-    const takers = new Set(moves.map(({ target }) => target));
-    expect(
-      [...givers].filter((id) => takers.has(id)),
-      context,
-    ).toEqual([]);
-    for (const { id, role, weight, slots } of ended) {
-      if (role === "take") expect(givers.has(id), context).toBe(false);
-      if (role === "give") expect(takers.has(id), context).toBe(false);
-      if (weight === 0) expect(slots, context).toEqual([]);
-    }
-    // The tolerance is twice the average load of all slots. The planner computes its own average only over
-    // the masters that take part, so the two averages can differ.
-    const average = loadOf([range(0, SLOT_COUNT - 1)], loads) / SLOT_COUNT;
-    expect(gainOfOneMore(ended, loads), context).toBeLessThanOrEqual(2 * average);
-  }
+test("a new master gets empty slots if there are too few keys to share", () => {
+  const joined = [
+    ...three.map(({ id, slots }) => master(id, slots, { role: "give" })),
+    master("d", [], { role: "take" }),
+  ];
+  const keys = new Float64Array(SLOT_COUNT);
+  for (const loads of [keys, keys.with(7, 1)])
+    expect(counts(after(joined, planMoves(joined, loads)))[3]).toBeWithin(4095, 4097);
 });
 
-/**
- * Returns the most that moving one more slot could improve the weighted balance between two masters. Ignores
- * the master with the GIANT slot, which cannot be balanced.
- */
-function gainOfOneMore(masters: readonly Master[], loads: Float64Array): number {
-  const giant = loads.indexOf(GIANT);
-  const all = masters.filter(
-    ({ weight, slots }) => weight > 0 && !slots.some(({ start, end }) => start <= giant && giant <= end),
-  );
-  const byMaster = new Map(all.map((each) => [each, loadOf(each.slots, loads)]));
-  let gain = 0;
-  for (const giver of all) {
-    const own = giver.slots.flatMap(({ start, end }) => [...loads.subarray(start, end + 1)]);
-    for (const taker of all) {
-      if (giver === taker || giver.role === "take" || taker.role === "give") continue;
-      // Moving a load of `wanted` would balance the two masters. Moving twice as much would only reverse the
-      // imbalance.
-      const wanted =
-        (byMaster.get(giver)! * taker.weight - byMaster.get(taker)! * giver.weight) /
-        (giver.weight + taker.weight);
-      for (const load of own) gain = Math.max(gain, Math.min(load, 2 * wanted - load));
-    }
-  }
-  return gain;
-}
+test("an oversized slot moves to a master whose weight allows it", () => {
+  const weighted = three.with(2, { ...three[2]!, weight: 4 });
+  const loads = UNIFORM_LOADS.with(7, 13_617);
+  for (const { slots, weight } of after(weighted, planMoves(weighted, loads)))
+    expect(loadOf(slots, loads) / weight).toBeWithin(4950, 5051);
+});
 
 test("a move is split into batches by key count, and a slot is never split", () => {
   const keys = new Float64Array(SLOT_COUNT);

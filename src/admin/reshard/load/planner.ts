@@ -3,8 +3,22 @@
 // 1. Heavy slots are spread first, because light slots can fill the gaps between them, but not vice versa.
 // 2. Each master gets a goal: its share, corrected for the masters whose heavy slots exceed their shares.
 // 3. Masters above their goal give away the slots with the most requests per byte.
+//
+// If the result fragments the slot map, the planner starts again and ranks blocks of adjacent slots together.
 import { slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
-import { type Master, maxBy, MoveList, sharesOf, type SlotMove, sumOf } from "../slot-plan.ts";
+import {
+  applyMoves,
+  countRanges,
+  type Master,
+  maxBy,
+  type MemoryLimits,
+  MoveList,
+  movesBetween,
+  receivedBy,
+  sharesOf,
+  type SlotMove,
+  sumOf,
+} from "../slot-plan.ts";
 import { densitiesOf, imbalancesOf, LOAD_TOLERANCE, type LoadSample, totalOf } from "./sample.ts";
 
 /** Plans aim well inside the tolerance, so that the noise of the next sample does not cause another move. */
@@ -16,13 +30,12 @@ const CLOSE_ENOUGH = LOAD_TOLERANCE / 3;
 const FAR_COLDER_FACTOR = 4;
 /** The owner of a too hot slot stays overloaded. Emptying it is worthwhile only above this fraction of its goal. */
 const MIN_RELIEF = 1 / 3;
+const MAX_NEW_RANGES_PER_MASTER = 50;
+const MAX_ROUNDS = 10;
+const BLOCK_SIZES = [4, 16, 64, 256, 1024];
 
-export interface LoadInput extends LoadSample {
+export interface LoadInput extends LoadSample, MemoryLimits {
   readonly masters: readonly Master[];
-  /** The size of each slot. All must be above 0. */
-  readonly bytes: Float64Array;
-  /** The bytes that a master can still receive, by ID. A master that is not listed has no limit. */
-  readonly freeBytes: ReadonlyMap<string, number>;
   /** Slots that must not move. */
   readonly pinned: ReadonlySet<number>;
 }
@@ -59,7 +72,31 @@ interface Account {
 }
 
 /** A master with weight 0 keeps the slots for which no other master has memory. */
-export const planLoadMoves = (input: LoadInput): LoadPlan => new LoadPlanner(input).plan();
+export function planLoadMoves(input: LoadInput): LoadPlan {
+  const { masters } = input;
+  const maxRanges = countRanges(masters) + MAX_NEW_RANGES_PER_MASTER * masters.length;
+  const first = planRound(input, maxRanges);
+  let { moves } = first;
+  // Moving heavy slots can make further moves useful, which must not be left for a second run.
+  for (let round = 1; round < MAX_ROUNDS && moves.length > 0; round++) {
+    const after = applyMoves(masters, moves);
+    const freeBytes = new Map(input.freeBytes);
+    for (const [id, free] of freeBytes) freeBytes.set(id, free - receivedBy(id, moves, input.bytes));
+    const next = planRound({ ...input, masters: after, freeBytes }, maxRanges);
+    if (next.moves.length === 0) break;
+    moves = movesBetween(masters, applyMoves(after, next.moves));
+  }
+  return { ...first, moves };
+}
+
+function planRound(input: LoadInput, maxRanges: number): LoadPlan {
+  let plan = new LoadPlanner(input, 1).plan();
+  for (const blockSize of BLOCK_SIZES) {
+    if (plan.moves.length === 0 || countRanges(applyMoves(input.masters, plan.moves)) <= maxRanges) break;
+    plan = new LoadPlanner(input, blockSize).plan();
+  }
+  return plan;
+}
 
 const isLeaving = ({ master }: Account): boolean => master.weight === 0;
 
@@ -80,6 +117,7 @@ function hasImproved({ initialLoad, load, goal, share }: Account): boolean {
 class LoadPlanner {
   readonly #accounts: readonly Account[];
   readonly #takers: readonly Account[];
+  readonly #openTakers: Set<Account>;
   /** A slot with more load than this is heavy. */
   readonly #heavyLimit: number;
   readonly #moves = new MoveList();
@@ -87,19 +125,23 @@ class LoadPlanner {
   /** The density of the slot that moved last. */
   #lastDensity = 0;
 
-  constructor(private readonly input: LoadInput) {
+  constructor(
+    private readonly input: LoadInput,
+    private readonly blockSize: number,
+  ) {
     const { masters, requests } = input;
     const shares = sharesOf(masters, requests);
     this.#heavyLimit = (totalOf(requests) / masters.length) * LOAD_TOLERANCE;
     this.#accounts = masters.map((master, i) => this.#accountOf(master, shares[i]!));
     this.#takers = this.#accounts.filter((each) => each.master.role !== "give" && !isLeaving(each));
+    this.#openTakers = new Set(this.#takers);
   }
 
   #accountOf(master: Master, share: number): Account {
     const { ranking, requests, bytes, freeBytes, pinned } = this.input;
     const slots = slotsIn(master.slots);
     const load = sumOf(slots, requests);
-    const densities = densitiesOf(slots, ranking, bytes);
+    const densities = densitiesOf(slots, ranking, bytes, this.blockSize);
     const candidates = slots
       .map((slot, i) => ({ slot, load: requests[slot]!, bytes: bytes[slot]!, density: densities[i]! * load }))
       .filter(({ slot }) => master.role !== "take" && !pinned.has(slot))
@@ -179,19 +221,29 @@ class LoadPlanner {
     const hasGap = ({ load, goal }: Account): boolean =>
       goal - load > Math.max(candidate.load / 2, MIN_GAP_REQUESTS) &&
       load + candidate.load <= goal * (1 + MARGIN);
-    const taker = this.#takers.find((each) => hasGap(each) && this.#checkMemory(each, candidate));
-    if (taker !== undefined) this.#move(candidate, giver, taker);
+    for (const taker of this.#openTakers) {
+      const isWanted = hasGap(taker);
+      if (isWanted && this.#checkMemory(taker, candidate)) return this.#move(candidate, giver, taker);
+      // A nearly full taker would collect the scattered empty slots of every later block.
+      const isNearlyFull = candidate.load <= this.#heavyLimit && (isWanted || isCloseToGoal(taker));
+      if (this.blockSize > 1 && isNearlyFull) this.#openTakers.delete(taker);
+    }
   }
 
-  /** Moves all remaining slots. Slots without requests are divided into one run for each taker. */
+  /** Moves all remaining slots in runs. A run ends when its taker has its part of the slots, or enough load. */
   #empty(giver: Account): void {
-    const remaining = [...giver.candidates].toSorted((a, b) => b.load - a.load || a.slot - b.slot);
+    const remaining = [...giver.candidates].toSorted((a, b) => a.slot - b.slot);
+    const runLength = Math.ceil(remaining.length / this.#takers.length);
+    let taker: Account | undefined;
+    let runLoad = 0;
     for (const [i, candidate] of remaining.entries()) {
       const takers = this.#takers.filter((each) => this.#checkMemory(each, candidate));
-      const taker =
-        candidate.load > 0
-          ? leastLoaded(takers, candidate.load)
-          : takers[Math.floor((i / remaining.length) * takers.length)];
+      if (i % runLength === 0) taker = this.#takers[i / runLength];
+      runLoad += candidate.load;
+      if (taker === undefined || !takers.includes(taker) || runLoad > taker.goal * CLOSE_ENOUGH) {
+        taker = leastLoaded(takers, candidate.load);
+        runLoad = candidate.load;
+      }
       if (taker !== undefined) this.#move(candidate, giver, taker);
     }
   }
@@ -222,15 +274,16 @@ class LoadPlanner {
 const fixedLoadOf = ({ master, load, heavyLoad }: Account): number =>
   master.role === "take" ? load : heavyLoad;
 
-/** Divides `load` by weight, except that no master's goal is below its fixed load. */
+/** Divides `load` by weight. No goal is below a master's fixed load, or above the load of one that only gives. */
 function setGoals(accounts: readonly Account[], load: number): void {
   const weight = accounts.reduce((sum, { master }) => sum + master.weight, 0);
   for (const account of accounts) account.goal = (load * account.master.weight) / weight;
   const crowded = accounts.find((each) => fixedLoadOf(each) > each.goal);
-  if (crowded === undefined) return;
-  crowded.goal = fixedLoadOf(crowded);
+  const bounded = crowded ?? accounts.find((each) => each.master.role === "give" && each.load < each.goal);
+  if (bounded === undefined) return;
+  bounded.goal = bounded === crowded ? fixedLoadOf(bounded) : bounded.load;
   setGoals(
-    accounts.filter((each) => each !== crowded),
-    load - crowded.goal,
+    accounts.filter((each) => each !== bounded),
+    load - bounded.goal,
   );
 }

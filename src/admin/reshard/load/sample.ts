@@ -47,17 +47,36 @@ export function imbalancesOf(
 /**
  * Estimates the requests per byte of one master's slots. Slots that differ from the master's average only by
  * noise get one common value, so that they move as ranges and do not fragment the slot map.
+ * @param blockSize this many consecutive slots are measured together
  * @returns for each slot, a multiple of the master's average
  */
-export function densitiesOf(slots: readonly number[], counts: Float64Array, bytes: Float64Array): number[] {
-  const average = sumOf(slots, counts) / sumOf(slots, bytes);
+export function densitiesOf(
+  slots: readonly number[],
+  counts: Float64Array,
+  bytes: Float64Array,
+  blockSize: number,
+): number[] {
+  const blocks = Array.from({ length: Math.ceil(slots.length / blockSize) }, (_, i): Block => {
+    const members = slots.slice(i * blockSize, (i + 1) * blockSize);
+    return { count: sumOf(members, counts), size: Math.max(members.length, sumOf(members, bytes)) };
+  });
+  const average = densityOf(blocks);
   if (average === 0) return slots.map(() => 0);
-  const isOrdinary = (slot: number): boolean => {
-    const expected = average * bytes[slot]!;
+  const isOrdinary = ({ count, size }: Block): boolean => {
+    const expected = average * size;
     // Three standard deviations of a Poisson count, plus a margin for its long tail at small means.
-    return Math.abs(counts[slot]! - expected) <= 3 * Math.sqrt(expected) + 2;
+    return Math.abs(count - expected) <= 3 * Math.sqrt(expected) + 2;
   };
-  const ordinary = slots.filter(isOrdinary);
-  const common = sumOf(ordinary, counts) / sumOf(ordinary, bytes);
-  return slots.map((slot) => (isOrdinary(slot) ? common : counts[slot]! / bytes[slot]!) / average);
+  const common = densityOf(blocks.filter(isOrdinary));
+  const densities = blocks.map((block) => (isOrdinary(block) ? common : block.count / block.size) / average);
+  return slots.map((_, i) => densities[Math.floor(i / blockSize)]!);
 }
+
+interface Block {
+  readonly count: number;
+  /** In bytes, and above 0 even for empty slots. */
+  readonly size: number;
+}
+
+const densityOf = (blocks: readonly Block[]): number =>
+  blocks.reduce((sum, { count }) => sum + count, 0) / blocks.reduce((sum, { size }) => sum + size, 0);

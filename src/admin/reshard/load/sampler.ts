@@ -127,7 +127,10 @@ function requestsBySlot(
 
 function explainRefusal(error: unknown): never {
   if (!(error instanceof NodeReplyError)) throw error;
-  throw new OperatorError(`cannot enable the slot statistics that --by load needs: ${error.message}`, {
-    cause: error,
-  });
+  throw new OperatorError(
+    `cannot enable the slot statistics that --by load needs: ${error.message.trimEnd()}\nSet ${SLOT_STATS_DIRECTIVE} yes in the configuration of each master.`,
+    {
+      cause: error,
+    },
+  );
 }

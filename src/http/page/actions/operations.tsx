@@ -52,12 +52,19 @@ function operationsOf({ kind, nodes }: Snapshot): Operation[] {
 
 export function Operations(): VNode {
   const { snapshot } = useDashboard();
+  const [allowEviction, setAllowEviction] = useState(false);
   return (
     <Card title="Operations">
       <p class="small muted">Nothing changes until you confirm the plan.</p>
       {operationsOf(snapshot).map((operation) => (
-        <OperationForm key={operation.name} {...operation} />
+        <OperationForm key={operation.name} {...operation} allowEviction={allowEviction} />
       ))}
+      {snapshot.kind !== "sentinel" && (
+        <label class="row small">
+          <input type="checkbox" checked={allowEviction} onChange={() => setAllowEviction(!allowEviction)} />
+          Allow eviction if the moved keys do not fit
+        </label>
+      )}
     </Card>
   );
 }
@@ -65,10 +72,16 @@ export function Operations(): VNode {
 /** Identifies a choice while its text and position change. */
 const valueOf = ({ request }: Choice): string => JSON.stringify(request);
 
-function OperationForm({ name, label, choices }: Operation): VNode {
+function OperationForm({
+  name,
+  label,
+  choices,
+  allowEviction,
+}: Operation & { readonly allowEviction: boolean }): VNode {
   const id = useId();
   const [value, setValue] = useState("");
   const chosen = choices.find((choice) => valueOf(choice) === value) ?? choices[0];
+  const request = chosen && { ...chosen.request, allowEviction };
   return (
     <div class="operation">
       <label for={id}>{label}</label>
@@ -84,7 +97,7 @@ function OperationForm({ name, label, choices }: Operation): VNode {
           </option>
         ))}
       </select>
-      <PlanButton request={chosen?.request}>Plan {name}</PlanButton>
+      <PlanButton request={request}>Plan {name}</PlanButton>
     </div>
   );
 }

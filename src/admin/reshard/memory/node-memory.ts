@@ -1,0 +1,52 @@
+// Reads how much memory a slotmesh, Redis or Valkey node uses and has left.
+import { infoFields } from "../../../resp/info-fields.ts";
+import { fieldsOf } from "../../../resp/reply-reader.ts";
+import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
+
+/** The ceiling of a slotmesh release that does not report `memory_headroom`. */
+const ADDRESS_SPACE_BYTES = 2 ** 32;
+
+export interface NodeMemory {
+  /** The bytes that count towards `maxmemory`. */
+  readonly usedBytes: number;
+  readonly datasetBytes: number;
+  /** Infinity without a limit. */
+  readonly maxmemoryBytes: number;
+  /** The value of `usedBytes` at which a slotmesh node reaches its ceiling. Infinity for other servers. */
+  readonly ceilingBytes: number;
+  /** The `memory-ceiling` setting, which includes a reserve. Infinity for other servers. */
+  readonly ceilingSetting: number;
+  readonly isSlotmesh: boolean;
+  /** True if the eviction policy has keys to choose from. */
+  readonly canEvict: boolean;
+}
+
+/** A node that denies INFO counts as unlimited. */
+export async function readMemory(node: LiveNode): Promise<NodeMemory> {
+  const read = async (section: string): Promise<string> =>
+    (await node.text("INFO", section).catch(ignoreErrorReply)) ?? "";
+  const fields = infoFields(await read("memory"));
+  const number = (name: string): number => Number(fields.get(name)) || 0;
+  const usedBytes = number("used_memory") - number("mem_not_counted_for_evict");
+  const isSlotmesh = fields.get("mem_allocator") === "slotmesh-wasm";
+  const addressSpaceBytes = isSlotmesh ? ADDRESS_SPACE_BYTES : Infinity;
+  const [scope] = (fields.get("maxmemory_policy") ?? "").split("-");
+  // An empty node may receive keys that expire.
+  const canEvict =
+    scope === "allkeys" || (scope === "volatile" && !/^db0:.*,expires=0,/m.test(await read("keyspace")));
+  return {
+    usedBytes,
+    datasetBytes: number("used_memory_dataset"),
+    maxmemoryBytes: number("maxmemory") || Infinity,
+    ceilingBytes: fields.has("memory_headroom") ? usedBytes + number("memory_headroom") : addressSpaceBytes,
+    ceilingSetting: number("memory_ceiling") || addressSpaceBytes,
+    isSlotmesh,
+    canEvict,
+  };
+}
+
+/** Returns true if the node applies its `maxmemory` while it is a replica, which is not the default. */
+export async function appliesMaxmemoryAsReplica(node: LiveNode): Promise<boolean> {
+  const name = "replica-ignore-maxmemory";
+  return fieldsOf(await node.ask("CONFIG", "GET", name).catch(ignoreErrorReply)).get(name) === "no";
+}
