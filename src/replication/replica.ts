@@ -117,6 +117,11 @@ export class ReplicaMachine {
     return this.#wentDownAtMs;
   }
 
+  /** Bytes of the stream that wait until the RDB has loaded. */
+  get bufferedBytes(): number {
+    return this.#bufferedBytes;
+  }
+
   /** Bytes of the RDB received so far, and the total size if the master announced it. */
   get transferProgress(): { readonly received: number; readonly total: number | undefined } | undefined {
     return this.#phase.name === "transfer" ? this.#phase.payload.progress : undefined;

@@ -284,7 +284,7 @@ export const DIFFERENCES = {
   ],
   Server: [
     {
-      what: "The counts of keys with blocked clients in `INFO`",
+      what: "`INFO` has more fields, such as `pubsub_clients`, `evicted_scripts` and `acl_access_denied_auth`",
       example: "INFO clients",
       v7: "",
       v8: "total_blocking_keys_on_nokey:0",

@@ -113,6 +113,7 @@ import { memoryFields } from "./introspection/sections/memory.ts";
 import { peerSections } from "./introspection/sections/peers.ts";
 import { persistenceFields } from "./introspection/sections/persistence.ts";
 import { processSections } from "./introspection/sections/process.ts";
+import { redis8Sections } from "./introspection/sections/redis-8.ts";
 import { latencyOf, seriesSections } from "./introspection/sections/series.ts";
 import { resetStatistics, statsFields } from "./introspection/sections/stats.ts";
 import { logCrash } from "./lifecycle/crash-log.ts";
@@ -439,13 +440,12 @@ export class Node {
     const memoryUsage = memoryAdmin({ ...buffers, config, memory, keys, stats, defrag, idleMemory });
     const counters = { stats, keys, changes, eviction, defrag, tracking, pubsub, migration };
     const series = { config, table, stats, keys };
-    const info = new Info(config, {
+    const sections = {
       ...processSections(config, tls, shutdown),
       ...peerSections({
         config,
         clients,
         blockedClients,
-        blocking,
         tracking,
         replication,
         cluster,
@@ -456,8 +456,10 @@ export class Node {
       Persistence: () => persistenceFields({ conditions, changes, persistence, aof, replica }),
       Hotkeys: () => hotKeys.infoFields(),
       Stats: () => statsFields(counters),
-    });
-    const sampled = { ...series, info, master, cluster };
+    };
+    const measured = { acl, blocking, clients, commandLogs, persistence, replica, slotMigrations };
+    const info = new Info(config, sections, redis8Sections({ ...measured, config, stats, transactions }));
+    const sampled = { ...series, info, master, cluster, commandLogs, latencyMonitor };
     const metrics = new MetricsPort({ config, directory, domain, log }, () => collectSamples(sampled));
     this.metrics = metrics;
     const switches = { memory, rdb, cron, clients, expiry, scripting, aof, cluster };
@@ -476,7 +478,7 @@ export class Node {
       },
       info: (sections) => info.render(sections),
       latencyOf: (id) => latencyOf(stats, id),
-      resetStatistics: () => resetStatistics({ ...counters, memory, aof, slotStats }),
+      resetStatistics: () => resetStatistics({ ...counters, commandLogs, memory, aof, slotStats }),
     };
     config.watch("latency-tracking", (isOn) => (stats.tracksLatency = isOn));
 

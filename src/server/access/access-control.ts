@@ -83,7 +83,6 @@ export class NodeAccessControl implements AccessControl {
 
   /** Returns the INFO fields that count denials, which Redis 7.0 lacks. */
   denialFields(): Field[] {
-    if (this.parts.config.value("compat-version") === "7.0") return [];
     const { auth, command: cmd, key, channel, "tls-cert": tls_cert } = this.denials.totals;
     return Object.entries({ auth, cmd, key, channel, tls_cert }).map(([name, count]) => [
       `acl_access_denied_${name}`,

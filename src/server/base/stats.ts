@@ -98,6 +98,14 @@ export class Stats {
     if (this.tracksLatency) (this.latency[id] ??= new Histogram()).record((us * 1000) / count, count);
   }
 
+  recordBatch(requests: number, us: number): void {
+    const { totals } = this;
+    totals.batches++;
+    totals.batchUs += us;
+    if (requests > 0) totals.pipelines++;
+    totals.pipelinedRequests += requests;
+  }
+
   recordRejection(id: number, text: string): void {
     this.rejected[id]! += 1;
     this.recordErrorReply(text);

@@ -42,6 +42,7 @@ export interface ClientHost {
   onRepliesSent(client: ClientConnection, byteCount: number): void;
   /** Returns the enabled user that the verified certificate names, if `tls-auth-clients-user` is set. */
   certificateUser(connection: Connection): User | undefined;
+  closeOverInputLimit(client: ClientConnection): void;
   detach(client: ClientConnection): void;
   remove(client: ClientConnection): void;
 }
@@ -218,6 +219,10 @@ export class ClientConnection implements Client, ConnectionHandler {
     this.finish();
     this.host.log.warn(`Closing client ${this.address}: ${reason}`);
     this.connection.close();
+  }
+
+  closeOverInputLimit(): void {
+    this.host.closeOverInputLimit(this);
   }
 
   /** Closes after the replies of the current batch are sent. No more input runs. */
@@ -543,8 +548,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   bufferChunk(chunk: Uint8Array): void {
     if (this.isFinishing) return;
     this.#bufferedInput.add(chunk);
-    if (this.#bufferedInput.byteCount > this.inputLimit)
-      this.close("reached max query buffer length (client-query-buffer-limit)");
+    if (this.#bufferedInput.byteCount > this.inputLimit) this.closeOverInputLimit();
   }
 
   /** Returns true if CLIENT REPLY suppresses the reply that was just written. */

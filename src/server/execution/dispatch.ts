@@ -16,8 +16,6 @@ import type { Parts } from "./parts.ts";
 /** With more undecoded input than this, prefetching the keys of the following requests pays off. */
 const PIPELINE_BYTES = 128;
 
-const OVER_INPUT_LIMIT = "reached max query buffer length (client-query-buffer-limit)";
-
 const DB = STATE_DB >> 2;
 
 interface DispatchParts extends Parts<
@@ -69,7 +67,7 @@ export class Dispatcher {
     const { decoder, input } = client;
     client.lastActiveAtMs = requests.memory.nowMs;
     if (input.bufferedBytes < decoder.wanted) {
-      if (client.isOverInputLimit) client.close(OVER_INPUT_LIMIT);
+      if (client.isOverInputLimit) client.closeOverInputLimit();
       return false;
     }
     for (let attempt = 0; !input.load(client.isMaster); attempt++) {
@@ -99,6 +97,8 @@ export class Dispatcher {
     // A request that began in an earlier chunk directly precedes this chunk, so prefetching starts there.
     let prefetchedTo = decoder.keepFrom;
     let argumentCount = 0;
+    const startUs = timer.sinceUs;
+    const earlierRequests = traffic.requests;
     while (client.state === READY) {
       if (decoder.keepFrom === prefetchedTo && input.end - prefetchedTo > PIPELINE_BYTES) {
         memory.u32[DB] = client.database;
@@ -118,6 +118,7 @@ export class Dispatcher {
       output.ensureCapacity(client);
     }
     timer.stop(client);
+    this.parts.stats.recordBatch(traffic.requests - earlierRequests, timer.sinceUs - startUs);
     client.chunkBytes = nextChunkBytes(input.end - client.batchStart, argumentCount + decoder.argc);
     client.sendReplies(replies); // also flushes the log, which the offsets must include
     if (client.transaction === undefined) client.recordLogOffsets(this.parts.logs);
@@ -126,7 +127,7 @@ export class Dispatcher {
     if (client.state === READY) input.bufferRemainder();
     else input.release();
     if (client.isFinishing) this.parts.transactions.onClientClosed(client);
-    if (client.isOverInputLimit) client.close(OVER_INPUT_LIMIT);
+    if (client.isOverInputLimit) client.closeOverInputLimit();
     requests.trim();
     memory.ceiling.keepWorkingRoom();
   }

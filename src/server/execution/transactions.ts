@@ -135,6 +135,10 @@ export class NodeTransactions implements Transactions {
     return true;
   }
 
+  get watchedKeyCount(): number {
+    return this.#watches.keyCount;
+  }
+
   /** Unwatches all keys and returns false if one changed. Throws if a queued request was rejected. */
   mayRun(client: ClientConnection, transaction: Transaction): boolean {
     this.#watches.recheck(client);

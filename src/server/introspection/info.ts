@@ -1,5 +1,6 @@
 // INFO: sections of `field:value` lines. Names and order are those of Redis 7.0, so that tools can parse
-// them. Fields for features that slotmesh lacks (forks, modules, I/O threads) are zero.
+// them. Fields for features that slotmesh lacks (forks, modules, I/O threads) are zero. The fields of Redis 8
+// follow at the end of their section.
 import type { Config } from "../../config/config.ts";
 import { type Field, renderSections, type Section } from "../../resp/info-fields.ts";
 
@@ -8,6 +9,7 @@ const SECTION_NAMES = [
   "Clients",
   "Memory",
   "Persistence",
+  "Threads",
   "Stats",
   "Replication",
   "CPU",
@@ -32,7 +34,8 @@ export const ratio = (part: number, whole: number): string => (whole === 0 ? 0 :
 export class Info {
   constructor(
     private readonly config: Config,
-    private readonly sections: Sections,
+    private readonly sections: Omit<Sections, "Threads">,
+    private readonly redis8: Partial<Sections>,
   ) {}
 
   /** A sentinel has only a few sections, and a server lacks the Sentinel section. */
@@ -40,9 +43,12 @@ export class Info {
     return this.config.isSentinel ? SENTINEL_SECTIONS.has(name) : name !== "Sentinel";
   }
 
-  read(isWanted: (name: string) => boolean): readonly Section[] {
+  read(isWanted: (name: string) => boolean, withRedis8 = true): readonly Section[] {
+    const sources: readonly Partial<Sections>[] = withRedis8 ? [this.sections, this.redis8] : [this.sections];
     const names = SECTION_NAMES.filter((name) => this.has(name) && isWanted(name));
-    return names.map((name) => [name, this.sections[name]()]);
+    return names
+      .filter((name) => sources.some((source) => name in source))
+      .map((name) => [name, sources.flatMap((source) => source[name]?.() ?? [])]);
   }
 
   /**
@@ -57,6 +63,6 @@ export class Info {
     // Redis 7.0 has no Hotkeys section, so an empty one appears only on request.
     const isShown = ([name, fields]: Section): boolean =>
       name !== "Hotkeys" || fields.length > 0 || requested.has("hotkeys");
-    return renderSections(this.read(isWanted).filter(isShown));
+    return renderSections(this.read(isWanted, this.config.value("compat-version") === "8").filter(isShown));
   }
 }

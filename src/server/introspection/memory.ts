@@ -57,8 +57,10 @@ function measure(parts: MemoryParts, startupBytes: number): MemoryStats {
   const scripts = scripting.facts;
   const lua = scripts.memoryBytes + functions.memoryBytes;
   const buffers = aofBuffer + backlogBytes + replicaBuffers + clientBuffers + clusterLinks + lua;
+  const used = engineUsed + aofBuffer + logged + jsHeapBytes + clusterLinks + lua;
+  stats.observeMemory(used, memory.nowMs);
   return {
-    used: engineUsed + aofBuffer + logged + jsHeapBytes + clusterLinks + lua,
+    used,
     peak: stats.peakMemoryBytes,
     startup: startupBytes,
     overhead: startupBytes + buffers,

@@ -5,6 +5,7 @@ import type { ActiveExpiry } from "../writes/active-expiry.ts";
 import type { Defrag } from "../writes/defrag.ts";
 import type { IdleMemory } from "../writes/idle-memory.ts";
 import type { NodePubSub } from "../pubsub/pubsub.ts";
+import type { CommandLogs } from "../execution/command-log.ts";
 import type { NodeFunctions } from "../execution/scripting/functions.ts";
 import type { NodeScripting } from "../execution/scripting/scripting.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
@@ -19,6 +20,7 @@ import type { Sentinel } from "../sentinel/sentinel.ts";
 import type { LowerModules } from "../execution/parts.ts";
 
 interface Modules extends LowerModules {
+  readonly commandLogs: CommandLogs;
   readonly cron: Cron;
   readonly ports: Ports;
   readonly expiry: ActiveExpiry;

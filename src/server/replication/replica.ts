@@ -11,6 +11,7 @@ import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-even
 import { bytesOf } from "../../resp/byte-text.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
+import { LinkStatistics } from "./link-statistics.ts";
 import { ReplicaLoader, type ReplicaLoaderParts } from "./replica-loader.ts";
 import { SyncedOffset } from "./synced-offset.ts";
 import type { Config } from "../../config/config.ts";
@@ -51,6 +52,8 @@ export class ReplicationReplica {
   readonly failoverReplied = new Emitter<[refusal: string | undefined]>();
   /** Set by the cluster to stop acknowledgements while another replica may be promoted. */
   isFenced = false;
+  /** Since the current master was set. */
+  link = new LinkStatistics();
   #connection: Connection | undefined;
   #attempt = 0;
   #loader: ReplicaLoader | undefined;
@@ -176,9 +179,14 @@ export class ReplicationReplica {
     this.#isFeeding = true;
     try {
       for (let next = this.#eventQueue.shift(); next !== undefined; next = this.#eventQueue.shift()) {
-        if (next.type === "replicate") this.#reportedZeroOffset = true;
+        if (next.type === "replicate") {
+          this.#reportedZeroOffset = true;
+          this.link = new LinkStatistics();
+        }
         const wasReplica = role.isReplica;
-        const effects = this.machine.step(next, nowMs());
+        const now = nowMs();
+        const effects = this.machine.step(next, now);
+        this.link.observe(this.machine, now);
         role.isReplica = this.machine.master !== undefined;
         conditions.isMasterLinkDown.value = role.isReplica && !this.machine.isOnline;
         for (const effect of effects) this.#execute(effect);
@@ -222,6 +230,7 @@ export class ReplicationReplica {
   }
 
   #connect(host: string, port: number): void {
+    this.link.onConnecting();
     const attempt = ++this.#attempt;
     const refused = contained((error: unknown) => {
       if (attempt === this.#attempt) this.feed({ type: "closed", reason: reasonOf(error) });

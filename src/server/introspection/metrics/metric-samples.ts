@@ -9,7 +9,7 @@ import type { Info } from "../info.ts";
 import { commandCounters, commandLatencies, databaseSizes, type SeriesParts } from "../sections/series.ts";
 import type { Parts } from "../parts.ts";
 
-interface SampleParts extends SeriesParts, Parts<"master" | "cluster"> {
+interface SampleParts extends SeriesParts, Parts<"master" | "cluster" | "commandLogs" | "latencyMonitor"> {
   readonly info: Info;
 }
 
@@ -81,7 +81,7 @@ const LABELLED_SECTIONS: Readonly<Record<string, (parts: SampleParts) => readonl
 };
 
 export function collectSamples(parts: SampleParts): readonly Sample[] {
-  const { cluster, info, master } = parts;
+  const { cluster, config, info, master } = parts;
   const clusterFields =
     cluster === undefined ? [] : clusterInfoFields(cluster.state, cluster.bus.linksOverLimit);
   const sections = info.read((name) => !(name in LABELLED_SECTIONS));
@@ -90,6 +90,13 @@ export function collectSamples(parts: SampleParts): readonly Sample[] {
     gauge("up", 1),
     gauge("instance_info", 1, labelsOf(values, INSTANCE_LABELS)),
     ...singleValues(values),
+    gauge(
+      "start_time_seconds",
+      Math.floor(numberOf(values.get("server_time_usec")) / 1e6) - numberOf(values.get("uptime_in_seconds")),
+    ),
+    gauge("config_maxclients", config.number("maxclients")),
+    gauge("config_maxmemory", config.number("maxmemory")),
+    ...slowEventSamples(parts),
     ...masterLinkSamples(values),
     ...master.replicas.map(replicaStatus).flatMap(replicaSamples),
     ...Object.entries(LABELLED_SECTIONS).flatMap(([name, read]) => (info.has(name) ? read(parts) : [])),
@@ -105,10 +112,31 @@ function singleValues(values: FieldValues): readonly Sample[] {
 }
 
 function masterLinkSamples(values: FieldValues): readonly Sample[] {
+  if (!values.has("master_host")) return [];
   const labels = labelsOf(values, ["master_host", "master_port"]);
-  return Object.entries(MASTER_LINK_METRICS).flatMap(([field, name]) =>
-    values.has(field) ? gauge(name, numberOf(values.get(field)), labels) : [],
-  );
+  return [
+    gauge("slave_info", 1, { ...labels, read_only: labelOf(values.get("slave_read_only")) }),
+    ...Object.entries(MASTER_LINK_METRICS).map(([field, name]) =>
+      gauge(name, numberOf(values.get(field)), labels),
+    ),
+  ];
+}
+
+function slowEventSamples({ commandLogs: { slow }, latencyMonitor }: SampleParts): readonly Sample[] {
+  const [newest] = slow.newest(1);
+  return [
+    gauge("slowlog_length", slow.length),
+    gauge("slowlog_last_id", newest?.id ?? 0),
+    gauge("last_slow_execution_duration_seconds", (newest?.value ?? 0) / 1e6),
+    ...latencyMonitor.all.flatMap(({ event, samples }) => {
+      const { atSeconds, ms } = samples.at(-1)!;
+      const labels = { event_name: event };
+      return [
+        gauge("latency_spike_last", atSeconds, labels),
+        gauge("latency_spike_duration_seconds", ms / 1000, labels),
+      ];
+    }),
+  ];
 }
 
 function replicaSamples({ ip, port, state, offset, lag }: ReplicaStatus): readonly Sample[] {

@@ -13,6 +13,10 @@ connected_clients
 blocked_clients
 maxclients max_clients
 tracking_clients
+pubsub_clients
+watching_clients
+total_watched_keys
+total_blocking_keys
 clients_in_timeout_table
 cluster_connections
 client_recent_max_output_buffer client_recent_max_output_buffer_bytes
@@ -30,6 +34,9 @@ used_memory_peak memory_used_peak_bytes
 used_memory_overhead memory_used_overhead_bytes
 used_memory_startup memory_used_startup_bytes
 used_memory_dataset memory_used_dataset_bytes
+used_memory_lua memory_used_lua_bytes
+used_memory_scripts memory_used_scripts_bytes
+number_of_cached_scripts
 maxmemory memory_max_bytes
 memory_ceiling memory_ceiling_bytes
 memory_reserve memory_reserve_bytes
@@ -124,6 +131,14 @@ used_cpu_sys cpu_sys_seconds_total
 used_cpu_user cpu_user_seconds_total
 used_cpu_sys_main_thread cpu_sys_main_thread_seconds_total
 used_cpu_user_main_thread cpu_user_main_thread_seconds_total
+evicted_scripts evicted_scripts_total
+client_query_buffer_limit_disconnections client_query_buffer_limit_disconnections_total
+client_output_buffer_limit_disconnections client_output_buffer_limit_disconnections_total
+acl_access_denied_auth acl_access_denied_auth_total
+acl_access_denied_cmd acl_access_denied_cmd_total
+acl_access_denied_key acl_access_denied_key_total
+acl_access_denied_channel acl_access_denied_channel_total
+unexpected_error_replies
 total_error_replies
 total_reads_processed
 total_writes_processed`;
@@ -143,6 +158,15 @@ export const METRIC_NAMES: ReadonlyMap<string, MetricName> = new Map([
 const HELP_TEXTS: Readonly<Record<string, string>> = {
   up: "Always 1: the node answered the scrape.",
   instance_info: "Always 1; the labels describe the node's role, version and process.",
+  start_time_seconds: "Unix time at which the node started.",
+  config_maxclients: "The maxclients directive.",
+  config_maxmemory: "The maxmemory directive, in bytes.",
+  slowlog_length: "Number of entries in the slow log.",
+  slowlog_last_id: "ID of the newest slow log entry.",
+  last_slow_execution_duration_seconds: "Duration of the newest slow log entry.",
+  latency_spike_last: "Unix time of the latest latency spike, per event.",
+  latency_spike_duration_seconds: "Duration of the latest latency spike, per event.",
+  slave_info: "Always 1 on a replica; the labels name its master.",
   master_link_up: "1 if this replica's link to its master is up, otherwise 0.",
   master_last_io_seconds_ago:
     "Seconds since this replica received data from its master; -1 if the link is down.",

@@ -6,7 +6,7 @@ import type { Sections } from "../info.ts";
 import type { Parts } from "../parts.ts";
 
 type PeerParts = Parts<
-  "config" | "clients" | "blockedClients" | "blocking" | "tracking" | "replication" | "cluster" | "sentinel"
+  "config" | "clients" | "blockedClients" | "tracking" | "replication" | "cluster" | "sentinel"
 >;
 
 export function peerSections(parts: PeerParts): Sections<"Clients" | "Replication" | "Cluster" | "Sentinel"> {
@@ -44,14 +44,5 @@ function clientFields(parts: PeerParts): readonly Field[] {
     ["blocked_clients", blocked],
     ["tracking_clients", tracking.clientCount],
     ["clients_in_timeout_table", blockedClients.withTimeoutCount],
-    ...(config.text("compat-version") === "8" ? blockingKeyFields(parts) : []),
-  ];
-}
-
-function blockingKeyFields({ blocking }: PeerParts): readonly Field[] {
-  const { all, onDeletion } = blocking.keyCounts();
-  return [
-    ["total_blocking_keys", all],
-    ["total_blocking_keys_on_nokey", onDeletion],
   ];
 }

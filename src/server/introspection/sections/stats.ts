@@ -9,13 +9,15 @@ interface StatsParts extends Parts<
   readonly migration: { readonly cachedLinkCount: number };
 }
 
-interface ResetParts extends StatsParts, Parts<"aof" | "memory"> {
+interface ResetParts extends StatsParts, Parts<"aof" | "commandLogs" | "memory"> {
   readonly slotStats: { reset(): void };
 }
 
 export function resetStatistics(parts: ResetParts): void {
   const { aof, changes, defrag, eviction, keys, memory, slotStats, stats } = parts;
   stats.reset(memory.usedBytes);
+  stats.peakMemoryAtMs = memory.nowMs;
+  parts.commandLogs.slow.resetTotals();
   keys.resetLookups();
   keys.resetLazyFreed();
   keys.resetExpiredFields();
