@@ -3,14 +3,12 @@
 // needs no permission for CLUSTER FAILOVER.
 import type { Header, NodeId } from "../bus/message.ts";
 import type { ClusterNode } from "../node.ts";
-import { type Answer, OK } from "../requests/request.ts";
 import type { StepContext } from "../step-context.ts";
 import { hasNeverSynced, startManual } from "./manual-failover.ts";
 
-export function inviteReplica(step: StepContext, id: NodeId): Answer {
+export function inviteReplica(step: StepContext, id: NodeId): void {
   const link = step.state.nodes.get(id)?.link;
   if (link !== undefined) step.send(link, { type: "mfStart" });
-  return OK;
 }
 
 /** Handles MFSTART on a replica. The header distinguishes a late request that its master sent as a replica. */

@@ -35,7 +35,10 @@ export function answerRequest(step: StepContext, request: ClusterRequest): Answe
     return OK;
   }
   if (request.type === "meet") return meet(step, request);
-  if (request.type === "inviteReplica") return inviteReplica(step, request.node);
+  if (request.type === "inviteReplica") {
+    inviteReplica(step, request.node);
+    return OK;
+  }
   // These requests come from an atomic slot migration (see ownership-transfer.ts). They are handled before
   // the check for a save error below. The migration's target has taken the slots or not, whether or not this
   // node can save nodes.conf, so this node must be able to act on that outcome.
