@@ -49,7 +49,7 @@ export class LiveNode {
   initialView!: NodeView;
 
   private constructor(
-    private readonly link: CommandLink,
+    private link: CommandLink,
     readonly replyTimeoutMs: number,
   ) {}
 
@@ -116,6 +116,14 @@ export class LiveNode {
 
   async text(...request: readonly Part[]): Promise<string> {
     return String(await this.ask(...request));
+  }
+
+  /** Replaces the connection. A node selects the user of a certificate only when a client connects. */
+  async reconnect(): Promise<void> {
+    const { link } = await LiveNode.open(this.target, this.replyTimeoutMs);
+    if (this.isClosed) return link.close();
+    this.link.close();
+    this.link = link;
   }
 
   close(): void {

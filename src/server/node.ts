@@ -226,7 +226,7 @@ export class Node {
     status.crashed.on((cause) => this.onCrash(cause));
 
     // connections
-    const users = configuredUsers(config, commands);
+    const users = configuredUsers(config, commands, undefined, (text) => log.warn(text));
     const clients = (this.clients = new Clients({
       config,
       frame,

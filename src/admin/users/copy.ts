@@ -7,8 +7,9 @@ import { OperatorError } from "../operator-error.ts";
 import type { Dialogue } from "../dialogue.ts";
 import { displayed } from "./definitions.ts";
 import { changesBetween, type UserChange } from "./differences.ts";
-import { canRun, REPLICATION_COMMANDS } from "./login.ts";
-import { isCorrupted, NodeUsers, readPeerLogin, unsavedWarning } from "./node-users.ts";
+import { canRun, isCertified, REPLICATION_COMMANDS, userOf } from "./login.ts";
+import { NodeLogins, operatorLogin } from "./node-logins.ts";
+import { isCorrupted, NodeUsers, unsavedWarning } from "./node-users.ts";
 
 export interface UserCopy {
   /** Lines for the plan that the operator confirms. */
@@ -41,7 +42,7 @@ export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: b
       ? { ...NO_COPY, plan: [`Warning: the users are not copied: ${source.message}`] }
       : NO_COPY;
   }
-  const warnings = await checkPeerLogin(source, node, isReplica);
+  const warnings = await checkLogins(source, node, isReplica);
   // A node without ACL can join a cluster that has only the default user.
   const reading = NodeUsers.read(node);
   const target = await (source.users.size === 1 ? reading.catch(ignoreErrorReply) : reading);
@@ -66,10 +67,27 @@ export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: b
   };
 }
 
-async function checkPeerLogin({ users }: NodeUsers, node: LiveNode, isReplica: boolean): Promise<string[]> {
-  const login = await readPeerLogin(node);
+async function checkLogins(
+  { node: entry, users }: NodeUsers,
+  node: LiveNode,
+  isReplica: boolean,
+): Promise<string[]> {
+  const [own, other = own] = await Promise.all([NodeLogins.read(node), NodeLogins.read(entry)]);
+  if (own === undefined || other === undefined) return [];
+  const needsCertificate =
+    isCertified(users, operatorLogin(entry.target, other.logsInByCertificate)) &&
+    !canRun(users, operatorLogin(entry.target, false), ["cluster|nodes"]);
+  if (needsCertificate && !own.logsInByCertificate)
+    throw new OperatorError(
+      `${node.address} would not log this command in by its certificate: set its tls-auth-clients and tls-auth-clients-user as on the other nodes`,
+    );
+  const login = own.loginAt(other, "tls-replication");
   if (login === undefined || canRun(users, login, REPLICATION_COMMANDS)) return [];
-  const problem = `${node.address} cannot replicate as the user ${displayed(login.name)}: set its masteruser and masterauth as on the other nodes`;
+  const alternative =
+    login.commonName === undefined
+      ? ""
+      : `, or let the user ${displayed(login.commonName)} of its certificate replicate`;
+  const problem = `${node.address} cannot replicate as the user ${displayed(userOf(users, login))}: set its masteruser and masterauth as on the other nodes${alternative}`;
   if (isReplica) throw new OperatorError(problem);
   return [`Warning: ${problem}.`];
 }
@@ -77,7 +95,7 @@ async function checkPeerLogin({ users }: NodeUsers, node: LiveNode, isReplica: b
 async function copy(
   target: NodeUsers,
   changes: readonly UserChange[],
-  { username, password = "" }: Target,
+  { username, password, tls }: Target,
   dialogue: Dialogue,
 ): Promise<void> {
   const { node } = target;
@@ -85,7 +103,8 @@ async function copy(
     `Interrupted: ${node.address} may have some of the users. Run the same command again to resume.`;
   // The connection may use the default user, so switch to the operator's user before the default user changes.
   for (const change of changes) if (change.name !== DEFAULT_USER) await target.apply(change);
-  if (username !== undefined) await node.ask("AUTH", username, password);
+  if (username !== undefined) await node.ask("AUTH", username, password ?? "");
+  else if (password === undefined && tls?.commonName !== undefined) await node.reconnect();
   for (const change of changes) if (change.name === DEFAULT_USER) await target.apply(change);
   try {
     if (!(await target.save())) dialogue.printLine(unsavedWarning([node.address]));

@@ -3,7 +3,7 @@ import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import type { Target } from "../../client/resp-client.ts";
 import type { Config } from "../../config/config.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import { environment } from "./definitions.ts";
 
 /** Credentials as byte strings. */
@@ -11,6 +11,8 @@ export interface Login {
   readonly name: string;
   /** Empty if there is no password. */
   readonly password: string;
+  /** The CN of the client's certificate, if the server has `tls-auth-clients-user CN`. */
+  readonly commonName?: string | undefined;
 }
 
 /** The users of a running node, of a configuration or of an ACL file. */
@@ -35,7 +37,26 @@ export const peerLogin = (masteruser: string, masterauth: string): Login => ({
 export const configuredPeerLogin = (config: Config): Login =>
   peerLogin(config.text("masteruser"), config.text("masterauth"));
 
-export function isAccepted(users: UserLookup, { name, password }: Login): boolean {
+/** True if a node with these directives logs a client in as the user that its certificate names. */
+export const logsInByCertificate = (
+  text: (name: "tls-auth-clients" | "tls-auth-clients-user") => string,
+): boolean => text("tls-auth-clients-user").toLowerCase() === "cn" && text("tls-auth-clients") !== "no";
+
+export const withCertificate = (login: Login, commonName: string | undefined): Login => ({
+  ...login,
+  commonName: commonName ? fromUnicode(commonName) : undefined,
+});
+
+/** True if the certificate selects the user. A password overrides the certificate, because the client sends AUTH. */
+export const isCertified = (users: UserLookup, { password, commonName }: Login): boolean =>
+  password === "" && commonName !== undefined && users.get(commonName)?.rules.isEnabled === true;
+
+export const userOf = (users: UserLookup, login: Login): string =>
+  isCertified(users, login) ? login.commonName! : login.name;
+
+export function isAccepted(users: UserLookup, login: Login): boolean {
+  if (isCertified(users, login)) return true;
+  const { name, password } = login;
   const rules = users.get(name)?.rules;
   if (rules?.isEnabled !== true) return false;
   return rules.isPasswordless || rules.hasPassword(password);
@@ -49,7 +70,7 @@ export function isAllowed(users: UserLookup, name: string, command: string): boo
 }
 
 export const canRun = (users: UserLookup, login: Login, commands: readonly string[]): boolean =>
-  isAccepted(users, login) && commands.every((command) => isAllowed(users, login.name, command));
+  isAccepted(users, login) && commands.every((command) => isAllowed(users, userOf(users, login), command));
 
 /** Always names the user, because a server rejects `AUTH password` if its default user needs no password. */
 export const credentialsOf = ({ name, password }: Login): Pick<Target, "username" | "password"> =>

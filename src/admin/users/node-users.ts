@@ -1,6 +1,6 @@
 // Reads, changes and saves the users of one running node.
 import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
-import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
+import type { ReplyValue } from "../../resp/reply-reader.ts";
 import { ignoreErrorReply, type LiveNode, NodeReplyError } from "../live-cluster.ts";
 import { OperatorError } from "../operator-error.ts";
 import {
@@ -11,7 +11,6 @@ import {
   replacementRules,
 } from "./definitions.ts";
 import type { UserChange } from "./differences.ts";
-import { type Login, peerLogin } from "./login.ts";
 
 const textsOf = (reply: ReplyValue): string[] =>
   Array.isArray(reply) ? reply.map((each) => fromUnicode(String(each))) : [];
@@ -66,17 +65,6 @@ async function ruleNamesOf(node: LiveNode): Promise<ReadonlySet<string>> {
   const categories = await list();
   const commands = await Promise.all(categories.map((name) => list(name)));
   return new Set([...categories.map((name) => `@${name}`), ...commands.flat()]);
-}
-
-/** Returns the node's `masteruser` and `masterauth`, or undefined if they cannot be read. */
-export async function readPeerLogin(node: LiveNode): Promise<Login | undefined> {
-  const fields = fieldsOf(
-    await node.ask("CONFIG", "GET", "masteruser", "masterauth").catch(ignoreErrorReply),
-  );
-  const [name, password] = [fields.get("masteruser"), fields.get("masterauth")];
-  if (typeof name !== "string" || typeof password !== "string" || isCorrupted(name + password))
-    return undefined;
-  return peerLogin(fromUnicode(name), fromUnicode(password));
 }
 
 /** Replies are decoded as UTF-8, which replaces invalid bytes. */

@@ -5,10 +5,15 @@ import {
   defaultLogin,
   isAccepted,
   type Login,
+  peerLogin,
+  logsInByCertificate,
+  userOf,
+  withCertificate,
   REPLICATION_COMMANDS,
 } from "../../admin/users/login.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
+import { loadTlsContext } from "../../config/tls.ts";
 import { configuredUsers } from "../../config/users.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 
@@ -25,14 +30,24 @@ const SENTINEL_COMMANDS = [
   "client|kill",
 ];
 
-/** Returns the default user's login or else `masteruser`. Throws a StartError if neither may manage the node. */
+/** The supervisor, the sentinels and the replicas all present the node's certificate. */
+const certifiedName = (config: Config): string | undefined =>
+  logsInByCertificate((name) => config.text(name)) ? loadTlsContext(config)?.commonName : undefined;
+
+/**
+ * Returns the login of the default user, of `masteruser` or of the certificate. Throws a StartError if none may
+ * manage the node.
+ */
 export function supervisorLogin(config: Config): Login {
   const users = configuredUsers(config, commandTable);
   const commands = config.flag("cluster-enabled") ? SUPERVISOR_COMMANDS : SENTINEL_COMMANDS;
-  const logins = [defaultLogin(config), configuredPeerLogin(config)];
+  const commonName = certifiedName(config);
+  const logins = [defaultLogin(config), configuredPeerLogin(config), peerLogin("", "")].map((each) =>
+    withCertificate(each, commonName),
+  );
   // Prefer an unrestricted user: `slotmesh chaos` sends further commands, and sentinels need a channel.
   const login =
-    logins.find((each) => isAccepted(users, each) && !users.get(each.name)!.isRestricted) ??
+    logins.find((each) => isAccepted(users, each) && !users.get(userOf(users, each))!.isRestricted) ??
     logins.find((each) => canRun(users, each, commands));
   if (login === undefined) throw accessError("manage the nodes", commands);
   return login;
@@ -40,7 +55,8 @@ export function supervisorLogin(config: Config): Login {
 
 /** Throws a StartError if replicas could not sync with their masters. */
 export function requireReplicationAccess(config: Config): void {
-  if (!canRun(configuredUsers(config, commandTable), configuredPeerLogin(config), REPLICATION_COMMANDS))
+  const login = withCertificate(configuredPeerLogin(config), certifiedName(config));
+  if (!canRun(configuredUsers(config, commandTable), login, REPLICATION_COMMANDS))
     throw accessError("replicate", REPLICATION_COMMANDS);
 }
 
