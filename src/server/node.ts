@@ -476,7 +476,7 @@ export class Node {
       get isReplica() {
         return role.isReplica;
       },
-      info: (sections) => info.render(sections),
+      info: (names) => info.render(names),
       latencyOf: (id) => latencyOf(stats, id),
       resetStatistics: () => resetStatistics({ ...counters, commandLogs, memory, aof, slotStats }),
     };
