@@ -223,11 +223,11 @@ export class Faults {
     const isSettled = (server: Server): boolean =>
       server.isRunning && this.cluster.shardOf(server).filter(({ isMaster }) => isMaster).length === 1;
     if (this.profile.crashes === "wholeShards" && !servers.every(isSettled)) return;
-    const late = servers.filter(({ isMaster }) => this.#random.chance(isMaster ? 0.4 : 0.1));
+    const late = new Set(servers.filter(({ isMaster }) => this.#random.chance(isMaster ? 0.4 : 0.1)));
     for (const server of servers) server.losePower();
     await Promise.all(
       servers.map((server) =>
-        late.includes(server) ? this.#restartSecondsLater(server) : this.#restartLater(server),
+        late.has(server) ? this.#restartSecondsLater(server) : this.#restartLater(server),
       ),
     );
   }
