@@ -185,12 +185,13 @@ function addChild(
   const node = Path.node(levels - 1);
   if (Inner.count(node) < INNER_CHILDREN) return putChild(node, index, child, cells, score, item);
   const right = takeSpare();
-  // When appending, keep the old node full, so that sorted insertions produce full nodes.
-  const kept = index == INNER_CHILDREN ? INNER_CHILDREN : INNER_CHILDREN / 2;
+  // At either end, leave one node full, so that sorted insertions produce full nodes. An RDB is in descending
+  // order, and must not need more memory than the set that was saved.
+  const kept = index == INNER_CHILDREN || index <= 1 ? index : INNER_CHILDREN / 2;
   Inner.move(right, 0, node, kept, INNER_CHILDREN - kept);
   Inner.setCount(right, INNER_CHILDREN - kept);
   Inner.setCount(node, kept);
-  if (index < kept) putChild(node, index, child, cells, score, item);
+  if (index < kept || kept == 0) putChild(node, index, child, cells, score, item);
   else putChild(right, index - kept, child, cells, score, item);
   const below = cellsBelow(right);
   if (levels > 1) {

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Checks } from "../../../../src/engine/checked.ts";
+import { heapShape } from "../../../../src/engine/shapes.ts";
 import { unconnected } from "../../../../src/io/sockets.ts";
 import { createStreamClient } from "../../../../src/server/execution/stream-client.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -247,4 +248,15 @@ test.each(["4gb", "64gb"])("maxmemory %s starts with a warning", (maxmemory) => 
   expect(readFileSync(join(directory, "node.log"), "utf8")).toContain(
     "maxmemory-policy applies at that size",
   );
+});
+
+});
+
+test("a sorted set needs no more memory after a restart", () => {
+  const subject = new Subject();
+  subject.ask("ZADD", "z", ...Array.from({ length: 40_000 }, (_, index) => index >> 1));
+  const innerNodes = ({ node }: Subject) =>
+    heapShape(node.memory).classes.find((sizeClass) => sizeClass.bytes === 1024)!.blocks;
+  const before = innerNodes(subject);
+  expect(innerNodes(subject.restarted())).toBeLessThanOrEqual(before);
 });
