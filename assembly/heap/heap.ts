@@ -252,6 +252,16 @@ export function freeSlab(page: u32): void {
   freeRun(page, 1);
 }
 
+/** Releases the empty slabs that `free` has kept. */
+export function freeEmptySlabs(): void {
+  for (let head = CLASS_SLAB; head < CLASS_SLAB + (classes << 2); head += 4) {
+    const page = load<u32>(head);
+    if (page == 0 || load<u16>(Page.record(page), USED) != 0) continue;
+    unlink(head, Page.record(page));
+    freeSlab(page);
+  }
+}
+
 function tailOf(index: u32): u32 {
   return PAGE % load<u32>(CLASS_SIZE + (index << 2));
 }

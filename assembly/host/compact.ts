@@ -3,14 +3,18 @@
 //
 // Values move, so the host calls it only between commands.
 import { STATE_NOW_MS, STATE_RESERVE_PAGES } from "../abi";
+import { freeEmptySlabs } from "../heap/heap";
 import { KIND, Page, SLAB, availablePages, growToLimit, hasRun, setFence } from "../heap/pages";
 import { Quarantine } from "../heap/quarantine";
 import { reclaim } from "../heap/reclaim";
 import { isBuffer } from "../heap/reserve";
 import { FIXED, forgetOwners, isLarge, isMovable, slideBlocks } from "../heap/slide";
-import { endQuarantine, quarantine, quarantineSurplus, surplusSlabs } from "../heap/sparse";
+import { endQuarantine, quarantine, quarantineSurplus, relocate, surplusSlabs } from "../heap/sparse";
 import { Window, selectCheapest, selectLongest } from "../heap/window";
 import { beginList } from "../keyspace/keylist";
+import { isInlineValue, relocateRecord } from "../kinds/kind";
+import { DefragBudget, RELOCATED } from "../kinds/relocation";
+import { Value } from "../rdb/load";
 import { trimReadBuffers } from "../rdb/read";
 import { trimOutput } from "../rdb/write";
 import { Record } from "../wire/record";
@@ -19,6 +23,9 @@ import { beginDefrag, defrag } from "./defrag";
 /** A window fails if the pass finds a fixed block in it. The next window avoids that block. */
 const MAX_WINDOWS: u32 = 4;
 const MAX_FORCED_WINDOWS: u32 = 16;
+/** A budget that covers any value. */
+const UNLIMITED: i32 = 1 << 30;
+const LARGE_BUFFER_BYTES: u32 = 1048576;
 /** 64 MiB. */
 const PREFERRED_RUN: u32 = 1024;
 /** Pause after a failed compaction, per page of memory: some times the duration of a slow pass. */
@@ -30,10 +37,14 @@ let failedAtMs: f64 = 0;
 
 /** Frees the buffers that an earlier command has left large. */
 export function trimBuffers(): void {
-  beginList();
-  Record.begin();
-  trimOutput();
-  trimReadBuffers();
+  freeBuffersAbove(LARGE_BUFFER_BYTES);
+}
+
+function freeBuffersAbove(keptBytes: u32): void {
+  beginList(keptBytes);
+  Record.begin(keptBytes);
+  trimOutput(keptBytes);
+  trimReadBuffers(keptBytes);
 }
 
 /**
@@ -43,7 +54,8 @@ export function trimBuffers(): void {
  */
 export function compact(run: u32, pages: u32, isForced: bool): bool {
   if (hasRoom(run, pages)) return true;
-  trimBuffers();
+  freeBuffersAbove(0); // they cannot move
+  freeEmptySlabs();
   while (!hasRoom(run, pages) && reclaim()) {}
   if (hasRoom(run, pages)) return true;
   const nowMs = load<f64>(STATE_NOW_MS);
@@ -70,7 +82,12 @@ function hasRoom(run: u32, pages: u32): bool {
 function runPass(): void {
   while (reclaim()) {} // the pass does not visit deleted values
   beginDefrag();
-  while (defrag(i32.MAX_VALUE >> 1)) {}
+  while (defrag(UNLIMITED)) {}
+  for (let value = Value.firstOpen(); value != 0; value = Value.nextOpen(value)) {
+    Value.setBuilt(value, relocate(Value.built(value)));
+    DefragBudget.left = UNLIMITED;
+    if (!isInlineValue(Value.built(value))) assert(relocateRecord(Value.built(value), 0) == RELOCATED);
+  }
 }
 
 function joinFreePages(run: u32, maxWindows: u32): void {

@@ -11,9 +11,10 @@ const MAX_RETAINED_CAPACITY: u32 = 65536;
 let list: usize = 0;
 let count: u32 = 0;
 
-export function beginList(): void {
+/** Empties the list, and frees it if it is larger than `keptBytes`. */
+export function beginList(keptBytes: u32 = MAX_RETAINED_CAPACITY): void {
   count = 0;
-  if (list == 0 || sizeOf(list) <= MAX_RETAINED_CAPACITY) return;
+  if (list == 0 || sizeOf(list) <= keptBytes) return;
   free(list);
   list = 0;
 }

@@ -2,9 +2,9 @@
 // untrusted because it can come from RESTORE or from a peer. The value is built outside the keyspace
 // (builder.ts) and stored once it is complete.
 //
-//   load state (64 bytes):
+//   load state (68 bytes):
 //     | entry u32 | RDB type u16 | counted u8 | kept u8 | left u64 | read u32 | written u32 |
-//     | stream load state, 40 bytes (stream/builder.ts) |
+//     | stream load state, 40 bytes (stream/builder.ts) | next open value u32 |
 //
 //     entry:    the heap block with the key and the value under construction
 //     kept:     0 if the value is only validated
@@ -79,10 +79,21 @@ import { hasFieldTimes, headCount, headTimeMs, readHead } from "./hash/in";
 
 const EARLIEST_TIME: usize = 16;
 const STREAM_STATE: u32 = 24;
-const VALUE_BYTES: u32 = STREAM_STATE + STREAM_STATE_BYTES;
+const NEXT_OPEN: u32 = STREAM_STATE + STREAM_STATE_BYTES;
+const VALUE_BYTES: u32 = NEXT_OPEN + 4;
+/** Head of the list of all load states. Compaction must find these values, which are not in the keyspace. */
+const FIRST_OPEN: usize = memory.data(4);
+/** The usual load state. A heap block would be an obstacle to compaction, because the host has its address. */
+const STATIC_STATE: usize = memory.data(VALUE_BYTES);
 
 /** Accessors for the load state. */
 export abstract class Value {
+  @inline static firstOpen(): usize {
+    return load<u32>(FIRST_OPEN);
+  }
+  @inline static nextOpen(value: usize): usize {
+    return load<u32>(value + NEXT_OPEN);
+  }
   @inline static built(value: usize): usize {
     return load<u32>(value);
   }
@@ -168,11 +179,13 @@ export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, 
   if (valueType == 0) return RDB_PAYLOAD_DAMAGED;
   const entry = newBuilt(valueType, key, keyLength, expireAtMs);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
-  const value = alloc(VALUE_BYTES);
+  const value = Value.firstOpen() == 0 ? STATIC_STATE : alloc(VALUE_BYTES);
   if (value == 0) {
     dispose(entry);
     return REFUSED_OUT_OF_MEMORY;
   }
+  store<u32>(value + NEXT_OPEN, <u32>Value.firstOpen());
+  store<u32>(FIRST_OPEN, <u32>value);
   Value.setBuilt(value, entry);
   store<u32>(value, type, 4);
   store<u8>(value, <u8>isKept, 7);
@@ -330,12 +343,19 @@ export function rdbStore(value: usize, database: u32): i32 {
   if (!ASC_NO_ASSERT) trackLoaded(entry);
   Entry.setClock(entry, load<u32>(STATE_ACCESS_CLOCK));
   if (!placeAsNew(database, entry)) return REFUSED_OUT_OF_MEMORY;
-  free(value);
+  freeState(value);
   return 1;
 }
 
 /** Frees a value that was not stored, and its load state. */
 export function rdbClose(value: usize): void {
   dispose(Value.built(value));
-  free(value);
+  freeState(value);
+}
+
+function freeState(value: usize): void {
+  let link = FIRST_OPEN;
+  while (<usize>load<u32>(link) != value) link = load<u32>(link) + NEXT_OPEN;
+  store<u32>(link, <u32>Value.nextOpen(value));
+  if (value != STATIC_STATE) free(value);
 }

@@ -232,13 +232,13 @@ function expand(ptr: usize, packed: u32, size: u32, which: u32): bool {
   return lzfDecompress(ptr, packed, block, size) || failCorrupt();
 }
 
-/** Frees the buffers for decompressed strings that have grown large. */
-export function trimReadBuffers(): void {
-  for (let at = BLOCKS; at < BLOCKS + 8; at += 4) {
-    const block = <usize>load<u32>(at);
-    if (block == 0 || sizeOf(block) <= KEPT_ROOM) continue;
+/** Frees the buffers for decompressed strings that are larger than `keptBytes`. */
+export function trimReadBuffers(keptBytes: u32): void {
+  for (let blockAt = BLOCKS; blockAt < BLOCKS + 8; blockAt += 4) {
+    const block = <usize>load<u32>(blockAt);
+    if (block == 0 || sizeOf(block) <= keptBytes) continue;
     free(block);
-    store<u32>(at, 0);
+    store<u32>(blockAt, 0);
   }
 }
 

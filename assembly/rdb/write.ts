@@ -95,13 +95,13 @@ export function shouldCompress(size: u32): bool {
 export function beginWriting(upTo: u32, version: u32): void {
   readerVersion = version;
   compressUpTo = upTo;
-  trimOutput();
+  trimOutput(KEPT_ROOM);
 }
 
-/** Empties the output buffer, and frees it if it has grown large. */
-export function trimOutput(): void {
+/** Empties the output buffer, and frees it if it is larger than `keptBytes`. */
+export function trimOutput(keptBytes: u32): void {
   length = 0;
-  if (capacity <= KEPT_ROOM) return;
+  if (capacity <= keptBytes) return;
   free(block);
   block = 0;
   capacity = 0;

@@ -27,10 +27,10 @@ abstract class At {
 }
 
 export abstract class Record {
-  /** Empties the buffer, and frees it if it has grown large. */
-  static begin(): void {
+  /** Empties the buffer, and frees it if it is larger than `keptBytes`. */
+  static begin(keptBytes: u32 = MAX_RETAINED_CAPACITY): void {
     store<u32>(STATE_RECORD_LENGTH, 0);
-    if (block == 0 || sizeOf(block) <= MAX_RETAINED_CAPACITY) return;
+    if (block == 0 || sizeOf(block) <= keptBytes) return;
     free(block);
     block = 0;
   }

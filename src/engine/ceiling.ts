@@ -16,6 +16,8 @@ export const MEMORY_CEILING = 2 ** 32 - PAGE_BYTES;
 
 /** The share of the reserve that is kept contiguous, for replies and for the buffers of background tasks. */
 const WORKING_SHARE = 1 / 8;
+/** What a snapshot needs. It matters if a loaded file has filled the reserve. */
+const MIN_WORKING_BYTES = 8 * PAGE_BYTES;
 const RELEASE_BLOCKS = 65_536;
 
 /** What a failed allocation needed. */
@@ -127,14 +129,21 @@ export class Ceiling {
 
   /** Like `compact`, for code that cannot compact when its allocation fails, such as a snapshot. */
   keepWorkingRoom(): void {
-    if (this.isNear) this.compact(Math.max(1, this.fixedReserveBytes * WORKING_SHARE), false);
+    if (
+      this.isNear &&
+      !this.compact(Math.max(MIN_WORKING_BYTES, this.fixedReserveBytes * WORKING_SHARE), false)
+    )
+      this.compact(MIN_WORKING_BYTES, false);
   }
 
   /**
    * Like `compact`, for an input buffer and the value that is built from it. A buffer cannot move, so it could
-   * otherwise divide the free memory into two parts that are both too small for the value.
+   * otherwise divide the free memory into two parts that are both too small for the value. Returns false if
+   * there may be room only for the buffer.
    */
-  compactForInput(bytes: number, isForced: boolean): void {
-    if (!this.compact(2 * (bytes + PAGE_BYTES), isForced)) this.compact(bytes, isForced);
+  compactForInput(bytes: number, isForced: boolean): boolean {
+    if (this.compact(2 * (bytes + 2 * PAGE_BYTES), isForced)) return true;
+    this.compact(bytes, isForced);
+    return false;
   }
 }

@@ -49,6 +49,8 @@ export class Memory {
   unaligned = new DataView(new ArrayBuffer(0));
   readonly wasm: Exports;
   readonly ceiling: Ceiling = new Ceiling(this);
+  /** All scratch spaces (scratch.ts). Compaction cannot move one that has grown. */
+  readonly scratches: { shrink(): void }[] = [];
   /** Events that precede those in the engine's buffer. */
   #events: EngineEvent[] = [];
 

@@ -10,27 +10,32 @@ const SCRATCH_FIRST = 4096;
 const SCRATCH_KEPT = 65536;
 
 export class Scratch {
+  readonly #first: number;
   #ptr: number;
   #capacity = SCRATCH_FIRST;
 
   constructor(private readonly memory: Memory) {
-    this.#ptr = memory.alloc(SCRATCH_FIRST);
+    this.#ptr = this.#first = memory.alloc(SCRATCH_FIRST);
+    memory.scratches.push(this);
   }
 
   copyIn(value: Bytes): Slice {
     if (!(value instanceof Uint8Array)) return value;
-    if (value.length > this.#capacity) this.#replace(this.memory.alloc(value.length), value.length);
-    else if (this.#capacity > SCRATCH_KEPT && value.length <= SCRATCH_FIRST) {
-      const fresh = this.memory.wasm.alloc(SCRATCH_FIRST) >>> 0;
-      if (fresh !== 0) this.#replace(fresh, SCRATCH_FIRST);
+    if (value.length > this.#capacity) {
+      this.shrink();
+      this.#ptr = this.memory.alloc(value.length);
+      this.#capacity = value.length;
+    } else if (this.#capacity > SCRATCH_KEPT && value.length <= SCRATCH_FIRST) {
+      this.shrink();
     }
     this.memory.bytes.set(value, this.#ptr);
     return { ptr: this.#ptr, length: value.length };
   }
 
-  #replace(ptr: number, capacity: number): void {
-    this.memory.free(this.#ptr);
-    this.#ptr = ptr;
-    this.#capacity = capacity;
+  /** Returns to the preallocated block. The last slice becomes invalid. */
+  shrink(): void {
+    if (this.#ptr !== this.#first) this.memory.free(this.#ptr);
+    this.#ptr = this.#first;
+    this.#capacity = SCRATCH_FIRST;
   }
 }

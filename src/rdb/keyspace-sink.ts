@@ -9,6 +9,7 @@ import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
 import { stagingName } from "./staging-databases.ts";
 import { keyText, RdbError, UnsupportedDataError } from "./errors.ts";
+import { ParkedKeys } from "./parked-keys.ts";
 import type { RdbCodec, RdbKey, RdbPiece, RdbSink, RdbValue } from "./reader.ts";
 
 export interface KeyspaceParts {
@@ -52,6 +53,8 @@ export interface KeyspaceSinkOptions {
   shouldKeep?(keyInfo: RdbKey): boolean;
   /** True if the sink may run in the middle of a command, where it must not compact memory. Default: false. */
   readonly isInsideCommands?: boolean;
+  /** True if nothing else uses the keyspace until the RDB has ended (see parked-keys.ts). Default: false. */
+  readonly mayParkKeys?: boolean;
   /** Destination database for all keys. Default: the databases that the file specifies. */
   readonly database?: number;
   /**
@@ -74,11 +77,14 @@ export class KeyspaceSink implements RdbSink {
   keys = 0;
   /** The `used-mem` AUX field: memory usage of the server that wrote the RDB, in bytes. 0 if absent. */
   usedMemory = 0;
+  readonly #parked: ParkedKeys | undefined;
 
   constructor(
     private readonly parts: KeyspaceParts,
     private readonly options: KeyspaceSinkOptions,
-  ) {}
+  ) {
+    this.#parked = options.mayParkKeys === true ? new ParkedKeys(parts) : undefined;
+  }
 
   aux(name: string, value: string): void {
     if (name === "used-mem") {
@@ -94,6 +100,8 @@ export class KeyspaceSink implements RdbSink {
 
   piece(bytes: Uint8Array): RdbPiece | undefined {
     const { parts, options } = this;
+    if (bytes.length > MAX_CHUNK_BYTES && options.mayParkKeys === true)
+      for (const scratch of parts.memory.scratches) scratch.shrink();
     this.#makeRoom(bytes.length);
     const liveFromMs = options.shouldKeep === undefined ? 0 : options.keepsFromMs;
     if (liveFromMs === undefined || bytes.length > MAX_CHUNK_BYTES) return undefined;
@@ -137,12 +145,16 @@ export class KeyspaceSink implements RdbSink {
     );
   }
 
+  end(): void {
+    this.#parked?.restore();
+  }
+
   /** A value that runs out of memory cannot be loaded again, so fragmented memory is compacted beforehand. */
   #makeRoom(inputBytes: number): void {
     if (this.options.isInsideCommands === true) return;
     const { ceiling } = this.parts.memory;
-    if (inputBytes > MAX_CHUNK_BYTES) ceiling.compactForInput(inputBytes, true);
-    else ceiling.keepWorkingRoom();
+    if (inputBytes <= MAX_CHUNK_BYTES) return ceiling.keepWorkingRoom();
+    while (!ceiling.compactForInput(inputBytes, true) && this.#parked?.park(inputBytes) === true);
   }
 
   #withTargetDatabase(keyInfo: RdbKey): RdbKey {

@@ -99,6 +99,8 @@ export interface RdbSink {
    * @param type the RDB type byte (see assembly/rdb/format.ts)
    */
   collection(key: RdbKey, type: number): RdbValue;
+  /** Called after the last key of a valid RDB. */
+  end?(): void;
 }
 
 /** A chunk of input from which the sink loads keys directly. */
@@ -474,6 +476,7 @@ export class RdbReader {
       if (this.verifiesChecksum && found !== 0n && found !== this.#crc)
         throw new RdbError("Wrong RDB checksum");
     }
+    this.sink.end?.();
     this.done = true;
   }
 

@@ -10,7 +10,7 @@ const MIN_TEXT_BYTES = 21;
 /** A collection of numbers can take less memory than its RDB encoding, but not less than this share. */
 const MIN_COLLECTION_SHARE = 1 / 3;
 /** Lists are compressed in memory, so their size in the RDB sets no bound. */
-const LIST_TYPES = [RDB_TYPE_LIST_QUICKLIST, RDB_TYPE_LIST_QUICKLIST_2];
+const LIST_TYPES: ReadonlySet<number> = new Set([RDB_TYPE_LIST_QUICKLIST, RDB_TYPE_LIST_QUICKLIST_2]);
 
 /** Wraps a sink. Throws OUT_OF_MEMORY once a lower bound on the size of the keys exceeds `limitBytes`. */
 export function withSizeCheck(sink: KeyspaceSink, limitBytes: number): RdbSink {
@@ -44,7 +44,7 @@ export function withSizeCheck(sink: KeyspaceSink, limitBytes: number): RdbSink {
     collection(keyInfo, type) {
       add(keyInfo.key.length);
       const value = sink.collection(keyInfo, type);
-      return LIST_TYPES.includes(type) ? value : counted(value);
+      return LIST_TYPES.has(type) ? value : counted(value);
     },
   };
 }

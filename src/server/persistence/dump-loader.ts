@@ -40,6 +40,7 @@ export const verifiesRdb = (config: Config, rdb: Rdb): boolean =>
   config.flag("rdbchecksum") && !rdb.skipsChecksums;
 
 class DumpLoad implements DataLoad, KeyspaceSinkOptions {
+  readonly mayParkKeys = true;
   readonly #startedAtMs = nowMs();
   readonly #auxFields = new Map<string, string>();
   readonly #sink: KeyspaceSink;

@@ -97,6 +97,7 @@ export class ReplicaLoader {
     this.#sink = new KeyspaceSink(keyspace, {
       aux: (name, value) => this.#onAuxField(name, value),
       library: (code) => functions.loadFromRdb(code),
+      mayParkKeys: true,
     });
     this.#reader = new RdbReader(this.#sink, codec);
     const checkOnly = new KeyspaceSink(keyspace, {

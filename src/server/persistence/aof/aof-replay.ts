@@ -102,7 +102,7 @@ export abstract class AofReplay implements DataReader {
     if (!hasRdbSignature(all)) throw new AofError("unknown file format, neither an RDB nor RESP commands", 0);
     const { config, functions, keyspace } = this.parts;
     const library = (code: Uint8Array): void => functions.loadFromRdb(code);
-    this.#sink = new KeyspaceSink(keyspace, { aux: () => {}, library });
+    this.#sink = new KeyspaceSink(keyspace, { aux: () => {}, library, mayParkKeys: true });
     const verifies = verifiesRdb(config, keyspace.rdb);
     this.#rdb = new RdbReader(this.#sink, codecOf(keyspace.rdb), verifies, (rest) => this.#scan(rest));
     this.#rdb.expect(this.#inputBytes);
