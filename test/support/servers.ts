@@ -27,6 +27,8 @@ export interface StartOptions {
   readonly tls?: TestCertificate;
   /** Lines of a configuration file, which is passed as the first argument. */
   readonly config?: readonly string[];
+  /** Time until the server must have loaded its data. Default: START_MS. */
+  readonly startMs?: number;
   /** Additional environment variables. */
   readonly env?: Readonly<Record<string, string>>;
   /** Hard limit on open files, including sockets. */
@@ -166,7 +168,7 @@ export async function start(
     const child = spawn(scope, whole, { cwd: dir, env: options.env ?? {} });
     const server = new Server(name, port, dir, child, scope, { username, password, tls: tls?.pem });
     try {
-      await untilReady(server);
+      await untilReady(server, options.startMs);
       return server;
     } catch (error) {
       await child.stop("SIGKILL");
@@ -177,7 +179,7 @@ export async function start(
   }
 }
 
-async function untilReady(server: Server): Promise<void> {
+async function untilReady(server: Server, timeoutMs = START_MS): Promise<void> {
   let ready = false;
   const attempt = async (): Promise<boolean> => {
     if (!server.child.isRunning) return true;
@@ -185,7 +187,7 @@ async function untilReady(server: Server): Promise<void> {
     ready = true;
     return true;
   };
-  await eventually(attempt, START_MS, `${server.name} replies to PING on port ${server.port}`).catch(
+  await eventually(attempt, timeoutMs, `${server.name} replies to PING on port ${server.port}`).catch(
     (error: unknown) => {
       throw new Error(`${String(error)}\n${server.child.output}`, { cause: error });
     },
