@@ -6,12 +6,16 @@ import { KIND, LARGE, Page } from "./pages";
 import { trackLarge, untrackLarge } from "./reserve";
 
 /** Like `alloc`. */
-export function allocBuffer(size: u32): NewAddress {
-  return resizeBuffer(0, 0, size);
+export function allocBuffer(size: u32): usize {
+  return acquire(0, 0, size);
 }
 
 /** Like `resize`. Allocates a new buffer if `ptr` is 0. */
 export function resizeBuffer(ptr: usize, keep: u32, size: u32): NewAddress {
+  return acquire(ptr, keep, size);
+}
+
+function acquire(ptr: usize, keep: u32, size: u32): usize {
   const kind = load<u32>(STATE_WRITE_KIND);
   store<u32>(STATE_WRITE_KIND, WRITE_NONE);
   const buffer = ptr == 0 ? alloc(size) : resize(ptr, keep, size);

@@ -43,6 +43,7 @@ import {
   bufferPages,
   isBuffer,
   largestPages,
+  lendablePages,
   mayTake,
   reportLack,
   trackLarge,
@@ -322,9 +323,10 @@ export function canAllocate(small: f64, large: f64): bool {
   const estimate = large / <f64>PAGE + small / <f64>MIN_USABLE_PAGE_BYTES + <f64>SPARE_PAGES;
   let pages = <u32>Math.ceil(min(estimate, 1e6));
   // Counting the size classes takes time, and matters only if memory is nearly full.
-  pages += hasRun((pages + classes) << 3) ? classes : classesOf(small);
+  const classPages = hasRun((pages + classes) << 3) ? classes : classesOf(small);
   // Slabs fit anywhere. Larger blocks need a run that is long enough for everything.
-  const run = large > <f64>PAGE ? pages : 1;
+  const run = large > <f64>PAGE ? pages + classPages : 1;
+  pages += classPages - min(classPages, lendablePages());
   while (!hasRun(run) && reclaim()) {}
   if (!mayTake(pages, 0) || !hasRun(run)) {
     reportLack(pages, 0, run);

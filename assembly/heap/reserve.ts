@@ -68,11 +68,24 @@ export function mayTake(length: u32, blockPages: u32): bool {
 function requiredPages(length: u32, blockPages: u32, largestBlock: u32): u32 {
   const kind = load<u32>(STATE_WRITE_KIND);
   if (kind == WRITE_NONE) return length;
-  const reserve = load<u32>(STATE_RESERVE_PAGES);
   const block = max(largestBlock, blockPages);
   const forBuffer = block - min(block, bufferPages);
   // EXPIRE and RENAME copy a string and then free the original, so they may borrow the pages for the buffer.
-  return kind == WRITE_ADDS ? length + forBuffer + (reserve >> 1) : max(length, forBuffer) + (reserve >> 2);
+  return keptPages() + (kind == WRITE_ADDS ? length + forBuffer : max(length, forBuffer));
+}
+
+/** Returns the pages of the reserve's fixed part that the running command must leave. */
+function keptPages(): u32 {
+  const kind = load<u32>(STATE_WRITE_KIND);
+  return kind == WRITE_NONE ? 0 : load<u32>(STATE_RESERVE_PAGES) >> (kind == WRITE_ADDS ? 1 : 2);
+}
+
+/**
+ * Returns how many of the kept pages may cover the worst case of an estimate. The rest is a margin for replicas,
+ * which make the same estimate.
+ */
+export function lendablePages(): u32 {
+  return keptPages() - (keptPages() >> 2);
 }
 
 /** Records for the host what a failed allocation of `length` pages needed. `run` of them are consecutive. */

@@ -228,6 +228,13 @@ describe("the reserve", () => {
     for (const peer of peers) expect(peer.chunk("\nPING\r\n")).toMatch(/^-OOM.*\r\n\+PONG/);
   });
 
+  test("admits collection writes until the headroom is used up, with many size classes in use", () => {
+    const subject = new Subject({ "memory-ceiling": "16mb" });
+    for (let size = 8; size < 1000; size += 8) subject.ask("SET", size, bytes(size));
+    subject.fill((index) => ["RPUSH", index, bytes(3000), bytes(3000)]);
+    expect(subject.field("memory_headroom")).toBeLessThan(7000);
+  });
+
   test("refuses a transaction as a whole", () => {
     const subject = new Subject({ "memory-ceiling": "32mb" });
     subject.ask("MULTI");
@@ -248,8 +255,6 @@ test.each(["4gb", "64gb"])("maxmemory %s starts with a warning", (maxmemory) => 
   expect(readFileSync(join(directory, "node.log"), "utf8")).toContain(
     "maxmemory-policy applies at that size",
   );
-});
-
 });
 
 test("a sorted set needs no more memory after a restart", () => {
