@@ -57,7 +57,8 @@ export class MemoryCeiling {
     const { contiguousBytes, totalBytes } = this.#withRollback(shortage);
     const { availableBytes } = ceiling;
     if (ceiling.compact(contiguousBytes, client.isMaster, totalBytes)) return true;
-    if (ceiling.availableBytes > availableBytes) return true;
+    // The estimate may be too high, so a partial success is worth an early attempt.
+    if (attempt <= 1 && ceiling.availableBytes > availableBytes) return true;
     // No key may disappear in the middle of a transaction or a script.
     if (!addsData || client.isMaster || client.isExecuting) return false;
     const neededBytes = Math.max(contiguousBytes, totalBytes);

@@ -231,7 +231,7 @@ describe("the reserve", () => {
   test("admits collection writes until the headroom is used up, with many size classes in use", () => {
     const subject = new Subject({ "memory-ceiling": "16mb" });
     for (let size = 8; size < 1000; size += 8) subject.ask("SET", size, bytes(size));
-    subject.fill((index) => ["RPUSH", index, bytes(3000), bytes(3000)]);
+    subject.fill((index) => ["RPUSH", `list${index}`, bytes(3000), bytes(3000)]);
     expect(subject.field("memory_headroom")).toBeLessThan(7000);
   });
 
