@@ -4,7 +4,7 @@ import { exists, listDirectory, problemOf, realPath } from "../io/disk.ts";
 import { replaceTime } from "../io/time/real-time.ts";
 import type { Node } from "../server/node.ts";
 import type { EmbeddedClock } from "./api.ts";
-import { readAmount } from "./arguments.ts";
+import { readAmount } from "./validation/arguments.ts";
 import { createRealClocks } from "./real-clocks.ts";
 
 export const clock: EmbeddedClock = {

@@ -21,7 +21,7 @@ import {
   readOptions,
   readTimeout,
   typeOf,
-} from "./arguments.ts";
+} from "./validation/arguments.ts";
 import type { Cluster } from "./cluster.ts";
 import { addressOf, asHook, createHandle, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
 import type { EmbeddedNode } from "./node.ts";

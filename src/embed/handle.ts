@@ -16,7 +16,7 @@ import {
   readOptions,
   readString,
   typeOf,
-} from "./arguments.ts";
+} from "./validation/arguments.ts";
 import { clock } from "./clock.ts";
 import type { EmbeddedNode } from "./node.ts";
 

@@ -18,7 +18,7 @@ import type {
   SentinelsOptions,
   ServerOptions,
 } from "./api.ts";
-import { ArgumentError } from "./arguments.ts";
+import { ArgumentError } from "./validation/arguments.ts";
 import { resumeClock, withClock } from "./clock.ts";
 import { createClusterHandle, createMember, type Member } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";
@@ -28,7 +28,7 @@ import { untilStopped, type EmbeddedNode } from "./node.ts";
 import { type Members, startMembers, startUnjoinedNode } from "./members.ts";
 import { READY_TIMEOUT_MS, untilHealthy } from "./readiness.ts";
 import { startSentinelDeployment } from "./sentinels.ts";
-import { readClusterOptions, readSentinelsOptions, readServerOptions } from "./start-options.ts";
+import { readClusterOptions, readSentinelsOptions, readServerOptions } from "./validation/start-options.ts";
 import { withPeerAccess } from "./users.ts";
 
 export { StartError } from "../io/serving/start-error.ts";

@@ -1,7 +1,7 @@
 // Network fault injection for an embedded cluster. Validates the arguments of `partition`, `delay` and
 // `drop`, and converts the node handles of the public API to internal nodes.
 import { Network, type NetworkNode, type Endpoint } from "../io/network.ts";
-import { invalid, readAmount, readNumber } from "./arguments.ts";
+import { invalid, readAmount, readNumber } from "./validation/arguments.ts";
 import { findMember, type Member } from "./cluster-handle.ts";
 
 export class ClusterNetwork {

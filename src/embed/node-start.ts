@@ -22,7 +22,7 @@ import { resumeClock } from "./clock.ts";
 import { EmbeddedNode } from "./node.ts";
 import { EmbeddedTls } from "./tls.ts";
 import { userLines } from "./users.ts";
-import { warn } from "./warnings.ts";
+import { warn } from "./validation/warnings.ts";
 
 /** The options that all nodes of a handle share. */
 export interface SharedOptions extends Pick<ServerOptions, "config" | "users" | "onCrash"> {

@@ -1,5 +1,5 @@
 // Reports arguments and directives that the library ignores.
-import { printWarning } from "../io/process.ts";
+import { printWarning } from "../../io/process.ts";
 
 const printed = new Set<string>();
 

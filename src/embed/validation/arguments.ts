@@ -1,6 +1,6 @@
 // Validates the arguments that callers pass to the library. JavaScript callers have no type checker, so each
 // error names the argument and the value.
-import { nearest } from "../config/nearest.ts";
+import { nearest } from "../../config/nearest.ts";
 import { warn } from "./warnings.ts";
 
 /** An invalid option or argument. */
