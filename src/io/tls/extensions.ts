@@ -40,13 +40,15 @@ export function hasPurpose(certificate: X509Certificate, purpose: Purpose): bool
   );
 }
 
+export const extendedUsageProblemOf = (leaf: X509Certificate, purpose: Purpose): string | undefined =>
+  hasPurpose(leaf, purpose) ? undefined : `extendedKeyUsage lacks ${purpose}Auth`;
+
 /** Describes why OpenSSL would not accept a leaf certificate for the purpose, if so. */
 export function purposeProblemOf(leaf: X509Certificate, purpose: Purpose): string | undefined {
-  if (!hasPurpose(leaf, purpose)) return `extendedKeyUsage lacks ${purpose}Auth`;
   const sufficient = new Set(["digitalSignature", "keyAgreement"]);
   if (purpose === "server") sufficient.add("keyEncipherment");
   const isUsable = keyUsagesOf(leaf)?.some((usage) => sufficient.has(usage)) ?? true;
-  return isUsable ? undefined : "keyUsage lacks digitalSignature";
+  return extendedUsageProblemOf(leaf, purpose) ?? (isUsable ? undefined : "keyUsage lacks digitalSignature");
 }
 
 /**

@@ -4,7 +4,7 @@ import type { X509Certificate } from "node:crypto";
 import { runtimeName } from "../runtime.ts";
 import asn1 from "./asn1.cts";
 import { isSignedBy } from "./chain.ts";
-import { bodyOf, keyUsagesOf, type Purpose, purposeProblemOf } from "./extensions.ts";
+import { bodyOf, extendedUsageProblemOf, keyUsagesOf, type Purpose, purposeProblemOf } from "./extensions.ts";
 import type { Authorities, Identity } from "./pem-files.ts";
 import { directiveOf, TlsSettingError } from "./settings.ts";
 
@@ -57,7 +57,8 @@ export function checkSuitability(
     const identity = identities[role];
     const isVerified = role === "server" || use === "cluster";
     for (const [check, isFatal] of [
-      [purposeProblemOf, isVerified],
+      [extendedUsageProblemOf, isVerified],
+      [purposeProblemOf, use === "cluster"], // many client libraries ignore keyUsage
       [signingProblemOf, isVerified && use !== "listener"],
       [formatProblemOf, false],
     ] as const) {

@@ -171,6 +171,8 @@ export const contextScenarios: Scenarios = {
       reason,
     );
     assert.deepEqual(new TlsContext(f.server.files, "cluster").warnings, []);
+    const forIssuing = settingsOf("keyUsage=keyCertSign,cRLSign", "-newkey rsa:2048");
+    assert.match(new TlsContext(forIssuing, "listener").warnings[0]!, reason);
     if (runtimeName !== "Node") {
       const { keyFile, certFile } = settingsOf("", "-newkey rsa-pss");
       expectRefusal(f, { keyFile, certFile }, /not support/);
