@@ -207,3 +207,20 @@ test("requirepass is not sent to a server that has taken a member's address", as
   );
   expect(await ask(other, "ACL", "LOG")).toEqual([]);
 });
+
+test("requirepass is not sent for a default user who may have logged in without it", async () => {
+  const [a, b] = await startMasters("slotmesh");
+  const [client, peer] = [await a.connect(), await b.connect()];
+  const id = await peer.text("CLUSTER", "MYID");
+  for (const each of [client, peer]) await each.ok("CONFIG", "SET", "requirepass", "secret");
+  for (const [rules, expected] of [
+    ["-config", /^OK$/],
+    [">other", /NOAUTH/],
+    ["<secret", /NOAUTH/],
+    ["nopass", /NOAUTH/],
+    ["+config|get", /^OK$/],
+  ] as const) {
+    await client.ok("ACL", "SETUSER", "default", rules);
+    expect(await client.ask("CLUSTER", "SYNCSLOTS", "CHECK", id), rules).toMatch(expected);
+  }
+});

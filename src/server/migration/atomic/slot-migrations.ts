@@ -11,7 +11,6 @@
 //   CLUSTER SYNCSLOTS EXPORT id target start end ...    asks the source to start; +OK or an error
 //   CLUSTER SYNCSLOTS CHECK target                      +OK if the target accepts this node's credentials
 //   CLUSTER SYNCSLOTS PING target                       +OK; sent to answer CHECK
-import { DEFAULT_USER } from "../../../acl/users.ts";
 import type { CommandTable } from "../../../commands/table.ts";
 import type { NodeTls } from "../../connections/tls.ts";
 import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
@@ -199,12 +198,14 @@ export class NodeSlotMigrations implements SlotMigrations {
     });
   }
 
-  /** Returns true if the client has logged in as the user of `requirepass`, or may read the directive. */
+  /** Returns true if the client needs `requirepass` to log in, or may read the directive. */
   #knowsRequirepass(client: Client): boolean {
-    const { name, rules } = connectionOf(client).user;
-    const { table } = this.parts;
+    const { user, connection } = connectionOf(client);
+    const { rules } = user;
+    const { config, table, target } = this.parts;
+    const isOnlyPassword = rules.passwordHashes.size === 1 && rules.hasPassword(config.text("requirepass"));
+    if (isOnlyPassword && target.clients.certificateUser(connection) !== user) return true;
     const row = table.named("config|get");
-    if (name === DEFAULT_USER) return true;
     return (
       row !== undefined &&
       table.isCallable(row) &&
