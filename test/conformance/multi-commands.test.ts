@@ -186,17 +186,11 @@ async function sameReplyTypes({ theirs, ours }: ServerPair, protocol: 2 | 3): Pr
 for (const mode of ["alone", "cluster"] as const) {
   for (const protocol of variants([2, 3] as const, mode === "alone" ? 1 : 0)) {
     describe(`${mode}, RESP${protocol}`, () => {
-      test(
-        "commands that affect the connection or the transaction get byte-identical replies",
-        () => sameBytes(pairs[mode].servers, protocol),
-        60_000,
-      );
+      test("commands that affect the connection or the transaction get byte-identical replies", () =>
+        sameBytes(pairs[mode].servers, protocol));
 
-      test(
-        "every command in the table gets the same reply types and errors",
-        () => sameReplyTypes(pairs[mode].servers, protocol),
-        60_000,
-      );
+      test("every command in the table gets the same reply types and errors", () =>
+        sameReplyTypes(pairs[mode].servers, protocol));
     });
   }
 }

@@ -80,7 +80,9 @@ async function startSentinel(
   ];
   writeFileSync(file, lines.map((line) => `sentinel ${line}\n`).join(""));
   const child = start(host, ["sentinel", file, "--port", "26379"], env);
-  await child.waitForOutput(/\+slave[^]*\+sentinel[^]*\+sentinel/, 20_000);
+  // A sentinel discovers the replica and the other sentinels in any order.
+  await child.waitForOutput("+slave", 20_000);
+  await child.waitForOutput(/\+sentinel[^]*\+sentinel/, 20_000);
 }
 
 /**

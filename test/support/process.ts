@@ -81,7 +81,11 @@ export class Child {
   async waitForOutput(text: string | RegExp, timeoutMs = 10_000, from = 0): Promise<void> {
     const found = (): boolean =>
       typeof text === "string" ? this.output.includes(text, from) : text.test(this.output.slice(from));
-    await eventually(() => found() || !this.isRunning, timeoutMs, `'${text}' in the output:\n${this.output}`);
+    await eventually(() => found() || !this.isRunning, timeoutMs, `'${text}' in the output`).catch(
+      (error: Error) => {
+        throw new Error(`${error.message}:\n${this.output}`);
+      },
+    );
     if (found()) return;
     const { code, output } = await this.exited;
     if (!found())

@@ -68,7 +68,9 @@ scenario(
   "MONITOR shows the migration on the source, the target and their replicas",
   async (runner, cluster) => {
     await runner.play(`a: mset {b}1 x {b}2 y
-  ${OPEN}
+  ${OPEN}`);
+    await cluster.untilCaughtUp();
+    await runner.play(`
   a9: monitor
   b9: monitor
   ra9: monitor
@@ -77,7 +79,10 @@ scenario(
   b: asking | get {b}2 | get {b}2`);
     await cluster.untilCaughtUp();
   },
-  [{ reason: "the test's own INFO polling", ignored: /^\w+< .*"INFO".*$/g }],
+  [
+    { reason: "the test's own INFO polling", ignored: /^\w+< .*"INFO".*$/gs },
+    { reason: "a master pings its replicas periodically", ignored: /^r\w+< .*-port\] "ping"\s*$/gi },
+  ],
 );
 
 scenario("the source forgets the target while the slot is open", async (runner, cluster) => {

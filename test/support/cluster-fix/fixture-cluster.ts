@@ -12,6 +12,7 @@ import { nodesOf, untilOk, untilReplicating, type NodeLine } from "../cluster.ts
 import { eventually } from "../eventually.ts";
 import { freePorts } from "../ports.ts";
 import { run } from "../process.ts";
+import { repetitions } from "../repetitions.ts";
 import { startRedis, startSubject, type Server } from "../servers.ts";
 import { tempDir } from "../temp.ts";
 
@@ -128,7 +129,8 @@ export class FixtureCluster {
     const address = `127.0.0.1:${this.node(at).port}`;
     const words = ["redis-cli", "--cluster", command, address, ...options, "--cluster-yes"];
     // --cluster-yes does not cover the prompts about unassigned slots.
-    const { code, output } = await run(words, { stdin: "yes\n".repeat(8) }, 60_000);
+    // With --cluster-search-multiple-owners, redis-cli asks every node about every slot.
+    const { code, output } = await run(words, { stdin: "yes\n".repeat(8) }, repetitions(60_000, 300_000));
     return { code, output: this.named(output) };
   }
 
