@@ -2,6 +2,7 @@
 // Returns each cluster's startup time and the process's resource use, to detect leaks.
 import { commandOf, type Runtime } from "./runtimes.ts";
 import { run } from "./process.ts";
+import { repetitions } from "./repetitions.ts";
 import { ROOT } from "./servers.ts";
 
 export interface Sample {
@@ -12,7 +13,7 @@ export interface Sample {
   readonly bytes: number;
 }
 
-const LIMIT_MS = 120_000;
+const LIMIT_MS = repetitions(120_000, 500_000);
 
 /**
  * Runs `count` clusters under `runtime`. Throws if the process does not exit on its own, which indicates a

@@ -28,6 +28,10 @@ export async function listenToStream(
   const client = await server.connect();
   let received = "";
   const socket = connect({ port: server.port, host: "127.0.0.1" });
+  // A master drops a silent replica after `repl-timeout`. A newline keeps the link alive, and is no command.
+  const keepAlive = setInterval(() => socket.write("\n"), 1000);
+  socket.on("close", () => clearInterval(keepAlive));
+  socket.on("error", () => {}); // the master may stop first; `next` reports a lost link
   scope.defer(() => void socket.destroy());
   socket.on("data", (chunk) => (received += Buffer.from(chunk).toString("latin1")));
   socket.write("PSYNC ? -1\r\n");
