@@ -23,8 +23,8 @@ test(
   `no failover happens in ${MINUTES} minutes of full load, with a node timeout of ${TIMEOUT_MS} ms`,
   async () => {
     // The debug engine can need longer than the node timeout for one batch of requests.
-    const flags = { "cluster-node-timeout": TIMEOUT_MS, engine: "release" };
-    const servers = await startNodes(scope, { ours: 6 }, flags);
+    const settings = { "cluster-node-timeout": TIMEOUT_MS, engine: "release" };
+    const servers = await startNodes(scope, { ours: 6 }, settings);
     await createWithCli(servers, 1);
     const ports = servers.map(({ port }) => port);
     await untilOk(ports);
