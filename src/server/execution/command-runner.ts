@@ -151,9 +151,10 @@ export class CommandRunner {
         status = this.#runUnlimited(this.#firstCommand + id);
       for (let attempt = 0; status === REFUSED_OUT_OF_MEMORY; attempt++) {
         this.parts.replies.truncate(replyAt);
-        // Earlier replies may be using the memory.
-        if (replyAt > 0) client.sendReplies(this.parts.replies);
-        else if (!this.#makeRoom(client, id, attempt)) break;
+        // Earlier replies may be using the memory. An eviction may add notifications for this client.
+        const hasRoom = replyAt > 0 || this.#makeRoom(client, id, attempt);
+        if (this.parts.replies.length > 0) client.sendReplies(this.parts.replies);
+        if (!hasRoom) break;
         replyAt = 0;
         status = this.#runInEngine(client, id);
         if (status === REPLY_BY_REFERENCE) status = wasm.replyResult();
@@ -262,12 +263,19 @@ export class CommandRunner {
     if (isUnit) changes.beginUnit();
     if (feed.isActive) feed.currentClient = client;
     reply.protocol = client.replyProtocol;
-    const { sinceSave } = changes;
+    let { sinceSave } = changes;
     let error = this.#callHandler(client, id);
     for (let attempt = 0; error === OUT_OF_MEMORY && this.#isRepeatable(id); attempt++) {
       if (changes.isPending || changes.sinceSave !== sinceSave || client.writtenBytes !== writtenBytes) break;
       this.parts.replies.truncate(replyAt);
-      if (!this.#makeRoom(client, id, attempt)) break;
+      // A full replica could not queue the evictions as one transaction.
+      if (isUnit) changes.endUnit();
+      const hasRoom = this.#makeRoom(client, id, attempt);
+      if (isUnit) changes.beginUnit();
+      // Deletions in exported slots are not this command's changes, and must not replace its record.
+      changes.begin();
+      ({ sinceSave } = changes);
+      if (!hasRoom) break;
       error = this.#callHandler(client, id);
     }
     if (error !== undefined) this.parts.errors.fail(client, id, replyAt, error);

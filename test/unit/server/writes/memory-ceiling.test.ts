@@ -2,11 +2,13 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
 import type { Checks } from "../../../../src/engine/checked.ts";
 import { heapShape } from "../../../../src/engine/shapes.ts";
 import { unconnected } from "../../../../src/io/sockets.ts";
 import { createStreamClient } from "../../../../src/server/execution/stream-client.ts";
 import { fileScope } from "../../../support/cleanup.ts";
+import { slotOf } from "../../../support/load/slots.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";
 import { pickSeeds, Random } from "../../../support/random.ts";
 import { repetitions } from "../../../support/repetitions.ts";
@@ -63,6 +65,20 @@ class Subject {
     return (stream: Uint8Array) => inChunks(stream, (chunk) => this.node.dispatcher.receive(client, chunk));
   }
 
+  /** Returns a list that collects the log's records from now on. */
+  recordLog() {
+    const records: Buffer[] = [];
+    const add = (record: Uint8Array) => void records.push(Buffer.from(record));
+    this.node.changes.log.add({
+      wantsRecords: true,
+      bySlot: false,
+      beginUnit: () => add(encodeRequest(["MULTI"])),
+      append: (_database, _slot, record) => add(record as Uint8Array),
+      endUnit: () => add(encodeRequest(["EXEC"])),
+    });
+    return records;
+  }
+
   get digest() {
     (this.node.memory.wasm as Partial<Checks>).checkAll?.();
     return this.ask("DEBUG", "DIGEST");
@@ -117,6 +133,43 @@ describe("with an eviction policy", () => {
     expect(subject.ask("SET", "huge", bytes(70 * MIB))).toStartWith("-OOM");
     expect(subject.peer.isFinished).toBe(true);
     expect(subject.node.keys.total()).toBe(100);
+  });
+});
+
+describe("a command that is repeated after making room", () => {
+  function withLargeHash() {
+    const subject = new Subject({ "maxmemory-policy": "volatile-random" });
+    const records = subject.recordLog();
+    for (let index = 0; index < 700; index++) subject.ask("HSET", "hash", index, bytes(30_000));
+    return { subject, records };
+  }
+
+  test("leaves its evictions out of its transaction, which a full replica could not queue", () => {
+    const { subject, records } = withLargeHash();
+    subject.fill((index) => ["SET", bytes(30_000, index), 1, "EX", 1000]);
+    expect(subject.ask("COPY", "hash", "new")).toBe(":1\r\n");
+    const replica = new Subject();
+    records.forEach(replica.replayer());
+    expect(replica.ask("DBSIZE")).toBe(subject.ask("DBSIZE"));
+  });
+
+  test("is propagated if the room came from an exported slot", () => {
+    const { subject, records } = withLargeHash();
+    subject.ask("DEBUG", "POPULATE", 800, "{a}", 30_000);
+    subject.node.keys.moveSlot(slotOf("a"), 0, EXPORTED_DATABASE);
+    subject.node.slotDeletions.resume();
+    expect(subject.ask("COPY", "hash", "new")).toBe(":1\r\n");
+    expect(String(records.at(-1))).toContain("COPY");
+  });
+
+  test("notifies its own client of each eviction, even without a reply", () => {
+    const subject = new Subject({ ...LRU, "notify-keyspace-events": "Ee" });
+    subject.ask("DEBUG", "POPULATE", 45, "key", 1e6);
+    subject.ask("HELLO", 3);
+    subject.ask("SUBSCRIBE", "__keyevent@0__:evicted");
+    subject.ask("CLIENT", "REPLY", "OFF");
+    const messages = subject.ask("SETRANGE", "new", 15e6, "x").match(/message/g);
+    expect(messages).toHaveLength(subject.node.changes.evictedKeys);
   });
 });
 
