@@ -1,6 +1,9 @@
 // The queued requests of a transaction, as raw RESP in blocks of the engine's heap. A million requests need
 // no JavaScript objects, and adjacent writes are logged with one copy. Block sizes double up to a limit. A
 // request never spans two blocks.
+//
+// The effects of a script can exceed the free memory of a node that replays them. The later blocks of a long
+// replayed transaction are therefore spilled to the JavaScript heap, and run one by one from a single window.
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { Decoder, REQUEST } from "../../resp/decoder.ts";
@@ -8,9 +11,13 @@ import { encodeRequest } from "../../resp/encode.ts";
 
 const FIRST_BYTES = 1024;
 const BLOCK_BYTES = 65_536;
+/** The share of the memory reserve that a queue takes before it spills. */
+const UNSPILLED_SHARE = 1 / 8;
 
 interface Block {
+  /** 0 if the block is spilled. */
   readonly ptr: number;
+  readonly spilled: Uint8Array | undefined;
   readonly capacity: number;
   /** Bytes in use. */
   length: number;
@@ -27,53 +34,77 @@ export class RequestQueue {
   length = 0;
   capacityBytes = 0;
   readonly #blocks: Block[] = [];
+  /** Fits every spilled block, so that `each` cannot run out of memory. */
+  #window = 0;
+  #windowBytes = 0;
 
   constructor(private readonly arena: RequestArena) {}
 
   /** Adds the request that was just decoded. Returns false if out of memory. */
-  add(decoder: Decoder, args: Args): boolean {
+  add(decoder: Decoder, args: Args, maySpill: boolean): boolean {
     const encoded = decoder.multibulk ? undefined : encodeInlineRequest(args);
-    const at = this.#allocate(encoded?.length ?? decoder.at - decoder.start);
-    if (at === 0) return false;
+    const length = encoded?.length ?? decoder.at - decoder.start;
+    const block = this.#blockFor(length, maySpill);
+    if (block === undefined) return false;
+    const at = block.ptr + block.length;
     const { bytes } = this.arena.memory; // read after the allocation, which may grow the memory
-    if (encoded === undefined) bytes.copyWithin(at, decoder.start, decoder.at);
-    else bytes.set(encoded, at);
+    if (encoded === undefined && block.spilled === undefined) bytes.copyWithin(at, decoder.start, decoder.at);
+    else (block.spilled ?? bytes).set(encoded ?? bytes.subarray(decoder.start, decoder.at), at);
+    block.length += length;
+    this.length += length;
+    this.count++;
     return true;
   }
 
-  /** Decodes each request into the argv table and calls `visit`. */
-  each(visit: (decoder: Decoder) => void): void {
+  /**
+   * Decodes each request into the argv table and calls `visit`.
+   * @param log is flushed before the bytes of earlier requests are overwritten
+   */
+  each(visit: (decoder: Decoder) => void, log?: { flush(): void }): void {
     const { arena } = this;
     const decoder = new Decoder();
     decoder.bulkLimit = Infinity;
-    for (const { ptr, length } of this.#blocks) {
-      decoder.resume(ptr);
-      while (decoder.next(arena, ptr + length) === REQUEST) visit(decoder);
+    for (const { ptr, spilled, length } of this.#blocks) {
+      const from = spilled === undefined ? ptr : this.#window;
+      if (spilled !== undefined) {
+        log?.flush();
+        arena.bytes.set(spilled, from);
+      }
+      decoder.resume(from);
+      while (decoder.next(arena, from + length) === REQUEST) visit(decoder);
     }
   }
 
   release(): void {
-    for (const { ptr } of this.#blocks) this.arena.memory.free(ptr);
+    const { memory } = this.arena;
+    for (const { ptr } of this.#blocks) if (ptr !== 0) memory.free(ptr);
+    if (this.#window !== 0) memory.free(this.#window);
     this.#blocks.length = 0;
-    this.count = this.length = this.capacityBytes = 0;
+    this.count = this.length = this.capacityBytes = this.#window = this.#windowBytes = 0;
   }
 
-  /** Returns the address for the next request, or 0 if out of memory. */
-  #allocate(length: number): number {
-    let block = this.#blocks.at(-1);
-    if (block === undefined || block.length + length > block.capacity) {
-      const defaultCapacity = block === undefined ? FIRST_BYTES : Math.min(block.capacity * 2, BLOCK_BYTES);
-      const capacity = Math.max(defaultCapacity, length);
-      const ptr = this.arena.memory.wasm.alloc(capacity) >>> 0;
-      if (ptr === 0) return 0;
-      block = { ptr, capacity, length: 0 };
-      this.#blocks.push(block);
-      this.capacityBytes += capacity;
-    }
-    const at = block.ptr + block.length;
-    block.length += length;
-    this.length += length;
-    this.count++;
-    return at;
+  /** Returns the block for the next request, or undefined if out of memory. */
+  #blockFor(length: number, maySpill: boolean): Block | undefined {
+    const last = this.#blocks.at(-1);
+    if (last !== undefined && last.length + length <= last.capacity) return last;
+    const { ceiling, wasm } = this.arena.memory;
+    const defaultCapacity = last === undefined ? FIRST_BYTES : Math.min(last.capacity * 2, BLOCK_BYTES);
+    const capacity = Math.max(defaultCapacity, length);
+    const spills = maySpill && this.capacityBytes + capacity > ceiling.fixedReserveBytes * UNSPILLED_SHARE;
+    const ptr = spills ? 0 : wasm.alloc(capacity) >>> 0;
+    if (spills ? !this.#reserveWindow(capacity) : ptr === 0) return undefined;
+    const block = { ptr, spilled: spills ? new Uint8Array(capacity) : undefined, capacity, length: 0 };
+    this.#blocks.push(block);
+    this.capacityBytes += capacity;
+    return block;
+  }
+
+  #reserveWindow(sizeBytes: number): boolean {
+    if (sizeBytes <= this.#windowBytes) return true;
+    const moved = this.arena.memory.wasm.resize(this.#window, 0, sizeBytes) >>> 0;
+    if (moved === 0) return false;
+    this.#window = moved;
+    this.#windowBytes = sizeBytes;
+    return true;
   }
 }

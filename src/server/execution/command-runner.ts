@@ -268,7 +268,7 @@ export class CommandRunner {
     for (let attempt = 0; error === OUT_OF_MEMORY && this.#isRepeatable(id); attempt++) {
       if (changes.isPending || changes.sinceSave !== sinceSave || client.writtenBytes !== writtenBytes) break;
       this.parts.replies.truncate(replyAt);
-      // A full replica could not queue the evictions as one transaction.
+      // A full replica must apply the evictions before it queues the command.
       if (isUnit) changes.endUnit();
       const hasRoom = this.#makeRoom(client, id, attempt);
       if (isUnit) changes.beginUnit();

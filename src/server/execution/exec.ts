@@ -78,7 +78,7 @@ export class Exec {
     transaction.isExecuting = true;
     changes.beginUnit();
     notifications.isInTransaction = true;
-    transaction.queue.each((decoder) => this.#runQueued(runner, client, decoder, isReplySuppressed));
+    transaction.queue.each((decoder) => this.#runQueued(runner, client, decoder, isReplySuppressed), changes);
     notifications.isInTransaction = false;
     changes.endUnit();
     if (client.writtenBytes !== writtenBytes) pushes.onReplyPartlySent(); // no push can precede it now

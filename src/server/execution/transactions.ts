@@ -127,7 +127,7 @@ export class NodeTransactions implements Transactions {
     const { gates, args, declared, router } = this.parts;
     const { decoder } = client;
     if (transaction.isAborted || client.isDirty) return true;
-    if (!transaction.queue.add(decoder, args)) return false;
+    if (!transaction.queue.add(decoder, args, client.isMaster)) return false;
     transaction.streamBytes += decoder.at - decoder.start;
     const flags = declared.of(id);
     transaction.addRequirements(gates.needsWith(id, flags) & ~NEEDS_TRACKING, flags);

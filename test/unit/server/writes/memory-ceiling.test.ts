@@ -144,13 +144,11 @@ describe("a command that is repeated after making room", () => {
     return { subject, records };
   }
 
-  test("leaves its evictions out of its transaction, which a full replica could not queue", () => {
+  test("logs its evictions outside of its transaction", () => {
     const { subject, records } = withLargeHash();
-    subject.fill((index) => ["SET", bytes(30_000, index), 1, "EX", 1000]);
+    subject.fill((index) => ["SET", index, bytes(300_000), "EX", 1000]);
     expect(subject.ask("COPY", "hash", "new")).toBe(":1\r\n");
-    const replica = new Subject();
-    records.forEach(replica.replayer());
-    expect(replica.ask("DBSIZE")).toBe(subject.ask("DBSIZE"));
+    expect(records.slice(-2).join("")).toMatch(/DEL.*COPY/s);
   });
 
   test("is propagated if the room came from an exported slot", () => {
@@ -295,6 +293,17 @@ describe("the reserve", () => {
     expect(subject.ask("EXEC")).toStartWith("-EXECABORT");
     expect(subject.ask("DBSIZE")).toBe(":0\r\n");
   });
+});
+
+test("a script whose effects exceed the free memory is replayed and logged again", () => {
+  const directives = { "memory-ceiling": "16mb", "busy-reply-threshold": "600000" };
+  const [master, replica] = [new Subject(directives), new Subject(directives)];
+  const [records, replayed] = [master.recordLog(), replica.recordLog()];
+  const script = "for i = 1, 200 do redis.call('SET', i % 3, ARGV[1]:rep(i)) redis.call('INCR', 'n') end";
+  master.ask("EVAL", script, 0, bytes(1000));
+  records.forEach(replica.replayer());
+  expect(replica.ask("GET", "n")).toBe("$3\r\n200\r\n");
+  expect(Buffer.concat(replayed).equals(Buffer.concat(records))).toBe(true);
 });
 
 test("a file that does not fit names the limit", () => {
