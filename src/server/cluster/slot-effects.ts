@@ -22,6 +22,7 @@ export interface ClusterView {
   readonly isMaster: boolean;
   readonly routing: { routesChanged(): void };
   reportReplication(): void;
+  syncToDisk(): boolean;
 }
 
 interface SlotEffectsParts {
@@ -70,6 +71,9 @@ export class SlotEffects {
   onSlotsLost(slots: readonly number[], cluster: ClusterView): void {
     const hide = (): void => {
       if (!cluster.isMaster) return;
+      // The new owner must be on disk before the deletion is. Otherwise this node could restart without the
+      // keys, find that the target has failed, and take the empty slots back.
+      cluster.syncToDisk();
       const served = servedSlots(cluster.state);
       this.parts.exportTracker.onSlotsLost(slots.filter((slot) => !hasSlot(served, slot)));
       this.parts.cron.wake();

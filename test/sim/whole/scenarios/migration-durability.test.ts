@@ -41,3 +41,24 @@ scenario("a source does not serve a migrated slot after a power failure", async 
   target!.start();
   expect(await write).toStartWith(`-MOVED ${SLOT} ${target!.host}`);
 });
+
+scenario(
+  "a source that has deleted a slot's keys does not take the slot back after a power failure",
+  async (sim) => {
+    const cluster = await Cluster.start(sim, { directives: { appendonly: "yes", appendfsync: "always" } });
+    const [source, target, other] = cluster.servers;
+    await cluster.retry(source!, "SET", TAG, "1");
+    await sim.sleep(CONFIG_SAVED_MS);
+    const heal = cut(sim, [target!], [other!]); // only the source learns of the new owner
+    await migrateSlot(sim, source!, target!, SLOT);
+    await sim.sleep(20);
+    source!.losePower();
+    target!.losePower();
+    source!.start();
+    await sim.sleep(5000);
+    heal();
+    target!.start();
+    await cluster.untilHealthy();
+    expect(await (await cluster.ownerOf(SLOT))!.call("GET", TAG)).toBe("1");
+  },
+);
