@@ -11,8 +11,11 @@ import type { ClientConnection } from "./client.ts";
 /** Above this size, replies are sent before the batch ends. */
 const FLUSH_BYTES = 262_144;
 
-/** Reserved before each request, so that an error or a short reply never runs out of memory. */
-const REPLY_RESERVE_BYTES = 4096;
+/**
+ * Reserved before each request, so that an error or a number never runs out of memory after a write. A long
+ * double has up to 5000 digits.
+ */
+const REPLY_RESERVE_BYTES = 8192;
 
 const REPLY = STATE_REPLY >> 2;
 const REPLY_END = STATE_REPLY_END >> 2;

@@ -33,6 +33,8 @@ export class RequestQueue {
   /** Bytes of all requests. */
   length = 0;
   capacityBytes = 0;
+  /** `each` needs an argv table of this size. */
+  maxArgumentCount = 0;
   readonly #blocks: Block[] = [];
   /** Fits every spilled block, so that `each` cannot run out of memory. */
   #window = 0;
@@ -52,6 +54,7 @@ export class RequestQueue {
     else (block.spilled ?? bytes).set(encoded ?? bytes.subarray(decoder.start, decoder.at), at);
     block.length += length;
     this.length += length;
+    this.maxArgumentCount = Math.max(this.maxArgumentCount, decoder.argc);
     this.count++;
     return true;
   }

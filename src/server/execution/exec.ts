@@ -2,7 +2,7 @@
 import { queuedRequestDenied } from "../../commands/acl/denials.ts";
 import { SavedRequest } from "../../engine/request-memory.ts";
 import type { Decoder } from "../../resp/decoder.ts";
-import { ReplyError } from "../../resp/errors.ts";
+import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { Admission } from "./admission.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { CommandRunner } from "./command-runner.ts";
@@ -73,6 +73,7 @@ export class Exec {
     const { changes, notifications, pushes, reply, transactions } = this.parts;
     reply.protocol = client.protocol;
     if (!transactions.mayRun(client, transaction)) return reply.nullArray();
+    if (!this.parts.requests.reserveArgv(transaction.queue.maxArgumentCount)) throw OUT_OF_MEMORY;
     if (!isReplySuppressed) reply.array(transaction.queue.count);
     const { writtenBytes } = client;
     transaction.isExecuting = true;

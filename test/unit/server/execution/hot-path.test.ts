@@ -94,6 +94,30 @@ describe("at the engine's memory limit", () => {
     expect(peer.ask("ECHO", "y".repeat(200_000))).toStartWith("$200000\r\nyyy");
   });
 
+  test("EXEC runs nothing if the arguments of a queued request cannot be decoded again", () => {
+    const node = bareNode(scope);
+    const peer = new Peer(node);
+    peer.ask("SET", "key", 1);
+    peer.ask("MULTI");
+    peer.ask("DEL", "key");
+    peer.chunk(encodeRequest(["DEL", ...Array<string>(70_000).fill("a")]));
+    fill(node);
+    expect(peer.ask("EXEC")).toStartWith("-OOM");
+    expect(peer.ask("EXISTS", "key")).toBe(":1\r\n");
+  });
+
+  test("the longest reply of INCRBYFLOAT fits after the write", () => {
+    const node = bareNode(scope);
+    const peer = new Peer(node);
+    peer.ask("INCRBYFLOAT", "key", "2e4900");
+    fill(node);
+    const requests = [
+      ["ECHO", "x".repeat(61_000)],
+      ["INCRBYFLOAT", "key", "1e4900"],
+    ];
+    expect(peer.chunk(Buffer.concat(requests.map(encodeRequest))).slice(61_000)).toContain("$4901\r\n");
+  });
+
   const longKey = "k".repeat(6000);
 
   test.each(["INCR", "GET", "PERSIST"])(
