@@ -171,11 +171,17 @@ async function buildPackage(): Promise<void> {
   putInPlace(fresh);
 }
 
-/** Removes the source text of embedded files and of dependencies. Their positions are still mapped. */
+/**
+ * Removes the source text of embedded files and of dependencies, and all text of the CommonJS build, whose
+ * sources the ES module's map already has. Their positions are still mapped.
+ */
 function trimSourceMap(mapFile: string): void {
   const map = JSON.parse(readFileSync(mapFile, "utf8")) as { sources: string[]; sourcesContent: string[] };
   const isOmitted = (source: string): boolean =>
-    WASM_FILES.test(source) || PAGE_FILES.test(source) || source.includes("node_modules");
+    mapFile.endsWith(".cjs.map") ||
+    WASM_FILES.test(source) ||
+    PAGE_FILES.test(source) ||
+    source.includes("node_modules");
   const sourcesContent = map.sourcesContent.map((text, i) => (isOmitted(map.sources[i]!) ? "" : text));
   writeFileSync(mapFile, JSON.stringify({ ...map, sourcesContent }));
 }
