@@ -47,8 +47,8 @@ export class Defrag {
 
   tick(): void {
     const { config, memory } = this.parts;
-    const mayRun = config.flag("activedefrag") || memory.ceiling.isNear;
-    if (mayRun && this.percent === 0 && memory.nowMs >= this.#nextCheckAtMs) this.#startIfNeeded();
+    if (!config.flag("activedefrag") && !memory.ceiling.isNear) return;
+    if (this.percent === 0 && memory.nowMs >= this.#nextCheckAtMs) this.#startIfNeeded();
     this.#dueUs = (1e6 / config.number("hz")) * (this.percent / 100);
   }
 
