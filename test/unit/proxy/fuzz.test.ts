@@ -111,4 +111,4 @@ test("the proxy survives random input from clients and shards", async () => {
       }
     }
   });
-}, 120_000);
+});
