@@ -6,9 +6,13 @@ import type { Server } from "../server.ts";
 
 const CHECK_INTERVAL_MS = 150;
 
+/** Each promotion starts a new history, so a failover and its reversal do not restore the earlier role. */
+const roleOf = ({ isMaster, node }: Server) =>
+  isMaster ? node!.replication.state.history.replId : "replica";
+
 /** Changes whenever a node of the shard starts, stops, joins, leaves or changes its role. */
 export const stateOf = (shard: Shard): string =>
-  shard.map(({ name, starts, isRunning, isMaster }) => [name, starts, isRunning, isMaster].join(" ")).join();
+  shard.map((server) => [server.name, server.starts, server.isRunning, roleOf(server)].join(" ")).join();
 
 /** Returns the nodes that still act as masters, although their shard knows of a master with a later epoch. */
 export function replacedMasters(cluster: Cluster): Server[] {
