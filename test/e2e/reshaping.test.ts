@@ -122,8 +122,17 @@ longTest(
 
     const child = begin(a, ...weighted);
     await child.waitForOutput("(yes/no) ");
-    c.child.kill("SIGSTOP"); // the slots of `c` cannot migrate while `c` is paused
+    const client = await c.connect();
+    a.child.kill("SIGSTOP"); // delays the first migration until `c` is paused
     child.writeInput("yes\n");
+    await eventually(
+      async () => /flags=N .*cmd=cluster\|syncslots/.test(String(await client.ask("CLIENT", "LIST"))),
+      RUN_MS,
+      "the second source has finished the permission check",
+    );
+    await client.ask("PING"); // the reply to the check is sent before this request runs
+    c.child.kill("SIGSTOP"); // the slots of `c` cannot migrate while `c` is paused
+    a.child.kill("SIGCONT");
     await eventually(
       async () => (await shares(a))[a.port] === 4096,
       RUN_MS,
