@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { type Counters, requestsBetween } from "../../../src/admin/reshard/load/counters.ts";
 import type { LoadPlan } from "../../../src/admin/reshard/load/planner.ts";
+import { totalOf } from "../../../src/admin/reshard/load/sample.ts";
 import { applyMoves, type Master, sumOf } from "../../../src/admin/reshard/slot-plan.ts";
 import { slotsIn } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { pickSeeds, type Random, seeded } from "../../support/random.ts";
@@ -120,6 +121,16 @@ test("a master with weight 0 also gives away its unused slots", () => {
   const [drained, ...others] = applyMoves(masters, planFor(masters, exactSample(requests)).moves);
   expect(drained!.slots).toEqual([]);
   expect(worstDeviation(others, requests)).toBeLessThan(0.01);
+});
+
+test("a new master takes only its share, even if other masters are below theirs", () => {
+  const masters: Master[] = [
+    ...THREE.map(({ id, slots, weight }): Master => ({ id, slots, weight, role: "give" })),
+    { id: "new", slots: [], weight: 1, role: "take" },
+  ];
+  const requests = skewed(5);
+  const moved = movedSlots(planFor(masters, exactSample(requests)));
+  expect(sumOf(moved, requests) / totalOf(requests)).toBeCloseTo(0.25, 2);
 });
 
 function counters(values: number[], rest: Partial<Counters> = {}): Counters {

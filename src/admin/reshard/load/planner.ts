@@ -274,16 +274,15 @@ class LoadPlanner {
 const fixedLoadOf = ({ master, load, heavyLoad }: Account): number =>
   master.role === "take" ? load : heavyLoad;
 
-/** Divides `load` by weight. No goal is below a master's fixed load, or above the load of one that only gives. */
+/** Divides `load` by weight, except that no master's goal is below its fixed load. */
 function setGoals(accounts: readonly Account[], load: number): void {
   const weight = accounts.reduce((sum, { master }) => sum + master.weight, 0);
   for (const account of accounts) account.goal = (load * account.master.weight) / weight;
   const crowded = accounts.find((each) => fixedLoadOf(each) > each.goal);
-  const bounded = crowded ?? accounts.find((each) => each.master.role === "give" && each.load < each.goal);
-  if (bounded === undefined) return;
-  bounded.goal = bounded === crowded ? fixedLoadOf(bounded) : bounded.load;
+  if (crowded === undefined) return;
+  crowded.goal = fixedLoadOf(crowded);
   setGoals(
-    accounts.filter((each) => each !== bounded),
-    load - bounded.goal,
+    accounts.filter((each) => each !== crowded),
+    load - crowded.goal,
   );
 }
