@@ -399,7 +399,7 @@ export class Node {
     const disownedKeys = (this.disownedKeys = new SlotKeyInvalidator({ memory, keys }, feed));
     const slotStats = (this.slotStats = new NodeSlotStats({ blockedClients, cron, keys, reply }));
     const notified = { cron, frame, pubsub, scripting, slotMigrations };
-    const slotKeys = { disownedKeys, exportTracker, importStaging, slotDeletions };
+    const slotKeys = { disownedKeys, exportTracker, importStaging, keys, slotDeletions };
     const slotEffects = new SlotEffects({ ...notified, ...slotKeys, blocking, slotStats });
     const roleChanges = { databases, log, migration, pauses, replication, role };
     const clusterEffects = new ClusterEffects({ ...notified, ...roleChanges, slotEffects });

@@ -191,6 +191,7 @@ export class Cluster implements ClusterApi {
   ask(request: ClusterRequest): Answer {
     // The disk may have recovered, so do not make the client wait for the next retry.
     if (this.#saveError !== undefined && request.type !== "publish") this.#save();
+    if (this.isSaved && request.type !== "publish") this.parts.slotEffects.retryDeletions(this);
     // After these requests the node may soon serve any slot, so no deletion may remain pending.
     if (request.type === "replicate" || request.type === "reset") this.parts.slotEffects.finishDeletions();
     const { answer, effects } = this.#machine.ask(request, nowMs());
@@ -280,6 +281,7 @@ export class Cluster implements ClusterApi {
   #beforeTick(): ReplicationFacts {
     const reason = this.#saveWhenDue();
     if (reason !== undefined) this.bus.feed({ type: "saveFailed", reason, ofStep: false });
+    if (this.isSaved) this.parts.slotEffects.retryDeletions(this);
     return this.parts.effects.replicationFacts();
   }
 

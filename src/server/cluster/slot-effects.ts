@@ -2,6 +2,7 @@
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { addSlot, hasSlot } from "../../cluster/bus/slot-bitmap.ts";
 import type { ClusterState } from "../../cluster/state.ts";
+import type { Keys } from "../../engine/keys.ts";
 import { soon } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import type { Cron } from "../base/cron.ts";
@@ -32,6 +33,7 @@ interface SlotEffectsParts {
   readonly exportTracker: ExportTracker;
   readonly frame: ExecutionFrame;
   readonly importStaging: ImportStaging;
+  readonly keys: Keys;
   readonly pubsub: NodePubSub;
   readonly scripting: NodeScripting;
   readonly slotDeletions: SlotDeletions;
@@ -40,6 +42,9 @@ interface SlotEffectsParts {
 }
 
 export class SlotEffects {
+  /** Lost slots whose keys stay until nodes.conf can be saved. */
+  readonly #postponed = new Set<number>();
+
   constructor(private readonly parts: SlotEffectsParts) {}
 
   get staleSlots(): ReadonlySet<number> {
@@ -50,6 +55,7 @@ export class SlotEffects {
     const { blocking, exportTracker, frame, importStaging, slotDeletions } = this.parts;
     this.parts.slotMigrations.routesChanged();
     const served = servedSlots(state);
+    for (const slot of this.#postponed) if (!isMaster || hasSlot(served, slot)) this.#postponed.delete(slot);
     if (isMaster && !state.isLoading)
       exportTracker.updateStale(
         [...state.lostSlots.keys(), ...state.slots.unverified.keys()],
@@ -69,16 +75,28 @@ export class SlotEffects {
 
   /** Hides the keys of lost slots, after a later effect has redirected the waiting clients. */
   onSlotsLost(slots: readonly number[], cluster: ClusterView): void {
-    const hide = (): void => {
-      if (!cluster.isMaster) return;
-      // The new owner must be on disk before the deletion is. Otherwise this node could restart without the
-      // keys, find that the target has failed, and take the empty slots back.
-      cluster.syncToDisk();
-      const served = servedSlots(cluster.state);
-      this.parts.exportTracker.onSlotsLost(slots.filter((slot) => !hasSlot(served, slot)));
-      this.parts.cron.wake();
-    };
+    const hide = (): void => this.#hide(slots, cluster);
     queueMicrotask(contained(() => soon(() => this.parts.scripting.whenIdle(hide))));
+  }
+
+  /** Retries the deletions that a failed save of nodes.conf has postponed. */
+  retryDeletions(cluster: ClusterView): void {
+    if (this.#postponed.size === 0 || this.parts.scripting.busy !== undefined) return;
+    const slots = [...this.#postponed];
+    this.#postponed.clear();
+    this.#hide(slots, cluster);
+  }
+
+  #hide(slots: readonly number[], cluster: ClusterView): void {
+    if (!cluster.isMaster) return;
+    const { cron, exportTracker, keys } = this.parts;
+    const served = servedSlots(cluster.state);
+    const nonEmpty = slots.filter((slot) => !hasSlot(served, slot) && keys.countInSlot(slot, 0) > 0);
+    // The new owner must be on disk before the deletion is. Otherwise this node could restart without the
+    // keys, find that the target has failed, and take the empty slots back.
+    if (nonEmpty.length === 0 || cluster.syncToDisk()) exportTracker.onSlotsLost(nonEmpty);
+    else for (const slot of nonEmpty) this.#postponed.add(slot);
+    cron.wake();
   }
 
   /** Invalidates the keys in the background, after the waiting clients have been redirected. */
@@ -88,6 +106,7 @@ export class SlotEffects {
   }
 
   noteImport(slot: number): void {
+    this.#postponed.delete(slot);
     this.parts.exportTracker.noteImport(slot);
   }
 

@@ -1,9 +1,10 @@
 // Power failures just after an atomic migration. The source deletes its keys, so the target must have them on
 // disk first. The source must remember that it no longer owns the slot.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { slotOf } from "../../../support/load/slots.ts";
 import { pickSeed } from "../../../support/random.ts";
-import { simulate } from "../../io/simulation.ts";
+import { systemError } from "../../io/disk/errors.ts";
+import { simulate, type Simulation } from "../../io/simulation.ts";
 import { Cluster } from "../cluster.ts";
 import { beginAtomicMigration, migrationStates } from "../migrations.ts";
 import { CONFIG_SAVED_MS, cut, migrateSlot, scenario, untilState } from "../steps.ts";
@@ -62,3 +63,41 @@ scenario(
     expect(await (await cluster.ownerOf(SLOT))!.call("GET", TAG)).toBe("1");
   },
 );
+
+/** Migrates a slot with one key. The source can write its AOF, but no nodes.conf without the slot. */
+async function migrateFromFullDisk(sim: Simulation): Promise<{ cluster: Cluster; heal: () => void }> {
+  const cluster = await Cluster.start(sim, { directives: { appendonly: "yes", appendfsync: "always" } });
+  const [source, target, other] = cluster.servers;
+  await cluster.retry(source!, "SET", TAG, "1");
+  await sim.sleep(CONFIG_SAVED_MS);
+  const heal = cut(sim, [target!], [other!]); // only the source learns of the new owner
+  const { volume } = source!;
+  const writeAt = volume.writeAt.bind(volume);
+  const fault = spyOn(volume, "writeAt").mockImplementation((file, from, bytes) => {
+    if (Buffer.from(bytes).includes(`connected 0-${SLOT - 1} `)) throw systemError("ENOSPC", "write");
+    return writeAt(file, from, bytes);
+  });
+  await migrateSlot(sim, source!, target!, SLOT);
+  await sim.sleep(20);
+  fault.mockRestore();
+  return { cluster, heal };
+}
+
+scenario("a source that cannot save a slot's new owner loses no key in a power failure", async (sim) => {
+  const { cluster, heal } = await migrateFromFullDisk(sim);
+  const [source, target] = cluster.servers;
+  source!.losePower();
+  target!.losePower();
+  source!.start();
+  await sim.sleep(5000);
+  heal();
+  target!.start();
+  await cluster.untilHealthy();
+  expect(await (await cluster.ownerOf(SLOT))!.call("GET", TAG)).toBe("1");
+});
+
+scenario("a source deletes a migrated slot's keys once it can save the new owner", async (sim) => {
+  const [source] = (await migrateFromFullDisk(sim)).cluster.servers;
+  expect(await source!.call("DBSIZE")).toBe(1);
+  await sim.until("the key is deleted", async () => (await source!.call("DBSIZE")) === 0);
+});
