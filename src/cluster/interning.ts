@@ -8,7 +8,8 @@
  */
 const MAX_STRINGS = 16_384;
 
-const texts = new Map<string, string>();
+/** The table of interned strings. Exported for tests. */
+export const texts = new Map<string, string>();
 
 /**
  * Returns a string equal to `text`, normally the same instance as on earlier calls.
