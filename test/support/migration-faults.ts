@@ -73,6 +73,8 @@ const FLAGS: Flags = {
   "cluster-node-timeout": LONG_NODE_TIMEOUT_MS,
   "repl-diskless-sync-delay": 0,
   appendonly: "yes",
+  // A killed node must have written every acknowledged write. `everysec` postpones writes during an fsync.
+  appendfsync: "no",
 };
 
 export class MigrationFaults {
