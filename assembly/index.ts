@@ -14,6 +14,7 @@ export {
 } from "./heap/sparse";
 export { beginDefrag, defrag } from "./host/defrag";
 export { compact, trimBuffers } from "./host/compact";
+export { shrinkEncodings } from "./host/reencode";
 export { allocBuffer as alloc, resizeBuffer as resize } from "./heap/buffers";
 export { free, headroomBytes, reservedBytes, sizeOf, usedBytes } from "./heap/heap";
 export { activeBytes, availablePages, hasRun, heapPages, idleBytes, reserve, takeIdle } from "./heap/pages";

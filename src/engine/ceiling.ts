@@ -18,6 +18,8 @@ export const MEMORY_CEILING = 2 ** 32 - PAGE_BYTES;
 const WORKING_SHARE = 1 / 8;
 /** What a snapshot needs. It matters if a loaded file has filled the reserve. */
 const MIN_WORKING_BYTES = 8 * PAGE_BYTES;
+/** The share of the reserve that loaded data may take between two passes of `shrinkEncodings`. */
+const SHRINK_SHARE = 1 / 4;
 const RELEASE_BLOCKS = 65_536;
 
 /** What a failed allocation needed. */
@@ -47,6 +49,8 @@ export class Ceiling {
    */
   isNear = false;
   onNear: () => void = () => {};
+  /** The least that the data has extended into the reserve since the last pass of `shrinkEncodings`. */
+  #leastOverflowBytes = 0;
 
   constructor(private readonly engine: Engine) {}
 
@@ -125,6 +129,23 @@ export class Ceiling {
    */
   compact(contiguousBytes: number, isForced: boolean, totalBytes = 0): boolean {
     return this.engine.wasm.compact(pagesFor(contiguousBytes), pagesFor(totalBytes), isForced ? 1 : 0) !== 0;
+  }
+
+  /**
+   * Call while data arrives from a master or a file. If the data grows far into the reserve, its source may have
+   * stored it in smaller encodings (assembly/host/reencode.ts). Values move, as in `compact`.
+   */
+  shrinkEncodings(): void {
+    if (!this.isNear) return;
+    const overflowBytes = this.#overflowBytes;
+    this.#leastOverflowBytes = Math.min(this.#leastOverflowBytes, overflowBytes);
+    if (overflowBytes - this.#leastOverflowBytes <= this.fixedReserveBytes * SHRINK_SHARE) return;
+    this.engine.wasm.shrinkEncodings();
+    this.#leastOverflowBytes = this.#overflowBytes;
+  }
+
+  get #overflowBytes(): number {
+    return Math.max(0, -this.headroomBytes);
   }
 
   /** Like `compact`, for code that cannot compact when its allocation fails, such as a snapshot. */

@@ -153,6 +153,7 @@ export class KeyspaceSink implements RdbSink {
   #makeRoom(inputBytes: number): void {
     if (this.options.isInsideCommands === true) return;
     const { ceiling } = this.parts.memory;
+    ceiling.shrinkEncodings();
     if (inputBytes <= MAX_CHUNK_BYTES) return ceiling.keepWorkingRoom();
     while (!ceiling.compactForInput(inputBytes, true) && this.#parked?.park(inputBytes) === true);
   }

@@ -5,9 +5,7 @@ import {
   LEFT_TO_HANDLER,
   NO_SLOT,
   RECORDED,
-  REFUSED_BIT_OFFSET,
   REFUSED_OUT_OF_MEMORY,
-  REFUSED_STRING_TOO_LONG,
   REPLY_BY_REFERENCE,
   STATE_ARGC,
   STATE_DB,
@@ -147,8 +145,6 @@ export class CommandRunner {
         sentBytes = replyAt === 0 ? this.#sendResult(client) : 0;
         status = sentBytes > 0 ? 0 : wasm.replyResult();
       }
-      if (client.isMaster && (status === REFUSED_STRING_TOO_LONG || status === REFUSED_BIT_OFFSET))
-        status = this.#runUnlimited(this.#firstCommand + id);
       for (let attempt = 0; status === REFUSED_OUT_OF_MEMORY; attempt++) {
         this.parts.replies.truncate(replyAt);
         // Earlier replies may be using the memory. An eviction may add notifications for this client.
@@ -175,15 +171,18 @@ export class CommandRunner {
 
   #runInEngine(client: ClientConnection, id: number): number {
     const { memory } = this.parts.requests;
-    this.#limitMemory(client, id);
+    this.#prepareMemory(client, id);
+    if (client.isMaster) return this.#runUnlimited(this.#firstCommand + id);
     const status = memory.wasm.runCommand(this.#firstCommand + id);
     memory.u32[WRITE_KIND] = WRITE_NONE;
     return status;
   }
 
   /** Sets how much of the memory reserve the command may use. Replayed commands may use all of it. */
-  #limitMemory(client: ClientConnection, id: number): void {
-    const { u32 } = this.parts.requests.memory;
+  #prepareMemory(client: ClientConnection, id: number): void {
+    const { memory } = this.parts.requests;
+    if (client.isMaster) memory.ceiling.shrinkEncodings();
+    const { u32 } = memory;
     u32[WRITE_KIND] = client.isMaster ? WRITE_NONE : this.#writeKinds[id]!;
     u32[LACKED_RUN] = 0;
   }
@@ -294,7 +293,7 @@ export class CommandRunner {
     const { args, context, reply, requests, table } = this.parts;
     const handler = this.#handlers[id];
     if (handler === undefined) return wrongArity(table, id); // a container without its subcommand
-    this.#limitMemory(client, id);
+    this.#prepareMemory(client, id);
     try {
       handler(context, args, reply);
       return undefined;

@@ -11,7 +11,7 @@ import { fileScope } from "../../../support/cleanup.ts";
 import { slotOf } from "../../../support/load/slots.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";
 import { pickSeeds, Random } from "../../../support/random.ts";
-import { repetitions } from "../../../support/repetitions.ts";
+import { repetitions, variants } from "../../../support/repetitions.ts";
 import { type Argument, encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
@@ -79,8 +79,13 @@ class Subject {
     return records;
   }
 
-  get digest() {
+  /** Throws if a structure in the debug engine is inconsistent. */
+  check() {
     (this.node.memory.wasm as Partial<Checks>).checkAll?.();
+  }
+
+  get digest() {
+    this.check();
     return this.ask("DEBUG", "DIGEST");
   }
 
@@ -241,6 +246,61 @@ describe("compaction", () => {
   );
 });
 
+describe("collections that load in a larger encoding", () => {
+  const range = (count: number) => Array.from({ length: count }, (_, index) => index);
+  const members = (count: number, size: number) => range(count).map((index) => bytes(size, index));
+  const fields = members(513, 5).flatMap((field) => [field, bytes(56)]);
+  const LONG_MEMBERS = { "set-max-listpack-value": "300", "zset-max-listpack-value": "300" };
+  /** The requests that create a key in the encoding of a large collection, and then make it a small one. */
+  const KINDS: [string, (key: number) => Argument[][]][] = [
+    ["hashes", (key) => [["HSET", key, ...fields], ["HDEL", key, fields[0]!]]],
+    ["hashes with an expiring field", (key) => [
+      ["HSET", key, ...fields], ["HDEL", key, fields[0]!], ["HEXPIRE", key, 1e6, "FIELDS", 1, fields[2]!],
+    ]],
+    ["sets", (key) => [["SADD", key, "x", ...members(128, 254)], ["SREM", key, "x"]]],
+    ["sets of integers", (key) => [["SADD", key, "x", 2 ** 40, ...range(120)], ["SREM", key, "x"]]],
+    ["sorted sets", (key) => [
+      ["ZADD", key, 0, "x", ...members(128, 254).flatMap((member) => [1, member])], ["ZREM", key, "x"],
+    ]],
+  ]; // prettier-ignore
+
+  test.each(variants(KINDS, 2, 4))("a node that is full of %s restarts", (kind, requestsOf) => {
+    const ceiling = kind === "sets of integers" ? "20mb" : "48mb";
+    const subject = new Subject({ ...LONG_MEMBERS, "memory-ceiling": ceiling });
+    for (const request of requestsOf(0)) expect(subject.ask(...request)).toMatch(/^[:*]/);
+    const copies = subject.fill((index) => ["COPY", 0, index + 1]);
+    const sample = range(20).map((index) => Math.floor((index * copies) / 19));
+    const digests = subject.ask("DEBUG", "DIGEST-VALUE", ...sample);
+    const next = subject.restarted();
+    next.check();
+    expect(next.node.keys.total()).toBe(copies + 1);
+    expect(next.ask("DEBUG", "DIGEST-VALUE", ...sample)).toBe(digests);
+  });
+
+  test("a replica follows small requests that enlarge its listpacks", () => {
+    const [master, replica] = [new Subject(), new Subject()];
+    const nearlyHalfAPage = fields.slice(0, 2 * 500);
+    master.ask("HSET", 0, ...nearlyHalfAPage, "long", bytes(100));
+    master.ask("HDEL", 0, "long");
+    const count = master.fill((index) => ["COPY", 0, index + 1]) - 40;
+    for (let key = count; key <= count + 40; key++) master.ask("DEL", key);
+    const replay = replica.replayer();
+    replay(encodeRequest(["HSET", 0, ...nearlyHalfAPage]));
+    replay(Buffer.concat(range(count - 1).map((key) => encodeRequest(["COPY", 0, key + 1]))));
+
+    const requests = range(count).map((key) => ["HSET", key, ...fields.slice(2 * 500, 2 * 505)]);
+    for (const request of requests) expect(master.ask(...request)).toBe(":5\r\n");
+    replay(Buffer.concat([["MULTI"], ...requests, ["EXEC"]].map((request) => encodeRequest(request))));
+    expect(replica.digest).toBe(master.digest);
+  });
+
+  test("keep the encodings of Redis in a node that has room", () => {
+    const subject = new Subject();
+    for (const request of KINDS[0]![1](0)) subject.ask(...request);
+    expect(subject.restarted().ask("OBJECT", "ENCODING", 0)).toContain("listpack");
+  });
+});
+
 describe("the reserve", () => {
   test.each([
     ["a script", ["EVAL", "for i = 1, 1e6 do redis.call('SETRANGE', i, 20000, 'x') end", 0]],
@@ -304,6 +364,15 @@ test("a script whose effects exceed the free memory is replayed and logged again
   records.forEach(replica.replayer());
   expect(replica.ask("GET", "n")).toBe("$3\r\n200\r\n");
   expect(Buffer.concat(replayed).equals(Buffer.concat(records))).toBe(true);
+});
+
+test("a replayed command that needs a compaction is exempt from proto-max-bulk-len", () => {
+  const subject = new Subject({ "proto-max-bulk-len": "1mb" });
+  const count = subject.fillWith(250_000);
+  for (let index = 0; index < count; index += 2) subject.ask("DEL", `250000:${index}`);
+  expect(subject.node.memory.ceiling.hasContiguous(20 * MIB)).toBe(false);
+  subject.replayer()(encodeRequest(["SETRANGE", "key", 20 * MIB - 1, "x"]));
+  expect(subject.ask("STRLEN", "key")).toBe(`:${20 * MIB}\r\n`);
 });
 
 test("a file that does not fit names the limit", () => {
