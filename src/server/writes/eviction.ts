@@ -94,8 +94,10 @@ export class Eviction {
   freeMemory(requestBytes = 0): boolean {
     if (this.#excessBytes(requestBytes) <= 0 || !this.#isAllowed) return true;
     const { ceiling, wasm } = this.parts.memory;
-    if (ceiling.isNear) wasm.trimBuffers();
-    if (!this.#canFree(requestBytes - ceiling.headroomBytes)) return false;
+    if (ceiling.isNear) {
+      wasm.trimBuffers();
+      if (!this.#canFree(requestBytes - ceiling.headroomBytes)) return false;
+    }
     const startUs = monotonicUs();
     const isWithinLimit = this.#evictUntil(startUs + this.#timeLimitUs, requestBytes);
     this.parts.latencyMonitor.record("eviction-cycle", (monotonicUs() - startUs) / 1000);
