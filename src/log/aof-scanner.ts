@@ -66,11 +66,18 @@ export class AofScanner {
     let taken = 0;
     const emit = (to: number): void => {
       if (to > taken) this.onCommandBytes(bytes.subarray(taken, to), start + to);
+      taken = to;
     };
+    // A command from earlier chunks runs alone: the next one may need the memory of its buffer.
+    let isContinued = this.#state !== "request";
     for (let i = 0; i < bytes.length; i = this.#at - start) {
       if (this.#state === "argument") {
         this.#argument(bytes, i);
         continue;
+      }
+      if (isContinued && this.#state === "request") {
+        emit(i);
+        isContinued = false;
       }
       const byte = bytes[i]!;
       if (this.#state === "request" && byte === HASH) {
