@@ -23,7 +23,13 @@ export { replyResult, reserveReply, resetReply } from "./wire/reply";
 export { runCommand } from "./wire/run";
 export { crc16, slotOf } from "./base/crc16";
 // Databases, slots and scans
-export { databaseAverageTtl, databaseExpiring, databaseKeys, swapDatabases } from "./keyspace/database";
+export {
+  databaseAverageTtl,
+  databaseExpiring,
+  databaseKeys,
+  prepareDatabase,
+  swapDatabases,
+} from "./keyspace/database";
 export { moveSlot } from "./keyspace/moveslot";
 export { flushDatabase, flushSlot, slotKeys } from "./keyspace/flush";
 export { resetReleasedObjects, releaseWaiting, releasedObjects, waitingObjects } from "./keyspace/lazyfree";

@@ -95,6 +95,11 @@ export function slotForInsert(db: usize, slot: u32): usize {
   return Database.slot(db, slot);
 }
 
+/** Allocates a database's directory unless it has one or memory is full. */
+export function prepareDatabase(index: u32): void {
+  slotForInsert(Database.at(index), 0);
+}
+
 /**
  * Resets a database to empty and returns its old directory (0 if it had none), which the caller must free.
  */

@@ -136,13 +136,9 @@ export class KeyspaceSink implements RdbSink {
   }
 
   collection(keyInfo: RdbKey, type: number): RdbValue {
-    return new CollectionSink(
-      this.parts,
-      this.#withTargetDatabase(keyInfo),
-      type,
-      this.#shouldKeep(keyInfo),
-      () => this.keys++,
-    );
+    const target = this.#withTargetDatabase(keyInfo);
+    this.#parked?.beginCollection(target);
+    return new CollectionSink(this.parts, target, type, this.#shouldKeep(keyInfo), () => this.keys++);
   }
 
   end(): void {
@@ -155,6 +151,7 @@ export class KeyspaceSink implements RdbSink {
     const { ceiling } = this.parts.memory;
     ceiling.shrinkEncodings();
     if (inputBytes <= MAX_CHUNK_BYTES) return ceiling.keepWorkingRoom();
+    this.#parked?.noteLargeElement();
     while (!ceiling.compactForInput(inputBytes, true) && this.#parked?.park(inputBytes) === true);
   }
 
@@ -219,6 +216,8 @@ class LargeStringSink implements RdbValue {
   ) {
     this.#left = length;
     if (!isKept) return;
+    // The slot table cannot move. Behind the string, it would divide the memory in two.
+    parts.memory.wasm.prepareDatabase(keyInfo.database);
     parts.memory.ceiling.compact(keyInfo.key.length + length + MAX_CHUNK_BYTES, true);
     this.#incoming = parts.rdb.incoming(keyInfo.key, RDB_TYPE_STRING, keyInfo.expireAtMs ?? 0, true, () => {
       throw new RdbError("a string value is corrupt");

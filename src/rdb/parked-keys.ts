@@ -1,82 +1,141 @@
 // Loads an RDB whose data fills the memory reserve, such as a file from a release that kept no reserve.
 //
 // A large element of a collection needs twice its size while it loads. The node that wrote the file had that room,
-// and may then have filled it with smaller keys. If those keys come first in the file, they are "parked": they
-// wait on the JavaScript heap as DUMP payloads, and are restored last.
-import { ALL_DATABASES, LOOKUP_NO_TOUCH } from "../../assembly/abi.ts";
-import { RDB_VERSION_NEWEST } from "../../assembly/rdb/format.ts";
+// and may then have filled it with other keys. If those keys come first in the file, they are "parked": they
+// wait on the JavaScript heap, and are restored last.
+import { ALL_DATABASES, LOOKUP_NO_TOUCH, PAGE_BYTES, TYPE_STRING } from "../../assembly/abi.ts";
+import { RDB_TYPE_STRING } from "../../assembly/rdb/format.ts";
+import type { IncomingValue } from "../engine/incoming.ts";
 import type { Keys } from "../engine/keys.ts";
 import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
+import { joinBytes } from "../resp/copies.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
+import type { RdbKey } from "./reader.ts";
 
 const SCAN_COUNT = 64;
+const PIECE_BYTES = 16_384;
 /** With more than this multiple of an element's size parked, the file does not fit in any order. */
 const MAX_PARKED_FACTOR = 4;
 
 interface ParkedKey {
   readonly database: number;
   readonly key: Uint8Array;
-  readonly payload: Uint8Array;
+  /** A DUMP payload, or the value itself if `isLongString`. */
+  readonly bytes: Uint8Array;
+  readonly isLongString: boolean;
   readonly expireAtMs: number;
   readonly clock: number;
   readonly sizeBytes: number;
+  /** The most that a buffer may need during the restore; 0 if the value loads in small pieces. */
+  readonly bufferBytes: number;
 }
+
+const idOf = (database: number, key: Uint8Array): string => `${database}:${key.join()}`;
 
 export class ParkedKeys {
   readonly #parked: ParkedKey[] = [];
   #parkedBytes = 0;
+  /** Keys that needed a large buffer to load. Parking one of them would only postpone the need. */
+  readonly #withLargeElements = new Set<string>();
+  #collection: { readonly database: number; readonly key: Uint8Array } | undefined;
 
   constructor(private readonly parts: { readonly memory: Memory; readonly keys: Keys; readonly rdb: Rdb }) {}
 
-  /** Parks smaller keys with a total of about `elementBytes`. Returns false if it has parked none. */
+  beginCollection({ database, key }: RdbKey): void {
+    this.#collection = { database, key: key.slice() }; // the reader reuses its buffer
+  }
+
+  /** Records that the collection which began last has a large element. */
+  noteLargeElement(): void {
+    if (this.#collection === undefined) return;
+    this.#withLargeElements.add(idOf(this.#collection.database, this.#collection.key));
+    this.#collection = undefined;
+  }
+
+  /** Parks keys with a total of about `elementBytes`, small keys first. Returns false if it has parked none. */
   park(elementBytes: number): boolean {
-    const { keys, memory } = this.parts;
     const before = this.#parkedBytes;
     const targetBytes = Math.min(before + elementBytes, elementBytes * MAX_PARKED_FACTOR);
+    this.#parkUntil(targetBytes, elementBytes, false);
+    if (this.#parkedBytes === before) this.#parkUntil(targetBytes, elementBytes, true);
+    return this.#parkedBytes > before;
+  }
+
+  /** Restores the keys with the largest buffers first, while there is still room. Throws OUT_OF_MEMORY. */
+  restore(): void {
+    const { keys } = this.parts;
+    for (const parked of this.#parked.splice(0).toSorted((a, b) => b.bufferBytes - a.bufferBytes)) {
+      const value = this.#load(parked);
+      this.#silently(() => keys.withAccessClock(parked.clock, () => value.store(parked.database)));
+    }
+  }
+
+  #load({ key, bytes, isLongString, expireAtMs, sizeBytes, bufferBytes }: ParkedKey): IncomingValue {
+    const { memory, rdb } = this.parts;
+    if (bufferBytes > 0) memory.ceiling.compactForInput(bufferBytes, true);
+    else memory.ceiling.compact(sizeBytes + 2 * PAGE_BYTES, true);
+    const value = rdb.incoming(key, isLongString ? RDB_TYPE_STRING : bytes[0]!, expireAtMs, true, () => {
+      throw new Error("the payload of a parked key is invalid");
+    });
+    if (isLongString) value.feedBytes(bytes, bytes.length);
+    for (let at = 1; value.needed > 0;) {
+      memory.ceiling.keepWorkingRoom();
+      at += value.feed(bytes.subarray(at, at + Math.max(PIECE_BYTES, value.needed)));
+    }
+    return value;
+  }
+
+  /** @param takesLarge false to park only keys that are smaller than `elementBytes` */
+  #parkUntil(targetBytes: number, elementBytes: number, takesLarge: boolean): void {
+    const { keys, memory } = this.parts;
+    const consider = (database: number, key: Uint8Array): void => {
+      const sizeBytes = keys.memoryUsage(key, 0);
+      if (sizeBytes === undefined) return;
+      const isLarge = sizeBytes >= elementBytes;
+      if (!isLarge || (takesLarge && !this.#withLargeElements.has(idOf(database, key))))
+        this.#parkKey(database, key, sizeBytes, isLarge);
+    };
     this.#silently(() => {
       for (let database = 0; database < ALL_DATABASES; database++) {
         memory.database = database;
         for (let cursor = 0n; this.#parkedBytes < targetBytes;) {
           const names: Uint8Array[] = [];
           cursor = keys.scan(cursor, SCAN_COUNT, (key) => names.push(memory.copy(key)));
-          for (const key of names)
-            if (this.#parkedBytes < targetBytes) this.#parkKey(database, key, elementBytes);
+          for (const key of names) if (this.#parkedBytes < targetBytes) consider(database, key);
           if (cursor === 0n) break;
         }
       }
     });
-    return this.#parkedBytes > before;
   }
 
-  /** Restores the largest keys first, while there is still room for their buffers. Throws OUT_OF_MEMORY. */
-  restore(): void {
-    const { keys, memory, rdb } = this.parts;
-    const parked = this.#parked.splice(0).toSorted((a, b) => b.sizeBytes - a.sizeBytes);
-    for (const { database, key, payload, expireAtMs, clock, sizeBytes } of parked) {
-      memory.ceiling.compactForInput(sizeBytes, true);
-      const value = rdb.incoming(key, payload[0]!, expireAtMs, true, () => {
-        throw new Error("the payload of a parked key is invalid");
-      });
-      value.feed(payload.subarray(1));
-      this.#silently(() => keys.withAccessClock(clock, () => value.store(database)));
-    }
-  }
-
-  #parkKey(database: number, key: Uint8Array, maxBytes: number): void {
-    const { keys, memory, rdb } = this.parts;
-    const sizeBytes = keys.memoryUsage(key, 0);
-    if (sizeBytes === undefined || sizeBytes >= maxBytes) return;
+  #parkKey(database: number, key: Uint8Array, sizeBytes: number, isLarge: boolean): void {
+    const { keys, memory } = this.parts;
+    const isLongString = isLarge && keys.type(key) === TYPE_STRING;
     try {
-      const payload = rdb.dumpFor(RDB_VERSION_NEWEST, database, key)!;
+      const bytes = isLongString ? memory.copy(keys.string(key, LOOKUP_NO_TOUCH)!) : this.#dump(key);
       const [expireAtMs, clock] = [keys.expireAtMs(key)!, keys.accessClock(key, LOOKUP_NO_TOUCH)!];
       keys.delete(key);
-      this.#parked.push({ database, key, payload, expireAtMs, clock, sizeBytes });
+      const bufferBytes = isLarge ? 0 : sizeBytes;
+      this.#parked.push({ database, key, bytes, isLongString, expireAtMs, clock, sizeBytes, bufferBytes });
       this.#parkedBytes += sizeBytes;
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error; // the payload of another key may fit
     }
     memory.wasm.trimBuffers();
+  }
+
+  /** Works in steps, because the engine may have no room for a whole payload. */
+  #dump(key: Uint8Array): Uint8Array {
+    const { keys, rdb } = this.parts;
+    const dump = rdb.beginDump(keys.copyIn(key))!;
+    const pieces: Uint8Array[] = [];
+    try {
+      while (dump.state === "open") pieces.push(dump.step(PIECE_BYTES));
+    } finally {
+      dump.close();
+    }
+    return joinBytes(pieces);
   }
 
   #silently(change: () => void): void {

@@ -1,5 +1,5 @@
-// Release e0e89448 kept no reserve, so its files can fill all of the engine's memory. The counts below are the
-// writes that it accepted with its engine limited to 32 MiB. If the engine's own data grows, these tests fail.
+// Release e0e89448 kept no reserve, so its files can fill all of the engine's memory. The counts below come from
+// the writes that it accepted with its engine limited to 32 MiB. If the engine's own data grows, these tests fail.
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,19 +11,36 @@ import { tempDir } from "../support/temp.ts";
 const scope = fileScope();
 const text = (length: number) => Buffer.alloc(length, "v");
 
-const FILLS: [name: string, count: number, fillerCount: number, (index: number) => Argument[]][] = [
-  ["small strings", 28_352, 0, (index) => ["SET", `k${index}`, text(1000)]],
-  ["large strings", 2, 540, (index) => ["SET", `k${index}`, text(9e6)]],
-  ["large hash values", 8, 261, (index) => ["HSET", `k${index}`, "f", text(3e6)]],
-  ["large list elements", 8, 255, (index) => ["RPUSH", `k${index % 3}`, text(3e6)]],
+type Write = (index: number) => Argument[];
+const repeat = (count: number, write: Write) => Array.from({ length: count }, (_, index) => write(index));
+const hashValue: Write = (index) => ["HSET", `k${index}`, "f", text(3e6)];
+const smallKey: Write = (index) => ["SET", `fill${index}`, text(20_000)];
+
+/** The key `{3560}` is in slot 0, so an RDB starts with it. */
+const FILLS: [name: string, requests: () => Argument[][]][] = [
+  ["small strings", () => repeat(28_352, (index) => ["SET", `k${index}`, text(1000)])],
+  [
+    "large strings",
+    () => [...repeat(2, (index) => ["SET", `k${index}`, text(9e6)]), ...repeat(540, smallKey)],
+  ],
+  ["large hash values", () => [...repeat(8, hashValue), ...repeat(261, smallKey)]],
+  [
+    "large list elements",
+    () => [...repeat(8, (index) => ["RPUSH", `k${index % 3}`, text(3e6)]), ...repeat(255, smallKey)],
+  ],
+  [
+    "large hash values and one long hash",
+    () => [...repeat(8, hashValue), ...repeat(255, (index) => ["HSET", "{3560}", index, text(20_000)])],
+  ],
+  [
+    "large hash values and one long string",
+    () => [...repeat(8, hashValue), ["SETRANGE", "{3560}", 5e6, "x"]],
+  ],
 ];
 
-describe.each(FILLS)("files that are full of %s", (_, count, fillerCount, requestOf) => {
+describe.each(FILLS)("files that are full of %s", (_, createRequests) => {
   test("open, and the node saves and deletes", async () => {
-    const requests = [
-      ...Array.from({ length: count }, (__, index) => requestOf(index)),
-      ...Array.from({ length: fillerCount }, (__, index) => ["SET", `fill${index}`, text(20_000)]),
-    ];
+    const requests = createRequests();
     const dir = tempDir(scope);
     writeFileSync(join(dir, "appendonly.aof"), Buffer.concat(requests.map(encodeRequest)));
     const digests = [];
