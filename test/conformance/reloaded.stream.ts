@@ -9,6 +9,8 @@ import { mixedStep } from "./mixed.stream.ts";
 
 /** Average number of steps between reloads. */
 const STEPS_PER_RELOAD = 500;
+/** Average number of reloads from one AOF. Each reload replays all of it, so one AOF would take quadratic time. */
+const RELOADS_PER_AOF = 20;
 
 const textOf = (step: Step): string => (isProbe(step) ? step.name : step.args.map(String).join(" "));
 
@@ -22,9 +24,7 @@ async function reloadAndDigest(client: Client, how: "RELOAD" | "LOADAOF"): Promi
 
 const FROM_DUMP: Probe = { name: "DEBUG RELOAD", find: (client) => reloadAndDigest(client, "RELOAD") };
 
-/**
- * A test step that reloads the dataset from the AOF. The first use enables `appendonly`, which then stays on.
- */
+/** A test step that reloads the dataset from the AOF. It enables `appendonly`, which then stays on. */
 const FROM_AOF: Probe = {
   name: "DEBUG LOADAOF",
   find: async (client) => {
@@ -35,6 +35,17 @@ const FROM_AOF: Probe = {
     return reloadAndDigest(client, "LOADAOF");
   },
 };
+
+/** Like FROM_AOF, but first replaces the AOF with a base file. */
+const FROM_NEW_AOF: Probe = {
+  name: "DEBUG LOADAOF of a new AOF",
+  find: async (client) => {
+    await client.ok("CONFIG", "SET", "appendonly", "no");
+    return FROM_AOF.find(client);
+  },
+};
+
+const fromAof: Generator = (random) => (random.chance(1 / RELOADS_PER_AOF) ? FROM_NEW_AOF : FROM_AOF);
 
 /**
  * Returns true if the test step checks the order of elements. Such steps are skipped: a small hash in the
@@ -52,9 +63,9 @@ const mayBeMissingFromAof = (step: Step): boolean => /bitfield .*fail/is.test(te
 /** An exact trim by MINID can leave a stream node without entries. Redis saves it, and slotmesh omits it. */
 const mayLeaveEmptyNode = (step: Step): boolean => / minid (?!~)/i.test(textOf(step));
 
-function withReloads(generate: Generator, reload: Probe, isExcluded: (step: Step) => boolean): Generator {
+function withReloads(generate: Generator, reload: Generator, isExcluded: (step: Step) => boolean): Generator {
   return (random, mode) => {
-    if (random.chance(1 / STEPS_PER_RELOAD)) return reload;
+    if (random.chance(1 / STEPS_PER_RELOAD)) return reload(random, mode);
     let step = generate(random, mode);
     while (isExcluded(step) || mayLeaveEmptyNode(step)) step = generate(random, mode);
     return step;
@@ -65,9 +76,9 @@ function withReloads(generate: Generator, reload: Probe, isExcluded: (step: Step
 // while redis-server keeps appending to the existing AOF. A later AOF reload would then rebuild the data from
 // a snapshot on one server and from the logged commands on the other.
 export const withRdbReloads = (generate: Generator): Generator =>
-  withReloads(generate, FROM_DUMP, dependsOnOrder);
+  withReloads(generate, () => FROM_DUMP, dependsOnOrder);
 export const withAofReloads = (generate: Generator): Generator =>
-  withReloads(generate, FROM_AOF, (step) => dependsOnOrder(step) || mayBeMissingFromAof(step));
+  withReloads(generate, fromAof, (step) => dependsOnOrder(step) || mayBeMissingFromAof(step));
 
 export const fromDumpStep = withRdbReloads(mixedStep);
 export const fromAofStep = withAofReloads(mixedStep);
