@@ -1,12 +1,14 @@
-// Converts small collections to another encoding where that saves memory.
+// Gives each small collection the encoding that needs the least memory, among those that the directives allow.
 //
-// A file does not record that a collection was once large, so loading gives it the encoding of a small one. That
-// can need more memory: a listpack of 33 KiB takes a whole page, and one large integer widens a whole intset. The
-// data of a full node would then not fit in its replica, or after a restart.
+// A file does not record that a hashtable has lost elements, so it may load as a listpack or an intset. That can
+// need more memory: a listpack of 33 KiB takes a whole page, and one large integer widens a whole intset. The data
+// of a full node would then not fit in its replica, or after a restart. Later writes can reverse the advantage, so
+// the pass converts in both directions. Its result is thus never larger than the encoding on the master.
 //
-// Values move, so the host calls this only between commands.
+// Values move, so the host calls it only between commands, which may belong to a replayed transaction or script.
 import {
   ALL_DATABASES,
+  ENCODING_INTSET,
   ENCODING_LISTPACK,
   ENCODING_RECORD,
   SLOT_COUNT,
@@ -15,29 +17,37 @@ import {
   TYPE_SET,
   TYPE_ZSET,
 } from "../abi";
+import { NEVER } from "../base/fieldtime";
 import { Intset } from "../formats/intset";
-import { recordBytesFor, tableFrom, toHashtable } from "../hash/convert";
-import { countFields } from "../hash/value";
-import { roundUp, sizeOf } from "../heap/heap";
+import { LISTPACK_EMPTY, emptyListpack } from "../formats/listpack";
+import { elementSize } from "../formats/listpackelement";
+import { fitsListpack, recordBytesFor, tableFrom } from "../hash/convert";
+import { countFields, isSmallPair } from "../hash/value";
+import { free, roundUp, sizeOf } from "../heap/heap";
 import { Database } from "../keyspace/database";
+import { FieldSchedule } from "../keyspace/fieldschedule";
 import { isBeingSerialised } from "../keyspace/pins";
-import { find } from "../keyspace/slottable";
-import { HashtableKind } from "../kinds/hashtable";
-import { externalBytes, isInlineValue } from "../kinds/kind";
-import { ZsetKind } from "../kinds/zset";
-import { convertSet, copySet, freeSet, maxMembers } from "../set/add";
+import { find, movedFound } from "../keyspace/slottable";
+import { Element } from "../kinds/element";
+import { beginElements, externalBytes, isInlineValue, nextElement, releaseRecord } from "../kinds/kind";
+import { TimedHash } from "../kinds/timedhash";
+import { built, resumeBuild, siblingOf, trimBuilt } from "../rdb/builder";
+import { addField, addTimedField } from "../rdb/hash/builder";
+import { fitsPacked, packedCopy } from "../rdb/zsetbuilder";
+import { copySet, maxMembers } from "../set/add";
 import { SetValue } from "../set/value";
+import { hasOnlyIntegers } from "../set/walk";
 import { Bucket, LINE, bucketAt } from "../table/bucket";
 import { Entry, entrySize } from "../table/entry";
-import { TableRecord } from "../table/record";
-import { recordFrom, unpack } from "../zset/change";
+import { TABLE_RECORD, TableRecord } from "../table/record";
+import { recordFrom } from "../zset/change";
 import { Pack } from "../zset/pack";
 import { ZSET_RECORD } from "../zset/zset";
 
-/** An element takes at least about this many more bytes in a hashtable than in a listpack. */
-const TABLE_OVERHEAD: u32 = 3;
+/** A low estimate of what an element needs in a hashtable beyond its size in a listpack. */
+const TABLE_OVERHEAD_BYTES: u32 = 3;
 
-/** Visits every key. A collection stays unchanged if there is no memory to convert it. */
+/** Visits every key. A collection stays unchanged if there is no memory for a copy of it. */
 export function shrinkEncodings(): void {
   const selected = load<u32>(STATE_DB);
   for (let database: u32 = 0; database < <u32>ALL_DATABASES; database++) {
@@ -54,57 +64,110 @@ function shrinkSlot(slot: u32): void {
     for (let line = bucketAt(record, bucket); line != 0; line = Bucket.next(line)) {
       for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
         const entry = Bucket.entry(line, ctz(taken));
-        if (!isInlineValue(entry)) continue;
-        if (Entry.type(entry) == TYPE_HASH) shrinkHash(slot, entry);
+        if (Entry.type(entry) == TYPE_HASH) keepSmaller(slot, entry, otherHash(entry));
+        else if (Entry.type(entry) == TYPE_ZSET) keepSmaller(slot, entry, otherZset(entry));
         else if (Entry.type(entry) == TYPE_SET) shrinkSet(slot, entry);
-        else if (Entry.type(entry) == TYPE_ZSET) shrinkZset(slot, entry);
       }
     }
   }
 }
 
-function shrinkHash(slot: u32, entry: usize): void {
-  const table = hasSlack(entry, countFields(entry)) ? tableFrom(entry) : 0;
-  if (table == 0) return;
-  const bytes = HashtableKind.bytes(table, 0) + blockBytes(entry, recordBytesFor(entry));
-  assert(HashtableKind.release(table, u32.MAX_VALUE));
-  if (bytes < sizeOf(entry) && prepareChange(slot, entry)) toHashtable(entry);
+/**
+ * Replaces a key's entry with a copy if that is smaller. Frees the other one, and returns the one that stays.
+ * @param copy an entry outside the keyspace, or 0 for none
+ */
+function keepSmaller(slot: u32, entry: usize, copy: usize): usize {
+  if (copy == 0) return entry;
+  const isReplaced = totalBytes(copy) < totalBytes(entry) && !isBeingSerialised(entry);
+  if (isReplaced && find(slot, Entry.key(entry), Entry.keyLength(entry)) == entry) {
+    Entry.setClock(copy, Entry.clock(entry));
+    movedFound(copy);
+    if (TimedHash.is(entry)) FieldSchedule.onMoved(entry, copy);
+    freeEntry(entry);
+    return copy;
+  }
+  freeEntry(copy);
+  return entry;
 }
 
-function shrinkZset(slot: u32, entry: usize): void {
-  const record = hasSlack(entry, Pack.count(Entry.value(entry))) ? recordFrom(Entry.value(entry)) : 0;
-  if (record == 0) return;
-  const bytes = ZsetKind.bytes(record, 0) + blockBytes(entry, ZSET_RECORD);
-  assert(ZsetKind.release(record, u32.MAX_VALUE));
-  if (bytes < sizeOf(entry) && prepareChange(slot, entry)) unpack(entry);
+function totalBytes(entry: usize): f64 {
+  return externalBytes(entry, 0) + sizeOf(entry);
 }
 
-function shrinkSet(slot: u32, entry: usize): void {
-  const count = SetValue.count(entry);
-  const isIntset = SetValue.isIntset(entry);
-  const mayShrink = isIntset
-    ? Intset.width(Entry.value(entry)) > 2 && count <= maxMembers(ENCODING_LISTPACK)
-    : hasSlack(entry, count);
-  const encoding = isIntset ? ENCODING_LISTPACK : ENCODING_RECORD;
-  const copy = mayShrink ? copySet(entry, encoding) : 0;
-  if (copy == 0) return;
-  const bytes = externalBytes(copy, 0) + sizeOf(copy);
-  freeSet(copy);
-  if (bytes < sizeOf(entry) && prepareChange(slot, entry)) convertSet(entry, encoding, true);
+function freeEntry(entry: usize): void {
+  if (!isInlineValue(entry)) assert(releaseRecord(Entry.type(entry), Entry.value(entry), u32.MAX_VALUE));
+  free(entry);
 }
 
 /** Returns true if a listpack leaves so much of its block unused that a hashtable may be smaller. */
 function hasSlack(entry: usize, count: u32): bool {
-  const used = entrySize(Entry.keyLength(entry), Entry.valueLength(entry), Entry.expires(entry));
-  return sizeOf(entry) > used + LINE + count * TABLE_OVERHEAD;
+  return sizeOf(entry) > sizeWith(entry, Entry.valueLength(entry)) + LINE + count * TABLE_OVERHEAD_BYTES;
 }
 
-/** Returns the size of the entry's block if its value had `length` bytes. */
-function blockBytes(entry: usize, length: u32): u32 {
-  return roundUp(entrySize(Entry.keyLength(entry), length, Entry.expires(entry)));
+function sizeWith(entry: usize, valueLength: u32): u32 {
+  return entrySize(Entry.keyLength(entry), valueLength, Entry.expires(entry));
 }
 
-/** Makes the entry the result of the most recent lookup. Returns false if its value must not change. */
-function prepareChange(slot: u32, entry: usize): bool {
-  return !isBeingSerialised(entry) && find(slot, Entry.key(entry), Entry.keyLength(entry)) == entry;
+/** Returns a copy of an entry with the given record as its value. Returns 0 and frees the record on failure. */
+function withRecord(entry: usize, record: usize, recordBytes: u32, valueLength: u32): usize {
+  if (record == 0) return 0;
+  const copy = siblingOf(entry, ENCODING_RECORD, valueLength, valueLength);
+  if (copy == 0) assert(releaseRecord(Entry.type(entry), record, u32.MAX_VALUE));
+  else memory.copy(Entry.value(copy), record, recordBytes);
+  return copy;
+}
+
+/** Returns a copy in the other encoding, or 0 if that is not allowed or cannot be smaller. */
+function otherHash(entry: usize): usize {
+  if (!isInlineValue(entry)) return mayPackHash(entry) ? packedHash(entry) : 0;
+  if (!hasSlack(entry, countFields(entry))) return 0;
+  return withRecord(entry, tableFrom(entry), TABLE_RECORD, recordBytesFor(entry));
+}
+
+function mayPackHash(entry: usize): bool {
+  const count = countFields(entry);
+  let bytes = LISTPACK_EMPTY;
+  for (beginElements(entry); nextElement();) {
+    if (!isSmallPair(Element.textLength, Element.valueLength, count)) return false;
+    if (!fitsListpack(Element.expireAtMs)) return false;
+    bytes += elementSize(Element.text, Element.textLength) + elementSize(Element.value, Element.valueLength);
+  }
+  return roundUp(sizeWith(entry, bytes)) < totalBytes(entry);
+}
+
+function packedHash(entry: usize): usize {
+  const empty = siblingOf(entry, ENCODING_LISTPACK, LISTPACK_EMPTY, LISTPACK_EMPTY);
+  if (empty == 0) return 0;
+  emptyListpack(Entry.value(empty));
+  resumeBuild(empty);
+  for (beginElements(entry); nextElement();) {
+    const isAdded = TimedHash.is(entry)
+      ? addTimedField()
+      : addField(Element.text, Element.textLength, Element.value, Element.valueLength, NEVER);
+    if (isAdded) continue;
+    freeEntry(built);
+    return 0;
+  }
+  if (isInlineValue(built)) trimBuilt();
+  return built;
+}
+
+/** Like `otherHash`. */
+function otherZset(entry: usize): usize {
+  const value = Entry.value(entry);
+  if (!isInlineValue(entry)) return fitsPacked(value) ? packedCopy(entry) : 0;
+  return hasSlack(entry, Pack.count(value))
+    ? withRecord(entry, recordFrom(value), ZSET_RECORD, ZSET_RECORD)
+    : 0;
+}
+
+function shrinkSet(slot: u32, entry: usize): void {
+  const count = SetValue.count(entry);
+  let set = entry;
+  if (!SetValue.isIntset(set) && count <= maxMembers(ENCODING_INTSET) && hasOnlyIntegers(set))
+    set = keepSmaller(slot, set, copySet(set, ENCODING_INTSET));
+  const isNarrow = SetValue.isIntset(set) && Intset.width(Entry.value(set)) == 2;
+  if (!SetValue.isListpack(set) && !isNarrow && count <= maxMembers(ENCODING_LISTPACK))
+    set = keepSmaller(slot, set, copySet(set, ENCODING_LISTPACK));
+  if (SetValue.isListpack(set) && hasSlack(set, count)) keepSmaller(slot, set, copySet(set, ENCODING_RECORD));
 }

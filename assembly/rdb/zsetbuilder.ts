@@ -75,17 +75,26 @@ function convertToTree(): bool {
 
 /** Converts a completed sorted set to a listpack if it is within the configured limits. */
 export function packScored(): bool {
-  if (Entry.encoding(built) != ENCODING_RECORD) return true;
-  const record = Entry.value(built);
-  const count = countMembers(record);
-  if (!fitsPack(count, 0) || !fitsPack(count, longestMember(record))) return true;
-  const bytes = packedBytes(record);
-  const fresh = siblingOf(built, ENCODING_LISTPACK, bytes, bytes);
+  if (Entry.encoding(built) != ENCODING_RECORD || !fitsPacked(Entry.value(built))) return true;
+  const fresh = packedCopy(built);
   if (fresh == 0) return failOutOfMemory();
-  packRecord(record, Entry.value(fresh), bytes);
-  releaseRecord(record);
+  releaseRecord(Entry.value(built));
   replaceBuilt(fresh);
   return true;
+}
+
+/** Returns true if the members of a hashtable plus a tree are within the limits of a listpack. */
+export function fitsPacked(record: usize): bool {
+  const count = countMembers(record);
+  return fitsPack(count, 0) && fitsPack(count, longestMember(record));
+}
+
+/** Returns a copy of a sorted set's entry in which a listpack replaces the record, or 0 if out of memory. */
+export function packedCopy(entry: usize): usize {
+  const bytes = packedBytes(Entry.value(entry));
+  const fresh = siblingOf(entry, ENCODING_LISTPACK, bytes, bytes);
+  if (fresh != 0) packRecord(Entry.value(entry), Entry.value(fresh), bytes);
+  return fresh;
 }
 
 function longestMember(record: usize): u32 {

@@ -3,9 +3,8 @@
 import { ENCODING_INTSET, ENCODING_LISTPACK } from "../abi";
 import { Args } from "../wire/args";
 import { NO_MEMORY, addMember, changedSet, convertSet, createEmptySet, freeSet, maxMembers } from "./add";
-import { Member } from "./member";
 import { SetValue, takeMember } from "./value";
-import { SetWalk } from "./walk";
+import { hasOnlyIntegers } from "./walk";
 
 let set: usize = 0;
 
@@ -37,10 +36,7 @@ export abstract class SetBuild {
   /** Converts the set to an intset if its members allow it. */
   static preferIntset(): bool {
     if (SetValue.isIntset(set) || SetBuild.count() > maxMembers(ENCODING_INTSET)) return true;
-    for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
-      if (!Member.isInteger()) return true;
-    }
-    return SetBuild.convert(ENCODING_INTSET);
+    return !hasOnlyIntegers(set) || SetBuild.convert(ENCODING_INTSET);
   }
   /** Converts a hashtable to a listpack if its members allow it. */
   static preferListpack(): bool {

@@ -53,3 +53,10 @@ export function replyMembers(set: usize): bool {
   }
   return true;
 }
+
+/** Overwrites the current member. */
+export function hasOnlyIntegers(set: usize): bool {
+  for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position))
+    if (!Member.isInteger()) return false;
+  return true;
+}

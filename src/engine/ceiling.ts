@@ -18,8 +18,9 @@ export const MEMORY_CEILING = 2 ** 32 - PAGE_BYTES;
 const WORKING_SHARE = 1 / 8;
 /** What a snapshot needs. It matters if a loaded file has filled the reserve. */
 const MIN_WORKING_BYTES = 8 * PAGE_BYTES;
-/** The share of the reserve that loaded data may take between two passes of `shrinkEncodings`. */
-const SHRINK_SHARE = 1 / 4;
+/** The most and the least that loaded data grows in the reserve between two passes of `shrinkEncodings`. */
+const MAX_SHRINK_STEP_SHARE = 1 / 4;
+const MIN_SHRINK_STEP_BYTES = 4 * PAGE_BYTES;
 const RELEASE_BLOCKS = 65_536;
 
 /** What a failed allocation needed. */
@@ -49,7 +50,7 @@ export class Ceiling {
    */
   isNear = false;
   onNear: () => void = () => {};
-  /** The least that the data has extended into the reserve since the last pass of `shrinkEncodings`. */
+  /** Minimum of `#overflowBytes` since the last pass of `shrinkEncodings`. */
   #leastOverflowBytes = 0;
 
   constructor(private readonly engine: Engine) {}
@@ -132,18 +133,23 @@ export class Ceiling {
   }
 
   /**
-   * Call while data arrives from a master or a file. If the data grows far into the reserve, its source may have
-   * stored it in smaller encodings (assembly/host/reencode.ts). Values move, as in `compact`.
+   * Gives collections their smallest encodings (assembly/host/reencode.ts) each time the data has grown by a step in
+   * the reserve. Call it while data arrives from a master or a file. Values move, as in `compact`.
    */
   shrinkEncodings(): void {
     if (!this.isNear) return;
     const overflowBytes = this.#overflowBytes;
     this.#leastOverflowBytes = Math.min(this.#leastOverflowBytes, overflowBytes);
-    if (overflowBytes - this.#leastOverflowBytes <= this.fixedReserveBytes * SHRINK_SHARE) return;
+    const grownBytes = overflowBytes - this.#leastOverflowBytes;
+    if (grownBytes <= MIN_SHRINK_STEP_BYTES) return;
+    // Steps shrink with the rest of the reserve, because a pass needs free memory.
+    const restBytes = this.reserveBytes - overflowBytes;
+    if (grownBytes <= Math.min(this.fixedReserveBytes * MAX_SHRINK_STEP_SHARE, restBytes / 2)) return;
     this.engine.wasm.shrinkEncodings();
     this.#leastOverflowBytes = this.#overflowBytes;
   }
 
+  /** The part of the reserve that data has taken. */
   get #overflowBytes(): number {
     return Math.max(0, -this.headroomBytes);
   }

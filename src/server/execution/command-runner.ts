@@ -178,7 +178,10 @@ export class CommandRunner {
     return status;
   }
 
-  /** Sets how much of the memory reserve the command may use. Replayed commands may use all of it. */
+  /**
+   * Sets how much of the memory reserve the command may use. A replayed command may use all of it, and values may
+   * move to make room for it.
+   */
   #prepareMemory(client: ClientConnection, id: number): void {
     const { memory } = this.parts.requests;
     if (client.isMaster) memory.ceiling.shrinkEncodings();

@@ -294,6 +294,38 @@ describe("collections that load in a larger encoding", () => {
     expect(replica.digest).toBe(master.digest);
   });
 
+  const wide = (size: number) => members(128, size);
+  const pairs = (size: number) => wide(size).flatMap((member) => [1, member]);
+  const valued = (size: number) => range(512).flatMap((field) => [field, bytes(size)]);
+  // In each row, the first requests make the usual encoding the larger one, and the last request reverses that.
+  test.each<[string, string, Argument[][], Argument[]]>([
+    ["a set of integers", "intset", [["SADD", "k", 100_000, ...range(100)]], ["SADD", "k", ...range(400)]],
+    ["a set", "listpack", [["SADD", "k", ...wide(254)]], ["SREM", "k", ...wide(254).slice(2)]],
+    ["a sorted set", "listpack", [["ZADD", "k", ...pairs(254)]], ["ZREM", "k", ...wide(254).slice(2)]],
+    ["a hash", "listpack", [["HSET", "k", ...valued(64)]], ["HSET", "k", ...valued(1)]],
+    [
+      "a hash with an expiring field",
+      "listpackex",
+      [["HSET", "k", ...valued(64)], ["HEXPIREAT", "k", 9e9, "FIELDS", 1, 0]],
+      ["HSET", "k", ...valued(1).slice(2)],
+    ],
+  ])("%s returns to its %s when that is smaller again", (_, encoding, first, last) => {
+    const directives = { ...LONG_MEMBERS, "compat-version": "8" };
+    const [master, replica] = [new Subject(directives), new Subject(directives)];
+    const usage = (subject: Subject) => Number(subject.ask("MEMORY", "USAGE", "k", "SAMPLES", 0).slice(1));
+    const applyAndShrink = (requests: Argument[][]) => {
+      for (const request of requests) expect(replica.ask(...request)).toBe(master.ask(...request));
+      replica.node.memory.wasm.shrinkEncodings();
+      expect(replica.digest).toBe(master.digest);
+    };
+    applyAndShrink([...first, ["PEXPIREAT", "k", 9e12]]);
+    expect(usage(replica)).toBeLessThan(usage(master));
+    applyAndShrink([last]);
+    expect(usage(replica)).toBeLessThanOrEqual(usage(master));
+    expect(replica.ask("OBJECT", "ENCODING", "k")).toEndWith(`\n${encoding}\r\n`);
+    expect(replica.ask("PEXPIRETIME", "k")).toBe(`:${9e12}\r\n`);
+  }); // prettier-ignore
+
   test("keep the encodings of Redis in a node that has room", () => {
     const subject = new Subject();
     for (const request of KINDS[0]![1](0)) subject.ask(...request);
