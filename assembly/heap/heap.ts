@@ -350,9 +350,17 @@ function classesOf(bytes: f64): u32 {
 }
 
 function acquirePages(length: u32): u32 {
-  const page = mayTake(length, length) ? takePages(length) : 0;
+  let page = takeAllowedPages(length);
+  if (page == 0) {
+    freeEmptySlabs(); // a block that grows leaves one in every size class
+    page = takeAllowedPages(length);
+  }
   if (page == 0) reportLack(length, length, length);
   return page;
+}
+
+function takeAllowedPages(length: u32): u32 {
+  return mayTake(length, length) ? takePages(length) : 0;
 }
 
 function newSlab(index: u32): u32 {
