@@ -68,7 +68,7 @@ export class AofScanner {
       if (to > taken) this.onCommandBytes(bytes.subarray(taken, to), start + to);
       taken = to;
     };
-    // A command from earlier chunks runs alone: the next one may need the memory of its buffer.
+    // Emit a command that began in an earlier chunk separately, so that its buffer is freed before the next runs.
     let isContinued = this.#state !== "request";
     for (let i = 0; i < bytes.length; i = this.#at - start) {
       if (this.#state === "argument") {

@@ -138,7 +138,10 @@ export class KeyspaceSink implements RdbSink {
   collection(keyInfo: RdbKey, type: number): RdbValue {
     const target = this.#withTargetDatabase(keyInfo);
     this.#parked?.beginCollection(target);
-    return new CollectionSink(this.parts, target, type, this.#shouldKeep(keyInfo), () => this.keys++);
+    return new CollectionSink(this.parts, target, type, this.#shouldKeep(keyInfo), () => {
+      this.#parked?.endCollection();
+      this.keys++;
+    });
   }
 
   end(): void {
@@ -151,7 +154,7 @@ export class KeyspaceSink implements RdbSink {
     const { ceiling } = this.parts.memory;
     ceiling.shrinkEncodings();
     if (inputBytes <= MAX_CHUNK_BYTES) return ceiling.keepWorkingRoom();
-    this.#parked?.noteLargeElement();
+    this.#parked?.noteLargeElement(inputBytes);
     while (!ceiling.compactForInput(inputBytes, true) && this.#parked?.park(inputBytes) === true);
   }
 
@@ -216,7 +219,7 @@ class LargeStringSink implements RdbValue {
   ) {
     this.#left = length;
     if (!isKept) return;
-    // The slot table cannot move. Behind the string, it would divide the memory in two.
+    // Allocate the slot table first: it cannot move, so after the string it would split the free memory.
     parts.memory.wasm.prepareDatabase(keyInfo.database);
     parts.memory.ceiling.compact(keyInfo.key.length + length + MAX_CHUNK_BYTES, true);
     this.#incoming = parts.rdb.incoming(keyInfo.key, RDB_TYPE_STRING, keyInfo.expireAtMs ?? 0, true, () => {

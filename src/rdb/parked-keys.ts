@@ -15,7 +15,7 @@ import type { RdbKey } from "./reader.ts";
 
 const SCAN_COUNT = 64;
 const PIECE_BYTES = 16_384;
-/** With more than this multiple of an element's size parked, the file does not fit in any order. */
+/** Parking stops at this multiple of an element's size: the file then does not fit in any order. */
 const MAX_PARKED_FACTOR = 4;
 
 interface ParkedKey {
@@ -26,8 +26,7 @@ interface ParkedKey {
   readonly isLongString: boolean;
   readonly expireAtMs: number;
   readonly clock: number;
-  readonly sizeBytes: number;
-  /** The most that a buffer may need during the restore; 0 if the value loads in small pieces. */
+  /** Upper bound on the input buffer for restoring the key; 0 if the buffer is small. */
   readonly bufferBytes: number;
 }
 
@@ -36,8 +35,9 @@ const idOf = (database: number, key: Uint8Array): string => `${database}:${key.j
 export class ParkedKeys {
   readonly #parked: ParkedKey[] = [];
   #parkedBytes = 0;
-  /** Keys that needed a large buffer to load. Parking one of them would only postpone the need. */
-  readonly #withLargeElements = new Set<string>();
+  /** The size of the largest element, for each collection that has a large one. */
+  readonly #largestElements = new Map<string, number>();
+  /** The collection that is loading. */
   #collection: { readonly database: number; readonly key: Uint8Array } | undefined;
 
   constructor(private readonly parts: { readonly memory: Memory; readonly keys: Keys; readonly rdb: Rdb }) {}
@@ -46,14 +46,20 @@ export class ParkedKeys {
     this.#collection = { database, key: key.slice() }; // the reader reuses its buffer
   }
 
-  /** Records that the collection which began last has a large element. */
-  noteLargeElement(): void {
-    if (this.#collection === undefined) return;
-    this.#withLargeElements.add(idOf(this.#collection.database, this.#collection.key));
+  endCollection(): void {
     this.#collection = undefined;
   }
 
-  /** Parks keys with a total of about `elementBytes`, small keys first. Returns false if it has parked none. */
+  noteLargeElement(bytes: number): void {
+    if (this.#collection === undefined) return;
+    const id = idOf(this.#collection.database, this.#collection.key);
+    this.#largestElements.set(id, Math.max(bytes, this.#largestElements.get(id) ?? 0));
+  }
+
+  /**
+   * Parks keys that are smaller than an element, until they have its size. If there is none, parks one larger
+   * key of any size. Returns false if it has parked nothing.
+   */
   park(elementBytes: number): boolean {
     const before = this.#parkedBytes;
     const targetBytes = Math.min(before + elementBytes, elementBytes * MAX_PARKED_FACTOR);
@@ -71,16 +77,19 @@ export class ParkedKeys {
     }
   }
 
-  #load({ key, bytes, isLongString, expireAtMs, sizeBytes, bufferBytes }: ParkedKey): IncomingValue {
+  #load({ key, bytes, isLongString, expireAtMs, bufferBytes }: ParkedKey): IncomingValue {
     const { memory, rdb } = this.parts;
-    if (bufferBytes > 0) memory.ceiling.compactForInput(bufferBytes, true);
-    else memory.ceiling.compact(sizeBytes + 2 * PAGE_BYTES, true);
+    const { ceiling } = memory;
+    if (isLongString) ceiling.compact(key.length + bytes.length + 2 * PAGE_BYTES, true);
+    else ceiling.compactForInput(bufferBytes, true);
     const value = rdb.incoming(key, isLongString ? RDB_TYPE_STRING : bytes[0]!, expireAtMs, true, () => {
       throw new Error("the payload of a parked key is invalid");
     });
     if (isLongString) value.feedBytes(bytes, bytes.length);
     for (let at = 1; value.needed > 0;) {
-      memory.ceiling.keepWorkingRoom();
+      if (at + value.needed > bytes.length) value.refuseAsDamaged();
+      ceiling.shrinkEncodings();
+      ceiling.keepWorkingRoom();
       at += value.feed(bytes.subarray(at, at + Math.max(PIECE_BYTES, value.needed)));
     }
     return value;
@@ -92,9 +101,10 @@ export class ParkedKeys {
     const consider = (database: number, key: Uint8Array): void => {
       const sizeBytes = keys.memoryUsage(key, 0);
       if (sizeBytes === undefined) return;
-      const isLarge = sizeBytes >= elementBytes;
-      if (!isLarge || (takesLarge && !this.#withLargeElements.has(idOf(database, key))))
-        this.#parkKey(database, key, sizeBytes, isLarge);
+      if (sizeBytes - key.length < elementBytes) return this.#parkKey(database, key, sizeBytes, sizeBytes);
+      // Parking a key whose elements are as large would only postpone the need.
+      const bufferBytes = this.#largestElements.get(idOf(database, key)) ?? 0;
+      if (takesLarge && bufferBytes <= elementBytes / 2) this.#parkKey(database, key, sizeBytes, bufferBytes);
     };
     this.#silently(() => {
       for (let database = 0; database < ALL_DATABASES; database++) {
@@ -109,15 +119,14 @@ export class ParkedKeys {
     });
   }
 
-  #parkKey(database: number, key: Uint8Array, sizeBytes: number, isLarge: boolean): void {
+  #parkKey(database: number, key: Uint8Array, sizeBytes: number, bufferBytes: number): void {
     const { keys, memory } = this.parts;
-    const isLongString = isLarge && keys.type(key) === TYPE_STRING;
+    const isLongString = bufferBytes === 0 && keys.type(key) === TYPE_STRING;
     try {
       const bytes = isLongString ? memory.copy(keys.string(key, LOOKUP_NO_TOUCH)!) : this.#dump(key);
       const [expireAtMs, clock] = [keys.expireAtMs(key)!, keys.accessClock(key, LOOKUP_NO_TOUCH)!];
       keys.delete(key);
-      const bufferBytes = isLarge ? 0 : sizeBytes;
-      this.#parked.push({ database, key, bytes, isLongString, expireAtMs, clock, sizeBytes, bufferBytes });
+      this.#parked.push({ database, key, bytes, isLongString, expireAtMs, clock, bufferBytes });
       this.#parkedBytes += sizeBytes;
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error; // the payload of another key may fit

@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
+import { variants } from "../support/repetitions.ts";
 import { type Argument, encodeRequest } from "../support/resp.ts";
 import { startSlotmesh } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -13,6 +14,7 @@ const text = (length: number) => Buffer.alloc(length, "v");
 
 type Write = (index: number) => Argument[];
 const repeat = (count: number, write: Write) => Array.from({ length: count }, (_, index) => write(index));
+const keyOf = ([name, key, destination]: Argument[]) => (name === "COPY" ? destination : key);
 const hashValue: Write = (index) => ["HSET", `k${index}`, "f", text(3e6)];
 const smallKey: Write = (index) => ["SET", `fill${index}`, text(20_000)];
 
@@ -33,12 +35,24 @@ const FILLS: [name: string, requests: () => Argument[][]][] = [
     () => [...repeat(8, hashValue), ...repeat(255, (index) => ["HSET", "{3560}", index, text(20_000)])],
   ],
   [
+    "large hash values and one hash with smaller ones",
+    () => [...repeat(8, hashValue), ...repeat(15, (index) => ["HSET", "{3560}", index, text(300_000)])],
+  ],
+  [
+    "hashes that load as larger listpacks",
+    () => [
+      ["HSET", "k0", ...repeat(513, (index) => [`f${index}`.padEnd(5), text(56)]).flat()],
+      ["HDEL", "k0", "f0   "],
+      ...repeat(774, (index) => ["COPY", "k0", `copy${index}`]),
+    ],
+  ],
+  [
     "large hash values and one long string",
     () => [...repeat(8, hashValue), ["SETRANGE", "{3560}", 5e6, "x"]],
   ],
 ];
 
-describe.each(FILLS)("files that are full of %s", (_, createRequests) => {
+describe.each(variants(FILLS, 0, 1, 2, 3, 5, 7))("files that are full of %s", (_, createRequests) => {
   test("open, and the node saves and deletes", async () => {
     const requests = createRequests();
     const dir = tempDir(scope);
@@ -48,7 +62,7 @@ describe.each(FILLS)("files that are full of %s", (_, createRequests) => {
       const flags = { "cluster-enabled": "no", "memory-ceiling": "32mb", appendonly };
       const server = await startSlotmesh(scope, flags, { dir });
       const client = await server.connect();
-      expect(await client.ask("DBSIZE")).toBe(new Set(requests.map(([, key]) => key)).size);
+      expect(await client.ask("DBSIZE")).toBe(new Set(requests.map(keyOf)).size);
       digests.push(await client.text("DEBUG", "DIGEST"));
       expect(await client.ask("SET", "new", 1)).toStartWith("-OOM");
       await client.ok("SAVE");
