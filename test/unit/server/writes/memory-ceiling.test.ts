@@ -288,7 +288,8 @@ describe("collections that load in a larger encoding", () => {
     replay(encodeRequest(["HSET", 0, ...nearlyHalfAPage]));
     replay(Buffer.concat(range(count - 1).map((key) => encodeRequest(["COPY", 0, key + 1]))));
 
-    const requests = range(count).map((key) => ["HSET", key, ...fields.slice(2 * 500, 2 * 505)]);
+    const addFields = (key: number) => ["HSET", key, ...fields.slice(2 * 500, 2 * 505)];
+    const requests = range(count).map(addFields);
     for (const request of requests) expect(master.ask(...request)).toBe(":5\r\n");
     replay(Buffer.concat([["MULTI"], ...requests, ["EXEC"]].map((request) => encodeRequest(request))));
     expect(replica.digest).toBe(master.digest);
