@@ -1,7 +1,7 @@
 // Generates the commands of mixed.stream.ts, with an occasional reload of the whole dataset from the RDB file
 // or the AOF. After a reload, each value must have the same contents on both servers and respond to later
 // commands in the same way.
-import { eventually } from "../support/eventually.ts";
+import { untilRewritten } from "../support/aof-rewrite.ts";
 import type { Client } from "../support/client.ts";
 import { keysOf } from "./harness/state.ts";
 import { isProbe, type Generator, type Probe, type Step } from "./harness/step.ts";
@@ -29,9 +29,7 @@ const FROM_AOF: Probe = {
   name: "DEBUG LOADAOF",
   find: async (client) => {
     await client.ok("CONFIG", "SET", "appendonly", "yes");
-    const isRewriteDone = async (): Promise<boolean> =>
-      /aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/.test(await client.text("INFO", "persistence"));
-    await eventually(isRewriteDone, 10_000, "the initial AOF rewrite finishes");
+    await untilRewritten(client);
     return reloadAndDigest(client, "LOADAOF");
   },
 };

@@ -7,6 +7,7 @@ import type { Scope } from "./cleanup.ts";
 import { type Client, Closed } from "./client.ts";
 import { eventually } from "./eventually.ts";
 import type { PowerLossDisk } from "./power-loss.ts";
+import { untilRewritten } from "./aof-rewrite.ts";
 import { Random } from "./random.ts";
 import { type Server, startSlotmesh } from "./servers.ts";
 import { tempDir } from "./temp.ts";
@@ -31,6 +32,8 @@ const EVERYSEC_LOSS_MS = 4000;
  * they must survive.
  */
 const LONG_MS = 6000;
+/** The kill interrupts the other rewrites. If none finished, each restart would replay all earlier rounds. */
+const FINISHED_REWRITE_SHARE = 0.3;
 
 /**
  * A client that keeps incrementing its own counter keys. `sent` is the last value that it sent.
@@ -135,7 +138,11 @@ async function killWhileWriting(
   const wanted = before + random.between(100, 1000);
   await eventually(() => writers.reduce((sum, { acknowledged }) => sum + acknowledged, 0) >= wanted, 20_000);
   await eventually(() => performance.now() >= beganAtMs + minDurationMs, 20_000);
-  if (random.chance(0.5)) await (await server.connect()).reply("BGREWRITEAOF");
+  if (random.chance(0.5)) {
+    const client = await server.connect();
+    await client.reply("BGREWRITEAOF");
+    if (random.chance(FINISHED_REWRITE_SHARE)) await untilRewritten(client);
+  }
   if (random.chance(0.5)) await Bun.sleep(random.below(20));
   const killedAtMs = performance.now();
   if (disk !== undefined) {
