@@ -14,7 +14,7 @@ import { tmpdir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncDirectory, syncFile } from "./files/fsync.ts";
-import { renameOver } from "./files/open-file-names.ts";
+import { removeLargeFile, renameOver } from "./files/open-file-names.ts";
 import { codeOf, reasonOf } from "./reason.ts";
 import { fs } from "./files/file-system.ts";
 
@@ -142,10 +142,9 @@ export const append = (path: string, data: string | Uint8Array): void =>
 
 export const remove = (path: string): void => attempt(path, () => fs.rmSync(path, { force: true }));
 
-/**
- * Deletes a file in the background, because freeing the blocks of a large file is slow. Errors are ignored.
- */
-export const removeLater = (path: string): void => fs.rm(path, { force: true }, () => {});
+/** Deletes a file at once, and frees its blocks in the background. Errors are ignored. */
+export const removeLarge = (path: string): void =>
+  void problemOf(() => attempt(path, () => removeLargeFile(path)));
 
 /** Truncates a file and syncs it. Throws DiskError. */
 export function truncate(path: string, length: number): void {

@@ -162,12 +162,5 @@ function watchedCalls(states: States): Record<string, unknown> {
         done(error);
       });
     };
-  // Replace the asynchronous `rm` with a synchronous deletion. The real `rm` runs on a worker thread, so it
-  // could change the directory while `capture` is copying the files.
-  watched["rm"] = (path: string, options: live.RmOptions, done: Done): void => {
-    fs.rmSync(path, options);
-    states.capture(`rm ${path}`);
-    queueMicrotask(() => done(null));
-  };
   return watched;
 }

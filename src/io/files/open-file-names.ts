@@ -23,17 +23,26 @@ export function renameOver(from: string, to: string): void {
   fs.renameSync(from, to);
 }
 
-/**
- * Like `renameOver`, for a target that may be large. The last close of a deleted file frees its blocks, which
- * is slow. The target is therefore kept open during the rename and closed on another thread. Windows does not
- * allow this, so there the function is the same as `renameOver`.
- */
+/** Like `renameOver`, for a target that may be large. */
 export function renameOverLarge(from: string, to: string): void {
-  const target = process.platform === "win32" ? undefined : tryOpen(to);
+  freeInBackground(to, () => renameOver(from, to));
+}
+
+/** Deletes a file that may be large. Its name is gone on return. */
+export function removeLargeFile(path: string): void {
+  freeInBackground(path, () => fs.rmSync(path, { force: true }));
+}
+
+/**
+ * The last close of a deleted file frees its blocks, which is slow. The file is therefore kept open during
+ * `unlink` and closed on another thread. Windows does not allow this, so there `unlink` frees the blocks.
+ */
+function freeInBackground(path: string, unlink: () => void): void {
+  const file = process.platform === "win32" ? undefined : tryOpen(path);
   try {
-    renameOver(from, to);
+    unlink();
   } finally {
-    if (target !== undefined) fs.close(target, () => {});
+    if (file !== undefined) fs.close(file, () => {});
   }
 }
 

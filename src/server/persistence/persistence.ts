@@ -2,7 +2,7 @@
 import type { Persistence } from "../../commands/administration.ts";
 import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
-import { absolute, DiskError, exists, removeLater } from "../../io/disk.ts";
+import { absolute, DiskError, exists, removeLarge } from "../../io/disk.ts";
 import { keyText, RdbError } from "../../rdb/errors.ts";
 import type { RdbKey } from "../../rdb/reader.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
@@ -173,7 +173,7 @@ export class NodePersistence implements Persistence {
       this.#lockFile();
       if (!exists(this.path)) return;
       log.notice("Removing the RDB file after the full sync. This replica has persistence disabled");
-      removeLater(this.path);
+      removeLarge(this.path);
     } catch (error) {
       log.warn(`Cannot remove the RDB file: ${this.path}: ${dataErrorText(error)}`);
     }

@@ -233,17 +233,6 @@ export class SimulatedDisk implements FileSystem {
     volume.tree.change({ ...volume.tree.resolve(path, "rm"), entry: undefined });
   }
 
-  rm(path: string, options: RmOptions, done: Callback): void {
-    this.#locate(path, "rm").volume.inBackground(THREAD_POOL_MS, () => {
-      try {
-        this.rmSync(path, options);
-      } catch (error) {
-        return done(error as Error);
-      }
-      done(null);
-    });
-  }
-
   mkdirSync(name: string): void {
     const { volume, path } = this.#locate(name, "mkdir");
     volume.makeDirectory(path);

@@ -13,7 +13,7 @@ import {
   readByteText,
   refuseSpecialFile,
   remove,
-  removeLater,
+  removeLarge,
   rename,
   replaceFile,
   sizeOf,
@@ -192,7 +192,7 @@ export class AofFiles {
     if (history.length === 0 || config.flag("aof-disable-auto-gc")) return;
     for (const part of history) {
       log.notice(`Removing the history file ${toUnicode(part.name)} in the background`);
-      for (const path of [this.pathOf(part), journalOf(this.pathOf(part))]) removeLater(path);
+      for (const path of [this.pathOf(part), journalOf(this.pathOf(part))]) removeLarge(path);
     }
     try {
       this.save(withoutHistory(this.#manifest));

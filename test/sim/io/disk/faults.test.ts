@@ -57,7 +57,7 @@ test("a killed process loses its descriptors, locks and background work, but not
     put(disk, file, "b", 2);
     expect(lockFile(PATH)?.isExclusive).toBe(true);
     expect(lockFile(PATH)).toBeUndefined();
-    disk.fs.rm(PATH, {}, () => expect.unreachable());
+    disk.fs.close(disk.fs.openSync(PATH, "r"), () => expect.unreachable());
     disk.volume.killProcess();
     disk.finishBackgroundWork();
     expect(() => put(disk, file, "c", 1)).toThrow("EBADF");

@@ -1,7 +1,7 @@
 // Simulates a crash at every moment while the AOF is enabled, rewritten, disabled and enabled again. The next
 // start must load every write that was durable, and must never load a write without all earlier writes.
 import { expect, test } from "bun:test";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Node } from "../../../../../src/server/node.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
@@ -176,3 +176,12 @@ test(
     }),
   120_000,
 );
+
+test("obsolete files are gone when the manifest stops listing them, so a kill cannot orphan them", async () => {
+  const { node, steps } = new Scenario();
+  for (const name of ["start", "keep", "write", "rewrite", "done"] as const) await steps[name]();
+  const files = () => readdirSync(join(node.directory, "appendonlydir")).join();
+  expect(files()).toContain(".1.incr.aof");
+  steps.tidy();
+  expect(files()).not.toMatch(/\.1\.(?:base|incr)/);
+});
