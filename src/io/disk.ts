@@ -142,7 +142,7 @@ export const append = (path: string, data: string | Uint8Array): void =>
 
 export const remove = (path: string): void => attempt(path, () => fs.rmSync(path, { force: true }));
 
-/** Deletes a file at once, and frees its blocks in the background. Errors are ignored. */
+/** Deletes a file at once. Except on Windows, its blocks are freed in the background. Errors are ignored. */
 export const removeLarge = (path: string): void =>
   void problemOf(() => attempt(path, () => removeLargeFile(path)));
 

@@ -1,4 +1,5 @@
 // Renames and deletes files that may be open. POSIX allows both; Windows restricts them. Functions throw the system's error.
+import { constants } from "node:fs";
 import { blockMs } from "../clock.ts";
 import { codeOf } from "../reason.ts";
 import { fs } from "./file-system.ts";
@@ -66,7 +67,7 @@ export function removeOpenFile(path: string): void {
 
 function tryOpen(path: string): number | undefined {
   try {
-    return fs.openSync(path, "r");
+    return fs.openSync(path, constants.O_RDONLY | constants.O_NONBLOCK); // opening a pipe would block
   } catch {
     return undefined;
   }

@@ -3,8 +3,9 @@
 import { afterAll, expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, unlink, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { DiskError, exists, listDirectory, removeDirectory } from "../../../src/io/disk.ts";
+import { DiskError, exists, listDirectory, removeDirectory, removeLarge } from "../../../src/io/disk.ts";
 import { Scope } from "../../support/cleanup.ts";
+import { run } from "../../support/process.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = new Scope();
@@ -50,4 +51,12 @@ test("an inaccessible path throws instead of counting as missing", () => {
     expect(() => exists(join(dir, path))).toThrow(new DiskError(join(dir, path), reason));
     expect(() => listDirectory(join(dir, path))).toThrow(reason);
   }
+});
+
+test("removeLarge deletes a named pipe without blocking, and ignores a missing file", async () => {
+  const dir = tempDir(scope);
+  await run(["mkfifo", join(dir, "pipe")]);
+  removeLarge(join(dir, "pipe"));
+  removeLarge(join(dir, "absent"));
+  expect(listDirectory(dir)).toEqual([]);
 });
