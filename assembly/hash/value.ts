@@ -1,8 +1,8 @@
 // Finds, reads, sets and removes hash fields, in any encoding. Expired fields count as present (see live.ts).
 //
 // A small hash is a listpack of alternating fields and values, in insertion order. If the hash gets too many
-// fields, or a field or value that is too long, it is converted to a hashtable (convert.ts) and never
-// converted back. kinds/timedhash.ts describes the variants with expiry times.
+// fields, or a field or value that is too long, it is converted to a hashtable (convert.ts). No command
+// converts it back. kinds/timedhash.ts describes the variants with expiry times.
 //
 // An `entry` is the heap block that contains the key and its value (table/entry.ts). A `position` identifies
 // a field: it is the address of the field's listpack element, or of its block in the hashtable.

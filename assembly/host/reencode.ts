@@ -13,6 +13,7 @@ import {
   ENCODING_RECORD,
   SLOT_COUNT,
   STATE_DB,
+  STATE_SET_MAX_VALUE,
   TYPE_HASH,
   TYPE_SET,
   TYPE_ZSET,
@@ -20,7 +21,8 @@ import {
 import { NEVER } from "../base/fieldtime";
 import { Intset } from "../formats/intset";
 import { LISTPACK_EMPTY, emptyListpack } from "../formats/listpack";
-import { elementSize } from "../formats/listpackelement";
+import { elementSize, integerSize } from "../formats/listpackelement";
+import { NO_TIME_BYTES } from "../formats/listpackex";
 import { fitsListpack, recordBytesFor, tableFrom } from "../hash/convert";
 import { countFields, isSmallPair } from "../hash/value";
 import { free, roundUp, sizeOf } from "../heap/heap";
@@ -32,12 +34,13 @@ import { Element } from "../kinds/element";
 import { beginElements, externalBytes, isInlineValue, nextElement, releaseRecord } from "../kinds/kind";
 import { TimedHash } from "../kinds/timedhash";
 import { built, resumeBuild, siblingOf, trimBuilt } from "../rdb/builder";
-import { addField, addTimedField } from "../rdb/hash/builder";
+import { addNewField, markAsTriples } from "../rdb/hash/builder";
 import { fitsPacked, packedCopy } from "../rdb/zsetbuilder";
 import { copySet, maxMembers } from "../set/add";
 import { SetValue } from "../set/value";
 import { hasOnlyIntegers } from "../set/walk";
 import { Bucket, LINE, bucketAt } from "../table/bucket";
+import { INDEX_BYTES } from "../table/deadlines";
 import { Entry, entrySize } from "../table/entry";
 import { TABLE_RECORD, TableRecord } from "../table/record";
 import { recordFrom } from "../zset/change";
@@ -126,11 +129,13 @@ function otherHash(entry: usize): usize {
 
 function mayPackHash(entry: usize): bool {
   const count = countFields(entry);
-  let bytes = LISTPACK_EMPTY;
+  const isTimed = TimedHash.is(entry);
+  let bytes = LISTPACK_EMPTY + (isTimed ? INDEX_BYTES : 0);
   for (beginElements(entry); nextElement();) {
     if (!isSmallPair(Element.textLength, Element.valueLength, count)) return false;
     if (!fitsListpack(Element.expireAtMs)) return false;
     bytes += elementSize(Element.text, Element.textLength) + elementSize(Element.value, Element.valueLength);
+    if (isTimed) bytes += Element.expireAtMs == NEVER ? NO_TIME_BYTES : integerSize(<i64>Element.expireAtMs);
   }
   return roundUp(sizeWith(entry, bytes)) < totalBytes(entry);
 }
@@ -140,25 +145,34 @@ function packedHash(entry: usize): usize {
   if (empty == 0) return 0;
   emptyListpack(Entry.value(empty));
   resumeBuild(empty);
-  for (beginElements(entry); nextElement();) {
-    const isAdded = TimedHash.is(entry)
-      ? addTimedField()
-      : addField(Element.text, Element.textLength, Element.value, Element.valueLength, NEVER);
-    if (isAdded) continue;
-    freeEntry(built);
-    return 0;
-  }
-  if (isInlineValue(built)) trimBuilt();
-  return built;
+  let isBuilt = !TimedHash.is(entry) || markAsTriples();
+  for (beginElements(entry); isBuilt && nextElement();)
+    isBuilt = addNewField(
+      Element.text,
+      Element.textLength,
+      Element.value,
+      Element.valueLength,
+      Element.expireAtMs,
+    );
+  if (!isBuilt) freeEntry(built);
+  else if (isInlineValue(built)) trimBuilt();
+  return isBuilt ? built : 0;
 }
 
 /** Like `otherHash`. */
 function otherZset(entry: usize): usize {
   const value = Entry.value(entry);
-  if (!isInlineValue(entry)) return fitsPacked(value) ? packedCopy(entry) : 0;
+  if (!isInlineValue(entry)) return fitsPacked(value) && !hasNegativeZero(entry) ? packedCopy(entry) : 0;
   return hasSlack(entry, Pack.count(value))
     ? withRecord(entry, recordFrom(value), ZSET_RECORD, ZSET_RECORD)
     : 0;
+}
+
+/** A listpack stores the score -0 as 0. */
+function hasNegativeZero(entry: usize): bool {
+  for (beginElements(entry); nextElement();)
+    if (Element.score == 0 && Math.signbit(Element.score)) return true;
+  return false;
 }
 
 function shrinkSet(slot: u32, entry: usize): void {
@@ -167,7 +181,14 @@ function shrinkSet(slot: u32, entry: usize): void {
   if (!SetValue.isIntset(set) && count <= maxMembers(ENCODING_INTSET) && hasOnlyIntegers(set))
     set = keepSmaller(slot, set, copySet(set, ENCODING_INTSET));
   const isNarrow = SetValue.isIntset(set) && Intset.width(Entry.value(set)) == 2;
-  if (!SetValue.isListpack(set) && !isNarrow && count <= maxMembers(ENCODING_LISTPACK))
+  if (!SetValue.isListpack(set) && !isNarrow && fitsSetListpack(set))
     set = keepSmaller(slot, set, copySet(set, ENCODING_LISTPACK));
   if (SetValue.isListpack(set) && hasSlack(set, count)) keepSmaller(slot, set, copySet(set, ENCODING_RECORD));
+}
+
+function fitsSetListpack(set: usize): bool {
+  if (SetValue.count(set) > maxMembers(ENCODING_LISTPACK)) return false;
+  for (beginElements(set); nextElement();)
+    if (Element.textLength > load<u32>(STATE_SET_MAX_VALUE)) return false;
+  return true;
 }

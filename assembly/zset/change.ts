@@ -1,6 +1,6 @@
 // Creates and modifies sorted sets. A listpack is converted to a hashtable plus a tree when it exceeds
-// zset-max-listpack-entries members, or gets a member longer than zset-max-listpack-value bytes. The sorted
-// set is never converted back. A "record" is the header of that large encoding (see zset.ts), and an "item"
+// zset-max-listpack-entries members, or gets a member longer than zset-max-listpack-value bytes. No command
+// converts it back. A "record" is the header of that large encoding (see zset.ts), and an "item"
 // is a heap block with one member and its score.
 //
 // An `entry` parameter is the keyspace entry (key and value) that the most recent key lookup returned. A

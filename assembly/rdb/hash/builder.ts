@@ -16,8 +16,13 @@ import { Element } from "../../kinds/element";
 
 /** Adds a field. A duplicate field means that the input is corrupt. */
 export function addField(field: usize, fieldLength: u32, value: usize, length: u32, atMs: u64 = NEVER): bool {
+  if (isListpack(built) && findField(built, field, fieldLength) != 0) return failCorrupt();
+  return addNewField(field, fieldLength, value, length, atMs);
+}
+
+/** Like `addField`, without the search of a listpack for a duplicate. */
+export function addNewField(field: usize, fieldLength: u32, value: usize, length: u32, atMs: u64): bool {
   if (isListpack(built)) {
-    if (findField(built, field, fieldLength) != 0) return failCorrupt();
     if (staysSmall(fieldLength, length) && fitsListpack(atMs)) {
       const offset = Listpack.bytes(Entry.value(built)) - 1;
       if (!appendText(field, fieldLength) || !appendText(value, length)) return false;
@@ -40,7 +45,8 @@ export function takeTriples(lp: usize, bytes: u32): bool {
   return takeListpack(lp, bytes, 3) && markAsTriples();
 }
 
-function markAsTriples(): bool {
+/** Makes the listpack, which must be empty or consist of triples, that of a timed hash. */
+export function markAsTriples(): bool {
   Entry.setEncoding(built, ENCODING_LISTPACK_EX);
   return growBuilt(Entry.valueLength(built) + INDEX_BYTES);
 }

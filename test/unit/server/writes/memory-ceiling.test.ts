@@ -327,6 +327,14 @@ describe("collections that load in a larger encoding", () => {
     expect(replica.ask("PEXPIRETIME", "k")).toBe(`:${9e12}\r\n`);
   }); // prettier-ignore
 
+  test("a sorted set keeps a score of -0, which a listpack cannot store", () => {
+    const subject = new Subject();
+    subject.ask("ZADD", "k", 0, bytes(100), "-0", "member");
+    subject.ask("ZREM", "k", bytes(100));
+    subject.node.memory.wasm.shrinkEncodings();
+    expect(subject.ask("ZSCORE", "k", "member")).toBe("$2\r\n-0\r\n");
+  });
+
   test("keep the encodings of Redis in a node that has room", () => {
     const subject = new Subject();
     for (const request of KINDS[0]![1](0)) subject.ask(...request);
