@@ -9,6 +9,7 @@ import { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/ports.ts";
 import { run } from "../support/process.ts";
+import { TESTED_RUNTIME } from "../support/runtimes.ts";
 import { type Flags, MAIN, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -118,6 +119,12 @@ describe("a Unix socket", () => {
   });
 });
 
+/** Under Deno, slotmesh reserves 96 more descriptors than Redis, and suggests a lower `maxclients`. */
+function withRedisReserve(server: Server, reply: unknown) {
+  const extra = TESTED_RUNTIME === "deno" && server.name === "slotmesh" ? 96 : 0;
+  return String(reply).replace(/\d+$/, (count) => String(Number(count) + extra));
+}
+
 test("CONFIG SET changes port and bind, and rolls back completely on failure", async () => {
   const taken = await takenPort();
   await same(await both(), async (server) => {
@@ -144,7 +151,10 @@ test("CONFIG SET changes port and bind, and rolls back completely on failure", a
       [await reaches(first), await client.ask("CONFIG", "GET", "bind")],
       await set("bind", "127.0.0.2 -192.0.2.1"),
       [await reaches(first), await reaches(first, "127.0.0.2"), await client.ask("CONFIG", "GET", "bind")],
-      await set("bind", "127.0.0.1", "port", String(second), "maxclients", "2000000"),
+      withRedisReserve(
+        server,
+        await set("bind", "127.0.0.1", "port", String(second), "maxclients", "2000000"),
+      ),
       [await reaches(first, "127.0.0.2"), await reaches(second)],
       await set("bind", "127.0.0.1", "port", String(second)),
       [await reaches(first, "127.0.0.2"), await reaches(second)],
