@@ -87,6 +87,10 @@ function mixWithout(...patterns: readonly RegExp[]): Generator {
   };
 }
 
+/** In cluster mode, Redis 7.0 and slotmesh answer this malformed request with -CROSSSLOT, and Redis 8 with -ERR. */
+const STORE_INSTEAD_OF_UNIT = /^georadius( \S*){4} store /i;
+
+export const peerClusterStep = mixWithout(STORE_INSTEAD_OF_UNIT);
 export const peerFromDumpStep = keepingEncodings(withRdbReloads(mixWithout(OTHER_DATABASES)));
 export const peerFromAofStep = keepingEncodings(
   withAofReloads(mixWithout(OTHER_DATABASES, ...LOGGED_DIFFERENTLY)),
