@@ -24,7 +24,8 @@ test.each(["deno", "node"] as const)(
       { cwd: ROOT, env: { SLOTMESH_TEST_RUNTIME: runtime } },
       LIMIT_MS,
     );
-    expect([ended.code, ended.code === 0 ? "" : ended.output.slice(-5000)]).toEqual([0, ""]);
+    const failures = ended.output.replaceAll(/^(?:\(pass\) .*|test\/\S+:|)\n/gm, "");
+    expect([ended.code, ended.code === 0 ? "" : failures]).toEqual([0, ""]);
   },
   LIMIT_MS + 10_000,
 );
