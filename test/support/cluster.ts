@@ -30,7 +30,7 @@ export interface NodeLine {
  */
 const AGREE_MS = 30_000;
 
-function parseNodes(text: string): NodeLine[] {
+export function parseNodes(text: string): NodeLine[] {
   return text
     .trimEnd()
     .split("\n")

@@ -3,8 +3,10 @@
 // to `a`.
 import { CommandLink } from "../../../src/client/command-link.ts";
 import { join } from "../../../src/admin/join.ts";
+import { ownsSlot } from "../../support/atomic-migration.ts";
 import type { Scope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
+import { parseNodes } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Flags, type Server, startRedis, startSubject } from "../../support/servers.ts";
 import type { NamedNode } from "./node-text.ts";
@@ -112,7 +114,11 @@ export class MigrationCluster {
     const [a, b] = masters;
     for (const slot of slots) await this.#reclaimSlot(slot);
     for (const slot of slots) await b.ok("CLUSTER", "SETSLOT", slot, "NODE", this.id("a"));
-    await this.untilAgreed();
+    // Redis 7.0 can give a slot back to `b` for an old heartbeat, if it once saw `b` not claim that slot.
+    await this.#untilSame("roles, epochs and slots", async (link) => {
+      if (link === a) await this.#reclaimLostSlots(slots);
+      return await viewOf(link, { slots: true });
+    });
     await this.untilCaughtUp();
     this.#epochs = await Promise.all(
       [a, b].map(async (link) =>
@@ -197,6 +203,13 @@ export class MigrationCluster {
     await eventually(agree, AGREE_MS, `all nodes report the same ${what}`).catch((reason: unknown) => {
       throw new Error(`${String(reason)}\n${views.join("\n--\n")}`, { cause: reason });
     });
+  }
+
+  async #reclaimLostSlots(slots: readonly number[]): Promise<void> {
+    const own = parseNodes(await this.link("a").text("CLUSTER", "NODES")).find(
+      ({ id }) => id === this.id("a"),
+    )!;
+    for (const slot of slots) if (!ownsSlot(own, slot)) await this.#reclaimSlot(slot);
   }
 
   /**
