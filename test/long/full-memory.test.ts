@@ -37,9 +37,10 @@ async function fill(client: Client, firstBatch: number, keysPerBatch: number, va
 const untilField = ({ port }: Server, section: string, field: string, value: string) =>
   eventually(async () => (await info(port, section))[field] === value, STEP_MS, `${field} is ${value}`);
 
-async function exercise(scope: Scope, valueBytes: number, keysPerBatch: number) {
+async function exercise(scope: Scope, valueBytes: number, keysPerBatch: number, engine: string) {
+  const common = { ...FLAGS, engine };
   const value = "v".repeat(valueBytes);
-  let server = await startSlotmesh(scope, { ...FLAGS, appendonly: "yes" });
+  let server = await startSlotmesh(scope, { ...common, appendonly: "yes" });
   let client = await server.connect();
   await ownAllSlots(server);
   const batches = await fill(client, 0, keysPerBatch, value);
@@ -58,7 +59,7 @@ async function exercise(scope: Scope, valueBytes: number, keysPerBatch: number) 
     client.write("SHUTDOWN\r\n");
     expect((await server.child.exited).code).toBe(0);
     const { dir, port } = server;
-    server = await startSlotmesh(scope, { ...FLAGS, ...flags }, { dir, port, startMs: STEP_MS });
+    server = await startSlotmesh(scope, { ...common, ...flags }, { dir, port, startMs: STEP_MS });
     await untilField(server, "persistence", "loading", "0");
     await untilOk([port]);
     await expectData((client = await server.connect()));
@@ -74,7 +75,7 @@ async function exercise(scope: Scope, valueBytes: number, keysPerBatch: number) 
   expect((await info(server.port, "persistence"))["rdb_last_bgsave_status"]).toBe("ok");
   await restart({});
 
-  const [replica, target] = [await startSlotmesh(scope, FLAGS), await startSlotmesh(scope, FLAGS)];
+  const [replica, target] = [await startSlotmesh(scope, common), await startSlotmesh(scope, common)];
   const [onReplica, onTarget] = [await replica.connect(), await target.connect()];
   for (const other of [onReplica, onTarget]) await other.ok("CLUSTER", "MEET", "127.0.0.1", server.port);
   await untilAgreed([server.port, replica.port, target.port]);
@@ -105,14 +106,15 @@ async function exercise(scope: Scope, valueBytes: number, keysPerBatch: number) 
   expect((await info(server.port, "stats"))["sync_full"]).toBe("1");
 }
 
+// The debug engine checks a whole slot after each write, so it needs about ten minutes to load the small values.
 test.each([
-  [1_000_000, 1],
-  [200, 1000],
+  [1_000_000, 1, "debug"],
+  [200, 1000, "release"],
 ])(
   "a node that is full of values of %d bytes keeps working",
-  async (valueBytes, keysPerBatch) => {
+  async (valueBytes, keysPerBatch, engine) => {
     const scope = new Scope();
-    await exercise(scope, valueBytes, keysPerBatch).finally(() => scope.close());
+    await exercise(scope, valueBytes, keysPerBatch, engine).finally(() => scope.close());
   },
   3 * STEP_MS,
 );
