@@ -28,7 +28,7 @@ import { hasNeverSynced } from "./failover/manual-failover.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { watchRemainingKeys } from "./lost-slots.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";
-import type { ReplicationFacts } from "./state.ts";
+import type { ClusterState } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
@@ -113,18 +113,23 @@ function deleteClaimed(step: StepContext, claimant: ClusterNode, claimed: SlotBi
  * Returns true if the heartbeat seems to come from a master that has restarted since this replica last
  * synchronized. Its offset then belongs to another history, and does not show that this replica has applied the
  * deletions. There are three signs of a restart. Each one alone also occurs without a restart.
+ *
+ * A power failure can leave the link up, so one sign suffices if it is strong: the stream overtakes a heartbeat by
+ * less than a tick, so an offset that this replica passed before that is not merely late.
  */
-function seemsRestarted({ offset, clusterOk }: Header, replication: ReplicationFacts): boolean {
+function seemsRestarted({ offset, clusterOk }: Header, { replication, slots }: ClusterState): boolean {
+  if (offset < Math.min(slots.earlierTickOffset, replication.offset)) return true;
   return [!clusterOk, !replication.masterLinkUp, offset < replication.offset].filter(Boolean).length >= 2;
 }
 
-function compareWithMaster({ state: { replication, slots } }: StepContext, header: Header): void {
+function compareWithMaster({ state }: StepContext, header: Header): void {
+  const { slots } = state;
   if (slots.unverified.size + slots.replicatedImports.size === 0) return;
   const { offset, slots: claimed } = header;
   // Record the offset that this replica must reach for each slot that the master no longer claims. Keep the
   // lowest such offset: a master that restarts can fall back to a lower offset, and this replica might then
   // never reach the higher one.
-  if (!seemsRestarted(header, replication))
+  if (!seemsRestarted(header, state))
     for (const [slot, neededOffset] of slots.unverified)
       if (!hasSlot(claimed, slot)) slots.unverified.set(slot, Math.min(neededOffset, offset));
   if (slots.replicatedImports.size === 0 || offset < slots.lastImportOffset) return;
@@ -141,6 +146,8 @@ export function verifyMovedSlots(step: StepContext): void {
   const { state } = step;
   const { replication, slots } = state;
   const master = state.masterOf(state.myself);
+  slots.earlierTickOffset = slots.lastTickOffset;
+  slots.lastTickOffset = replication.offset;
   if (master === undefined || !replication.masterLinkUp) return;
   slots.lastImportOffset = Math.min(slots.lastImportOffset, replication.offset); // a full sync may lower the offset
   if (slots.unverified.size + slots.replicatedImports.size === 0) return;

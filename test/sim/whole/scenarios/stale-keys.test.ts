@@ -31,6 +31,30 @@ test("a replica that missed a migration deletes the keys when it replaces its re
   });
 });
 
+// The replica notices the lost link with its next acknowledgement, so the power fails at several points of that second.
+test.each([300, 550, 800, 1050])(
+  "a replica whose link outlives a power failure after %d ms deletes the keys of a later migration",
+  (delayMs) => {
+    simulate(pickSeed(), async (sim) => {
+      const cluster = await Cluster.start(sim, { replicas: 1, directives: { "cluster-node-timeout": 800 } });
+      const [source, replica, target] = cluster.servers as [Server, Server, Server];
+      await cluster.retry(source, "SET", KEY, 1);
+      await source.must("SAVE");
+      await source.must("SET", `{${KEY}}unsaved`, "x".repeat(5000));
+      await sim.sleep(delayMs);
+      source.losePower();
+      source.start();
+      await cluster.retry(source, "GET", KEY);
+      await beginAtomicMigration(source, target, SLOT);
+      await sim.until("the slot has moved", async () => (await migrationStates(source))?.[0] === "success");
+      await sim.sleep(150);
+      source.kill();
+      await sim.until("the replica is promoted", async () => replica.isMaster);
+      expect([await keysOn(replica), await keysOn(target)]).toEqual([0, 1]);
+    });
+  },
+);
+
 /**
  * Moves the slot away, and restarts the source from a dump that still has the key. The key then reaches the
  * replica in a full sync. With an old nodes.conf, the source loses the slot a second time. With the current one,
