@@ -95,9 +95,9 @@ export function slotForInsert(db: usize, slot: u32): usize {
   return Database.slot(db, slot);
 }
 
-/** Allocates a database's directory unless it has one or memory is full. */
-export function prepareDatabase(index: u32): void {
-  slotForInsert(Database.at(index), 0);
+/** Allocates a database's directory unless it has one. Returns false if out of memory. */
+export function prepareDatabase(index: u32): bool {
+  return slotForInsert(Database.at(index), 0) != 0;
 }
 
 /**
