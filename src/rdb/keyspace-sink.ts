@@ -136,7 +136,7 @@ export class KeyspaceSink implements RdbSink {
   }
 
   collection(keyInfo: RdbKey, type: number): RdbValue {
-    const target = this.#withTargetDatabase(keyInfo);
+    const target = { ...this.#withTargetDatabase(keyInfo), key: keyInfo.key.slice() }; // the reader reuses its buffer
     this.#parked?.beginCollection(target);
     return new CollectionSink(this.parts, target, type, this.#shouldKeep(keyInfo), () => {
       this.#parked?.endCollection();
@@ -259,9 +259,8 @@ class CollectionSink implements RdbValue {
     private readonly isKept: boolean,
     private readonly onStored: () => void,
   ) {
-    const key = keyInfo.key.slice(); // the reader reuses its buffer
     this.#incoming = parts.rdb.incoming(keyInfo.key, type, keyInfo.expireAtMs ?? 0, isKept, () => {
-      throw new RdbError(`the value of key ${keyText(key)} is corrupt`);
+      throw new RdbError(`the value of key ${keyText(keyInfo.key)} is corrupt`);
     });
   }
 

@@ -38,12 +38,13 @@ export class ParkedKeys {
   /** The size of the largest element, for each collection that has a large one. */
   readonly #largestElements = new Map<string, number>();
   /** The collection that is loading. */
-  #collection: { readonly database: number; readonly key: Uint8Array } | undefined;
+  #collection: RdbKey | undefined;
 
   constructor(private readonly parts: { readonly memory: Memory; readonly keys: Keys; readonly rdb: Rdb }) {}
 
-  beginCollection({ database, key }: RdbKey): void {
-    this.#collection = { database, key: key.slice() }; // the reader reuses its buffer
+  /** The key's bytes must stay valid until `endCollection`. */
+  beginCollection(keyInfo: RdbKey): void {
+    this.#collection = keyInfo;
   }
 
   endCollection(): void {
