@@ -1,5 +1,6 @@
-// Release e0e89448 kept no reserve, so its files can fill all of the engine's memory. The counts below come from
-// the writes that it accepted with its engine limited to 32 MiB. If the engine's own data grows, these tests fail.
+// Release e0e89448 kept no reserve, so its files can fill all of the engine's memory. The first four fills are the
+// writes that it accepted with its engine limited to 32 MiB. The others are sized to fill about as much, and were
+// not measured on it. If the engine's own data grows, these tests fail.
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
