@@ -5,6 +5,7 @@ import { fileScope } from "../support/cleanup.ts";
 import {
   clusterInfo,
   createWithCli,
+  info,
   nodesOf,
   startNodes,
   untilOk,
@@ -18,6 +19,22 @@ const TIMEOUT_MS = 300;
 const SUSPENDED_MS = 5000;
 /** Time between two suspensions of all processes. */
 const RUNS_MS = 20_000;
+/** A node that runs fewer commands between two suspensions was not under load. */
+const MIN_COMMANDS = 10_000;
+
+function startLoad(port: number, pipeline: number): Child {
+  const options = `--cluster -p ${port} -l -q -P ${pipeline} -r 100000 -t set,get,lpush,hset`;
+  return spawn(scope, ["redis-benchmark", ...options.split(" ")]);
+}
+
+const commandsOf = (ports: readonly number[]): Promise<number[]> =>
+  Promise.all(ports.map(async (port) => Number((await info(port, "stats"))["total_commands_processed"])));
+
+async function suspend(children: readonly Child[]): Promise<void> {
+  for (const child of children) child.kill("SIGSTOP");
+  await Bun.sleep(SUSPENDED_MS);
+  for (const child of children) child.kill("SIGCONT");
+}
 
 test(
   `no failover happens in ${MINUTES} minutes of full load, with a node timeout of ${TIMEOUT_MS} ms`,
@@ -33,34 +50,22 @@ test(
     const epochs = async () =>
       Promise.all(ports.map(async (port) => (await clusterInfo(port))["cluster_current_epoch"]));
     const agreed = await epochs();
-    const [port] = ports;
-    const loads = ["1", "16"].map((pipeline) =>
-      spawn(scope, [
-        "redis-benchmark",
-        "--cluster",
-        "-p",
-        String(port),
-        "-l",
-        "-q",
-        "-P",
-        pipeline,
-        "-r",
-        "100000",
-        "-t",
-        "set,get,lpush,hset",
-      ]),
-    );
-    const all: readonly Child[] = [...servers.map(({ child }) => child), ...loads];
     const endAtMs = performance.now() + MINUTES * 60_000;
     while (performance.now() < endAtMs) {
-      await Bun.sleep(Math.min(RUNS_MS, endAtMs - performance.now()));
-      for (const child of all) child.kill("SIGSTOP");
-      await Bun.sleep(SUSPENDED_MS);
-      for (const child of all) child.kill("SIGCONT");
+      // Each round starts new loads: after a suspension, redis-benchmark sleeps for every CLUSTERDOWN reply.
+      const loads = [1, 16].map((pipeline) => startLoad(ports[0]!, pipeline));
+      const commandsBefore = await commandsOf(ports);
+      await Bun.sleep(RUNS_MS);
+      const commandsAfter = await commandsOf(ports);
+      expect(loads.filter(({ isRunning }) => !isRunning).map(({ output }) => output)).toEqual([]);
+      await suspend([...servers.map(({ child }) => child), ...loads]);
       await untilOk(ports);
-      expect(await epochs()).toEqual(agreed); // every election increments currentEpoch
+      // Every election increments currentEpoch.
+      expect(await epochs(), servers.map(({ child }) => child.output).join("\n")).toEqual(agreed);
+      for (const [i, commands] of commandsAfter.entries())
+        expect(commands - commandsBefore[i]!).toBeGreaterThan(MIN_COMMANDS);
+      await Promise.all(loads.map((load) => load.stop()));
     }
-    expect(loads.map(({ isRunning }) => isRunning)).toEqual([true, true]);
   },
   MINUTES * 60_000 + 120_000,
 );
