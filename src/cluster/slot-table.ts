@@ -98,9 +98,8 @@ export class SlotTable {
   readonly replicatedImports = new SlotSet();
   /** Used on a replica: the replication offset at which it applied the last imported key. */
   lastImportOffset = 0;
-  /** Used on a replica: its replication offset at the last tick, and at the tick before that. */
-  lastTickOffset = 0;
-  earlierTickOffset = 0;
+  /** Used on a replica: its replication offset at the last tick at which no slot waited for a heartbeat. */
+  offsetBeforeWait = 0;
 
   /** Number of slots that have an owner. */
   get assigned(): number {

@@ -114,11 +114,11 @@ function deleteClaimed(step: StepContext, claimant: ClusterNode, claimed: SlotBi
  * synchronized. Its offset then belongs to another history, and does not show that this replica has applied the
  * deletions. There are three signs of a restart. Each one alone also occurs without a restart.
  *
- * A power failure can leave the link up, so one sign suffices if it is strong: the stream overtakes a heartbeat by
- * less than a tick, so an offset that this replica passed before that is not merely late.
+ * A power failure can leave the link up, so a fourth sign suffices alone: an offset that this replica had passed
+ * before it began to wait. A late heartbeat can have such an offset too, but the reply to the next PING cannot.
  */
 function seemsRestarted({ offset, clusterOk }: Header, { replication, slots }: ClusterState): boolean {
-  if (offset < Math.min(slots.earlierTickOffset, replication.offset)) return true;
+  if (offset < Math.min(slots.offsetBeforeWait, replication.offset)) return true;
   return [!clusterOk, !replication.masterLinkUp, offset < replication.offset].filter(Boolean).length >= 2;
 }
 
@@ -146,15 +146,15 @@ export function verifyMovedSlots(step: StepContext): void {
   const { state } = step;
   const { replication, slots } = state;
   const master = state.masterOf(state.myself);
-  slots.earlierTickOffset = slots.lastTickOffset;
-  slots.lastTickOffset = replication.offset;
+  const isWaiting = [...slots.unverified.values()].includes(UNKNOWN_OFFSET);
+  // A full sync may lower the offset during the wait.
+  if (!isWaiting || replication.offset < slots.offsetBeforeWait) slots.offsetBeforeWait = replication.offset;
   if (master === undefined || !replication.masterLinkUp) return;
   slots.lastImportOffset = Math.min(slots.lastImportOffset, replication.offset); // a full sync may lower the offset
   if (slots.unverified.size + slots.replicatedImports.size === 0) return;
   verifyCaughtUp(step);
   const needsHeartbeat =
-    [...slots.unverified.values()].includes(UNKNOWN_OFFSET) ||
-    [...slots.replicatedImports].some((slot) => slots.owner(slot) === master);
+    isWaiting || [...slots.replicatedImports].some((slot) => slots.owner(slot) === master);
   if (needsHeartbeat && master.pingSentAtMs === 0) ping(step, master);
 }
 

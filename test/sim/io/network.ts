@@ -59,6 +59,8 @@ export class Socket implements RawSocket<unknown> {
   isClosed = false;
   /** When the process read the end of the stream or lost the socket. */
   inputEndedAtMs = Infinity;
+  /** Added to the route's delay for everything that this socket sends from now on. */
+  extraDelayMs = 0;
   readonly #route: Route;
   /** Sent segments that have not arrived yet. */
   readonly #inTransit: Segment[] = [];
@@ -110,7 +112,8 @@ export class Socket implements RawSocket<unknown> {
   #send(segment: Segment): void {
     const { network } = this;
     this.#inTransit.push(segment);
-    this.#lastDeliveryAtMs = Math.max(this.#lastDeliveryAtMs, network.deliveryAtMs(this.#route));
+    const deliveryAtMs = network.deliveryAtMs(this.#route) + this.extraDelayMs;
+    this.#lastDeliveryAtMs = Math.max(this.#lastDeliveryAtMs, deliveryAtMs);
     network.scheduler.at(this.#lastDeliveryAtMs, () => this.#route.whenOpen(this.#arrive));
   }
 

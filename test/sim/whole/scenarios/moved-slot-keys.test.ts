@@ -107,6 +107,12 @@ describe("the only copy of a key is kept", () => {
     await bed.sim.sleep(1000);
   }
 
+  /** Gives the slot to m1 while m0 still has the keys. */
+  async function closeEarly(bed: Testbed): Promise<void> {
+    await bed.must("m1", `CLUSTER SETSLOT ${SLOT} IMPORTING $m0`);
+    await bed.must("m1", `CLUSTER SETSLOT ${SLOT} NODE $m1`);
+  }
+
   /** Moves the keys back to m0 and leaves the slot open. */
   async function importBack(bed: Testbed, limit?: number): Promise<void> {
     await openSlot(bed, "m1", "m0");
@@ -158,14 +164,29 @@ describe("the only copy of a key is kept", () => {
       ONE_REPLICA,
       async (bed) => {
         await fillSlot(bed);
-        await bed.must("m1", `CLUSTER SETSLOT ${SLOT} IMPORTING $m0`);
-        await bed.must("m1", `CLUSTER SETSLOT ${SLOT} NODE $m1`);
+        await closeEarly(bed);
         await bed.sim.sleep(afterMs);
         await replace(bed, "m0", "r0a");
         await restart(bed, "r0a", 3000);
         expect(bed.keyCount("r0a", SLOT)).toBe(KEYS);
       },
     );
+
+  bedScenario(
+    "by a replica whose replication stream overtakes every heartbeat of its busy master",
+    ONE_REPLICA,
+    async (bed) => {
+      await fillSlot(bed);
+      bed.delayBus("m0", "r0a", 400);
+      for (let write = 0; write < 200; write++) {
+        if (write === 50) await closeEarly(bed);
+        await bed.fill("m0", SLOT + 1, 1);
+        await bed.sim.sleep(20);
+      }
+      await replace(bed, "m0", "r0a");
+      expect(bed.keyCount("r0a", SLOT)).toBe(KEYS);
+    },
+  );
 
   bedScenario(
     "by a node that was reset, served alone and joined the cluster again",

@@ -224,6 +224,16 @@ export class Testbed {
       if (socket.localAddress === this.server(name).host && socket.remotePort === PORT) socket.pause();
   }
 
+  /** Delays what one node sends to another on their open bus links. Replication keeps its speed. */
+  delayBus(from: string, to: string, delayMs: number): void {
+    this.sim.note(`* the bus from ${from} to ${to} is ${delayMs} ms slower`);
+    for (const socket of this.sim.network.sockets) {
+      const isBetween =
+        socket.localAddress === this.server(from).host && socket.remoteAddress === this.server(to).host;
+      if (isBetween && socket.localPort !== PORT && socket.remotePort !== PORT) socket.extraDelayMs = delayMs;
+    }
+  }
+
   /** Breaks a replica's link, and makes the master refuse a partial resync. */
   async forceFullSync(name: string): Promise<void> {
     await this.must(this.masterOf(name)!, "DEBUG CHANGE-REPL-ID");
