@@ -21,6 +21,7 @@ import { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { precompileMain } from "./support/precompile.ts";
 import { sourcesBelow } from "./support/sources.ts";
+import { DEFAULT_RUN_TIMEOUT_MS, LONG_RUN_TIMEOUT_MS } from "./support/timeouts.ts";
 import { provideTools } from "./support/tools.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -63,10 +64,10 @@ const FAST: Group = { name: "fast", workers: 3, engine: "release", env: MANY_ENG
  * The default run has a fixed seed, so that the result depends only on the code. The long run, and a file that
  * is run directly with `bun test`, use a new seed each time.
  */
-const DEFAULT_RUN = { env: { SLOTMESH_USUAL_SEED: "2026" }, timeoutMs: 60_000 } as const;
+const DEFAULT_RUN = { env: { SLOTMESH_USUAL_SEED: "2026" }, timeoutMs: DEFAULT_RUN_TIMEOUT_MS } as const;
 const LONG_RUN = {
   env: { SLOTMESH_LONG: "1", SLOTMESH_STREAMS: "200000", SLOTMESH_KEYS: "100000" },
-  timeoutMs: 600_000,
+  timeoutMs: LONG_RUN_TIMEOUT_MS,
 } as const;
 
 /** Duration of each test file. Workers start the slowest files first. `--update-timings` refreshes the file. */

@@ -82,7 +82,6 @@ longTest(
     };
     await eventually(isReplicated, 20_000, "the replica has the same value");
   },
-  60_000,
 );
 
 test.skipIf(!hasTmpfs)(
@@ -110,5 +109,4 @@ test.skipIf(!hasTmpfs)(
     const restarted = await (await startSlotmesh(scope, flags, { dir })).connect();
     expect(await restarted.ask("DBSIZE")).toBe(acknowledged);
   },
-  60_000,
 );

@@ -10,13 +10,18 @@ import { IS_LONG_RUN } from "../support/repetitions.ts";
 import { commandOf } from "../support/runtimes.ts";
 import { ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
+import { TEST_TIMEOUT_MS } from "../support/timeouts.ts";
 
 const NAME = "methods can be detached, and handles show their public state only";
 
-test(`under bun ${NAME}`, async () => {
-  const { code, output } = await run(commandOf("bun", `${ROOT}test/support/handles.mjs`), {}, 60_000);
-  expect([code, output]).toEqual([0, ""]);
-}, 70_000);
+test(
+  `under bun ${NAME}`,
+  async () => {
+    const { code, output } = await run(commandOf("bun", `${ROOT}test/support/handles.mjs`));
+    expect([code, output]).toEqual([0, ""]);
+  },
+  TEST_TIMEOUT_MS,
+);
 
 if (IS_LONG_RUN) testUnderOtherRuntimes(NAME, "handles.mjs");
 

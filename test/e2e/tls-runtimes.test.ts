@@ -21,7 +21,7 @@ test.each([...RUNTIMES])("under %s: the TLS scenarios pass, and the process exit
     naming: "scenarios.mjs",
     target: "node",
   });
-  const { code, output } = await run(commandOf(runtime, outputs[0]!.path), {}, 100_000);
+  const { code, output } = await run(commandOf(runtime, outputs[0]!.path));
   expect([code, output]).toEqual([0, "done\n"]);
 });
 

@@ -7,6 +7,7 @@ import { info } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { run } from "../support/process.ts";
 import { ROOT } from "../support/servers.ts";
+import { TEST_TIMEOUT_MS } from "../support/timeouts.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -74,13 +75,16 @@ test("advancing the clock lets Sentinels fail over a killed master", async () =>
 });
 
 test.each([
-  ["bun test", [process.execPath, "test", "--timeout=30000", `${ROOT}test/support/fake-timers.mjs`]],
+  [
+    "bun test",
+    [process.execPath, "test", `--timeout=${TEST_TIMEOUT_MS}`, `${ROOT}test/support/fake-timers.mjs`],
+  ],
   ["node:test", ["node", "--no-warnings", `${ROOT}test/support/mock-timers.mjs`]],
 ])(
   "nodes start at real time, which the fake timers of %s do not affect",
   async (_, command) => {
-    const { code, output } = await run(command, {}, 60_000);
+    const { code, output } = await run(command);
     expect(code, output).toBe(0);
   },
-  70_000,
+  TEST_TIMEOUT_MS,
 );

@@ -2,7 +2,7 @@
 // `Scope` collects cleanup functions and usually lives as long as a test file. `atExit` handles anything that
 // remains when the test process exits.
 import { afterAll, setDefaultTimeout } from "bun:test";
-import { repetitions } from "./repetitions.ts";
+import { TEST_TIMEOUT_MS } from "./timeouts.ts";
 
 type Undo = () => void | Promise<void>;
 
@@ -36,13 +36,6 @@ async function runAll(undo: readonly Undo[]): Promise<unknown[]> {
   const ended = await Promise.allSettled(undo.toReversed().map(async (each) => each()));
   return ended.flatMap((each) => (each.status === "rejected" ? [each.reason as unknown] : []));
 }
-
-/**
- * Default test timeout. It is long because real servers are slow on a busy machine. When a test reaches this
- * timeout, Bun kills the child processes of the whole test file. Each wait inside a test therefore has its
- * own shorter timeout.
- */
-const TEST_TIMEOUT_MS = repetitions(120_000, 600_000);
 
 /** Returns a scope that closes after the last test of the calling file or describe block. */
 export function fileScope(): Scope {

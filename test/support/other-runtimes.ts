@@ -5,6 +5,7 @@ import { run } from "./process.ts";
 import { variants } from "./repetitions.ts";
 import { commandOf } from "./runtimes.ts";
 import { ROOT } from "./servers.ts";
+import { TEST_TIMEOUT_MS } from "./timeouts.ts";
 
 /**
  * Declares a test for Node, and in the long run also for Deno.
@@ -14,9 +15,9 @@ export function testUnderOtherRuntimes(name: string, script: string): void {
   test.each(variants(["deno", "node"] as const, 1))(
     `under %s: ${name}`,
     async (runtime) => {
-      const { code, output } = await run(commandOf(runtime, `${ROOT}test/support/${script}`), {}, 60_000);
+      const { code, output } = await run(commandOf(runtime, `${ROOT}test/support/${script}`));
       expect([code, output]).toEqual([0, ""]);
     },
-    70_000,
+    TEST_TIMEOUT_MS,
   );
 }

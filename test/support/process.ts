@@ -2,6 +2,7 @@
 // when the test process exits.
 import { atExit, type Scope } from "./cleanup.ts";
 import { eventually } from "./eventually.ts";
+import { TEST_TIMEOUT_MS } from "./timeouts.ts";
 
 export interface ExitResult {
   /** Exit code, or 128 + n if signal n terminated the process, as in a shell. */
@@ -162,14 +163,17 @@ export function spawn(scope: Scope, command: readonly string[], options: SpawnOp
   return child;
 }
 
-/** Runs a process to completion. Kills it after `timeoutMs`. */
+/** Runs a process to completion. Kills it after `timeoutMs`, and then says so in the output. */
 export async function run(
   command: readonly string[],
   options: SpawnOptions = {},
-  timeoutMs = 50_000,
+  timeoutMs = TEST_TIMEOUT_MS * 0.75,
 ): Promise<ExitResult & { stdout: string }> {
   const child = new Child(command, options);
-  const limit = setTimeout(() => child.kill("SIGKILL"), timeoutMs);
+  const limit = setTimeout(() => {
+    child.output += `\n[killed after ${timeoutMs} ms]\n`;
+    child.kill("SIGKILL");
+  }, timeoutMs);
   const ended = await child.exited;
   clearTimeout(limit);
   return { ...ended, stdout: await child.stdout };

@@ -2,6 +2,7 @@
 import { test } from "bun:test";
 import { pickSeeds } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
+import { TEST_TIMEOUT_MS } from "../../support/timeouts.ts";
 import type { Argument, Plain } from "../../support/resp.ts";
 import { luaComputingFor, type Simulation, simulate } from "../io/simulation.ts";
 import { Cluster, type ClusterOptions, type NodeLine, viewOf } from "./cluster.ts";
@@ -11,8 +12,6 @@ import { type Directives, fieldsOf, Server } from "./server.ts";
 
 /** A node saves some changes to nodes.conf up to a second late. */
 export const CONFIG_SAVED_MS = 1500;
-
-const TEST_TIMEOUT_MS = 120_000;
 
 /**
  * Declares a test that runs `body` in a simulation, with one seed by default and three in the long run.
