@@ -4,7 +4,7 @@
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import type { Compare, Mode, Step } from "./harness/step.ts";
-import { sameBytes } from "./harness/compare.ts";
+import { nearDistances, sameBytes } from "./harness/compare.ts";
 import { mangle, mixCase } from "./harness/values.ts";
 
 const KEYS = 4;
@@ -104,6 +104,9 @@ export const nearScores: Compare = (theirs, ours) => {
   return sameBytes(theirs, ours) ?? "the scores differ by more than the tolerance";
 };
 
+const compareOfDistances = (args: readonly Argument[]): Compare | undefined =>
+  args.some((arg) => /^(GEO|WITH)DIST$/i.test(String(arg))) ? nearDistances : undefined;
+
 type Draw = readonly [args: readonly Argument[], compare?: Compare];
 
 export function geoStep(random: Random, _mode: Mode): Step {
@@ -111,7 +114,7 @@ export function geoStep(random: Random, _mode: Mode): Step {
     Array.from({ length: count }, () => [...position(random), member(random)]).flat();
   const options = (): string[] =>
     random.pick([[], [], [], ["NX"], ["XX"], ["CH"], ["nx", "ch"], ["NX", "XX"]]);
-  const [args, compare] = random.weighted<Draw>([
+  const [args, compare = compareOfDistances(args)] = random.weighted<Draw>([
     [20, () => [["GEOADD", `{g}${random.below(KEYS)}`, ...options(), ...triples(random.pick([1, 1, 2, 5, 40]))]]],
     [8, () => [["GEODIST", key(random), member(random), member(random), ...random.pick([[], [unit(random)]])]]],
     [8, () => [["GEOHASH", key(random), member(random), member(random)]]],

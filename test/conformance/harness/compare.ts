@@ -21,6 +21,24 @@ export function near(tolerance: number): Compare {
   };
 }
 
+/**
+ * Accepts one distance that is rounded the other way in its fourth decimal. Two math libraries differ by
+ * nanometres, which can put a distance on either side of a rounding boundary.
+ */
+export const nearDistances: Compare = (theirs, ours) => {
+  const [a, b] = [theirs, ours].map(({ raw }) => raw.toString("latin1").split("\r\n")) as [
+    string[],
+    string[],
+  ];
+  const units = (line: string): number => (/^\d+\.\d{4}$/.test(line) ? Number(line.replace(".", "")) : NaN);
+  const isNear = (line: string, i: number): boolean =>
+    line === b[i] || Math.abs(units(line) - units(b[i]!)) === 1;
+  const differing = new Set(a.filter((line, i) => line !== b[i])); // members may share a position
+  return a.length === b.length && differing.size <= 1 && a.every(isNear)
+    ? undefined
+    : sameBytes(theirs, ours);
+};
+
 /** Compares DEBUG OBJECT replies, ignoring the value's address, LRU clock and idle time. */
 export const sameObject: Compare = (theirs, ours) => {
   const [a, b] = [theirs, ours].map(({ raw }) =>

@@ -2,6 +2,7 @@
 import type { Random } from "../../support/random.ts";
 import type { Argument } from "../../support/resp.ts";
 import { by, key, order, position } from "../geo.stream.ts";
+import { nearDistances } from "../harness/compare.ts";
 import type { Step } from "../harness/step.ts";
 import { mixCase } from "../harness/values.ts";
 
@@ -34,5 +35,5 @@ export function polygonStep(random: Random): Step {
     [1, () => ["GEOSEARCHSTORE", random.pick([key(random), "{g}result"]), key(random), ...search(random)]],
     [0.1, () => ["SET", "{g}text", "x"]],
   ]);
-  return { args };
+  return { args, compare: nearDistances };
 }

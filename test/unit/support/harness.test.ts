@@ -4,6 +4,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import {
   exceptFields,
   near,
+  nearDistances,
   sameBytes,
   sameCount,
   sameShape,
@@ -37,6 +38,15 @@ describe("comparisons", () => {
     expect(near(1)(one, reply(":3\r\n"))).toBeDefined();
     expect(near(9)(one, reply(":-1\r\n"))).toBeDefined();
     expect(near(9)(one, error)).toBeDefined();
+  });
+
+  test("nearDistances allows one distance to differ by one in its last decimal", () => {
+    const list = (line: string) =>
+      reply(`*3\r\n${line.replaceAll(/(\S+) ?/g, (_, word) => `$${word.length}\r\n${word}\r\n`)}`);
+    const differ = (line: string) => nearDistances(list("m1 1.1999 2.5000"), list(line)) !== undefined;
+    expect(["m1 1.1999 2.5000", "m1 1.2000 2.5000", "m1 1.1999 2.4999"].filter(differ)).toEqual([]);
+    for (const line of ["m1 1.2001 2.5000", "m1 1.2000 2.5001", "m2 1.1999 2.5000", "m1 1.1999 2.5"])
+      expect(differ(line), line).toBe(true);
   });
 
   test("unordered, sameCount and sameShape compare collections", () => {
