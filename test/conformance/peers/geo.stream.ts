@@ -35,5 +35,5 @@ export function polygonStep(random: Random): Step {
     [1, () => ["GEOSEARCHSTORE", random.pick([key(random), "{g}result"]), key(random), ...search(random)]],
     [0.1, () => ["SET", "{g}text", "x"]],
   ]);
-  return { args, compare: nearDistances };
+  return { args, ...(args.includes("WITHDIST") && { compare: nearDistances }) };
 }
