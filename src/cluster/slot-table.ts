@@ -13,6 +13,7 @@
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { FLAG_MYSELF, type NodeId, type SlotBitmap } from "./bus/message.ts";
 import type { ClusterNode } from "./node.ts";
+import { PassedOffsets } from "./passed-offsets.ts";
 import {
   addSlot,
   emptyBitmap,
@@ -98,8 +99,7 @@ export class SlotTable {
   readonly replicatedImports = new SlotSet();
   /** Used on a replica: the replication offset at which it applied the last imported key. */
   lastImportOffset = 0;
-  /** Used on a replica: its replication offset at the last tick at which no slot waited for a heartbeat. */
-  offsetBeforeWait = 0;
+  readonly passedOffsets = new PassedOffsets();
 
   /** Number of slots that have an owner. */
   get assigned(): number {

@@ -28,7 +28,7 @@ import { hasNeverSynced } from "./failover/manual-failover.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { watchRemainingKeys } from "./lost-slots.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";
-import type { ClusterState } from "./state.ts";
+import type { ReplicationFacts } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
@@ -113,25 +113,23 @@ function deleteClaimed(step: StepContext, claimant: ClusterNode, claimed: SlotBi
  * Returns true if the heartbeat seems to come from a master that has restarted since this replica last
  * synchronized. Its offset then belongs to another history, and does not show that this replica has applied the
  * deletions. There are three signs of a restart. Each one alone also occurs without a restart.
- *
- * A power failure can leave the link up, so a fourth sign suffices alone: an offset that this replica had passed
- * before it began to wait. A late heartbeat can have such an offset too, but the reply to the next PING cannot.
  */
-function seemsRestarted({ offset, clusterOk }: Header, { replication, slots }: ClusterState): boolean {
-  if (offset < Math.min(slots.offsetBeforeWait, replication.offset)) return true;
+function seemsRestarted({ offset, clusterOk }: Header, replication: ReplicationFacts): boolean {
   return [!clusterOk, !replication.masterLinkUp, offset < replication.offset].filter(Boolean).length >= 2;
 }
 
-function compareWithMaster({ state }: StepContext, header: Header): void {
-  const { slots } = state;
+function compareWithMaster({ state: { replication, slots } }: StepContext, header: Header): void {
   if (slots.unverified.size + slots.replicatedImports.size === 0) return;
   const { offset, slots: claimed } = header;
   // Record the offset that this replica must reach for each slot that the master no longer claims. Keep the
   // lowest such offset: a master that restarts can fall back to a lower offset, and this replica might then
   // never reach the higher one.
-  if (!seemsRestarted(header, state))
-    for (const [slot, neededOffset] of slots.unverified)
-      if (!hasSlot(claimed, slot)) slots.unverified.set(slot, Math.min(neededOffset, offset));
+  if (!seemsRestarted(header, replication))
+    for (const [slot, neededOffset] of slots.unverified) {
+      // A power failure can leave the link up. Only an offset from long ago then shows the restart.
+      const isTooOld = offset < Math.min(slots.passedOffsets.of(slot), replication.offset);
+      if (!isTooOld && !hasSlot(claimed, slot)) slots.unverified.set(slot, Math.min(neededOffset, offset));
+    }
   if (slots.replicatedImports.size === 0 || offset < slots.lastImportOffset) return;
   // The master owned the slot after the last imported key, so that import is complete.
   for (const slot of slots.replicatedImports)
@@ -146,15 +144,16 @@ export function verifyMovedSlots(step: StepContext): void {
   const { state } = step;
   const { replication, slots } = state;
   const master = state.masterOf(state.myself);
-  const isWaiting = [...slots.unverified.values()].includes(UNKNOWN_OFFSET);
-  // A full sync may lower the offset during the wait.
-  if (!isWaiting || replication.offset < slots.offsetBeforeWait) slots.offsetBeforeWait = replication.offset;
+  const waiting = [...slots.unverified.keys()].filter(
+    (slot) => slots.unverified.get(slot) === UNKNOWN_OFFSET,
+  );
+  slots.passedOffsets.tick(replication.offset, waiting);
   if (master === undefined || !replication.masterLinkUp) return;
   slots.lastImportOffset = Math.min(slots.lastImportOffset, replication.offset); // a full sync may lower the offset
   if (slots.unverified.size + slots.replicatedImports.size === 0) return;
   verifyCaughtUp(step);
   const needsHeartbeat =
-    isWaiting || [...slots.replicatedImports].some((slot) => slots.owner(slot) === master);
+    waiting.length > 0 || [...slots.replicatedImports].some((slot) => slots.owner(slot) === master);
   if (needsHeartbeat && master.pingSentAtMs === 0) ping(step, master);
 }
 

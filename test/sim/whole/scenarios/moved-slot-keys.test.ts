@@ -71,6 +71,27 @@ describe("stale keys are deleted", () => {
   );
 
   bedScenario(
+    "by a replica that already waited for a heartbeat when its master restarted from an older file",
+    { replicas: [1, 0, 0], directives: { "cluster-node-timeout": 15_000 } },
+    async (bed) => {
+      await fillSlot(bed);
+      bed.delayBus("m0", "r0a", 60_000);
+      await moveSlot(bed, "m0", "m1", SLOT + 2);
+      await bed.sim.sleep(300);
+      await bed.fill("m0", SLOT + 1, 5);
+      await bed.must("m0", "SAVE");
+      await bed.fill("m0", SLOT + 1, 50);
+      await bed.sim.sleep(500);
+      bed.stallReplication("r0a");
+      await moveSlot(bed, "m0", "m1");
+      bed.server("m0").losePower();
+      await restart(bed, "m0", 16_000);
+      await replace(bed, "m0", "r0a");
+      expect([bed.keyCount("r0a", SLOT), bed.keyCount("m1", SLOT)]).toEqual([0, KEYS]);
+    },
+  );
+
+  bedScenario(
     "by a replica that is promoted in another shard before its full sync",
     ONE_REPLICA,
     async (bed) => {
