@@ -208,7 +208,7 @@ export function finderOf({ keys = [], findKeys: finder }: Command): KeyFinder | 
   return (words, found) => {
     const declared = words.number(countAt);
     const count =
-      declared !== undefined && declared < 2 ** 31
+      declared !== undefined && Math.abs(declared) < 2 ** 31
         ? declared
         : asInt(words.integer(countAt) ?? leadingInteger(words.latin1(countAt)));
     if (count < 1 || count > words.count - first) return false;

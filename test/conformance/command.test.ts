@@ -204,6 +204,7 @@ const requests = [
   "xgroup create a g 0", "restore a 0 x", "touch a b c", "smove a b c", "blpop a b 0", "lmove a b left right",
   "msetnx a 1 b 2", "sintercard 2 a b limit 1", "zrangestore a b 0 1", "fcall f 1 a x", "dbsize", "watch a b",
   "debug object a", "command getkeys get a", "ssubscribe a b", "sort_ro", "getex a persist", "exists a a a",
+  "eval x -4294967294 a b", "eval x 4294967298 a b", "zinter -4294967295 a",
 ].map((line) => line.split(" ")); // prettier-ignore
 
 async function expectSameKeys(table: CommandTable, request: readonly string[]): Promise<void> {
