@@ -13,7 +13,6 @@
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { FLAG_MYSELF, type NodeId, type SlotBitmap } from "./bus/message.ts";
 import type { ClusterNode } from "./node.ts";
-import { PassedOffsets } from "./passed-offsets.ts";
 import {
   addSlot,
   emptyBitmap,
@@ -25,6 +24,7 @@ import {
   type SlotRange,
 } from "./bus/slot-bitmap.ts";
 import { SlotMap, SlotSet } from "./bus/slot-map.ts";
+import { PassedOffsets } from "./state/passed-offsets.ts";
 
 const UNOWNED = 0;
 

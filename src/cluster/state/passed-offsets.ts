@@ -1,5 +1,5 @@
 // The replication offsets that a replica passed some time ago. A heartbeat of its master with a lower offset is
-// either very late, or comes from a master that has restarted and lost data (see stale-keys.ts).
+// either very late, or comes from a master that has restarted and lost data (see ../stale-keys.ts).
 
 export class PassedOffsets {
   #atLastTick = 0;
