@@ -29,7 +29,8 @@ export async function startFakeMaster(
     socket.on("data", (chunk) => {
       input += chunk.toString("latin1");
       for (;;) {
-        const request = /^\*\d+\r\n(?:\$\d+\r\n([^\r]*)\r\n)+?(?=\*|$)/.exec(input);
+        input = input.replace(/^\n+/, ""); // a replica sends newlines as keepalives after a long silence
+        const request = /^\*\d+\r\n(?:\$\d+\r\n([^\r]*)\r\n)+?(?=[*\n]|$)/.exec(input);
         if (request === null) return;
         input = input.slice(request[0].length);
         const words = [...request[0].matchAll(/\$\d+\r\n([^\r]*)\r\n/g)].map(([, word]) => word ?? "");
