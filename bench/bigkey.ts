@@ -6,7 +6,7 @@ import { Client } from "../test/support/client.ts";
 import { Scope } from "../test/support/cleanup.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
 import { startSlotmesh } from "../test/support/servers.ts";
-import { migrateSlots } from "../test/support/atomic-migration.ts";
+import { migrateSlots } from "../test/support/migration/atomic-migration.ts";
 import { feed } from "./feed.ts";
 import { processorMs } from "./load.ts";
 import { Masters } from "./masters.ts";

@@ -8,7 +8,7 @@ import { eventually } from "../test/support/eventually.ts";
 import { type PeerName, startPeer } from "../test/support/peers.ts";
 import { freePort } from "../test/support/ports.ts";
 import { run, spawn } from "../test/support/process.ts";
-import type { Runtime } from "../test/support/runtimes.ts";
+import type { Runtime } from "../test/support/install/runtimes.ts";
 import { type Flags, ownAllSlots, type Server, startSlotmesh, startRedis } from "../test/support/servers.ts";
 import { feed, numbered } from "./feed.ts";
 import { libc } from "./libc.ts";

@@ -2,9 +2,9 @@
 // also measures the effect of a master failover on the proxy's clients.
 import { Scope } from "../test/support/cleanup.ts";
 import type { Client } from "../test/support/client.ts";
-import { startNutcracker } from "../test/support/nutcracker.ts";
-import { serverLines, startProxy } from "../test/support/proxy.ts";
-import { MASTER, startReplicated, watch } from "../test/support/sentinels.ts";
+import { startNutcracker } from "../test/support/proxy/nutcracker.ts";
+import { serverLines, startProxy } from "../test/support/proxy/proxy.ts";
+import { MASTER, startReplicated, watch } from "../test/support/replication/sentinels.ts";
 import { type Server, startRedis } from "../test/support/servers.ts";
 import { feed } from "./feed.ts";
 import { type Measured, measure, type Target, VALUE_BYTES } from "./load.ts";

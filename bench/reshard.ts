@@ -2,7 +2,7 @@
 // redis-server. It measures the overhead per slot, the speed, the latency and errors that clients see, and
 // how long one huge value stalls other clients.
 import { Scope } from "../test/support/cleanup.ts";
-import { ClusterLoad, type Report } from "../test/support/cluster-load.ts";
+import { ClusterLoad, type Report } from "../test/support/clusters/cluster-load.ts";
 import { Client } from "../test/support/client.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
 import type { Argument } from "../test/support/resp.ts";

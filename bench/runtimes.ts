@@ -1,8 +1,8 @@
 // Benchmark: throughput, CPU time and startup time of the server under Bun, Deno and Node.
 import { execFileSync } from "node:child_process";
 import { Scope } from "../test/support/cleanup.ts";
-import { manyClusters } from "../test/support/many-clusters.ts";
-import { RUNTIMES } from "../test/support/runtimes.ts";
+import { manyClusters } from "../test/support/embed/many-clusters.ts";
+import { RUNTIMES } from "../test/support/install/runtimes.ts";
 import { ROOT, startSlotmesh, startRedis } from "../test/support/servers.ts";
 import { fill, type Load, ourTarget, redisTarget, runBenchmark, type Target } from "./load.ts";
 import { compact, type Findings, median, type Options, pairedRatio, type Table, times } from "./report.ts";

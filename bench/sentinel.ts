@@ -1,7 +1,7 @@
 // Benchmark: Sentinel failover time for a master with one replica, with slotmesh sentinels and with
 // redis-sentinel.
 import { Scope } from "../test/support/cleanup.ts";
-import { type Implementation, startReplicated, watch } from "../test/support/sentinels.ts";
+import { type Implementation, startReplicated, watch } from "../test/support/replication/sentinels.ts";
 import { type Findings, median, type Options, ratio } from "./report.ts";
 
 const DOWN_AFTER_MS = 1000;

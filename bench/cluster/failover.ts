@@ -2,7 +2,7 @@
 // redis-server. Log timestamps split that time into the steps of the failover.
 import { Scope } from "../../test/support/cleanup.ts";
 import { Client } from "../../test/support/client.ts";
-import { ClusterLoad } from "../../test/support/cluster-load.ts";
+import { ClusterLoad } from "../../test/support/clusters/cluster-load.ts";
 import {
   createWithCli,
   type NodeLine,

@@ -1,7 +1,7 @@
 // The arrangements of servers that loads run against.
 import type { Scope } from "../../test/support/cleanup.ts";
 import { untilAgreed, untilOk } from "../../test/support/cluster.ts";
-import { attachReplica } from "../../test/support/replication.ts";
+import { attachReplica } from "../../test/support/replication/replication.ts";
 import { ownAllSlots, type Server } from "../../test/support/servers.ts";
 import { type Product, startProduct } from "./products.ts";
 

@@ -3,9 +3,9 @@
 // older value may reappear. The same run without that directive shows how much is lost otherwise. Each master
 // has two replicas but waits for only one acknowledgement, so one replica may lack an acknowledged write.
 import { expect, test } from "bun:test";
-import { type Fault, failMasters } from "../support/acked-failovers.ts";
-import { canBreakNetwork } from "../support/breakable-network.ts";
-import type { Report } from "../support/cluster-load.ts";
+import { type Fault, failMasters } from "../support/clusters/acked-failovers.ts";
+import { canBreakNetwork } from "../support/clusters/breakable-network.ts";
+import type { Report } from "../support/clusters/cluster-load.ts";
 import { seeded } from "../support/random.ts";
 
 const FAILOVERS = Number(process.env["SLOTMESH_FAILOVERS"] ?? 200);

@@ -1,10 +1,10 @@
-// The long version of test/e2e/aof.test.ts, with enough rounds to hit rare cases. In the kill test, the
+// The long version of test/e2e/persistence/aof.test.ts, with enough rounds to hit rare cases. In the kill test, the
 // appendfsync policy changes between restarts. SLOTMESH_KILLS overrides the number of rounds.
 import { test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
-import { canMount } from "../support/disks.ts";
-import { killUnderLoad } from "../support/killed-writers.ts";
-import { PowerLossDisk } from "../support/power-loss.ts";
+import { canMount } from "../support/persistence/disks.ts";
+import { killUnderLoad } from "../support/persistence/killed-writers.ts";
+import { PowerLossDisk } from "../support/persistence/power-loss.ts";
 import { seeded } from "../support/random.ts";
 
 const scope = fileScope();

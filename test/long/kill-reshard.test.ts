@@ -1,9 +1,9 @@
-// The long version of test/e2e/kill-reshard.test.ts: kills the source and the target of a resharding 20 times
+// The long version of test/e2e/resharding/kill-reshard.test.ts: kills the source and the target of a resharding 20 times
 // each (SLOTMESH_KILLS overrides the count). The test also runs against redis-server, to confirm that the
 // test's expectations hold for Redis too.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
-import { type Killed, Reshards, type Victim } from "../support/kill-reshard.ts";
+import { type Killed, Reshards, type Victim } from "../support/migration/kill-reshard.ts";
 import { seeded } from "../support/random.ts";
 import { startSlotmesh, startRedis } from "../support/servers.ts";
 

@@ -1,10 +1,10 @@
 // Kills, pauses or partitions a node (the victim) during an atomic slot migration. Each combination of victim
 // and fault runs 20 times. SLOTMESH_KILLS overrides the count.
 import { describe, expect, test } from "bun:test";
-import { canBreakNetwork } from "../support/breakable-network.ts";
+import { canBreakNetwork } from "../support/clusters/breakable-network.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { seeded } from "../support/random.ts";
-import { FAULTS, type FaultResult, MigrationFaults, VICTIMS } from "../support/migration-faults.ts";
+import { FAULTS, type FaultResult, MigrationFaults, VICTIMS } from "../support/migration/migration-faults.ts";
 
 const KILLS = Number(process.env["SLOTMESH_KILLS"] ?? 20);
 const HOUR_MS = 3_600_000;

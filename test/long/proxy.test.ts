@@ -6,8 +6,8 @@ import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { startCluster } from "../support/cluster.ts";
 import { run } from "../support/process.ts";
-import { hasRedisPy, PYTHON } from "../support/python.ts";
-import { serverLines, startProxy } from "../support/proxy.ts";
+import { hasRedisPy, PYTHON } from "../support/libraries/python.ts";
+import { serverLines, startProxy } from "../support/proxy/proxy.ts";
 import { startRedis } from "../support/servers.ts";
 
 const scope = fileScope();

@@ -1,9 +1,9 @@
 // Long tests for each JavaScript runtime: the whole conformance suite, and a leak check over many consecutive
 // clusters.
 import { expect, test } from "bun:test";
-import { manyClusters } from "../support/many-clusters.ts";
+import { manyClusters } from "../support/embed/many-clusters.ts";
 import { run } from "../support/process.ts";
-import { RUNTIMES } from "../support/runtimes.ts";
+import { RUNTIMES } from "../support/install/runtimes.ts";
 import { ROOT } from "../support/servers.ts";
 
 const LIMIT_MS = 3_600_000;

@@ -4,9 +4,9 @@ import { expect, test } from "bun:test";
 import { failuresOf } from "../sim/sentinel/faults.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { spawn } from "../support/process.ts";
-import { hasRedisPy, PYTHON } from "../support/python.ts";
+import { hasRedisPy, PYTHON } from "../support/libraries/python.ts";
 import { pickSeed } from "../support/random.ts";
-import { MASTER, replaceMaster, startReplicated, watch } from "../support/sentinels.ts";
+import { MASTER, replaceMaster, startReplicated, watch } from "../support/replication/sentinels.ts";
 
 const scope = fileScope();
 const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 2000);

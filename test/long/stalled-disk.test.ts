@@ -6,7 +6,7 @@ import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import { nodesOf } from "../support/cluster.ts";
-import { canMount, command, makeDisk, mountDisk, smallDisk } from "../support/disks.ts";
+import { canMount, command, makeDisk, mountDisk, smallDisk } from "../support/persistence/disks.ts";
 import { eventually, within } from "../support/eventually.ts";
 import { startSlotmesh } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";

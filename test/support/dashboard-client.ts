@@ -4,7 +4,7 @@ import type { ActionRequest, ActionState, Api, ApiError, Events } from "../../sr
 import type { Scope } from "./cleanup.ts";
 import { eventually } from "./eventually.ts";
 import { type Child, spawn, type SpawnOptions } from "./process.ts";
-import { type Runtime, slotmesh, TESTED_RUNTIME } from "./runtimes.ts";
+import { type Runtime, slotmesh, TESTED_RUNTIME } from "./install/runtimes.ts";
 import { tempDir } from "./temp.ts";
 
 const TIMEOUT_MS = 70_000;

@@ -1,7 +1,7 @@
 // Precompiles the `slotmesh` command to Bun bytecode. A test run starts thousands of servers, and a server that
 // starts from bytecode needs a third of the CPU time of one that starts from the sources.
 import { join } from "node:path";
-import { SOURCE_MAIN } from "./runtimes.ts";
+import { SOURCE_MAIN } from "./install/runtimes.ts";
 
 /**
  * Writes the program to `dir` and returns its path. Unlike the bundle in dist/, the program reads the

@@ -7,12 +7,12 @@ import { Client, type ConnectOptions } from "./client.ts";
 import { eventually } from "./eventually.ts";
 import { freePort, untilFree } from "./ports.ts";
 import { type Child, run, spawn } from "./process.ts";
-import { type Runtime, slotmesh, TESTED_RUNTIME } from "./runtimes.ts";
+import { type Runtime, slotmesh, TESTED_RUNTIME } from "./install/runtimes.ts";
 import { tempDir } from "./temp.ts";
 import type { TestCertificate } from "./tls.ts";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-export { MAIN } from "./runtimes.ts";
+export { MAIN } from "./install/runtimes.ts";
 
 export type Flags = Readonly<Record<string, string | number>>;
 

@@ -3,7 +3,7 @@
 // to `a`.
 import { CommandLink } from "../../../src/client/command-link.ts";
 import { join } from "../../../src/admin/join.ts";
-import { ownsSlot } from "../../support/atomic-migration.ts";
+import { ownsSlot } from "../../support/migration/atomic-migration.ts";
 import type { Scope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { parseNodes } from "../../support/cluster.ts";

@@ -5,7 +5,7 @@ import { beforeAll, expect, test } from "bun:test";
 import type { Socket } from "node:net";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
-import { type Responder, FakeTarget, HANG_UP } from "../../support/fake-target.ts";
+import { type Responder, FakeTarget, HANG_UP } from "../../support/migration/fake-target.ts";
 import { encodeRequest, printable } from "../../support/resp.ts";
 import { startRedis, startSubject } from "../../support/servers.ts";
 

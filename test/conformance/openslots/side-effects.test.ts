@@ -3,7 +3,7 @@
 // RESTORE-ASKING and DEL, or with MIGRATE. A slot is "open" while it is MIGRATING or IMPORTING. The syntax of
 // the test scripts is defined in ../harness/script-runner.ts.
 import { fileScope } from "../../support/cleanup.ts";
-import { listenToStream, type StreamListener } from "../../support/stream-listener.ts";
+import { listenToStream, type StreamListener } from "../../support/replication/stream-listener.ts";
 import type { MigrationCluster, NodeName } from "../harness/migration-cluster.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 import type { ScriptRunner } from "../harness/script-runner.ts";

@@ -1,6 +1,6 @@
 // Generates random bitmap commands, including the BITOP operations of Redis 8.
 import type { Random } from "../../support/random.ts";
-import { bitmapStep, key } from "../bitmaps.stream.ts";
+import { bitmapStep, key } from "../types/bitmaps.stream.ts";
 import type { Mode, Step } from "../harness/step.ts";
 import { mangle, mixCase } from "../harness/values.ts";
 

@@ -4,10 +4,10 @@ import type { Random } from "../../support/random.ts";
 import { type Argument, plain } from "../../support/resp.ts";
 import { isProbe, type Mode, type Probe, type Step } from "../harness/step.ts";
 import { mangle, mixCase } from "../harness/values.ts";
-import { listStep } from "../lists.stream.ts";
-import { setStep, SHORT_BYTES } from "../sets.stream.ts";
-import { sortingStep } from "../sort.stream.ts";
-import { key, member, ownKey, sortedSetStep } from "../sortedsets.stream.ts";
+import { listStep } from "../types/lists.stream.ts";
+import { setStep, SHORT_BYTES } from "../types/sets.stream.ts";
+import { sortingStep } from "../keyspace/sort.stream.ts";
+import { key, member, ownKey, sortedSetStep } from "../types/sortedsets.stream.ts";
 
 const CURSORS = ["", " ", " 1", "\t-1", "-1", "-01", "-0", "+1", "1 ", "1\0x", "-1\0", "-9223372036854775808", "-9223372036854775809"]; // prettier-ignore
 

@@ -2,7 +2,7 @@
 // Valkey.
 import { randomBlocking } from "../harness/blocking-random.ts";
 import { conformance, examples } from "../harness/conformance.ts";
-import { mixedScoresStep } from "../lexranges.stream.ts";
+import { mixedScoresStep } from "../types/lexranges.stream.ts";
 import { peerListStep, peerSetStep, peerSortedSetStep, peerSortingStep } from "./collections.stream.ts";
 
 const peer = "redis";

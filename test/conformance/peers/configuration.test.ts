@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
-import { fromFile } from "../../support/configuration.ts";
+import { fromFile } from "../../support/config/configuration.ts";
 import { hasPeer, peerProgram, PEERS, startPeer } from "../../support/peers.ts";
 import { startSlotmesh } from "../../support/servers.ts";
 

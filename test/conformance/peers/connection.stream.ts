@@ -1,6 +1,6 @@
 // Generates random connection commands for Redis 8.8.
 import type { Random } from "../../support/random.ts";
-import { connectionStep } from "../connection.stream.ts";
+import { connectionStep } from "../connections/connection.stream.ts";
 import { exceptFields } from "../harness/compare.ts";
 import type { Mode, Step } from "../harness/step.ts";
 

@@ -5,7 +5,7 @@ import { type Argument, plain } from "../../support/resp.ts";
 import { sameBytes } from "../harness/compare.ts";
 import type { Compare, Request, Step } from "../harness/step.ts";
 import { mangle, mixCase } from "../harness/values.ts";
-import { content, fields, fullScan, hashStep, key } from "../hashes.stream.ts";
+import { content, fields, fullScan, hashStep, key } from "../types/hashes.stream.ts";
 
 const FAR_SECONDS = 9_000_000_000;
 const TOLERANCE_MS = 30_000;

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { parseInfo } from "../../support/info.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
-import { attachReplica } from "../../support/replication.ts";
+import { attachReplica } from "../../support/replication/replication.ts";
 import { type Server, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();

@@ -2,8 +2,8 @@
 import type { Client } from "../../support/client.ts";
 import { keysOf, namesFrom } from "../harness/state.ts";
 import { type Generator, isProbe } from "../harness/step.ts";
-import { mixOf } from "../mixed.stream.ts";
-import { withAofReloads, withRdbReloads } from "../reloaded.stream.ts";
+import { mixOf } from "../keyspace/mixed.stream.ts";
+import { withAofReloads, withRdbReloads } from "../persistence/reloaded.stream.ts";
 import { redisBitmapStep } from "./bitmaps.stream.ts";
 import { peerListStep, peerSetStep, peerSortedSetStep } from "./collections.stream.ts";
 import { peerHashStep } from "./hashes.stream.ts";

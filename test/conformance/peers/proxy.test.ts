@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
-import { serverLines, startProxy } from "../../support/proxy.ts";
+import { serverLines, startProxy } from "../../support/proxy/proxy.ts";
 import { ownAllSlots, type Server, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();

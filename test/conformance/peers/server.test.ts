@@ -5,7 +5,7 @@ import { hasPeer } from "../../support/peers.ts";
 import type { ClientGroup } from "../harness/client-group.ts";
 import { conformance, examples, useServerPair } from "../harness/conformance.ts";
 import { expectSameDialogue } from "../harness/dialogue.ts";
-import { programStep } from "../programs.stream.ts";
+import { programStep } from "../scripting/programs.stream.ts";
 import { peerConnectionStep } from "./connection.stream.ts";
 
 conformance("connection, Redis 8.8", peerConnectionStep, { state: false, peer: "redis" });

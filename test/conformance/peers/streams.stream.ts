@@ -5,7 +5,7 @@ import type { Argument } from "../../support/resp.ts";
 import { isProbe, type Request, type Step } from "../harness/step.ts";
 import { exceptIdle, exceptTimestamps } from "../harness/timestamps.ts";
 import { mangle, mixCase } from "../harness/values.ts";
-import { consumer, id, ownKey, streamStep, trimming } from "../streams.stream.ts";
+import { consumer, id, ownKey, streamStep, trimming } from "../types/streams.stream.ts";
 
 const DENSE = "{x}dense";
 /** Only NACKed entries and those with an explicit TIME are idle for so long, so no reply depends on timing. */

@@ -4,7 +4,7 @@ import type { Argument } from "../../support/resp.ts";
 import { near } from "../harness/compare.ts";
 import type { Mode, Step } from "../harness/step.ts";
 import { float, integer, key, mangle, mixCase } from "../harness/values.ts";
-import { expiry, pairs, setOptions, stringStep } from "../strings.stream.ts";
+import { expiry, pairs, setOptions, stringStep } from "../types/strings.stream.ts";
 
 /** The values are few, so that comparisons often match. */
 const VALUES = ["", "a", "12", "-7", "NX", "x".repeat(300)];

@@ -1,7 +1,7 @@
 // Compares strings, bitmaps, HyperLogLogs and geospatial indexes with Redis 8.8 and Valkey 9.1.
-import { geoStep } from "../geo.stream.ts";
+import { geoStep } from "../types/geo.stream.ts";
 import { conformance, examples } from "../harness/conformance.ts";
-import { hyperLogLogStep } from "../hyperloglogs.stream.ts";
+import { hyperLogLogStep } from "../types/hyperloglogs.stream.ts";
 import { redisBitmapStep } from "./bitmaps.stream.ts";
 import { polygonStep } from "./geo.stream.ts";
 import { redisStringStep, valkeyStringStep } from "./strings.stream.ts";

@@ -7,8 +7,8 @@ import { Distribution, DISTRIBUTIONS } from "../../../src/proxy/routing/distribu
 import { HASH_NAMES } from "../../../src/proxy/routing/hashes.ts";
 import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { hasNutcracker, poolText, startNutcracker } from "../../support/nutcracker.ts";
-import { shardsOf, startShard } from "../../support/numbered-shards.ts";
+import { hasNutcracker, poolText, startNutcracker } from "../../support/proxy/nutcracker.ts";
+import { shardsOf, startShard } from "../../support/proxy/numbered-shards.ts";
 import { freePorts } from "../../support/ports.ts";
 import { seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";

@@ -4,7 +4,7 @@ import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
-import { type RunningProxy, serverLines, startProxy } from "../../support/proxy.ts";
+import { type RunningProxy, serverLines, startProxy } from "../../support/proxy/proxy.ts";
 import { printable } from "../../support/resp.ts";
 import { type Server, startRedis } from "../../support/servers.ts";
 

@@ -4,7 +4,7 @@ import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { startCluster } from "../../support/cluster.ts";
-import { type RunningProxy, serverLines, startProxy } from "../../support/proxy.ts";
+import { type RunningProxy, serverLines, startProxy } from "../../support/proxy/proxy.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { printable, printRequest } from "../../support/resp.ts";
 import { type Server, startRedis } from "../../support/servers.ts";

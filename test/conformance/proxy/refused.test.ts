@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { commandsWith } from "../../../src/proxy/commands.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
-import { serverLines, startProxy } from "../../support/proxy.ts";
+import { serverLines, startProxy } from "../../support/proxy/proxy.ts";
 import { ROOT, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();

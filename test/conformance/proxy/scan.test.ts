@@ -7,7 +7,7 @@ import { Client } from "../../support/client.ts";
 import { startCluster } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
-import { serverLines, startProxy } from "../../support/proxy.ts";
+import { serverLines, startProxy } from "../../support/proxy/proxy.ts";
 import { redisCli, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
-import { startProxy } from "../../support/proxy.ts";
-import { MASTER, startSentinel } from "../../support/sentinels.ts";
+import { startProxy } from "../../support/proxy/proxy.ts";
+import { MASTER, startSentinel } from "../../support/replication/sentinels.ts";
 import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();

@@ -7,14 +7,14 @@ import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
-import { hasNutcracker, type PoolSettings, startNutcracker } from "../../support/nutcracker.ts";
-import { shardsOf, startShard } from "../../support/numbered-shards.ts";
+import { hasNutcracker, type PoolSettings, startNutcracker } from "../../support/proxy/nutcracker.ts";
+import { shardsOf, startShard } from "../../support/proxy/numbered-shards.ts";
 import { freePorts } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
-import { serverLines, startProxy } from "../../support/proxy.ts";
+import { serverLines, startProxy } from "../../support/proxy/proxy.ts";
 import { variants } from "../../support/repetitions.ts";
 import { plain, printable } from "../../support/resp.ts";
-import { SOCKET_RUNTIMES, TESTED_RUNTIME } from "../../support/runtimes.ts";
+import { SOCKET_RUNTIMES, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 

@@ -4,9 +4,9 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
-import { hasNutcracker, startNutcracker } from "../../support/nutcracker.ts";
+import { hasNutcracker, startNutcracker } from "../../support/proxy/nutcracker.ts";
 import { freePort } from "../../support/ports.ts";
-import { serverLines, startProxy } from "../../support/proxy.ts";
+import { serverLines, startProxy } from "../../support/proxy/proxy.ts";
 import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();

@@ -13,8 +13,8 @@ import {
   serverLines,
   startInProcessProxy,
   startProxy,
-} from "../../support/proxy.ts";
-import { MASTER, startSentinel } from "../../support/sentinels.ts";
+} from "../../support/proxy/proxy.ts";
+import { MASTER, startSentinel } from "../../support/replication/sentinels.ts";
 import { type Flags, type Server, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa, type TestCertificate, validDays } from "../../support/tls.ts";

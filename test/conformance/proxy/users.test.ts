@@ -11,7 +11,7 @@ import {
   serverLines,
   startInProcessProxy,
   startProxy,
-} from "../../support/proxy.ts";
+} from "../../support/proxy/proxy.ts";
 import { type Server, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 

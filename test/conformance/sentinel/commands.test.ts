@@ -7,10 +7,10 @@ import { sentinelTable } from "../../../src/sentinel/commands/rows.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
-import { redisFamilies } from "../../support/redis-rows.ts";
+import { redisFamilies } from "../../support/commands/redis-rows.ts";
 import { plain, printable, printRequest } from "../../support/resp.ts";
 import { startRedis, type Server } from "../../support/servers.ts";
-import { type Implementation, MASTER, startSentinel } from "../../support/sentinels.ts";
+import { type Implementation, MASTER, startSentinel } from "../../support/replication/sentinels.ts";
 import { isNewerThanRedis70 } from "../harness/rows-by-version.ts";
 
 const scope = fileScope();

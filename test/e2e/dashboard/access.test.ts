@@ -8,7 +8,7 @@ import { DashboardClient, spawnDashboard } from "../../support/dashboard-client.
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/ports.ts";
 import { type Child, run } from "../../support/process.ts";
-import { slotmesh, TESTED_RUNTIME } from "../../support/runtimes.ts";
+import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();

@@ -7,7 +7,7 @@ import { DashboardClient, spawnDashboard } from "../../support/dashboard-client.
 import { eventually } from "../../support/eventually.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
-import { slotmesh, TESTED_RUNTIME } from "../../support/runtimes.ts";
+import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { redisCli } from "../../support/servers.ts";
 
 const scope = fileScope();

@@ -3,7 +3,7 @@ import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, Locator, Page, Route } from "playwright-core";
 import type { ClusterOptions, EmbeddedCluster } from "../../../src/embed/api.ts";
 import { startCluster, startSentinels } from "../../../src/embed/index.ts";
-import { hasChromium, launchBrowser, openPage } from "../../support/browser.ts";
+import { hasChromium, launchBrowser, openPage } from "../../support/system/browser.ts";
 import { fileScope, Scope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { createWithCli, untilOk } from "../../support/cluster.ts";

@@ -5,7 +5,7 @@ import { DashboardClient, spawnDashboard } from "../../support/dashboard-client.
 import { eventually } from "../../support/eventually.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { freePortRun } from "../../support/ports.ts";
-import { replaceMaster, startReplicated, watch } from "../../support/sentinels.ts";
+import { replaceMaster, startReplicated, watch } from "../../support/replication/sentinels.ts";
 import { ownAllSlots, startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();

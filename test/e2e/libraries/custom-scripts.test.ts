@@ -13,7 +13,7 @@ import {
   type Deployment,
   failOverAll,
   startThreeMasters,
-} from "../../support/deployments.ts";
+} from "../../support/libraries/deployments.ts";
 
 /** Lua script that increments a counter up to a limit. */
 const ADD_UP_TO = `

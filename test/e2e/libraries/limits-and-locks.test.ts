@@ -4,7 +4,7 @@ import type { Cluster, Redis } from "ioredis";
 import { BurstyRateLimiter, RateLimiterRedis, type RateLimiterRes } from "rate-limiter-flexible";
 import Redlock from "redlock";
 import { fileScope } from "../../support/cleanup.ts";
-import { ioredis, nodeRedis, DEPLOYMENTS, type Deployment } from "../../support/deployments.ts";
+import { ioredis, nodeRedis, DEPLOYMENTS, type Deployment } from "../../support/libraries/deployments.ts";
 
 describe.each(DEPLOYMENTS)("on %s", (_name, start) => {
   const scope = fileScope();

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import type { Job } from "bullmq";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { Queues } from "../../support/queues.ts";
+import { Queues } from "../../support/libraries/queues.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";

@@ -4,12 +4,17 @@ import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { fileURLToPath } from "node:url";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { DEPLOYMENTS, type Deployment, failOverAll, startThreeMasters } from "../../support/deployments.ts";
+import {
+  DEPLOYMENTS,
+  type Deployment,
+  failOverAll,
+  startThreeMasters,
+} from "../../support/libraries/deployments.ts";
 import { spawn } from "../../support/process.ts";
-import { Queues, results } from "../../support/queues.ts";
+import { Queues, results } from "../../support/libraries/queues.ts";
 import { longTest, variants } from "../../support/repetitions.ts";
 
-const HANGING = fileURLToPath(new URL("../../support/hanging-worker.ts", import.meta.url));
+const HANGING = fileURLToPath(new URL("../../support/libraries/hanging-worker.ts", import.meta.url));
 
 describe.each(variants(DEPLOYMENTS, 0))("BullMQ on %s", (_name, start) => {
   const scope = fileScope();

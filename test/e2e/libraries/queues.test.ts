@@ -3,8 +3,8 @@ import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Job } from "bullmq";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { DEPLOYMENTS } from "../../support/deployments.ts";
-import { Queues, results } from "../../support/queues.ts";
+import { DEPLOYMENTS } from "../../support/libraries/deployments.ts";
+import { Queues, results } from "../../support/libraries/queues.ts";
 
 describe.each(DEPLOYMENTS)("BullMQ on %s", (_name, start) => {
   const scope = fileScope();

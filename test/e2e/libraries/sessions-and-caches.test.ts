@@ -9,7 +9,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { nodeRedis, DEPLOYMENTS } from "../../support/deployments.ts";
+import { nodeRedis, DEPLOYMENTS } from "../../support/libraries/deployments.ts";
 
 describe.each(DEPLOYMENTS)("on %s", (_name, start) => {
   const scope = fileScope();

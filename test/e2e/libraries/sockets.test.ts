@@ -7,7 +7,7 @@ import { Server } from "socket.io";
 import { io, type Socket } from "socket.io-client";
 import { fileScope, Scope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { ioredis, nodeRedis, DEPLOYMENTS, type Deployment } from "../../support/deployments.ts";
+import { ioredis, nodeRedis, DEPLOYMENTS, type Deployment } from "../../support/libraries/deployments.ts";
 
 type Adapter = NonNullable<NonNullable<ConstructorParameters<typeof Server>[1]>["adapter"]>;
 

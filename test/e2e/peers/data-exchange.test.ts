@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
-import { describeData, FAR_FUTURE_MS, writeSample } from "../../support/peer-data.ts";
+import { describeData, FAR_FUTURE_MS, writeSample } from "../../support/rdb/peer-data.ts";
 import { hasPeer, type PeerName, peerProgram, PEERS, startPeer } from "../../support/peers.ts";
 import { run } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
-import { attachReplica, replicationInfo, untilCaughtUp } from "../../support/replication.ts";
+import { attachReplica, replicationInfo, untilCaughtUp } from "../../support/replication/replication.ts";
 import { type Flags, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 

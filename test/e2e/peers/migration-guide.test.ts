@@ -2,15 +2,15 @@
 import { expect, test } from "bun:test";
 import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { Scope } from "../../support/cleanup.ts";
-import { changes } from "../../support/cluster-data.ts";
-import { ClusterLoad, type Report } from "../../support/cluster-load.ts";
+import { changes } from "../../support/clusters/cluster-data.ts";
+import { ClusterLoad, type Report } from "../../support/clusters/cluster-load.ts";
 import { createWithCli, info, untilAgreed, untilOk, untilReplicating } from "../../support/cluster.ts";
 import { hasPeer, type PeerName, peerProgram, PEERS, startPeer } from "../../support/peers.ts";
-import { fillSlots, readPortableContents } from "../../support/portable-data.ts";
-import { slotmesh, TESTED_RUNTIME } from "../../support/runtimes.ts";
+import { fillSlots, readPortableContents } from "../../support/clusters/portable-data.ts";
+import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { redisCli, ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
-import { parseSteps, Terminal } from "../../support/transcript.ts";
+import { parseSteps, Terminal } from "../../support/install/transcript.ts";
 
 const GUIDE_MS = 400_000;
 /** Without `cluster-ping-interval`, the peers need up to half the node timeout to agree on each change. */

@@ -3,8 +3,8 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
-import { changes, type ClusterContents } from "../../support/cluster-data.ts";
-import { ClusterLoad } from "../../support/cluster-load.ts";
+import { changes, type ClusterContents } from "../../support/clusters/cluster-data.ts";
+import { ClusterLoad } from "../../support/clusters/cluster-load.ts";
 import {
   clusterInfo,
   info,
@@ -16,10 +16,10 @@ import {
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
 import { hasPeer, peerProgram, PEERS, startPeer } from "../../support/peers.ts";
-import { fillSlots, readPortableContents } from "../../support/portable-data.ts";
+import { fillSlots, readPortableContents } from "../../support/clusters/portable-data.ts";
 import { run } from "../../support/process.ts";
 import { plain } from "../../support/resp.ts";
-import { slotmesh, TESTED_RUNTIME } from "../../support/runtimes.ts";
+import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { type Server, startSlotmesh } from "../../support/servers.ts";
 
 interface Member {

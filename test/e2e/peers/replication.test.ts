@@ -14,7 +14,7 @@ import { eventually } from "../../support/eventually.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
-import { attachReplica, untilCaughtUp } from "../../support/replication.ts";
+import { attachReplica, untilCaughtUp } from "../../support/replication/replication.ts";
 import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 

@@ -9,7 +9,7 @@ import type { Client } from "../../support/client.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
-import { attachReplica, untilCaughtUp } from "../../support/replication.ts";
+import { attachReplica, untilCaughtUp } from "../../support/replication/replication.ts";
 import type { Argument, Plain } from "../../support/resp.ts";
 import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
 

@@ -1,7 +1,7 @@
 // The common interface of the fuzzers, and `runFuzzer`, which tests call to run a fuzzer. A fuzzer runs in a
 // child process (main.ts), so that a case that hangs can be killed and memory leaks can be measured.
 import { fileURLToPath } from "node:url";
-import type { InProcess } from "../inprocess.ts";
+import type { InProcess } from "../engine/inprocess.ts";
 import { run } from "../process.ts";
 import { pickSeed } from "../random.ts";
 

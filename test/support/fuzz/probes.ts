@@ -1,7 +1,7 @@
 // Consistency checks for values that a fuzzer has loaded. All the commands that read a value must agree with
 // each other, both initially and after random commands have modified the value.
 import { EXPIRED_ALIVE } from "../../../assembly/abi.ts";
-import type { InProcess } from "../inprocess.ts";
+import type { InProcess } from "../engine/inprocess.ts";
 import type { Random } from "../random.ts";
 import { type Argument, plain, type Plain, type Value } from "../resp.ts";
 

@@ -5,10 +5,10 @@
 // - Other keys ("neighbours"), which are allocated around the value, do not change.
 // - No memory has leaked after all keys are deleted.
 import * as abi from "../../../assembly/abi.ts";
-import { InProcess } from "../inprocess.ts";
+import { InProcess } from "../engine/inprocess.ts";
 import { type Fuzzer, drainLazyFree, usedWhenEmpty } from "./fuzzer.ts";
 import { Random } from "../random.ts";
-import { payload, string } from "../rdbforms.ts";
+import { payload, string } from "../rdb/rdbforms.ts";
 import { mutated } from "./mutations.ts";
 import { checkValue, useValue } from "./probes.ts";
 import { blobOf, Seeds, versionFor, withBlob } from "./seeds.ts";

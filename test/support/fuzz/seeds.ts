@@ -1,8 +1,8 @@
 // The seed corpus of the RDB fuzzers: valid values in every RDB encoding, both from slotmesh's DUMP and as
 // various Redis versions write them. Some encodings, such as listpacks, store the whole value as one RDB
 // string, called a blob here. This file also has helpers to extract and replace a blob.
-import type { InProcess } from "../inprocess.ts";
-import { FAR_FUTURE_MS, RECORDED_RELEASES, recordedPayloads } from "../peer-data.ts";
+import type { InProcess } from "../engine/inprocess.ts";
+import { FAR_FUTURE_MS, RECORDED_RELEASES, recordedPayloads } from "../rdb/peer-data.ts";
 import type { Random } from "../random.ts";
 import {
   hashForms,
@@ -13,7 +13,7 @@ import {
   streamForms,
   string,
   zsetForms,
-} from "../rdbforms.ts";
+} from "../rdb/rdbforms.ts";
 
 /**
  * A pool of values in slotmesh's encodings ("own") and Redis's ("foreign"). The pool is generated only once,

@@ -1,7 +1,7 @@
 // Generates RDB values that are well-formed but have invalid contents: duplicate or unsorted members, fields
 // without values, and scores that are not numbers.
 import type { Random } from "../random.ts";
-import { listpack, string, text, ziplist, zipmap } from "../rdbforms.ts";
+import { listpack, string, text, ziplist, zipmap } from "../rdb/rdbforms.ts";
 
 const SCORES = [
   "0",

@@ -6,7 +6,7 @@ import { scanKeys } from "../../../src/admin/keys/scan.ts";
 import { readSlowLog } from "../../../src/admin/keys/slow-log.ts";
 import { OperatorError } from "../../../src/admin/operator-error.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { startScriptedServer } from "../../support/scripted-server.ts";
+import { startScriptedServer } from "../../support/connections/scripted-server.ts";
 
 const scope = fileScope();
 

@@ -14,7 +14,7 @@ import {
   noisySample,
   planFor,
   worstDeviation,
-} from "../../support/slot-loads.ts";
+} from "../../support/clusters/slot-loads.ts";
 
 const THREE = mastersWith(1, 1, 1);
 const movedSlots = ({ moves }: LoadPlan): number[] => moves.flatMap(({ slots }) => slots);

@@ -20,7 +20,13 @@ import {
 import { rangesOf, slotsIn } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { pickSeeds, type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
-import { bySlot, exactSample, mastersWith, planFor, worstDeviation } from "../../support/slot-loads.ts";
+import {
+  bySlot,
+  exactSample,
+  mastersWith,
+  planFor,
+  worstDeviation,
+} from "../../support/clusters/slot-loads.ts";
 
 const OPERATIONS = ["rebalance", "add-node", "drain"] as const;
 type Operation = (typeof OPERATIONS)[number];

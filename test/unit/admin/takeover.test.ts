@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { untilTakenOver } from "../../../src/admin/takeover.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { startScriptedServer } from "../../support/scripted-server.ts";
+import { startScriptedServer } from "../../support/connections/scripted-server.ts";
 
 const scope = fileScope();
 

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { applyMoves } from "../../../src/admin/reshard/slot-plan.ts";
 import { PIN_MS, WatchPolicy } from "../../../src/admin/reshard/load/watch-policy.ts";
-import { bySlot, exactSample, mastersWith, planFor } from "../../support/slot-loads.ts";
+import { bySlot, exactSample, mastersWith, planFor } from "../../support/clusters/slot-loads.ts";
 
 const EVEN = bySlot(() => 1);
 const IDLE = bySlot(() => 0);

@@ -1,9 +1,9 @@
 // Tests the bitmap commands against reference models: an array of bits, and BigInt arithmetic for BITFIELD.
 import { expect, test } from "bun:test";
-import { InProcess } from "../../support/inprocess.ts";
+import { InProcess } from "../../support/engine/inprocess.ts";
 import { seeded } from "../../support/random.ts";
 import { plain } from "../../support/resp.ts";
-import { Keyspace } from "../../support/keyspace.ts";
+import { Keyspace } from "../../support/engine/keyspace.ts";
 import { repetitions } from "../../support/repetitions.ts";
 
 const bitsOf = (bytes: Buffer): number[] =>

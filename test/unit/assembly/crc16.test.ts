@@ -1,7 +1,7 @@
 // Tests the engine's CRC16 and the mapping from keys to hash slots, including hash tags.
 import { expect, test } from "bun:test";
 import { Memory } from "../../../src/engine/memory.ts";
-import { bytesOf } from "../../support/keyspace.ts";
+import { bytesOf } from "../../support/engine/keyspace.ts";
 import { seeded } from "../../support/random.ts";
 
 const memory = new Memory({ seed: [1, 2, 3, 4] });

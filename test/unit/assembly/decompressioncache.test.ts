@@ -1,7 +1,7 @@
 // Tests the decompression cache, a small cache through which all compressed quicklist nodes are read.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
-import { InProcess } from "../../support/inprocess.ts";
+import { InProcess } from "../../support/engine/inprocess.ts";
 import { plain } from "../../support/resp.ts";
 
 /** Creates the list `k` with one element per node. The nodes away from both ends are compressed. */

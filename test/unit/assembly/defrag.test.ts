@@ -2,7 +2,7 @@
 // that they get no new allocations, and moves their contents elsewhere.
 import { expect, test } from "bun:test";
 import type { EngineName } from "../../../src/engine/exports.ts";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 

@@ -1,7 +1,7 @@
 // Tests the engine's parsing and formatting of doubles against exact BigInt arithmetic and JavaScript's own
 // conversions.
 import { expect, test } from "bun:test";
-import { compileParts } from "../../support/parts.ts";
+import { compileParts } from "../../support/engine/parts.ts";
 import { seeded, type Random } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { RDB_TYPE_SET } from "../../../assembly/rdb/format.ts";
-import { InProcess } from "../../support/inprocess.ts";
+import { InProcess } from "../../support/engine/inprocess.ts";
 import { seeded } from "../../support/random.ts";
 import { type Argument, plain } from "../../support/resp.ts";
 

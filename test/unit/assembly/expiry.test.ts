@@ -9,7 +9,7 @@ import {
   STATE_KEEP_EXPIRED,
   STATE_MISSES,
 } from "../../../assembly/abi.ts";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded } from "../../support/random.ts";
 
 const NOW = 1_000_000;

@@ -1,6 +1,6 @@
 // Tests the engine's geospatial commands. Search results are compared with a brute-force scan of all members.
 import { expect, test } from "bun:test";
-import { InProcess } from "../../support/inprocess.ts";
+import { InProcess } from "../../support/engine/inprocess.ts";
 import { seeded } from "../../support/random.ts";
 import { plain } from "../../support/resp.ts";
 

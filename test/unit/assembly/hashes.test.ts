@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { MEMORY_CEILING } from "../../../src/engine/ceiling.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
-import { Keyspace } from "../../support/keyspace.ts";
+import { Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
 import { plain, ReplyReader } from "../../support/resp.ts";
 

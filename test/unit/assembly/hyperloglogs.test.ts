@@ -2,7 +2,7 @@
 // redis-server's.
 import { expect, test } from "bun:test";
 import { STATE_HLL_SPARSE_MAX_BYTES } from "../../../assembly/abi.ts";
-import { InProcess } from "../../support/inprocess.ts";
+import { InProcess } from "../../support/engine/inprocess.ts";
 import { plain } from "../../support/resp.ts";
 
 function engineWith(): InProcess {

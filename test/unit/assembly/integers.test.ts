@@ -1,6 +1,6 @@
 // Tests the engine's integer formatting: every length, both signs, and values near powers of 2 and 10.
 import { expect, test } from "bun:test";
-import { Keyspace } from "../../support/keyspace.ts";
+import { Keyspace } from "../../support/engine/keyspace.ts";
 import { Random } from "../../support/random.ts";
 
 const MIN = -(2n ** 63n);

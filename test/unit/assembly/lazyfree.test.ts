@@ -1,7 +1,7 @@
 // Tests lazy freeing: flushed keys disappear at once, and later calls of `release` free their memory in small
 // steps.
 import { expect, test } from "bun:test";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded } from "../../support/random.ts";
 
 const MIB = 1 << 20;

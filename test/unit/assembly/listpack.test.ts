@@ -1,6 +1,6 @@
 // Tests listpacks against an array model, and against the bytes in redis-server's DUMP of the same elements.
 import { expect, test } from "bun:test";
-import { compileParts } from "../../support/parts.ts";
+import { compileParts } from "../../support/engine/parts.ts";
 import { seeded, type Random } from "../../support/random.ts";
 
 const SCRATCH = 0x10_0000;

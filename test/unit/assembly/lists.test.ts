@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import type { EngineName } from "../../../src/engine/exports.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;

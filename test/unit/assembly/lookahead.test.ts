@@ -1,7 +1,7 @@
 // Tests the engine's look-ahead, which scans the next requests of a pipeline and prefetches their keys into
 // the CPU cache. These tests check where the scan stops.
 import { expect, test } from "bun:test";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 
 /**
  * A keyspace large enough for prefetching. The engine skips the look-ahead for data that fits in the CPU

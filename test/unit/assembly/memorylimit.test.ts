@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { REFUSED_OUT_OF_MEMORY } from "../../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 

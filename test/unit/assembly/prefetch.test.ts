@@ -2,7 +2,7 @@
 // collection members into the CPU cache. Prefetching must not change any data or read out of bounds.
 import { expect, test } from "bun:test";
 import { STATE_STREAM_MAX_ENTRIES } from "../../../assembly/abi.ts";
-import { Keyspace } from "../../support/keyspace.ts";
+import { Keyspace } from "../../support/engine/keyspace.ts";
 import { encodeRequest } from "../../support/resp.ts";
 
 /**

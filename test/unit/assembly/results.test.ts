@@ -14,7 +14,7 @@ import {
   locationOf,
   textOf,
   visit,
-} from "../../support/assembly-sources.ts";
+} from "../../support/engine/assembly-sources.ts";
 
 /** Functions whose return value may be ignored, grouped by reason. */
 const IGNORABLE_RESULTS = new Set([

@@ -1,6 +1,6 @@
 // Tests the guarantees of SCAN over the engine's keyspace, also while its hash tables grow and shrink.
 import { expect, test } from "bun:test";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded } from "../../support/random.ts";
 
 /** Runs a full SCAN and returns how often each key was seen. Calls `between` after each SCAN call. */

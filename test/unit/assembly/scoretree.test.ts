@@ -1,7 +1,7 @@
 // Tests the B+tree of large sorted sets against a sorted array, using random operations. A cell is one
 // element of the tree: a score and a member.
 import { expect, test } from "bun:test";
-import { compileParts } from "../../support/parts.ts";
+import { compileParts } from "../../support/engine/parts.ts";
 import { seeded, type Random } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
 import { type Random, seeded } from "../../support/random.ts";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { repetitions } from "../../support/repetitions.ts";
 
 /** Returns the bulk strings of a reply, skipping array and set headers. */

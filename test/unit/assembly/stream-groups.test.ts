@@ -1,9 +1,9 @@
 // Tests the pending entries of a consumer group against a model, and their RDB forms.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
-import { InProcess } from "../../support/inprocess.ts";
+import { InProcess } from "../../support/engine/inprocess.ts";
 import { type Random, seeded } from "../../support/random.ts";
-import { payload } from "../../support/rdbforms.ts";
+import { payload } from "../../support/rdb/rdbforms.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { type Argument, type Plain, plain } from "../../support/resp.ts";
 

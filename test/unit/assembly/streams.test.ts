@@ -2,7 +2,7 @@
 // levels.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
-import { Keyspace } from "../../support/keyspace.ts";
+import { Keyspace } from "../../support/engine/keyspace.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { variants } from "../../support/repetitions.ts";
 

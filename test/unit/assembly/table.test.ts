@@ -1,6 +1,6 @@
 // Tests the hash tables that store the keyspace against a Map model. Each hash slot has its own table.
 import { expect, test } from "bun:test";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 

@@ -1,9 +1,9 @@
 // Tests the engine's sorted sets: large ones against a Map model, memory leaks, and out-of-memory handling.
-// test/conformance/sortedsets.test.ts compares small sorted sets and all replies with redis-server.
+// test/conformance/types/sortedsets.test.ts compares small sorted sets and all replies with redis-server.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { bindCommand, engine } from "../../../src/engine/exports.ts";
-import { Keyspace } from "../../support/keyspace.ts";
+import { Keyspace } from "../../support/engine/keyspace.ts";
 import { type Random, seeded } from "../../support/random.ts";
 
 const integer = (value: number): string => `:${value}\r\n`;

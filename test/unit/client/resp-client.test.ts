@@ -16,7 +16,7 @@ import { PeerLink } from "../../../src/server/migration/peer-link.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/ports.ts";
-import { startScriptedServer } from "../../support/scripted-server.ts";
+import { startScriptedServer } from "../../support/connections/scripted-server.ts";
 
 const scope = fileScope();
 

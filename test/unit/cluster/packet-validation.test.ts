@@ -8,7 +8,7 @@ import { formatNodesConf, parseNodesConf } from "../../../src/cluster/nodes-conf
 import { describeInfo } from "../../../src/cluster/requests/replies.ts";
 import { emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { B, OneNode, THREE_MASTERS } from "./one-node.ts";
-import { feed } from "../../support/frames.ts";
+import { feed } from "../../support/bus/frames.ts";
 
 // The test of the node table's limit creates thousands of nodes, which is slow on a busy machine.
 setDefaultTimeout(30_000);

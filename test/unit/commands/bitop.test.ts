@@ -1,6 +1,6 @@
 // Tests the BITOP operations of Redis 8 against a bit-by-bit model, on a master and on its replica.
 import { expect, test } from "bun:test";
-import { InProcess } from "../../support/inprocess.ts";
+import { InProcess } from "../../support/engine/inprocess.ts";
 import { seeded } from "../../support/random.ts";
 
 /** Returns a bit of the result, given the first source's bit and the number of set bits in the others. */

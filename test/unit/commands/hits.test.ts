@@ -8,20 +8,20 @@ import {
   STATE_STREAM_MAX_BYTES,
   STATE_STREAM_MAX_ENTRIES,
 } from "../../../assembly/abi.ts";
-import { bitmapStep } from "../../conformance/bitmaps.stream.ts";
-import { genericStep } from "../../conformance/generic.stream.ts";
-import { hashStep } from "../../conformance/hashes.stream.ts";
+import { bitmapStep } from "../../conformance/types/bitmaps.stream.ts";
+import { genericStep } from "../../conformance/keyspace/generic.stream.ts";
+import { hashStep } from "../../conformance/types/hashes.stream.ts";
 import { type Generator, isProbe } from "../../conformance/harness/step.ts";
-import { hyperLogLogStep } from "../../conformance/hyperloglogs.stream.ts";
-import { listStep } from "../../conformance/lists.stream.ts";
-import { geoStep } from "../../conformance/geo.stream.ts";
-import { setStep } from "../../conformance/sets.stream.ts";
-import { sortedSetStep } from "../../conformance/sortedsets.stream.ts";
-import { streamStep } from "../../conformance/streams.stream.ts";
-import { stringStep } from "../../conformance/strings.stream.ts";
+import { hyperLogLogStep } from "../../conformance/types/hyperloglogs.stream.ts";
+import { listStep } from "../../conformance/types/lists.stream.ts";
+import { geoStep } from "../../conformance/types/geo.stream.ts";
+import { setStep } from "../../conformance/types/sets.stream.ts";
+import { sortedSetStep } from "../../conformance/types/sortedsets.stream.ts";
+import { streamStep } from "../../conformance/types/streams.stream.ts";
+import { stringStep } from "../../conformance/types/strings.stream.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
-import { InProcess } from "../../support/inprocess.ts";
+import { InProcess } from "../../support/engine/inprocess.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { type Argument, printRequest } from "../../support/resp.ts";

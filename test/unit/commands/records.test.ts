@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
-import { InProcess, type Record } from "../../support/inprocess.ts";
+import { InProcess, type Record } from "../../support/engine/inprocess.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { ReplyReader } from "../../support/resp.ts";

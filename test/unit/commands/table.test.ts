@@ -8,7 +8,7 @@ import { findSetKey } from "../../../src/commands/string/set.ts";
 import { notFound, wrongArity } from "../../../src/commands/refusal.ts";
 import type { Command } from "../../../src/commands/row.ts";
 import { CommandTable, UNKNOWN } from "../../../src/commands/table.ts";
-import { TextArgs } from "../../support/text-args.ts";
+import { TextArgs } from "../../support/engine/text-args.ts";
 
 const plain = { flags: [], since: "1.0.0", summary: "For a test." } as const;
 const row = (name: string, arity: number, more: Partial<Command> = {}): Command => ({

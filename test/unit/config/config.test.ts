@@ -7,7 +7,14 @@ import { argumentOf, readArguments } from "../../../src/config/arguments.ts";
 import { editDistance, nearest } from "../../../src/config/nearest.ts";
 import { quote, quoteIfNeeded, splitWords } from "../../../src/resp/words.ts";
 import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
-import { accept, ADDRESS_ERROR, failure, fromFile, refused, start } from "../../support/configuration.ts";
+import {
+  accept,
+  ADDRESS_ERROR,
+  failure,
+  fromFile,
+  refused,
+  start,
+} from "../../support/config/configuration.ts";
 
 describe("splitting a line into words", () => {
   test.each([

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { Config } from "../../../src/config/config.ts";
 import { readState } from "../../../src/server/sentinel/role.ts";
-import { failure, fromFile, refused, start } from "../../support/configuration.ts";
+import { failure, fromFile, refused, start } from "../../support/config/configuration.ts";
 
 const valueOf = (config: Config, name: string): string | undefined => config.get([name]).get(name);
 

@@ -9,7 +9,7 @@ import type { PoolSettings } from "../../../src/proxy/config/settings.ts";
 import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
 import { readState } from "../../../src/server/sentinel/role.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { accept, failure, fromFile, start } from "../../support/configuration.ts";
+import { accept, failure, fromFile, start } from "../../support/config/configuration.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();

@@ -4,7 +4,7 @@ import { parseAclFile } from "../../../src/acl/acl-file.ts";
 import { environment } from "../../../src/admin/users/definitions.ts";
 import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
 import { fromUnicode } from "../../../src/resp/byte-text.ts";
-import { failure, fromFile } from "../../support/configuration.ts";
+import { failure, fromFile } from "../../support/config/configuration.ts";
 
 test.each([
   "databases 256",

@@ -4,7 +4,7 @@ import { Config } from "../../../src/config/config.ts";
 import { DIRECTIVES } from "../../../src/config/directives.ts";
 import { ConfigError } from "../../../src/config/kinds.ts";
 import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
-import { accept, ADDRESS_ERROR, fromFile, refused, start } from "../../support/configuration.ts";
+import { accept, ADDRESS_ERROR, fromFile, refused, start } from "../../support/config/configuration.ts";
 
 describe("CONFIG GET and SET", () => {
   test("names are returned as the client spelled them, and patterns also match aliases", () => {

@@ -8,7 +8,7 @@ import { commandTable } from "../../../src/commands/families.ts";
 import type { Config } from "../../../src/config/config.ts";
 import { configuredUsers } from "../../../src/config/users.ts";
 import { readState } from "../../../src/server/sentinel/role.ts";
-import { failure, fromFile, start } from "../../support/configuration.ts";
+import { failure, fromFile, start } from "../../support/config/configuration.ts";
 
 const HASH = `#${new Bun.CryptoHasher("sha256").update("secret").digest("hex")}`;
 const ALL = "~* &* +@all";
@@ -23,7 +23,7 @@ const accepted = (config: Config, name = "default") =>
  * FLUSHCONFIG. Ports and `dir` are normalized.
  */
 const FIXTURES = readFileSync(
-  new URL("../../support/rewritten-configurations.txt", import.meta.url),
+  new URL("../../support/config/rewritten-configurations.txt", import.meta.url),
   "latin1",
 );
 const REWRITTEN = Array.from(

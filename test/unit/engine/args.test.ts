@@ -1,6 +1,6 @@
 // Tests the accessors with which command handlers read a request's arguments from the engine's memory.
 import { expect, test } from "bun:test";
-import { Keyspace } from "../../support/keyspace.ts";
+import { Keyspace } from "../../support/engine/keyspace.ts";
 
 const space = new Keyspace(1);
 const { args } = space;

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import type { EngineName } from "../../../src/engine/exports.ts";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 
 type Step = readonly [name: EngineName, args: readonly string[], reply: string | number];
 

@@ -6,9 +6,9 @@ import type { Checks } from "../../../src/engine/checked.ts";
 import { chooseEngine, chosenEngine, type EngineBuild } from "../../../src/engine/binary.ts";
 import { Rdb } from "../../../src/engine/rdb.ts";
 import type { Slice } from "../../../src/resp/reply.ts";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
-import { hashForms, payload, zsetForms } from "../../support/rdbforms.ts";
-import { readAll } from "../../support/restores.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
+import { hashForms, payload, zsetForms } from "../../support/rdb/rdbforms.ts";
+import { readAll } from "../../support/rdb/restores.ts";
 
 let before: EngineBuild;
 beforeAll(() => {

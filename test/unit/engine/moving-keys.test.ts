@@ -1,7 +1,7 @@
 // Tests the list in which the engine tracks the keys of a running MIGRATE command. A short list is searched
 // linearly, and a long list has an index.
 import { expect, test } from "bun:test";
-import { Keyspace } from "../../support/keyspace.ts";
+import { Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded } from "../../support/random.ts";
 
 for (const count of [1, 2, 63, 64, 65, 66, 127, 128, 129, 3000]) {

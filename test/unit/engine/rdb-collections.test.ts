@@ -17,9 +17,9 @@ import {
   string,
   text,
   zsetForms,
-} from "../../support/rdbforms.ts";
+} from "../../support/rdb/rdbforms.ts";
 import { repetitions } from "../../support/repetitions.ts";
-import { Budgets, readAll } from "../../support/restores.ts";
+import { Budgets, readAll } from "../../support/rdb/restores.ts";
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 const BAD_FORMAT = "ERR Bad data format";

@@ -10,10 +10,10 @@ import { ReplyError } from "../../../src/resp/errors.ts";
 import { rdbLength } from "../../../src/rdb/writer.ts";
 import type { Slice } from "../../../src/resp/reply.ts";
 import { type Random, seeded } from "../../support/random.ts";
-import { plainCrc64, plainDecompress } from "../../support/rdbcodec.ts";
-import { payload } from "../../support/rdbforms.ts";
+import { plainCrc64, plainDecompress } from "../../support/rdb/rdbcodec.ts";
+import { payload } from "../../support/rdb/rdbforms.ts";
 import { repetitions } from "../../support/repetitions.ts";
-import { Budgets, readAll } from "../../support/restores.ts";
+import { Budgets, readAll } from "../../support/rdb/restores.ts";
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 const bytes = (value: string): Uint8Array => Buffer.from(value, "latin1");

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { heapShape } from "../../../src/engine/shapes.ts";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 
 test("hash table statistics report elements, buckets and chain lengths", () => {
   const space = new Keyspace(1);

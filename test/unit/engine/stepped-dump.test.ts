@@ -5,8 +5,8 @@ import * as abi from "../../../assembly/abi.ts";
 import { LOOKUP_NO_TOUCH } from "../../../src/engine/keys.ts";
 import type { SteppedDump } from "../../../src/engine/stepped-dump.ts";
 import type { Slice } from "../../../src/resp/reply.ts";
-import { BigValues, DATABASE, textOf, WHOLE } from "../../support/big-values.ts";
-import { bytesOf } from "../../support/keyspace.ts";
+import { BigValues, DATABASE, textOf, WHOLE } from "../../support/engine/big-values.ts";
+import { bytesOf } from "../../support/engine/keyspace.ts";
 import { Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { expand } from "../../../src/io/glob.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { withPlatform } from "../../support/file-systems.ts";
+import { withPlatform } from "../../support/persistence/file-systems.ts";
 import { run } from "../../support/process.ts";
 import { tempDir } from "../../support/temp.ts";
 

@@ -16,7 +16,7 @@ import { join } from "node:path";
 import { DiskError } from "../../../src/io/disk.ts";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";
 import { Journal, journalOf, readJournal } from "../../../src/io/journal.ts";
-import { filesOpenIn } from "../../support/open-files.ts";
+import { filesOpenIn } from "../../support/system/open-files.ts";
 
 let directory: string;
 let path: string;

@@ -19,8 +19,8 @@ import { DiskError, replaceFile } from "../../../src/io/disk.ts";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";
 import { NewFile } from "../../../src/io/new-file.ts";
 import { eventually } from "../../support/eventually.ts";
-import { realFs as fs, withFs } from "../../support/file-systems.ts";
-import { filesOpenIn } from "../../support/open-files.ts";
+import { realFs as fs, withFs } from "../../support/persistence/file-systems.ts";
+import { filesOpenIn } from "../../support/system/open-files.ts";
 
 let directory: string;
 let path: string;

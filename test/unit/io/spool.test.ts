@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { DiskError, Spool } from "../../../src/io/disk.ts";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";
 import { eventually } from "../../support/eventually.ts";
-import { filesOpenIn } from "../../support/open-files.ts";
+import { filesOpenIn } from "../../support/system/open-files.ts";
 
 test("a spool returns the written data in chunks and leaves no file behind", () => {
   const directory = mkdtempSync(join(tmpdir(), "slotmesh-spool-"));

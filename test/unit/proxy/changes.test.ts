@@ -7,7 +7,7 @@ import { Proxy } from "../../../src/proxy/proxy.ts";
 import { FixedShards } from "../../../src/proxy/shards/fixed-shards.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
-import { startShard } from "../../support/numbered-shards.ts";
+import { startShard } from "../../support/proxy/numbered-shards.ts";
 import { freePorts } from "../../support/ports.ts";
 import { tempDir } from "../../support/temp.ts";
 

@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { serverLines, startInProcessProxy } from "../../support/proxy.ts";
+import { serverLines, startInProcessProxy } from "../../support/proxy/proxy.ts";
 import { encodeRequest } from "../../support/resp.ts";
-import { startScriptedServer } from "../../support/scripted-server.ts";
+import { startScriptedServer } from "../../support/connections/scripted-server.ts";
 import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();

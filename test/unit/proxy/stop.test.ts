@@ -7,7 +7,7 @@ import { Pool } from "../../../src/proxy/pool.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/ports.ts";
-import { startScriptedServer } from "../../support/scripted-server.ts";
+import { startScriptedServer } from "../../support/connections/scripted-server.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();

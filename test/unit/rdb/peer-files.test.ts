@@ -15,8 +15,8 @@ import {
   recordedPayloads,
   sampleRequests,
   withParsedReplies,
-} from "../../support/peer-data.ts";
-import { payload, text } from "../../support/rdbforms.ts";
+} from "../../support/rdb/peer-data.ts";
+import { payload, text } from "../../support/rdb/rdbforms.ts";
 import { encodeRequest } from "../../support/resp.ts";
 
 const scope = fileScope();

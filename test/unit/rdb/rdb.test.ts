@@ -7,7 +7,7 @@ import { codecOf } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbError } from "../../../src/rdb/errors.ts";
 import { type RdbKey, RdbReader, type RdbSink } from "../../../src/rdb/reader.ts";
 import { rdbLength, RdbWriter } from "../../../src/rdb/writer.ts";
-import { plainCodec, plainCrc64 } from "../../support/rdbcodec.ts";
+import { plainCodec, plainCrc64 } from "../../support/rdb/rdbcodec.ts";
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const ascii = (value: string): number[] => [...new TextEncoder().encode(value)];

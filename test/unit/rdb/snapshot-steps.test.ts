@@ -8,8 +8,8 @@ import { codecOf, KeyspaceSink } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
 import { Snapshot } from "../../../src/rdb/snapshot.ts";
 import { RdbWriter } from "../../../src/rdb/writer.ts";
-import { BigValues, DATABASE } from "../../support/big-values.ts";
-import { bytesOf } from "../../support/keyspace.ts";
+import { BigValues, DATABASE } from "../../support/engine/big-values.ts";
+import { bytesOf } from "../../support/engine/keyspace.ts";
 import { type Random, seeded } from "../../support/random.ts";
 
 const BIG = Array.from({ length: 8 }, (_, i) => `{t}big${i}`);

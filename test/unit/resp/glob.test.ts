@@ -4,7 +4,7 @@ import { beforeAll, expect, test } from "bun:test";
 import { Glob } from "../../../src/resp/glob.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
-import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { Random, seeded } from "../../support/random.ts";
 import { startRedis } from "../../support/servers.ts";
 

@@ -3,7 +3,7 @@
 // bug cannot hide a bug in the checker.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
-import { ClusterLoad } from "../../support/cluster-load.ts";
+import { ClusterLoad } from "../../support/clusters/cluster-load.ts";
 import { type Client } from "../../support/client.ts";
 import { untilAgreed, untilOk } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";

@@ -1,7 +1,7 @@
 // Tests the helper that runs the `console` code blocks in the documentation: how it parses a block, and how
 // it compares the expected output with the actual output.
 import { expect, test } from "bun:test";
-import { matchesOutput, parseSteps } from "../../support/transcript.ts";
+import { matchesOutput, parseSteps } from "../../support/install/transcript.ts";
 
 test("a block is split into commands, prompt input and output", () => {
   const lines = [

@@ -1,6 +1,6 @@
 // Atomic slot migration: what clients see during a migration, and which keys the nodes have afterwards.
 import { expect, spyOn } from "bun:test";
-import { FORMS } from "../../../support/cluster-data.ts";
+import { FORMS } from "../../../support/clusters/cluster-data.ts";
 import { tagsFor } from "../../../support/load/slots.ts";
 import type { Plain } from "../../../support/resp.ts";
 import type { Simulation } from "../../io/simulation.ts";

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import * as abi from "../../../../assembly/abi.ts";
 import { RDB_VERSION_NEWEST } from "../../../../assembly/rdb/format.ts";
-import { MemoryPressure } from "../../../support/memory-pressure.ts";
+import { MemoryPressure } from "../../../support/engine/memory-pressure.ts";
 import { seeded } from "../../../support/random.ts";
 import { Engine } from "./engine.ts";
 

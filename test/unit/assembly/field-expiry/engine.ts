@@ -1,7 +1,7 @@
 // An in-process engine with the operations that the tests of hash field expiry share.
 import * as abi from "../../../../assembly/abi.ts";
 import type { Checks } from "../../../../src/engine/checked.ts";
-import { InProcess, type Record, type InProcessOptions } from "../../../support/inprocess.ts";
+import { InProcess, type Record, type InProcessOptions } from "../../../support/engine/inprocess.ts";
 import { type Argument, type Plain, plain } from "../../../support/resp.ts";
 
 export class Engine extends InProcess {

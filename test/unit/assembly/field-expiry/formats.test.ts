@@ -7,7 +7,7 @@ import {
   RDB_VERSION_VALKEY,
 } from "../../../../assembly/rdb/format.ts";
 import { seeded } from "../../../support/random.ts";
-import { listpack, payload, string, text } from "../../../support/rdbforms.ts";
+import { listpack, payload, string, text } from "../../../support/rdb/rdbforms.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 import { type Plain, plain, ReplyReader } from "../../../support/resp.ts";
 import { Engine } from "./engine.ts";

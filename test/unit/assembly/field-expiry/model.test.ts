@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import * as abi from "../../../../assembly/abi.ts";
 import { RDB_VERSION_NEWEST, RDB_VERSION_VALKEY } from "../../../../assembly/rdb/format.ts";
-import type { Record } from "../../../support/inprocess.ts";
+import type { Record } from "../../../support/engine/inprocess.ts";
 import { type Random, seeded } from "../../../support/random.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 import { type Argument, type Plain, plain } from "../../../support/resp.ts";

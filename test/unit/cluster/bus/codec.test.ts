@@ -6,8 +6,8 @@ import { decodeFrame, encodeMessage } from "../../../../src/cluster/bus/codec.ts
 import { FrameDecoder } from "../../../../src/cluster/bus/frames.ts";
 import type { Body, BusMessage, GossipEntry, Header } from "../../../../src/cluster/bus/message.ts";
 import { emptyBitmap } from "../../../../src/cluster/bus/slot-bitmap.ts";
-import { body, header, message } from "../../../support/bus-messages.ts";
-import { feed } from "../../../support/frames.ts";
+import { body, header, message } from "../../../support/bus/bus-messages.ts";
+import { feed } from "../../../support/bus/frames.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 
 const HEADER: Header = {

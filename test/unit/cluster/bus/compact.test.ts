@@ -12,8 +12,8 @@ import { LinkCodec, SharedCodec } from "../../../../src/cluster/bus/link-codec.t
 import { buildInterest } from "../../../../src/cluster/bus/interest.ts";
 import type { Body, BusMessage, GossipEntry, Header } from "../../../../src/cluster/bus/message.ts";
 import { addRanges, emptyBitmap } from "../../../../src/cluster/bus/slot-bitmap.ts";
-import { message } from "../../../support/bus-messages.ts";
-import { feed } from "../../../support/frames.ts";
+import { message } from "../../../support/bus/bus-messages.ts";
+import { feed } from "../../../support/bus/frames.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 
 const COMPACT = 0xc6;

@@ -7,10 +7,10 @@ import { CompactReader } from "../../../../src/cluster/bus/compact/reader.ts";
 import { FrameDecoder, UNKNOWN_PEER_FRAME_LIMIT } from "../../../../src/cluster/bus/frames.ts";
 import { formatNodesConf, parseNodesConf, type SavedNode } from "../../../../src/cluster/nodes-conf.ts";
 import { slotRanges } from "../../../../src/cluster/bus/slot-bitmap.ts";
-import { mutate, mutateCompact, recordedPackets } from "../../../support/mutate-bus.ts";
+import { mutate, mutateCompact, recordedPackets } from "../../../support/bus/mutate-bus.ts";
 import { pickSeed, Random } from "../../../support/random.ts";
 import { OneNode } from "../one-node.ts";
-import { feed } from "../../../support/frames.ts";
+import { feed } from "../../../support/bus/frames.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 
 const RUNS = repetitions(4, 20);

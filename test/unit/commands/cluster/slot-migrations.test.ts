@@ -9,7 +9,7 @@ import type { Handler } from "../../../../src/commands/row.ts";
 import type { Args } from "../../../../src/engine/args.ts";
 import { ReplyError } from "../../../../src/resp/errors.ts";
 import { Reply } from "../../../../src/resp/reply.ts";
-import { TextArena, TextArgs } from "../../../support/text-args.ts";
+import { TextArena, TextArgs } from "../../../support/engine/text-args.ts";
 import { A, AS_REPLICA, B, C, OneNode, THREE_MASTERS } from "../../cluster/one-node.ts";
 
 const JOB = "5371b28997de6fd0bbe813ad8ebdfdf2faadb308";

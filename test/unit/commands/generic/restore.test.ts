@@ -3,7 +3,7 @@
 // commands. The fast path must handle ordinary requests without falling back to the handler.
 import { describe, expect, test } from "bun:test";
 import * as abi from "../../../../assembly/abi.ts";
-import { InProcess, type InProcessOptions } from "../../../support/inprocess.ts";
+import { InProcess, type InProcessOptions } from "../../../support/engine/inprocess.ts";
 import { type Random, seeded } from "../../../support/random.ts";
 import {
   hashForms,
@@ -13,7 +13,7 @@ import {
   setForms,
   string,
   zsetForms,
-} from "../../../support/rdbforms.ts";
+} from "../../../support/rdb/rdbforms.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 import { type Argument, plain } from "../../../support/resp.ts";
 

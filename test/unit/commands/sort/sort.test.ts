@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import * as abi from "../../../../assembly/abi.ts";
 import { parseWeight } from "../../../../src/commands/sort/order.ts";
-import { InProcess } from "../../../support/inprocess.ts";
+import { InProcess } from "../../../support/engine/inprocess.ts";
 import { plain } from "../../../support/resp.ts";
 
 // A weight is the number by which SORT orders an element. The expected results come from redis-server 7.0.15,

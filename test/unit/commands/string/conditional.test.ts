@@ -1,6 +1,6 @@
 // Tests the conditional string commands and DIGEST: their replies and the commands that they propagate.
 import { expect, test } from "bun:test";
-import { InProcess } from "../../../support/inprocess.ts";
+import { InProcess } from "../../../support/engine/inprocess.ts";
 import { seeded } from "../../../support/random.ts";
 import { type Argument, plain } from "../../../support/resp.ts";
 

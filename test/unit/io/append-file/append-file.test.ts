@@ -7,7 +7,7 @@ import { AppendFile } from "../../../../src/io/append-file/append-file.ts";
 import { DiskError } from "../../../../src/io/disk.ts";
 import { FaultDomain } from "../../../../src/io/fault-domain.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { filesOpenIn } from "../../../support/open-files.ts";
+import { filesOpenIn } from "../../../support/system/open-files.ts";
 
 let directory: string;
 let path: string;

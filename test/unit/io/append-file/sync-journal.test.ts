@@ -20,7 +20,7 @@ import { AppendFile } from "../../../../src/io/append-file/append-file.ts";
 import { journalOf } from "../../../../src/io/journal.ts";
 import { recoverFromJournal } from "../../../../src/io/append-file/sync-journal.ts";
 import { fileScope } from "../../../support/cleanup.ts";
-import { afterReboot, withCrashes } from "../../../support/crashes.ts";
+import { afterReboot, withCrashes } from "../../../support/persistence/crashes.ts";
 import { eventually } from "../../../support/eventually.ts";
 import {
   failingDirectorySync,
@@ -28,9 +28,9 @@ import {
   watchingSyncs,
   WITHOUT_BOOT_ID,
   withFs,
-} from "../../../support/file-systems.ts";
+} from "../../../support/persistence/file-systems.ts";
 import { seeded } from "../../../support/random.ts";
-import { canMount, smallDisk } from "../../../support/disks.ts";
+import { canMount, smallDisk } from "../../../support/persistence/disks.ts";
 import { tempDir } from "../../../support/temp.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 

@@ -17,7 +17,7 @@ import {
   withFs,
   withPlatform,
   withWindowsFs,
-} from "../../../support/file-systems.ts";
+} from "../../../support/persistence/file-systems.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";
 import { tempDir } from "../../../support/temp.ts";
 

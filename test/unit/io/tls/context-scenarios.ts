@@ -17,7 +17,7 @@ import { runtimeName } from "../../../../src/io/runtime.ts";
 import { TlsContext } from "../../../../src/io/tls/context.ts";
 import { createDevCertificates, writeDevCertificates } from "../../../../src/io/tls/dev-certificates.ts";
 import type { TlsSettings } from "../../../../src/io/tls/settings.ts";
-import { openssl, opensslCertificate } from "../../../support/openssl.ts";
+import { openssl, opensslCertificate } from "../../../support/system/openssl.ts";
 import { TestCa, validDays } from "../../../support/tls.ts";
 import { exchange, type Fixture, type Scenarios } from "./fixture.ts";
 

@@ -7,7 +7,7 @@ import { runtimeName } from "../../../../src/io/runtime.ts";
 import { TlsContext } from "../../../../src/io/tls/context.ts";
 import type { ClientAuth } from "../../../../src/io/tls/handshake.ts";
 import { issueCertificate } from "../../../../src/io/tls/issuer.ts";
-import { opensslCertificate } from "../../../support/openssl.ts";
+import { opensslCertificate } from "../../../support/system/openssl.ts";
 import { TestCa, validDays } from "../../../support/tls.ts";
 import { exchange, type Scenarios, until } from "./fixture.ts";
 

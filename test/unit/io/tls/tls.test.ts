@@ -1,4 +1,4 @@
-// TLS under Bun. test/e2e/tls-runtimes.test.ts runs the same scenarios as a program on every runtime.
+// TLS under Bun. test/e2e/security/tls-runtimes.test.ts runs the same scenarios as a program on every runtime.
 import { expect, setSystemTime, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
 import { createDevCertificates } from "../../../../src/io/tls/dev-certificates.ts";

@@ -15,7 +15,7 @@ import { join } from "node:path";
 import { DiskError } from "../../../../src/io/disk.ts";
 import { journalOf } from "../../../../src/io/journal.ts";
 import { NodesFile } from "../../../../src/server/cluster/nodes-file.ts";
-import { watchingSyncs, withFs } from "../../../support/file-systems.ts";
+import { watchingSyncs, withFs } from "../../../support/persistence/file-systems.ts";
 
 let directory: string;
 let path: string;

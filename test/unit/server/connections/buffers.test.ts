@@ -1,4 +1,4 @@
-// Tests the output buffer fields of CLIENT LIST. test/conformance/transactions.test.ts also compares most
+// Tests the output buffer fields of CLIENT LIST. test/conformance/transactions/transactions.test.ts also compares most
 // of these fields with redis-server's.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";

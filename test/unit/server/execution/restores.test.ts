@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { Buffer } from "node:buffer";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
-import { listForms, payload, text } from "../../../support/rdbforms.ts";
+import { listForms, payload, text } from "../../../support/rdb/rdbforms.ts";
 import { type Argument, encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { startFakeMaster } from "../../../support/fakemaster.ts";
+import { startFakeMaster } from "../../../support/replication/fakemaster.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { encodeRequest } from "../../../support/resp.ts";
 

@@ -12,7 +12,7 @@ import { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { Client } from "../../../support/client.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { filesOpenIn } from "../../../support/open-files.ts";
+import { filesOpenIn } from "../../../support/system/open-files.ts";
 import { freePort } from "../../../support/ports.ts";
 import { tempDir } from "../../../support/temp.ts";
 

@@ -11,7 +11,7 @@ import { Scope } from "../../../support/cleanup.ts";
 import { Client } from "../../../support/client.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { freePort } from "../../../support/ports.ts";
-import { text } from "../../../support/rdbforms.ts";
+import { text } from "../../../support/rdb/rdbforms.ts";
 import { encodeRequest } from "../../../support/resp.ts";
 import { tempDir } from "../../../support/temp.ts";
 

@@ -4,7 +4,7 @@
 import { expect, test } from "bun:test";
 import { FullSync } from "../../../../src/server/replication/full-sync.ts";
 import { ReplicaLoader } from "../../../../src/server/replication/replica-loader.ts";
-import { streamTo } from "../../../support/slot-import.ts";
+import { streamTo } from "../../../support/migration/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 

@@ -19,7 +19,7 @@ import { RdbWriter } from "../../../../src/rdb/writer.ts";
 import type { ClientConnection } from "../../../../src/server/connections/client.ts";
 import type { ImportSnapshotLoader } from "../../../../src/server/migration/atomic/import-staging.ts";
 import type { Node } from "../../../../src/server/node.ts";
-import { rdbOf, streamTo, type Words } from "../../../support/slot-import.ts";
+import { rdbOf, streamTo, type Words } from "../../../support/migration/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { type Random, seeded } from "../../../support/random.ts";

@@ -6,7 +6,7 @@ import { RdbError } from "../../../../src/rdb/errors.ts";
 import { Snapshot } from "../../../../src/rdb/snapshot.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
 import type { Node } from "../../../../src/server/node.ts";
-import { mixedKeys, rdbOf, runAll, streamTo, type Words } from "../../../support/slot-import.ts";
+import { mixedKeys, rdbOf, runAll, streamTo, type Words } from "../../../support/migration/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { type Random, seeded } from "../../../support/random.ts";

@@ -6,8 +6,8 @@ import type { ClusterState } from "../../../../src/cluster/state.ts";
 import type { NodeTls } from "../../../../src/server/connections/tls.ts";
 import { openMigrationLink } from "../../../../src/server/migration/atomic/migration-link.ts";
 import { fileScope } from "../../../support/cleanup.ts";
-import { start } from "../../../support/configuration.ts";
-import { startScriptedServer } from "../../../support/scripted-server.ts";
+import { start } from "../../../support/config/configuration.ts";
+import { startScriptedServer } from "../../../support/connections/scripted-server.ts";
 
 const scope = fileScope();
 

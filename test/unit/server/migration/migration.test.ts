@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import type { Socket } from "node:net";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { FakeTarget, WAIT_MS } from "../../../support/fake-target.ts";
+import { FakeTarget, WAIT_MS } from "../../../support/migration/fake-target.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { Random } from "../../../support/random.ts";
 import { Snapshot } from "../../../../src/rdb/snapshot.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { encodeRequest } from "../../../support/resp.ts";
-import { streamTo } from "../../../support/slot-import.ts";
+import { streamTo } from "../../../support/migration/slot-import.ts";
 
 const scope = fileScope();
 /** The slot of the key `a`. */

@@ -7,7 +7,7 @@ import { addSlot, emptyBitmap } from "../../../../src/cluster/bus/slot-bitmap.ts
 import { OUT_OF_MEMORY } from "../../../../src/resp/errors.ts";
 import { SlotLog } from "../../../../src/server/migration/atomic/slot-log.ts";
 import type { Node } from "../../../../src/server/node.ts";
-import { streamTo } from "../../../support/slot-import.ts";
+import { streamTo } from "../../../support/migration/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";
 import { encodeRequest } from "../../../support/resp.ts";

@@ -6,10 +6,10 @@ import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../../assembly/abi.
 import type { Connection } from "../../../../src/io/sockets.ts";
 import { BAD_SLOT } from "../../../../src/resp/errors.ts";
 import type { Node } from "../../../../src/server/node.ts";
-import { rdbOf, streamTo } from "../../../support/slot-import.ts";
+import { rdbOf, streamTo } from "../../../support/migration/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { FakeTarget, WAIT_MS } from "../../../support/fake-target.ts";
+import { FakeTarget, WAIT_MS } from "../../../support/migration/fake-target.ts";
 import { tagsFor } from "../../../support/load/slots.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { encodeRequest } from "../../../support/resp.ts";

@@ -5,9 +5,9 @@ import { openDump } from "../../../../src/server/persistence/dump-loader.ts";
 import type { Loaded } from "../../../../src/server/persistence/stepped-load.ts";
 import { StartError } from "../../../../src/io/serving/start-error.ts";
 import { fileScope } from "../../../support/cleanup.ts";
-import { InProcess } from "../../../support/inprocess.ts";
-import { text } from "../../../support/rdbforms.ts";
-import { plainCrc64 } from "../../../support/rdbcodec.ts";
+import { InProcess } from "../../../support/engine/inprocess.ts";
+import { text } from "../../../support/rdb/rdbforms.ts";
+import { plainCrc64 } from "../../../support/rdb/rdbcodec.ts";
 import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";
-import { text } from "../../../support/rdbforms.ts";
+import { text } from "../../../support/rdb/rdbforms.ts";
 
 const scope = fileScope();
 const OK = "+OK\r\n";

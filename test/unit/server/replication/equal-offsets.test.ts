@@ -5,7 +5,7 @@ import { ClusterEffects } from "../../../../src/server/cluster/effects.ts";
 import { SlotEffects } from "../../../../src/server/cluster/slot-effects.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { startFakeMaster } from "../../../support/fakemaster.ts";
+import { startFakeMaster } from "../../../support/replication/fakemaster.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();

@@ -8,12 +8,12 @@ import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { startFakeMaster } from "../../../support/fakemaster.ts";
+import { startFakeMaster } from "../../../support/replication/fakemaster.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { Random, seeded } from "../../../support/random.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 import { encodeRequest } from "../../../support/resp.ts";
-import { expectServes } from "../../../support/serves.ts";
+import { expectServes } from "../../../support/connections/serves.ts";
 
 const scope = fileScope();
 const ID = "7".repeat(40);

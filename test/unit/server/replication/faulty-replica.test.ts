@@ -9,7 +9,7 @@ import { codecOf } from "../../../../src/rdb/keyspace-sink.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { type Random, seeded } from "../../../support/random.ts";
 import type { Argument } from "../../../support/resp.ts";
-import { expectServes } from "../../../support/serves.ts";
+import { expectServes } from "../../../support/connections/serves.ts";
 
 const scope = fileScope();
 afterEach(() => setSystemTime());

@@ -6,7 +6,7 @@ import { STATE_MEMORY_LIMIT } from "../../../../assembly/abi.ts";
 import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { startFakeMaster } from "../../../support/fakemaster.ts";
+import { startFakeMaster } from "../../../support/replication/fakemaster.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { encodeRequest } from "../../../support/resp.ts";
 

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
 import { fileScope } from "../../../support/cleanup.ts";
-import { startFakeMaster } from "../../../support/fakemaster.ts";
+import { startFakeMaster } from "../../../support/replication/fakemaster.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();

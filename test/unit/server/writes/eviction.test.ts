@@ -6,7 +6,7 @@ import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
-import { bytesOf } from "../../../support/keyspace.ts";
+import { bytesOf } from "../../../support/engine/keyspace.ts";
 import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();

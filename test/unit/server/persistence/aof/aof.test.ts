@@ -15,7 +15,7 @@ import { expect, test } from "bun:test";
 import { lockFile } from "../../../../../src/io/lock.ts";
 import type { Node } from "../../../../../src/server/node.ts";
 import { RetryLimit } from "../../../../../src/server/persistence/aof/retry-limit.ts";
-import { copyAof } from "../../../../support/aof-copy.ts";
+import { copyAof } from "../../../../support/persistence/aof-copy.ts";
 import { runFuzzer } from "../../../../support/fuzz/fuzzer.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { eventually } from "../../../../support/eventually.ts";

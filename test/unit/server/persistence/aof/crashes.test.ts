@@ -5,7 +5,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Node } from "../../../../../src/server/node.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
-import { type Crash, withCrashes } from "../../../../support/crashes.ts";
+import { type Crash, withCrashes } from "../../../../support/persistence/crashes.ts";
 import { eventually } from "../../../../support/eventually.ts";
 import { bareNode, loadDump, Peer } from "../../../../support/node.ts";
 import { seeded } from "../../../../support/random.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { Node } from "../../../../../src/server/node.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { eventually } from "../../../../support/eventually.ts";
-import { failingDirectorySync, watchingSyncs, withFs } from "../../../../support/file-systems.ts";
+import { failingDirectorySync, watchingSyncs, withFs } from "../../../../support/persistence/file-systems.ts";
 import { bareNode, loadDump, Peer } from "../../../../support/node.ts";
 import { tempDir } from "../../../../support/temp.ts";
 

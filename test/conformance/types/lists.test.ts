@@ -1,0 +1,48 @@
+// Compares the list commands with redis-server. lists.stream.ts generates the requests.
+import type { Random } from "../../support/random.ts";
+import { sameObject } from "../harness/compare.ts";
+import { conformance } from "../harness/conformance.ts";
+import type { Mode, Step } from "../harness/step.ts";
+import { listStep } from "./lists.stream.ts";
+
+conformance("lists", listStep, { steps: 5000 });
+
+/**
+ * The test runs that have sent their initial configuration request. Each run is identified by its random
+ * number generator. `nodesStep` sets the quicklist node size only at the start of a run, because a list in
+ * redis-server keeps the limit that applied when the list was created.
+ */
+const begun = new WeakSet<Random>();
+
+function nodesStep(random: Random, mode: Mode): Step {
+  if (!begun.has(random)) {
+    begun.add(random);
+    return {
+      args: ["CONFIG", "SET", "list-max-listpack-size", random.pick(["1", "2", "3", "5", "-1", "-2"])],
+    };
+  }
+  if (random.chance(0.1)) return { args: ["DUMP", `{l}${random.below(6)}`] };
+  if (random.chance(0.1)) return { args: ["DEBUG", "OBJECT", `{l}${random.below(6)}`], compare: sameObject };
+  for (;;) {
+    const step = listStep(random, mode);
+    if ("args" in step && step.args[0] !== "CONFIG") return step;
+  }
+}
+
+// A DUMP payload contains the quicklist nodes as they are stored, so this test compares how the two servers
+// split lists into nodes.
+conformance("nodes of lists", nodesStep, { steps: 5000 });
+
+/**
+ * Generates a random list command, or occasionally changes DEBUG QUICKLIST-PACKED-THRESHOLD. Redis stores an
+ * element above that threshold in a quicklist node of its own instead of in a listpack.
+ */
+function largeStep(random: Random, mode: Mode): Step {
+  if (!begun.has(random) || random.chance(0.01)) {
+    begun.add(random);
+    return { args: ["DEBUG", "QUICKLIST-PACKED-THRESHOLD", random.pick(["0", "1", "5b", "60b", "1kb"])] };
+  }
+  return listStep(random, mode);
+}
+
+conformance("lists with large elements", largeStep, { steps: 3000, modes: ["alone"] });

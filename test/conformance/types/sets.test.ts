@@ -1,0 +1,34 @@
+// Compares slotmesh with redis-server on random set commands. See sets.stream.ts.
+import { expect, test } from "bun:test";
+import { conformance, useServerPair } from "../harness/conformance.ts";
+import { setStep } from "./sets.stream.ts";
+
+conformance("sets", setStep, { steps: 5000 });
+
+const pair = useServerPair("alone");
+
+test("after SPOP with a count, a set of integers becomes an intset exactly when it does in Redis", async () => {
+  const limits = [0, 3, 8, 512];
+  const requests = limits.flatMap((before) =>
+    limits.flatMap((after) =>
+      [2, 4, 9, 13, 60].flatMap((size) =>
+        [1, 3, 8, 11, 12, 50, 59].flatMap((count) => [
+          ["DEL", "set"],
+          ["CONFIG", "SET", "set-max-intset-entries", before],
+          ["SADD", "set", ...Array.from({ length: size }, (_, i) => i)],
+          ["CONFIG", "SET", "set-max-intset-entries", after],
+          ["SPOP", "set", count],
+          ["OBJECT", "ENCODING", "set"],
+        ]),
+      ),
+    ),
+  );
+  const [theirs, ours] = await Promise.all(
+    [pair.servers.theirs, pair.servers.ours].map(async (server) => {
+      const replies = await (await server.connect()).pipeline(requests);
+      return replies.filter((_, i) => i % 6 === 5).map(({ raw }) => raw.toString());
+    }),
+  );
+  expect(new Set(theirs).size).toBe(3); // intset, hashtable and deleted
+  expect(ours).toEqual(theirs!);
+});

@@ -1,0 +1,37 @@
+// Compares slotmesh with redis-server on random stream commands. See streams.stream.ts.
+import { expect, test } from "bun:test";
+import { fileScope } from "../../support/cleanup.ts";
+import { startSlotmesh } from "../../support/servers.ts";
+import { conformance, examples } from "../harness/conformance.ts";
+import { streamStep } from "./streams.stream.ts";
+
+conformance("streams", streamStep, { steps: 5000 });
+
+examples({
+  "XREADGROUP with the maximum ID": [
+    "XADD s 1-1 a b",
+    "XGROUP CREATE s g 0",
+    "XREADGROUP GROUP g ann STREAMS s 18446744073709551615-18446744073709551615",
+    "XREADGROUP GROUP g ann STREAMS s 18446744073709551615-18446744073709551615",
+    "XREADGROUP GROUP g ann STREAMS s 18446744073709551615-18446744073709551614",
+    "XREADGROUP GROUP g ann STREAMS s 18446744073709551615",
+  ].map((line) => line.split(" ")),
+});
+
+const scope = fileScope();
+
+test("lowering stream-node-max-bytes on an existing stream is safe, although it can crash redis-server", async () => {
+  const client = await (await startSlotmesh(scope)).connect();
+  const value = "1234567890123456789012345678";
+  await client.ok("CONFIG", "SET", "stream-node-max-bytes", 60);
+  await client.ask("XADD", "s", "1-1", "a", "b");
+  await client.ok("CONFIG", "SET", "stream-node-max-bytes", 1);
+  await client.ask("XADD", "s", "2-1", "a", value);
+  await client.ask("XADD", "s", "3-1", "a", "c");
+  expect(await client.ask("XRANGE", "s", "-", "+")).toEqual([
+    ["1-1", ["a", "b"]],
+    ["2-1", ["a", value]],
+    ["3-1", ["a", "c"]],
+  ]);
+  expect(await client.ask("XLEN", "s")).toBe(3);
+});

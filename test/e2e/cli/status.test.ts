@@ -1,0 +1,109 @@
+// Tests the output and exit codes of `slotmesh status` against redis-server and slotmesh clusters, including
+// clusters with unreachable nodes.
+import { expect, test } from "bun:test";
+import { fileScope } from "../../support/cleanup.ts";
+import { eventually } from "../../support/eventually.ts";
+import { type Child, type ExitResult, run, spawn } from "../../support/process.ts";
+import { variants } from "../../support/repetitions.ts";
+import { MAIN, startSlotmesh, startRedis } from "../../support/servers.ts";
+
+const scope = fileScope();
+const password = "open sesame";
+const env = { REDISCLI_AUTH: password };
+
+const command = (...words: (string | number)[]): string[] =>
+  [process.execPath, MAIN, "status", ...words].map(String);
+const status = (...words: (string | number)[]): Promise<ExitResult & { stdout: string }> =>
+  run(command(...words), { env });
+
+test.each(
+  variants(
+    [
+      ["redis-server", startRedis],
+      ["slotmesh", startSlotmesh],
+    ] as const,
+    1,
+  ),
+)("reports a %s master and its replica", async (_, start) => {
+  const flags = { "cluster-enabled": "yes", requirepass: password, masterauth: password, save: "" };
+  const [master, replica] = await Promise.all([
+    start(scope, flags, { password }),
+    start(scope, flags, { password }),
+  ]);
+  const [first, second] = await Promise.all([master.connect(), replica.connect()]);
+  await first.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_382);
+  await second.ok("CLUSTER", "MEET", "127.0.0.1", master.port);
+  const id = await first.text("CLUSTER", "MYID");
+  await eventually(
+    async () => (await second.text("CLUSTER", "NODES")).includes(`${id} 127.0.0.1`),
+    20_000,
+    "the replica knows the master",
+  );
+  await second.ok("CLUSTER", "REPLICATE", id);
+
+  expect(await status(master.port)).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining("cluster fail: 2 nodes, 16,383 of 16,384 slots served"),
+  });
+  await first.ok("CLUSTER", "ADDSLOTS", 16_383);
+  await eventually(async () => (await status(master.port)).code === 0, 20_000, "the cluster is ok");
+
+  const watch: Child = spawn(scope, command("--port", replica.port, "--watch", "--json"), { env });
+  await watch.waitForOutput('"isFollowing":true', 20_000);
+  await first.ok("SET", "key", "value");
+  await watch.waitForOutput(/"keys":1,.*"keys":1,/, 20_000);
+  await watch.stop();
+
+  await replica.stop("SIGKILL");
+  const { code, stdout } = await status(`127.0.0.1:${master.port}`);
+  expect(code).toBe(0);
+  expect(stdout).toMatch(new RegExp(`^  ${master.port}  master +0-16383 +16,384 +1 `, "m"));
+  expect(stdout).toMatch(
+    new RegExp(`^  ${replica.port}  replica +replica of ${master.port} .*Connection refused`, "m"),
+  );
+});
+
+test("the slots of a dead master are reported as unreachable before the cluster detects the failure", async () => {
+  const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 600_000, requirepass: password };
+  const [alive, dead] = await Promise.all([
+    startSlotmesh(scope, flags, { password }),
+    startSlotmesh(scope, flags, { password }),
+  ]);
+  const [first, second] = await Promise.all([alive.connect(), dead.connect()]);
+  await first.ok("CLUSTER", "ADDSLOTSRANGE", 0, 9999);
+  await second.ok("CLUSTER", "ADDSLOTSRANGE", 10_000, 16_383);
+  await first.ok("CLUSTER", "MEET", "127.0.0.1", dead.port);
+  await eventually(async () => (await status(alive.port)).code === 0, 20_000, "the cluster is ok");
+
+  await dead.stop("SIGKILL");
+  expect(await status(alive.port)).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining(
+      "cluster fail: 2 nodes, 10,000 of 16,384 slots served, 6,384 unreachable",
+    ),
+  });
+  const { code, stdout } = await status(alive.port, "--json");
+  expect([code, JSON.parse(stdout)]).toMatchObject([1, { state: "fail", unreachableSlots: 6384 }]);
+  expect(await first.text("CLUSTER", "INFO")).toContain("cluster_state:ok");
+});
+
+test("a single node is reported as serving every slot", async () => {
+  const { port } = await startSlotmesh(scope, { requirepass: password }, { password });
+  const { code, stdout } = await status(port, "--json");
+  expect(code).toBe(0);
+  expect(JSON.parse(stdout)).toMatchObject({
+    state: "ok",
+    nodes: [{ host: "127.0.0.1", port, role: "master", slots: [[0, 16_383]], keys: 0 }],
+  });
+});
+
+test("a wrong password and an unreachable node exit with 1", async () => {
+  const redis = await startRedis(scope, { "cluster-enabled": "yes", requirepass: password }, { password });
+  expect(await status(redis.port, "--pass", "wrong")).toMatchObject({
+    code: 1,
+    stdout: "",
+    output: expect.stringContaining("rejected AUTH: WRONGPASS"),
+  });
+  await redis.stop();
+  expect(await status(redis.port)).toMatchObject({ code: 1, stdout: "" });
+});

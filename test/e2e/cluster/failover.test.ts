@@ -1,0 +1,113 @@
+// Tests manual failover, automatic failover, failover on shutdown, and adding and removing a node. No key may
+// be lost, and all nodes must agree on the final configuration.
+import { describe, expect, test } from "bun:test";
+import { fileScope } from "../../support/cleanup.ts";
+import {
+  createWithCli,
+  nodesOf,
+  startNodes,
+  untilAgreed,
+  untilOk,
+  untilReplicating,
+  type NodeLine,
+} from "../../support/cluster.ts";
+import { eventually } from "../../support/eventually.ts";
+import { longTest, variants } from "../../support/repetitions.ts";
+import { redisCli, type Server } from "../../support/servers.ts";
+
+const scope = fileScope();
+const LIMIT_MS = 30_000;
+const KEYS = Array.from({ length: 40 }, (_, i) => `key:${i}`);
+
+const isReplica = (node: NodeLine | undefined): boolean => node?.flags.includes("slave") === true;
+
+async function lineOf(port: number, id: string): Promise<NodeLine | undefined> {
+  return (await nodesOf(port)).find((seen) => seen.id === id);
+}
+
+async function expectKeys(port: number): Promise<void> {
+  const commands = KEYS.map((key) => `get ${key}\n`).join("");
+  const seen = await redisCli(["-c", "-p", port], { stdin: commands });
+  const values = seen.split("\n").filter((line) => line.startsWith("value of "));
+  expect(values).toEqual(KEYS.map((key) => `value of ${key}`));
+}
+
+async function start(kinds: {
+  ours: number;
+  redis?: number;
+}): Promise<{ servers: Server[]; nodes: NodeLine[] }> {
+  const servers = await startNodes(scope, kinds);
+  const ports = servers.map(({ port }) => port);
+  await createWithCli(servers, 1);
+  const nodes = await untilAgreed(ports);
+  await untilOk(ports);
+  await untilReplicating(nodes.filter(isReplica).map(({ port }) => port));
+  await redisCli(["-c", "-p", ports[0]!], {
+    stdin: KEYS.map((key) => `set ${key} "value of ${key}"\n`).join(""),
+  });
+  return { servers, nodes };
+}
+
+describe.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 1))("a cluster of %p", (kinds) => {
+  test("fails over every master manually, then replaces a killed master", async () => {
+    const { servers, nodes } = await start(kinds);
+    const ports = servers.map(({ port }) => port);
+    const replicas = nodes.filter(isReplica);
+    for (const replica of replicas) {
+      expect(await redisCli(["-p", replica.port, "cluster", "failover"])).toBe("OK\n");
+      const master = nodes.find(({ id }) => id === replica.master)!;
+      await eventually(async () => isReplica(await lineOf(master.port, master.id)), LIMIT_MS);
+    }
+    await untilAgreed(ports);
+    await untilOk(ports);
+    const former = nodes.filter((seen) => !isReplica(seen));
+    await untilReplicating(former.map(({ port }) => port));
+    await expectKeys(ports[0]!);
+
+    const [victim] = replicas;
+    const candidate = former.find(({ id }) => id === victim!.master)!;
+    await servers.find(({ port }) => port === victim!.port)!.stop("SIGKILL");
+    const left = ports.filter((port) => port !== victim!.port);
+    // Lower the timeout only now: on a busy machine, a short timeout would fail over healthy masters.
+    for (const port of left) await redisCli(["-p", port, "config", "set", "cluster-node-timeout", 1500]);
+    await eventually(async () => (await lineOf(left[0]!, candidate.id))?.flags.includes("master"), LIMIT_MS);
+    await untilOk(left);
+    await expectKeys(left[0]!);
+  });
+});
+
+test.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 0))(
+  "with auto-failover-on-shutdown, a replica is promoted before its master exits: %p",
+  async (kinds) => {
+    const { servers, nodes } = await start(kinds);
+    const candidate = nodes.find(isReplica)!;
+    const master = servers.find(
+      ({ port }) => port === nodes.find(({ id }) => id === candidate.master)!.port,
+    )!;
+    const client = await master.connect();
+    await client.ok("CONFIG", "SET", "auto-failover-on-shutdown", "yes");
+    void client.ask("SHUTDOWN").catch(() => {});
+    await master.child.exited;
+    // Check immediately. This rules out an automatic failover, which would first have to wait for the node
+    // timeout.
+    expect(isReplica(await lineOf(candidate.port, candidate.id))).toBe(false);
+    await expectKeys(candidate.port);
+  },
+);
+
+// In the default run, redis-cli-cluster.test.ts covers add-node and del-node.
+longTest("redis-cli adds a node and removes it again", async () => {
+  const { servers } = await start({ ours: 6 });
+  const [fresh] = await startNodes(scope, { ours: 1 });
+  const [first] = servers;
+  const added = await redisCli(["--cluster", "add-node", fresh!.address, first!.address]);
+  expect(added).toContain("[OK] New node added correctly.");
+  const ports = [...servers, fresh!].map(({ port }) => port);
+  await untilAgreed(ports);
+  const id = (await redisCli(["-p", fresh!.port, "cluster", "myid"])).trim();
+  const taken = await redisCli(["--cluster", "del-node", first!.address, id]);
+  expect(taken).toContain("CLUSTER RESET SOFT");
+  await untilAgreed(servers.map(({ port }) => port));
+  expect((await nodesOf(fresh!.port)).length).toBe(1);
+  expect(await redisCli(["--cluster", "check", first!.address])).toContain("[OK] All 16384 slots covered.");
+});

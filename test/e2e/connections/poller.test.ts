@@ -1,0 +1,125 @@
+// Tests that a server behaves the same whether the poller or the runtime reads its sockets.
+import { describe, expect, test } from "bun:test";
+import { join } from "node:path";
+import { fileScope } from "../../support/cleanup.ts";
+import type { Client } from "../../support/client.ts";
+import { eventually } from "../../support/eventually.ts";
+import { attachReplica, untilCaughtUp } from "../../support/replication/replication.ts";
+import { encodeRequest } from "../../support/resp.ts";
+import { startSlotmesh } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+const WAIT_MS = 10_000;
+
+const info = async (client: Client, field: string) =>
+  Number(new RegExp(`^${field}:(\\d+)`, "m").exec(await client.text("INFO"))?.[1]);
+
+const startIn = (mode: string, flags = {}) =>
+  startSlotmesh(
+    scope,
+    { "cluster-enabled": "no", ...flags },
+    { runtime: "bun", env: { SLOTMESH_POLLER: mode } },
+  );
+
+describe.each(process.platform === "linux" ? ["always", "never"] : ["never"])(
+  "SLOTMESH_POLLER=%s",
+  (mode) => {
+    const path = join(tempDir(scope), "s.sock");
+    let started: ReturnType<typeof startIn> | undefined;
+    const server = () =>
+      (started ??= startIn(mode, { unixsocket: path, appendonly: "yes", appendfsync: "always" }));
+
+    /** The poller adopts a socket after its first request. */
+    async function connect(options = {}) {
+      const client = await (await server()).connect(options);
+      expect(await client.ask("PING")).toBe("PONG");
+      return client;
+    }
+
+    test("INFO counts the polled sockets, and a closed socket no longer counts", async () => {
+      const [client, closed, killed] = [await connect(), await connect(), await connect()];
+      const untilPolled = (count: number) =>
+        eventually(
+          async () => (await info(client, "polled_sockets")) === (mode === "always" ? count : 0),
+          WAIT_MS,
+        );
+      await untilPolled(3);
+      closed.close();
+      expect(await client.ask("CLIENT", "KILL", "ID", Number(await killed.ask("CLIENT", "ID")))).toBe(1);
+      await untilPolled(1);
+    });
+
+    test("pipelined values of every size arrive whole, also on a replica", async () => {
+      const client = await connect();
+      const replica = await startIn(mode);
+      const replicaClient = await attachReplica(replica, await server());
+      const values = [1, 4096, 16_383, 70_000, 5, 262_144, 3_000_000, 9].map((n) =>
+        `<${n}>`.repeat(n).slice(0, n),
+      );
+      await client.pipeline(values.map((value, i) => ["SET", `size:${i}`, value]));
+      await untilCaughtUp(client, replicaClient);
+      for (const reader of [client, replicaClient])
+        for (const [i, value] of values.entries()) expect(await reader.ask("GET", `size:${i}`)).toBe(value);
+      await replica.stop();
+    });
+
+    test("the input of a blocked client survives the requests of other clients", async () => {
+      const [blocked, other] = [await connect(), await connect()];
+      blocked.write(encodeRequest(["BLPOP", "queue", 0]));
+      await eventually(async () => (await info(other, "blocked_clients")) === 1, WAIT_MS);
+      blocked.write(encodeRequest(["ECHO", "mine"]));
+      await other.ask("ECHO", "overwrites the shared buffer");
+      await other.ask("RPUSH", "queue", "job");
+      expect(String((await blocked.read()).raw)).toEndWith("job\r\n");
+      expect(String((await blocked.read()).raw)).toBe("$4\r\nmine\r\n");
+    });
+
+    test("a large reply keeps its place in a pipeline, and CLIENT REPLY suppresses it", async () => {
+      const client = await connect();
+      const value = "0123456789".repeat(5000);
+      await client.ok("SET", "large", value);
+      client.write("CLIENT REPLY SKIP\r\nGET large\r\nGET large\r\nPING\r\nGET large\r\nDEL large\r\n");
+      const bulk = `$50000\r\n${value}\r\n`;
+      for (const expected of [bulk, "+PONG\r\n", bulk, ":1\r\n"])
+        expect(String((await client.read()).raw)).toBe(expected);
+    });
+
+    test("timers run", async () => {
+      expect(await (await connect()).ask("BLPOP", "empty", "0.01")).toBeNull();
+    });
+
+    describe.each([
+      ["TCP", {}],
+      ["a Unix socket", { path }],
+    ])("over %s", (name, options) => {
+      test("a client that shuts down its sending side gets all replies", async () => {
+        const client = await connect(options);
+        client.write("PING\r\n".repeat(20_000));
+        client.finish();
+        await client.untilClosed();
+        expect(String(client.received)).toBe("+PONG\r\n".repeat(20_001));
+      });
+
+      test("all requests of a client that closes while the server is stopped still run", async () => {
+        const [client, other] = [await connect(options), await connect()];
+        const { child } = await server();
+        child.kill("SIGSTOP");
+        client.write(`CLIENT REPLY OFF\r\n${`INCR "${name}"\r\n`.repeat(2500)}`);
+        await new Promise(setImmediate);
+        client.close();
+        child.kill("SIGCONT");
+        await eventually(async () => (await other.ask("GET", name)) === "2500", WAIT_MS);
+      });
+    });
+
+    test("SIGTERM stops the server", async () => {
+      await connect();
+      expect((await (await server()).child.stop("SIGTERM")).code).toBe(0);
+    });
+  },
+);
+
+test("an invalid SLOTMESH_POLLER stops the start", async () => {
+  await expect(startIn("yes")).rejects.toThrow('SLOTMESH_POLLER must be auto, always or never, not "yes"');
+});

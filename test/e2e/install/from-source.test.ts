@@ -1,0 +1,135 @@
+// Runs the README's commands for using slotmesh from source: installing from a git URL, and running in a
+// fresh clone.
+import { beforeAll, expect, test } from "bun:test";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { fileScope } from "../../support/cleanup.ts";
+import { daemonEnvironment } from "../../support/system/daemons.ts";
+import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../../support/install/installs.ts";
+import { freePort, freePortRun, untilFree } from "../../support/ports.ts";
+import { spawn } from "../../support/process.ts";
+import { variants } from "../../support/repetitions.ts";
+import { provideDeno } from "../../support/install/runtimes.ts";
+import { redisCli, ROOT } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+const dir = tempDir(scope);
+const REPOSITORY = `${dir}/repository`;
+const README = readFileSync(`${ROOT}README.md`, "utf8");
+
+const SOURCES = [
+  ".npmrc",
+  "LICENSE",
+  "asconfig.json",
+  "assembly",
+  "bun.lock",
+  "package.json",
+  "src",
+  "tsconfig.json",
+];
+/**
+ * The compiled WebAssembly files. They are copied into the test repository, so that the tests do not have to
+ * compile them.
+ */
+const ENGINE = ["engine.wasm", "engine.hash", "lua.allocator.wasm", "lua.allocator.hash"];
+
+const USE_LIBRARY = `
+import { startCluster } from "slotmesh";
+const cluster = await startCluster({ masters: 1, replicas: 0 });
+console.log(cluster.ownerOf("key").role);
+await cluster.stop();
+`;
+
+beforeAll(async () => {
+  for (const part of [...SOURCES, ...ENGINE.map((file) => `build/${file}`)])
+    cpSync(`${ROOT}${part}`, `${REPOSITORY}/${part}`, { recursive: true });
+  const git = [
+    "git",
+    "-c",
+    "user.name=test",
+    "-c",
+    "user.email=test@localhost",
+    "-c",
+    "commit.gpgsign=false",
+  ];
+  for (const args of [["init"], ["add", "--force", "."], ["commit", "-m", "Add the sources"]])
+    await succeeds([...git, ...args], REPOSITORY);
+});
+
+test.each(
+  variants(
+    [
+      ["npm install", [...NODE_ONLY, "npm", "install", "--prefer-offline"], [...NODE_ONLY, "node"]],
+      ["bun add --trust", [process.execPath, "add", "--trust"], [process.execPath]],
+    ],
+    1,
+  ),
+)(
+  "%s of a git URL provides the command line and the library",
+  async (name, install, runtime) => {
+    expect(README).toContain(`${name} git+`);
+    const project = `${dir}/${name.replaceAll(" ", "-")}`;
+    mkdirSync(project);
+    writeFileSync(`${project}/package.json`, "{}");
+    writeFileSync(`${project}/use.mjs`, USE_LIBRARY);
+    await succeeds([...install, `git+file://${REPOSITORY}`], project);
+    expect(await succeeds([...runtime, "use.mjs"], project)).toBe("master\n");
+    await servesCluster(scope, [...runtime, "node_modules/.bin/slotmesh"], project);
+  },
+  2 * INSTALL_MS,
+);
+
+test(
+  "Deno runs a server in a fresh clone",
+  async () => {
+    await succeeds(["git", "clone", REPOSITORY, "clone"], dir);
+    const args = ["run", "-A", "src/main.ts", "server", "--port"];
+    expect(README).toContain(`deno ${args.join(" ")}`);
+    const port = await freePort();
+    // Deno starts a child process after the installation. Use a process group, so that the test's cleanup
+    // stops that child too.
+    const server = spawn(scope, [provideDeno(), ...args, String(port)], { cwd: `${dir}/clone`, group: true });
+    await server.waitForOutput("Ready to accept connections", INSTALL_MS);
+    expect(await redisCli(["-p", port, "eval", "return 6 * 7", 0])).toBe("42\n");
+    process.kill(server.pid, "SIGTERM");
+    const { code, output } = await server.exited;
+    expect(output).toContain("Received SIGTERM");
+    expect(code).toBe(0);
+  },
+  2 * INSTALL_MS,
+);
+
+test(
+  "the README's first commands run a cluster in a fresh clone, with only Node and npm",
+  async () => {
+    const [, clone, start] = /^```sh\n(git clone .*)\n(npx .* cluster .*?) +#/m.exec(README)!;
+    const port = await freePortRun(6);
+    const script = `${clone!.replace("REPOSITORY", REPOSITORY)} && ${start!.replace("8001", String(port))}`;
+    // npx and Bun each start a child process. These environment variables mark the processes, so that the
+    // test's cleanup can find and kill them.
+    const env = { ...daemonEnvironment(scope), TMPDIR: dir };
+    const cluster = spawn(scope, [...NODE_ONLY, "sh", "-c", script], { cwd: dir, env, group: true });
+    await cluster.waitForOutput("next: redis-cli", INSTALL_MS);
+    expect(await redisCli(["-c", "-p", port, "set", "key", "value"])).toBe("OK\n");
+    await cluster.stop("SIGINT");
+    for (let i = 0; i < 6; i++) await untilFree(port + i);
+  },
+  2 * INSTALL_MS,
+);
+
+test(
+  "`bun run server` runs a server in a fresh clone",
+  async () => {
+    await succeeds(["git", "clone", REPOSITORY, "bun-clone"], dir);
+    const args = ["run", "server", "--port"];
+    expect(README).toContain(`bun ${args.join(" ")}`);
+    const port = await freePort();
+    const options = { cwd: `${dir}/bun-clone`, env: daemonEnvironment(scope), group: true };
+    const server = spawn(scope, [process.execPath, ...args, String(port)], options);
+    await server.waitForOutput("Ready to accept connections", INSTALL_MS);
+    expect(await redisCli(["-p", port, "mset", "a", 1, "b", 2])).toBe("OK\n");
+    await redisCli(["-p", port, "shutdown"]);
+    expect((await server.exited).code).toBe(0);
+  },
+  2 * INSTALL_MS,
+);

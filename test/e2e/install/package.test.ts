@@ -1,0 +1,156 @@
+// Tests the published artifacts: the npm package, packed and installed into fresh projects, and the
+// standalone executable.
+import { beforeAll, describe, expect, test } from "bun:test";
+import { cpSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { fileScope } from "../../support/cleanup.ts";
+import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../../support/install/installs.ts";
+import { freePort } from "../../support/ports.ts";
+import { run, spawn } from "../../support/process.ts";
+import { provideDeno } from "../../support/install/runtimes.ts";
+import { redisCli, ROOT } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+import { type Project, projects, versionOf } from "../../support/install/projects.ts";
+import { IS_LONG_RUN } from "../../support/repetitions.ts";
+
+const scope = fileScope();
+const dir = tempDir(scope);
+const PACKED = `${dir}/slotmesh.tgz`;
+
+/**
+ * Installed project directories, keyed by packages and files. Projects that differ only in their command
+ * share a directory.
+ */
+const projectDirs = new Map<string, Promise<string>>();
+
+function install({ packages, files }: Pick<Project, "packages" | "files">): Promise<string> {
+  const key = JSON.stringify([packages, files]);
+  const projectDir =
+    projectDirs.get(key) ?? installFresh(`${dir}/project-${projectDirs.size}`, packages, files);
+  projectDirs.set(key, projectDir);
+  return projectDir;
+}
+
+async function installFresh(
+  projectDir: string,
+  packages: Project["packages"],
+  files: Project["files"],
+): Promise<string> {
+  mkdirSync(projectDir);
+  const dependencies = Object.fromEntries(packages.map((each) => [each, versionOf(each)]));
+  for (const [file, text] of Object.entries(files)) writeFileSync(`${projectDir}/${file}`, text);
+  const installWith = (command: readonly string[], more: Record<string, string> = {}): Promise<string> => {
+    const manifest = { private: true, dependencies: { ...more, ...dependencies } };
+    writeFileSync(`${projectDir}/package.json`, JSON.stringify(manifest));
+    return succeeds(command, projectDir);
+  };
+  if (IS_LONG_RUN || packages.length === 0) {
+    const npm = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"];
+    await installWith(npm, { slotmesh: `file:${PACKED}` });
+  } else {
+    // Bun installs the other packages much faster than npm. slotmesh is copied from an installation by npm.
+    await installWith([process.execPath, "install"]);
+    const installed = `${await install({ packages: [], files: {} })}/node_modules/slotmesh`;
+    cpSync(installed, `${projectDir}/node_modules/slotmesh`, { recursive: true });
+  }
+  return projectDir;
+}
+
+beforeAll(async () => {
+  const printed = await succeeds(["npm", "pack", "--silent", "--pack-destination", dir], ROOT);
+  renameSync(`${dir}/${printed.trimEnd().split("\n").at(-1)}`, PACKED);
+}, INSTALL_MS);
+
+test("the package is no larger than the documented size", () => {
+  const text = readFileSync(`${ROOT}docs/runtimes.md`, "utf8");
+  const [, packed, unpacked] = /([\d.]+) MB packed\s+and ([\d.]+) MB unpacked/.exec(text)!;
+  const archive = readFileSync(PACKED);
+  expect(archive.length).toBeLessThan(Number(packed) * 1e6);
+  expect(Bun.gunzipSync(archive).length).toBeLessThan(Number(unpacked) * 1e6);
+});
+
+/** Asserts that a notices file has the licence text of the JavaScript and WebAssembly that slotmesh bundles. */
+function expectNotices(folder: string): string {
+  const notices = readFileSync(`${folder}/THIRD-PARTY-NOTICES.txt`, "utf8");
+  const sourceMap = JSON.parse(readFileSync(`${ROOT}dist/main.js.map`, "utf8")) as { sources: string[] };
+  const bundled = sourceMap.sources.flatMap(
+    (file) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
+  );
+  expect(bundled).toContain("../node_modules/msgpackr");
+  for (const each of [...bundled, "../node_modules/assemblyscript", "../node_modules/wasmoon-lua5.1"]) {
+    const [licence] = new Bun.Glob("LICENSE*").scanSync({ cwd: `${ROOT}dist/${each}`, absolute: true });
+    expect(notices).toContain(readFileSync(licence!, "utf8").trim());
+  }
+  expect(notices).toContain("Lua.org, PUC-Rio");
+  for (const name of ["preact", "uplot"]) expect(notices).toContain(`\n${name} `);
+  return notices;
+}
+
+test(
+  "the package includes the licences of its bundled dependencies",
+  async () => {
+    expectNotices(`${await install({ packages: [], files: {} })}/node_modules/slotmesh/dist`);
+  },
+  INSTALL_MS,
+);
+
+test.each([
+  ["module", 'import { startServer } from "slotmesh";'],
+  ["commonjs", 'const { startServer } = require("slotmesh");'],
+])(
+  "an uncaught error under Node prints a short stack trace (%s)",
+  async (type, load) => {
+    const cwd = await install({ packages: [], files: {} });
+    const program = `${load} startServer({ config: { maxmemory: "plenty" } });`;
+    const { code, output } = await run(["node", `--input-type=${type}`, "-e", program], { cwd });
+    expect(code).toBe(1);
+    expect(output.split("\n    at ")[0]!.length).toBeLessThan(1000);
+    expect(output).toMatch(/^StartError: [^]*maxmemory[^]*\n {4}at /m);
+  },
+  INSTALL_MS,
+);
+
+test("all public declarations are documented", async () => {
+  await succeeds([provideDeno(), "doc", "--lint", "--no-npm", "src/embed/api.ts"], ROOT);
+});
+
+describe("a fresh project installs the package and passes its tests", () => {
+  const all = projects(provideDeno(), process.execPath).map((project) => [project.name, project] as const);
+  const representatives = new Set(["jest with jsdom", "bundled by esbuild as cjs", "types, node16"]);
+  test.each(all.filter(([name]) => IS_LONG_RUN || representatives.has(name)))(
+    "%s",
+    async (_, project) => {
+      await succeeds(project.command, await install(project));
+    },
+    2 * INSTALL_MS,
+  );
+});
+
+test(
+  "npx slotmesh starts a cluster when only Node is installed",
+  async () => {
+    const projectDir = await install({ packages: [], files: {} });
+    expect(await succeeds([...NODE_ONLY, "npx", "slotmesh", "--version"], projectDir)).toMatch(
+      /^slotmesh .*Node/,
+    );
+    // Run the script without npx. npx does not forward signals to the cluster, because it relies on the
+    // terminal to signal both processes.
+    await servesCluster(scope, [...NODE_ONLY, `${projectDir}/node_modules/.bin/slotmesh`], projectDir);
+  },
+  INSTALL_MS,
+);
+
+test(
+  "the standalone executable runs a server and a cluster without other files",
+  async () => {
+    const executable = `${dir}/slotmesh`;
+    await succeeds([process.execPath, "run", "build:exe", executable], ROOT);
+    expect(expectNotices(dir)).toContain("JavaScriptCore");
+    const port = await freePort();
+    const server = spawn(scope, ["env", "-i", executable, "server", "--port", String(port)], { cwd: dir });
+    await server.waitForOutput("Ready to accept connections");
+    expect(await redisCli(["-c", "-p", port, "set", "key", "value"])).toBe("OK\n");
+    await server.stop();
+    await servesCluster(scope, [executable], dir);
+  },
+  INSTALL_MS,
+);

@@ -1,0 +1,117 @@
+// Tests the two ways to start masters, replicas and sentinels together: `slotmesh cluster --sentinels` and
+// `startSentinels()`.
+import { expect, test } from "bun:test";
+import { fileScope } from "../../support/cleanup.ts";
+import { Client } from "../../support/client.ts";
+import { eventually } from "../../support/eventually.ts";
+import { startSentinels } from "../../../src/embed/index.ts";
+import { freePortRun } from "../../support/ports.ts";
+import { type Child, spawn } from "../../support/process.ts";
+import { untilLinked } from "../../support/replication/replication.ts";
+import {
+  LONG_DOWN_AFTER_MS,
+  fieldsOf,
+  masterPort,
+  SENTINEL_TIMEOUT_MS,
+  setDownAfter,
+} from "../../support/replication/sentinels.ts";
+import { MAIN, ROOT } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+
+async function open(port: number): Promise<Client> {
+  const client = await Client.open(port);
+  scope.defer(() => client.close());
+  return client;
+}
+
+interface Set {
+  readonly child: Child;
+  readonly port: number;
+  readonly sentinelPort: number;
+}
+
+/** Runs `slotmesh cluster --sentinels 3` and waits until it is ready. */
+async function startSet(
+  flags: Readonly<Record<string, string | number>>,
+  port: number,
+  servers: number,
+): Promise<Set> {
+  const sentinelPort = port + servers;
+  const all = { sentinels: 3, port, "sentinel-port": sentinelPort, ...flags };
+  const args = Object.entries(all).flatMap(([name, value]) => [`--${name}`, String(value)]);
+  const child = spawn(scope, [process.execPath, MAIN, "cluster", ...args], { cwd: ROOT, group: true });
+  await child.waitForOutput("ready in");
+  return { child, port, sentinelPort };
+}
+
+test("slotmesh cluster --sentinels: a killed master is failed over, and a restart keeps the new roles", async () => {
+  const flags = { masters: 2, replicas: 1, dir: tempDir(scope) };
+  const { child, port, sentinelPort } = await startSet(flags, await freePortRun(7), 4);
+  const sentinels = await Promise.all([0, 1, 2].map((i) => open(sentinelPort + i)));
+  const [sentinel] = sentinels as [Client, ...Client[]];
+  expect(await masterPort(sentinel)).toBe(port);
+  const watchers = [0, 1, 2].map((i) => ({ port: sentinelPort + i }));
+  await setDownAfter(watchers, LONG_DOWN_AFTER_MS, "mymaster2"); // prevents a failover of the second master on a busy machine
+  const master = await open(port);
+  const pid = /^process_id:(\d+)/m.exec(await master.text("INFO", "server"))?.[1];
+  process.kill(Number(pid), "SIGKILL");
+  await eventually(
+    async () => (await Promise.all(sentinels.map(masterPort))).every((each) => each === port + 2),
+    SENTINEL_TIMEOUT_MS,
+    "all sentinels report the promoted replica as the master",
+  );
+  expect((await fieldsOf(sentinel, "master", "mymaster2")).get("port")).toBe(String(port + 1));
+  await setDownAfter(watchers, LONG_DOWN_AFTER_MS); // prevents a failover during the restart
+  await child.stop("SIGINT");
+
+  const again = await startSet(flags, port, 4);
+  expect(await masterPort(await open(sentinelPort + 1))).toBe(port + 2);
+  await again.child.waitForOutput(`replica of ${port + 2}`);
+  await again.child.stop("SIGTERM");
+}, 180_000);
+
+test("a crashed master is restarted after its replica is promoted, and no key is lost", async () => {
+  const flags = { requirepass: "a secret", "enable-debug-command": "yes" };
+  const { child, port } = await startSet(flags, await freePortRun(5), 2);
+  const connect = async (to: number): Promise<Client> => {
+    const client = await Client.open(to, { password: "a secret" });
+    scope.defer(() => client.close());
+    return client;
+  };
+  const master = await connect(port);
+  for (let i = 0; i < 20; i++) await master.ok("SET", `key${i}`, i);
+  expect(await master.ask("WAIT", 1, 10_000)).toBe(1);
+  await master.ask("DEBUG", "PANIC").catch(() => {});
+  await child.waitForOutput(`node ${port} was restarted`, SENTINEL_TIMEOUT_MS);
+  await untilLinked(await connect(port));
+  expect(await (await connect(port)).ask("DBSIZE")).toBe(20);
+  expect((await (await connect(port + 1)).text("INFO", "replication")).includes("role:master")).toBe(true);
+  await child.stop("SIGINT");
+}, 180_000);
+
+test("startSentinels resolves after discovery is complete, and SIMULATE-FAILURE crashes only one sentinel", async () => {
+  const crashed: number[] = [];
+  const set = await startSentinels({
+    masters: 1,
+    replicas: 2,
+    config: { requirepass: "secret" },
+    downAfterMs: LONG_DOWN_AFTER_MS,
+    onCrash: (_, port) => crashed.push(port),
+  });
+  scope.defer(() => set.stop());
+  const [first] = set.sentinels;
+  const client = await open(first!.port);
+  const fields = await fieldsOf(client, "master", "mymaster");
+  expect([fields.get("num-slaves"), fields.get("num-other-sentinels"), fields.get("flags")]).toEqual([
+    "2",
+    "2",
+    "master",
+  ]);
+  await client.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
+  await client.ask("SENTINEL", "FAILOVER", "mymaster").catch(() => {}); // the sentinel may crash before it replies
+  await eventually(() => crashed.length === 1, 10_000, "the sentinel has crashed");
+  expect(crashed).toEqual([first!.port]);
+  expect(await masterPort(await open(set.sentinels[1]!.port))).toBe(set.masters[0]!.port);
+}, 120_000);

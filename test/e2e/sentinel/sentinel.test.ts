@@ -1,0 +1,206 @@
+// Tests Sentinel with real processes. Each sentinel and each monitored server is either slotmesh or
+// redis-server. In each tested combination, a dead master must be failed over, all sentinels must agree, and
+// the old master must rejoin as a replica.
+import { describe, expect, test } from "bun:test";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileScope, type Scope } from "../../support/cleanup.ts";
+import { Client } from "../../support/client.ts";
+import { eventually } from "../../support/eventually.ts";
+import { variants } from "../../support/repetitions.ts";
+import { replicationInfo } from "../../support/replication/replication.ts";
+import { plain } from "../../support/resp.ts";
+import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import {
+  fieldsOf,
+  killMaster,
+  type Implementation,
+  MASTER,
+  masterPort,
+  SENTINEL_TIMEOUT_MS,
+  replaceMaster,
+  startReplicated,
+  startSentinel,
+  untilSwitched,
+  watch,
+} from "../../support/replication/sentinels.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+
+/** Shortens the sentinels' timer periods. This speeds up the test without changing their decisions. */
+async function shortenPeriods(sentinels: readonly Server[]): Promise<void> {
+  for (const sentinel of sentinels) {
+    const client = await sentinel.connect();
+    await client.ok("SENTINEL", "DEBUG", "publish-period", 300, "info-period", 500, "ask-period", 300);
+    client.close();
+  }
+}
+
+/** Restarts a killed server on the same port and with the same data directory. */
+function restart(server: Server, implementation: Implementation): Promise<Server> {
+  const { port, dir } = server;
+  return implementation === "redis"
+    ? startRedis(scope, {}, { port, dir })
+    : startSlotmesh(scope, { "cluster-enabled": "no" }, { port, dir });
+}
+
+/**
+ * Polls `check` until it returns true. Each attempt opens a new connection, because a sentinel disconnects a
+ * server's clients whenever it reconfigures the server.
+ */
+async function untilTrue(server: Server, check: (client: Client) => Promise<boolean>): Promise<void> {
+  await eventually(
+    async () => {
+      const client = await Client.open(server.port);
+      try {
+        return await check(client);
+      } finally {
+        client.close();
+      }
+    },
+    SENTINEL_TIMEOUT_MS,
+    `${server.name}: ${check.toString()}`,
+  );
+}
+
+const GROUPS: readonly (readonly [sentinels: readonly Implementation[], servers: readonly Implementation[]])[] = [
+  [["slotmesh", "slotmesh", "slotmesh"], ["slotmesh", "slotmesh"]],
+  [["slotmesh", "slotmesh", "slotmesh"], ["redis", "slotmesh", "redis"]],
+  [["slotmesh", "redis", "redis"], ["slotmesh", "redis"]],
+  [["slotmesh", "slotmesh", "redis"], ["redis", "redis"]],
+  [["redis", "redis", "redis"], ["slotmesh", "slotmesh"]],
+]; // prettier-ignore
+
+describe.each(variants(GROUPS, 2))("sentinels %p monitoring servers %p", (sentinelKinds, serverKinds) => {
+  test.concurrent(
+    "fail over a master after kill -9, and the master rejoins as a replica",
+    async () => {
+      const servers = await startReplicated(scope, serverKinds);
+      const sentinels = await watch(scope, servers, sentinelKinds);
+      await shortenPeriods(sentinels);
+      const [old] = servers;
+      const writer = await old!.connect();
+      await writer.ok("SET", "key", "value");
+      await writer.ask("WAIT", serverKinds.length - 1, 5000);
+      const port = await replaceMaster(sentinels, old!);
+      const promoted = servers.find((server) => server.port === port)!;
+      await untilTrue(promoted, async (client) => (await client.ask("GET", "key")) === "value");
+      await untilTrue(promoted, async (client) => (await client.ask("SET", "key", "newer")) === "OK");
+      const restarted = await restart(old!, serverKinds[0]!);
+      await untilTrue(
+        restarted,
+        async (client) => (await replicationInfo(client)).get("master_port") === String(port),
+      );
+      await untilTrue(restarted, async (client) => (await client.ask("GET", "key")) === "newer");
+      for (const server of [...servers.slice(1), restarted, ...sentinels]) await server.stop();
+    },
+    210_000,
+  );
+});
+
+test("SENTINEL FAILOVER switches the master, and a later failover completes although its leader crashes", async () => {
+  const servers = await startReplicated(scope, ["slotmesh", "slotmesh", "slotmesh"]);
+  const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
+  await shortenPeriods(sentinels);
+  const [first, second] = sentinels;
+  const operator = await first!.connect();
+  const subscriber = await second!.connect();
+  await subscriber.ask("SUBSCRIBE", "+switch-master");
+  await eventually(
+    async () => (await operator.ask("SENTINEL", "FAILOVER", MASTER)) === "OK",
+    10_000,
+    "the sentinel has recent INFO from the replicas and accepts SENTINEL FAILOVER",
+  );
+  const port = await untilSwitched(sentinels, servers[0]!.port);
+  const text = `${MASTER} 127.0.0.1 ${servers[0]!.port} 127.0.0.1 ${port}`;
+  expect(plain((await subscriber.read()).value)).toEqual(["message", "+switch-master", text]);
+
+  // The next leader crashes right after its election, so another sentinel must complete the failover.
+  const switched = servers.find((server) => server.port === port)!;
+  for (const sentinel of sentinels) {
+    const client = await sentinel.connect();
+    await eventually(
+      async () => String(await client.ask("SENTINEL", "CKQUORUM", MASTER)).startsWith("OK 3"),
+      20_000,
+      "all three sentinels are usable",
+    );
+    await client.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
+  }
+  await killMaster(sentinels, switched);
+  await eventually(
+    () => sentinels.some(({ child }) => !child.isRunning),
+    SENTINEL_TIMEOUT_MS,
+    "the leader crashes",
+  );
+  const left = sentinels.filter(({ child }) => child.isRunning);
+  expect(left.length).toBe(2);
+  for (const sentinel of left) {
+    const client = await sentinel.connect();
+    await client.ask("SENTINEL", "SIMULATE-FAILURE", "help");
+  }
+  await untilSwitched(left, port);
+}, 210_000);
+
+test("a sentinel restarts after kill -9 with the same ID and learns of the failover that it missed", async () => {
+  const servers = await startReplicated(scope, ["slotmesh", "slotmesh"]);
+  const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
+  const [victim, ...others] = sentinels;
+  const id = await (await victim!.connect()).text("SENTINEL", "MYID");
+  await victim!.stop("SIGKILL");
+  const port = await replaceMaster(others, servers[0]!);
+  const file = readFileSync(join(victim!.dir, "server.conf"), "utf8").split("\n");
+  const restarted = await startSentinel(scope, "slotmesh", file, { port: victim!.port, dir: victim!.dir });
+  expect(await (await restarted.connect()).text("SENTINEL", "MYID")).toBe(id);
+  expect(await untilSwitched([restarted], servers[0]!.port)).toBe(port);
+  const fields = await fieldsOf(await others[0]!.connect(), "master", MASTER);
+  expect(fields.get("num-other-sentinels")).toBe("2");
+}, 210_000);
+
+/** Creates a shell script that records its arguments and fails on its first `failures` runs. */
+function writeScript(into: Scope, failures: number): { readonly path: string; calls(): readonly string[] } {
+  const dir = tempDir(into);
+  const path = join(dir, "script.sh");
+  const log = join(dir, "calls");
+  writeFileSync(log, "");
+  writeFileSync(path, `#!/bin/sh\necho "$@" >> ${log}\n[ "$(wc -l < ${log})" -gt ${failures} ] || exit 1\n`);
+  chmodSync(path, 0o755);
+  return { path, calls: () => readFileSync(log, "utf8").split("\n").filter(Boolean) };
+}
+
+test("notification and client-reconfig scripts receive events and the new master, and are retried on failure", async () => {
+  const servers = await startReplicated(scope, ["slotmesh", "slotmesh"]);
+  const notification = writeScript(scope, 0);
+  const reconfig = writeScript(scope, 2);
+  const [sentinel] = await watch(scope, servers, ["slotmesh"], {
+    lines: [
+      `sentinel notification-script ${MASTER} ${notification.path}`,
+      `sentinel client-reconfig-script ${MASTER} ${reconfig.path}`,
+    ],
+  });
+  const client = await sentinel!.connect();
+  await client.ok("SENTINEL", "DEBUG", "script-retry-delay", 200);
+  const [old, promoted] = servers;
+  await killMaster([sentinel!], old!);
+  await eventually(() => reconfig.calls().length === 3, SENTINEL_TIMEOUT_MS, "the third attempt has run");
+  const call = `${MASTER} leader start 127.0.0.1 ${old!.port} 127.0.0.1 ${promoted!.port}`;
+  expect(reconfig.calls()).toEqual([call, call, call]);
+  expect(await masterPort(client)).toBe(promoted!.port);
+  const events = notification.calls().map((line) => line.split(" ")[0]);
+  for (const event of [
+    "+monitor",
+    "+sdown",
+    "+odown",
+    "+try-failover",
+    "+elected-leader",
+    "+promoted-slave",
+    "+switch-master",
+  ])
+    expect(events).toContain(event);
+  expect(events).not.toContain("+slave"); // only warning-level events run the script
+  await eventually(
+    async () => ((await client.ask("SENTINEL", "PENDING-SCRIPTS")) as unknown[]).length === 0,
+    10_000,
+    "no script is pending",
+  );
+}, 210_000);

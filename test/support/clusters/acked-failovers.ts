@@ -1,0 +1,108 @@
+// Helpers that test write durability across failovers. Masters are repeatedly killed or partitioned under a self-checking
+// workload. With `cluster-write-acks`, the promoted replica must have every acknowledged write, and a write
+// that was observed as lost must not reappear. Without that setting, the workload's report shows how many
+// writes were lost.
+import { Scope } from "../cleanup.ts";
+import type { Report } from "./cluster-load.ts";
+import { nodesOf } from "../cluster.ts";
+import { eventually } from "../eventually.ts";
+import { isMaster, LIMIT_MS, LoadedCluster } from "./loaded-cluster.ts";
+import type { Random } from "../random.ts";
+import { startSlotmesh } from "../servers.ts";
+
+export type Fault = "killed" | "cut off";
+
+export interface ShardOptions {
+  /**
+   * The value of `cluster-write-acks`: the number of replicas that must acknowledge a write before the client
+   * gets its reply.
+   */
+  readonly requiredAcks: number;
+  /**
+   * Number of replicas per master. If there are more replicas than `requiredAcks`, a replica may lack
+   * acknowledged writes, so a failover candidate must consult the master's other replicas.
+   */
+  readonly replicas: number;
+}
+
+const NODE_TIMEOUT_MS = 1000;
+
+class AckedFailovers {
+  private constructor(
+    private readonly cluster: LoadedCluster,
+    private readonly random: Random,
+  ) {}
+
+  /** Starts three masters, their replicas and the workload. */
+  static async begin(
+    scope: Scope,
+    random: Random,
+    { requiredAcks, replicas }: ShardOptions,
+  ): Promise<AckedFailovers> {
+    const flags = {
+      "cluster-enabled": "yes",
+      "cluster-node-timeout": NODE_TIMEOUT_MS,
+      "cluster-write-acks": requiredAcks,
+      "repl-diskless-sync-delay": 0,
+    };
+    return new AckedFailovers(
+      await LoadedCluster.create(scope, startSlotmesh, random, flags, replicas),
+      random,
+    );
+  }
+
+  /** Kills or partitions one random master. Returns when the cluster is healthy again. */
+  async injectFault(fault: Fault): Promise<void> {
+    await this.cluster.withDiagnostics(`a master is ${fault}`, () => this.#injectFault(fault));
+  }
+
+  async #injectFault(fault: Fault): Promise<void> {
+    const { cluster, random } = this;
+    const nodes = await cluster.untilHealthy();
+    const master = random.pick(nodes.filter(isMaster));
+    const candidates = nodes.filter((node) => node.master === master.id);
+    cluster.notes.push(
+      `the master is ${master.port}, its replicas are ${candidates.map(({ port }) => port).join(" and ")}`,
+    );
+    await this.#untilWritten(random.between(50, 500));
+    if (fault === "killed") await cluster.serverAt(master.port).stop("SIGKILL");
+    else await cluster.network!.cutOff(master.port);
+    const hasTakenOver = async (): Promise<boolean> =>
+      (await nodesOf(candidates[0]!.port)).some(
+        (node) => isMaster(node) && candidates.some(({ id }) => id === node.id),
+      );
+    await eventually(hasTakenOver, LIMIT_MS, "a replica is promoted");
+    if (fault === "killed") await cluster.restart(master.port);
+    else await cluster.network!.heal();
+    await cluster.untilHealthy();
+    await this.#untilWritten(50);
+  }
+
+  async #untilWritten(count: number): Promise<void> {
+    const { load } = this.cluster;
+    const before = load.report.writes;
+    await eventually(() => load.report.writes >= before + count, LIMIT_MS, "the clients make progress");
+  }
+
+  /** Stops the workload, verifies every key and returns the report. */
+  end(): Promise<Report> {
+    return this.cluster.load.stop();
+  }
+}
+
+/** Starts a cluster, fails a master `rounds` times and returns the workload's report. */
+export async function failMasters(
+  random: Random,
+  shard: ShardOptions,
+  fault: Fault,
+  rounds: number,
+): Promise<Report> {
+  const scope = new Scope();
+  try {
+    const failovers = await AckedFailovers.begin(scope, random, shard);
+    for (let round = 0; round < rounds; round++) await failovers.injectFault(fault);
+    return await failovers.end();
+  } finally {
+    await scope.close();
+  }
+}

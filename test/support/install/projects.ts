@@ -1,0 +1,284 @@
+// Sample user projects for the installation tests. Each project installs slotmesh from its npm tarball and
+// uses it with a particular test runner, bundler or TypeScript configuration.
+import { readFileSync } from "node:fs";
+import { INJECTED_FAILURE, recipeFor, recipesOf, withFailure } from "./recipes.ts";
+import { ROOT } from "../servers.ts";
+
+/**
+ * Pinned versions of the packages that the projects install. slotmesh's own lock file does not apply to the
+ * projects.
+ */
+const VERSIONS = {
+  bullmq: "6.7.12",
+  esbuild: "0.28.2",
+  ioredis: "6.0.0",
+  jest: "30.5.2",
+  "jest-environment-jsdom": "30.5.2",
+  "ts-jest": "29.4.15",
+  typescript: "6.0.3",
+  vitest: "4.1.12",
+  webpack: "5.114.3",
+  "@types/node": "20.19.25",
+} as const;
+
+export interface Project {
+  readonly name: string;
+  readonly packages: readonly (keyof typeof VERSIONS)[];
+  readonly files: Readonly<Record<string, string>>;
+  /** The command that runs the project's tests. */
+  readonly command: readonly string[];
+}
+
+const IMPORTS = `
+import { deepStrictEqual, match, rejects } from "node:assert/strict";
+import { Cluster } from "ioredis";
+import { startCluster, startServer, StartError } from "slotmesh";
+`;
+const asRequires = (imports: string): string =>
+  imports.replaceAll(/import (.*) from (.*);/g, "const $1 = require($2);");
+const REQUIRES = asRequires(IMPORTS);
+
+/** The BullMQ example of docs/clients.md. */
+const [QUEUE_TEST] = recipesOf("docs/clients.md", "vitest");
+if (QUEUE_TEST === undefined) throw new Error("docs/clients.md has no Vitest example");
+
+/**
+ * Returns the files of the "One cluster for all files" example in docs/testing.md. Each file is keyed by the
+ * file name in the comment on its first line. `ts` selects Vitest's files and `js` selects Jest's.
+ */
+const documentedFiles = (language: "js" | "ts"): Readonly<Record<string, string>> =>
+  Object.fromEntries(
+    readFileSync(`${ROOT}docs/testing.md`, "utf8")
+      .split(/^```/m)
+      .map((block) => /^(\w+)\n\/\/ (\S+)\n/.exec(block))
+      .filter((match) => match?.[1] === language)
+      .map((match) => [match![2]!, match!.input.slice(language.length + 1)]),
+  );
+
+/**
+ * Source code of tests that work with any runner that has a `test(name, run)` function. A leaked socket or
+ * timer makes the runner fail or hang.
+ */
+const CLUSTER_TESTS = `
+test("a cluster stores keys on all masters", async () => {
+  const cluster = await startCluster({ masters: 3, replicas: 1 });
+  const client = new Cluster(cluster.ports.map((port) => ({ host: cluster.host, port })));
+  const keys = Array.from({ length: 100 }, (_, i) => "key:" + i);
+  for (const key of keys) await client.set(key, key);
+  deepStrictEqual(await Promise.all(keys.map((key) => client.get(key))), keys);
+  await client.quit();
+  await cluster.stop();
+});
+
+test("a port in use gives a clear error", async () => {
+  const server = await startServer();
+  await rejects(startServer({ port: server.port }), (error) => {
+    match(error.message, /Address already in use/);
+    return error instanceof StartError;
+  });
+  await server.stop();
+});
+`;
+
+/** A test that uses the cluster started by Jest's global setup. */
+const NODES_TEST = `
+const { Cluster } = require("ioredis");
+test("all files have a cluster", async () => {
+  const redis = new Cluster(process.env.REDIS_NODES.split(","));
+  expect(await redis.incr("visits")).toBe(1);
+  await redis.quit();
+});
+`;
+
+/**
+ * Source code that exercises the parts of slotmesh that load built-in modules or pass bytes between
+ * JavaScript realms. It needs no package other than slotmesh.
+ */
+const EXERCISE = `
+async function exercise() {
+  const cluster = await startCluster({ masters: 1, replicas: 1, config: { appendonly: true } });
+  try {
+    const [master, replica] = cluster.nodes;
+    const ask = async (node, request) => {
+      const socket = connect(node.port, node.host).setEncoding("utf8");
+      socket.write(request + "\\r\\nQUIT\\r\\n");
+      let replies = "";
+      for await (const chunk of socket) replies += chunk;
+      return replies.split("\\r\\n").slice(0, -2);
+    };
+    const script = "redis.call('set', KEYS[1], cjson.encode({ARGV[1]})) return redis.sha1hex('')";
+    deepStrictEqual(await ask(master, 'EVAL "' + script + '" 1 key é\\r\\nWAIT 1 0'), [
+      "$40",
+      "da39a3ee5e6b4b0d3255bfef95601890afd80709",
+      ":1",
+    ]);
+    await cluster.failover(replica);
+    await replica.restart();
+    await cluster.until("ok");
+    deepStrictEqual(await ask(cluster.ownerOf(new Uint8Array([107, 101, 121])), "GET key"), ["$6", '["é"]']);
+  } finally {
+    await cluster.stop();
+  }
+}
+`;
+const EXERCISE_IMPORTS = `
+import { deepStrictEqual } from "node:assert/strict";
+import { connect } from "node:net";
+import { startCluster } from "slotmesh";
+`;
+
+const JSDOM_TEST = `/** @jest-environment jsdom */
+${asRequires(EXERCISE_IMPORTS)}${EXERCISE}
+test("a cluster runs beside a DOM", async () => {
+  await exercise();
+  expect([typeof document, typeof TextEncoder]).toEqual(["object", "undefined"]);
+});
+`;
+
+/**
+ * Source code of a script that bundles app.mjs with the bundler named in its first argument. The script then
+ * runs the bundle in a directory from which slotmesh cannot be imported.
+ */
+const BUNDLE_AND_RUN = `
+import { execFileSync } from "node:child_process";
+import { mkdirSync } from "node:fs";
+import { resolve } from "node:path";
+import { promisify } from "node:util";
+
+const [tool, format] = process.argv.slice(2);
+const path = resolve("../bundled-" + tool + "-" + format);
+const filename = format === "esm" ? "app.mjs" : "app.cjs";
+mkdirSync(path);
+if (tool === "esbuild") {
+  const { build } = await import("esbuild");
+  await build({ entryPoints: ["app.mjs"], bundle: true, platform: "node", format, outfile: path + "/" + filename });
+} else {
+  const { default: webpack } = await import("webpack");
+  const options = { mode: "production", optimization: { minimize: false }, target: "node", entry: "./app.mjs" };
+  const stats = await promisify(webpack)({ ...options, output: { path, filename } });
+  if (stats.hasErrors() || stats.hasWarnings()) throw new Error(stats.toString("errors-warnings"));
+}
+const printed = execFileSync(process.execPath, [filename], { cwd: path, encoding: "utf8" });
+if (printed !== "served\\n") throw new Error("the bundle printed: " + printed);
+`;
+
+const bundled = (tool: "esbuild" | "webpack", format: "cjs" | "esm"): Project => ({
+  name: `bundled by ${tool} as ${format}`,
+  packages: [tool],
+  files: {
+    "app.mjs": `${EXERCISE_IMPORTS}${EXERCISE}exercise().then(() => console.log("served"));`,
+    "bundle.mjs": BUNDLE_AND_RUN,
+  },
+  command: ["node", "bundle.mjs", tool, format],
+});
+
+/**
+ * Source code of a script that runs one passing and one failing test file in Jest's main process, and expects
+ * one pass and one failure. That process exits only if both files clean up.
+ */
+const PASS_AND_FAIL = `
+import { deepStrictEqual, match } from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+
+const args = ["node_modules/jest/bin/jest.js", "--preset=ts-jest", "--runInBand", "test.ts$"];
+const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", timeout: 240_000 });
+deepStrictEqual(status, 1, stderr);
+match(stderr, /^Tests: +1 failed, 1 passed, 2 total$/m);
+match(stderr, /${INJECTED_FAILURE}/);
+`;
+
+/** Enables Deno's checks for leaked operations and resources. */
+const DENO_TEST = `
+const test = (name, fn) => Deno.test({ name, fn, sanitizeOps: true, sanitizeResources: true });
+`;
+
+const TYPES = `
+import { startCluster, startServer, StartError } from "slotmesh";
+import type { ClusterOptions, EmbeddedCluster, EmbeddedServer } from "slotmesh";
+
+const options: ClusterOptions = { masters: 3, config: { maxmemory: "1gb", save: [60, 1000] } };
+export const cluster: Promise<EmbeddedCluster> = startCluster(options);
+export const server: Promise<EmbeddedServer> = startServer({ port: 7000 });
+export const why = (error: unknown): string => (error instanceof StartError ? error.message : "");
+export async function broken(): Promise<void> {
+  await using cluster = await startCluster();
+  await cluster.ownerOf("key").kill();
+}
+// @ts-expect-error a count is a number
+void startCluster({ masters: "3" });
+`;
+
+const typed = (name: string, flags: string): Project => ({
+  name: `types, ${name}`,
+  packages: ["typescript", "@types/node"],
+  files: { "check.ts": TYPES, "check.cts": TYPES },
+  command: ["npx", "tsc", "--noEmit", "--strict", ...flags.split(" "), "check.ts", "check.cts"],
+});
+
+/** The packages and files that the Jest and ts-jest projects share. */
+const JEST: Pick<Project, "packages" | "files"> = {
+  packages: ["ioredis", "jest", "ts-jest", "typescript", "@types/node"],
+  files: {
+    "cluster.test.js": `${REQUIRES}${CLUSTER_TESTS}`,
+    "nodes.test.js": NODES_TEST,
+    ...documentedFiles("js"),
+    "passing.test.ts": recipeFor("@jest/globals"),
+    "failing.test.ts": withFailure(recipeFor("@jest/globals")),
+    "pass-and-fail.mjs": PASS_AND_FAIL,
+  },
+};
+
+/** The test timeout for Vitest and Jest, long enough for a busy machine. */
+const LIMIT = "--testTimeout=60000";
+
+/** Returns all projects. `deno` and `bun` are the paths of those executables. */
+export const projects = (deno: string, bun: string): readonly Project[] => [
+  {
+    name: "vitest",
+    packages: ["bullmq", "ioredis", "vitest"],
+    files: {
+      "cluster.test.ts": `import { test } from "vitest";${IMPORTS}${CLUSTER_TESTS}`,
+      "queue.test.ts": QUEUE_TEST,
+      "recipe.test.ts": recipeFor("vitest"),
+      ...documentedFiles("ts"),
+    },
+    command: ["npx", "vitest", "run", LIMIT],
+  },
+  { name: "jest", ...JEST, command: ["npx", "jest", "--detectOpenHandles", LIMIT, "test.js$"] },
+  {
+    name: "jest with jsdom",
+    packages: ["jest", "jest-environment-jsdom"],
+    files: { "dom.test.js": JSDOM_TEST },
+    command: ["npx", "jest", "--detectOpenHandles", LIMIT],
+  },
+  { name: "ts-jest", ...JEST, command: ["env", "FORCE_COLOR=0", "node", "pass-and-fail.mjs"] },
+  {
+    name: "node --test",
+    packages: ["ioredis"],
+    files: { "cluster.test.mjs": `import { test } from "node:test";${IMPORTS}${CLUSTER_TESTS}` },
+    command: ["node", "--test"],
+  },
+  {
+    name: "deno test",
+    packages: ["ioredis"],
+    files: {
+      "cluster_test.js": `${DENO_TEST}${IMPORTS}${CLUSTER_TESTS}`,
+      "recipe.test.mjs": recipeFor("node:test"),
+    },
+    command: [deno, "test", "-A", "--no-check"], // ioredis needs Node's type declarations
+  },
+  {
+    name: "bun test",
+    packages: ["ioredis"],
+    files: { "cluster.test.ts": `import { test } from "bun:test";${IMPORTS}${CLUSTER_TESTS}` },
+    command: [bun, "test", "--timeout=60000"],
+  },
+  bundled("esbuild", "cjs"),
+  bundled("esbuild", "esm"),
+  bundled("webpack", "cjs"),
+  typed("node16", "--module node16 --target es2022"),
+  typed("node10", "--module commonjs --moduleResolution node10 --ignoreDeprecations 6.0 --target es2022"),
+  typed("bundler", "--module preserve --moduleResolution bundler --target es2022"),
+];
+
+export const versionOf = (name: keyof typeof VERSIONS): string => VERSIONS[name];

@@ -1,0 +1,30 @@
+// Extracts the example tests ("recipes") from the documentation, so that tests can run them as written.
+import { readFileSync } from "node:fs";
+import { ROOT } from "../servers.ts";
+
+/** Returns the code blocks of a page that import from `runner`, such as `bun:test`. */
+export const recipesOf = (page: string, runner: string): readonly string[] =>
+  readFileSync(`${ROOT}${page}`, "utf8")
+    .split(/^```/m)
+    .filter((block) => /^[jt]s\nimport /.test(block) && block.includes(` from "${runner}";`))
+    .map((block) => block.slice("ts\n".length));
+
+/** Returns the recipe in docs/testing.md for a runner other than Bun. Throws unless there is exactly one. */
+export function recipeFor(runner: string): string {
+  const [recipe, ...others] = recipesOf("docs/testing.md", runner);
+  if (recipe === undefined || others.length > 0)
+    throw new Error(`docs/testing.md must have exactly one recipe for ${runner}`);
+  return recipe;
+}
+
+export const INJECTED_FAILURE = "an injected failure";
+
+/**
+ * Returns the recipe with a failure injected before its first assertion or `cluster.until` call. At that
+ * point the recipe's cluster and clients are open.
+ */
+export function withFailure(recipe: string): string {
+  const firstCheck = /^ {2}(?=(await )?(expect\(|assert\.|cluster\.until\())/m;
+  if (!firstCheck.test(recipe)) throw new Error(`the recipe has no assertion or wait:\n${recipe}`);
+  return recipe.replace(firstCheck, `  await Promise.reject(new Error("${INJECTED_FAILURE}"));\n  `);
+}
