@@ -1,5 +1,5 @@
-// A short description of each directive, or the reason why it has no effect. docs/configuration.md and
-// `slotmesh check-config` show these texts.
+// A short description of each directive, or the reason why it has no effect. docs/operators/configuration.md
+// and `slotmesh check-config` show these texts.
 import type { Name } from "./directives.ts";
 
 const ONE_THREAD = "a single thread serves all clients";

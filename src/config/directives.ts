@@ -1,5 +1,5 @@
 // The table of configuration directives. Startup, CONFIG GET, SET and REWRITE, the typed accessors and
-// docs/configuration.md derive from it. The descriptions are in descriptions.ts.
+// docs/operators/configuration.md derive from it. The descriptions are in descriptions.ts.
 //
 // The defaults are those of Redis 7.0.15, except for `bind` (loopback, as in Redis's sample redis.conf),
 // `cluster-enabled` (yes), `activedefrag` (yes) and `active-defrag-ignore-bytes` (lower, so that unused

@@ -1,5 +1,5 @@
-// The replies that depend on the `compat-version` directive. docs/compatibility.md is generated from the
-// table in this file, and a test runs each row's example against slotmesh, Redis 7.0 and Redis 8.8.
+// The replies that depend on the `compat-version` directive. docs/developers/compatibility.md is generated
+// from the table in this file, and a test runs each row's example against slotmesh, Redis 7.0 and Redis 8.8.
 
 /** A value of the `compat-version` directive. */
 export type CompatVersion = "7.0" | "8";

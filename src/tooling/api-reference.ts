@@ -1,6 +1,6 @@
-// Generates the body of docs/api.md from the text of src/embed/api.ts. No TypeScript parser is needed: api.ts
-// contains only declarations, each has a docstring, and the formatter keeps their indentation uniform. The
-// text is simply split at the docstrings.
+// Generates the body of docs/developers/api.md from the text of src/embed/api.ts. No TypeScript parser is
+// needed: api.ts contains only declarations, each has a docstring, and the formatter keeps their indentation
+// uniform. The text is simply split at the docstrings.
 import { markdownTable } from "./markdown-table.ts";
 
 interface Declaration {

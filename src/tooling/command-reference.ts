@@ -1,4 +1,4 @@
-// Generates the body of docs/commands.md from the command tables of a server and of a sentinel.
+// Generates the body of docs/developers/commands.md from the command tables of a server and of a sentinel.
 import { commandTable } from "../commands/families.ts";
 import type { Group } from "../commands/row.ts";
 import { type Argument, parseSyntax } from "../commands/syntax.ts";

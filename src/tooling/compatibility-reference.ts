@@ -1,4 +1,4 @@
-// Generates the tables of docs/compatibility.md from the table of differences.
+// Generates the tables of docs/developers/compatibility.md from the table of differences.
 import { type Difference, DIFFERENCES } from "../resp/compatibility.ts";
 import { markdownTable } from "./markdown-table.ts";
 

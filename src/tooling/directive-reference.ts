@@ -1,4 +1,4 @@
-// Generates the tables of docs/configuration.md from the directive table.
+// Generates the tables of docs/operators/configuration.md from the directive table.
 import { markdownTable } from "./markdown-table.ts";
 import { DESCRIPTIONS } from "../config/descriptions.ts";
 import type { Directive } from "../config/directive.ts";

@@ -1,5 +1,5 @@
-// Tests failover for clients without Sentinel support: a script from docs/sentinel/ moves a virtual IP
-// address or a DNS name to the new master, and a plain client keeps writing. Two network namespaces on one
+// Tests failover for clients without Sentinel support: a script from docs/operators/sentinel/ moves a virtual
+// IP address or a DNS name to the new master, and a plain client keeps writing. Two network namespaces on one
 // bridge simulate two machines. Needs root, iproute2, arping and dnsmasq.
 import { RedisClient } from "bun";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "bun:test";
@@ -76,7 +76,7 @@ async function startSentinel(
   const lines = [
     `monitor mymaster ${HOSTS.a} 6379 2`,
     `down-after-milliseconds mymaster ${DOWN_AFTER_MS}`,
-    `client-reconfig-script mymaster ${ROOT}docs/sentinel/${script}`,
+    `client-reconfig-script mymaster ${ROOT}docs/operators/sentinel/${script}`,
   ];
   writeFileSync(file, lines.map((line) => `sentinel ${line}\n`).join(""));
   const child = start(host, ["sentinel", file, "--port", "26379"], env);

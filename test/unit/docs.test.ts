@@ -1,4 +1,4 @@
-// Checks that the generated pages are up to date, that quoted messages exist, and that links resolve.
+// Checks that the generated pages are up to date, that quoted messages exist, and that links and paths resolve.
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -21,8 +21,8 @@ function generatedPart(page: string): string[] {
   return unpadded(text.slice(text.indexOf("\n## ")));
 }
 
-test("docs/api.md is up to date; `bun run docs` regenerates it", () => {
-  expect(generatedPart("docs/api.md")).toEqual(unpadded(apiReference(read("src/embed/api.ts"))));
+test("docs/developers/api.md is up to date; `bun run docs` regenerates it", () => {
+  expect(generatedPart("docs/developers/api.md")).toEqual(unpadded(apiReference(read("src/embed/api.ts"))));
 });
 
 test("the API reference has every declaration, member and docstring", () => {
@@ -38,16 +38,16 @@ test("the API reference has every declaration, member and docstring", () => {
   for (const [, doc] of source.matchAll(/\/\*\*(.*?)\*\//gs)) expect(allWords).toContain(words(doc!));
 });
 
-test("docs/commands.md is up to date; `bun run docs` regenerates it", () => {
-  expect(generatedPart("docs/commands.md")).toEqual(unpadded(commandReference()));
+test("docs/developers/commands.md is up to date; `bun run docs` regenerates it", () => {
+  expect(generatedPart("docs/developers/commands.md")).toEqual(unpadded(commandReference()));
 });
 
-test("docs/compatibility.md is up to date; `bun run docs` regenerates it", () => {
-  expect(generatedPart("docs/compatibility.md")).toEqual(unpadded(differenceTables()));
+test("docs/developers/compatibility.md is up to date; `bun run docs` regenerates it", () => {
+  expect(generatedPart("docs/developers/compatibility.md")).toEqual(unpadded(differenceTables()));
 });
 
-test("docs/configuration.md is up to date; `bun run docs` regenerates it", () => {
-  expect(generatedPart("docs/configuration.md")).toEqual(unpadded(directiveTables()));
+test("docs/operators/configuration.md is up to date; `bun run docs` regenerates it", () => {
+  expect(generatedPart("docs/operators/configuration.md")).toEqual(unpadded(directiveTables()));
 });
 
 test("the command reference has every command and subcommand", () => {
@@ -57,9 +57,11 @@ test("the command reference has every command and subcommand", () => {
     expect(reference).toContain(`| \`${name.replace("|", " ").toUpperCase()}\` |`);
 });
 
-test("every message in docs/troubleshooting.md occurs in the sources", () => {
+test("every message in docs/operators/troubleshooting.md occurs in the sources", () => {
   const sources = sourcesBelow("src").map((file) => read(file).replaceAll(/^\s*(\/\/|\/?\*).*$/gm, ""));
-  const messages = [...read("docs/troubleshooting.md").matchAll(/^\| `([^`]+)`/gm)].map(([, text]) => text!);
+  const messages = [...read("docs/operators/troubleshooting.md").matchAll(/^\| `([^`]+)`/gm)].map(
+    ([, text]) => text!,
+  );
   expect(messages.length).toBeGreaterThan(20);
   const exists = (message: string): boolean =>
     sources.some((source) => message.split("…").every((part) => source.includes(part)));
@@ -78,11 +80,10 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-test("every relative link and anchor in the README and docs/ resolves", () => {
+test("every relative link and anchor in the Markdown files resolves", () => {
   const files = readdirSync(`${ROOT}docs`, { recursive: true, encoding: "utf8" });
   const pages = [
-    "README.md",
-    "CHANGELOG.md",
+    ...readdirSync(ROOT).filter((file) => file.endsWith(".md")),
     ...files.filter((file) => file.endsWith(".md")).map((file) => `docs/${file}`),
   ];
   const links = pages.flatMap((page) =>
@@ -95,4 +96,14 @@ test("every relative link and anchor in the README and docs/ resolves", () => {
     return !existsSync(`${ROOT}${file}`) || (anchor !== undefined && !anchorsOf(file).includes(anchor));
   });
   expect(broken).toEqual([]);
+});
+
+test("every docs/ path that the code names exists", () => {
+  const mentions = ["src", "assembly", "bench", "test"]
+    .flatMap(sourcesBelow)
+    .flatMap((file) =>
+      [...read(file).matchAll(/(?<![\w-]\/)\bdocs\/[\w/-]*(?:\.\w+)?/g)].map(([path]) => ({ file, path })),
+    );
+  expect(mentions.length).toBeGreaterThan(20);
+  expect(mentions.filter(({ path }) => !existsSync(`${ROOT}${path}`))).toEqual([]);
 });

@@ -1,5 +1,5 @@
 // The table of `slotmesh` subcommands, with their flags and exit statuses. Flag parsing, `--help`, shell
-// completion and docs/command-line.md are all derived from this table.
+// completion and docs/operators/command-line.md are all derived from this table.
 import { DEFAULT_WINDOW_MS, MEASURES } from "../../admin/reshard/operation.ts";
 import type { Name } from "../../config/directives.ts";
 

@@ -1,4 +1,4 @@
-// Generates the `--help` texts and docs/command-line.md from the subcommand table.
+// Generates the `--help` texts and docs/operators/command-line.md from the subcommand table.
 import { columns } from "../../admin/table.ts";
 import { DESCRIPTIONS } from "../../config/descriptions.ts";
 import { VERSION } from "../../config/version.ts";

@@ -1,4 +1,4 @@
-// Checks that the proxy refuses exactly the commands that docs/proxy/README.md lists.
+// Checks that the proxy refuses exactly the commands that docs/operators/proxy/README.md lists.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { commandsWith } from "../../../src/proxy/commands.ts";
@@ -43,7 +43,7 @@ test("the proxy refuses exactly the commands that its documentation lists", asyn
       .map((name) => name.replace("|", " ").toUpperCase())
       .toSorted();
   };
-  const text = readFileSync(`${ROOT}docs/proxy/README.md`, "utf8").replaceAll("\n", " ");
+  const text = readFileSync(`${ROOT}docs/operators/proxy/README.md`, "utf8").replaceAll("\n", " ");
   const named = (before: string): string[] => text.split(before)[1]!.split(".")[0]!.split(", ");
   expect(named("need `fan_out: true`: ")).toEqual(shown(refused.get("fan_out")!));
   expect(named("and are refused: ")).toEqual(shown(refused.get("single server")!));

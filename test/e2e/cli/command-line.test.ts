@@ -28,8 +28,8 @@ test("--help lists every command, and each command's help lists only its own opt
     expect((await slotmesh("cluster", name, "--help")).stdout).toContain(`usage: slotmesh ${name} `);
 });
 
-test("docs/command-line.md matches --help (regenerate it with `bun run docs`)", async () => {
-  const page = readFileSync(`${ROOT}docs/command-line.md`, "utf8");
+test("docs/operators/command-line.md matches --help (regenerate it with `bun run docs`)", async () => {
+  const page = readFileSync(`${ROOT}docs/operators/command-line.md`, "utf8");
   for (const [name] of commandEntries) expect(page).toContain((await slotmesh(name, "--help")).stdout);
 });
 

@@ -61,7 +61,7 @@ beforeAll(async () => {
 }, INSTALL_MS);
 
 test("the package is no larger than the documented size", () => {
-  const text = readFileSync(`${ROOT}docs/runtimes.md`, "utf8");
+  const text = readFileSync(`${ROOT}docs/operators/runtimes.md`, "utf8");
   const [, packed, unpacked] = /([\d.]+) MB packed\s+and ([\d.]+) MB unpacked/.exec(text)!;
   const archive = readFileSync(PACKED);
   expect(archive.length).toBeLessThan(Number(packed) * 1e6);

@@ -31,7 +31,7 @@ function runRecipes(
 }
 
 const readmeRecipes = recipesOf("README.md", "bun:test");
-const guideRecipes = recipesOf("docs/testing.md", "bun:test");
+const guideRecipes = recipesOf("docs/developers/testing.md", "bun:test");
 const BUN_TEST = [process.execPath, "test", "--timeout=30000"];
 
 test("the README's first example is under ten lines, and passes", async () => {

@@ -1,5 +1,5 @@
-// Runs every command of the example session in README.md and of docs/tutorial.md. Each command must print the
-// output that the page shows.
+// Runs every command of the example session in README.md and of docs/operators/tutorial.md. Each command must
+// print the output that the page shows.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { fileScope, Scope } from "../../support/cleanup.ts";
@@ -79,7 +79,7 @@ test("the README's session runs as shown", async () => {
 test(
   "the tutorial runs as shown",
   async () => {
-    const steps = stepsOf("docs/tutorial.md");
+    const steps = stepsOf("docs/operators/tutorial.md");
     expect(steps.length).toBeGreaterThan(40);
     const terminal = await Terminal.open(scope, [
       [6379, 6],

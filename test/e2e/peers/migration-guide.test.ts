@@ -1,4 +1,4 @@
-// Runs the commands of docs/migrating.md against a cluster of each peer, under client load.
+// Runs the commands of docs/operators/migrating.md against a cluster of each peer, under client load.
 import { expect, test } from "bun:test";
 import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { Scope } from "../../support/cleanup.ts";
@@ -60,7 +60,7 @@ async function followGuide(scope: Scope, peer: PeerName): Promise<void> {
   await load.start();
 
   const newMasters = [ports(8001, 3), ports(9001, 3)];
-  for (const step of parseSteps(readFileSync(`${ROOT}docs/migrating.md`, "utf8"))) {
+  for (const step of parseSteps(readFileSync(`${ROOT}docs/operators/migrating.md`, "utf8"))) {
     if (step.command.includes("shutdown")) {
       // The clients leave the removed nodes: reading every key follows every redirection.
       await load.pause();

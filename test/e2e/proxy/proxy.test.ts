@@ -409,7 +409,7 @@ test("cluster backend: a transaction follows its keys during a key-by-key migrat
 }, 60_000);
 
 test.skipIf(!hasNutcracker)(
-  "after a Sentinel failover, docs/sentinel/nutcracker.sh reconfigures Twemproxy and the slotmesh proxy finds the new master itself",
+  "after a Sentinel failover, docs/operators/sentinel/nutcracker.sh reconfigures Twemproxy and the slotmesh proxy finds the new master itself",
   async () => {
     const servers = await startReplicated(scope, ["slotmesh", "slotmesh"]);
     const other = await startRedis(scope);
@@ -418,7 +418,7 @@ test.skipIf(!hasNutcracker)(
     const script = join(tempDir(scope), "reconfigure.sh");
     const restart = `kill ${twemproxy.child.pid}`;
     const settings = `CONFIGURATION=${twemproxy.file} RESTART='${restart}'`;
-    writeFileSync(script, `#!/bin/sh\n${settings} exec ${ROOT}docs/sentinel/nutcracker.sh "$@"\n`);
+    writeFileSync(script, `#!/bin/sh\n${settings} exec ${ROOT}docs/operators/sentinel/nutcracker.sh "$@"\n`);
     chmodSync(script, 0o755);
     const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "redis"], {
       lines: [`sentinel client-reconfig-script ${MASTER} ${script}`],

@@ -17,7 +17,7 @@ const FLAGS = { "cluster-enabled": "yes", "tls-cluster": "yes", "tls-replication
 const until = <T>(condition: () => T | Promise<T>) => eventually(condition, 30_000);
 
 test("redis-cli --tls creates, reshards and fails over a mixed TLS-only cluster as a named user", async () => {
-  // The `node` user has the permissions that docs/security.md recommends.
+  // The `node` user has the permissions that docs/operators/security.md recommends.
   const config = [
     "user default off",
     "user admin on >secret ~* &* +@all",

@@ -38,17 +38,18 @@ const asRequires = (imports: string): string =>
   imports.replaceAll(/import (.*) from (.*);/g, "const $1 = require($2);");
 const REQUIRES = asRequires(IMPORTS);
 
-/** The BullMQ example of docs/clients.md. */
-const [QUEUE_TEST] = recipesOf("docs/clients.md", "vitest");
-if (QUEUE_TEST === undefined) throw new Error("docs/clients.md has no Vitest example");
+/** The BullMQ example of docs/developers/clients.md. */
+const [QUEUE_TEST] = recipesOf("docs/developers/clients.md", "vitest");
+if (QUEUE_TEST === undefined) throw new Error("docs/developers/clients.md has no Vitest example");
 
 /**
- * Returns the files of the "One cluster for all files" example in docs/testing.md. Each file is keyed by the
- * file name in the comment on its first line. `ts` selects Vitest's files and `js` selects Jest's.
+ * Returns the files of the "One cluster for all files" example in docs/developers/testing.md. Each file is
+ * keyed by the file name in the comment on its first line. `ts` selects Vitest's files and `js` selects
+ * Jest's.
  */
 const documentedFiles = (language: "js" | "ts"): Readonly<Record<string, string>> =>
   Object.fromEntries(
-    readFileSync(`${ROOT}docs/testing.md`, "utf8")
+    readFileSync(`${ROOT}docs/developers/testing.md`, "utf8")
       .split(/^```/m)
       .map((block) => /^(\w+)\n\/\/ (\S+)\n/.exec(block))
       .filter((match) => match?.[1] === language)

@@ -9,11 +9,14 @@ export const recipesOf = (page: string, runner: string): readonly string[] =>
     .filter((block) => /^[jt]s\nimport /.test(block) && block.includes(` from "${runner}";`))
     .map((block) => block.slice("ts\n".length));
 
-/** Returns the recipe in docs/testing.md for a runner other than Bun. Throws unless there is exactly one. */
+/**
+ * Returns the recipe in docs/developers/testing.md for a runner other than Bun. Throws unless there is
+ * exactly one.
+ */
 export function recipeFor(runner: string): string {
-  const [recipe, ...others] = recipesOf("docs/testing.md", runner);
+  const [recipe, ...others] = recipesOf("docs/developers/testing.md", runner);
   if (recipe === undefined || others.length > 0)
-    throw new Error(`docs/testing.md must have exactly one recipe for ${runner}`);
+    throw new Error(`docs/developers/testing.md must have exactly one recipe for ${runner}`);
   return recipe;
 }
 

@@ -115,7 +115,7 @@ export class Terminal {
     for (const part of ["LICENSE", "package.json", "src", "build/engine.wasm", "build/lua.allocator.wasm"])
       cpSync(`${ROOT}${part}`, `${clone}/${part}`, { recursive: true });
     for (const part of ["assembly", "node_modules"]) symlinkSync(`${ROOT}${part}`, `${clone}/${part}`);
-    const example = "docs/proxy/proxy.yml";
+    const example = "docs/operators/proxy/proxy.yml";
     mkdirSync(dirname(`${clone}/${example}`), { recursive: true });
     writeFileSync(`${clone}/${example}`, this.#mapPorts(readFileSync(`${ROOT}${example}`, "utf8")));
     const env = {

@@ -61,7 +61,7 @@ test("a Twemproxy file is parsed, including slotmesh's additional settings", () 
 });
 
 test("the example in the documentation is parsed", () => {
-  const [shop] = read(readFileSync(join(ROOT, "docs/proxy/proxy.yml"), "utf8"));
+  const [shop] = read(readFileSync(join(ROOT, "docs/operators/proxy/proxy.yml"), "utf8"));
   expect(shop!.shards.map(({ name }) => name)).toEqual(["mymaster", "mymaster2", "mymaster3"]);
   expect(shop!.sentinels).toHaveLength(3);
 });

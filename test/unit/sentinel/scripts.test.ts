@@ -1,4 +1,5 @@
-// Tests Sentinel's script queue, and the example scripts in docs/sentinel/, mostly in their dry-run mode.
+// Tests Sentinel's script queue, and the example scripts in docs/operators/sentinel/, mostly in their dry-run
+// mode.
 import { describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -70,7 +71,7 @@ describe("the example scripts", () => {
     args: readonly string[],
     env: Record<string, string>,
   ): Promise<string> => {
-    const { code, output } = await run(["sh", `${ROOT}docs/sentinel/${script}`, ...args], {
+    const { code, output } = await run(["sh", `${ROOT}docs/operators/sentinel/${script}`, ...args], {
       env: { ...env, DRY_RUN: "1" },
     });
     expect(code, output).toBe(0);
@@ -95,7 +96,9 @@ describe("the example scripts", () => {
     writeFileSync(join(dir, "pkill"), "#!/bin/sh\n", { mode: 0o755 }); // a stub, so that no real dnsmasq is signalled
     await Promise.all(
       ["dnsmasq-hosts.sh", "nutcracker.sh"].flatMap((script) =>
-        names.map((name) => run(["sh", `${ROOT}docs/sentinel/${script}`, name, ...call.slice(1)], { env })),
+        names.map((name) =>
+          run(["sh", `${ROOT}docs/operators/sentinel/${script}`, name, ...call.slice(1)], { env }),
+        ),
       ),
     );
     const lines = (file: string): number =>

@@ -1,4 +1,4 @@
-// Verifies a history against the promises in docs/acknowledged-writes.md.
+// Verifies a history against the promises in docs/operators/acknowledged-writes.md.
 import {
   type FinalState,
   type KeyHistory,

@@ -146,7 +146,7 @@ export class Operator {
 
   /**
    * A target that was replaced before its replica learned of SETSLOT NODE stays a master, with only the
-   * imported slots. Moves those slots to the promoted replica, as docs/moving-slots.md advises.
+   * imported slots. Moves those slots to the promoted replica, as docs/operators/moving-slots.md advises.
    */
   async mergeSplitShards(): Promise<void> {
     const { cluster } = this;
