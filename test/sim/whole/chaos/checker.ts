@@ -1,4 +1,4 @@
-// Verifies a history against the promises in docs/operators/acknowledged-writes.md.
+// Verifies a history against the statements in docs/contributors/simulator.md.
 import {
   type FinalState,
   type KeyHistory,
