@@ -4,7 +4,7 @@
 import { TYPE_NONE } from "../../assembly/abi.ts";
 import type { Args } from "../engine/args.ts";
 import type { EngineCommand } from "../engine/exports.ts";
-import type { TypeCode } from "../engine/keys.ts";
+import type { TypeCode } from "../engine/keyspace/value-types.ts";
 import {
   COUNT_NOT_POSITIVE,
   NOT_A_TIME,

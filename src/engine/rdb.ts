@@ -12,7 +12,7 @@ import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { Additions } from "./additions.ts";
 import { IncomingValue } from "./incoming.ts";
-import type { LookupMode } from "./keys.ts";
+import type { LookupMode } from "./keyspace/lookup-mode.ts";
 import type { Memory } from "./memory.ts";
 import { Scratch } from "./scratch.ts";
 import { SlotWriter } from "./slot-writer.ts";

@@ -191,18 +191,18 @@ function storeString(parts: KeyspaceParts, keyInfo: RdbKey, value: Uint8Array): 
   const { database, key, expireAtMs } = keyInfo;
   memory.database = database;
   const options = expireAtMs === undefined ? NO_EXPIRY : { expireAtMs };
-  const clock = keys.clockFor(keyInfo);
+  const clock = keys.clocks.clockFor(keyInfo);
   const store = (): void => memory.withoutEvents(() => keys.setString(key, value, options));
   if (clock === undefined) store();
-  else keys.withAccessClock(clock, store);
+  else keys.clocks.withAccessClock(clock, store);
 }
 
 /** Stores a completely loaded value with its LRU or LFU data. */
 function storeValue({ keys, memory }: KeyspaceParts, keyInfo: RdbKey, incoming: IncomingValue): void {
-  const clock = keys.clockFor(keyInfo);
+  const clock = keys.clocks.clockFor(keyInfo);
   const store = (): void => memory.withoutEvents(() => incoming.store(keyInfo.database));
   if (clock === undefined) store();
-  else keys.withAccessClock(clock, store);
+  else keys.clocks.withAccessClock(clock, store);
 }
 
 /** Loads a large string incrementally, copying each chunk directly to its final location. */

@@ -74,7 +74,7 @@ export class ParkedKeys {
     const { keys } = this.parts;
     for (const parked of this.#parked.splice(0).toSorted((a, b) => b.bufferBytes - a.bufferBytes)) {
       const value = this.#load(parked);
-      this.#silently(() => keys.withAccessClock(parked.clock, () => value.store(parked.database)));
+      this.#silently(() => keys.clocks.withAccessClock(parked.clock, () => value.store(parked.database)));
     }
   }
 
@@ -100,7 +100,7 @@ export class ParkedKeys {
   #parkUntil(targetBytes: number, elementBytes: number, takesLarge: boolean): void {
     const { keys, memory } = this.parts;
     const consider = (database: number, key: Uint8Array): void => {
-      const sizeBytes = keys.memoryUsage(key, 0);
+      const sizeBytes = keys.inspection.memoryUsage(key, 0);
       if (sizeBytes === undefined) return;
       if (sizeBytes - key.length < elementBytes) return this.#parkKey(database, key, sizeBytes, sizeBytes);
       // Parking a key whose elements are as large would only postpone the need.
@@ -112,7 +112,7 @@ export class ParkedKeys {
         memory.database = database;
         for (let cursor = 0n; this.#parkedBytes < targetBytes;) {
           const names: Uint8Array[] = [];
-          cursor = keys.scan(cursor, SCAN_COUNT, (key) => names.push(memory.copy(key)));
+          cursor = keys.databases.scan(cursor, SCAN_COUNT, (key) => names.push(memory.copy(key)));
           for (const key of names) if (this.#parkedBytes < targetBytes) consider(database, key);
           if (cursor === 0n) break;
         }
@@ -125,7 +125,7 @@ export class ParkedKeys {
     const isLongString = bufferBytes === 0 && keys.type(key) === TYPE_STRING;
     try {
       const bytes = isLongString ? memory.copy(keys.string(key, LOOKUP_NO_TOUCH)!) : this.#dump(key);
-      const [expireAtMs, clock] = [keys.expireAtMs(key)!, keys.accessClock(key, LOOKUP_NO_TOUCH)!];
+      const [expireAtMs, clock] = [keys.expireAtMs(key)!, keys.clocks.accessClock(key, LOOKUP_NO_TOUCH)!];
       keys.delete(key);
       this.#parked.push({ database, key, bytes, isLongString, expireAtMs, clock, bufferBytes });
       this.#parkedBytes += sizeBytes;

@@ -26,12 +26,12 @@ export function bitop(ctx: Context, args: Args, reply: Reply): void {
   const steps = STEPS[operation];
   const sourceCount = args.count - 3;
   if (steps !== undefined && sourceCount < 2) throw bitopNeedsTwoSources(operation);
-  if (!keys.storeBitop()) return reply.integer(0);
+  if (!keys.values.storeBitop()) return reply.integer(0);
   const destination = args.at(2);
   const first = args.at(3);
   const result = keys.string(destination, LOOKUP_PEEK);
   const hasEquivalent =
-    steps !== undefined && sourceCount <= MAX_PROPAGATED_SOURCES && !keys.areEqual(destination, first);
+    steps !== undefined && sourceCount <= MAX_PROPAGATED_SOURCES && !keys.values.areEqual(destination, first);
   if (result === undefined) ctx.propagate("DEL", destination);
   else if (!hasEquivalent || result.length <= SMALL_RESULT_BYTES) ctx.propagate("SET", destination, result);
   else {

@@ -7,7 +7,8 @@
 import { SLOT_COUNT, TYPE_NONE } from "../../../assembly/abi.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import type { Args } from "../../engine/args.ts";
-import { type Keys, TYPE_NAMES } from "../../engine/keys.ts";
+import type { Keys } from "../../engine/keys.ts";
+import { TYPE_NAMES } from "../../engine/keyspace/value-types.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { NOVALUES_OUTSIDE_HSCAN, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -109,7 +110,7 @@ function scanSlots(
   found: Uint8Array[],
 ): Cursor {
   const matching: Uint8Array[] = [];
-  const next = keys.scan(from.position * SLOTS + BigInt(from.slot), count, (key, code) => {
+  const next = keys.databases.scan(from.position * SLOTS + BigInt(from.slot), count, (key, code) => {
     if (type !== undefined && TYPE_NAMES[code] !== type) return;
     if (glob === undefined || glob.matchesAll || glob.matches(keys.linear, key.ptr, key.length))
       matching.push(keys.bytesOf(key));

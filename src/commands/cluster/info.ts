@@ -87,7 +87,7 @@ export function countKeysInSlot(ctx: Context, args: Args, reply: Reply): void {
   clusterOf(ctx);
   const slot = integerAt(args, 2);
   if (slot < 0n || slot >= SLOT_COUNT) throw BAD_SLOT;
-  reply.integer(ctx.keys.countInSlot(Number(slot)));
+  reply.integer(ctx.keys.slots.countInSlot(Number(slot)));
 }
 
 export function keysInSlot(ctx: Context, args: Args, reply: Reply): void {
@@ -96,7 +96,7 @@ export function keysInSlot(ctx: Context, args: Args, reply: Reply): void {
   const count = integerAt(args, 3);
   if (slot < 0n || slot >= SLOT_COUNT || count < 0n) throw BAD_SLOT_OR_COUNT;
   const found: Slice[] = [];
-  ctx.keys.keysInSlot(Number(slot), Number(count), (key) => found.push(key));
+  ctx.keys.slots.keysInSlot(Number(slot), Number(count), (key) => found.push(key));
   reply.array(found.length);
   for (const key of found) reply.bulk(key);
 }

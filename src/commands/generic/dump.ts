@@ -61,10 +61,10 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
     reply.ok();
     return ctx.propagate("DEL", key);
   }
-  const clock = ctx.keys.clockFor(options);
+  const clock = ctx.keys.clocks.clockFor(options);
   const store = (): void => value.store(ctx.client.database);
   if (clock === undefined) store();
-  else ctx.keys.withAccessClock(clock, store);
+  else ctx.keys.clocks.withAccessClock(clock, store);
   ctx.notify(EVENT_RESTORE, key);
   if (ctx.client.database === 0) ctx.server.cluster?.noteImport(ctx.keys.slotOf(key));
   reply.ok();

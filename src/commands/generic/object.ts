@@ -13,29 +13,29 @@ const MINUS = 45;
 const SHARED_REFERENCES = 2 ** 31 - 1;
 
 export function objectEncoding(ctx: Context, args: Args, reply: Reply): void {
-  const encoding = ctx.keys.encoding(args.at(2));
+  const encoding = ctx.keys.inspection.encoding(args.at(2));
   if (encoding === undefined) reply.null();
   else reply.bulk(encoding);
 }
 
 export function objectIdleTime(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
-  const idle = ctx.keys.idleSeconds(key);
+  const idle = ctx.keys.clocks.idleSeconds(key);
   if (idle === undefined) return reply.null();
-  if (ctx.keys.isLfu) throw IDLE_TIME_NOT_TRACKED;
+  if (ctx.keys.clocks.isLfu) throw IDLE_TIME_NOT_TRACKED;
   reply.integer(idle);
 }
 
 export function objectFrequency(ctx: Context, args: Args, reply: Reply): void {
-  const frequency = ctx.keys.frequency(args.at(2));
+  const frequency = ctx.keys.clocks.frequency(args.at(2));
   if (frequency === undefined) return reply.null();
-  if (!ctx.keys.isLfu) throw FREQUENCY_NOT_TRACKED;
+  if (!ctx.keys.clocks.isLfu) throw FREQUENCY_NOT_TRACKED;
   reply.integer(frequency);
 }
 
 export function objectReferences(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
-  const encoding = ctx.keys.encoding(key);
+  const encoding = ctx.keys.inspection.encoding(key);
   if (encoding === undefined) return reply.null();
   reply.integer(referencesOf(ctx, key, encoding));
 }

@@ -1,7 +1,7 @@
 // KEYS, SCAN and RANDOMKEY: commands that enumerate the keyspace.
 import { TYPE_NONE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
-import { TYPE_NAMES, type TypeCode } from "../../engine/keys.ts";
+import { TYPE_NAMES, type TypeCode } from "../../engine/keyspace/value-types.ts";
 import type { CompatVersion } from "../../resp/compatibility.ts";
 import { INVALID_CURSOR, NOVALUES_OUTSIDE_HSCAN, SYNTAX } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
@@ -31,7 +31,7 @@ class Found {
 export function keys(ctx: Context, args: Args, reply: Reply): void {
   const glob = new Glob(args.bytes(1));
   const found = new Found();
-  ctx.keys.keys((key) => {
+  ctx.keys.databases.keys((key) => {
     if (glob.matchesAll || glob.matches(ctx.keys.linear, key.ptr, key.length)) found.add(key);
   });
   found.write(reply);
@@ -106,9 +106,9 @@ export function scan(ctx: Context, args: Args, reply: Reply): void {
     }
     found.add(key);
   };
-  const next = ctx.keys.scan(cursor, count, visit, true);
+  const next = ctx.keys.databases.scan(cursor, count, visit, true);
   // Redis looks up each key for the TYPE filter, which counts as a keyspace hit.
-  ctx.keys.noteHits(lookups);
+  ctx.keys.databases.noteHits(lookups);
   reply.array(2);
   reply.bulk(next.toString());
   found.write(reply);
@@ -116,7 +116,7 @@ export function scan(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function randomkey(ctx: Context, _args: Args, reply: Reply): void {
-  const key = ctx.keys.random();
+  const key = ctx.keys.databases.random();
   if (key === undefined) reply.null();
   else reply.bulk(key);
 }

@@ -13,13 +13,13 @@ export function hincrbyfloat(ctx: Context, args: Args, reply: Reply): void {
   if (increment === undefined) throw NOT_FLOAT;
   if (increment.kind !== "finite") throw INCREMENT_NOT_FINITE;
   const [key, field] = [args.at(1), args.at(2)];
-  const old = ctx.keys.field(key, field);
+  const old = ctx.keys.values.field(key, field);
   const value = old === undefined ? ZERO : parseLongDouble(latin1(ctx.keys.bytesOf(old)));
   if (value === undefined) throw FIELD_NOT_FLOAT;
   const sum = addLongDoubles(value, increment);
   if (sum.kind !== "finite") throw NOT_FINITE;
   const text = encoder.encode(printLongDouble(sum));
-  const hasExpiry = ctx.keys.setField(key, field, text);
+  const hasExpiry = ctx.keys.values.setField(key, field, text);
   reply.bulk(text);
   ctx.notify(EVENT_HINCRBYFLOAT, key);
   // Propagate the result, so that a replica with different floating-point arithmetic stores the same value.

@@ -25,9 +25,9 @@ export function object(ctx: Context, args: Args, reply: Reply): void {
 
 function describe(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
-  const encoding = ctx.keys.encoding(key, LOOKUP_NO_TOUCH);
-  const clock = ctx.keys.accessClock(key, LOOKUP_NO_TOUCH);
-  const idle = ctx.keys.idleSeconds(key, LOOKUP_NO_TOUCH);
+  const encoding = ctx.keys.inspection.encoding(key, LOOKUP_NO_TOUCH);
+  const clock = ctx.keys.clocks.accessClock(key, LOOKUP_NO_TOUCH);
+  const idle = ctx.keys.clocks.idleSeconds(key, LOOKUP_NO_TOUCH);
   if (encoding === undefined || clock === undefined || idle === undefined) throw NO_SUCH_KEY;
   // The length of the DUMP payload without its type, version and checksum (11 bytes).
   const length = (ctx.rdb.dump(key, LOOKUP_NO_TOUCH)?.length ?? 11) - 11;
@@ -44,9 +44,9 @@ function describe(ctx: Context, args: Args, reply: Reply): void {
  */
 export function sdslen(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
-  const total = ctx.keys.memoryUsage(key, 0);
+  const total = ctx.keys.inspection.memoryUsage(key, 0);
   if (total === undefined) throw NO_SUCH_KEY;
-  const spareBytes = ctx.keys.stringSpareBytes(key);
+  const spareBytes = ctx.keys.inspection.stringSpareBytes(key);
   if (spareBytes === undefined) throw NOT_SDS_STRING;
   reply.simple(
     `key_sds_len:${key.length}, key_sds_avail:0, key_zmalloc: ${key.length}, ` +
@@ -59,7 +59,7 @@ export function sdslen(ctx: Context, args: Args, reply: Reply): void {
  * directives.
  */
 function describeNodes(ctx: Context, key: Slice): string {
-  const nodes = ctx.keys.listNodes(key);
+  const nodes = ctx.keys.inspection.listNodes(key);
   const { config } = ctx.server.admin;
   const sum = (of: "elements" | "bytes"): number => nodes.reduce((all, node) => all + node[of], 0);
   return (
@@ -79,10 +79,10 @@ function hundredths(value: number): string {
 /** DEBUG LISTPACK. Redis prints the details to its standard output; slotmesh sends them to the client. */
 export function listpack(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
-  const encoding = ctx.keys.encoding(key, LOOKUP_NO_TOUCH);
+  const encoding = ctx.keys.inspection.encoding(key, LOOKUP_NO_TOUCH);
   if (encoding === undefined) throw NO_SUCH_KEY;
   if (!encoding.startsWith("listpack")) throw NO_LISTPACK;
-  const elements = ctx.keys.packedElements(key);
+  const elements = ctx.keys.inspection.packedElements(key);
   const lines = elements.map(
     ({ offset, bytes, text }) => ` at ${offset}, ${bytes} bytes: ${quote(byteText(text))}\n`,
   );
@@ -92,8 +92,8 @@ export function listpack(ctx: Context, args: Args, reply: Reply): void {
 export function quicklist(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
   if (!ctx.keys.has(key)) throw NO_SUCH_KEY;
-  if (ctx.keys.encoding(key, LOOKUP_NO_TOUCH) !== "quicklist") throw NO_QUICKLIST;
-  const nodes = ctx.keys.listNodes(key);
+  if (ctx.keys.inspection.encoding(key, LOOKUP_NO_TOUCH) !== "quicklist") throw NO_QUICKLIST;
+  const nodes = ctx.keys.inspection.listNodes(key);
   const lines = nodes.map(({ elements, bytes, compressedBytes }, i) => {
     const compressed = compressedBytes === 0 ? "" : `, compressed to ${compressedBytes}`;
     return ` node ${i}: ${elements} elements, ${bytes} bytes${compressed}\n`;
@@ -104,13 +104,13 @@ export function quicklist(ctx: Context, args: Args, reply: Reply): void {
 export function databaseTable(ctx: Context, args: Args, reply: Reply): void {
   const database = intAt(args, 2);
   if (database < 0 || database >= ctx.server.databaseCount) throw DEBUG_DATABASE_OUT_OF_RANGE;
-  reply.verbatim("txt", describeTable(ctx.keys.tableShape(database)));
+  reply.verbatim("txt", describeTable(ctx.keys.inspection.tableShape(database)));
 }
 
 export function valueTable(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
   if (!ctx.keys.has(key)) throw NO_SUCH_KEY;
-  const shape = ctx.keys.valueShape(key);
+  const shape = ctx.keys.inspection.valueShape(key);
   if (shape === undefined) throw NO_HASHTABLE;
   reply.verbatim("txt", describeTable(shape));
 }

@@ -23,7 +23,7 @@ export function usage(ctx: Context, args: Args, reply: Reply): void {
     if (given < 0n) throw SYNTAX;
     samples = Number(given);
   }
-  const bytes = ctx.keys.memoryUsage(args.at(2), samples);
+  const bytes = ctx.keys.inspection.memoryUsage(args.at(2), samples);
   if (bytes === undefined) reply.null();
   else reply.integer(bytes);
 }
@@ -62,7 +62,7 @@ function writeField(reply: Reply, [name, value, kind]: StatField): void {
 
 function databasesInUse(ctx: Context): { index: number; size: number }[] {
   const all = Array.from({ length: ctx.server.databaseCount }, (_, index) => index);
-  return all.map((index) => ({ index, size: ctx.keys.size(index) })).filter(({ size }) => size > 0);
+  return all.map((index) => ({ index, size: ctx.keys.databases.size(index) })).filter(({ size }) => size > 0);
 }
 
 function buffersIn(memory: MemoryStats): readonly StatField[] {
@@ -173,7 +173,7 @@ const column = (value: number | string, width: number): string => String(value).
  * system.
  */
 export function purge(ctx: Context, _args: Args, reply: Reply): void {
-  while (ctx.keys.release(PURGE_BLOCKS)) continue;
+  while (ctx.keys.reclaim.release(PURGE_BLOCKS)) continue;
   if (!ctx.server.admin.purgeMemory()) throw NOT_PURGED;
   reply.ok();
 }

@@ -56,6 +56,6 @@ export function lookUp(ctx: Context, pattern: SortPattern, element: Slice): Slic
   const { prefix, suffix, field } = pattern;
   const key = joinBytes([prefix, ctx.keys.bytesOf(element), suffix]);
   const type = ctx.keys.type(key, LOOKUP_READ);
-  if (field !== undefined) return type === TYPE_HASH ? ctx.keys.field(key, field) : undefined;
+  if (field !== undefined) return type === TYPE_HASH ? ctx.keys.values.field(key, field) : undefined;
   return type === TYPE_STRING ? ctx.keys.string(key, LOOKUP_NO_TOUCH) : undefined;
 }

@@ -25,7 +25,7 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
     if (ctx.server.requiresSameSlot) isPortable = false;
   });
   const key = args.at(1);
-  const { type, count } = ctx.keys.collection(key);
+  const { type, count } = ctx.keys.values.collection(key);
   // A set's iteration order differs between master and replica. A result that is stored or returned to a
   // script must be deterministic. In these cases a set is sorted even if BY asks for no sorting.
   const mustBeDeterministic = request.store !== undefined || ctx.client.isInScript;
@@ -36,7 +36,7 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
   const isBackwards = sortOrder.isUnsorted && type !== TYPE_SET && sortOrder.isDescending;
   // If no sorting is needed, read only the elements within LIMIT.
   const first = sortOrder.isUnsorted ? (isBackwards ? count - from - wanted : from) : 0;
-  ctx.keys.withElements(key, first, sortOrder.isUnsorted ? wanted : count, (elements) => {
+  ctx.keys.values.withElements(key, first, sortOrder.isUnsorted ? wanted : count, (elements) => {
     const order = sortOrder.isUnsorted
       ? inGivenOrder(elements, isBackwards)
       : sortElements(ctx, sortOrder, elements, () => (isPortable = false)).subarray(from, from + wanted);
@@ -99,7 +99,7 @@ function store(
   reply: Reply,
 ): void {
   const copies = Array.from(values, (value) => (value === undefined ? NOTHING : ctx.keys.bytesOf(value)));
-  if (copies.length > 0) ctx.keys.setList(key, copies);
+  if (copies.length > 0) ctx.keys.values.setList(key, copies);
   else if (!ctx.keys.delete(key)) return reply.integer(0);
   if (isPortable) ctx.changed();
   else propagateList(ctx, ctx.keys.bytesOf(key), copies);

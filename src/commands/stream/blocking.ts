@@ -57,7 +57,7 @@ function parseReadRequest(ctx: Context, args: Args): ReadRequest {
   const idsAt = (args.count + at + 1) / 2;
   const sources = copyArguments(args, at + 1, idsAt).map((key, i) => ({
     key,
-    id: args.equals(idsAt + i, "$") ? ctx.keys.lastId(args.at(at + 1 + i)) : args.bytes(idsAt + i),
+    id: args.equals(idsAt + i, "$") ? ctx.keys.values.lastId(args.at(at + 1 + i)) : args.bytes(idsAt + i),
   }));
   const byKey = new Map(sources.toReversed().map((source) => [byteText(source.key), source]));
   return { timeoutMs, count, minIdleMs, group, head, sources, byKey };
@@ -87,7 +87,7 @@ export function xread(ctx: Context, args: Args, reply: Reply): void {
   const want: WaitCondition = {
     type: TYPE_STREAM,
     has: (context, ready) =>
-      sourcesFor(context, request, ready).some(({ key, id }) => context.keys.hasNewEntries(key, id)),
+      sourcesFor(context, request, ready).some(({ key, id }) => context.keys.values.hasNewEntries(key, id)),
     take: (context, ready) =>
       context.read(engine.xreadwaited, ...nonBlocking(context, request, sourcesFor(context, request, ready))),
   };
@@ -105,7 +105,7 @@ export function xreadgroup(ctx: Context, args: Args, reply: Reply): void {
     type: TYPE_STREAM,
     has: (context, ready) =>
       sourcesFor(context, request, ready).some(({ key }) =>
-        context.keys.hasNewEntriesForGroup(key, group, minIdleMs),
+        context.keys.values.hasNewEntriesForGroup(key, group, minIdleMs),
       ),
     take: (context, ready) =>
       void context.run(

@@ -42,13 +42,13 @@ export function isSatisfied(
   args: Args,
   operand: number,
 ): boolean {
-  if (!usesDigest) return ctx.keys.areEqual(value, args.at(operand)) === wantsEqual;
+  if (!usesDigest) return ctx.keys.values.areEqual(value, args.at(operand)) === wantsEqual;
   if (args.length(operand) !== DIGEST_DIGITS) throw DIGEST_LENGTH;
   return (lowerAscii(args.latin1(operand)) === digestOf(ctx, value)) === wantsEqual;
 }
 
 function digestOf(ctx: Context, value: Slice): string {
-  return ctx.keys.xxh3(value).toString(16).padStart(DIGEST_DIGITS, "0");
+  return ctx.keys.values.xxh3(value).toString(16).padStart(DIGEST_DIGITS, "0");
 }
 
 export function digest(ctx: Context, args: Args, reply: Reply): void {
@@ -81,6 +81,6 @@ function meetsDelexCondition(ctx: Context, args: Args): boolean {
 export function delifeq(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(1);
   const value = ctx.keys.string(key, LOOKUP_NO_TOUCH);
-  const isEqual = value !== undefined && ctx.keys.areEqual(value, args.at(2));
+  const isEqual = value !== undefined && ctx.keys.values.areEqual(value, args.at(2));
   reply.integer(isEqual && deleteKey(ctx, key) ? 1 : 0);
 }

@@ -47,7 +47,7 @@ export function lcs(ctx: Context, args: Args, reply: Reply): void {
   const types = [ctx.keys.type(args.at(1), LOOKUP_READ), ctx.keys.type(args.at(2), LOOKUP_READ)];
   if (types.some((type) => type !== TYPE_NONE && type !== TYPE_STRING)) throw LCS_NOT_STRINGS;
   const options = readOptions(args);
-  const longest = Math.min(STRING_LIMIT, ctx.keys.maxStringBytes);
+  const longest = Math.min(STRING_LIMIT, ctx.keys.values.maxStringBytes);
   const a = stringAt(ctx, args, 1);
   const b = stringAt(ctx, args, 2);
   if (tableBytes(a, b) > longest) throw LCS_TOO_LARGE;

@@ -20,7 +20,7 @@ export function msetex(ctx: Context, args: Args, reply: Reply): void {
     for (let i = FIRST_KEY; i < end; i += 2)
       if (ctx.keys.has(args.at(i)) !== (options.condition === "XX")) return reply.integer(0);
   }
-  ctx.keys.checkRoomForPairs(FIRST_KEY, end);
+  ctx.keys.values.checkRoomForPairs(FIRST_KEY, end);
   for (let i = FIRST_KEY; i < end; i += 2) {
     const key = args.at(i);
     const value = args.at(i + 1);

@@ -21,7 +21,7 @@ export class MemorySum {
 
   step(): void {
     const slot = this.slots[this.#at]!;
-    const [bytes, next] = this.keys.bytesInSlot(0, slot, this.#bucket, STEP_BUCKETS);
+    const [bytes, next] = this.keys.slots.bytesInSlot(0, slot, this.#bucket, STEP_BUCKETS);
     this.bytes.set(slot, (this.bytes.get(slot) ?? 0) + bytes);
     this.#bucket = next;
     if (next === 0) this.#at++;

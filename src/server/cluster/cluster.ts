@@ -82,8 +82,8 @@ export class Cluster implements ClusterApi {
         `${runtimeName} cannot lock ${this.#path} on this system: make sure that no other node uses the file`,
       );
     const keyspace: KeyspaceView = {
-      countKeysInSlot: (slot) => keys.countInSlot(slot, 0),
-      isEmpty: () => keys.size(0) === 0,
+      countKeysInSlot: (slot) => keys.slots.countInSlot(slot, 0),
+      isEmpty: () => keys.databases.size(0) === 0,
       staleSlots: () => parts.slotEffects.staleSlots,
       isDurable: () => config.flag("appendonly"),
       replicationOffset: () => parts.backlog.end,

@@ -4,7 +4,7 @@ import { STATE_ARGV } from "../../../assembly/abi.ts";
 import { type CommandTable, UNKNOWN } from "../../commands/table.ts";
 import { Args } from "../../engine/args.ts";
 import { chosenEngine, engineBytes } from "../../engine/binary.ts";
-import { shapeText } from "../../engine/keys.ts";
+import { shapeText } from "../../engine/keyspace/value-types.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { digest } from "../../io/hash.ts";
 import { operatingSystem } from "../../io/process.ts";

@@ -80,8 +80,8 @@ function measure(parts: MemoryParts, startupBytes: number): MemoryStats {
     replicaBuffers,
     clientBuffers,
     clusterLinks,
-    pendingFreeObjects: keys.lazyFreePendingObjects,
-    releasedObjects: keys.lazyFreedObjects,
+    pendingFreeObjects: keys.reclaim.lazyFreePendingObjects,
+    releasedObjects: keys.reclaim.lazyFreedObjects,
     defragPercent: defrag.percent,
   };
 }

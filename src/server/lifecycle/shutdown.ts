@@ -151,7 +151,7 @@ export class Shutdown {
     // A script may have started to write during the wait for replicas.
     if (this.#awaitsScript(request, callbacks)) return;
     const { changes, conditions, keys, log, pauses, persistence } = this.parts;
-    if (!this.#mustSave(request) || conditions.isLoading || keys.total() <= MAX_BLOCKING_SAVE_KEYS)
+    if (!this.#mustSave(request) || conditions.isLoading || keys.databases.total() <= MAX_BLOCKING_SAVE_KEYS)
       return this.#exit(request, callbacks);
     const untilMs = nowMs() + SAVE_PAUSE_MS;
     pauses.begin("shutdown", "all", untilMs);

@@ -49,9 +49,12 @@ export class NodeDatabases implements Databases {
     transactions.beforeFlush(database);
     snapshots.beforeFlush(database);
     // Propagate even if the database was empty: replicas may still have keys that expired here.
-    const changes = Math.max(1, database === undefined ? keys.flushAll() : keys.flush(database));
+    const changes = Math.max(
+      1,
+      database === undefined ? keys.databases.flushAll() : keys.databases.flush(database),
+    );
     if (includesDatabaseZero)
-      for (const staging of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.flush(staging);
+      for (const staging of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.databases.flush(staging);
     tracking.onFlushed();
     blocking.onFlushed(database);
     if (database === undefined) persistence.saveFlushed(changes);
@@ -60,21 +63,21 @@ export class NodeDatabases implements Databases {
 
   flushSlot(slot: number): void {
     const { changes, keys, memory, snapshots } = this.parts;
-    const count = keys.countInSlot(slot, 0);
+    const count = keys.slots.countInSlot(slot, 0);
     if (count === 0) return;
     memory.database = 0;
     memory.slot = slot;
     const records: Uint8Array[] = [];
     if (changes.isLogged || !snapshots.isEmpty || memory.isEventEnabled(EVENT_DEL)) {
       const names: Uint8Array[] = [];
-      keys.keysInSlot(slot, count, (key) => names.push(memory.copy(key)));
+      keys.slots.keysInSlot(slot, count, (key) => names.push(memory.copy(key)));
       for (const key of names) snapshots.prepare(key, true);
       memory.withExpired(EXPIRED_ALIVE, () => {
         for (const key of names) if (keys.delete(key)) changes.notify(0, EVENT_DEL, key);
       });
       for (let at = 0; at < count && changes.isLogged; at += KEYS_PER_RECORD)
         records.push(encodeRequest(["DEL", ...names.slice(at, at + KEYS_PER_RECORD)]));
-    } else keys.flushSlot(slot); // nothing needs the key names
+    } else keys.slots.flushSlot(slot); // nothing needs the key names
     changes.propagateEncoded(0, records);
     changes.changed(count - 1);
   }
@@ -82,7 +85,7 @@ export class NodeDatabases implements Databases {
   swap(a: number, b: number): void {
     const { blocking, keys, snapshots, transactions } = this.parts;
     transactions.beforeSwap(a, b);
-    keys.swap(a, b);
+    keys.databases.swap(a, b);
     snapshots.swapped(a, b);
     blocking.onSwapped(a, b);
   }
@@ -99,9 +102,9 @@ export class NodeDatabases implements Databases {
     snapshots.abandon();
     if (isReplaced) transactions.beforeReplace();
     else transactions.beforeFlush();
-    keys.flushAll();
-    keys.flush(IMPORTING_DATABASE);
-    keys.flush(EXPORTED_DATABASE);
+    keys.databases.flushAll();
+    keys.databases.flush(IMPORTING_DATABASE);
+    keys.databases.flush(EXPORTED_DATABASE);
     functions.clear();
     tracking.onFlushed();
   }

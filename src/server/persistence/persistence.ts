@@ -282,7 +282,7 @@ export class NodePersistence implements Persistence {
     this.#loaded = load.loaded;
     this.#load = undefined;
     if (load instanceof AofLoad) return true;
-    if (this.parts.snapshotFile.keyspace.keys.total() !== this.#loaded.keys)
+    if (this.parts.snapshotFile.keyspace.keys.databases.total() !== this.#loaded.keys)
       throw cannotLoad(this.path, "the file contains a duplicated key");
     this.parts.changes.sinceSave = 0;
     return true;

@@ -65,7 +65,7 @@ export class SnapshotFile {
     changes.handleEvents();
     changes.flush();
     this.changes = changes.sinceSave;
-    this.#keysTotal = keys.total();
+    this.#keysTotal = keys.databases.total();
     this.#file = new NewFile(path, parts.isDurable);
     const hasChecksum = config.flag("rdbchecksum") && options.asRequests !== true;
     const writer = new RdbWriter(
@@ -76,7 +76,7 @@ export class SnapshotFile {
     const replication = options.history?.();
     const { newerThan } = options;
     // Data that expires or is evicted meanwhile may be missing, although replicas at this offset have it.
-    const countDropped = (): number => changes.expiredKeys + changes.evictedKeys + keys.expiredFields;
+    const countDropped = (): number => changes.expiredKeys + changes.evictedKeys + keys.expiry.expiredFields;
     const droppedBefore = countDropped();
     const origin = {
       finalReplId: () => (countDropped() === droppedBefore ? undefined : randomHex(20)),

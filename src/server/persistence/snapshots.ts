@@ -53,10 +53,12 @@ export class Snapshots {
     const { keys, rdb } = parts;
     this.source = {
       databases: () =>
-        Array.from({ length: ALL_DATABASES }, (_, i) => i).filter((database) => keys.size(database) > 0),
-      sizes: (database) => ({ keys: keys.size(database), expires: keys.expiring(database) }),
+        Array.from({ length: ALL_DATABASES }, (_, i) => i).filter(
+          (database) => keys.databases.size(database) > 0,
+        ),
+      sizes: (database) => ({ keys: keys.databases.size(database), expires: keys.expiry.expiring(database) }),
       begin: (database, slot, rdbVersion) =>
-        keys.countInSlot(slot, database) === 0 ? undefined : rdb.beginSlot(database, slot, rdbVersion),
+        keys.slots.countInSlot(slot, database) === 0 ? undefined : rdb.beginSlot(database, slot, rdbVersion),
     };
   }
 
@@ -77,7 +79,7 @@ export class Snapshots {
 
   /** Like `oldestVersion`, but gives up the consumers' active times and the marks that XNACK leaves. */
   requiredVersion(dialect: RdbDialect): number {
-    if (!this.parts.keys.hasExpiringFields) return RDB_VERSION;
+    if (!this.parts.keys.expiry.hasExpiringFields) return RDB_VERSION;
     return dialect === "valkey" ? RDB_VERSION_VALKEY : RDB_VERSION_FIELD_EXPIRY;
   }
 

@@ -88,7 +88,7 @@ export class ReplicaLoader {
     private readonly onEnded: (event: ReplicaEvent) => void,
   ) {
     const { aof, functions, keyspace, persistence, state, stats } = parts;
-    this.#hadData = keyspace.keys.total() > 0 || state.isInSync;
+    this.#hadData = keyspace.keys.databases.total() > 0 || state.isInSync;
     this.#senderId = state.masterId;
     if (!this.#hadData) state.hasHistory = false;
     this.#pacer = new StepPacer(stats, WORK_US);
@@ -218,7 +218,7 @@ export class ReplicaLoader {
     conditions.isLoadingSync.value = false;
     state.streamDatabase = this.#streamDatabase;
     state.inSyncReplicas = this.#inSyncReplicas;
-    changes.sinceSave += keyspace.keys.total(); // the keys are only in memory, so they count for `save`
+    changes.sinceSave += keyspace.keys.databases.total(); // the keys are only in memory, so they count for `save`
     state.hasHistory = replId !== undefined;
     state.history.renew(replId ?? randomHex(20));
     // The sender was replaced during the load by a replica that was not in sync (see cluster/roles.ts).

@@ -47,8 +47,8 @@ export class ActiveExpiry {
 
   get needsFullRate(): boolean {
     for (let database = 0; database < ALL_DATABASES; database++)
-      if (this.parts.keys.expiring(database) > 0) return true;
-    return this.parts.keys.hasExpiringFields;
+      if (this.parts.keys.expiry.expiring(database) > 0) return true;
+    return this.parts.keys.expiry.hasExpiringFields;
   }
 
   tick(): void {
@@ -65,11 +65,11 @@ export class ActiveExpiry {
       return false;
     }
     const startUs = monotonicUs();
-    const { expiredFields } = keys;
-    const { expired, examined } = keys.expireCycle(STEP_LINES);
-    const hasDueFields = keys.expireFields(STEP_FIELDS);
+    const { expiredFields } = keys.expiry;
+    const { expired, examined } = keys.expiry.expireCycle(STEP_LINES);
+    const hasDueFields = keys.expiry.expireFields(STEP_FIELDS);
     stats.totals.activelyExpiredKeys += expired;
-    stats.totals.activelyExpiredFields += keys.expiredFields - expiredFields;
+    stats.totals.activelyExpiredFields += keys.expiry.expiredFields - expiredFields;
     changes.handleEvents();
     const us = monotonicUs() - startUs;
     stats.totals.expireCycleMs += us / 1000;

@@ -73,7 +73,7 @@ export class Defrag {
   #startIfNeeded(): void {
     const { config, memory, keys } = this.parts;
     this.#nextCheckAtMs = memory.nowMs + CHECK_INTERVAL_MS;
-    if (keys.lazyFreePendingObjects > 0) return;
+    if (keys.reclaim.lazyFreePendingObjects > 0) return;
     if (this.#isUsingReserve) {
       this.#sparseBytes = memory.sparseBytes;
       this.percent = config.number("active-defrag-cycle-max");

@@ -83,7 +83,9 @@ export class Eviction {
   tick(): void {
     const { memory, keys } = this.parts;
     const seconds = Math.floor(memory.nowMs / 1000);
-    const clock = keys.isLfu ? ((Math.floor(seconds / 60) & 0xffff) << 8) | LFU_INITIAL : seconds & 0xffffff;
+    const clock = keys.clocks.isLfu
+      ? ((Math.floor(seconds / 60) & 0xffff) << 8) | LFU_INITIAL
+      : seconds & 0xffffff;
     memory.setU32(STATE_ACCESS_CLOCK, clock);
   }
 
@@ -171,7 +173,7 @@ export class Eviction {
   #evict(bytes: number): boolean {
     const { keys, changes, memory } = this.parts;
     if (this.#deleteUnserved()) return true;
-    const hasMore = keys.evict(memory.usedBytes - bytes, KEYS_PER_STEP);
+    const hasMore = keys.reclaim.evict(memory.usedBytes - bytes, KEYS_PER_STEP);
     changes.handleEvents();
     return hasMore;
   }
@@ -191,7 +193,7 @@ export class Eviction {
     const policy = config.text("maxmemory-policy");
     const [scope, rule = ""] = policy.split("-");
     const samples = config.number("maxmemory-samples");
-    keys.setEviction(RULES[rule] ?? EVICT_NONE, scope === "volatile", samples);
+    keys.reclaim.setEviction(RULES[rule] ?? EVICT_NONE, scope === "volatile", samples);
     memory.setU32(STATE_LFU, rule === "lfu" ? 1 : 0);
     memory.setU32(STATE_LRM, rule === "lrm" ? 1 : 0);
     this.tick();

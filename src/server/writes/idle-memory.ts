@@ -20,7 +20,9 @@ const STEP_BYTES = 4 * 2 ** 20;
 const LAZY_FREE_BLOCKS = 128;
 
 /** Frees the blocks of deleted values. */
-export const lazyFree = (keys: Keys): BackgroundTask => ({ step: () => keys.release(LAZY_FREE_BLOCKS) });
+export const lazyFree = (keys: Keys): BackgroundTask => ({
+  step: () => keys.reclaim.release(LAZY_FREE_BLOCKS),
+});
 
 export class IdleMemory {
   /** False once the operating system has refused to release pages. */

@@ -2,7 +2,8 @@
 // that cache or WATCH these keys are notified incrementally.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { SlotSet } from "../../cluster/bus/slot-map.ts";
-import { type Keys, slotAt } from "../../engine/keys.ts";
+import type { Keys } from "../../engine/keys.ts";
+import { slotAt } from "../../engine/keyspace/databases.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import type { KeyChangeSink } from "./key-feed.ts";
@@ -49,7 +50,7 @@ export class SlotKeyInvalidator {
     const { memory, keys } = this.parts;
     const found: Uint8Array[] = [];
     memory.database = 0;
-    const next = keys.scan(cursor, STEP_KEYS, (key) => found.push(memory.copy(key)));
+    const next = keys.databases.scan(cursor, STEP_KEYS, (key) => found.push(memory.copy(key)));
     for (const key of found)
       if (this.#slots.has(keys.slotOf(key))) this.audience.changed(0, byteText(key), 0);
     return next;

@@ -180,7 +180,7 @@ test("Redis and slotmesh replicas match their master, whether they attach before
   const early = await attachReplicas(target);
   const half = Math.floor(rdb.length / 2);
   const copy = feedImport(target, 0, half);
-  expect(target.node.keys.size(IMPORTING_DATABASE)).toBeGreaterThan(100);
+  expect(target.node.keys.databases.size(IMPORTING_DATABASE)).toBeGreaterThan(100);
   const late = await attachReplicas(target);
   expect(await target.client.ask("BGREWRITEAOF")).toContain("started");
   feedImport(target, half, rdb.length, copy);
@@ -189,7 +189,7 @@ test("Redis and slotmesh replicas match their master, whether they attach before
   const replicas = [...early, ...late];
   await expectSame(target, replicas);
   const own = await dbSize(target.client);
-  const all = own + source.keys.size(0);
+  const all = own + source.keys.databases.size(0);
   await expectSizes(replicas, [all, own, all, own]);
   target.node.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, replicas);
@@ -210,7 +210,7 @@ test("a target that crashes before it owns the slots discards the imported keys,
   await expectSame(target, replicas);
   await target.restart();
   await eventually(
-    () => target.node.keys.size(IMPORTING_DATABASE) === 0,
+    () => target.node.keys.databases.size(IMPORTING_DATABASE) === 0,
     10_000,
     "the staging database is empty",
   );
@@ -226,7 +226,7 @@ test("a target that crashes after it owns the slots, but before the commit, comm
   const digest = await target.client.ask("DEBUG", "DIGEST");
   await target.client.ok("CLUSTER", "ADDSLOTSRANGE", HALF, SLOT_COUNT - 1);
   await target.restart();
-  expect(target.node.keys.size(IMPORTING_DATABASE)).toBe(0);
+  expect(target.node.keys.databases.size(IMPORTING_DATABASE)).toBe(0);
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);
   await expectSame(target, replicas);
   await expectSizes([replicas[1]], [await dbSize(target.client)]);
@@ -335,7 +335,7 @@ test.each(variants(["FLUSHALL", "FLUSHDB"], 0))(
     await expectSame(target, replicas);
     await target.client.ok(flush);
     target.node.importStaging.discard(IMPORTED_SLOTS);
-    expect(target.node.keys.total()).toBe(0);
+    expect(target.node.keys.databases.total()).toBe(0);
     await target.fill();
     await expectSame(target, replicas);
     await expectSizes([target.client, ...replicas], [own, own, own]);
@@ -370,7 +370,7 @@ test.each(variants(["yes", "no"], 0))(
     );
     await target.start();
     await eventually(
-      () => target.node.keys.size(IMPORTING_DATABASE) === 0,
+      () => target.node.keys.databases.size(IMPORTING_DATABASE) === 0,
       10_000,
       "the staging database is empty",
     );
@@ -403,11 +403,11 @@ test.each([
     );
     await replica.client.ok("CLUSTER", "FAILOVER", "TAKEOVER");
     await eventually(
-      () => replica.node.keys.size(IMPORTING_DATABASE) === 0,
+      () => replica.node.keys.databases.size(IMPORTING_DATABASE) === 0,
       10_000,
       "the staging database is empty",
     );
-    await expectSizes([replica.client], [own + (hasSlots ? source.keys.size(0) : 0)]);
+    await expectSizes([replica.client], [own + (hasSlots ? source.keys.databases.size(0) : 0)]);
   },
   120_000,
 );

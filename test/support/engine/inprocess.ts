@@ -180,12 +180,13 @@ export class InProcess {
         table: commandTable,
         tracking: { start: () => {}, stop: () => {} },
         databases: {
-          flush: (database) => (database === undefined ? this.keys.flushAll() : this.keys.flush(database)),
-          flushSlot: (slot) => void this.keys.flushSlot(slot),
+          flush: (database) =>
+            database === undefined ? this.keys.databases.flushAll() : this.keys.databases.flush(database),
+          flushSlot: (slot) => void this.keys.slots.flushSlot(slot),
           reload: (): boolean => {
             throw new Error("DEBUG RELOAD needs a node");
           },
-          swap: (a, b) => this.keys.swap(a, b),
+          swap: (a, b) => this.keys.databases.swap(a, b),
         },
         replication: {
           master: { hasForeignReplica: false, streamRdbVersion: RDB_VERSION_NEWEST },

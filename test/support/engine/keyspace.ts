@@ -81,7 +81,7 @@ export class Keyspace {
 
   names(): string[] {
     const names: string[] = [];
-    this.keys.keys((key) => names.push(this.text(key)!));
+    this.keys.databases.keys((key) => names.push(this.text(key)!));
     return names;
   }
 }

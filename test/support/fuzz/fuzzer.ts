@@ -18,7 +18,7 @@ export function drainLazyFree({ memory }: Pick<InProcess, "memory">): void {
 }
 
 export function usedWhenEmpty(executor: Pick<InProcess, "memory" | "keys">): number {
-  executor.keys.flushAll();
+  executor.keys.databases.flushAll();
   drainLazyFree(executor);
   return executor.memory.usedBytes;
 }

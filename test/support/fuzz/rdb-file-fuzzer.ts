@@ -79,14 +79,14 @@ export class RdbFileFuzzer implements Fuzzer {
     const isLoaded = this.#load(file, random);
     if (isLoaded) this.#check();
     for (let database = 0; database < DATABASES; database++)
-      if (this.executor.keys.size(database) > 0) this.executor.keys.flush(database);
+      if (this.executor.keys.databases.size(database) > 0) this.executor.keys.databases.flush(database);
     drainLazyFree(this.executor);
     return isLoaded;
   }
 
   #check(): void {
     const names: Uint8Array[] = [];
-    this.executor.keys.keys((key) => names.push(this.executor.memory.copy(key)));
+    this.executor.keys.databases.keys((key) => names.push(this.executor.memory.copy(key)));
     for (const name of names) checkValue(this.executor, name);
   }
 

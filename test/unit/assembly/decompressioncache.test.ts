@@ -28,8 +28,8 @@ test("cache entries are freed with their nodes, even as the nodes of successive 
   const engine = new InProcess();
   engine.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, 1);
   const flushAndMeasure = (): number => {
-    engine.keys.flushAll();
-    while (engine.keys.release(1000));
+    engine.keys.databases.flushAll();
+    while (engine.keys.reclaim.release(1000));
     return engine.memory.usedBytes;
   };
   /**

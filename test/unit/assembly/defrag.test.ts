@@ -61,7 +61,7 @@ test("defragmentation moves the allocations of every type and leaves the data un
       keys.delete(key);
       space.keys.delete(bytesOf(key));
     }
-    while (space.keys.release(1000)) continue;
+    while (space.keys.reclaim.release(1000)) continue;
     const before = contents(space, keys);
     const { wasm } = space.memory;
     const sparse = wasm.sparseBytes();
@@ -78,8 +78,8 @@ test("defragmentation moves the allocations of every type and leaves the data un
     for (const key of keys)
       if (random.chance(0.5)) grow(space, random, key.slice(key.indexOf(":") + 1), key, 3);
     for (const key of keys) expect(space.keys.delete(bytesOf(key))).toBe(true);
-    while (space.keys.release(1000)) continue;
-    expect(space.keys.size()).toBe(0);
+    while (space.keys.reclaim.release(1000)) continue;
+    expect(space.keys.databases.size()).toBe(0);
   });
 }, 60_000);
 
@@ -114,11 +114,11 @@ test("keys can be created, modified and deleted during a defragmentation pass", 
         isDefragRunning = wasm.defrag(random.between(1, 200)) !== 0;
         if (!isDefragRunning) wasm.endQuarantine();
       }
-      if (random.chance(0.3)) space.keys.release(50);
+      if (random.chance(0.3)) space.keys.reclaim.release(50);
     }
     for (const [key, value] of values) expect(space.value(key)).toBe(value);
     for (const kind of kinds) expect(typeof space.run(...READS[kind]!(`{t}${kind}:${kind}`))).toBe("string");
-    space.keys.flush();
-    while (space.keys.release(1000)) continue;
+    space.keys.databases.flush();
+    while (space.keys.reclaim.release(1000)) continue;
   });
 }, 60_000);

@@ -22,7 +22,7 @@ class Space extends InProcess {
   }
 
   encoding(key = "k"): string | undefined {
-    return this.keys.encoding(Buffer.from(key));
+    return this.keys.inspection.encoding(Buffer.from(key));
   }
 
   /** Copies the key `k` to the key `restored` through DUMP and RESTORE. Returns the payload. */
@@ -146,16 +146,16 @@ describe("a list", () => {
     space.run("LSET", "k", 1, large);
     space.run("LINSERT", "k", "BEFORE", "d", large);
     expect(space.result("LRANGE", "k", 0, -1)).toEqual(["a", large, "c", large, "d"]);
-    expect(space.keys.listNodes(Buffer.from("k"))).toHaveLength(5);
+    expect(space.keys.inspection.listNodes(Buffer.from("k"))).toHaveLength(5);
   });
 });
 
 test("a set listpack has hashtable statistics only under compat-version 7.0", () => {
   const space = new Space();
   space.run("SADD", "k", ...strings(20));
-  expect(space.keys.valueShape(Buffer.from("k"))).toBeUndefined();
+  expect(space.keys.inspection.valueShape(Buffer.from("k"))).toBeUndefined();
   space.memory.setU32(abi.STATE_COMPAT_8, 0);
-  expect(space.keys.valueShape(Buffer.from("k"))).toMatchObject({ tables: 1, elements: 20 });
+  expect(space.keys.inspection.valueShape(Buffer.from("k"))).toMatchObject({ tables: 1, elements: 20 });
 });
 
 test.each([

@@ -25,10 +25,10 @@ test("a key is valid through its last millisecond and is deleted on the next acc
   space.put("k", "v", NOW);
   expect(space.value("k")).toBe("v");
   space.memory.nowMs = NOW + 1;
-  expect(space.keys.size()).toBe(1);
+  expect(space.keys.databases.size()).toBe(1);
   expect(space.value("k")).toBeUndefined();
-  expect(space.keys.size()).toBe(0);
-  expect(space.keys.expiring()).toBe(0);
+  expect(space.keys.databases.size()).toBe(0);
+  expect(space.keys.expiry.expiring()).toBe(0);
   expect(takeExpired(space)).toEqual(["0:k"]);
   expect(takeExpired(space)).toEqual([]);
 });
@@ -52,7 +52,7 @@ test("a replica hides an expired key from reads, shows the key to its master's c
   space.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_HIDDEN);
   expect(space.run("get", "k")).toBe("$-1\r\n");
   expect(space.run("exists", "k")).toBe(":0\r\n");
-  expect(space.keys.size()).toBe(1);
+  expect(space.keys.databases.size()).toBe(1);
   space.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
   expect(space.run("incr", "k")).toBe(":2\r\n");
   expect(space.keys.expireAtMs(bytesOf("k"))).toBe(NOW - 1);
@@ -66,7 +66,7 @@ test("DEL removes and counts an expired key that a replica hides", () => {
   for (const key of ["a", "b"]) space.put(key, "1", NOW - 1);
   space.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_HIDDEN);
   expect(space.run("del", "a", "none")).toBe(":1\r\n");
-  expect(space.keys.size()).toBe(1);
+  expect(space.keys.databases.size()).toBe(1);
   space.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_DELETED);
   expect(space.run("del", "b")).toBe(":0\r\n");
   expect(takeExpired(space)).toEqual(["0:b"]);
@@ -102,7 +102,7 @@ test("setting and removing an expiry leaves the value intact", async () => {
       expect(space.keys.expireAtMs(bytesOf(key))).toBe(atMs);
       expect(space.value(key)).toBe(`value ${key.slice(1)}`);
     }
-    expect(space.keys.expiring()).toBe([...model.values()].filter((atMs) => atMs !== 0).length);
+    expect(space.keys.expiry.expiring()).toBe([...model.values()].filter((atMs) => atMs !== 0).length);
   });
 });
 
@@ -124,7 +124,7 @@ test("active expiry deletes all expired keys and no others, in small steps", asy
     const reported = new Set<string>();
     let idle = 0;
     for (let calls = 0; idle < 2000 && calls < 100_000; calls++) {
-      const { expired, examined } = space.keys.expireCycle(40);
+      const { expired, examined } = space.keys.expiry.expireCycle(40);
       expect(expired).toBeLessThanOrEqual(examined);
       expect(examined).toBeLessThan(400);
       for (const record of takeExpired(space)) reported.add(record);
@@ -133,31 +133,31 @@ test("active expiry deletes all expired keys and no others, in small steps", asy
     expect(space.memory.database).toBe(7);
     expect(reported).toEqual(due);
     for (const database of [0, 3]) {
-      expect(space.keys.size(database)).toBe(liveCounts.get(database) ?? 0);
+      expect(space.keys.databases.size(database)).toBe(liveCounts.get(database) ?? 0);
       space.memory.database = database;
       expect(space.names().length).toBe(liveCounts.get(database) ?? 0);
-      expect(space.keys.averageTtlMs()).toBeGreaterThan(49_000);
-      expect(space.keys.averageTtlMs()).toBeLessThan(51_000);
+      expect(space.keys.expiry.averageTtlMs()).toBeGreaterThan(49_000);
+      expect(space.keys.expiry.averageTtlMs()).toBeLessThan(51_000);
     }
   });
 });
 
 test("active expiry terminates when there is nothing to delete", () => {
   const space = new Keyspace(5);
-  expect(space.keys.expireCycle(1e9)).toEqual({ expired: 0, examined: 0 });
+  expect(space.keys.expiry.expireCycle(1e9)).toEqual({ expired: 0, examined: 0 });
   space.put("k", "v", NOW + 5);
-  expect(space.keys.expireCycle(1e9).expired).toBe(0);
+  expect(space.keys.expiry.expireCycle(1e9).expired).toBe(0);
   space.memory.nowMs = NOW + 6;
-  expect(space.keys.expireCycle(1e9).expired).toBe(1);
+  expect(space.keys.expiry.expireCycle(1e9).expired).toBe(1);
 });
 
 test("RANDOMKEY never returns an expired key", () => {
   const space = new Keyspace(6);
   for (let i = 0; i < 100; i++) space.put(`k${i}`, "v", i === 50 ? 0 : NOW - 1);
-  for (let i = 0; i < 20; i++) expect(space.text(space.keys.random())).toBe("k50");
+  for (let i = 0; i < 20; i++) expect(space.text(space.keys.databases.random())).toBe("k50");
   space.keys.delete(bytesOf("k50"));
-  expect(space.keys.random()).toBeUndefined();
-  expect(space.keys.size()).toBe(0);
+  expect(space.keys.databases.random()).toBeUndefined();
+  expect(space.keys.databases.size()).toBe(0);
 });
 
 test("expired keys stay below 10% of all keys if active expiry repeats until less than 5% of the examined keys are expired", async () => {
@@ -174,14 +174,14 @@ test("expired keys stay below 10% of all keys if active expiry repeats until les
     for (let nowMs = startMs; expiredCount < keys * 0.9; nowMs += 100) {
       space.memory.nowMs = nowMs;
       for (let shouldContinue = true; shouldContinue;) {
-        const { expired, examined } = space.keys.expireCycle(1024);
+        const { expired, examined } = space.keys.expiry.expireCycle(1024);
         // The budget bounds each step, however many keys have expired.
         expect(expired).toBeLessThan(130);
         shouldContinue = examined > 0 && expired >= examined * 0.05;
       }
       space.memory.takeEvents(() => undefined);
       while (expiredCount < keys && expiryTimes[expiredCount]! < nowMs) expiredCount++;
-      const size = space.keys.size();
+      const size = space.keys.databases.size();
       expect((size - (keys - expiredCount)) / size).toBeLessThan(0.1);
     }
   });

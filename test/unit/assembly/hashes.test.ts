@@ -93,7 +93,7 @@ function change(space: Keyspace, random: Random, model: Model): boolean {
 }
 
 function check(space: Keyspace, model: Model): void {
-  expect(space.keys.size()).toBe(model.size);
+  expect(space.keys.databases.size()).toBe(model.size);
   for (const [key, fields] of model) expect(fieldsOf(space, key)).toEqual(fields);
 }
 
@@ -115,7 +115,7 @@ test.each([
     space.memory.setF64(abi.STATE_MEMORY_LIMIT, MEMORY_CEILING);
     check(space, model);
     for (const [key, fields] of model) space.run("hdel", key, ...fields.keys());
-    expect(space.keys.size()).toBe(0);
+    expect(space.keys.databases.size()).toBe(0);
   });
 });
 

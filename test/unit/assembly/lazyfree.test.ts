@@ -8,33 +8,33 @@ const MIB = 1 << 20;
 
 function drain(space: Keyspace, budget: number): number {
   let steps = 1;
-  while (space.keys.release(budget)) steps++;
+  while (space.keys.reclaim.release(budget)) steps++;
   return steps;
 }
 
 test("a flushed database is empty immediately, and its memory is freed in small steps", () => {
   const space = new Keyspace(1);
-  space.keys.flushAll();
+  space.keys.databases.flushAll();
   drain(space, 1000);
   const before = space.memory.usedBytes;
   for (let i = 0; i < 20_000; i++) space.put(i % 2 === 0 ? `k${i}` : `{tag}${i}`, "v".repeat(i % 99), i % 3);
   const full = space.memory.usedBytes;
-  expect(space.keys.flush()).toBe(20_000);
+  expect(space.keys.databases.flush()).toBe(20_000);
   expect(space.names()).toEqual([]);
   expect(space.memory.usedBytes).toBe(full);
-  expect(space.keys.lazyFreePendingObjects).toBe(20_000);
+  expect(space.keys.reclaim.lazyFreePendingObjects).toBe(20_000);
   // No call of `release` frees much more than its budget allows.
   let previous = full;
   do {
     const now = space.memory.usedBytes;
     expect(previous - now).toBeLessThan(64 * 1024);
     previous = now;
-  } while (space.keys.release(64));
+  } while (space.keys.reclaim.release(64));
   expect(space.memory.usedBytes).toBe(before);
-  expect(space.keys.lazyFreePendingObjects).toBe(0);
-  expect(space.keys.lazyFreedObjects).toBe(20_000);
-  space.keys.resetLazyFreed();
-  expect(space.keys.lazyFreedObjects).toBe(0);
+  expect(space.keys.reclaim.lazyFreePendingObjects).toBe(0);
+  expect(space.keys.reclaim.lazyFreedObjects).toBe(20_000);
+  space.keys.reclaim.resetLazyFreed();
+  expect(space.keys.reclaim.lazyFreedObjects).toBe(0);
 });
 
 test("new keys can be written while flushed slots and databases are being freed", async () => {
@@ -42,7 +42,7 @@ test("new keys can be written while flushed slots and databases are being freed"
     const space = new Keyspace(random.seed);
     const model = new Map<string, string>();
     space.put("x", "");
-    space.keys.flush();
+    space.keys.databases.flush();
     drain(space, 1000);
     const before = space.memory.usedBytes;
     for (let i = 0; i < 60_000; i++) {
@@ -54,20 +54,20 @@ test("new keys can be written while flushed slots and databases are being freed"
       } else if (act < 990) {
         expect(space.keys.delete(bytesOf(key))).toBe(model.delete(key));
       } else if (act === 990) {
-        expect(space.keys.flush()).toBe(model.size);
+        expect(space.keys.databases.flush()).toBe(model.size);
         model.clear();
       } else if (act === 991) {
         space.request("get", "{tag}");
         const slot = space.keys.slotOf(space.args.at(1));
         const gone = [...model.keys()].filter((name) => name.startsWith("{tag}"));
         for (const name of gone) model.delete(name);
-        expect(space.keys.flushSlot(slot)).toBe(gone.length);
+        expect(space.keys.slots.flushSlot(slot)).toBe(gone.length);
       }
-      if (random.chance(0.5)) space.keys.release(random.below(100));
+      if (random.chance(0.5)) space.keys.reclaim.release(random.below(100));
     }
     for (const [key, value] of model) expect(space.value(key)).toBe(value);
     expect(space.names().length).toBe(model.size);
-    space.keys.flush();
+    space.keys.databases.flush();
     drain(space, 100);
     expect(space.memory.usedBytes - before).toBeLessThan(70_000); // the buffers for key names and events stay allocated
   });
@@ -82,14 +82,14 @@ test("memory that is queued for lazy freeing is available to new writes", () => 
   };
   const first = fill("a");
   expect(first).toBeGreaterThan(8000);
-  space.keys.flush();
+  space.keys.databases.flush();
   expect(fill("b")).toBeGreaterThan(first - 100);
   // Also test MSET, which checks for memory before it writes, and a large value, which needs contiguous
   // pages.
-  space.keys.flush();
+  space.keys.databases.flush();
   const pairs = Array.from({ length: 2000 }, (_, i) => [`m${i}`, "v".repeat(1000)]).flat();
   expect(space.run("mset", ...pairs)).toBe("+OK\r\n");
-  space.keys.flush();
+  space.keys.databases.flush();
   expect(space.run("set", "large", "v".repeat(2 * MIB))).toBe("+OK\r\n");
 });
 
@@ -102,7 +102,7 @@ test.each([
   const before = space.memory.usedBytes;
   for (let round = 0; round < rounds; round++) {
     for (let i = 0; i < keyCount; i++) space.put(`k${i}`, "v");
-    expect(space.keys.flush()).toBe(keyCount);
+    expect(space.keys.databases.flush()).toBe(keyCount);
   }
   expect(space.memory.usedBytes - before).toBeLessThan(2 * MIB);
 });
@@ -121,7 +121,7 @@ test("repeated deletions of a large value do not accumulate memory", () => {
 test("a large allocation frees only a part of a long queue", () => {
   const space = new Keyspace(5);
   for (let i = 0; i < 200_000; i++) space.put(`k${i}`, "v");
-  space.keys.flush();
+  space.keys.databases.flush();
   space.put("large", "v".repeat(16 * MIB));
-  expect(space.keys.lazyFreePendingObjects).toBeWithin(100_000, 200_000);
+  expect(space.keys.reclaim.lazyFreePendingObjects).toBeWithin(100_000, 200_000);
 });

@@ -16,7 +16,7 @@ test("at the memory limit, a command fails before it changes anything and never 
     let refused = 0;
     for (let i = 0; i < repetitions(20_000, 60_000); i++) refused += step(space, random, model) ? 0 : 1;
     expect(refused).toBeGreaterThan(100);
-    expect(space.keys.size()).toBe(model.size);
+    expect(space.keys.databases.size()).toBe(model.size);
     for (const [key, value] of model)
       if (space.value(key) !== value) throw new Error(`${key} has a wrong value`);
     expect(space.memory.bytes.length).toBeLessThanOrEqual(LIMIT);
@@ -90,7 +90,7 @@ test("command handlers get an out-of-memory error, and deleting keys still works
     for (; ; count++) space.put(`k${count}`, "v".repeat(200));
   }).toThrow(OUT_OF_MEMORY);
   expect(count).toBeGreaterThan(5000);
-  expect(space.keys.size()).toBe(count);
+  expect(space.keys.databases.size()).toBe(count);
   for (let i = 0; i < count; i++) expect(space.keys.delete(bytesOf(`k${i}`))).toBe(true);
   space.put("k", "v".repeat(200));
   expect(space.value("k")).toBe("v".repeat(200));

@@ -8,7 +8,7 @@ function scanAll(space: Keyspace, count: number, between: () => void): Map<strin
   const seen = new Map<string, number>();
   let cursor = 0n;
   do {
-    cursor = space.keys.scan(cursor, count, (key) => {
+    cursor = space.keys.databases.scan(cursor, count, (key) => {
       const name = space.text(key)!;
       seen.set(name, (seen.get(name) ?? 0) + 1);
     });
@@ -67,20 +67,20 @@ test("a scan step visits about COUNT keys", () => {
   const space = new Keyspace(4);
   for (let i = 0; i < 5000; i++) space.put(`{t}${i}`, "x");
   let visited = 0;
-  space.keys.scan(0n, 100, () => visited++);
+  space.keys.databases.scan(0n, 100, () => visited++);
   expect(visited).toBeGreaterThanOrEqual(100);
   expect(visited).toBeLessThan(160);
 });
 
 test("a scan of an empty database ends immediately, and a scan from any cursor terminates", async () => {
   const space = new Keyspace(5);
-  expect(space.keys.scan(0n, 10, () => undefined)).toBe(0n);
+  expect(space.keys.databases.scan(0n, 10, () => undefined)).toBe(0n);
   for (let i = 0; i < 500; i++) space.put(`k${i}`, "x");
   await seeded((random) => {
     for (let i = 0; i < 500; i++) {
       let cursor = (BigInt(random.below(2 ** 32)) << 32n) | BigInt(random.below(2 ** 32));
       for (let steps = 0; (steps === 0 || cursor !== 0n) && steps < 1000; steps++)
-        cursor = space.keys.scan(cursor, 50, () => undefined);
+        cursor = space.keys.databases.scan(cursor, 50, () => undefined);
       expect(cursor).toBe(0n);
     }
   });

@@ -81,7 +81,7 @@ test.each([
     pop(space, "s", model, Math.max(0, model.size - 1));
     check(space, "s", model);
     space.run("del", "s");
-    expect(space.keys.size()).toBe(0);
+    expect(space.keys.databases.size()).toBe(0);
   });
 });
 

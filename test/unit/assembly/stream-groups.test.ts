@@ -181,8 +181,8 @@ test(
         model.check();
       }
       const { keys, memory } = model.master;
-      keys.flushAll();
-      while (keys.release(1000)) continue;
+      keys.databases.flushAll();
+      while (keys.reclaim.release(1000)) continue;
       expect(memory.wasm.rdbVersionForStreams()).toBe(10);
     }),
   120_000,

@@ -11,7 +11,7 @@ function someKey(random: Random, tag: string, range: number): string {
 }
 
 function check(space: Keyspace, model: ReadonlyMap<string, string>): void {
-  expect(space.keys.size()).toBe(model.size);
+  expect(space.keys.databases.size()).toBe(model.size);
   for (const [key, value] of model) {
     const got = space.value(key);
     if (got !== value) throw new Error(`${key}: got ${got}, expected ${value}`);
@@ -55,19 +55,19 @@ test("deleting many keys of one slot frees all of their memory", () => {
   const space = new Keyspace(7);
   const slot = space.memory.slotOf((space.request("get", "{tag}"), space.args.at(1)));
   space.put("{tag}first", "x");
-  space.keys.keysInSlot(slot, 1, () => undefined);
+  space.keys.slots.keysInSlot(slot, 1, () => undefined);
   space.keys.delete(bytesOf("{tag}first"));
   const before = space.memory.usedBytes;
   for (let i = 0; i < count; i++) space.put(`{tag}${i}`, "value");
-  expect(space.keys.countInSlot(slot)).toBe(count);
+  expect(space.keys.slots.countInSlot(slot)).toBe(count);
   let seen = 0;
-  space.keys.keysInSlot(slot, 50, () => seen++);
+  space.keys.slots.keysInSlot(slot, 50, () => seen++);
   expect(seen).toBe(50);
   for (let i = 0; i < count - 10; i++) space.keys.delete(bytesOf(`{tag}${i}`));
   expect(space.memory.usedBytes - before).toBeLessThan(4096);
-  expect(space.keys.flushSlot(slot)).toBe(10);
-  expect(space.keys.size()).toBe(0);
-  while (space.keys.release(64)) continue;
+  expect(space.keys.slots.flushSlot(slot)).toBe(10);
+  expect(space.keys.databases.size()).toBe(0);
+  while (space.keys.reclaim.release(64)) continue;
   expect(space.memory.usedBytes).toBe(before);
 });
 
@@ -77,23 +77,23 @@ test("databases are independent, and flushing frees all memory", () => {
   space.memory.database = 5;
   space.put("a", "1");
   space.memory.database = 0;
-  space.keys.flushAll();
-  while (space.keys.release(64)) continue;
+  space.keys.databases.flushAll();
+  while (space.keys.reclaim.release(64)) continue;
   const before = space.memory.usedBytes;
   for (let i = 0; i < 20_000; i++) space.put(`k${i}`, "v".repeat(i % 90), i % 3 === 0 ? 2_000_000 : 0);
   space.memory.database = 5;
   space.put("only here", "5");
-  expect(space.keys.size(0)).toBe(20_000);
-  expect(space.keys.size()).toBe(1);
+  expect(space.keys.databases.size(0)).toBe(20_000);
+  expect(space.keys.databases.size()).toBe(1);
   expect(space.value("k1")).toBeUndefined();
-  space.keys.swap(0, 5);
+  space.keys.databases.swap(0, 5);
   expect(space.value("k1")).toBe("v");
-  expect(space.keys.expiring()).toBe(6667);
-  expect(space.keys.flush()).toBe(20_000);
-  expect(space.keys.expiring()).toBe(0);
-  expect(space.keys.size(0)).toBe(1);
-  space.keys.flushAll();
-  while (space.keys.release(64)) continue;
+  expect(space.keys.expiry.expiring()).toBe(6667);
+  expect(space.keys.databases.flush()).toBe(20_000);
+  expect(space.keys.expiry.expiring()).toBe(0);
+  expect(space.keys.databases.size(0)).toBe(1);
+  space.keys.databases.flushAll();
+  while (space.keys.reclaim.release(64)) continue;
   expect(space.memory.usedBytes).toBe(before);
 });
 
@@ -104,7 +104,7 @@ test("RANDOMKEY samples uniformly", () => {
   for (let i = 0; i < 50; i++) space.put(`k${i}`, "x");
   const drawn = new Map<string, number>();
   for (let i = 0; i < 100_000; i++) {
-    const key = space.text(space.keys.random())!;
+    const key = space.text(space.keys.databases.random())!;
     drawn.set(key, (drawn.get(key) ?? 0) + 1);
   }
   expect(drawn.size).toBe(100);

@@ -132,10 +132,10 @@ test("SCAN with TYPE counts a hit for each key whose type it checks", async () =
     ours.run(...args);
   }
   const counted = async (...args: string[]): Promise<{ theirs: Count; own: Count }> => {
-    const [theirs, own] = [await redisLookups(), ours.keys.lookups];
+    const [theirs, own] = [await redisLookups(), ours.keys.databases.lookups];
     await redis.reply(...args);
     ours.run(...args);
-    const { hits, misses } = ours.keys.lookups;
+    const { hits, misses } = ours.keys.databases.lookups;
     return { theirs: delta(theirs, await redisLookups()), own: delta([own.hits, own.misses], [hits, misses]) };
   };
   for (const [options, hits] of [

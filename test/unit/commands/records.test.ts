@@ -199,7 +199,7 @@ test("a replica does not delete a key when its master sets an expiry in the past
   const ours = new InProcess({ keepsExpired: true });
   ours.run("SET", "k", "v");
   ours.run("PEXPIREAT", "k", "1");
-  expect(ours.keys.size()).toBe(1);
+  expect(ours.keys.databases.size()).toBe(1);
 });
 
 test("the DEL of an expired key is propagated before the command that accessed it", () => {

@@ -135,7 +135,7 @@ test("APPEND, SETRANGE, INCR and KEEPTTL keep the expiry, and SET and MSET clear
 
 test("OBJECT ENCODING reflects the commands applied to a string", () => {
   const space = new Keyspace(4);
-  const encoding = (): string | undefined => space.keys.encoding(bytesOf("k"));
+  const encoding = (): string | undefined => space.keys.inspection.encoding(bytesOf("k"));
   const after = (name: EngineName, ...args: string[]): string | undefined => {
     space.run(name, "k", ...args);
     return encoding();
@@ -173,7 +173,7 @@ test("keys and values that are too long for the compact entry layout work", () =
     expect(space.run("get", "short")).toBe(bulk(`${value}!`));
     expect(space.run("del", "short")).toBe(":1\r\n");
   }
-  expect(space.keys.size()).toBe(0);
+  expect(space.keys.databases.size()).toBe(0);
 });
 
 test("a string built by many APPENDs has the correct contents", () => {
@@ -204,12 +204,12 @@ test("RENAME and COPY preserve the value, encoding and expiry", () => {
   expect(space.value("b")).toBe("old");
   expect(space.keys.rename(a, b)).toBe(true);
   expect(space.keys.rename(a, b)).toBe(false);
-  expect(space.keys.size()).toBe(1);
+  expect(space.keys.databases.size()).toBe(1);
   space.memory.database = 3;
-  expect([space.value("b"), space.keys.encoding(b), space.keys.expireAtMs(b)]).toEqual([
+  expect([space.value("b"), space.keys.inspection.encoding(b), space.keys.expireAtMs(b)]).toEqual([
     "12",
     "int",
     4_000_000,
   ]);
-  expect(space.keys.expiring()).toBe(1);
+  expect(space.keys.expiry.expiring()).toBe(1);
 });

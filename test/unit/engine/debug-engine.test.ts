@@ -80,7 +80,7 @@ test.each([
 test("a hash that a handler wrote under a higher hash-max-listpack-value passes the checks", () => {
   const space = populatedKeyspace();
   space.memory.setU32(abi.STATE_HASH_MAX_VALUE, 200);
-  space.keys.setField(bytesOf("hash"), slice(space, bytesOf("field")), bytesOf("x".repeat(150)));
+  space.keys.values.setField(bytesOf("hash"), slice(space, bytesOf("field")), bytesOf("x".repeat(150)));
   space.memory.setU32(abi.STATE_HASH_MAX_VALUE, 64);
   space.run("exists", "hash");
 });

@@ -84,7 +84,7 @@ class Fixture {
 
   /** Deletes all keys and returns the bytes in use. */
   settle(): number {
-    this.keys.flushAll();
+    this.keys.databases.flushAll();
     while (this.memory.wasm.releaseWaiting(1e6) !== 0);
     return this.memory.usedBytes;
   }
@@ -144,13 +144,13 @@ describe("serialized collections", () => {
         const found = new Set<string>();
         for (const form of randomForms(random)) {
           fixture.restore(form);
-          found.add(`${fixture.digest()} ${fixture.keys.encoding(fixture.key)}`);
+          found.add(`${fixture.digest()} ${fixture.keys.inspection.encoding(fixture.key)}`);
           const dumped = hex(fixture.dump());
           fixture.restore(fixture.dump().subarray(0, -10));
           expect(fixture.digest()).toBe([...found][0]!.split(" ")[0]!);
           fixture.load(form, 1 + random.below(30));
           if (!dumped.startsWith("02")) expect(hex(fixture.dump())).toBe(dumped);
-          found.add(`${fixture.digest()} ${fixture.keys.encoding(fixture.key)}`);
+          found.add(`${fixture.digest()} ${fixture.keys.inspection.encoding(fixture.key)}`);
         }
         expect([...found]).toHaveLength(1);
       }

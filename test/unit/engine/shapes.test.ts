@@ -9,13 +9,13 @@ test("hash table statistics report elements, buckets and chain lengths", () => {
   const space = new Keyspace(1);
   for (let i = 0; i < 5000; i++) space.put(`{t}${i}`, "v");
   space.put("other", "v");
-  const { tables, elements, buckets, longest, byLines } = space.keys.tableShape(0);
+  const { tables, elements, buckets, longest, byLines } = space.keys.inspection.tableShape(0);
   expect([tables, elements]).toEqual([2, 5001]);
   expect(byLines.reduce((sum, count) => sum + count, 0)).toBe(buckets);
   expect(elements / buckets).toBeGreaterThan(7);
   expect(elements / buckets).toBeLessThan(10);
   expect(longest).toBeGreaterThanOrEqual(10);
-  expect(space.keys.tableShape(3)).toEqual({
+  expect(space.keys.inspection.tableShape(3)).toEqual({
     tables: 0,
     elements: 0,
     buckets: 0,
@@ -30,8 +30,9 @@ test("only hashtable-encoded values have hash table statistics", () => {
   space.run("sadd", "set", ...members);
   space.run("rpush", "list", ...members);
   space.put("small", "1");
-  expect(space.keys.valueShape(bytesOf("set"))?.elements).toBe(1000);
-  for (const key of ["list", "small", "nosuch"]) expect(space.keys.valueShape(bytesOf(key))).toBeUndefined();
+  expect(space.keys.inspection.valueShape(bytesOf("set"))?.elements).toBe(1000);
+  for (const key of ["list", "small", "nosuch"])
+    expect(space.keys.inspection.valueShape(bytesOf(key))).toBeUndefined();
 });
 
 test("heap statistics report blocks per size class and pages of large blocks", () => {
@@ -55,7 +56,7 @@ test("listpack statistics report each element of a small hash with its offset an
   space.memory.setU32(abi.STATE_HASH_MAX_VALUE, 64);
   const long = "x".repeat(60);
   space.run("hset", "hash", "field", "1000", "f", long);
-  const elements = space.keys.packedElements(bytesOf("hash"));
+  const elements = space.keys.inspection.packedElements(bytesOf("hash"));
   expect(elements.map(({ text }) => Buffer.from(text).toString())).toEqual(["field", "1000", "f", long]);
   // The header takes 6 bytes. Each element is at least one byte longer than its body.
   expect(elements.map(({ offset, bytes }) => [offset, bytes])).toEqual([
@@ -65,20 +66,23 @@ test("listpack statistics report each element of a small hash with its offset an
     [19, 62],
   ]);
   space.put("string", "1");
-  for (const key of ["string", "nosuch"]) expect(space.keys.packedElements(bytesOf(key))).toEqual([]);
+  for (const key of ["string", "nosuch"])
+    expect(space.keys.inspection.packedElements(bytesOf(key))).toEqual([]);
 });
 
 test("quicklist statistics report the nodes, and show that the middle nodes are compressed", () => {
   const space = new Keyspace(1);
   space.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, -2);
   space.run("rpush", "short", "a", "b");
-  expect(space.keys.listNodes(bytesOf("short"))).toEqual([{ elements: 2, bytes: 13, compressedBytes: 0 }]);
+  expect(space.keys.inspection.listNodes(bytesOf("short"))).toEqual([
+    { elements: 2, bytes: 13, compressedBytes: 0 },
+  ]);
   for (let i = 0; i < 10_000; i++) space.run("rpush", "long", `element ${i} of a list`);
-  const nodes = space.keys.listNodes(bytesOf("long"));
+  const nodes = space.keys.inspection.listNodes(bytesOf("long"));
   expect(nodes.reduce((sum, { elements }) => sum + elements, 0)).toBe(10_000);
   expect(nodes[0]!.compressedBytes).toBe(0);
   const middle = nodes[nodes.length >> 1]!;
   expect(middle.compressedBytes).toBeGreaterThan(0);
   expect(middle.compressedBytes).toBeLessThan(middle.bytes);
-  expect(space.keys.listNodes(bytesOf("nosuch"))).toEqual([]);
+  expect(space.keys.inspection.listNodes(bytesOf("nosuch"))).toEqual([]);
 });

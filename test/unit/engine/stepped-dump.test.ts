@@ -58,7 +58,7 @@ class Fixture extends BigValues {
       () => this.run("rpush", other, ...Array.from({ length: 900 }, () => random.bytes(30).toString("hex"))),
       () => this.run("lpop", other, "700"),
       () => this.run("del", other),
-      () => this.keys.release(50),
+      () => this.keys.reclaim.release(50),
       () => {
         if (memory.beginDefrag()) while (memory.defrag(3000) && random.chance(0.97)) continue;
         memory.endDefrag();
@@ -109,7 +109,7 @@ describe("an incremental DUMP", () => {
           fixture.fill(`${key} gone`);
         }
         for (const key of keys) fixture.run("del", `${key} gone`);
-        while (fixture.keys.release(1000)) continue;
+        while (fixture.keys.reclaim.release(1000)) continue;
         const run = (key: string) => {
           fixture.rdb.compression = random.chance(0.7);
           const expected = fixture.dumpAtOnce(key);
@@ -141,8 +141,8 @@ describe("an incremental DUMP", () => {
         }
         expect(all.some(({ dump }) => dump.state === "complete")).toBe(true);
         movedCount += fixture.memory.takeMovedCount();
-        fixture.keys.flushAll();
-        while (fixture.keys.release(1000)) continue;
+        fixture.keys.databases.flushAll();
+        while (fixture.keys.reclaim.release(1000)) continue;
       }
       expect(movedCount).toBeGreaterThan(1000);
     });
@@ -158,7 +158,7 @@ describe("an incremental DUMP", () => {
       };
       const removals: (() => void)[] = [
         () => fixture.run("del", "key"),
-        () => fixture.keys.flushAll(),
+        () => fixture.keys.databases.flushAll(),
         () => memory.wasm.flushSlot(memory.slotOf(fixture.slice("key"))),
         () => (memory.nowMs = 2_000_001),
         () => memory.wasm.swapDatabases(DATABASE, 0),
@@ -166,7 +166,7 @@ describe("an incremental DUMP", () => {
       ];
       for (const remove of removals) {
         for (let steps = 0; steps < 8; steps++) {
-          fixture.keys.flushAll();
+          fixture.keys.databases.flushAll();
           put();
           const dump = fixture.begin("key")!;
           for (let i = 0; i < steps; i++) if (dump.state === "open") dump.step(1);
@@ -178,8 +178,8 @@ describe("an incremental DUMP", () => {
         }
       }
       const used = (): number => {
-        fixture.keys.flushAll();
-        while (fixture.keys.release(1000)) continue;
+        fixture.keys.databases.flushAll();
+        while (fixture.keys.reclaim.release(1000)) continue;
         return memory.usedBytes;
       };
       const abortDumps = (): number => {
@@ -207,6 +207,6 @@ describe("an incremental DUMP", () => {
     expect(dump.state).toBe("complete");
     dump.close();
     expect(fixture.memory.getF64(abi.STATE_HITS)).toBe(hits);
-    expect(fixture.keys.accessClock(bytesOf("key"))).not.toBe(77);
+    expect(fixture.keys.clocks.accessClock(bytesOf("key"))).not.toBe(77);
   });
 });

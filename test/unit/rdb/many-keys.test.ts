@@ -37,7 +37,7 @@ class Files extends RdbFileFuzzer {
     }
     reader.abandon();
     const found = `${outcome} ${sink.keys} ${Buffer.from(rdb.digest()).toString("hex")}`;
-    keys.flushAll();
+    keys.databases.flushAll();
     return found;
   }
 }
@@ -86,7 +86,7 @@ test("a long string is loaded incrementally from chunks of any size", () => {
   keys.setString(Buffer.from("a"), value);
   keys.setString(Buffer.from("b"), Buffer.from("x"));
   const expected = ` 2 ${Buffer.from(rdb.digest()).toString("hex")}`;
-  keys.flushAll();
+  keys.databases.flushAll();
   for (const size of [997, 32_768, 262_144, file.length]) expect(files.load(file, size, {})).toBe(expected);
   expect(files.load(file, 32_768, { shouldKeep: () => false })).toBe(` 0 ${"0".repeat(40)}`);
   const used = Array.from({ length: 6 }, () => {

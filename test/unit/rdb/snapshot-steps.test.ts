@@ -26,9 +26,12 @@ class Fixture extends BigValues {
     const { keys, rdb } = this;
     const source = {
       databases: () => [DATABASE],
-      sizes: (database: number) => ({ keys: keys.size(database), expires: keys.expiring(database) }),
+      sizes: (database: number) => ({
+        keys: keys.databases.size(database),
+        expires: keys.expiry.expiring(database),
+      }),
       begin: (database: number, slot: number) =>
-        keys.countInSlot(slot, database) === 0 ? undefined : rdb.beginSlot(database, slot),
+        keys.slots.countInSlot(slot, database) === 0 ? undefined : rdb.beginSlot(database, slot),
     };
     const write = (piece: Uint8Array): void => {
       this.pieces.push(piece.slice());
@@ -90,7 +93,7 @@ class Fixture extends BigValues {
         if (memory.beginDefrag()) while (memory.defrag(3000) && random.chance(0.97)) continue;
         memory.endDefrag();
       },
-      () => void this.keys.release(50),
+      () => void this.keys.reclaim.release(50),
       () => {
         this.run("del", key); // like an expiry, this does not call `prepare`
         return key;
@@ -166,7 +169,7 @@ test("aborting a snapshot in the middle of a large value leaks no memory", () =>
     for (let steps = random.below(40); steps > 0 && !snapshot.isDone; steps--) fixture.step(snapshot);
     for (const key of BIG) fixture.run("del", key);
     snapshot.close();
-    while (fixture.keys.release(1000)) continue;
+    while (fixture.keys.reclaim.release(1000)) continue;
     // An earlier XREADGROUP may have left a large buffer of commands to propagate. Run another stream
     // command, which replaces that buffer.
     fixture.run("xadd", "{t}small stream", "*", "field", "value");

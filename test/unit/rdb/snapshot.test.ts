@@ -33,8 +33,11 @@ class Fixture {
 
   begin(): Snapshot {
     const source: SnapshotSource = {
-      databases: () => [0, 1, 2, 3].filter((database) => this.keys.size(database) > 0),
-      sizes: (database) => ({ keys: this.keys.size(database), expires: this.keys.expiring(database) }),
+      databases: () => [0, 1, 2, 3].filter((database) => this.keys.databases.size(database) > 0),
+      sizes: (database) => ({
+        keys: this.keys.databases.size(database),
+        expires: this.keys.expiry.expiring(database),
+      }),
       begin: (database, slot) => this.rdb.beginSlot(database, slot),
     };
     const checksum = (crc: bigint, piece: Uint8Array): bigint => this.rdb.crc64(crc, piece);
@@ -148,7 +151,7 @@ describe("a snapshot", () => {
         }
       };
       const swap = (a: number, b: number): void => {
-        fixture.keys.swap(a, b);
+        fixture.keys.databases.swap(a, b);
         fixture.snapshot?.onSwapped(a, b);
         const swapped = new Map([[a, b], [b, a]]); // prettier-ignore
         const entries = Array.from(model, ([name, value]) => {
@@ -167,7 +170,7 @@ describe("a snapshot", () => {
         change(30);
         if (random(40) === 0) {
           expect(snapshot.writeDatabase(1, () => true)).toBe(true);
-          fixture.keys.flush(1);
+          fixture.keys.databases.flush(1);
           for (const key of model.keys()) if (key.startsWith("1/")) model.delete(key);
         }
         if (random(10) === 0) swap(random(3), random(3));

@@ -48,7 +48,7 @@ export function seriesSections(
           expires,
           avg_ttl: Math.floor(averageTtlMs),
           ...(parts.config.text("compat-version") === "8" && {
-            subexpiry: parts.keys.expiringHashes(database),
+            subexpiry: parts.keys.expiry.expiringHashes(database),
           }),
         },
       ]),
@@ -94,8 +94,8 @@ export function latencyOf(stats: Stats, id: number): ReturnType<Administration["
 export function databaseSizes({ config, keys }: SeriesParts): readonly DatabaseSize[] {
   return Array.from({ length: config.number("databases") }, (_, database) => ({
     database,
-    keys: keys.size(database),
-    expires: keys.expiring(database),
-    averageTtlMs: keys.averageTtlMs(database),
+    keys: keys.databases.size(database),
+    expires: keys.expiry.expiring(database),
+    averageTtlMs: keys.expiry.averageTtlMs(database),
   })).filter((line) => line.keys > 0);
 }

@@ -18,9 +18,9 @@ export function resetStatistics(parts: ResetParts): void {
   stats.reset(memory.usedBytes);
   stats.peakMemoryAtMs = memory.nowMs;
   parts.commandLogs.slow.resetTotals();
-  keys.resetLookups();
-  keys.resetLazyFreed();
-  keys.resetExpiredFields();
+  keys.databases.resetLookups();
+  keys.reclaim.resetLazyFreed();
+  keys.expiry.resetExpiredFields();
   defrag.resetStatistics();
   changes.expiredKeys = 0;
   changes.evictedKeys = 0;
@@ -31,7 +31,7 @@ export function resetStatistics(parts: ResetParts): void {
 
 export function statsFields(parts: StatsParts): readonly Field[] {
   const { changes, defrag, eviction, migration, pubsub, stats, tracking } = parts;
-  const { lookups } = parts.keys;
+  const { lookups } = parts.keys.databases;
   const { totals } = stats;
   const { currentExceededMs } = eviction;
   const kilobytes = (rate: Parameters<Stats["rate"]>[0]): string => (stats.rate(rate) / 1024).toFixed(2);
@@ -51,7 +51,7 @@ export function statsFields(parts: StatsParts): readonly Field[] {
     ["sync_full", totals.fullSyncs],
     ["sync_partial_ok", totals.partialSyncs],
     ["sync_partial_err", totals.partialSyncsRefused],
-    ["expired_subkeys", parts.keys.expiredFields],
+    ["expired_subkeys", parts.keys.expiry.expiredFields],
     ["expired_keys", changes.expiredKeys],
     ["expired_stale_perc", (totals.expiredFraction * 100).toFixed(2)],
     ["expired_time_cap_reached_count", totals.expireTimeCapCount],

@@ -57,7 +57,7 @@ export class ImportMemory {
 
   #canEvict(size: ImportSize): boolean {
     const { keys } = this.parts.keyspace;
-    if (size.announcedBytes === 0) return keys.size(IMPORTING_DATABASE) <= keys.size(0);
+    if (size.announcedBytes === 0) return keys.databases.size(IMPORTING_DATABASE) <= keys.databases.size(0);
     return (size.canEvict ??= this.#wouldFit());
   }
 
@@ -84,18 +84,18 @@ export class ImportMemory {
     memory.database = 0;
     keys.asStored(() => {
       for (let i = 0; i < SAMPLED_KEYS; i++) {
-        const found = keys.random();
+        const found = keys.databases.random();
         if (found === undefined) return;
         const key = keys.bytesOf(found);
         memory.slot = keys.slotOf(key);
         if (!keys.expireAtMs(key)) continue;
-        bytes += keys.memoryUsage(key, SAMPLED_ELEMENTS) ?? 0;
+        bytes += keys.inspection.memoryUsage(key, SAMPLED_ELEMENTS) ?? 0;
         count++;
       }
     });
     memory.database = database;
     memory.slot = slot;
-    return (bytes / Math.max(1, count)) * keys.expiring(0);
+    return (bytes / Math.max(1, count)) * keys.expiry.expiring(0);
   }
 
   /** Frees only keys that are no longer served. Returns true if that was enough. */
@@ -103,7 +103,8 @@ export class ImportMemory {
     const { eviction, keyspace } = this.parts;
     let hasMore = true;
     while (hasMore && eviction.isOverLimit)
-      hasMore = keyspace.keys.release(RELEASE_BUDGET) || eviction.reclaimers.some((task) => task.step());
+      hasMore =
+        keyspace.keys.reclaim.release(RELEASE_BUDGET) || eviction.reclaimers.some((task) => task.step());
     return !eviction.isOverLimit;
   }
 }

@@ -72,7 +72,7 @@ export class ImportStaging {
     exportTracker.onSlotsLost(slots);
     const nonEmpty = slots.filter((slot) =>
       [IMPORTING_DATABASE, EXPORTED_DATABASE].some(
-        (database) => keyspace.keys.countInSlot(slot, database) > 0,
+        (database) => keyspace.keys.slots.countInSlot(slot, database) > 0,
       ),
     );
     if (nonEmpty.length === 0) return true;
@@ -122,13 +122,13 @@ export class ImportStaging {
     this.run(() => this.parts.dispatcher.receive(stream, requests));
   }
 
-  /** Makes the keys visible, once nodes.conf records the ownership. Throws OUT_OF_MEMORY (Keys.moveSlot). */
+  /** Makes the keys visible, once nodes.conf records the ownership. Throws OUT_OF_MEMORY (Slots.moveSlot). */
   commit(slots: readonly number[]): void {
     if (slots.length === 0) return;
     const { importInvalidations, blocking, changes, cron, frame, keyspace, snapshots } = this.parts;
     frame.run(() => {
       snapshots.moving(slots, IMPORTING_DATABASE, 0);
-      for (const slot of slots) keyspace.keys.moveSlot(slot, IMPORTING_DATABASE, 0);
+      for (const slot of slots) keyspace.keys.slots.moveSlot(slot, IMPORTING_DATABASE, 0);
       importInvalidations.add(slots);
       blocking.onSlotsImported(bitmapOf(slots));
       cron.wake();
@@ -182,11 +182,11 @@ export class ImportStaging {
   recover(): void {
     const { keys } = this.parts.keyspace;
     this.parts.exportTracker.deletions.resume();
-    if (keys.size(IMPORTING_DATABASE) === 0) return;
+    if (keys.databases.size(IMPORTING_DATABASE) === 0) return;
     const owned: number[] = [];
     const unowned: number[] = [];
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
-      if (keys.countInSlot(slot, IMPORTING_DATABASE) === 0) continue;
+      if (keys.slots.countInSlot(slot, IMPORTING_DATABASE) === 0) continue;
       (this.cluster?.ownershipOf(slot) === "self" ? owned : unowned).push(slot);
     }
     this.commit(owned);
@@ -225,9 +225,9 @@ export class ImportSnapshotLoader {
     };
     const add = (keyInfo: RdbKey, request: Uint8Array): void => {
       this.#lastAddedKey = keyInfo.key;
-      const clock = keys.clockFor(keyInfo);
+      const clock = keys.clocks.clockFor(keyInfo);
       if (clock === undefined) run(request);
-      else keys.withAccessClock(clock, () => run(request));
+      else keys.clocks.withAccessClock(clock, () => run(request));
     };
     // Of the values that become a RESTORE, only streams can have a version that some replica cannot read.
     const convert = ({ key }: RdbKey, version: number): Uint8Array | undefined =>
@@ -283,7 +283,7 @@ export class ImportSnapshotLoader {
     this.#reader.feed(bytes);
     this.#size.stagedBytes += Math.max(0, keyspace.memory.usedBytes - usedBytes);
     // A full node accepts empty slots.
-    const hasData = this.#reader.isInsideValue || keyspace.keys.size(IMPORTING_DATABASE) > 0;
+    const hasData = this.#reader.isInsideValue || keyspace.keys.databases.size(IMPORTING_DATABASE) > 0;
     if (hasData) this.importMemory.makeRoom(this.#size, this.done);
     if (this.done) this.importMemory.loading.delete(this.#size);
   }

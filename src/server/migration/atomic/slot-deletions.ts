@@ -41,9 +41,9 @@ export class SlotDeletions {
   /** After startup or promotion, continues the deletions of the last run or the former master. */
   resume(): void {
     const { keys } = this.parts.keyspace;
-    if (keys.size(this.database) === 0) return;
+    if (keys.databases.size(this.database) === 0) return;
     for (let slot = 0; slot < SLOT_COUNT; slot++)
-      if (keys.countInSlot(slot, this.database) > 0) this.#slots.add(slot);
+      if (keys.slots.countInSlot(slot, this.database) > 0) this.#slots.add(slot);
   }
 
   /** Deletes a few keys. Returns true if more remain. */
@@ -94,11 +94,11 @@ export class SlotDeletions {
     memory.slot = slot;
     // No export's log and no client needs the key names, so drop the whole slot.
     if (!changes.log.wantsSlot(slot) && !hasListeners) {
-      changes.sinceSave += keys.flushSlot(slot);
+      changes.sinceSave += keys.slots.flushSlot(slot);
       return this.#onSlotEmptied(slot);
     }
     const deleted: Uint8Array[] = [];
-    keys.keysInSlot(slot, STEP_KEYS, (key) => deleted.push(memory.copy(key)));
+    keys.slots.keysInSlot(slot, STEP_KEYS, (key) => deleted.push(memory.copy(key)));
     // Expiring these keys is the new owner's job.
     memory.withExpired(EXPIRED_ALIVE, () => {
       for (const key of deleted) keys.delete(key);
@@ -112,6 +112,6 @@ export class SlotDeletions {
   #onSlotEmptied(slot: number): void {
     const { keys } = this.parts.keyspace;
     this.#slots.delete(slot);
-    if (keys.size(this.database) === 0) keys.flush(this.database); // frees the empty hashtables
+    if (keys.databases.size(this.database) === 0) keys.databases.flush(this.database); // frees the empty hashtables
   }
 }

@@ -489,7 +489,8 @@ export class NodeSlotMigrations implements SlotMigrations {
     const isServed = (slot: number): boolean =>
       state.slots.owner(slot) === state.myself || state.slots.importing.has(slot);
     const hasKeys = (slot: number): boolean =>
-      keys.countInSlot(slot, EXPORTED_DATABASE) > 0 || (!isServed(slot) && keys.countInSlot(slot, 0) > 0);
+      keys.slots.countInSlot(slot, EXPORTED_DATABASE) > 0 ||
+      (!isServed(slot) && keys.slots.countInSlot(slot, 0) > 0);
     if ((isMaster && slots.some(hasKeys)) || this.#firstExporting(slots) !== undefined) return;
     this.#pendingCleanup.delete(slots);
     exportTracker.clearLeaving(slots);

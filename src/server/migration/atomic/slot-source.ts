@@ -119,7 +119,7 @@ export class SlotSource {
   }
 
   begin(): void {
-    const slots = this.spec.slots.filter((slot) => this.parts.keys.countInSlot(slot, 0) > 0);
+    const slots = this.spec.slots.filter((slot) => this.parts.keys.slots.countInSlot(slot, 0) > 0);
     const sum = new MemorySum(this.parts.keys, this.machine.canStop ? slots : []);
     const endAtMs = monotonicMs() + MAX_MEASUREMENT_MS;
     const measure = (): void => {
@@ -252,7 +252,7 @@ export class SlotSource {
   #startSnapshot(): void {
     const { changes, keys, snapshots } = this.parts;
     const { source } = snapshots;
-    const keyCount = this.spec.slots.reduce((sum, slot) => sum + keys.countInSlot(slot, 0), 0);
+    const keyCount = this.spec.slots.reduce((sum, slot) => sum + keys.slots.countInSlot(slot, 0), 0);
     changes.flush(); // the snapshot includes all earlier writes
     changes.log.add(this.#log);
     this.#logReader = this.#log.open("target");

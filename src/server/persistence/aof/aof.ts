@@ -331,7 +331,7 @@ export class NodeAof implements AppendOnly {
     this.rotation.setState("waiting");
     try {
       // An empty base is quick to write, and keeps the discarded keys from returning after a crash.
-      if (this.parts.snapshotFile.keyspace.keys.total() === 0) return this.#writeFirstBase();
+      if (this.parts.snapshotFile.keyspace.keys.databases.total() === 0) return this.#writeFirstBase();
     } catch (error) {
       this.parts.log.warn(`Error writing initial AOF base file: ${dataErrorText(error)}`);
     }

@@ -154,7 +154,7 @@ for (const kind of ["atomic", "key-by-key"]) {
     else await migrateKeyByKey(bed.cluster, source, target, 0);
     await expectSurvivors(bed.sim, target, bed.server("r1a"));
     await bed.until(
-      () => ["m0", "r0a"].every((name) => !bed.server(name).node!.keys.hasExpiringFields),
+      () => ["m0", "r0a"].every((name) => !bed.server(name).node!.keys.expiry.hasExpiringFields),
       10_000,
     );
   });

@@ -15,12 +15,12 @@ test.each([
     for (let i = 0; i < hashes; i++) engine.fill(`h${i}`, "f", fields, 10);
     engine.memory.nowMs += 11;
     for (let hasMore = true; hasMore;) {
-      engine.keys.resetExpiredFields();
-      hasMore = engine.keys.expireFields(100);
-      expect(engine.keys.expiredFields).toBeLessThanOrEqual(100);
+      engine.keys.expiry.resetExpiredFields();
+      hasMore = engine.keys.expiry.expireFields(100);
+      expect(engine.keys.expiry.expiredFields).toBeLessThanOrEqual(100);
       engine.memory.takeEvents(() => {});
     }
-    expect([engine.keys.size(0), engine.keys.hasExpiringFields]).toEqual([0, false]);
+    expect([engine.keys.databases.size(0), engine.keys.expiry.hasExpiringFields]).toEqual([0, false]);
     return engine.memory.usedBytes;
   });
   expect(usedBytes[2]).toBe(usedBytes[1]!);
@@ -33,7 +33,7 @@ test("one small step finds the only due field in a large hash among many hashes"
   engine.memory.nowMs += 5;
   expect(engine.expireAll()).toEqual([]);
   engine.memory.nowMs += 1;
-  expect(engine.keys.expireFields(10)).toBe(false);
+  expect(engine.keys.expiry.expireFields(10)).toBe(false);
   expect(engine.run("DBSIZE").records).toEqual([["HDEL", "h500", "f777"]]);
 });
 
@@ -56,27 +56,31 @@ test("SORT does not see an expired field", () => {
 
 test("the schedule follows MOVE, SWAPDB, overwrites, key expiry and flushes", () => {
   const engine = new Engine();
-  const counts = (): number[] => [0, 1, 2].map((database) => engine.keys.expiringHashes(database));
+  const counts = (): number[] => [0, 1, 2].map((database) => engine.keys.expiry.expiringHashes(database));
   for (const key of "abcdef") engine.fill(`{t}${key}`, "f", 200, 10);
   engine.ask("SET", "{t}a", 1);
   engine.ask("PEXPIRE", "{t}b", 1);
   engine.ask("MOVE", "{t}c", 1);
   engine.ask("MOVE", "{t}d", 2);
-  engine.keys.swap(0, 1);
+  engine.keys.databases.swap(0, 1);
   expect(counts()).toEqual([1, 3, 1]);
-  engine.keys.flush(2);
+  engine.keys.databases.flush(2);
   engine.check();
   engine.memory.nowMs += 11;
   expect(engine.expireAll()).toContainEqual(["DEL", "{t}b"]);
-  expect([counts(), engine.keys.total(), engine.keys.expiredFields]).toEqual([[0, 0, 0], 1, 600]);
+  expect([counts(), engine.keys.databases.total(), engine.keys.expiry.expiredFields]).toEqual([
+    [0, 0, 0],
+    1,
+    600,
+  ]);
 });
 
 test("eviction removes a hash from the schedule", () => {
   const engine = new Engine();
   for (let i = 0; i < 50; i++) engine.fill(`h${i}`, "f", 1 + i * 15, 10);
-  engine.keys.setEviction(abi.EVICT_LRU, false, 5);
-  while (engine.keys.evict(1, 16));
-  expect([engine.keys.size(0), engine.keys.hasExpiringFields]).toEqual([0, false]);
+  engine.keys.reclaim.setEviction(abi.EVICT_LRU, false, 5);
+  while (engine.keys.reclaim.evict(1, 16));
+  expect([engine.keys.databases.size(0), engine.keys.expiry.hasExpiringFields]).toEqual([0, false]);
 });
 
 test("fields in a staging database expire only after their slot has left it", () => {
@@ -89,7 +93,7 @@ test("fields in a staging database expire only after their slot has left it", ()
   expect(engine.expireAll()).toEqual([]);
   engine.memory.wasm.moveSlot(slot, abi.IMPORTING_DATABASE, 0);
   expect(engine.expireAll()).toEqual([["HDEL", "h", "f0"]]);
-  expect(engine.keys.hasExpiringFields).toBe(false);
+  expect(engine.keys.expiry.hasExpiringFields).toBe(false);
 });
 
 test("fields expire after defragmentation has moved them, their hashes and their queues", () => {
@@ -106,7 +110,7 @@ test("fields expire after defragmentation has moved them, their hashes and their
   engine.check();
   engine.memory.nowMs += 398;
   engine.expireAll();
-  expect([engine.ask("HLEN", "large"), engine.keys.size(0)]).toEqual([1500, 301]);
+  expect([engine.ask("HLEN", "large"), engine.keys.databases.size(0)]).toEqual([1500, 301]);
 });
 
 test("a hash does not change while it is being dumped, but its expired fields are hidden", () => {
@@ -124,7 +128,7 @@ test("a hash does not change while it is being dumped, but its expired fields ar
   expect(during).toEqual(before);
   engine.memory.nowMs += 1;
   engine.expireAll();
-  expect(engine.keys.size(0)).toBe(0);
+  expect(engine.keys.databases.size(0)).toBe(0);
 });
 
 test("a hash does not change while a snapshot is partway through it", () => {
@@ -140,7 +144,7 @@ test("a hash does not change while a snapshot is partway through it", () => {
   writer.close();
   engine.memory.nowMs += 1;
   engine.expireAll();
-  expect(engine.keys.size(0)).toBe(0);
+  expect(engine.keys.databases.size(0)).toBe(0);
 });
 
 test("the deletion of a field is propagated although there is no memory for its event", async () => {

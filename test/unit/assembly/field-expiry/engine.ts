@@ -33,7 +33,7 @@ export class Engine extends InProcess {
 
   /** Runs active expiry until nothing is due. Returns the propagated commands. */
   expireAll(budget = 256): readonly Record[] {
-    while (this.keys.expireFields(budget));
+    while (this.keys.expiry.expireFields(budget));
     return this.run("DBSIZE").records;
   }
 

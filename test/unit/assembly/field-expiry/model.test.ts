@@ -153,7 +153,7 @@ class Run {
     const expiring = [...this.#model.values()].filter((hash) =>
       [...hash.values()].some(({ atMs }) => atMs < Infinity),
     );
-    expect(this.master.keys.expiringHashes(0)).toBe(expiring.length);
+    expect(this.master.keys.expiry.expiringHashes(0)).toBe(expiring.length);
     expect(this.replica.rdb.digest()).toEqual(this.master.rdb.digest());
     this.master.check();
   }

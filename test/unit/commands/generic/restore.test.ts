@@ -80,7 +80,7 @@ class Both {
     const state = {
       counted,
       found,
-      size: side.keys.size(),
+      size: side.keys.databases.size(),
       clock: memory.wasm.clockOf(key, 1, abi.LOOKUP_NO_TOUCH),
       expiry: memory.wasm.expireAtOf(key, 1, abi.LOOKUP_PEEK),
       value:
@@ -386,10 +386,10 @@ describe("RESTORE's fast path and handler agree", () => {
         reply = JSON.stringify(plain(engine.run("SET", `${size}:${i}`, "x".repeat(size)).reply.value));
     let refused = 0;
     for (const [i, value] of values.entries()) {
-      const keys = engine.keys.size();
+      const keys = engine.keys.databases.size();
       const isDone = !restore(`k${i}`, value).includes("OOM");
       if (!isDone) refused++;
-      expect(engine.keys.size()).toBe(keys + (isDone ? 1 : 0));
+      expect(engine.keys.databases.size()).toBe(keys + (isDone ? 1 : 0));
     }
     expect(refused).toBeGreaterThan(1);
     for (let i = 0; i < 1000; i++) engine.run("DEL", `60000:${i}`, `1000:${i}`);

@@ -24,7 +24,7 @@ test("POPULATE keeps existing keys and does not affect a snapshot in progress", 
   const next = bareNode(scope, ALLOWED);
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
   loadDump(next);
-  expect(next.keys.size(0)).toBe(20_001);
+  expect(next.keys.databases.size(0)).toBe(20_001);
 });
 
 test("POPULATE aborts a transaction that watches a created key", () => {

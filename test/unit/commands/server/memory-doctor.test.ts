@@ -24,7 +24,7 @@ test("MEMORY DOCTOR reports unused engine memory and a high peak", () => {
   expect(peer.ask("MEMORY", "DOCTOR")).toMatch(HEALTHY);
   peer.ask("DEBUG", "POPULATE", "100000");
   peer.ask("FLUSHALL");
-  while (node.keys.release(10_000)) continue;
+  while (node.keys.reclaim.release(10_000)) continue;
   for (let i = 0; i < 10; i++) peer.ask("SET", `k${i}`, "x".repeat(1_000_000));
   const findings = peer.ask("MEMORY", "DOCTOR");
   expect(findings).toContain(" of the engine's memory is unused");

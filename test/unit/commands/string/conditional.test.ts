@@ -57,6 +57,6 @@ test("MSETEX stores no key if memory does not suffice for all keys", () => {
     const reply = ask(engine, "MSETEX", 10, ...pairs.flat(), "EX", 100);
     if (reply === 1) continue;
     expect(reply).toStartWith("-OOM");
-    return expect(engine.keys.size()).toBe(stored);
+    return expect(engine.keys.databases.size()).toBe(stored);
   }
 });

@@ -265,7 +265,7 @@ describe("memory-bytes", () => {
     const used = node.memory.usedBytes;
     expect(reported).toBe(Math.trunc(reported));
     ask("DEL", "{key}set", "{key}hash", "{key}list", ...Array.from({ length: 2000 }, (_, i) => `{key}${i}`));
-    while (node.keys.release(1000));
+    while (node.keys.reclaim.release(1000));
     expect(Math.abs(reported / (used - node.memory.usedBytes) - 1)).toBeLessThan(0.05); // Collection sizes are estimated from five elements.
     expect(bytesOf(node, KEY_SLOT)).toBe(0);
   });

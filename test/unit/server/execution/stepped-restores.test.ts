@@ -23,7 +23,7 @@ function payloadOf(node: Node, peer: Peer): Buffer {
   peer.ask("DEL", "big");
   const payload = Buffer.from(reply.slice(reply.indexOf("\r\n") + 2, -2), "latin1");
   expect(payload.length).toBeGreaterThan(500_000);
-  expect(node.keys.size(0)).toBe(0);
+  expect(node.keys.databases.size(0)).toBe(0);
   return payload;
 }
 
@@ -129,7 +129,7 @@ describe("RESTORE of a large value", () => {
       true,
     );
     const used = async (): Promise<number> => {
-      while (node.keys.release(100_000)) continue;
+      while (node.keys.reclaim.release(100_000)) continue;
       return node.memory.usedBytes;
     };
     send(sender, encodeRequest(["RESTORE", "big", 0, damaged]));
@@ -143,7 +143,7 @@ describe("RESTORE of a large value", () => {
 
   test("is aborted and its memory freed if the client disconnects", async () => {
     const { node, sender, other, payload } = bench();
-    while (node.keys.release(100_000)) continue;
+    while (node.keys.reclaim.release(100_000)) continue;
     const before = node.memory.usedBytes;
     for (let iterations = 0; iterations < 3; iterations++) {
       const peer = new Peer(node);
@@ -151,7 +151,7 @@ describe("RESTORE of a large value", () => {
       for (let i = 0; i < iterations; i++) await nextIteration();
       peer.close();
       await nextIteration();
-      while (node.keys.release(100_000)) continue;
+      while (node.keys.reclaim.release(100_000)) continue;
       expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
       expect(node.memory.usedBytes).toBe(before);
     }

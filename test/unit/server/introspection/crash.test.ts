@@ -62,13 +62,13 @@ describe("an engine trap crashes the node", () => {
 
   test("during active expiry", async () => {
     const { node, report } = await startNode();
-    node.keys.expireCycle = () => trap(node);
+    node.keys.expiry.expireCycle = () => trap(node);
     expect(await report()).toContain(NO_REQUEST);
   });
 
   test("during incremental freeing", async () => {
     const { node, report } = await startNode();
-    node.keys.release = () => trap(node);
+    node.keys.reclaim.release = () => trap(node);
     expect(await report()).toContain(NO_REQUEST);
   });
 

@@ -22,7 +22,7 @@ test("keyspace hits, misses and expired keys are counted", () => {
   peer.ask("EXISTS", "a", "a", "none");
   expect(counters(peer, ...names)).toEqual([2, 1, 0]);
   node.memory.nowMs = Date.now() + 200_000;
-  node.keys.expireCycle(1e6);
+  node.keys.expiry.expireCycle(1e6);
   node.changes.handleEvents();
   expect(counters(peer, ...names)).toEqual([2, 1, 2]);
   peer.ask("CONFIG", "RESETSTAT");

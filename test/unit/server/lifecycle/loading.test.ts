@@ -122,7 +122,7 @@ test("expiry, eviction and automatic saves do not run during loading", async () 
   node.changes.sinceSave = 10;
   node.persistence.savedAtClockMs = -Infinity;
   node.cron.run();
-  expect(node.keys.size(0)).toBe(1);
+  expect(node.keys.databases.size(0)).toBe(1);
   expect(node.persistence.isSaving).toBe(false);
   resumeLoading();
   await started;

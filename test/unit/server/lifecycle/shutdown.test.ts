@@ -25,7 +25,7 @@ function savedKeys(node: Node): number {
   const next = bareNode(scope);
   copyFileSync(node.persistence.path, next.persistence.path);
   loadDump(next);
-  return next.keys.total();
+  return next.keys.databases.total();
 }
 
 test("the final save contains all keys, and writes are not served while it runs", async () => {

@@ -29,10 +29,10 @@ test("a promoted replica deletes only the keys of slots that its master had expo
   const stream = streamTo(replica);
   stream.onControlRecord = (text) => replica.importStaging.onControlRecord(stream, text);
   for (const run of master.backlog.peekAll(reader)) replica.dispatcher.receive(stream, run.slice());
-  expect(slots.map((slot) => replica.keys.countInSlot(slot, 0))).toEqual([1, 1, 1, 1]);
+  expect(slots.map((slot) => replica.keys.slots.countInSlot(slot, 0))).toEqual([1, 1, 1, 1]);
   expect(exportTracker.recover()).toEqual(new Map([[b, TARGET]]));
   while (replica.frame.run(() => replica.slotDeletions.step()));
-  expect(slots.map((slot) => replica.keys.countInSlot(slot, 0))).toEqual([0, 1, 1, 1]);
+  expect(slots.map((slot) => replica.keys.slots.countInSlot(slot, 0))).toEqual([0, 1, 1, 1]);
 });
 
 test("nothing is propagated while writes are paused", () => {

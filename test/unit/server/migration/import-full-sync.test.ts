@@ -120,7 +120,7 @@ function expectNoDuplicateKeys(node: Node, rdb: Uint8Array): void {
 
 function dataSummary(node: Node): unknown {
   const counts = (database: number): number[] =>
-    TAGS.map((tag) => node.keys.countInSlot(node.keys.slotOf(Buffer.from(`{${tag}}`)), database));
+    TAGS.map((tag) => node.keys.slots.countInSlot(node.keys.slotOf(Buffer.from(`{${tag}}`)), database));
   return {
     digest: Buffer.from(node.rdb.digest()).toString("hex"),
     served: counts(0),
@@ -204,10 +204,10 @@ class MigratingSlot {
     }
     const next = this.#pendingWrites.shift();
     if (next !== undefined) return importStaging.run(() => dispatcher.receive(this.stream, next));
-    const keyCount = this.#source!.keys.countInSlot(this.slot);
-    expect(this.node.keys.countInSlot(this.slot, IMPORTING_DATABASE)).toBe(keyCount);
+    const keyCount = this.#source!.keys.slots.countInSlot(this.slot);
+    expect(this.node.keys.slots.countInSlot(this.slot, IMPORTING_DATABASE)).toBe(keyCount);
     importStaging.commit([this.slot]);
-    expect(this.node.keys.countInSlot(this.slot, 0)).toBe(keyCount);
+    expect(this.node.keys.slots.countInSlot(this.slot, 0)).toBe(keyCount);
     this.commitCount++;
     this.#end("ours");
   }

@@ -41,13 +41,13 @@ test("keys of all types are invisible while staged and identical to the source a
     const peer = new Peer(target);
     target.importStaging.clearNow(ALL);
     feed(target, rdbOf(source), random);
-    expect(target.keys.size(IMPORTING_DATABASE)).toBe(count + 3);
+    expect(target.keys.databases.size(IMPORTING_DATABASE)).toBe(count + 3);
     expect(peer.ask("DBSIZE")).toBe(":0\r\n");
     expect(peer.ask("RANDOMKEY")).toBe("$-1\r\n");
     expect(peer.ask("KEYS", "*")).toBe("*0\r\n");
     expect(peer.ask("GET", "long")).toBe("$-1\r\n");
     target.importStaging.commit(ALL);
-    expect(target.keys.size(IMPORTING_DATABASE)).toBe(0);
+    expect(target.keys.databases.size(IMPORTING_DATABASE)).toBe(0);
     expect(peer.ask("DBSIZE")).toBe(`:${count + 3}\r\n`);
     expect(target.rdb.digest()).toEqual(source.rdb.digest());
   });
@@ -74,7 +74,7 @@ test.each([
   peer.ask("SET", "here", "1");
   peer.chunk(`${request}\r\n`);
   expect(peer.ask("MGET", "here", "there")).toBe("*2\r\n$1\r\n1\r\n$-1\r\n");
-  expect(node.keys.size(IMPORTING_DATABASE)).toBe(2);
+  expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(2);
 });
 
 test("an import that exceeds maxmemory fails with OOM instead of evicting all existing keys", () => {
@@ -90,7 +90,7 @@ test("an import that exceeds maxmemory fails with OOM instead of evicting all ex
     for (let at = 0; at < rdb.length; at += 10_000) loader.feed(rdb.subarray(at, at + 10_000));
   };
   expect(feedAll).toThrow("OOM");
-  expect(node.keys.size(0)).toBeGreaterThan(1000);
+  expect(node.keys.databases.size(0)).toBeGreaterThan(1000);
 });
 
 test("a very large element is imported regardless of chunk boundaries", () =>
@@ -114,10 +114,10 @@ test("staged keys are neither expired nor evicted", () => {
   node.importStaging.open(streamTo(node)).feed(rdb);
   const peer = new Peer(node);
   node.memory.nowMs += 2_000_000;
-  node.keys.expireCycle(1e6);
+  node.keys.expiry.expireCycle(1e6);
   for (let i = 0; i < 4000; i++) peer.ask("SET", `k${i}`, "v".repeat(1000));
   expect(node.changes.evictedKeys).toBeGreaterThan(100);
-  expect(node.keys.size(IMPORTING_DATABASE)).toBe(1);
+  expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(1);
 });
 
 test("an expired staged key remains until the source deletes it or the import is committed", () => {
@@ -130,10 +130,10 @@ test("an expired staged key remains until the source deletes it or the import is
   run("PEXPIREAT", "other", "1");
   run("RPUSH", "list", "b");
   run("DEL", "other");
-  expect(node.keys.size(IMPORTING_DATABASE)).toBe(2);
+  expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(2);
   node.memory.database = IMPORTING_DATABASE;
   const list = node.keys.copyIn(Buffer.from("list"));
-  expect(node.importStaging.run(() => node.keys.collection(list).count)).toBe(2);
+  expect(node.importStaging.run(() => node.keys.values.collection(list).count)).toBe(2);
   node.importStaging.commit(ALL);
   expect(peer.ask("EXISTS", "list")).toBe(":0\r\n");
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
@@ -155,10 +155,10 @@ test("writes to staged keys do not reach subscribers, monitors, blocked clients 
     ["DEL", "other"],
   ])
     node.importStaging.run(() => node.dispatcher.receive(stream, encodeRequest(request)));
-  expect(node.keys.size(IMPORTING_DATABASE)).toBe(2);
+  expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(2);
   node.importStaging.discard(ALL);
   while (node.frame.run(() => node.importStaging.step()));
-  expect(node.keys.size(IMPORTING_DATABASE)).toBe(0);
+  expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(0);
   expect(monitor.takeOutput()).toBe("");
   expect(listener.takeOutput() + waiting.takeOutput()).toBe("");
   watching.ask("MULTI");

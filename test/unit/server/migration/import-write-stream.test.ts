@@ -50,7 +50,7 @@ test("every write to a migrating slot is applied on the target", async () => {
       }
       follow();
     }
-    expect(target.keys.size(IMPORTING_DATABASE)).toBe(source.keys.size(0));
+    expect(target.keys.databases.size(IMPORTING_DATABASE)).toBe(source.keys.databases.size(0));
     target.importStaging.commit(ALL);
     expect(target.rdb.digest()).toEqual(source.rdb.digest());
   });

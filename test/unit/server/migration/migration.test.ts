@@ -66,7 +66,7 @@ test("a snapshot started while a key is in flight contains the key, even if MIGR
   node.snapshots.add(snapshot, { onFailed: (error) => expect(error).toBeUndefined() });
   target.write("+OK\r\n+OK\r\n");
   expect(await nextReply(mover)).toBe(OK);
-  expect(node.keys.size(0)).toBe(0);
+  expect(node.keys.databases.size(0)).toBe(0);
   snapshot.complete();
   node.snapshots.remove(snapshot);
   expect(Buffer.concat(pieces).includes("old k")).toBe(true);
@@ -83,7 +83,7 @@ test("a graceful shutdown waits for a key in flight, which is then deleted", asy
   expect(await nextReply(mover)).toBe(OK);
   await eventually(() => hasEnded, WAIT_MS, "the shutdown");
   expect(answers).toEqual([undefined]);
-  expect(node.keys.size(0)).toBe(0);
+  expect(node.keys.databases.size(0)).toBe(0);
 });
 
 for (const [how, targetReplies, left] of [

@@ -28,7 +28,7 @@ function filled(directives: Readonly<Record<string, string>> = {}) {
   return { node, peer, slot };
 }
 
-const exportedKeyCount = (node: Node): number => node.keys.size(EXPORTED_DATABASE);
+const exportedKeyCount = (node: Node): number => node.keys.databases.size(EXPORTED_DATABASE);
 
 /** Checks that every command that lists or counts keys sees only the key "stays". */
 function expectLostKeysInvisible(peer: Peer, slot: number): void {
@@ -118,7 +118,7 @@ test("with a replica, the keys are deleted in small steps, and replaying the str
   // ignores them, such as redis-server, deletes the keys from database 0.
   const { node: copy, peer: other } = filled();
   other.chunk(Buffer.concat(stream));
-  expect(copy.keys.countInSlot(slot, 0)).toBe(0);
+  expect(copy.keys.slots.countInSlot(slot, 0)).toBe(0);
   expect(other.ask("EXISTS", "stays")).toBe(":1\r\n");
 });
 
@@ -152,7 +152,7 @@ test("the snapshot saved at shutdown contains no keys of the lost slot", () => {
   const next = bareNode(scope);
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
   loadDump(next);
-  expect(next.keys.total()).toBe(1);
+  expect(next.keys.databases.total()).toBe(1);
 });
 
 test("a restarted node deletes the keys of the lost slot that its snapshot still contained", () => {
@@ -163,10 +163,10 @@ test("a restarted node deletes the keys of the lost slot that its snapshot still
   const next = bareNode(scope);
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
   loadDump(next);
-  expect([next.keys.size(0), exportedKeyCount(next)]).toEqual([1, MANY]);
+  expect([next.keys.databases.size(0), exportedKeyCount(next)]).toEqual([1, MANY]);
   next.importStaging.recover();
   next.frame.run(() => next.slotDeletions.finish());
-  expect(next.keys.total()).toBe(1);
+  expect(next.keys.databases.total()).toBe(1);
 });
 
 test("a node that becomes a replica stops deleting and leaves the keys to its master", () => {
@@ -197,7 +197,7 @@ test("FLUSHALL also deletes the keys of the lost slot", () => {
   const { node, peer, slot } = filled();
   node.exportTracker.onSlotsLost([slot]);
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
-  expect(node.keys.total()).toBe(0);
+  expect(node.keys.databases.total()).toBe(0);
 });
 
 test("keys of the lost slot cause no expiry events", () => {
@@ -209,7 +209,7 @@ test("keys of the lost slot cause no expiry events", () => {
   listener.ask("PSUBSCRIBE", "*");
   node.exportTracker.onSlotsLost([slot]);
   node.memory.nowMs += 2000;
-  node.keys.expireCycle(1e6);
+  node.keys.expiry.expireCycle(1e6);
   node.slotDeletions.finish();
   node.changes.handleEvents();
   expect(exportedKeyCount(node)).toBe(0);
@@ -238,12 +238,12 @@ test("the keys are deleted at once if there is no memory to move them to the sta
   caching.ask("HELLO", "3");
   caching.ask("CLIENT", "TRACKING", "ON");
   caching.ask("GET", "{gone}7");
-  node.keys.moveSlot = () => {
+  node.keys.slots.moveSlot = () => {
     throw OUT_OF_MEMORY;
   };
   node.exportTracker.onSlotsLost([slot]);
   expect(caching.takeOutput()).toContain("{gone}7");
-  expect(node.keys.total()).toBe(1);
+  expect(node.keys.databases.total()).toBe(1);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
   const { peer: other } = filled();
   other.chunk(Buffer.concat(node.backlog.peekAll(reader)));

@@ -39,9 +39,9 @@ test("keys left by an aborted import are deleted before the node serves their sl
   const slot = source.keys.slotOf(Buffer.from("key"));
   node.importStaging.open(streamTo(node)).feed(rdbOf(source));
   node.importStaging.discard([slot]);
-  expect(node.keys.size(IMPORTING_DATABASE)).toBe(1);
+  expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(1);
   expect(new Peer(node).ask("CLUSTER", "ADDSLOTS", slot)).toBe("+OK\r\n");
-  expect(node.keys.size(IMPORTING_DATABASE)).toBe(0);
+  expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(0);
 });
 
 /** Creates one node of a two-master cluster. The other master owns slot 0. */
@@ -70,9 +70,9 @@ test("CLUSTER SETSLOT IMPORTING aborts an atomic import of the same slot", async
   const [tag = ""] = tagsFor([0]);
   new Peer(source).ask("SET", tag, "old");
   (from as unknown as Connection).handler!.received(rdbOf(source)); // The migration has taken over the connection.
-  expect(node.keys.size(IMPORTING_DATABASE)).toBe(1);
+  expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(1);
   expect(peer.ask("CLUSTER", "SETSLOT", 0, "IMPORTING", TARGET)).toBe("+OK\r\n");
-  expect(node.keys.size(IMPORTING_DATABASE)).toBe(0);
+  expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(0);
 });
 
 test("a target incrementally deletes leftover keys of the slots before it accepts an import", async () => {
@@ -85,7 +85,7 @@ test("a target incrementally deletes leftover keys of the slots before it accept
   );
   const rdb = rdbOf(source);
   const leftoverKeyCount = (): number =>
-    node.keys.size(IMPORTING_DATABASE) + node.keys.size(EXPORTED_DATABASE);
+    node.keys.databases.size(IMPORTING_DATABASE) + node.keys.databases.size(EXPORTED_DATABASE);
   node.importStaging.open(streamTo(node)).feed(rdb);
   node.importStaging.commit([0]); // The node does not own slot 0, so these keys become leftovers that await deletion.
   node.importStaging.open(streamTo(node)).feed(rdb); // A second import that is never committed.

@@ -30,7 +30,7 @@ function saved(node: Node): readonly number[] {
   const next = bareNode(scope);
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
   loadDump(next);
-  return [0, 1].map((database) => next.keys.size(database));
+  return [0, 1].map((database) => next.keys.databases.size(database));
 }
 
 test("FLUSHALL of few keys completes the full sync's snapshot first", () => {

@@ -43,7 +43,7 @@ test("DEBUG RELOAD keeps the dataset if the file is missing or corrupt", () => {
 
 test("an RDB file with a duplicate key fails the startup", () => {
   const { node, path } = withKey();
-  node.keys.flushAll();
+  node.keys.databases.flushAll();
   const key = [0, ...text("key"), ...text("value")];
   writeFileSync(path, Uint8Array.from([...Buffer.from("REDIS0003"), ...key, ...key, 255]));
   expect(() => loadDump(node)).toThrow(

@@ -38,7 +38,7 @@ test("expiry events of one active expiry step are batched into few writes", asyn
   await eventually(() => nowMs() > node.memory.nowMs + 2, 5000, "the keys' TTL has passed");
   const sweep = (): boolean => {
     node.cron.run(); // On a busy machine, one run may use up its time before all keys are expired.
-    return node.keys.size(0) === 0;
+    return node.keys.databases.size(0) === 0;
   };
   await eventually(sweep, 5000, "all keys are expired");
   expect(listener.takeOutput().match(/\r\nk\d+\r\n/g)?.length).toBe(100);

@@ -334,7 +334,7 @@ function keysOf(node: Node): string[] {
   for (let database = 0; database < 16; database++) {
     node.memory.database = database;
     for (let slot = 0; slot < SLOT_COUNT; slot++)
-      node.keys.keysInSlot(slot, 100, (key) =>
+      node.keys.slots.keysInSlot(slot, 100, (key) =>
         found.push(Buffer.from(node.memory.copy(key)).toString("latin1")),
       );
   }

@@ -122,7 +122,7 @@ async function checkFullSync(node: Node): Promise<void> {
   const reader = new RdbReader(sink, codecOf(node.rdb));
   reader.feed(Buffer.from(sent.slice(from, -40), "latin1"));
   reader.finish();
-  expect(keys).toBe(node.keys.total());
+  expect(keys).toBe(node.keys.databases.total());
   replica.submit("REPLCONF", "ACK", Number(offset));
   const writer = new Peer(node);
   writer.ask("SET", "last", "word");

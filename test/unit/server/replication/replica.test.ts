@@ -92,7 +92,7 @@ test("a full sync aborted during loading does not overwrite the previous RDB fil
     poll();
   });
   replication.transitions.becomeReplica("127.0.0.1", 1);
-  expect(node.keys.total()).toBe(0);
+  expect(node.keys.databases.total()).toBe(0);
   node.cron.run();
   await eventually(() => !node.persistence.isSaving, 5000);
   expect(readFileSync(node.persistence.path).equals(before)).toBe(true);

@@ -25,8 +25,8 @@ test("a node that is promoted without having had a master link deletes the keys 
   const node = bareNode(scope);
   new Peer(node).ask("SET", "key", "value");
   node.exportTracker.onLeftRecord([node.keys.slotOf(Buffer.from("key"))]);
-  expect(node.keys.size(EXPORTED_DATABASE)).toBe(1);
+  expect(node.keys.databases.size(EXPORTED_DATABASE)).toBe(1);
   node.replication.transitions.becomeMaster();
   node.frame.run(() => node.slotDeletions.finish());
-  expect(node.keys.size(EXPORTED_DATABASE)).toBe(0);
+  expect(node.keys.databases.size(EXPORTED_DATABASE)).toBe(0);
 });

@@ -169,7 +169,7 @@ test("keys are evicted from all databases", () => {
   bench.fill("zero", 1000);
   bench.limitToCurrentUsage();
   bench.fill("new", 900);
-  expect(bench.node.keys.size(3)).toBeLessThan(200);
+  expect(bench.node.keys.databases.size(3)).toBeLessThan(200);
 });
 
 test("a DEL is propagated for each evicted key, before the write that caused the eviction", () => {
@@ -198,7 +198,7 @@ test("background tasks evict keys after maxmemory is lowered", async () => {
   const limitBytes = bench.node.memory.usedBytes - 200_000;
   bench.peer.ask("CONFIG", "SET", "maxmemory", limitBytes);
   await eventually(() => bench.node.memory.usedBytes <= limitBytes, 5000, "memory usage is below maxmemory");
-  expect(bench.node.keys.size()).toBeGreaterThan(KEYS / 4);
+  expect(bench.node.keys.databases.size()).toBeGreaterThan(KEYS / 4);
 });
 
 test("OBJECT FREQ reports the LFU counter, which saturates and decays, and requires an LFU policy", () => {
@@ -216,7 +216,7 @@ test("OBJECT FREQ reports the LFU counter, which saturates and decays, and requi
   // The counter decreases by one every lfu-decay-time minutes.
   bench.node.memory.nowMs += 180_000;
   bench.node.eviction.tick();
-  const frequency = (): number => bench.node.keys.frequency(bytesOf("k"))!;
+  const frequency = (): number => bench.node.keys.clocks.frequency(bytesOf("k"))!;
   expect(frequency()).toBe(252);
   bench.peer.ask("CONFIG", "SET", "lfu-decay-time", "3");
   bench.node.memory.nowMs += 180_000;
@@ -234,7 +234,7 @@ test("the LFU counter grows logarithmically with the number of accesses", () => 
     bench.peer.ask("SET", `k${i}`, "x");
     for (let again = 0; again < 10; again++)
       bench.peer.chunk(Buffer.concat(Array.from({ length: 100 }, () => encodeRequest(["GET", `k${i}`]))));
-    return bench.node.keys.frequency(bytesOf(`k${i}`))!;
+    return bench.node.keys.clocks.frequency(bytesOf(`k${i}`))!;
   });
   // The table in Redis's documentation gives 18 for 1000 accesses at factor 10.
   const mean = counts.reduce((sum, count) => sum + count, 0) / counts.length;

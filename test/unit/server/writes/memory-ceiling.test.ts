@@ -137,7 +137,7 @@ describe("with an eviction policy", () => {
     expect(subject.peer.isFinished).toBe(false);
     expect(subject.ask("SET", "huge", bytes(70 * MIB))).toStartWith("-OOM");
     expect(subject.peer.isFinished).toBe(true);
-    expect(subject.node.keys.total()).toBe(100);
+    expect(subject.node.keys.databases.total()).toBe(100);
   });
 });
 
@@ -159,7 +159,7 @@ describe("a command that is repeated after making room", () => {
   test("is propagated if the room came from an exported slot", () => {
     const { subject, records } = withLargeHash();
     subject.ask("DEBUG", "POPULATE", 800, "{a}", 30_000);
-    subject.node.keys.moveSlot(slotOf("a"), 0, EXPORTED_DATABASE);
+    subject.node.keys.slots.moveSlot(slotOf("a"), 0, EXPORTED_DATABASE);
     subject.node.slotDeletions.resume();
     expect(subject.ask("COPY", "hash", "new")).toBe(":1\r\n");
     expect(String(records.at(-1))).toContain("COPY");
@@ -273,7 +273,7 @@ describe("collections that load in a larger encoding", () => {
     const digests = subject.ask("DEBUG", "DIGEST-VALUE", ...sample);
     const next = subject.restarted();
     next.check();
-    expect(next.node.keys.total()).toBe(copies + 1);
+    expect(next.node.keys.databases.total()).toBe(copies + 1);
     expect(next.ask("DEBUG", "DIGEST-VALUE", ...sample)).toBe(digests);
   });
 

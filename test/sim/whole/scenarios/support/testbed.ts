@@ -131,7 +131,7 @@ export class Testbed {
   }
 
   keyCount(name: string, slot: number, database = 0): number {
-    return this.server(name).node!.keys.countInSlot(slot, database);
+    return this.server(name).node!.keys.slots.countInSlot(slot, database);
   }
 
   /** Lists the migrating, importing and frozen slots of all running nodes. */

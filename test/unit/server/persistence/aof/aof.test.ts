@@ -127,7 +127,7 @@ test("an automatic rewrite starts when the AOF has grown, and is delayed after r
   expect(peer.ask("BGREWRITEAOF")).toStartWith("+");
   await waitForRewrite(node);
   expect([node.aof.rewriter.lastSucceeded, node.aof.rewriter.retries.failures]).toEqual([true, 0]);
-  expect(startedNode({}, node).keys.total()).toBe(2);
+  expect(startedNode({}, node).keys.databases.total()).toBe(2);
 });
 
 test.each([
@@ -154,7 +154,7 @@ test("no data is lost if the node shuts down before the first base file of a new
   peer.submit("SET", "behind", "1");
   expect(node.aof.state).toBe("waiting");
   expect(node.shutdown.prepare({ save: undefined, now: true, force: false })).toBeUndefined();
-  expect(startedNode({}, node).keys.total()).toBe(2);
+  expect(startedNode({}, node).keys.databases.total()).toBe(2);
 });
 
 test("shutdown fails if the AOF buffer cannot be written, unless FORCE is given", async () => {
@@ -246,7 +246,7 @@ test("an AOF that is deleted while the node runs is recreated", async () => {
   await waitForRewrite(node);
   node.aof.tick();
   peer.submit("SET", "later", "1");
-  expect([node.aof.state, startedNode({}, node).keys.total()]).toEqual(["on", 3]);
+  expect([node.aof.state, startedNode({}, node).keys.databases.total()]).toEqual(["on", 3]);
   expect(readFileSync(join(node.directory, "node.log"), "utf8")).toContain(
     "The AOF was deleted while in use",
   );
@@ -259,7 +259,7 @@ test("startup does not rewrite the manifest if all files exist, because the disk
   const manifest = join(node.directory, "appendonlydir", "appendonly.aof.manifest");
   const before = statSync(manifest).ino;
   node.databases.reloadAof();
-  expect([node.aof.state, node.keys.total(), statSync(manifest).ino]).toEqual(["on", 1, before]);
+  expect([node.aof.state, node.keys.databases.total(), statSync(manifest).ino]).toEqual(["on", 1, before]);
 });
 
 test("after CONFIG SET dir, the manifest in the new directory is read before files are added", async () => {
@@ -301,7 +301,7 @@ test("CONFIG SET dir aborts a running rewrite and leaves the files in the new di
   expect([node.aof.isRewriting, node.aof.rewriter.lastSucceeded]).toEqual([false, false]);
   await new Promise(setImmediate);
   expect(names(node)).toEqual(["appendonly.aof.manifest"]);
-  expect(startedNode({}, other).keys.total()).toBe(1);
+  expect(startedNode({}, other).keys.databases.total()).toBe(1);
 });
 
 test("when the dataset is replaced, the old AOF files stay valid until the new ones are complete", async () => {
@@ -309,12 +309,12 @@ test("when the dataset is replaced, the old AOF files stay valid until the new o
   const peer = new Peer(node);
   peer.submit("SET", "old", "1");
   node.frame.run(() => node.databases.discard(true));
-  expect(startedNode({}, node).keys.total()).toBe(1);
+  expect(startedNode({}, node).keys.databases.total()).toBe(1);
   peer.submit("MSET", "a", "1", "b", "2");
   node.databases.finishLoad();
   await waitForRewrite(node);
   peer.submit("SET", "c", "3");
-  expect([node.aof.state, startedNode({}, node).keys.total()]).toEqual(["on", 3]);
+  expect([node.aof.state, startedNode({}, node).keys.databases.total()]).toEqual(["on", 3]);
 });
 
 test("a rewrite aborted by a full sync restarts after the replica has finished loading", async () => {
@@ -345,7 +345,7 @@ test("FLUSHALL during a rewrite restarts the rewrite", async () => {
   ]);
   node.aof.tick();
   await waitForRewrite(node);
-  expect([node.aof.rewriter.lastSucceeded, startedNode({}, node).keys.total()]).toEqual([true, 1]);
+  expect([node.aof.rewriter.lastSucceeded, startedNode({}, node).keys.databases.total()]).toEqual([true, 1]);
 });
 
 test("if there is no AOF, the data loaded from the RDB file creates one", () => {
@@ -356,7 +356,7 @@ test("if there is no AOF, the data loaded from the RDB file creates one", () => 
   cpSync(first.persistence.path, node.persistence.path);
   load(node);
   rmSync(node.persistence.path);
-  expect(startedNode({}, node).keys.total()).toBe(1);
+  expect(startedNode({}, node).keys.databases.total()).toBe(1);
 });
 
 test("fuzzed AOF files are either loaded or rejected", async () => {

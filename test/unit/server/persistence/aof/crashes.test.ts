@@ -134,7 +134,7 @@ function checkRecovery({
   } catch (error) {
     throw new Error(what, { cause: error });
   }
-  const count = node.keys.total();
+  const count = node.keys.databases.total();
   const keys = Array.from({ length: count }, (_, i) => `key:${i}`);
   expect(count, what).toBeGreaterThanOrEqual(durableCount);
   expect(new Peer(node).ask("EXISTS", ...keys, "none"), what).toBe(`:${count}\r\n`);

@@ -1,0 +1,44 @@
+// The keys of one hash slot, for the cluster and for slot migration.
+import * as abi from "../../../assembly/abi.ts";
+import type { Memory } from "../memory.ts";
+import { orThrow } from "../refused.ts";
+import { type KeyVisitor, visitKeyList } from "./key-list.ts";
+
+export class Slots {
+  constructor(private readonly memory: Memory) {}
+
+  /** Returns the number of keys in a slot, including expired keys that have not been deleted yet. */
+  countInSlot(slot: number, database: number = this.memory.database): number {
+    return this.memory.wasm.slotKeys(database, slot) >>> 0;
+  }
+
+  /**
+   * Sums the memory usage of keys in a slot, including their values and their share of the hash table.
+   * @param from first bucket to examine
+   * @param limit number of buckets to examine
+   * @returns the bytes (estimated for large values) and the next bucket, which is 0 when the slot is complete
+   */
+  bytesInSlot(database: number, slot: number, from: number, limit: number): readonly [number, number] {
+    const bytes = this.memory.wasm.slotBytes(database, slot, from, limit);
+    return [Math.trunc(bytes), this.memory.getF64(abi.STATE_RESULT_NUMBER)];
+  }
+
+  /** Visits up to `limit` keys of a slot. */
+  keysInSlot(slot: number, limit: number, visit: KeyVisitor): void {
+    visitKeyList(this.memory, orThrow(this.memory.wasm.listSlot(slot, Math.min(limit, 0xffffffff))), visit);
+  }
+
+  /** Deletes all keys of a slot and returns their number. */
+  flushSlot(slot: number): number {
+    return this.memory.wasm.flushSlot(slot) >>> 0;
+  }
+
+  /**
+   * Moves all keys of a slot to another database in constant time, replacing that database's keys in the
+   * slot. Throws OUT_OF_MEMORY, before making any change, if the destination is empty and its tables cannot
+   * be allocated.
+   */
+  moveSlot(slot: number, from: number, to: number): void {
+    orThrow(this.memory.wasm.moveSlot(slot, from, to));
+  }
+}
