@@ -153,9 +153,9 @@ async function measure(fieldBytes: number, { isQuick, rounds }: Options): Promis
   const rows = ["source", "target"].map((end, i) => {
     const all = found.map(({ ends }) => ends[i]!);
     const of = (read: (one: NodeResult) => number): number => median(all.map(read));
-    const ratio = of(({ idle, moving }) => moving.p999Ms / idle.p999Ms);
+    const ratio = of(({ idle, moving }) => idle.p999Ms / moving.p999Ms);
     const longest = Math.max(...all.map(({ moving }) => moving.worstMs));
-    figures[`${end}: p99.9 while it moves over idle`] = ratio;
+    figures[`${end}: p99.9 ratio to an idle node`] = ratio;
     figures[`${end}: longest wait ms`] = longest;
     return [
       end,
@@ -171,7 +171,7 @@ async function measure(fieldBytes: number, { isQuick, rounds }: Options): Promis
   const table: Table = {
     title: `migration of a slot with one ${Math.round(bytes / 2 ** 20)} MiB hash, ${fieldBytes} bytes per field`,
     note: `PING latency in ms, one PING per ms; idle, moving = p99.9 before and during the migration; longest = maximum; event loop = most event-loop CPU time during one PING; core = CPU usage of the node; medians of ${2 * rounds} migrations, except for the maxima`,
-    columns: ["", "seconds", "idle", "moving", "ratio", "longest", "event loop", "core"],
+    columns: ["", "seconds", "idle", "moving", "idle/moving", "longest", "event loop", "core"],
     rows,
   };
   return { tables: [table], figures };

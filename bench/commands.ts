@@ -209,7 +209,7 @@ function present(title: string, rows: readonly Row[], rounds: number): Findings 
     const [theirs, ours] = [...rates.values()];
     const [theirUs, ourUs] = [...processorUs.values()];
     figures[`${name}: processor us a request`] = median(ourUs!);
-    figures[`${name}: processor time against redis-server's`] = pairedRatio(ourUs!, theirUs!);
+    figures[`${name}: CPU ratio`] = pairedRatio(theirUs!, ourUs!);
     const ratio = pairedRatio(ours!, theirs!);
     figures[`${name}: ratio`] = ratio;
     const us = [theirUs!, ourUs!].map((all) => median(all).toFixed(2));

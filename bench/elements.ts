@@ -89,12 +89,12 @@ export async function run(options: Options): Promise<Findings> {
       }
     }
     const [theirs, ours, ...ofPeers] = costs.map(median);
-    figures[`${shape.name}: ratio`] = ours! / theirs!;
+    figures[`${shape.name}: memory ratio`] = theirs! / ours!;
     rows.push([
       shape.name,
       theirs!.toFixed(1),
       ours!.toFixed(1),
-      ratio(ours!, theirs!),
+      ratio(theirs!, ours!),
       ...ofPeers.map((bytes) => bytes.toFixed(1)),
     ]);
   }
@@ -103,7 +103,7 @@ export async function run(options: Options): Promise<Findings> {
       {
         title: "process memory per element",
         note: `growth of resident memory per element (per key in the rows of small collections), medians of ${rounds} new servers each, cluster mode on`,
-        columns: ["bytes", "redis-server", "slotmesh", "slotmesh/redis-server", ...peers],
+        columns: ["bytes", "redis-server", "slotmesh", "redis-server/slotmesh", ...peers],
         rows,
       },
     ],

@@ -129,14 +129,14 @@ export async function run(options: Options): Promise<Findings> {
   const figures: Record<string, number> = {};
   const tableOf = (title: string, results: Results): Table => ({
     title,
-    note: "14-byte keys and fields, 16-byte values, cluster mode; below 1x slotmesh is cheaper",
-    columns: ["load", ...servers, ...peers.map((peer) => `slotmesh / ${peer}`)],
+    note: "14-byte keys and fields, 16-byte values, cluster mode",
+    columns: ["load", ...servers, ...peers.map((peer) => `${peer} / slotmesh`)],
     rows: Array.from(results, ([name, values]) => {
       for (const [i, server] of servers.entries()) figures[`${name}: ${server}`] = values[i]!;
       return [
         name,
         ...values.map((value) => value.toFixed(2)),
-        ...peers.map((_, i) => times(values.at(-1)! / values[i]!)),
+        ...peers.map((_, i) => times(values[i]! / values.at(-1)!)),
       ];
     }),
   });

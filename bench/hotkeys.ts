@@ -39,11 +39,11 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
     for (const load of loads) {
       const { off, on } = await measureBoth(target, load, rounds);
       const name = `${load.command.toUpperCase()} on ${load.keys} keys`;
-      const ratio = pairedRatio(on, off);
-      figures[`${name}: CPU time with HOTKEYS against without`] = ratio;
+      const ratio = pairedRatio(off, on);
+      figures[`${name}: CPU ratio with HOTKEYS`] = ratio;
       rows.push([name, median(off).toFixed(3), median(on).toFixed(3), times(ratio)]);
     }
-    const columns = ["CPU us per request", "off", "tracking", "tracking/off"];
+    const columns = ["CPU us per request", "off", "tracking", "off/tracking"];
     const note = `pipeline 16, both metrics, every command sampled; medians of ${rounds} interleaved runs and of their ratios`;
     return { tables: [{ title: "HOTKEYS", note, columns, rows }], figures };
   } finally {

@@ -164,7 +164,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
     compact(rate),
     p50.toFixed(2),
     p999.toFixed(2),
-    ratio(p999, theirs!.p999),
+    ratio(theirs!.p999, p999),
     worst.toFixed(1),
   ];
   return {
@@ -176,6 +176,6 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
         rows: [row("redis-server", theirs!), row("slotmesh", ours!)],
       },
     ],
-    figures: { "p99.9: ratio": ours!.p999 / theirs!.p999, "worst ms": ours!.worst },
+    figures: { "p99.9 ratio": theirs!.p999 / ours!.p999, "worst ms": ours!.worst },
   };
 }

@@ -121,15 +121,15 @@ export async function run({ isQuick }: Options): Promise<Findings> {
     ["slotmesh", ourTarget],
   ] as const) {
     const { full, deleted, again, fresh } = await measure(start, keys);
-    rows.push([name, mib(full), mib(deleted), mib(again), mib(fresh), ratio(again, fresh)]);
-    figures[`refilled to fresh: ${name}`] = again / fresh;
+    rows.push([name, mib(full), mib(deleted), mib(again), mib(fresh), ratio(fresh, again)]);
+    figures[`fresh to refilled: ${name}`] = fresh / again;
   }
   return {
     tables: [
       {
         title: "memory after deleting 90% of the keys and refilling with other sizes",
         note: `${keys} keys of mixed types, resident memory in MiB; fresh = a new server with an equivalent final dataset`,
-        columns: ["server", "filled", "deleted", "refilled", "fresh", "ratio"],
+        columns: ["server", "filled", "deleted", "refilled", "fresh", "fresh/refilled"],
         rows,
       },
     ],

@@ -1,4 +1,7 @@
 // Result types, statistics and output formatting shared by all benchmarks.
+//
+// Above 1, a ratio means better than the baseline. Divide a rate by the baseline's rate, but divide the
+// baseline's cost (time, memory, bytes) by the measured cost.
 import { cpus, totalmem, type as systemName, release } from "node:os";
 import { productVersions } from "./peers/products.ts";
 
@@ -60,6 +63,7 @@ export function describeEnvironment(): Environment {
 export function printEnvironment({ machine, versions, commandLine, date }: Environment): void {
   const named = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
   console.log(`${commandLine}\n${machine}\n${named.join(", ")}, ${date}`);
+  console.log("Above 1, a ratio means better than the baseline.");
 }
 
 /** Prints a table with the first column left-aligned and the other columns right-aligned. */

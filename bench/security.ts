@@ -60,10 +60,10 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
     for (const load of loads) {
       const results = await measureAll([...ours, theirs.at(-1)!], load, rounds);
       const [plain = [], restricted = [], secure = [], secureRedis = []] = results;
-      const ratios = [pairedRatio(restricted, plain), pairedRatio(secure, secureRedis)] as const;
+      const ratios = [pairedRatio(plain, restricted), pairedRatio(secureRedis, secure)] as const;
       const name = `${load.command.toUpperCase()} pipeline ${load.pipeline}`;
-      figures[`${name}: CPU time of a restricted user against the default user's`] = ratios[0];
-      figures[`${name}: CPU time over TLS against redis-server's`] = ratios[1];
+      figures[`${name}: CPU ratio of a restricted user`] = ratios[0];
+      figures[`${name}: CPU ratio over TLS`] = ratios[1];
       rows.push([name, ...results.map((us) => median(us).toFixed(2)), ...ratios.map(times)]);
     }
     const columns = [
@@ -72,8 +72,8 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
       "restricted",
       "TLS",
       "redis TLS",
-      "restricted/plain",
-      "TLS/redis TLS",
+      "plain/restricted",
+      "redis TLS/TLS",
     ];
     const note = `medians of ${rounds} interleaved runs and of their ratios; the restricted user is "${RULES}"`;
     return { tables: [{ title: "ACL and TLS", note, columns, rows }], figures };

@@ -67,7 +67,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
       formatMs(median(first)),
       formatMs(median(last)),
       formatMs(Math.max(...last)),
-      ratio(median(last), base),
+      ratio(base, median(last)),
     ];
   });
   return {

@@ -88,7 +88,7 @@ function present(
     const name = `${load.command.toUpperCase()} pipeline ${load.pipeline}`;
     figures[`${name}: ratio`] = ratios[0]!;
     figures[`${name}: processor us a request`] = median(processor[1]!);
-    figures[`${name}: processor time against redis-server's`] = pairedRatio(processor[1]!, processor[0]!);
+    figures[`${name}: CPU ratio`] = pairedRatio(processor[0]!, processor[1]!);
     return [
       name,
       ...rates.map(compact),

@@ -85,23 +85,23 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
         bytes: perSecond(runs[0]![format][i]!.bytes),
         us: perSecond(median(runs.map((each) => each[format][i]!.us))),
       }));
-      figures[`bus.${size}.${name}.bytes`] = ours!.bytes / redis!.bytes;
-      figures[`bus.${size}.${name}.time`] = ours!.us / redis!.us;
+      figures[`bus.${size}.${name}.bytes.ratio`] = redis!.bytes / ours!.bytes;
+      figures[`bus.${size}.${name}.time.ratio`] = redis!.us / ours!.us;
       return [
         name,
         perSecond(messages.length).toFixed(1),
         compact(redis!.bytes),
         compact(ours!.bytes),
-        times(ours!.bytes / redis!.bytes),
+        times(redis!.bytes / ours!.bytes),
         compact(redis!.us),
         compact(ours!.us),
-        times(ours!.us / redis!.us),
+        times(redis!.us / ours!.us),
       ];
     });
     tables.push({
       title: `cluster bus with ${size} nodes, per node and second`,
       note: `${seconds} simulated seconds per row, node timeout ${NODE_TIMEOUT_MS / 1000} s; µs = CPU time to encode and decode frames`,
-      columns: ["", "messages", "bytes, Redis's", "compact", "", "µs, Redis's", "compact", ""],
+      columns: ["", "messages", "bytes, Redis's", "compact", "ratio", "µs, Redis's", "compact", "ratio"],
       rows,
     });
   }

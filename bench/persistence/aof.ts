@@ -31,9 +31,9 @@ export async function measureAof({ isQuick, rounds }: Options): Promise<Findings
         const [redis, ours] = await measure(load, pair, rounds);
         const name = `appendfsync ${policy}, SET pipeline ${pipeline}`;
         const rate = pairedRatio(ours.rates, redis.rates);
-        const processor = pairedRatio(ours.processorUs, redis.processorUs);
+        const processor = pairedRatio(redis.processorUs, ours.processorUs);
         figures[`${name}: requests/s against redis-server's`] = rate;
-        figures[`${name}: processor time against redis-server's`] = processor;
+        figures[`${name}: CPU ratio`] = processor;
         const medians = [redis.rates, ours.rates].map((rates) => compact(median(rates)));
         const processors = [redis.processorUs, ours.processorUs].map((us) => median(us).toFixed(2));
         rows.push([name, ...medians, times(rate), ...processors, times(processor)]);
@@ -46,7 +46,7 @@ export async function measureAof({ isQuick, rounds }: Options): Promise<Findings
     "slotmesh/redis",
     "cpu us redis",
     "cpu us slotmesh",
-    "cpu/redis",
+    "cpu redis/slotmesh",
   ];
   const note = `50 clients; medians of ${rounds} interleaved runs and of their ratios; cpu = server CPU time per request`;
   const load = { title: "AOF under load", note, columns, rows };
@@ -88,8 +88,8 @@ async function rewrites(
       for (const [i, target] of pair.entries()) seconds[i]!.push(await rewriteSeconds(target));
   });
   const [redis, ours] = seconds as [number[], number[]];
-  const ratio = pairedRatio(ours, redis);
-  figures["rewrite: time against redis-server's"] = ratio;
+  const ratio = pairedRatio(redis, ours);
+  figures["rewrite: speed ratio"] = ratio;
   const row = [
     `BGREWRITEAOF of ${compact(keys)} keys, s`,
     ...[redis, ours].map((all) => median(all).toFixed(2)),
@@ -97,7 +97,7 @@ async function rewrites(
   return {
     title: "A rewrite",
     note: "no other load; redis-server rewrites in a child process",
-    columns: ["", "redis", "slotmesh", "slotmesh/redis"],
+    columns: ["", "redis", "slotmesh", "redis/slotmesh"],
     rows: [[...row, times(ratio)]],
   };
 }

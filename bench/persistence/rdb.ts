@@ -199,11 +199,11 @@ export async function measureRdb({ isQuick, rounds }: Options): Promise<Findings
   const medianOf = (i: number, field: keyof Costs): number => median(found[i]!.map((costs) => costs[field]));
   const row = (name: string, field: keyof Costs, digits: number, unit = 1): (string | number)[] => {
     const [theirs, ours] = [medianOf(0, field) / unit, medianOf(1, field) / unit];
-    return [name, theirs.toFixed(digits), ours.toFixed(digits), ratio(ours, theirs)];
+    return [name, theirs.toFixed(digits), ours.toFixed(digits), ratio(theirs, ours)];
   };
-  const slowdown = (i: number): number => {
+  const idleRatio = (i: number): number => {
     const of = (field: keyof Costs): number[] => found[i]!.map((costs) => costs[field]);
-    return pairedRatio(of("p999Ms"), of("idleP999Ms"));
+    return pairedRatio(of("idleP999Ms"), of("p999Ms"));
   };
   return {
     tables: [
@@ -220,7 +220,7 @@ export async function measureRdb({ isQuick, rounds }: Options): Promise<Findings
           row("BGSAVE, s", "backgroundSeconds", 2),
           row("  PING before, p99.9, ms", "idleP999Ms", 2),
           row("  PING during BGSAVE, p99.9, ms", "p999Ms", 2),
-          ["  meanwhile / before", ...SUBJECTS.map((_, i) => times(slowdown(i))), ""],
+          ["  before / meanwhile", ...SUBJECTS.map((_, i) => times(idleRatio(i))), ""],
           row("  PING during BGSAVE, worst, ms", "worstMs", 1),
           row("  extra memory, MiB", "extraBytes", 0, 2 ** 20),
           row("file, MiB", "fileBytes", 0, 2 ** 20),
@@ -230,7 +230,7 @@ export async function measureRdb({ isQuick, rounds }: Options): Promise<Findings
     figures: {
       "loading: speed ratio": medianOf(0, "loadSeconds") / medianOf(1, "loadSeconds"),
       "saving: speed ratio": medianOf(0, "saveSeconds") / medianOf(1, "saveSeconds"),
-      "saving: p99.9 of PING beside that before": slowdown(1),
+      "saving: p99.9 ratio to an idle node": idleRatio(1),
     },
   };
 }
