@@ -115,6 +115,7 @@ export interface Command {
   /** The command moves whole slots, so its user needs read and write access to all keys. */
   readonly needsAllKeys?: true;
   readonly since: string;
+  /** Starts with the big-O formula, if one applies. Like all prose in a row, it is never a peer's text. */
   readonly complexity?: string;
   readonly summary: string;
   /** The arguments in the notation of syntax.ts: `key value [condition(NX | XX)] [GET ^6.2.0]`. */

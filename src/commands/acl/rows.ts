@@ -6,15 +6,15 @@ import * as acl from "./handlers.ts";
 const open = { flags: ["noscript", "loading", "stale"], since: "6.0.0" } as const satisfies Partial<Command>;
 const admin = { ...open, flags: ["admin", ...open.flags] } as const satisfies Partial<Command>;
 
-const PER_USER = "O(N). Where N is the number of configured users.";
-const CHANNEL_PATTERNS = ["6.2.0", "Added Pub/Sub channel patterns."] as const;
+const PER_USER = "O(N) for N users.";
+const CHANNEL_PATTERNS = ["6.2.0", "A user has patterns for Pub/Sub channels."] as const;
 
 const subcommands: readonly Command[] = [
   {
     ...open,
     name: "cat",
     arity: -2,
-    complexity: "O(1) since the categories and commands are a fixed set.",
+    complexity: "O(1), because the command table never changes.",
     syntax: "[categoryname]",
     summary: "Lists the ACL categories, or the commands in one category.",
     run: acl.categories,
@@ -23,7 +23,7 @@ const subcommands: readonly Command[] = [
     ...admin,
     name: "deluser",
     arity: -3,
-    complexity: "O(1) amortized time considering the typical user.",
+    complexity: "O(1) amortized for a user of ordinary size.",
     syntax: "username...",
     summary: "Deletes users and disconnects their clients.",
     run: acl.deleteUsers,
@@ -51,13 +51,13 @@ const subcommands: readonly Command[] = [
     ...admin,
     name: "getuser",
     arity: 3,
-    complexity: "O(N). Where N is the number of password, command and pattern rules that the user has.",
+    complexity: "O(N) for a user with N passwords, command rules and patterns.",
     syntax: "username",
     history: [
       CHANNEL_PATTERNS,
       [
         "7.0.0",
-        "Added selectors and changed the format of key and channel patterns from a list to their rule representation.",
+        "The reply lists selectors, and shows key and channel patterns as rule text instead of arrays.",
       ],
     ],
     summary: "Returns the flags, password hashes and permissions of a user.",
@@ -92,7 +92,7 @@ const subcommands: readonly Command[] = [
     ...admin,
     name: "log",
     arity: -2,
-    complexity: "O(N) with N being the number of entries shown.",
+    complexity: "O(N) for N entries in the reply.",
     syntax: "[operation(count | RESET)]",
     summary: "Returns or clears the latest denied requests and failed authentications.",
     run: acl.log,
@@ -109,9 +109,12 @@ const subcommands: readonly Command[] = [
     ...admin,
     name: "setuser",
     arity: -3,
-    complexity: "O(N). Where N is the number of rules provided.",
+    complexity: "O(N) for N rules in the request.",
     syntax: "username [rule...]",
-    history: [CHANNEL_PATTERNS, ["7.0.0", "Added selectors and key based permissions."]],
+    history: [
+      CHANNEL_PATTERNS,
+      ["7.0.0", "Rules can define selectors, and can grant reading and writing of keys separately."],
+    ],
     summary: "Creates a user or changes its rules.",
     run: acl.setUser,
   },
@@ -140,7 +143,7 @@ export const aclFamily = family("server", [
     arity: -2,
     flags: [],
     since: "6.0.0",
-    complexity: "Depends on subcommand.",
+    complexity: "Each subcommand has its own complexity.",
     summary: "Groups the subcommands that manage users and their permissions.",
     subcommands,
   },

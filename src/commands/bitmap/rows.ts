@@ -4,7 +4,7 @@ import { family, keyAt, keysFrom, withNotes } from "../family.ts";
 import type { KeyFinder } from "../getkeys.ts";
 import { bitop } from "./bitop.ts";
 
-const UNIT_OPTION = [["7.0.0", "Added the `BYTE|BIT` option."]] as const;
+const UNIT_OPTION = [["7.0.0", "`BYTE|BIT` selects the unit of the range."]] as const;
 
 /**
  * Finds the key of BITFIELD. The key is flagged read-only if all operations are well-formed GET or OVERFLOW
@@ -42,12 +42,12 @@ export const bitmaps = family("bitmap", [
     keys: [
       withNotes(
         keyAt(1, "RW", "access", "update", "variable_flags"),
-        "This command allows both access and modification of the key",
+        "The operations in the request decide whether the key is read or written.",
       ),
     ],
     findKeys: findBitfieldKey,
     since: "3.2.0",
-    complexity: "O(1) for each subcommand specified",
+    complexity: "O(1) per operation in the request.",
     summary: "Reads, sets or increments integer fields at arbitrary bit offsets in a string.",
     syntax:
       "key [operation(GET encoding_offset(encoding offset) | write([OVERFLOW wrap_sat_fail(WRAP | SAT | FAIL)] write_operation(SET encoding_offset_value(encoding offset value:integer) | INCRBY encoding_offset_increment(encoding offset increment:integer))))...]",
@@ -60,7 +60,7 @@ export const bitmaps = family("bitmap", [
     flags: ["readonly", "fast"],
     keys: [keyAt(1, "RO", "access")],
     since: "6.0.0",
-    complexity: "O(1) for each subcommand specified",
+    complexity: "O(1) per operation in the request.",
     summary: "Reads integer fields at arbitrary bit offsets in a string.",
     syntax: "key [GET... encoding_offset(encoding offset)]",
     run: engine.bitfieldRo,

@@ -29,16 +29,15 @@ const readFlags = ["stale"] as const;
 
 const adminReadFlags = ["admin", "stale"] as const;
 
-const perNode = "O(N) where N is the total number of Cluster nodes";
+const perNode = "O(N) for a cluster of N nodes.";
 
 const adminWriteFlags = ["admin", "stale", "no_async_loading"] as const;
 
 const nondeterministic = ["nondeterministic_output"] as const;
 
-const perSlot = "O(N) where N is the total number of hash slot arguments";
+const perSlot = "O(N) for N slots.";
 
-const perRange =
-  "O(N) where N is the total number of the slots between the start slot and end slot arguments.";
+const perRange = "O(N) if the ranges cover N slots.";
 
 const ranges = "start-slot_end-slot(start-slot:integer end-slot:integer)...";
 
@@ -111,7 +110,7 @@ const mutatingSubcommands: readonly Command[] = [
     flags: ["write", "admin", "no_async_loading"],
     categories: ["keyspace"],
     since: "9.0.0",
-    complexity: "O(N) where N is the number of keys in the slot",
+    complexity: "O(N) for a slot with N keys.",
     summary: "Deletes this node's keys in a slot.",
     syntax: "slot [flush-type(ASYNC | SYNC)]",
     run: flushSlot,
@@ -142,7 +141,7 @@ const mutatingSubcommands: readonly Command[] = [
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Joins this node and another node into one cluster.",
-    history: [["4.0.0", "Added the optional `cluster_bus_port` argument."]],
+    history: [["4.0.0", "`cluster_bus_port` names the other node's bus port."]],
     syntax: "ip port [cluster_bus_port:integer ^4.0.0]",
     run: meet,
   },
@@ -153,7 +152,7 @@ const mutatingSubcommands: readonly Command[] = [
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Makes this node a replica of a master, or with NO ONE makes this replica an empty master.",
-    history: [["9.0.0", "Added `NO ONE` in place of the node ID."]],
+    history: [["9.0.0", "`NO ONE` turns a replica into an empty master."]],
     syntax: "master(node-id | no-one(NO ONE))",
     run: changeCluster,
   },
@@ -162,8 +161,7 @@ const mutatingSubcommands: readonly Command[] = [
     arity: -2,
     flags: ["admin", "noscript", "stale"],
     since: "3.0.0",
-    complexity:
-      "O(N) where N is the number of known nodes. The command may execute a FLUSHALL as a side effect.",
+    complexity: "O(N) for N known nodes, plus the cost of FLUSHALL if the reset deletes the data.",
     summary: "Makes this node forget its cluster.",
     syntax: "[hard_soft(HARD | SOFT)]",
     run: changeCluster,
@@ -194,7 +192,7 @@ const mutatingSubcommands: readonly Command[] = [
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Starts or stops a key-by-key migration of a slot, or assigns the slot to a node.",
-    history: [["8.0.0", "Added the `TIMEOUT` option."]],
+    history: [["8.0.0", "`TIMEOUT` is accepted, and has no effect in slotmesh."]],
     syntax:
       "slot subcommand(IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE) [TIMEOUT timeout:integer ^8.0.0]",
     allowedInReplicationStream: true,
@@ -212,7 +210,7 @@ const migrationSubcommands: readonly Command[] = [
     arity: 2,
     flags: adminWriteFlags,
     since: "9.0.0",
-    complexity: "O(N), where N is the number of slot migration operations being cancelled.",
+    complexity: "O(N) to cancel N migrations.",
     summary: "Cancels the atomic slot migrations from this node.",
     run: cancelSlotMigrations,
   },
@@ -221,7 +219,7 @@ const migrationSubcommands: readonly Command[] = [
     arity: 2,
     flags: adminWriteFlags,
     since: "9.0.0",
-    complexity: "O(N), where N is the number of active slot import and export jobs.",
+    complexity: "O(N) for N running imports and exports.",
     summary: "Lists atomic slot migrations in Valkey's format.",
     run: getSlotMigrations,
   },
@@ -231,8 +229,7 @@ const migrationSubcommands: readonly Command[] = [
     arity: -4,
     flags: adminWriteFlags,
     since: "9.0.0",
-    complexity:
-      "O(N) where N is the total number of the slots between all start slot and end slot arguments.",
+    complexity: "O(N) if the ranges cover N slots.",
     summary: "Migrates slots atomically from this node to other nodes.",
     syntax:
       "migration-group(slotsrange-token=SLOTSRANGE range(start-slot:integer end-slot:integer)... " +
@@ -259,7 +256,7 @@ const migrationSubcommands: readonly Command[] = [
     flags: adminWriteFlags,
     allowedInReplicationStream: true,
     since: "9.0.0",
-    complexity: "Depends on subcommand.",
+    complexity: "Each subcommand has its own complexity.",
     summary: "Carries internal messages between the source and target of an atomic slot migration.",
     syntax: "subcommand [argument...]",
     run: syncSlots,
@@ -273,7 +270,7 @@ const readOnlySubcommands: readonly Command[] = [
     flags: adminReadFlags,
     tips: nondeterministic,
     since: "3.0.0",
-    complexity: "O(N) where N is the number of failure reports",
+    complexity: "O(N) for N reports.",
     summary: "Counts the masters that report a node as failing.",
     syntax: "node-id",
     run: countFailureReports,
@@ -294,7 +291,7 @@ const readOnlySubcommands: readonly Command[] = [
     flags: readFlags,
     tips: nondeterministic,
     since: "3.0.0",
-    complexity: "O(log(N)) where N is the number of requested keys",
+    complexity: "O(log(N)) for a count of N.",
     summary: "Lists this node's keys in a slot.",
     syntax: "slot count",
     run: keysInSlot,
@@ -323,7 +320,7 @@ const readOnlySubcommands: readonly Command[] = [
     arity: 3,
     flags: readFlags,
     since: "3.0.0",
-    complexity: "O(N) where N is the number of bytes in the key",
+    complexity: "O(N) for a key name of N bytes.",
     summary: "Computes the hash slot of a key.",
     syntax: "key:string",
     run: keySlot,
@@ -384,7 +381,7 @@ const readOnlySubcommands: readonly Command[] = [
     flags: readFlags,
     tips: nondeterministic,
     since: "7.0.0",
-    complexity: "O(N) where N is the total number of cluster nodes",
+    complexity: "O(N) for a cluster of N nodes.",
     summary: "Lists the shards with their slots and nodes.",
     run: shards,
   },
@@ -406,8 +403,7 @@ const readOnlySubcommands: readonly Command[] = [
     flags: ["stale", "loading"],
     tips: ["nondeterministic_output", "request_policy:all_shards"],
     since: "8.2.0",
-    complexity:
-      "O(N) where N is the total number of slots based on arguments. O(N*log(N)) with ORDERBY subcommand.",
+    complexity: "O(N) for N selected slots. `ORDERBY` sorts them, which takes O(N*log(N)).",
     summary: "Returns key counts and resource usage for the slots of this shard.",
     syntax:
       "filter(SLOTSRANGE slotsrange(start-slot:integer end-slot:integer) | ORDERBY orderby(metric:string [LIMIT limit:integer] [order(ASC | DESC)]))",
@@ -423,8 +419,8 @@ const readOnlySubcommands: readonly Command[] = [
     summary: "Lists the slot ranges and the nodes that serve them.",
     deprecated: { since: "7.0.0", replacedBy: "`CLUSTER SHARDS`" },
     history: [
-      ["4.0.0", "Added node IDs."],
-      ["7.0.0", "Added additional networking metadata field."],
+      ["4.0.0", "Each node is listed with its ID."],
+      ["7.0.0", "Each node is listed with a map of its other addresses."],
     ],
     run: slots,
   },
@@ -436,7 +432,7 @@ export const clusterFamily = family("cluster", [
     arity: -2,
     flags: [],
     since: "3.0.0",
-    complexity: "Depends on subcommand.",
+    complexity: "Each subcommand has its own complexity.",
     summary: "Groups the subcommands that inspect and manage the cluster.",
     subcommands: [...mutatingSubcommands, ...migrationSubcommands, ...readOnlySubcommands],
   },
@@ -448,7 +444,7 @@ export const clusterFamily = family("cluster", [
     categories: ["keyspace"],
     tips: [...nondeterministic, "request_policy:special", "response_policy:special"],
     since: "9.1.0",
-    complexity: "O(N) where N is the number of keys visited",
+    complexity: "O(N) for N keys visited.",
     summary: "Iterates over the keys of all shards. Clients route the cursor like a key.",
     syntax: "cursor:string [MATCH pattern] [COUNT count] [TYPE type:string] [SLOT slot]",
     run: clusterScan,
@@ -460,7 +456,7 @@ export const clusterFamily = family("cluster", [
     categories: ["keyspace", "dangerous"],
     system: true,
     since: "8.4.0",
-    complexity: "O(N) where N is the number of keys in the slots",
+    complexity: "O(N) if the slots contain N keys.",
     summary: "Deletes the keys of migrated slots. Accepted only from a Redis master or its AOF.",
     syntax: `RANGES numranges:integer ${ranges}`,
     run: trimSlots,

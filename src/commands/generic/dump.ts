@@ -148,11 +148,11 @@ export const restoreRow = {
   keys: [keyAt(1, "OW", "update")],
   categories: ["keyspace", "dangerous"],
   complexity:
-    "O(1) to create the new key and additional O(N*M) to reconstruct the serialized value, where N is the number of Redis objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1). However for sorted set values the complexity is O(N*M*log(N)) because inserting values into sorted sets is O(log(N)).",
+    "O(1) to add the key, plus O(N*M) to decode N elements that average M bytes. A short string takes constant time. A sorted set must also order its members, which takes O(N*M*log(N)).",
   history: [
-    ["3.0.0", "Added the `REPLACE` modifier."],
-    ["5.0.0", "Added the `ABSTTL` modifier."],
-    ["5.0.0", "Added the `IDLETIME` and `FREQ` options."],
+    ["3.0.0", "`REPLACE` overwrites an existing key."],
+    ["5.0.0", "With `ABSTTL`, the expiry is a Unix time in milliseconds."],
+    ["5.0.0", "`IDLETIME` and `FREQ` set the key's eviction statistics."],
   ],
   syntax:
     "key ttl:integer serialized-value [REPLACE ^3.0.0] [ABSTTL ^5.0.0] [IDLETIME seconds:integer ^5.0.0] " +

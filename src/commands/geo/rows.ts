@@ -15,13 +15,13 @@ const STORE_OPTIONS = "[STORE key] [STOREDIST key]";
 const AROUND_POINT = `key longitude:double latitude:double radius:double ${UNIT} ${WITH_OPTIONS} [count(COUNT count [ANY ^6.2.0])] ${ORDER}`;
 const AROUND_MEMBER = `key member radius:double ${UNIT} ${WITH_OPTIONS} [count(COUNT count [ANY])] ${ORDER}`;
 
-const UPPER_UNITS = ["7.0.0", "Added support for uppercase unit names."] as const;
-const ANY_OPTION = ["6.2.0", "Added the `ANY` option for `COUNT`."] as const;
+const UPPER_UNITS = ["7.0.0", "Units are case-insensitive."] as const;
+const ANY_OPTION = ["6.2.0", "With `ANY`, the search stops as soon as it has `COUNT` matches."] as const;
 
 const SEARCH_COMPLEXITY =
-  "O(N+log(M)) where N is the number of elements in the grid-aligned bounding box area around the shape provided as the filter and M is the number of items inside the shape";
+  "O(N+log(M)) if the grid cells that cover the shape contain N members and M of them match.";
 const RADIUS_COMPLEXITY =
-  "O(N+log(M)) where N is the number of elements inside the bounding box of the circular area delimited by center and radius and M is the number of items inside the index.";
+  "O(N+log(M)) if the index has M members and N of them lie in the box around the circle.";
 
 /**
  * Returns the key specs of GEORADIUS and GEORADIUSBYMEMBER. The search for STORE and STOREDIST starts at
@@ -53,11 +53,11 @@ export const geospatial = family("geo", [
     flags: ["write", "denyoom"],
     keys: [keyAt(1, "RW", "update")],
     since: "3.2.0",
-    complexity: "O(log(N)) for each item added, where N is the number of elements in the sorted set.",
+    complexity: "O(log(N)) per member, in a sorted set of N members.",
     summary: "Adds members to a geospatial index, or updates their coordinates.",
     syntax:
       "key [condition(NX | XX) ^6.2.0] [change=CH ^6.2.0] longitude_latitude_member(longitude:double latitude:double member)...",
-    history: [["6.2.0", "Added the `CH`, `NX` and `XX` options."]],
+    history: [["6.2.0", "`NX` and `XX` make the write conditional, and `CH` counts updates too."]],
     repliesFirst: true,
     run: engine.geoadd,
   },
@@ -68,7 +68,7 @@ export const geospatial = family("geo", [
     keys: [keyAt(1, "RO", "access")],
     since: "3.2.0",
     complexity: "O(log(N))",
-    summary: "Returns the distance between two members of a geospatial index.",
+    summary: "Measures how far apart two members are.",
     syntax: `key member1 member2 [${UNIT}]`,
     run: engine.geodist,
   },
@@ -78,7 +78,7 @@ export const geospatial = family("geo", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "3.2.0",
-    complexity: "O(log(N)) for each member requested, where N is the number of elements in the sorted set.",
+    complexity: "O(log(N)) per member, in an index of N members.",
     summary: "Returns the positions of members as standard geohash strings.",
     syntax: "key member...",
     run: engine.geohash,
@@ -89,8 +89,8 @@ export const geospatial = family("geo", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "3.2.0",
-    complexity: "O(N) where N is the number of members requested.",
-    summary: "Returns the longitude and latitude of members.",
+    complexity: "O(N) for N members in the request.",
+    summary: "Returns the stored coordinates of each given member.",
     syntax: "key member...",
     run: engine.geopos,
   },
@@ -107,7 +107,7 @@ export const geospatial = family("geo", [
     history: [ANY_OPTION, UPPER_UNITS],
     deprecated: {
       since: "6.2.0",
-      replacedBy: "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` argument",
+      replacedBy: "`GEOSEARCH` or `GEOSEARCHSTORE` using `BYRADIUS`",
     },
     run: engine.georadius,
   },
@@ -121,7 +121,7 @@ export const geospatial = family("geo", [
     summary: "Returns the members within a radius of a point.",
     syntax: AROUND_POINT,
     history: [ANY_OPTION],
-    deprecated: { since: "6.2.0", replacedBy: "`GEOSEARCH` with the `BYRADIUS` argument" },
+    deprecated: { since: "6.2.0", replacedBy: "`GEOSEARCH` using `BYRADIUS`" },
     run: engine.georadiusRo,
   },
   {
@@ -137,7 +137,7 @@ export const geospatial = family("geo", [
     history: [UPPER_UNITS],
     deprecated: {
       since: "6.2.0",
-      replacedBy: "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` and `FROMMEMBER` arguments",
+      replacedBy: "`GEOSEARCH` or `GEOSEARCHSTORE` using `FROMMEMBER` and `BYRADIUS`",
     },
     run: engine.georadiusbymember,
   },
@@ -152,7 +152,7 @@ export const geospatial = family("geo", [
     syntax: AROUND_MEMBER,
     deprecated: {
       since: "6.2.0",
-      replacedBy: "`GEOSEARCH` with the `BYRADIUS` and `FROMMEMBER` arguments",
+      replacedBy: "`GEOSEARCH` using `FROMMEMBER` and `BYRADIUS`",
     },
     run: engine.georadiusbymemberRo,
   },

@@ -3,7 +3,7 @@ import { engine } from "../../engine/exports.ts";
 import { keyAt, withNotes } from "../family.ts";
 import type { Command } from "../row.ts";
 
-const COMPLEXITY = "O(N) where N is the number of specified fields";
+const COMPLEXITY = "O(N) for N fields in the request.";
 const FIELDS = "FIELDS fields(numfields:integer field...)";
 const CONDITION = "[condition(NX | XX | GT | LT)]";
 const TIMES =
@@ -63,7 +63,12 @@ export const fieldExpiryRows: readonly Command[] = [
     ...writesFields,
     name: "hgetex",
     arity: -5,
-    keys: [withNotes(keyAt(1, "RW", "access", "update"), "RW and UPDATE because it changes the TTL")],
+    keys: [
+      withNotes(
+        keyAt(1, "RW", "access", "update"),
+        "The command can change an expiry time, which counts as an update.",
+      ),
+    ],
     since: "8.0.0",
     summary: "Returns the values of hash fields, and optionally changes their expiry.",
     syntax: `key [expiration(${TIMES} | PERSIST)] ${FIELDS}`,
@@ -109,7 +114,7 @@ export const fieldExpiryRows: readonly Command[] = [
     name: "hsetex",
     flags: ["write", "denyoom", "fast"],
     since: "8.0.0",
-    complexity: "O(N) where N is the number of fields being set.",
+    complexity: "O(N) for N fields in the request.",
     summary: "Sets hash fields and their expiry. Also accepts Valkey's NX and XX for the key.",
     syntax:
       `key [condition(FNX | FXX)] [expiration(${TIMES} | KEEPTTL)] ` +

@@ -5,7 +5,7 @@ import { family, keyAt } from "../family.ts";
 import { hincrbyfloat } from "./float.ts";
 import { fieldExpiryRows } from "./expiry-rows.ts";
 
-const WHOLE_COMPLEXITY = "O(N) where N is the size of the hash.";
+const WHOLE_COMPLEXITY = "O(N) for a hash of N fields.";
 
 const PAIRS = "key field_value(field value)...";
 
@@ -16,10 +16,10 @@ export const hashes = family("hash", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "delete")],
     since: "2.0.0",
-    complexity: "O(N) where N is the number of fields to be removed.",
+    complexity: "O(N) for N fields in the request.",
     summary: "Removes fields from a hash, and deletes the key if the hash becomes empty.",
     syntax: "key field...",
-    history: [["2.4.0", "Accepts multiple `field` arguments."]],
+    history: [["2.4.0", "One request can name more than one `field`."]],
     run: engine.hdel,
   },
   {
@@ -108,7 +108,7 @@ export const hashes = family("hash", [
     flags: ["readonly", "fast"],
     keys: [keyAt(1, "RO", "access")],
     since: "2.0.0",
-    complexity: "O(N) where N is the number of fields being requested.",
+    complexity: "O(N) for N fields in the request.",
     summary: "Returns the values of several hash fields.",
     syntax: "key field...",
     run: engine.hmget,
@@ -119,10 +119,10 @@ export const hashes = family("hash", [
     flags: ["write", "denyoom", "fast"],
     keys: [keyAt(1, "RW", "update")],
     since: "2.0.0",
-    complexity: "O(N) where N is the number of fields being set.",
+    complexity: "O(N) for N fields in the request.",
     summary: "Sets fields of a hash and replies with OK.",
     syntax: PAIRS,
-    deprecated: { since: "4.0.0", replacedBy: "`HSET` with multiple field-value pairs" },
+    deprecated: { since: "4.0.0", replacedBy: "`HSET`, which also takes several fields" },
     repliesFirst: true,
     run: engine.hmset,
   },
@@ -132,7 +132,7 @@ export const hashes = family("hash", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "6.2.0",
-    complexity: "O(N) where N is the number of fields returned",
+    complexity: "O(N) for N fields in the reply.",
     summary: "Returns random fields of a hash.",
     syntax: "key [options(count [WITHVALUES])]",
     tips: ["nondeterministic_output"],
@@ -144,8 +144,7 @@ export const hashes = family("hash", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "2.8.0",
-    complexity:
-      "O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection..",
+    complexity: "O(1) per call. Following the cursor through all N elements takes O(N) in total.",
     summary: "Iterates over the fields and values of a hash with a cursor.",
     syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES ^7.4.0]",
     tips: ["nondeterministic_output"],
@@ -157,11 +156,10 @@ export const hashes = family("hash", [
     flags: ["write", "denyoom", "fast"],
     keys: [keyAt(1, "RW", "update")],
     since: "2.0.0",
-    complexity:
-      "O(1) for each field/value pair added, so O(N) to add N field/value pairs when the command is called with multiple field/value pairs.",
+    complexity: "O(1) per field, which makes O(N) for a request with N fields.",
     summary: "Sets fields of a hash and returns the number of new fields.",
     syntax: PAIRS,
-    history: [["4.0.0", "Accepts multiple `field` and `value` arguments."]],
+    history: [["4.0.0", "One request can have several pairs of `field` and `value`."]],
     repliesFirst: true,
     run: engine.hset,
   },

@@ -21,7 +21,7 @@ export const hyperLogLogs = family("hyperloglog", [
     flags: ["write", "denyoom", "fast"],
     keys: [keyAt(1, "RW", "insert")],
     since: "2.8.9",
-    complexity: "O(1) to add every element.",
+    complexity: "O(1) per element.",
     summary: "Adds elements to a HyperLogLog, creating it if needed.",
     syntax: "key [element...]",
     run: engine.pfadd,
@@ -33,12 +33,12 @@ export const hyperLogLogs = family("hyperloglog", [
     keys: [
       withNotes(
         keysFrom(1, -1, 1, "RW", "access"),
-        "RW because it may change the internal representation of the key, and propagate to replicas",
+        "The command may store the cached count in the value, and that write is replicated.",
       ),
     ],
     since: "2.8.9",
     complexity:
-      "O(1) with a very small average constant time when called with a single key. O(N) with N being the number of keys, and much bigger constant times, when called with multiple keys.",
+      "O(1) and usually very quick for one key. A union of N keys takes O(N), and each key adds considerable work.",
     summary: "Estimates the number of distinct elements in the union of one or more HyperLogLogs.",
     syntax: "key...",
     run: engine.pfcount,
@@ -62,7 +62,7 @@ export const hyperLogLogs = family("hyperloglog", [
     flags: ["write", "denyoom"],
     keys: [keyAt(1, "RW", "access", "insert"), keysFrom(2, -1, 1, "RO", "access")],
     since: "2.8.9",
-    complexity: "O(N) to merge N HyperLogLogs, but with high constant times.",
+    complexity: "O(N) for N keys. Each key adds considerable work.",
     summary: "Merges HyperLogLogs into a destination HyperLogLog.",
     syntax: "destkey:key sourcekey:key...",
     run: engine.pfmerge,

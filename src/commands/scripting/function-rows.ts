@@ -14,7 +14,7 @@ import {
   restore,
   stats,
 } from "./functions.ts";
-import { ASSUMED } from "./rows.ts";
+import { ANY_USE_NOTE, READ_ONLY_NOTE } from "./rows.ts";
 
 const RUNS = ["noscript", "stale", "skip_monitor", "no_mandatory_keys"] as const;
 const ON_ALL = ["request_policy:all_shards", "response_policy:all_succeeded"] as const;
@@ -22,7 +22,7 @@ const ON_ALL = ["request_policy:all_shards", "response_policy:all_succeeded"] as
 const common = {
   arity: -3,
   since: "7.0.0",
-  complexity: "Depends on the function that is executed.",
+  complexity: "The function's code determines the cost.",
   syntax: "function numkeys [key...] [arg...]",
   runs: "function",
 } as const satisfies Partial<Command>;
@@ -32,7 +32,7 @@ export const functionFamily = family("scripting", [
     ...common,
     name: "fcall",
     flags: [...RUNS, "may_replicate"],
-    keys: [withNotes(keysCounted(2, "RW", "access", "update"), `${ASSUMED} RW and UPDATE`)],
+    keys: [withNotes(keysCounted(2, "RW", "access", "update"), ANY_USE_NOTE)],
     summary: "Calls a function from a loaded library.",
     run: call,
   },
@@ -40,7 +40,7 @@ export const functionFamily = family("scripting", [
     ...common,
     name: "fcall_ro",
     flags: [...RUNS, "readonly"],
-    keys: [withNotes(keysCounted(2, "RO", "access"), `${ASSUMED} RO and ACCESS`)],
+    keys: [withNotes(keysCounted(2, "RO", "access"), READ_ONLY_NOTE)],
     summary: "Calls a read-only function from a loaded library.",
     run: callReadOnly,
   },
@@ -49,7 +49,7 @@ export const functionFamily = family("scripting", [
     arity: -2,
     flags: [],
     since: "7.0.0",
-    complexity: "Depends on subcommand.",
+    complexity: "Each subcommand has its own complexity.",
     summary: "Groups the subcommands that manage function libraries.",
     subcommands: [
       {
@@ -68,7 +68,7 @@ export const functionFamily = family("scripting", [
         arity: 2,
         flags: ["noscript"],
         since: "7.0.0",
-        complexity: "O(N) where N is the number of functions",
+        complexity: "O(N) for N functions.",
         summary: "Serializes all libraries in the format that FUNCTION RESTORE accepts.",
         run: dump,
       },
@@ -77,8 +77,8 @@ export const functionFamily = family("scripting", [
         arity: -2,
         flags: ["write", "noscript"],
         since: "7.0.0",
-        complexity: "O(N) where N is the number of functions deleted",
-        summary: "Deletes all libraries.",
+        complexity: "O(N) for N functions.",
+        summary: "Removes every function library.",
         syntax: "[async(ASYNC | SYNC)]",
         tips: ON_ALL,
         run: flush,
@@ -107,7 +107,7 @@ export const functionFamily = family("scripting", [
         arity: -2,
         flags: ["noscript"],
         since: "7.0.0",
-        complexity: "O(N) where N is the number of functions",
+        complexity: "O(N) for N functions.",
         summary: "Lists the libraries and their functions.",
         syntax: "[LIBRARYNAME library-name-pattern] [WITHCODE]",
         tips: ["nondeterministic_output_order"],
@@ -118,7 +118,7 @@ export const functionFamily = family("scripting", [
         arity: -3,
         flags: ["write", "denyoom", "noscript"],
         since: "7.0.0",
-        complexity: "O(1) (considering compilation time is redundant)",
+        complexity: "O(1) apart from compiling the code.",
         summary: "Loads a library of functions.",
         syntax: "[REPLACE] function-code",
         tips: ON_ALL,
@@ -129,7 +129,7 @@ export const functionFamily = family("scripting", [
         arity: -3,
         flags: ["write", "denyoom", "noscript"],
         since: "7.0.0",
-        complexity: "O(N) where N is the number of functions on the payload",
+        complexity: "O(N) for a payload with N functions.",
         summary: "Loads the libraries from a FUNCTION DUMP payload.",
         syntax: "serialized-value [policy(FLUSH | APPEND | REPLACE)]",
         tips: ON_ALL,

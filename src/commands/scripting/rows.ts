@@ -16,14 +16,12 @@ import {
 } from "./scripting.ts";
 
 const RUNS = ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "may_replicate"] as const;
-const COMPLEXITY = "Depends on the script that is executed.";
+const COMPLEXITY = "The script's code determines the cost.";
 const anyUse = keysCounted(2, "RW", "access", "update");
 const reads = keysCounted(2, "RO", "access");
-/**
- * The start of the key spec note in COMMAND INFO. Each command appends the key flags that it assumes, such as
- * `RW and UPDATE`.
- */
-export const ASSUMED = "We cannot tell how the keys will be used so we assume the worst,";
+/** The key spec notes of the commands that run a script or a function. */
+export const ANY_USE_NOTE = "The code may do anything with its keys, so they count as read and written.";
+export const READ_ONLY_NOTE = "The code may read any of its keys, so they all count as read.";
 
 /**
  * Fields shared by the EVAL variants. The declared keys are checked before the script starts. Each command
@@ -36,7 +34,7 @@ export const scriptFamily = family("scripting", [
     ...common,
     name: "eval",
     flags: RUNS,
-    keys: [withNotes(anyUse, `${ASSUMED} RW and UPDATE`)],
+    keys: [withNotes(anyUse, ANY_USE_NOTE)],
     since: "2.6.0",
     summary: "Runs a Lua script.",
     syntax: "script numkeys [key...] [arg...]",
@@ -47,7 +45,7 @@ export const scriptFamily = family("scripting", [
     ...common,
     name: "eval_ro",
     flags: [...RUNS.filter((flag) => flag !== "may_replicate"), "readonly"],
-    keys: [withNotes(reads, `${ASSUMED} RO and ACCESS`)],
+    keys: [withNotes(reads, READ_ONLY_NOTE)],
     since: "7.0.0",
     summary: "Runs a read-only Lua script.",
     syntax: "script numkeys [key...] [arg...]",
@@ -81,7 +79,7 @@ export const scriptFamily = family("scripting", [
     arity: -2,
     flags: [],
     since: "2.6.0",
-    complexity: "Depends on subcommand.",
+    complexity: "Each subcommand has its own complexity.",
     summary: "Groups the subcommands that manage Lua scripts.",
     subcommands: [
       {
@@ -99,8 +97,7 @@ export const scriptFamily = family("scripting", [
         arity: -3,
         flags: ["noscript"],
         since: "2.6.0",
-        complexity:
-          "O(N) with N being the number of scripts to check (so checking a single script is an O(1) operation).",
+        complexity: "O(N) for N digests in the request.",
         summary: "Checks which of the given scripts are in the script cache.",
         syntax: "sha1...",
         tips: ["request_policy:all_shards", "response_policy:agg_logical_and"],
@@ -111,10 +108,10 @@ export const scriptFamily = family("scripting", [
         arity: -2,
         flags: ["noscript"],
         since: "2.6.0",
-        complexity: "O(N) with N being the number of scripts in cache",
+        complexity: "O(N) for N cached scripts.",
         summary: "Empties the script cache.",
         syntax: "[async(ASYNC | SYNC) ^6.2.0]",
-        history: [["6.2.0", "Added the `ASYNC` and `SYNC` flushing mode modifiers."]],
+        history: [["6.2.0", "`ASYNC` and `SYNC` request a non-blocking or a blocking flush."]],
         tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
         allowedInReplicationStream: true, // a Redis 6 master propagates SCRIPT FLUSH
         run: flush,
@@ -143,7 +140,7 @@ export const scriptFamily = family("scripting", [
         arity: 3,
         flags: ["noscript", "stale"],
         since: "2.6.0",
-        complexity: "O(N) with N being the length in bytes of the script body.",
+        complexity: "O(N) for a script of N bytes.",
         summary: "Compiles a Lua script and adds it to the script cache.",
         syntax: "script",
         tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],

@@ -15,13 +15,13 @@ export const hotKeysRow: Command = {
   arity: -2,
   flags: [],
   since: "8.6.0",
-  complexity: "Depends on subcommand.",
+  complexity: "Each subcommand has its own complexity.",
   summary: "Groups the subcommands that find the keys with the most CPU time or network traffic.",
   subcommands: [
     {
       ...SUBCOMMAND,
       name: "get",
-      complexity: "O(K) where K is the number of hotkeys returned.",
+      complexity: "O(K) for K keys in the reply.",
       tips: ["nondeterministic_output", "request_policy:special", "response_policy:special"],
       summary: "Returns the results of the current or last hot key tracking.",
       run: hotKeys.get,

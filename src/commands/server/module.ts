@@ -16,7 +16,7 @@ export const moduleRow: Command = {
   arity: -2,
   flags: [],
   since: "4.0.0",
-  complexity: "Depends on subcommand.",
+  complexity: "Each subcommand has its own complexity.",
   summary: "Groups the subcommands for modules.",
   subcommands: [
     {
@@ -33,7 +33,7 @@ export const moduleRow: Command = {
       arity: 2,
       flags: ["admin", "noscript"],
       since: "4.0.0",
-      complexity: "O(N) where N is the number of loaded modules.",
+      complexity: "O(N) for N modules.",
       tips: ["nondeterministic_output_order"],
       summary: "Returns an empty list.",
       run: (_ctx, _args, reply) => reply.array(0),

@@ -2,10 +2,9 @@
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt, keysCounted, keysFrom } from "../family.ts";
 
-const ALL_MEMBERS = "O(N) where N is the total number of elements in all given sets.";
+const ALL_MEMBERS = "O(N) for sets with N members together.";
 
-const SMALLEST =
-  "O(N*M) worst case where N is the cardinality of the smallest set and M is the number of sets.";
+const SMALLEST = "O(N*M) at most, for M sets of which the smallest has N members.";
 
 export const sets = family("set", [
   {
@@ -14,11 +13,10 @@ export const sets = family("set", [
     flags: ["write", "denyoom", "fast"],
     keys: [keyAt(1, "RW", "insert")],
     since: "1.0.0",
-    complexity:
-      "O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.",
+    complexity: "O(1) per element, which makes O(N) for a request with N elements.",
     summary: "Adds members to a set, creating the set if needed.",
     syntax: "key member...",
-    history: [["2.4.0", "Accepts multiple `member` arguments."]],
+    history: [["2.4.0", "One request can name more than one `member`."]],
     run: engine.sadd,
   },
   {
@@ -106,7 +104,7 @@ export const sets = family("set", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "1.0.0",
-    complexity: "O(N) where N is the set cardinality.",
+    complexity: "O(N) for a set of N members.",
     summary: "Lists all members of a set.",
     syntax: "key",
     tips: ["nondeterministic_output_order"],
@@ -118,7 +116,7 @@ export const sets = family("set", [
     flags: ["readonly", "fast"],
     keys: [keyAt(1, "RO", "access")],
     since: "6.2.0",
-    complexity: "O(N) where N is the number of elements being checked for membership",
+    complexity: "O(N) for N members in the request.",
     summary: "Checks whether each of several values is a member of a set.",
     syntax: "key member...",
     run: engine.smismember,
@@ -140,11 +138,11 @@ export const sets = family("set", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "access", "delete")],
     since: "1.0.0",
-    complexity: "Without the count argument O(1), otherwise O(N) where N is the value of the passed count.",
+    complexity: "O(1) for one member, and O(N) for a count of N.",
     summary: "Removes and returns random members of a set.",
     syntax: "key [count ^3.2.0]",
     tips: ["nondeterministic_output"],
-    history: [["3.2.0", "Added the `count` argument."]],
+    history: [["3.2.0", "`count` pops several elements at once."]],
     run: engine.spop,
   },
   {
@@ -153,12 +151,11 @@ export const sets = family("set", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "1.0.0",
-    complexity:
-      "Without the count argument O(1), otherwise O(N) where N is the absolute value of the passed count.",
+    complexity: "O(1) for one member, and O(N) for a count of N or -N.",
     summary: "Returns random members of a set without removing them.",
     syntax: "key [count ^2.6.0]",
     tips: ["nondeterministic_output"],
-    history: [["2.6.0", "Added the optional `count` argument."]],
+    history: [["2.6.0", "`count` returns several members at once."]],
     run: engine.srandmember,
   },
   {
@@ -167,10 +164,10 @@ export const sets = family("set", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "delete")],
     since: "1.0.0",
-    complexity: "O(N) where N is the number of members to be removed.",
+    complexity: "O(N) for N members in the request.",
     summary: "Removes members from a set, and deletes the key if the set becomes empty.",
     syntax: "key member...",
-    history: [["2.4.0", "Accepts multiple `member` arguments."]],
+    history: [["2.4.0", "One request can name more than one `member`."]],
     run: engine.srem,
   },
   {
@@ -179,8 +176,7 @@ export const sets = family("set", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "2.8.0",
-    complexity:
-      "O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection..",
+    complexity: "O(1) per call. Following the cursor through all N elements takes O(N) in total.",
     summary: "Iterates over the members of a set with a cursor.",
     syntax: "key cursor [MATCH pattern] [COUNT count]",
     tips: ["nondeterministic_output"],

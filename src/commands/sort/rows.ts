@@ -6,12 +6,12 @@ import { sort } from "./sort.ts";
 
 const PATTERNS = withNotes(
   keysUnknown("RO", "access"),
-  "For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the content of the key we sort",
+  "`BY` and `GET` build key names from the elements, so the request does not reveal those keys.",
 );
 
 const STORED = withNotes(
   keysUnknown("OW", "update"),
-  "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument array",
+  "`STORE` has no fixed position, so only parsing the request finds its key.",
 );
 
 const SYNTAX =
@@ -19,8 +19,7 @@ const SYNTAX =
 
 const SHARED = {
   arity: -2,
-  complexity:
-    "O(N+M*log(M)) where N is the number of elements in the list or set to sort, and M the number of returned elements. When the elements are not sorted, complexity is O(N).",
+  complexity: "O(N+M*log(M)) to read N elements and return M. A request that skips the sorting takes O(N).",
   categories: ["-keyspace", "set", "sortedset", "list", "dangerous"],
 } as const satisfies Partial<Command>;
 

@@ -9,9 +9,12 @@ import type { Context } from "../context.ts";
 import type { Args } from "../../engine/args.ts";
 import { xread, xreadgroup } from "./blocking.ts";
 
-const RANGES = ["6.2.0", "Added exclusive ranges."] as const;
-const MINID = ["6.2.0", "Added the `MINID` trimming strategy and the `LIMIT` option."] as const;
-const POLICIES = ["8.2.0", "Added the `KEEPREF`, `DELREF` and `ACKED` options."] as const;
+const RANGES = ["6.2.0", "A ( before an ID excludes that ID."] as const;
+const MINID = ["6.2.0", "`MINID` trims by ID, and `LIMIT` bounds the number of entries discarded."] as const;
+const POLICIES = [
+  "8.2.0",
+  "`KEEPREF`, `DELREF` and `ACKED` select how trimming treats pending entries.",
+] as const;
 
 const infoLines: readonly HelpLine[] = [
   ["CONSUMERS <key> <group>", "List the consumers of a group with their numbers of pending entries."],
@@ -41,7 +44,7 @@ export const streams = family("stream", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "update")],
     since: "5.0.0",
-    complexity: "O(1) for each message ID processed.",
+    complexity: "O(1) per ID.",
     syntax: "key group id...",
     summary: "Acknowledges entries, removing them from a consumer group's pending list.",
     run: engine.xack,
@@ -52,7 +55,7 @@ export const streams = family("stream", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "update", "delete")],
     since: "8.2.0",
-    complexity: "O(1) for each message ID processed.",
+    complexity: "O(1) per ID.",
     syntax: "key group [condition(KEEPREF | DELREF | ACKED)] IDS ids(numids:integer id...)",
     summary: "Acknowledges pending entries and deletes them from the stream.",
     repliesFirst: true,
@@ -65,18 +68,20 @@ export const streams = family("stream", [
     keys: [
       withNotes(
         keyAt(1, "RW", "update"),
-        "UPDATE instead of INSERT because of the optional trimming feature",
+        "Trimming can delete entries, so the write is more than an insertion.",
       ),
     ],
     since: "5.0.0",
-    complexity:
-      "O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.",
+    complexity: "O(1) to append. Trimming N entries adds O(N).",
     syntax:
       'key [NOMKSTREAM ^6.2.0] [condition(KEEPREF | DELREF | ACKED) ^8.2.0] [trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0])] id_or_auto(auto_id="*" | id) field_value(field value)...',
     tips: ["nondeterministic_output"],
     history: [
-      ["6.2.0", "Added the `NOMKSTREAM` option, `MINID` trimming strategy and the `LIMIT` option."],
-      ["7.0.0", "Added support for the `<ms>-*` explicit ID form."],
+      [
+        "6.2.0",
+        "`NOMKSTREAM` requires an existing stream, `MINID` trims by ID, and `LIMIT` bounds the trimming.",
+      ],
+      ["7.0.0", "For an ID of the form `<ms>-*`, the server chooses the sequence number."],
       POLICIES,
     ],
     summary: "Appends an entry to a stream, creating the stream if needed.",
@@ -89,13 +94,13 @@ export const streams = family("stream", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "delete")],
     since: "6.2.0",
-    complexity: "O(1) if COUNT is small.",
+    complexity: "O(1) for a small `COUNT`.",
     syntax: "key group consumer min-idle-time start [COUNT count] [JUSTID]",
     tips: ["nondeterministic_output"],
     history: [
       [
         "7.0.0",
-        "Added an element to the reply array, containing deleted entries the command cleared from the PEL",
+        "The reply also lists the pending IDs that were dropped because their entries no longer exist.",
       ],
     ],
     summary: "Scans for idle pending entries and transfers them to a consumer.",
@@ -118,7 +123,7 @@ export const streams = family("stream", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "update")],
     since: "5.0.0",
-    complexity: "O(log N) with N being the number of messages in the PEL of the consumer group.",
+    complexity: "O(log N) in a group with N pending entries.",
     syntax:
       "key group consumer min-idle-time id... [IDLE ms:integer] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]",
     tips: ["nondeterministic_output"],
@@ -131,7 +136,7 @@ export const streams = family("stream", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "delete")],
     since: "5.0.0",
-    complexity: "O(1) for each single item to delete in the stream, regardless of the stream size.",
+    complexity: "O(1) per ID, in a stream of any length.",
     syntax: "key id...",
     summary: "Deletes entries from a stream.",
     run: engine.xdel,
@@ -142,7 +147,7 @@ export const streams = family("stream", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "delete")],
     since: "8.2.0",
-    complexity: "O(1) for each single item to delete in the stream, regardless of the stream size.",
+    complexity: "O(1) per ID, in a stream of any length.",
     syntax: "key [condition(KEEPREF | DELREF | ACKED)] IDS ids(numids:integer id...)",
     summary: "Deletes entries from a stream, with a policy for those that consumer groups still need.",
     repliesFirst: true,
@@ -153,7 +158,7 @@ export const streams = family("stream", [
     arity: -2,
     flags: [],
     since: "5.0.0",
-    complexity: "Depends on subcommand.",
+    complexity: "Each subcommand has its own complexity.",
     summary: "Groups the subcommands that manage consumer groups.",
     subcommands: [
       {
@@ -164,7 +169,7 @@ export const streams = family("stream", [
         since: "5.0.0",
         complexity: "O(1)",
         syntax: 'key groupname id(id | new_id="$") [MKSTREAM] [ENTRIESREAD entries_read:integer]',
-        history: [["7.0.0", "Added the `entries_read` named argument."]],
+        history: [["7.0.0", "`entries_read` sets the group's read counter."]],
         summary: "Creates a consumer group that reads the entries after an ID.",
         repliesFirst: true,
         run: engine.xgroupcreate,
@@ -197,7 +202,7 @@ export const streams = family("stream", [
         flags: ["write"],
         keys: [keyAt(2, "RW", "delete")],
         since: "5.0.0",
-        complexity: "O(N) where N is the number of entries in the group's pending entries list (PEL).",
+        complexity: "O(N) for a group with N pending entries.",
         syntax: "key groupname",
         summary: "Deletes a consumer group.",
         repliesFirst: true,
@@ -220,7 +225,7 @@ export const streams = family("stream", [
         since: "5.0.0",
         complexity: "O(1)",
         syntax: 'key groupname id(id | new_id="$") [ENTRIESREAD entries_read:integer]',
-        history: [["7.0.0", "Added the optional `entries_read` argument."]],
+        history: [["7.0.0", "`entries_read` sets the group's read counter."]],
         summary: "Sets a consumer group's last delivered ID.",
         repliesFirst: true,
         run: engine.xgroupsetid,
@@ -243,7 +248,7 @@ export const streams = family("stream", [
     arity: -2,
     flags: [],
     since: "5.0.0",
-    complexity: "Depends on subcommand.",
+    complexity: "Each subcommand has its own complexity.",
     summary: "Groups the subcommands that inspect streams.",
     subcommands: [
       {
@@ -266,7 +271,7 @@ export const streams = family("stream", [
         since: "5.0.0",
         complexity: "O(1)",
         syntax: "key",
-        history: [["7.0.0", "Added the `entries-read` and `lag` fields"]],
+        history: [["7.0.0", "Each group reports `entries-read` and `lag`."]],
         summary: "Lists the consumer groups of a stream.",
         run: engine.xinfogroups,
       },
@@ -288,10 +293,10 @@ export const streams = family("stream", [
         complexity: "O(1)",
         syntax: "key [FULL full([COUNT count])]",
         history: [
-          ["6.0.0", "Added the `FULL` modifier."],
+          ["6.0.0", "`FULL` includes the entries, groups and consumers in the reply."],
           [
             "7.0.0",
-            "Added the `max-deleted-entry-id`, `entries-added`, `recorded-first-entry-id`, `entries-read` and `lag` fields",
+            "The stream reports `entries-added`, `max-deleted-entry-id` and `recorded-first-entry-id`, and each group reports `entries-read` and `lag`.",
           ],
         ],
         summary: "Returns a stream's length, IDs and other metadata.",
@@ -316,7 +321,7 @@ export const streams = family("stream", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "update")],
     since: "8.8.0",
-    complexity: "O(1) for each message ID processed.",
+    complexity: "O(1) per ID.",
     syntax: "key group mode(SILENT | FAIL | FATAL) IDS ids(numids:integer id...) [RETRYCOUNT count] [FORCE]",
     summary: "Releases pending entries, so that any consumer can claim them at once.",
     run: engine.xnack,
@@ -328,10 +333,10 @@ export const streams = family("stream", [
     keys: [keyAt(1, "RO", "access")],
     since: "5.0.0",
     complexity:
-      "O(N) with N being the number of elements returned, so asking for a small fixed number of entries per call is O(1). O(M), where M is the total number of entries scanned when used with the IDLE filter. When the command returns just the summary and the list of consumers is small, it runs in O(1) time; otherwise, an additional O(N) time for iterating every consumer.",
+      "O(N) for N entries in the reply. With `IDLE`, every entry examined counts, even if it is filtered out. The summary form takes time in proportion to the number of consumers.",
     syntax: "key group [filters([IDLE min-idle-time:integer ^6.2.0] start end count [consumer])]",
     tips: ["nondeterministic_output"],
-    history: [["6.2.0", "Added the `IDLE` option and exclusive range intervals."]],
+    history: [["6.2.0", "`IDLE` filters by idle time, and a ( before an ID excludes that ID."]],
     summary: "Returns the entries that were delivered to a consumer group but not acknowledged.",
     run: engine.xpending,
   },
@@ -341,8 +346,7 @@ export const streams = family("stream", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "5.0.0",
-    complexity:
-      "O(N) with N being the number of elements being returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).",
+    complexity: "O(N) for N entries in the reply. A small `COUNT` bounds N, which leaves O(1).",
     syntax: "key start end [COUNT count]",
     history: [RANGES],
     summary: "Returns the stream entries between two IDs, oldest first.",
@@ -356,7 +360,7 @@ export const streams = family("stream", [
     findKeys: findStreamKeys,
     since: "5.0.0",
     complexity:
-      "For each stream mentioned: O(N) with N being the number of elements being returned, it means that XREAD-ing with a fixed COUNT is O(1). Note that when the BLOCK option is used, XADD will pay O(M) time in order to serve the M clients blocked on the stream getting new data.",
+      "O(N) per stream, for N entries in the reply. A small `COUNT` bounds N. While M clients block on a stream, an XADD to it takes O(M).",
     syntax: "[COUNT count] [BLOCK milliseconds] STREAMS streams(key... id...)",
     summary:
       "Returns the entries after given IDs from one or more streams, optionally blocking until there are any.",
@@ -371,7 +375,7 @@ export const streams = family("stream", [
     findKeys: findStreamKeys,
     since: "5.0.0",
     complexity:
-      "For each stream mentioned: O(M) with M being the number of elements returned. If M is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1). On the other side when XREADGROUP blocks, XADD will pay the O(N) time in order to serve the N clients blocked on the stream getting new data.",
+      "O(M) per stream, for M entries in the reply. A small `COUNT` bounds M. While N clients block on a stream, an XADD to it takes O(N).",
     syntax:
       "GROUP group_consumer(group consumer) [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time:integer ^8.4.0] [NOACK] STREAMS streams(key... id...)",
     summary:
@@ -385,8 +389,7 @@ export const streams = family("stream", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "5.0.0",
-    complexity:
-      "O(N) with N being the number of elements returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).",
+    complexity: "O(N) for N entries in the reply. A small `COUNT` bounds N, which leaves O(1).",
     syntax: "key end start [COUNT count]",
     history: [RANGES],
     summary: "Returns the stream entries between two IDs, newest first.",
@@ -401,7 +404,7 @@ export const streams = family("stream", [
     complexity: "O(1)",
     syntax:
       "key last-id [ENTRIESADDED entries_added:integer ^7.0.0] [MAXDELETEDID max_deleted_entry_id ^7.0.0]",
-    history: [["7.0.0", "Added the `entries_added` and `max_deleted_entry_id` arguments."]],
+    history: [["7.0.0", "`entries_added` and `max_deleted_entry_id` set the rest of the stream's metadata."]],
     summary: "Sets a stream's last generated ID.",
     repliesFirst: true,
     run: engine.xsetid,
@@ -413,7 +416,7 @@ export const streams = family("stream", [
     keys: [keyAt(1, "RW", "delete")],
     since: "5.0.0",
     complexity:
-      "O(N), with N being the number of evicted entries. Constant times are very small however, since entries are organized in macro nodes containing multiple entries that can be released with a single deallocation.",
+      "O(N) to discard N entries. The cost per entry is low, because whole blocks of entries are freed at once.",
     syntax:
       'key trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0]) [condition(KEEPREF | DELREF | ACKED) ^8.2.0]',
     tips: ["nondeterministic_output"],

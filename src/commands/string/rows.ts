@@ -10,8 +10,7 @@ import { lcs } from "./lcs-reply.ts";
 import { msetex } from "./msetex.ts";
 import { findSetKey, getdel, getset, set } from "./set.ts";
 
-const RANGE_COMPLEXITY =
-  "O(N) where N is the length of the returned string. The complexity is ultimately determined by the returned length, but because creating a substring from an existing string is very cheap, it can be considered O(1) for small strings.";
+const RANGE_COMPLEXITY = "O(N) for N bytes in the reply. A short range takes practically constant time.";
 
 const EXPIRY = "EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds";
 
@@ -23,7 +22,7 @@ export const strings = family("string", [
     keys: [keyAt(1, "RW", "insert")],
     since: "2.0.0",
     complexity:
-      "O(1). The amortized time complexity is O(1) assuming the appended value is small and the already present value is of any size, since the dynamic string library used by Redis will double the free space available on every reallocation.",
+      "O(1) amortized for a short suffix. A growing string reserves spare capacity, so few calls copy it.",
     summary: "Appends bytes to a string, creating the key if needed.",
     syntax: "key value",
     run: engine.append,
@@ -57,7 +56,7 @@ export const strings = family("string", [
     keys: [keyAt(1, "RW", "delete", "variable_flags")],
     findKeys: findDelexKey,
     since: "8.4.0",
-    complexity: "O(N) with a condition, where N is the length of the string.",
+    complexity: "O(N) if a condition has to read the N bytes of the value.",
     summary: "Deletes a key, optionally only if its value or digest matches or differs.",
     syntax:
       "key [condition(IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest:integer | IFDNE ifdne-digest:integer)]",
@@ -80,7 +79,7 @@ export const strings = family("string", [
     flags: ["readonly", "fast"],
     keys: [keyAt(1, "RO", "access")],
     since: "8.4.0",
-    complexity: "O(N) where N is the length of the string.",
+    complexity: "O(N) for a value of N bytes.",
     summary: "Returns the 64-bit XXH3 hash of a string in hexadecimal.",
     syntax: "key",
     run: digest,
@@ -112,7 +111,12 @@ export const strings = family("string", [
     name: "getex",
     arity: -2,
     flags: ["write", "fast"],
-    keys: [withNotes(keyAt(1, "RW", "access", "update"), "RW and UPDATE because it changes the TTL")],
+    keys: [
+      withNotes(
+        keyAt(1, "RW", "access", "update"),
+        "The command can change an expiry time, which counts as an update.",
+      ),
+    ],
     since: "6.2.0",
     complexity: "O(1)",
     summary: "Returns a string and optionally sets or removes its expiry.",
@@ -140,7 +144,7 @@ export const strings = family("string", [
     complexity: "O(1)",
     summary: "Sets a string and returns the previous value.",
     syntax: "key value",
-    deprecated: { since: "6.2.0", replacedBy: "`SET` with the `!GET` argument" },
+    deprecated: { since: "6.2.0", replacedBy: "`SET` using `!GET`" },
     repliesFirst: true,
     run: getset,
   },
@@ -194,7 +198,7 @@ export const strings = family("string", [
     flags: ["readonly"],
     keys: [keysFrom(1, 1, 1, "RO", "access")],
     since: "7.0.0",
-    complexity: "O(N*M) where N and M are the lengths of s1 and s2, respectively",
+    complexity: "O(N*M) for one string of N bytes and another of M bytes.",
     summary: "Finds the longest common subsequence of two strings.",
     syntax: "key1:key@0 key2:key@0 [LEN] [IDX] [MINMATCHLEN len:integer] [WITHMATCHLEN]",
     run: lcs,
@@ -205,7 +209,7 @@ export const strings = family("string", [
     flags: ["readonly", "fast"],
     keys: [keysFrom(1, -1, 1, "RO", "access")],
     since: "1.0.0",
-    complexity: "O(N) where N is the number of keys to retrieve.",
+    complexity: "O(N) for N keys.",
     summary: "Returns several strings, with null for each key that is missing or of another type.",
     syntax: "key...",
     tips: ["request_policy:multi_shard"],
@@ -217,7 +221,7 @@ export const strings = family("string", [
     flags: ["write", "denyoom"],
     keys: [keysFrom(1, -1, 2, "OW", "update")],
     since: "1.0.1",
-    complexity: "O(N) where N is the number of keys to set.",
+    complexity: "O(N) for N keys.",
     summary: "Sets several strings atomically.",
     syntax: "key_value(key value)...",
     tips: ["request_policy:multi_shard", "response_policy:all_succeeded"],
@@ -229,7 +233,7 @@ export const strings = family("string", [
     flags: ["write", "denyoom"],
     keys: [{ flags: ["OW", "update"], begin: { index: 1 }, find: { keynum: [0, 1, 2] } }],
     since: "8.4.0",
-    complexity: "O(N) where N is the number of keys to set.",
+    complexity: "O(N) for N keys.",
     summary: "Sets several strings atomically, optionally with a condition and an expiry.",
     syntax: `numkeys data(key value)... [condition(NX | XX)] [expiration(${EXPIRY} | KEEPTTL)]`,
     tips: ["request_policy:multi_shard", "response_policy:all_succeeded"],
@@ -242,7 +246,7 @@ export const strings = family("string", [
     flags: ["write", "denyoom"],
     keys: [keysFrom(1, -1, 2, "OW", "insert")],
     since: "1.0.1",
-    complexity: "O(N) where N is the number of keys to set.",
+    complexity: "O(N) for N keys.",
     summary: "Sets several strings atomically, unless any of the keys exists.",
     syntax: "key_value(key value)...",
     tips: ["request_policy:multi_shard", "response_policy:agg_min"],
@@ -266,7 +270,7 @@ export const strings = family("string", [
     keys: [
       withNotes(
         keyAt(1, "RW", "access", "update", "variable_flags"),
-        "RW and ACCESS due to the optional `GET` argument",
+        "With `GET`, the command also reads the old value.",
       ),
     ],
     findKeys: findSetKey,
@@ -276,11 +280,14 @@ export const strings = family("string", [
     syntax:
       "key value [condition(NX | XX | IFEQ ifeq-value ^8.4.0 | IFNE ifne-value ^8.4.0 | IFDEQ ifdeq-digest:integer ^8.4.0 | IFDNE ifdne-digest:integer ^8.4.0) ^2.6.12] [GET ^6.2.0] [expiration(EX seconds ^2.6.12 | PX milliseconds ^2.6.12 | EXAT unix-time-seconds ^6.2.0 | PXAT unix-time-milliseconds ^6.2.0 | KEEPTTL ^6.0.0)]",
     history: [
-      ["2.6.12", "Added the `EX`, `PX`, `NX` and `XX` options."],
-      ["6.0.0", "Added the `KEEPTTL` option."],
-      ["6.2.0", "Added the `GET`, `EXAT` and `PXAT` option."],
-      ["7.0.0", "Allowed the `NX` and `GET` options to be used together."],
-      ["8.4.0", "Added the `IFEQ`, `IFNE`, `IFDEQ` and `IFDNE` options."],
+      ["2.6.12", "`EX` and `PX` set a time to live, and `NX` and `XX` make the write conditional."],
+      ["6.0.0", "`KEEPTTL` preserves the key's expiry time."],
+      ["6.2.0", "`GET` returns the old value, and `EXAT` and `PXAT` set an absolute expiry time."],
+      ["7.0.0", "`GET` is valid in combination with `NX`."],
+      [
+        "8.4.0",
+        "`IFEQ`, `IFNE`, `IFDEQ` and `IFDNE` compare the current value or its digest before the write.",
+      ],
     ],
     repliesFirst: true,
     run: set,
@@ -314,8 +321,7 @@ export const strings = family("string", [
     flags: ["write", "denyoom"],
     keys: [keyAt(1, "RW", "update")],
     since: "2.2.0",
-    complexity:
-      "O(1), not counting the time taken to copy the new string in place. Usually, this string is very small so the amortized complexity is O(1). Otherwise, complexity is O(M) with M being the length of the value argument.",
+    complexity: "O(1) amortized for a short write. Writing M bytes takes O(M).",
     summary: "Overwrites part of a string at an offset, padding with zero bytes if needed.",
     syntax: "key offset value",
     run: engine.setrange,

@@ -5,8 +5,11 @@ import { engine } from "../../engine/exports.ts";
 import { blockingMultiPopHandler, blockingPopHandler } from "../blocking.ts";
 import { family, keyAt, keysCounted, keysFrom } from "../family.ts";
 
-const WITH_SCORE = ["7.2.0", "Added the `WITHSCORE` option."] as const;
-const COUNT_AGGREGATE = ["8.8.0", "Added `AGGREGATE COUNT`."] as const;
+const WITH_SCORE = ["7.2.0", "`WITHSCORE` includes the score in the reply."] as const;
+const COUNT_AGGREGATE = [
+  "8.8.0",
+  "`AGGREGATE COUNT` scores a member by the inputs that contain it.",
+] as const;
 
 export const sortedSets = family("sorted-set", [
   {
@@ -15,13 +18,16 @@ export const sortedSets = family("sorted-set", [
     flags: ["write", "denyoom", "fast"],
     keys: [keyAt(1, "RW", "update")],
     since: "1.2.0",
-    complexity: "O(log(N)) for each item added, where N is the number of elements in the sorted set.",
+    complexity: "O(log(N)) per member, in a sorted set of N members.",
     syntax:
       "key [condition(NX | XX) ^3.0.2] [comparison(GT | LT) ^6.2.0] [change=CH ^3.0.2] [increment=INCR ^3.0.2] score_member(score:double member)...",
     history: [
-      ["2.4.0", "Accepts multiple elements."],
-      ["3.0.2", "Added the `XX`, `NX`, `CH` and `INCR` options."],
-      ["6.2.0", "Added the `GT` and `LT` options."],
+      ["2.4.0", "One request can name several members."],
+      [
+        "3.0.2",
+        "`NX` and `XX` make the write conditional, `CH` counts updates too, and `INCR` adds to the score.",
+      ],
+      ["6.2.0", "`GT` only raises an existing score, and `LT` only lowers it."],
     ],
     summary: "Adds members to a sorted set or updates their scores, optionally with conditions.",
     repliesFirst: true,
@@ -44,7 +50,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["readonly", "fast"],
     keys: [keyAt(1, "RO", "access")],
     since: "2.0.0",
-    complexity: "O(log(N)) with N being the number of elements in the sorted set.",
+    complexity: "O(log(N)) in a sorted set of N members.",
     syntax: "key min:double max:double",
     summary: "Counts the members in a score range.",
     run: engine.zcount,
@@ -56,7 +62,7 @@ export const sortedSets = family("sorted-set", [
     keys: [keysCounted(1, "RO", "access")],
     since: "6.2.0",
     complexity:
-      "O(L + (N-K)log(N)) worst case where L is the total number of elements in all the sets, N is the size of the first set, and K is the size of the result set.",
+      "O(L + (N-K)log(N)) at most. The inputs have L members together, the first input has N, and the result has K.",
     syntax: "numkeys key... [WITHSCORES]",
     summary: "Returns the members of the first sorted set that are in none of the others.",
     run: engine.zdiff,
@@ -68,7 +74,7 @@ export const sortedSets = family("sorted-set", [
     keys: [keyAt(1, "OW", "update"), keysCounted(2, "RO", "access")],
     since: "6.2.0",
     complexity:
-      "O(L + (N-K)log(N)) worst case where L is the total number of elements in all the sets, N is the size of the first set, and K is the size of the result set.",
+      "O(L + (N-K)log(N)) at most. The inputs have L members together, the first input has N, and the result has K.",
     syntax: "destination:key numkeys key...",
     summary: "Stores the members of the first sorted set that are in none of the others.",
     run: engine.zdiffstore,
@@ -79,7 +85,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["write", "denyoom", "fast"],
     keys: [keyAt(1, "RW", "access", "update")],
     since: "1.2.0",
-    complexity: "O(log(N)) where N is the number of elements in the sorted set.",
+    complexity: "O(log(N)) in a sorted set of N members.",
     syntax: "key increment:integer member",
     summary: "Adds a number to a member's score, treating a missing member as 0.",
     repliesFirst: true,
@@ -92,7 +98,7 @@ export const sortedSets = family("sorted-set", [
     keys: [keysCounted(1, "RO", "access")],
     since: "6.2.0",
     complexity:
-      "O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number of input sorted sets and M being the number of elements in the resulting sorted set.",
+      "O(N*K)+O(M*log(M)) at most, for K inputs of which the smallest has N members, and a result of M members.",
     syntax:
       "numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX | COUNT ^8.8.0)] [WITHSCORES]",
     history: [COUNT_AGGREGATE],
@@ -105,8 +111,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["readonly"],
     keys: [keysCounted(1, "RO", "access")],
     since: "7.0.0",
-    complexity:
-      "O(N*K) worst case with N being the smallest input sorted set, K being the number of input sorted sets.",
+    complexity: "O(N*K) at most, for K inputs of which the smallest has N members.",
     syntax: "numkeys key... [LIMIT limit:integer]",
     summary: "Counts the members in the intersection of sorted sets.",
     run: engine.zintercard,
@@ -118,7 +123,7 @@ export const sortedSets = family("sorted-set", [
     keys: [keyAt(1, "OW", "update"), keysCounted(2, "RO", "access")],
     since: "2.0.0",
     complexity:
-      "O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number of input sorted sets and M being the number of elements in the resulting sorted set.",
+      "O(N*K)+O(M*log(M)) at most, for K inputs of which the smallest has N members, and a result of M members.",
     syntax:
       "destination:key numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX | COUNT ^8.8.0)]",
     history: [COUNT_AGGREGATE],
@@ -131,7 +136,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["readonly", "fast"],
     keys: [keyAt(1, "RO", "access")],
     since: "2.8.9",
-    complexity: "O(log(N)) with N being the number of elements in the sorted set.",
+    complexity: "O(log(N)) in a sorted set of N members.",
     syntax: "key min max",
     summary: "Counts the members in a lexicographic range.",
     run: engine.zlexcount,
@@ -142,8 +147,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["write"],
     keys: [keysCounted(1, "RW", "access", "delete")],
     since: "7.0.0",
-    complexity:
-      "O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of elements in the sorted set, and M being the number of elements popped.",
+    complexity: "O(K) to check K keys, plus O(M*log(N)) to pop M of N members.",
     syntax: "numkeys key... where(MIN | MAX) [COUNT count]",
     summary: "Pops the lowest- or highest-scoring members of the first non-empty sorted set.",
     run: engine.zmpop,
@@ -154,7 +158,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["readonly", "fast"],
     keys: [keyAt(1, "RO", "access")],
     since: "6.2.0",
-    complexity: "O(N) where N is the number of members being requested.",
+    complexity: "O(N) for N members in the request.",
     syntax: "key member...",
     summary: "Returns the scores of several members.",
     run: engine.zmscore,
@@ -165,8 +169,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "access", "delete")],
     since: "5.0.0",
-    complexity:
-      "O(log(N)*M) with N being the number of elements in the sorted set, and M being the number of elements popped.",
+    complexity: "O(log(N)*M) to pop M of N members.",
     syntax: "key [count]",
     summary: "Removes and returns the members with the highest scores.",
     run: engine.zpopmax,
@@ -177,8 +180,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "access", "delete")],
     since: "5.0.0",
-    complexity:
-      "O(log(N)*M) with N being the number of elements in the sorted set, and M being the number of elements popped.",
+    complexity: "O(log(N)*M) to pop M of N members.",
     syntax: "key [count]",
     summary: "Removes and returns the members with the lowest scores.",
     run: engine.zpopmin,
@@ -189,7 +191,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "6.2.0",
-    complexity: "O(N) where N is the number of elements returned",
+    complexity: "O(N) for N elements in the reply.",
     syntax: "key [options(count [WITHSCORES])]",
     tips: ["nondeterministic_output"],
     summary: "Returns random members of a sorted set.",
@@ -201,11 +203,15 @@ export const sortedSets = family("sorted-set", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "1.2.0",
-    complexity:
-      "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements returned.",
+    complexity: "O(log(N)+M) to return M of N members.",
     syntax:
       "key start stop [sortby(BYSCORE | BYLEX) ^6.2.0] [REV ^6.2.0] [LIMIT offset_count(offset count) ^6.2.0] [WITHSCORES]",
-    history: [["6.2.0", "Added the `REV`, `BYSCORE`, `BYLEX` and `LIMIT` options."]],
+    history: [
+      [
+        "6.2.0",
+        "`BYSCORE` and `BYLEX` select the kind of range, `REV` reverses the order, and `LIMIT` selects a page.",
+      ],
+    ],
     summary: "Returns the members in a rank, score or lexicographic range, in either direction.",
     run: engine.zrange,
   },
@@ -216,9 +222,9 @@ export const sortedSets = family("sorted-set", [
     keys: [keyAt(1, "RO", "access")],
     since: "2.8.9",
     complexity:
-      "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).",
+      "O(log(N)+M) to return M of N members. A small `LIMIT` count bounds M, which leaves O(log(N)).",
     syntax: "key min max [LIMIT offset_count(offset count)]",
-    deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` with the `BYLEX` argument" },
+    deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` using `BYLEX`" },
     summary: "Returns the members in a lexicographic range.",
     run: engine.zrangebylex,
   },
@@ -229,10 +235,10 @@ export const sortedSets = family("sorted-set", [
     keys: [keyAt(1, "RO", "access")],
     since: "1.0.5",
     complexity:
-      "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).",
+      "O(log(N)+M) to return M of N members. A small `LIMIT` count bounds M, which leaves O(log(N)).",
     syntax: "key min:double max:double [WITHSCORES ^2.0.0] [LIMIT offset_count(offset count)]",
-    history: [["2.0.0", "Added the `WITHSCORES` modifier."]],
-    deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` with the `BYSCORE` argument" },
+    history: [["2.0.0", "`WITHSCORES` includes the scores in the reply."]],
+    deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` using `BYSCORE`" },
     summary: "Returns the members in a score range.",
     run: engine.zrangebyscore,
   },
@@ -242,8 +248,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["write", "denyoom"],
     keys: [keyAt(1, "OW", "update"), keyAt(2, "RO", "access")],
     since: "6.2.0",
-    complexity:
-      "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements stored into the destination key.",
+    complexity: "O(log(N)+M) to store M of N members.",
     syntax: "dst:key src:key min max [sortby(BYSCORE | BYLEX)] [REV] [LIMIT offset_count(offset count)]",
     summary: "Stores a range of a sorted set under another key.",
     run: engine.zrangestore,
@@ -266,10 +271,9 @@ export const sortedSets = family("sorted-set", [
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "delete")],
     since: "1.2.0",
-    complexity:
-      "O(M*log(N)) with N being the number of elements in the sorted set and M the number of elements to be removed.",
+    complexity: "O(M*log(N)) to delete M of N members.",
     syntax: "key member...",
-    history: [["2.4.0", "Accepts multiple elements."]],
+    history: [["2.4.0", "One request can name several members."]],
     summary: "Removes members from a sorted set, and deletes the key if the set becomes empty.",
     run: engine.zrem,
   },
@@ -279,8 +283,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["write"],
     keys: [keyAt(1, "RW", "delete")],
     since: "2.8.9",
-    complexity:
-      "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.",
+    complexity: "O(log(N)+M) to delete M of N members.",
     syntax: "key min max",
     summary: "Removes the members in a lexicographic range.",
     run: engine.zremrangebylex,
@@ -291,8 +294,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["write"],
     keys: [keyAt(1, "RW", "delete")],
     since: "2.0.0",
-    complexity:
-      "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.",
+    complexity: "O(log(N)+M) to delete M of N members.",
     syntax: "key start:integer stop:integer",
     summary: "Removes the members in a rank range.",
     run: engine.zremrangebyrank,
@@ -303,8 +305,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["write"],
     keys: [keyAt(1, "RW", "delete")],
     since: "1.2.0",
-    complexity:
-      "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.",
+    complexity: "O(log(N)+M) to delete M of N members.",
     syntax: "key min:double max:double",
     summary: "Removes the members in a score range.",
     run: engine.zremrangebyscore,
@@ -315,10 +316,9 @@ export const sortedSets = family("sorted-set", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "1.2.0",
-    complexity:
-      "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements returned.",
+    complexity: "O(log(N)+M) to return M of N members.",
     syntax: "key start:integer stop:integer [WITHSCORES]",
-    deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` with the `REV` argument" },
+    deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` using `REV`" },
     summary: "Returns the members in a rank range, highest score first.",
     run: engine.zrevrange,
   },
@@ -329,9 +329,9 @@ export const sortedSets = family("sorted-set", [
     keys: [keyAt(1, "RO", "access")],
     since: "2.8.9",
     complexity:
-      "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).",
+      "O(log(N)+M) to return M of N members. A small `LIMIT` count bounds M, which leaves O(log(N)).",
     syntax: "key max min [LIMIT offset_count(offset count)]",
-    deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` with the `REV` and `BYLEX` arguments" },
+    deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` using `BYLEX` and `REV`" },
     summary: "Returns the members in a lexicographic range, in descending order.",
     run: engine.zrevrangebylex,
   },
@@ -342,10 +342,10 @@ export const sortedSets = family("sorted-set", [
     keys: [keyAt(1, "RO", "access")],
     since: "2.2.0",
     complexity:
-      "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).",
+      "O(log(N)+M) to return M of N members. A small `LIMIT` count bounds M, which leaves O(log(N)).",
     syntax: "key max:double min:double [WITHSCORES] [LIMIT offset_count(offset count)]",
-    history: [["2.1.6", "`min` and `max` can be exclusive."]],
-    deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` with the `REV` and `BYSCORE` arguments" },
+    history: [["2.1.6", "A ( before `min` or `max` excludes that score."]],
+    deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` using `BYSCORE` and `REV`" },
     summary: "Returns the members in a score range, highest score first.",
     run: engine.zrevrangebyscore,
   },
@@ -367,10 +367,9 @@ export const sortedSets = family("sorted-set", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "2.8.0",
-    complexity:
-      "O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection..",
+    complexity: "O(1) per call. Following the cursor through all N elements takes O(N) in total.",
     syntax: "key cursor [MATCH pattern] [COUNT count] [NOSCORES ^8.0.0]",
-    history: [["8.0.0", "Added the `NOSCORES` option."]],
+    history: [["8.0.0", "`NOSCORES` omits the scores from the reply."]],
     tips: ["nondeterministic_output"],
     summary: "Iterates over the members and scores of a sorted set with a cursor.",
     run: engine.zscan,
@@ -392,8 +391,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["readonly"],
     keys: [keysCounted(1, "RO", "access")],
     since: "6.2.0",
-    complexity:
-      "O(N)+O(M*log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.",
+    complexity: "O(N)+O(M*log(M)) for inputs with N members together and a result of M members.",
     syntax:
       "numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX | COUNT ^8.8.0)] [WITHSCORES]",
     history: [COUNT_AGGREGATE],
@@ -406,8 +404,7 @@ export const sortedSets = family("sorted-set", [
     flags: ["write", "denyoom"],
     keys: [keyAt(1, "OW", "update"), keysCounted(2, "RO", "access")],
     since: "2.0.0",
-    complexity:
-      "O(N)+O(M log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.",
+    complexity: "O(N)+O(M*log(M)) for inputs with N members together and a result of M members.",
     syntax:
       "destination:key numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX | COUNT ^8.8.0)]",
     history: [COUNT_AGGREGATE],
@@ -424,7 +421,7 @@ const bzpopmin = blockingPopHandler(TYPE_ZSET, "ZPOPMIN", { command: engine.zpop
 
 const bzpopmax = blockingPopHandler(TYPE_ZSET, "ZPOPMAX", { command: engine.zpopmax, parts: 2, head: 4 });
 
-const FRACTION = ["6.0.0", "`timeout` is interpreted as a double instead of an integer."] as const;
+const FRACTION = ["6.0.0", "`timeout` can have a fractional part."] as const;
 
 export const blockingSortedSets = family("sorted-set", [
   {
@@ -433,8 +430,7 @@ export const blockingSortedSets = family("sorted-set", [
     flags: ["write", "blocking"],
     keys: [keysCounted(2, "RW", "access", "delete")],
     since: "7.0.0",
-    complexity:
-      "O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of elements in the sorted set, and M being the number of elements popped.",
+    complexity: "O(K) to check K keys, plus O(M*log(N)) to pop M of N members.",
     syntax: "timeout:double numkeys key... where(MIN | MAX) [COUNT count]",
     summary:
       "Pops the lowest- or highest-scoring members of the first non-empty sorted set, blocking while all are empty.",
@@ -446,7 +442,7 @@ export const blockingSortedSets = family("sorted-set", [
     flags: ["write", "noscript", "blocking", "fast"],
     keys: [keysFrom(1, -2, 1, "RW", "access", "delete")],
     since: "5.0.0",
-    complexity: "O(log(N)) with N being the number of elements in the sorted set.",
+    complexity: "O(log(N)) in a sorted set of N members.",
     syntax: "key... timeout:double",
     history: [FRACTION],
     summary:
@@ -459,7 +455,7 @@ export const blockingSortedSets = family("sorted-set", [
     flags: ["write", "noscript", "blocking", "fast"],
     keys: [keysFrom(1, -2, 1, "RW", "access", "delete")],
     since: "5.0.0",
-    complexity: "O(log(N)) with N being the number of elements in the sorted set.",
+    complexity: "O(log(N)) in a sorted set of N members.",
     syntax: "key... timeout:double",
     history: [FRACTION],
     summary:

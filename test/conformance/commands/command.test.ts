@@ -14,6 +14,7 @@ import { redisFamilies } from "../../support/commands/redis-rows.ts";
 import { plain, type Plain, ReplyReader, type Value } from "../../support/resp.ts";
 import { startRedis } from "../../support/servers.ts";
 import { TextArena, TextArgs } from "../../support/engine/text-args.ts";
+import { factsOf } from "../harness/command-facts.ts";
 import {
   exceedsRedis70Arity,
   isNewerThanRedis70,
@@ -63,23 +64,26 @@ function run(table: CommandTable, args: TextArgs, reply: Reply): void {
 }
 
 /**
- * Normalizes a reply: removes the summaries, and sorts the subcommands, which redis-server returns in hash
- * table order. Sorting relies on the map and set types, which RESP2 lacks, so commands with subcommands are
- * compared only in RESP3.
+ * Normalizes a reply: reduces the prose to its facts, and sorts the subcommands, which redis-server returns in
+ * hash table order. Sorting relies on the map and set types, which RESP2 lacks, so commands with subcommands
+ * are compared only in RESP3.
  */
 function comparable(value: Value): Plain {
+  return inOrder(factsOf(value));
+}
+
+function inOrder(value: Value): Plain {
   if (value.kind === "map") {
     const pairs = value.pairs.map(([key, item]): readonly Plain[] => {
       const name = plain(key);
-      if (name === "summary") return [name];
-      const inner = comparable(item);
+      const inner = inOrder(item);
       return [name, name === "subcommands" ? sorted(inner) : inner];
     });
     return ["map", ...pairs];
   }
   if (value.kind !== "array" && value.kind !== "set") return [value.kind, plain(value)];
   const { kind, items } = value;
-  const parts = items.map((item, i) => (isText(items[i - 1], "summary") ? "a summary" : comparable(item)));
+  const parts = items.map(inOrder);
   return [kind, ...(items.length > 0 && items.every(isSubcommand) ? sorted(parts) : parts)];
 }
 

@@ -4,6 +4,7 @@ import { commandTable } from "../../../src/commands/families.ts";
 import type { Row } from "../../../src/commands/table.ts";
 import type { Random } from "../../support/random.ts";
 import type { Argument } from "../../support/resp.ts";
+import { sameFacts } from "../harness/command-facts.ts";
 import { conformance } from "../harness/conformance.ts";
 import { exceedsRedis70Arity, redis70Rows, WIDENED_COMMANDS } from "../harness/rows-by-version.ts";
 import type { Step } from "../harness/step.ts";
@@ -49,19 +50,14 @@ function getKeysRequest(random: Random): readonly Argument[] {
 const suffixes = ["x", "|", " ", "\x01"];
 
 function step(random: Random): Step {
+  if (random.below(7) === 0) {
+    const name = mixCase(random, random.pick(withSameArity).fullName);
+    return { args: ["COMMAND", "INFO", name, String(random.below(9))], compare: sameFacts };
+  }
   return {
     args: random.weighted<readonly Argument[]>([
       [4, () => wrongLength(random)],
       [4, () => getKeysRequest(random)],
-      [
-        2,
-        () => [
-          "COMMAND",
-          "INFO",
-          mixCase(random, random.pick(withSameArity).fullName),
-          String(random.below(9)),
-        ],
-      ],
       [1, () => [value(random), ...values(random, random.below(5))]],
       [
         1,

@@ -5,8 +5,9 @@ import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { seeded } from "../../support/random.ts";
-import type { Plain } from "../../support/resp.ts";
+import { plain, type Plain } from "../../support/resp.ts";
 import { startSlotmesh } from "../../support/servers.ts";
+import { factsOf } from "../harness/command-facts.ts";
 import { newerRows, redis70Rows, WIDENED_COMMANDS } from "../harness/rows-by-version.ts";
 
 const WORDS = ["a", "b", "c", "1", "2", "3", "0", "-1", "FIELDS", "IFEQ", "EX", ""];
@@ -23,7 +24,8 @@ const EXCEPTIONS: Readonly<Record<string, Plain[]>> = {
 
 /** Returns a command's COMMAND INFO without the subcommands, or undefined if the server lacks the command. */
 async function infoOf(client: Client, name: string): Promise<Plain[] | undefined> {
-  const [info] = (await client.ask("COMMAND", "INFO", name)) as [Plain[] | null];
+  const { value } = await client.reply("COMMAND", "INFO", name);
+  const [info] = plain(factsOf(value)) as [Plain[] | null];
   return info?.slice(0, -1);
 }
 

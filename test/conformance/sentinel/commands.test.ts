@@ -7,6 +7,7 @@ import { sentinelTable } from "../../../src/sentinel/commands/rows.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
+import { codeSpans, firstFormula } from "../../support/commands/prose.ts";
 import { redisFamilies } from "../../support/commands/redis-rows.ts";
 import { plain, printable, printRequest } from "../../support/resp.ts";
 import { startRedis, type Server } from "../../support/servers.ts";
@@ -131,9 +132,9 @@ describe("the command table", () => {
           arity,
           flags,
           since,
-          complexity,
+          complexity: complexity && firstFormula(complexity),
           syntax: syntax && withoutNewer(parseSyntax(syntax, 0)),
-          deprecated,
+          deprecated: deprecated && [deprecated.since, codeSpans(deprecated.replacedBy)],
         });
         const mine = own.subcommands!.find(({ name }) => name === sub.name)!;
         expect(metadataOf(mine), `${row.name} ${sub.name}`).toEqual(metadataOf(sub));

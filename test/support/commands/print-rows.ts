@@ -1,5 +1,6 @@
 // Developer tool that prints redis-server's commands as TypeScript entries (rows) for slotmesh's command
-// table. The summary and the handler of each row are left blank.
+// table. The handler of each row is left blank, and so is all prose: slotmesh describes commands in its own
+// words. Only the facts in the prose are printed, such as a formula or the names of new options.
 //
 //   bun test/support/commands/print-rows.ts connection    all commands of a group
 //   bun test/support/commands/print-rows.ts get config    commands by name
@@ -8,6 +9,7 @@ import { once } from "node:events";
 import type { Command, KeySpec } from "../../../src/commands/row.ts";
 import { Client } from "../client.ts";
 import { freePort } from "../ports.ts";
+import { codeSpans, firstFormula } from "./prose.ts";
 import { redisFamilies } from "./redis-rows.ts";
 import { eventually } from "../eventually.ts";
 
@@ -34,11 +36,21 @@ try {
   await once(server, "exit");
 }
 
+function withoutProse(row: Command): Command {
+  const { complexity, history, deprecated } = row;
+  return {
+    ...row,
+    ...(complexity !== undefined && { complexity: firstFormula(complexity) }),
+    ...(history && { history: history.map(([since, change]) => [since, codeSpans(change)] as const) }),
+    ...(deprecated && { deprecated: { ...deprecated, replacedBy: codeSpans(deprecated.replacedBy) } }),
+  };
+}
+
 function printRow(row: Command, indent: string): string {
-  const { keys, summary: _, subcommands, ...fields } = row;
+  const { keys, summary: _, subcommands, ...fields } = withoutProse(row);
   const lines = Object.entries(fields).map(([name, value]) => `${name}: ${JSON.stringify(value)}`);
   if (keys !== undefined) lines.splice(3, 0, `keys: [${keys.map(printKeySpec).join(", ")}]`);
-  lines.push('summary: ""'); // slotmesh does not copy Redis's summaries
+  lines.push('summary: ""');
   if (subcommands === undefined) lines.push("run: ");
   else {
     const sorted = subcommands.toSorted((a, b) => (a.name < b.name ? -1 : 1));
@@ -52,7 +64,7 @@ function printRow(row: Command, indent: string): string {
 function printKeySpec({ flags, begin, find, notes }: KeySpec): string {
   const names = flags.map((flag) => JSON.stringify(flag)).join(", ");
   const spec = helperOf(begin, find, names);
-  return notes === undefined ? spec : `withNotes(${spec}, ${JSON.stringify(notes)})`;
+  return notes === undefined ? spec : `withNotes(${spec}, "")`;
 }
 
 function helperOf(begin: KeySpec["begin"], find: KeySpec["find"], names: string): string {

@@ -18,9 +18,9 @@ export const MASTER = "mymaster";
  * Returns the path of a `redis-sentinel` symlink. redis-server runs in Sentinel mode when it is invoked under
  * that name.
  */
-function redisSentinel(scope: Scope): string {
+export function redisSentinel(scope: Scope, program = Bun.which("redis-server")!): string {
   const path = join(tempDir(scope), "redis-sentinel");
-  symlinkSync(Bun.which("redis-server")!, path);
+  symlinkSync(program, path);
   return path;
 }
 
