@@ -235,7 +235,7 @@ function learnOwnIp(step: StepContext, link: Link, type: "ping" | "meet"): void 
   if (options.announceIp !== "" || link.localIp === "" || myself.ip === link.localIp) return;
   if (type !== "meet" && myself.ip !== "") return;
   myself.ip = link.localIp;
-  step.log("notice", `IP address for this node updated to ${myself.ip}`);
+  step.log("notice", `Peers reach this node at ${myself.ip}, which is now its address`);
   step.saveSoon();
   step.markTopologyChanged();
 }

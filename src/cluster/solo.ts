@@ -96,7 +96,7 @@ export function settleSlotsWithKeys(step: StepContext, mayClaim: boolean): void 
       openImport(step, slot, owner.id);
       step.log(
         "warning",
-        `I have keys for slot ${slot}, but the slot is assigned to another node (${owner.id}). Setting it to importing state.`,
+        `Slot ${slot} belongs to ${owner.id} but has keys on this node, so it is now marked as importing`,
       );
     }
   }

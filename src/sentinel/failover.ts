@@ -48,7 +48,10 @@ export function startWhenDue(step: StepContext, master: Master): void {
     if (master.delayLoggedForMs === master.lastAttemptAtMs) return;
     master.delayLoggedForMs = master.lastAttemptAtMs;
     const seconds = Math.ceil((master.lastAttemptAtMs + waitMs - nowMs) / 1000);
-    return step.log("warning", `Next failover delay: I will not start a failover for ${seconds} seconds`);
+    return step.log(
+      "warning",
+      `Next failover delay: the next attempt is in ${seconds} seconds at the earliest`,
+    );
   }
   startFailover(step, master, false);
 }

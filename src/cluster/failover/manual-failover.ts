@@ -92,7 +92,7 @@ export function handlePausedMaster(step: StepContext, sender: ClusterNode, heade
   if (manual.phase !== "waiting" || !header.paused || !isReplica(state.myself)) return;
   if (state.masterOf(state.myself) !== sender) return;
   state.manual = { phase: "catchingUp", offset: header.offset, endAtMs: manual.endAtMs };
-  step.log("notice", `Received replication offset for paused master manual failover: ${header.offset}`);
+  step.log("notice", `Manual failover: the master paused its clients at offset ${header.offset}`);
   checkCaughtUp(step);
 }
 

@@ -377,7 +377,7 @@ function replicateIfSlotless(step: StepContext, node: ClusterNode): void {
   if (state.myself.slotCount > 0 || !state.options.allowReplicaMigration || hasImportedKeys(step)) return;
   step.log(
     "notice",
-    `Configuration change detected: lost my last slot during slot migration. Reconfiguring myself as a replica of ${node.id}`,
+    `Configuration change detected: the last slot of this node has migrated. Reconfiguring myself as a replica of ${node.id}`,
   );
   step.checkpoint();
   becomeReplicaOf(step, node);
@@ -400,7 +400,7 @@ function failover(step: StepContext, how: "normal" | "force" | "takeover"): Answ
     );
   }
   if (how === "takeover") {
-    step.log("notice", "Taking over the master (user request).");
+    step.log("notice", "CLUSTER FAILOVER TAKEOVER: becoming master without an election");
     bumpWithoutConsensus(step);
     unfence(step);
     takeOver(step, myself.configEpoch);

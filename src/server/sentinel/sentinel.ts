@@ -131,7 +131,7 @@ export class Sentinel implements SentinelApi {
       case "killScript":
         return this.#scripts.get(effect.job)?.kill();
       case "crash":
-        log.write("warning", "Sentinel CRASH because of SENTINEL simulate-failure");
+        log.write("warning", "Crashing on purpose, as SENTINEL SIMULATE-FAILURE requested");
         return this.parts.status.simulateCrash();
       default:
         effect satisfies never;

@@ -200,7 +200,7 @@ export class NodeAof implements AppendOnly {
   /** Makes the whole log durable before shutdown. Logs the cause and returns false on failure. */
   finish(): boolean {
     if (this.state === "off") return true;
-    this.parts.log.notice("Calling fsync() on the AOF file.");
+    this.parts.log.notice("Syncing the AOF to disk.");
     try {
       if (this.state === "waiting") this.#writeFirstBase();
     } catch (error) {
@@ -293,9 +293,7 @@ export class NodeAof implements AppendOnly {
   /** Schedules the first rewrite. Opens an increment now, so that the reply waits for the disk. */
   #startAfterTransaction(): boolean {
     const { log } = this.parts;
-    log.warn(
-      "AOF was enabled during a transaction. An AOF background was scheduled to start after the transaction.",
-    );
+    log.warn("A transaction enabled the AOF. The first rewrite starts when the transaction ends.");
     this.scheduleRewrite();
     const problem = problemOf(() => {
       this.files.prepare(false);
