@@ -11,6 +11,9 @@ const POLL_INTERVAL_MS = 100;
 /** Time allowed for a forced takeover to complete and for the other nodes to learn of it. */
 const TAKEOVER_TIMEOUT_MS = 10_000;
 
+/** The reason why a node must not restart after `untilTakenOver` has returned false. */
+export const NOT_PROMOTED = "its replica has the data but was not promoted";
+
 /**
  * Waits until no failover is pending for the node on `port`. The automatic failover may not happen in time,
  * for example because too few masters are alive to vote. In that case, sends CLUSTER FAILOVER TAKEOVER to the
@@ -28,12 +31,6 @@ export async function untilTakenOver(
   await forceTakeover(port, others());
   return await isTakenOver(port, others, nowMs() + TAKEOVER_TIMEOUT_MS);
 }
-
-/** A paused replica is marked as failed, so `untilTakenOver` does not wait for it, although it has the keys. */
-export const pausedNodeError = (port: number, pausedPort: number): Error =>
-  new Error(
-    `resume ${pausedPort} before you restart ${port}: a paused node may have the only copy of its keys`,
-  );
 
 async function isTakenOver(port: number, others: () => readonly Target[], untilMs: number): Promise<boolean> {
   while (nowMs() < untilMs) {

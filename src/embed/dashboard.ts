@@ -1,6 +1,7 @@
 // Implements `cluster.dashboard()`, including the faults that the page can inject into embedded nodes.
 import type { NodeAddress } from "../admin/monitor/source.ts";
-import { pausedNodeError, untilTakenOver } from "../admin/takeover.ts";
+import { RestartPolicy } from "../admin/restart-policy.ts";
+import { NOT_PROMOTED, untilTakenOver } from "../admin/takeover.ts";
 import type { Target } from "../client/resp-client.ts";
 import { Dashboard } from "../http/dashboard.ts";
 import type { FaultRequest } from "../http/protocol.ts";
@@ -8,7 +9,9 @@ import { nowMs, Sequence } from "../io/clock.ts";
 import type { Member } from "./cluster-handle.ts";
 import type { Cluster } from "./cluster.ts";
 import type { EmbeddedNode } from "./node.ts";
-import { READY_TIMEOUT_MS } from "./readiness.ts";
+
+/** Time allowed for the automatic failover of a stopped master, before a takeover is forced. */
+const FAILOVER_TIMEOUT_MS = 30_000;
 
 export function startDashboard(cluster: Cluster): Promise<Dashboard> {
   const { members } = cluster;
@@ -42,12 +45,12 @@ async function injectFault(
     case "resume":
       return each("was resumed", (node) => node.resume());
     case "restart":
-      return each("was restarted", (node) => restartSafely(cluster, node));
+      return each("was restarted", (node) => restartPolicyOf(cluster).restart(node));
     case "partition":
       cluster.network.partition([chosen.map(({ handle }) => handle)]);
       return `${ports.join(", ")} cannot reach the other nodes`;
     case "heal":
-      await heal(cluster);
+      await restartPolicyOf(cluster).heal();
       return "all faults are undone";
     default:
       return kind satisfies never;
@@ -60,23 +63,21 @@ function memberAt({ members }: Cluster, port: number): Member {
   return member;
 }
 
-async function heal(cluster: Cluster): Promise<void> {
-  const nodes = cluster.members.map(({ node }) => node);
-  cluster.heal();
-  for (const node of nodes) node.resume();
-  await Promise.all(nodes.filter(({ isRunning }) => !isRunning).map((node) => restartSafely(cluster, node)));
-}
-
-/** A running node keeps its keys. A stopped master waits until its replica, which has the keys, is promoted. */
-async function restartSafely({ members }: Cluster, node: EmbeddedNode): Promise<void> {
-  if (node.isRunning) return node.restartWithData();
-  const running = (): EmbeddedNode[] => members.map((each) => each.node).filter(({ isRunning }) => isRunning);
-  const paused = running().find(({ domain }) => domain.isPaused);
-  if (paused !== undefined) throw pausedNodeError(node.port, paused.port);
-  const others = (): Target[] => running().map(({ clientSettings }) => clientSettings);
-  if (!(await untilTakenOver(node.port, others, nowMs() + READY_TIMEOUT_MS)))
-    throw new Error(
-      `node ${node.port} is not restarted, because its replica has the data but was not promoted`,
-    );
-  await node.restart();
+function restartPolicyOf(cluster: Cluster): RestartPolicy<EmbeddedNode> {
+  const all = (): EmbeddedNode[] => cluster.members.map(({ node }) => node);
+  const running = (): Target[] =>
+    all()
+      .filter(({ isRunning }) => isRunning)
+      .map(({ clientSettings }) => clientSettings);
+  return new RestartPolicy({
+    all,
+    isStopped: ({ isRunning }) => !isRunning,
+    isPaused: ({ isRunning, domain }) => isRunning && domain.isPaused,
+    resume: (node) => node.resume(),
+    healNetwork: () => cluster.heal(),
+    untilReplaced: async ({ port }) =>
+      (await untilTakenOver(port, running, nowMs() + FAILOVER_TIMEOUT_MS)) ? undefined : NOT_PROMOTED,
+    start: (node) => node.restart(),
+    restartWithData: (node) => node.restartWithData(),
+  });
 }

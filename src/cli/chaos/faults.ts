@@ -7,7 +7,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import { type CommandLink, withLink } from "../../client/command-link.ts";
 import { promote } from "../../admin/failover.ts";
 import { type NodeLine, viewOf } from "../../admin/node-view.ts";
-import { pausedNodeError } from "../../admin/takeover.ts";
+import { RestartPolicy } from "../../admin/restart-policy.ts";
 import { COMMANDS } from "../command-line/commands.ts";
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import { suggestion } from "../../config/nearest.ts";
@@ -48,14 +48,23 @@ export const RESTART_SAFELY = "restart-safely";
 /** The states in which a node has a process. */
 const UP = ["running", "paused"] as const;
 
-const isStopped = ({ state }: RunningNode): boolean => state === "down" || state === "ended";
-
 export class Faults {
   readonly #requests = new Sequence();
   readonly network: NetworkFaults;
+  readonly policy: RestartPolicy<RunningNode, string>;
 
   constructor(private readonly cluster: Supervised) {
     this.network = new NetworkFaults(cluster.nodes);
+    this.policy = new RestartPolicy({
+      all: () => cluster.nodes,
+      isStopped: ({ state }) => state === "down" || state === "ended",
+      isPaused: ({ state }) => state === "paused",
+      resume: (node) => void this.#resume(node),
+      healNetwork: () => this.network.heal(),
+      untilReplaced: ({ port }) => cluster.untilReplaced(port),
+      start: (node) => this.#startStopped(node),
+      restartWithData: (node) => this.#restartWithData(node),
+    });
   }
 
   /** Returns a one-line result. Rejects with an Error if the request is invalid or fails. */
@@ -71,7 +80,9 @@ export class Faults {
       }
       case "heal":
         if (args.length > 0) throw new Error("heal takes no arguments: it undoes all faults");
-        return await this.#heal();
+        await this.policy.heal();
+        await this.cluster.untilHealthy();
+        return "the cluster is healthy";
       case "kill":
         return await this.#each(args, UP, (node) => this.#end(node, "SIGKILL"));
       case "stop":
@@ -81,9 +92,7 @@ export class Faults {
       case RESTART_WITH_DATA:
         return await this.#each(args, UP, (node) => this.#restartWithData(node));
       case RESTART_SAFELY:
-        return await this.#each(args, [...UP, "down", "ended"], (node) =>
-          isStopped(node) ? this.#startOnceReplaced(node) : this.#restartWithData(node),
-        );
+        return await this.#each(args, [...UP, "down", "ended"], (node) => this.policy.restart(node));
       case "pause":
         return await this.#each(args, UP, (node) => this.#pause(node));
       case "resume":
@@ -116,12 +125,6 @@ export class Faults {
     for (const node of nodes) this.#require(node, ...wanted);
     const results = await Promise.all([...nodes].map(async (node) => `${node.port} ${await work(node)}`));
     return results.join("; ");
-  }
-
-  /** Removes network faults and resumes paused nodes, so that every node can make progress. */
-  releaseAll(): void {
-    this.network.heal();
-    for (const node of this.cluster.nodes) if (node.state === "paused") this.#resume(node);
   }
 
   #pause(node: RunningNode): string {
@@ -232,25 +235,9 @@ export class Faults {
     throw new Error(`node ${port} is a master; name the replica to promote: ${commands.join(" or ")}`);
   }
 
-  /**
-   * A stopped master restarts only after its replica has been promoted. Otherwise the replica would resync from
-   * the master's files, which may be older than the replica's data.
-   */
-  async #startOnceReplaced(node: RunningNode): Promise<string> {
-    const paused = this.cluster.nodes.find(({ state }) => state === "paused");
-    if (paused !== undefined) throw pausedNodeError(node.port, paused.port);
-    const reason = await this.cluster.untilReplaced(node.port);
-    if (reason !== undefined) throw new Error(`node ${node.port} is not restarted, because ${reason}`);
+  async #startStopped(node: RunningNode): Promise<string> {
     await this.cluster.start(node);
     this.#require(node, "running");
     return `was restarted as process ${node.child.pid}`;
-  }
-
-  /** Undoes all faults. */
-  async #heal(): Promise<string> {
-    this.releaseAll();
-    await Promise.all(this.cluster.nodes.filter(isStopped).map((node) => this.#startOnceReplaced(node)));
-    await this.cluster.untilHealthy();
-    return "the cluster is healthy";
   }
 }

@@ -10,7 +10,7 @@ import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./forma
 import { join, untilHealthy } from "../../admin/join.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../admin/node-directories.ts";
 import { isUnreachable, type NodeLine, type NodeView } from "../../admin/node-view.ts";
-import { untilTakenOver } from "../../admin/takeover.ts";
+import { NOT_PROMOTED, untilTakenOver } from "../../admin/takeover.ts";
 
 /** Time allowed for a failover, in addition to the time that failure detection takes. */
 const FAILOVER_TIMEOUT_MS = 5000;
@@ -64,7 +64,7 @@ export class ClusterFormation implements Formation {
     const untilMs = nowMs() + 2 * this.plan.nodeTimeoutMs + FAILOVER_TIMEOUT_MS;
     return (await untilTakenOver(port, others, untilMs))
       ? undefined
-      : "its replica has the data but was not promoted: send CLUSTER FAILOVER TAKEOVER to the replica";
+      : `${NOT_PROMOTED}: send CLUSTER FAILOVER TAKEOVER to the replica`;
   }
 }
 

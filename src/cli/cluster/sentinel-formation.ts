@@ -4,6 +4,7 @@ import { directoryOf, exists, makeDirectory, readByteText, replaceFile } from ".
 import { nowMs, pause } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { NOT_PROMOTED } from "../../admin/takeover.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import { type CommandLink, tryQuery } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
@@ -134,7 +135,7 @@ export class SentinelFormation implements Formation {
       }
       await pause(POLL_INTERVAL_MS);
     }
-    return "its replica has the data but was not promoted: send SENTINEL FAILOVER to a sentinel";
+    return `${NOT_PROMOTED}: send SENTINEL FAILOVER to a sentinel`;
   }
 
   /**

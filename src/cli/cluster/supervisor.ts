@@ -347,7 +347,7 @@ class Supervisor implements Supervised {
 
   async #stopNodes(): Promise<void> {
     this.#isStopping = true;
-    this.#faults.releaseAll(); // otherwise masters would wait for unreachable replicas
+    this.#faults.policy.releaseAll(); // otherwise masters would wait for unreachable replicas
     const ending = this.nodes.map(async (node) => {
       node.child.signal("SIGTERM");
       const timer = after(STOP_TIMEOUT_MS, () => {
