@@ -5,6 +5,7 @@ import type { Configuration, ConfigPairs, ConfigSetError } from "../commands/adm
 import { Glob } from "../resp/glob.ts";
 import { withClusterModeHint } from "../commands/cluster-mode.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../resp/byte-text.ts";
+import type { CompatVersion } from "../resp/compatibility.ts";
 import type { Directive } from "./directive.ts";
 import { DIRECTIVES, type Name, type NameOf, NO_MODULES, type ValueOf, findDirective } from "./directives.ts";
 import { DESCRIPTIONS } from "./descriptions.ts";
@@ -136,6 +137,11 @@ export class Config implements Configuration {
   get mode(): "sentinel" | "cluster" | "standalone" {
     if (this.isSentinel) return "sentinel";
     return this.flag("cluster-enabled") ? "cluster" : "standalone";
+  }
+
+  /** The Redis version to follow where Redis 8 changed a reply. Every reader of `compat-version` uses this. */
+  get compatVersion(): CompatVersion {
+    return this.value("compat-version");
   }
 
   value<N extends Name>(name: N): ValueOf<N> {
@@ -307,7 +313,7 @@ export class Config implements Configuration {
     const globs = patterns.filter(isGlob).map((text) => new Glob(bytesOf(text), { ignoreCase: true }));
     for (const name of globs.length === 0 ? [] : NAMES) {
       const { alias, hidden, supported } = directiveOf(name);
-      const isListed = hidden !== "row" || (supported === true && this.value("compat-version") === "8");
+      const isListed = hidden !== "row" || (supported === true && this.compatVersion === "8");
       for (const spelling of [isListed ? name : undefined, hidden === undefined ? alias : undefined]) {
         if (spelling === undefined) continue;
         const bytes = bytesOf(spelling);

@@ -28,7 +28,7 @@ export function aclEnvironment(table: CommandTable, config?: Config): AclEnviron
       return config?.value("acl-pubsub-default") === "allchannels";
     },
     get compatVersion() {
-      return config?.value("compat-version") ?? "7.0";
+      return config?.compatVersion ?? "7.0";
     },
     hashPassword: (password) => digest("sha256", password),
   };

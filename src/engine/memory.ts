@@ -5,7 +5,6 @@
 // Growing linear memory replaces its buffer, and `refresh` then recreates the typed-array views. Never keep a
 // view across an engine call: read the view from this object again.
 import * as abi from "../../assembly/abi.ts";
-import type { CompatVersion } from "../resp/compatibility.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { chosenEngine } from "./binary.ts";
@@ -80,10 +79,6 @@ export class Memory {
     this.f64 = new Float64Array(buffer);
     this.unaligned = new DataView(buffer);
     this.ceiling.onGrown();
-  }
-
-  get compatVersion(): CompatVersion {
-    return this.getU32(abi.STATE_COMPAT_8) === 0 ? "7.0" : "8";
   }
 
   /** Formats a double in the notation of `compat-version`. */

@@ -95,7 +95,7 @@ export class ScriptEngine {
   /** Always keeps the most recent script, which is about to run. */
   #evictIfNeeded(): void {
     const { parts, scripts } = this;
-    const maxCount = parts.requests.memory.compatVersion === "8" ? MAX_EVAL_SCRIPTS : Infinity;
+    const maxCount = parts.host.compatVersion === "8" ? MAX_EVAL_SCRIPTS : Infinity;
     const maxBytes = parts.limitBytes() * MAX_SOURCE_SHARE;
     while (scripts.evictableCount > (scripts.evictableBytes > maxBytes ? 1 : maxCount)) {
       const script = scripts.evict();

@@ -165,7 +165,7 @@ export function pushRedisApi(
     debug: () => 0,
   };
 
-  const version = REDIS_VERSIONS[requests.memory.compatVersion];
+  const version = REDIS_VERSIONS[host.compatVersion];
   const [major = 0, minor = 0, patch = 0] = version.split(".").map(Number);
   const numbers: Readonly<Record<string, number>> = {
     LOG_DEBUG: DEBUG,

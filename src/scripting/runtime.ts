@@ -53,7 +53,7 @@ export class ScriptRuntime {
     discard: () => void,
     adapt: (L: Pointer, lua: Lua) => void = () => {},
   ) {
-    const callArgs = callArguments.get(parts) ?? new CallArguments(parts.requests);
+    const callArgs = callArguments.get(parts) ?? new CallArguments(parts.requests, parts.host);
     callArguments.set(parts, callArgs);
     const limitBytes = (): number => parts.limitBytes();
     try {
@@ -78,7 +78,7 @@ export class ScriptRuntime {
     this.sandbox.longRuns.checkProgress = (canSuspend) => parts.host.checkProgress(canSuspend);
     const { memory } = parts.requests;
     const { lua } = this.sandbox;
-    this.#compatVersion = memory.compatVersion;
+    this.#compatVersion = parts.host.compatVersion;
     this.#results = new Results(lua, memory, parts.reply, limitBytes, (text, isCounted, isTopLevel) => {
       parts.reply.error(text);
       parts.onErrorReturned(text, isCounted, isTopLevel);
@@ -87,7 +87,7 @@ export class ScriptRuntime {
 
   /** True if `compat-version` has changed, so that the `redis` table reports the wrong version. */
   get isOutdated(): boolean {
-    return this.#compatVersion !== this.parts.requests.memory.compatVersion;
+    return this.#compatVersion !== this.parts.host.compatVersion;
   }
 
   /** Bytes used by Lua values. */

@@ -266,14 +266,22 @@ export class Node {
     const notifications = new Notifications(memory, pubsub, pushes, config);
     const tracking = new KeyTracking({ table, args, config, pushes, clients, feed, gates });
     const blockedClients = (this.blockedClients = new BlockedClients({ replies, reply, pushes, stats }));
-    const blocking = (this.blocking = new BlockedKeys({ acl, args, memory, keys, table, blockedClients }));
+    const blocking = (this.blocking = new BlockedKeys({
+      acl,
+      args,
+      config,
+      memory,
+      keys,
+      table,
+      blockedClients,
+    }));
     changes.listener = keyEventRouter(blocking, feed, notifications);
 
     // execution
-    const request = { acl, table, requests, args, replies, reply };
+    const request = { acl, config, table, requests, args, replies, reply };
     const logs = { backlog, aof: { loggedTo: 0 } }; // `aof` is attached below
     const longScripts = new LongScripts({ config, log, memory, role, status, frame, pauses, blockedClients });
-    const scriptHost = { config, log, stats, logs, changes, frame, blockedClients, longScripts };
+    const scriptHost = { log, stats, logs, changes, frame, blockedClients, longScripts };
     const scripting = (this.scripting = new NodeScripting({ ...request, ...scriptHost }));
     const functions = (this.functions = new NodeFunctions(scripting, rdb));
     const declared = new DeclaredFlags({ table, args, scripting, functions });
@@ -284,12 +292,12 @@ export class Node {
     const restores = new SteppedRestores({ memory, args, keys, rdb, changes });
     const faults = (this.faults = new RequestFaults({ table, memory, gates, router }));
     const checks = { conditions, eviction, scripting, router, transactions, faults, restores };
-    const admission = new Admission({ ...checks, table, clients, tracking });
+    const admission = new Admission({ ...checks, config, table, clients, tracking });
     const context = new RequestContext({ memory, requests, replies, changes, keys, rdb });
     const observing = { config, commandLogs, latencyMonitor, clients, pushes };
     const observer = new CommandObserver({ ...observing, table, args, context });
     const hotKeys = (this.hotKeys = new NodeHotKeys({ args, memory, table, observer }));
-    const output = new ReplyOutput(memory, replies, reply);
+    const output = new ReplyOutput(config, memory, replies, reply);
     const errors = new RequestErrors({ ...request, output, stats, observer, tracking, transactions });
     const replying = { ...request, output, errors, memoryCeiling };
     const effects = { changes, pushes, notifications };
@@ -494,7 +502,7 @@ export class Node {
       clusterEnabled,
       databaseCount,
       get compatVersion() {
-        return config.value("compat-version");
+        return config.compatVersion;
       },
       get requiresSameSlot() {
         return router.bindsKeys;

@@ -7,6 +7,7 @@ import type { RequestArena } from "../../engine/request-memory.ts";
 import { copyWords } from "../../resp/copies.ts";
 import type { Lua } from "../lua/lua.ts";
 import { LUA_TNUMBER, LUA_TSTRING, type Pointer } from "../lua/c-api.ts";
+import type { ScriptHost } from "../script-host.ts";
 
 const ARGC = STATE_ARGC >> 2;
 const INITIAL_CAPACITY = 4096;
@@ -29,8 +30,8 @@ const TEXT = 16;
 
 export type BadArguments = "none" | "type" | "memory";
 
-function numberText(value: number, memory: Memory): string {
-  if (Object.is(value, -0) && memory.compatVersion === "7.0") return "-0";
+function numberText(value: number, memory: Memory, host: ScriptHost): string {
+  if (Object.is(value, -0) && host.compatVersion === "7.0") return "-0";
   return Number.isSafeInteger(value) ? String(value) : memory.doubleText(value);
 }
 
@@ -44,7 +45,10 @@ export class CallArguments {
    */
   readonly #outgrown: number[] = [];
 
-  constructor(private readonly requests: RequestArena) {}
+  constructor(
+    private readonly requests: RequestArena,
+    private readonly host: ScriptHost,
+  ) {}
 
   /**
    * Copies all values on the stack of `L` into the argv table. Returns the reason for a failure, or undefined
@@ -70,7 +74,7 @@ export class CallArguments {
         if (!this.#reserve(length)) return "memory";
         copyWords(u32, text + TEXT, memory.u32, this.#at, length);
       } else if (type === LUA_TNUMBER) {
-        const text = numberText(f64[value >>> 3]!, memory);
+        const text = numberText(f64[value >>> 3]!, memory, this.host);
         ({ length } = text);
         if (!this.#reserve(length)) return "memory";
         for (let at = 0; at < length; at++) memory.bytes[this.#at + at] = text.charCodeAt(at);

@@ -75,7 +75,7 @@ export class NodeAccessControl implements AccessControl {
     if (denial === undefined) return undefined;
     const { isInScript, user } = client;
     const row = this.parts.table.rows[id]!;
-    if (this.parts.config.value("compat-version") === "7.0")
+    if (this.parts.config.compatVersion === "7.0")
       return isInScript ? new ReplyError(scriptCallDenied(denial)) : requestDenied(denial, row);
     const prefix = isInScript ? "ERR ACL failure in script:" : "NOPERM";
     return new ReplyError(`${prefix} ${denialText(denial, row, user.name)}`);
@@ -92,7 +92,7 @@ export class NodeAccessControl implements AccessControl {
 
   #record(client: ClientConnection, event: Pick<DenialEvent, "reason" | "object" | "username">): void {
     const { table, memory, config } = this.parts;
-    const clientInfo = describeClient(client, table, memory.nowMs, config.value("compat-version"));
+    const clientInfo = describeClient(client, table, memory.nowMs, config.compatVersion);
     this.denials.add({ ...event, context: contextOf(client), atMs: memory.nowMs, clientInfo });
   }
 

@@ -47,7 +47,6 @@ export class Conditions {
   countGoodReplicas: () => number = () => 0;
   /** Emitted by replication when that count may have dropped: periodically, and when a replica is lost. */
   readonly replicaLagChanged = new Emitter();
-  readonly compatVersion;
   readonly debugAccess;
   readonly maxMemoryBytes;
   readonly #minReplicas;
@@ -66,7 +65,6 @@ export class Conditions {
       config.onChange(name, (value) => (observable.value = value));
       return observable;
     };
-    this.compatVersion = directive("compat-version");
     this.debugAccess = directive("enable-debug-command");
     this.maxMemoryBytes = directive("maxmemory");
     this.#minReplicas = directive("min-replicas-to-write");

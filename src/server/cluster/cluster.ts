@@ -29,7 +29,6 @@ import type { ClusterEffects } from "./effects.ts";
 import { clusterOptionsOf, OPTION_DIRECTIVES } from "./options.ts";
 import { NodesFile } from "./nodes-file.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import type { Config } from "../../config/config.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { NodeRole } from "../base/role.ts";
@@ -39,7 +38,6 @@ import { SlotRouting, type SlotRoutingParts } from "./slot-routing.ts";
 
 interface ClusterParts extends SlotRoutingParts {
   readonly backlog: Backlog;
-  readonly config: Config;
   readonly tls: NodeTls;
   readonly directory: string;
   readonly log: Log;

@@ -9,6 +9,7 @@ import {
 } from "../../cluster/route.ts";
 import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
+import type { Config } from "../../config/config.ts";
 import { LOOKUP_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -18,6 +19,7 @@ import { PostponedClients } from "../connections/postponed-clients.ts";
 import type { RouteRejection, SlotAuthority, SlotRequest } from "../execution/router.ts";
 
 export interface SlotRoutingParts {
+  readonly config: Config;
   readonly table: CommandTable;
   readonly keys: Keys;
   readonly memory: Memory;
@@ -49,11 +51,12 @@ export class SlotRouting implements SlotAuthority {
     { slot, isCrossSlot, id, flags, eachKey }: SlotRequest,
     client: ClientConnection,
   ): RouteRejection | undefined {
-    const { table, keys, memory } = this.parts;
+    const { config, table, keys, memory } = this.parts;
+    const isCompat8 = config.compatVersion === "8";
     const row = table.rows[id]!;
     // Redis 7.0 routes the shard channels of a transaction like keys.
     const isChannelOf = (command: number): boolean =>
-      table.rows[memory.compatVersion === "8" ? command : id]!.group === "pubsub";
+      table.rows[isCompat8 ? command : id]!.group === "pubsub";
     let hasOnlyChannels = true;
     eachKey((_, command) => (hasOnlyChannels &&= isChannelOf(command)));
     const verdict = route(this.state, {
@@ -70,7 +73,7 @@ export class SlotRouting implements SlotAuthority {
         let present = 0;
         let missing = 0;
         eachKey((key, command) => {
-          if (isChannelOf(command) && memory.compatVersion === "8") return;
+          if (isChannelOf(command) && isCompat8) return;
           if (keys.has(key, LOOKUP_PEEK)) present++;
           else missing++;
         });

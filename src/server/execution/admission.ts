@@ -52,7 +52,9 @@ interface InFlightGuard {
   postpone(client: ClientConnection): void;
 }
 
-interface AdmissionParts extends Parts<"table" | "conditions" | "clients" | "eviction" | "tracking"> {
+interface AdmissionParts extends Parts<
+  "table" | "config" | "conditions" | "clients" | "eviction" | "tracking"
+> {
   readonly scripting: { readonly busy: ReplyError | undefined };
   readonly router: Router;
   readonly transactions: NodeTransactions;
@@ -141,9 +143,9 @@ export class Admission {
   }
 
   #needsMemory(closed: number, id: number): boolean {
-    const { conditions, table } = this.parts;
+    const { config, table } = this.parts;
     if ((closed & NEEDS_MEMORY) !== 0) return true;
-    return conditions.compatVersion.value === "8" && table.rows[id]!.command.inRedis8 === "denyoom";
+    return config.compatVersion === "8" && table.rows[id]!.command.inRedis8 === "denyoom";
   }
 
   #diskError(closed: number): ReplyError | undefined {

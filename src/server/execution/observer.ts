@@ -91,7 +91,7 @@ export class CommandObserver implements LoggedArgs {
   #record(log: CommandLog, value: number, client: ClientConnection, args?: readonly Uint8Array[]): void {
     if (value < log.threshold) return;
     const [address, clientName] = client.isInScript
-      ? [SCRIPT_ADDRESS[this.parts.config.value("compat-version")], ""]
+      ? [SCRIPT_ADDRESS[this.parts.config.compatVersion], ""]
       : [client.address, client.name];
     const atSeconds = Math.floor(nowMs() / 1000);
     log.add({

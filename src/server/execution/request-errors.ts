@@ -8,7 +8,7 @@ import type { NodeTransactions } from "./transactions.ts";
 import type { Parts } from "./parts.ts";
 
 interface RequestErrorsParts extends Parts<
-  "table" | "args" | "requests" | "replies" | "output" | "stats" | "tracking"
+  "table" | "args" | "config" | "replies" | "output" | "stats" | "tracking"
 > {
   readonly observer: CommandObserver;
   readonly transactions: NodeTransactions;
@@ -18,7 +18,7 @@ export class RequestErrors {
   constructor(private readonly parts: RequestErrorsParts) {}
 
   rejectUnknown(client: ClientConnection): void {
-    const { table, args, requests, replies, stats, tracking } = this.parts;
+    const { table, args, config, replies, stats, tracking } = this.parts;
     // An HTTP request: a web page may have tricked a browser into connecting.
     if (args.is(0, "POST") || args.is(0, "HOST:"))
       return client.close(
@@ -28,7 +28,7 @@ export class RequestErrors {
     if (client.transaction === undefined) client.asking = false;
     else client.transaction.isAborted = true;
     if (tracking.isActive) tracking.onRejected(client, undefined);
-    const refusal = notFound(table, args, requests.memory.compatVersion);
+    const refusal = notFound(table, args, config.compatVersion);
     this.#reportReplayError(client, refusal, args.text(0));
     stats.recordErrorReply(refusal.message);
     const replyAt = replies.length;

@@ -45,6 +45,7 @@ interface ScriptCallParts
       | "acl"
       | "args"
       | "changes"
+      | "config"
       | "gates"
       | "notifications"
       | "replies"
@@ -227,7 +228,7 @@ export class ScriptCalls {
   }
 
   get #isCompat8(): boolean {
-    return this.parts.conditions.compatVersion.value === "8";
+    return this.parts.config.compatVersion === "8";
   }
 
   /** Redis 8 lets scripts call blocking commands, which then return at once. */

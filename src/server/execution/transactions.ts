@@ -18,7 +18,7 @@ const EXECUTES = 3;
 const ROLES = { refused: REFUSED, ends: ENDS, executes: EXECUTES } as const;
 
 interface TransactionParts extends Parts<
-  "logs" | "table" | "requests" | "args" | "keys" | "gates" | "feed" | "conditions"
+  "logs" | "table" | "requests" | "args" | "keys" | "gates" | "feed" | "conditions" | "config"
 > {
   readonly router: Router;
   readonly declared: DeclaredFlags;
@@ -94,9 +94,9 @@ export class NodeTransactions implements Transactions {
     const role = this.#roles[id];
     if (role === EXECUTES) return transaction.needs;
     if (role === ENDS) return 0;
-    const { conditions, requests } = this.parts;
+    const { conditions, config, requests } = this.parts;
     // Redis 7.0 queues no command above `maxmemory`.
-    if (conditions.maxMemoryBytes.value > 0 && conditions.compatVersion.value !== "8") return NEEDS_MEMORY;
+    if (conditions.maxMemoryBytes.value > 0 && config.compatVersion !== "8") return NEEDS_MEMORY;
     // A full node queues reads and deletions in its reserve, which snapshots need too.
     const { ceiling } = requests.memory;
     const isLong = ceiling.isNear && transaction.queue.length > ceiling.fixedReserveBytes / 4;

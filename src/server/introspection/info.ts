@@ -63,6 +63,6 @@ export class Info {
     // Redis 7.0 has no Hotkeys section, so an empty one appears only on request.
     const isShown = ([name, fields]: Section): boolean =>
       name !== "Hotkeys" || fields.length > 0 || requested.has("hotkeys");
-    return renderSections(this.read(isWanted, this.config.value("compat-version") === "8").filter(isShown));
+    return renderSections(this.read(isWanted, this.config.compatVersion === "8").filter(isShown));
   }
 }

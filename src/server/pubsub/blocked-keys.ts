@@ -18,6 +18,7 @@ import type { Blocking, WaitCondition } from "../../commands/blocking.ts";
 import type { Client, Context } from "../../commands/context.ts";
 import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
+import type { Config } from "../../config/config.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
@@ -62,6 +63,7 @@ interface BlockingKey {
 interface BlockedKeysParts {
   readonly acl: NodeAccessControl;
   readonly args: Args;
+  readonly config: Config;
   readonly memory: Memory;
   readonly keys: Keys;
   readonly table: CommandTable;
@@ -147,7 +149,7 @@ export class BlockedKeys implements Blocking {
     if (this.#count[isRemoval ? TYPE_STREAM : kind - EVENT_READY] === 0) return;
     const blockingKey = this.#blockingKeys.get(qualifyKey(database, key));
     if (blockingKey === undefined) return;
-    if (isRemoval && this.parts.memory.compatVersion === "8" && !unblocksOnDeletion(blockingKey)) return;
+    if (isRemoval && this.parts.config.compatVersion === "8" && !unblocksOnDeletion(blockingKey)) return;
     this.#markReady(blockingKey);
   }
 
@@ -210,7 +212,7 @@ export class BlockedKeys implements Blocking {
   #poll(): void {
     for (const { database, keys, want } of this.#polled) {
       // Under Redis 8's rules, checking one key checks the whole request.
-      for (const key of this.parts.memory.compatVersion === "8" ? keys.slice(0, 1) : keys)
+      for (const key of this.parts.config.compatVersion === "8" ? keys.slice(0, 1) : keys)
         if (this.#admitsWrite(key)) this.signalReady({ kind: EVENT_READY + want.type, database, key });
     }
   }
@@ -243,13 +245,13 @@ export class BlockedKeys implements Blocking {
   }
 
   #serveKey(blockingKey: BlockingKey): void {
-    const { memory, keys } = this.parts;
+    const { config, memory, keys } = this.parts;
     const { database, key, clients } = blockingKey;
     for (const blocked of Array.from(clients)) {
       const { target, dependsOnTime } = blocked.want;
       if (dependsOnTime === true && !this.#admitsWrite(key)) continue;
       // Redis 8 runs the request again, so any of its keys may serve the client.
-      const sources = memory.compatVersion === "8" ? blocked.keys : [key];
+      const sources = config.compatVersion === "8" ? blocked.keys : [key];
       // Check the key too: MIGRATE may have started on it while a client waited for its target.
       if (
         !sources.every((source) => this.#mayWrite(source)) ||
@@ -260,15 +262,15 @@ export class BlockedKeys implements Blocking {
       }
       memory.database = database;
       // Redis 8 does not delete an expired key here.
-      const type = keys.type(key, memory.compatVersion === "8" ? LOOKUP_PEEK : LOOKUP_NO_TOUCH);
+      const type = keys.type(key, config.compatVersion === "8" ? LOOKUP_PEEK : LOOKUP_NO_TOUCH);
       const { has, errorIfDeleted } = blocked.want;
       if (type !== blocked.want.type) {
         if (errorIfDeleted === undefined) continue;
-        if (memory.compatVersion === "8") this.#serveClient(blocked, key);
+        if (config.compatVersion === "8") this.#serveClient(blocked, key);
         else this.parts.blockedClients.unblockWithError(blocked.client, errorIfDeleted);
       } else if (has?.(this.hooks.context, key) ?? true) {
         this.#serveClient(blocked, key);
-      } else if (memory.compatVersion === "8") {
+      } else if (config.compatVersion === "8") {
         this.#requeue(blocked);
       }
     }

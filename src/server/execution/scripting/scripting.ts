@@ -11,6 +11,7 @@ import { digest } from "../../../io/hash.ts";
 import { cpuSeconds } from "../../../io/process.ts";
 import type { PropagationTarget } from "../../../log/mutation-log.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
+import type { CompatVersion } from "../../../resp/compatibility.ts";
 import { NO_SCRIPT, ReplyError } from "../../../resp/errors.ts";
 import { ScriptEngine } from "../../../scripting/engine.ts";
 import { cachedSize, type Script } from "../../../scripting/scripts.ts";
@@ -190,7 +191,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     calls.authorize(client, code.flags, isReadOnly);
     const replyAt = replies.length;
     const { writtenBytes } = client;
-    if (client.tracking !== undefined && this.parts.config.value("compat-version") === "7.0")
+    if (client.tracking !== undefined && this.parts.config.compatVersion === "7.0")
       client.scriptKeys = declaredKeys(args, keyCount);
     calls.begin(client);
     changes.deferUnit();
@@ -291,6 +292,10 @@ export class NodeScripting implements Scripting, ScriptHost {
     return changes.loggedBytes + changes.log.pendingBytes;
   }
 
+  get compatVersion(): CompatVersion {
+    return this.parts.config.compatVersion;
+  }
+
   get replyAt(): number {
     return this.calls.replyAt;
   }
@@ -303,8 +308,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const { acl, args, table } = this.parts;
     const id = table.resolveArgs(args);
     if (id === UNKNOWN) return "unknownCommand";
-    if (this.parts.config.value("compat-version") === "8" && !table.acceptsCount(id, args.count))
-      return "wrongArity";
+    if (this.parts.config.compatVersion === "8" && !table.acceptsCount(id, args.count)) return "wrongArity";
     return acl.permissions.denial(this.calls.client!.user, id, args) === undefined ? "allowed" : "denied";
   }
 

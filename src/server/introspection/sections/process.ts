@@ -38,7 +38,7 @@ export function processSections(
     const { remainingMs } = shutdown;
     const zone = config.text("availability-zone");
     return [
-      ["redis_version", REDIS_VERSIONS[config.value("compat-version")]],
+      ["redis_version", REDIS_VERSIONS[config.compatVersion]],
       ["slotmesh_version", VERSION],
       ["redis_git_sha1", "00000000"],
       ["redis_git_dirty", 0],

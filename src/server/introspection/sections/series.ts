@@ -47,7 +47,7 @@ export function seriesSections(
           keys,
           expires,
           avg_ttl: Math.floor(averageTtlMs),
-          ...(parts.config.text("compat-version") === "8" && {
+          ...(parts.config.compatVersion === "8" && {
             subexpiry: parts.keys.expiry.expiringHashes(database),
           }),
         },
