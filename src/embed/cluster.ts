@@ -162,7 +162,7 @@ export class Cluster {
     const wanted = bitmapOf(slotsIn(slots));
     const check = (): UnmetCondition => {
       const jobs = this.members.flatMap((each) =>
-        each.node.isRunning ? each.node.running.slotMigrations.jobs : [],
+        each.node.isRunning ? each.node.running.layers.migration.slotMigrations.jobs : [],
       );
       const failed = jobs.find((job) => job.id === id && ["failed", "cancelled"].includes(job.phase));
       if (failed !== undefined) throw new Error(`the slot migration failed: ${failed.message}`);

@@ -76,11 +76,14 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
     failOn: (value) => {
       const options = readOptions("failOn", value, [...PATTERN_OPTIONS, "error"]);
       const answer = new ReplyError(fromUnicode(readString("error", options.error)));
-      node.running.faults.add({ ...readPattern(options), answer });
+      node.running.layers.execution.faults.add({ ...readPattern(options), answer });
     },
     slowOn: (value) => {
       const options = readOptions("slowOn", value, [...PATTERN_OPTIONS, "ms"]);
-      node.running.faults.add({ ...readPattern(options), answer: readAmount("ms", options.ms) });
+      node.running.layers.execution.faults.add({
+        ...readPattern(options),
+        answer: readAmount("ms", options.ms),
+      });
     },
   };
 }

@@ -55,8 +55,8 @@ function inDomain(node: Node, work: () => void): void {
  */
 export function releaseRequests(node: Node): void {
   inDomain(node, () => {
-    node.pauses.end("operator");
-    node.faults.clear();
+    node.layers.writes.pauses.end("operator");
+    node.layers.execution.faults.clear();
   });
 }
 
@@ -69,7 +69,8 @@ export async function unblockClients(node: Node): Promise<void> {
     let hasMore = false;
     inDomain(node, () => {
       for (const client of node.clients.all()) {
-        if (!node.blockedClients.unblock(client, "timeout") || client.inputBytes === 0) continue;
+        if (!node.layers.pubsub.blockedClients.unblock(client, "timeout") || client.inputBytes === 0)
+          continue;
         if (round === MAX_UNBLOCK_ROUNDS) client.end();
         else hasMore = true;
       }
@@ -89,7 +90,7 @@ export async function finishRequests(node: Node): Promise<void> {
   inDomain(node, () => {
     for (const client of node.clients.all()) {
       if (client.isMaster || client.kind === "replica") continue;
-      node.blockedClients.unblockWithError(client, WAS_RESET);
+      node.layers.pubsub.blockedClients.unblockWithError(client, WAS_RESET);
       written.push(new Promise((resolve) => client.connection.output.afterAll(resolve)));
     }
   });
@@ -103,7 +104,8 @@ export async function finishRequests(node: Node): Promise<void> {
 }
 
 /** Returns true if the node is running a script, shutting down, or in a manual failover. */
-export function isBusy({ scripting, shutdown, cluster }: Node): boolean {
+export function isBusy({ layers, shutdown, cluster }: Node): boolean {
+  const { scripting } = layers.execution;
   return scripting.busy !== undefined || shutdown.isInProgress || cluster!.state.manual.phase !== "idle";
 }
 
@@ -122,7 +124,7 @@ export function restoreSettings(node: Node, settings: Settings): boolean {
 }
 
 export function restoreUsers(node: Node, users: UsersSnapshot): void {
-  inDomain(node, () => users.restore(node.acl.users));
+  inDomain(node, () => users.restore(node.layers.access.acl.users));
 }
 
 /**
@@ -159,11 +161,11 @@ function isStateful(client: ClientConnection): boolean {
 
 /** Undoes DEBUG switches such as SET-ACTIVE-EXPIRE. */
 export function restoreDebugSettings(node: Node): void {
-  inDomain(node, () => node.admin.debugging.restoreDefaults());
+  inDomain(node, () => node.layers.introspection.admin.debugging.restoreDefaults());
 }
 
-export const librariesOf = ({ functions }: Node): readonly Uint8Array[] =>
-  Array.from(functions.catalogue.libraries, ({ code }) => code);
+export const librariesOf = ({ layers }: Node): readonly Uint8Array[] =>
+  Array.from(layers.execution.functions.catalogue.libraries, ({ code }) => code);
 
 /**
  * Deletes all keys. Call this function on every node. A replica normally does nothing, because its master
@@ -171,10 +173,13 @@ export const librariesOf = ({ functions }: Node): readonly Uint8Array[] =>
  * @param libraries the function libraries that replace the current ones. Default: no change.
  */
 export function flushData(node: Node, libraries?: readonly Uint8Array[]): void {
-  const { changes, config, databases, functions } = node;
+  const { changes } = node.layers.writes;
+  const { config } = node;
+  const { databases } = node.layers.persistence;
+  const { functions } = node.layers.execution;
   const isRenamed = config.renames.some(({ words }) => /^(flushall|function)$/i.test(words[1] ?? ""));
   inDomain(node, () => {
-    node.frame.run(() => {
+    node.layers.writes.frame.run(() => {
       if (isRenamed) {
         // FLUSHALL or FUNCTION is renamed, so replicas and the AOF loader would not recognize the propagated
         // command. Each node discards its own data instead.
@@ -183,7 +188,7 @@ export function flushData(node: Node, libraries?: readonly Uint8Array[]): void {
         loadEach(node, kept, (code) => functions.load(code, false, false));
         databases.finishLoad();
         node.persistence.saveFlushed(0);
-      } else if (!node.role.isReplica) {
+      } else if (!node.layers.base.role.isReplica) {
         // Replace the functions first, because FLUSHALL saves a snapshot.
         if (libraries !== undefined) replaceLibraries(node, libraries);
         databases.flush();
@@ -195,7 +200,8 @@ export function flushData(node: Node, libraries?: readonly Uint8Array[]): void {
 }
 
 function replaceLibraries(node: Node, libraries: readonly Uint8Array[]): void {
-  const { changes, functions } = node;
+  const { changes } = node.layers.writes;
+  const { functions } = node.layers.execution;
   functions.clear();
   changes.propagate(0, ["FUNCTION", "FLUSH"]);
   loadEach(node, libraries, (code) => {
@@ -205,7 +211,7 @@ function replaceLibraries(node: Node, libraries: readonly Uint8Array[]): void {
 }
 
 export function loadScripts(node: Node, scripts: readonly Uint8Array[]): void {
-  inDomain(node, () => loadEach(node, scripts, (code) => node.scripting.load(code)));
+  inDomain(node, () => loadEach(node, scripts, (code) => node.layers.execution.scripting.load(code)));
 }
 
 /** Skips code that no longer loads, for example because the restart has lowered `lua-memory-limit`. */
@@ -222,10 +228,10 @@ function loadEach({ log }: Node, sources: readonly Uint8Array[], load: (code: Ui
 
 export function resetStatistics(node: Node): void {
   inDomain(node, () => {
-    node.admin.resetStatistics();
-    for (const log of Object.values(node.commandLogs)) log.reset();
-    node.latencyMonitor.reset();
-    node.hotKeys.reset();
-    node.acl.denials.reset();
+    node.layers.introspection.admin.resetStatistics();
+    for (const log of Object.values(node.layers.execution.commandLogs)) log.reset();
+    node.layers.base.latencyMonitor.reset();
+    node.layers.execution.hotKeys.reset();
+    node.layers.access.acl.denials.reset();
   });
 }

@@ -81,7 +81,7 @@ export class EmbeddedNode {
 
   /** The node's Lua source code, which stays readable after the node has stopped. */
   get code(): Readonly<Record<"libraries" | "scripts", readonly Uint8Array[]>> {
-    return { libraries: librariesOf(this.node), scripts: this.node.scripting.sources };
+    return { libraries: librariesOf(this.node), scripts: this.node.layers.execution.scripting.sources };
   }
 
   get host(): string {
@@ -114,7 +114,7 @@ export class EmbeddedNode {
   }
 
   get login(): Login {
-    return libraryLogin(this.node.acl.users, this.node.config);
+    return libraryLogin(this.node.layers.access.acl.users, this.node.config);
   }
 
   /** Like `clientSettings`, but throws an Error if the node is stopped or paused and would not reply. */
@@ -127,7 +127,12 @@ export class EmbeddedNode {
   /** The address and credentials for a client connection. */
   get clientSettings(): Target {
     const { host, port, login } = this;
-    return { host, port, ...credentialsOf(login), tls: this.#isTlsOnly ? this.node.tls.context : undefined };
+    return {
+      host,
+      port,
+      ...credentialsOf(login),
+      tls: this.#isTlsOnly ? this.node.layers.connections.tls.context : undefined,
+    };
   }
 
   /** Stops the node immediately, without saving. */
@@ -179,7 +184,7 @@ export class EmbeddedNode {
 
   /** Like `restart`, but saves a snapshot first. If the save fails, rejects and leaves the node running. */
   restartWithData(): Promise<void> {
-    if (this.node.sentinel !== undefined) return this.restart();
+    if (this.node.layers.sentinel !== undefined) return this.restart();
     return this.#change(async () => {
       this.#requireOpen();
       const { files, port } = this;

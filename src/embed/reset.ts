@@ -55,7 +55,7 @@ export class ClusterReset {
       node,
       nodesConf: node.cluster.nodesConf,
       settings: settingsOf(node.running.config),
-      users: new UsersSnapshot(node.running.acl.users),
+      users: new UsersSnapshot(node.running.layers.access.acl.users),
     }));
     this.#topology = this.#describeTopology();
     this.#epochs = this.#describeEpochs();
@@ -89,7 +89,8 @@ export class ClusterReset {
   /** @returns false if the nodes have to restart */
   #undoSetup(): boolean {
     if (this.#describeEpochs() !== this.#epochs) return false;
-    if (this.#initial.some(({ node, users }) => users.needsRestart(node.running.acl.users))) return false;
+    if (this.#initial.some(({ node, users }) => users.needsRestart(node.running.layers.access.acl.users)))
+      return false;
     if (!this.#initial.every(({ node, settings }) => restoreSettings(node.running, settings))) return false;
     const ports = this.members.map(({ node }) => node.port);
     for (const { node, users } of this.#initial) {

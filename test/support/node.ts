@@ -35,6 +35,21 @@ export function nodeIn(dir: string, directives: Readonly<Record<string, string>>
   return new Node(config, isDurable);
 }
 
+/** Returns a node's modules by name, for a test that constructs one more instance of a server class. */
+export function modulesOf({ layers }: Node) {
+  const { base, writes, pubsub, execution, persistence, replication, migration, cluster } = layers;
+  return {
+    ...base,
+    ...writes,
+    ...pubsub,
+    ...execution,
+    ...persistence,
+    ...replication,
+    ...migration,
+    ...cluster,
+  };
+}
+
 /** Loads the RDB file in a bare node's directory, as a master would. */
 export function loadDump(node: Node): void {
   node.persistence.beginLoading(true, () => {});

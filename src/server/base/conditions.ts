@@ -43,7 +43,10 @@ export class Conditions {
   readonly aofWriteError = new Observable<string | undefined>(undefined, this.changed);
   /** Why the first AOF base, which `appendfsync always` waits for, could not be written. */
   readonly aofBaseError = new Observable<string | undefined>(undefined, this.changed);
-  /** Counts the replicas within `min-replicas-max-lag`. It depends on the clock, so it cannot be stored. */
+  /**
+   * Upward link. Counts the replicas within `min-replicas-max-lag`, which depends on the clock. It has a
+   * default, because the gates call it before replication is built.
+   */
   countGoodReplicas: () => number = () => 0;
   /** Emitted by replication when that count may have dropped: periodically, and when a replica is lost. */
   readonly replicaLagChanged = new Emitter();

@@ -1,5 +1,5 @@
 /**
- * One typed event. A lower module owns the emitter, and node.ts subscribes higher modules to it. Listeners
+ * One typed event. A lower module owns the emitter, and higher layers subscribe to it. Listeners
  * run synchronously, in the order of subscription.
  */
 export class Emitter<Args extends readonly unknown[] = []> {

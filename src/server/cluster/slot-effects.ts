@@ -68,7 +68,7 @@ export class SlotEffects {
       importStaging.finishDeletions(served);
     });
     routing.routesChanged();
-    this.parts.slotStats.routesChanged();
+    this.parts.slotStats.routesChanged(state);
     blocking.redirectMovedKeys();
     this.parts.pubsub.routesChanged();
   }

@@ -26,8 +26,6 @@ export interface BlockedRequestCost {
 }
 
 export class NodeSlotStats implements SlotStats {
-  /** Undefined if cluster mode is off. */
-  cluster: { readonly state: Readonly<ClusterState> } | undefined;
   readonly #memory: SlotMemory;
   #enabled: readonly SlotCount[] = [];
   #counters: SlotCounters | undefined;
@@ -62,13 +60,16 @@ export class NodeSlotStats implements SlotStats {
     return this.#counters;
   }
 
-  /** Returns true if `counters` has changed. */
-  enable(enabled: readonly SlotCount[]): boolean {
+  /**
+   * Returns true if `counters` has changed.
+   * @param state undefined if cluster mode is off
+   */
+  enable(enabled: readonly SlotCount[], state: Readonly<ClusterState> | undefined): boolean {
     const before = this.#counters;
     this.#enabled = enabled;
-    const counts = this.cluster !== undefined && enabled.some((count) => count !== "mem");
+    const counts = state !== undefined && enabled.some((count) => count !== "mem");
     this.#counters = counts ? (before ?? new SlotCounters()) : undefined;
-    this.routesChanged();
+    if (state !== undefined) this.routesChanged(state);
     return this.#counters !== before;
   }
 
@@ -77,10 +78,8 @@ export class NodeSlotStats implements SlotStats {
     this.#counters?.reset();
   }
 
-  routesChanged(): void {
-    const { cluster } = this;
-    if (this.#counters === undefined || cluster === undefined) return;
-    const { slots } = cluster.state;
+  routesChanged({ slots }: Readonly<ClusterState>): void {
+    if (this.#counters === undefined) return;
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       const owner = slots.owner(slot);
       if (owner === this.#owners[slot]) continue;

@@ -20,6 +20,7 @@ import { BufferedChunks } from "./buffered-chunks.ts";
 import { type BlockedOn, type ClientState, CLOSED, CLOSING, POSTPONED, READY } from "./client-state.ts";
 import { sendInPlace } from "./in-place-reply.ts";
 import { Input, type RequestBlock } from "./input.ts";
+import type { Logs } from "./logs.ts";
 import type { ClientOutput } from "./reply-barrier.ts";
 import { encodeInlineRequest } from "./request-queue.ts";
 import type { Transaction } from "./transaction.ts";
@@ -51,12 +52,6 @@ export interface ClientHost {
 export function connectionOf(client: Client): ClientConnection {
   if (client instanceof ClientConnection) return client;
   throw new Error(`client ${client.id} is not a ClientConnection`);
-}
-
-/** The end offsets of the replication backlog and of the AOF. */
-export interface Logs {
-  readonly backlog: { readonly end: number };
-  readonly aof: { readonly loggedTo: number };
 }
 
 /** Process memory per idle connection, mostly JavaScript objects. */

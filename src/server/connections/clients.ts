@@ -29,7 +29,6 @@ const PEAK_RESET_MS = 5_000;
 
 interface ClientsParts {
   readonly config: Config;
-  readonly frame: Pick<ClientHost, "flushLog">;
   readonly log: Log;
   readonly replyBarrier: ReplyBarrier;
   readonly requests: RequestArena;
@@ -42,9 +41,10 @@ export class Clients implements ClientHost {
   readonly clientClosed = new Emitter<[ClientConnection]>();
   /** Emitted with the CN if a new client's certificate should select a user, but names no enabled one. */
   readonly certificateUnmatched = new Emitter<[ClientConnection, string]>();
-  /** Must be set before the first client connects. */
+  /** Upward links. */
+  frame!: Pick<ClientHost, "flushLog">;
   dispatcher!: ClientHost["dispatcher"];
-  /** The links of the cluster bus count towards `maxclients`. */
+  /** Upward link to the cluster bus, whose connections count towards `maxclients`. */
   bus: { readonly connectionCount: number } | undefined;
   /** Unfinished TLS handshakes also count towards `maxclients`. */
   readonly handshakes = { count: 0 };
@@ -148,7 +148,7 @@ export class Clients implements ClientHost {
   }
 
   flushLog(): void {
-    this.parts.frame.flushLog();
+    this.frame.flushLog();
   }
 
   beforeRepliesSent(client: ClientConnection, byteCount: number): void {

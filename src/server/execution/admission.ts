@@ -64,7 +64,7 @@ interface AdmissionParts extends Parts<
 
 /** In all methods, `closed` is the set of gates that the request needs and that are closed. */
 export class Admission {
-  /** Attached once the higher layers exist. Each is used only while its gate is closed. */
+  /** Upward links. Each is used only while its gate is closed. */
   snapshots!: SnapshotGuard;
   keysInFlight!: InFlightGuard;
   redirects!: { check(closed: number, client: ClientConnection): RouteRejection | undefined };

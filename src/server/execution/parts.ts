@@ -1,70 +1,10 @@
-// The types of the lower modules that execution uses. Each class names the ones that it receives.
-import type { CommandTable } from "../../commands/table.ts";
-import type { Config } from "../../config/config.ts";
-import type { ReplyArena } from "../../engine/arena.ts";
-import type { Args } from "../../engine/args.ts";
-import type { Keys } from "../../engine/keys.ts";
-import type { Memory } from "../../engine/memory.ts";
-import type { Rdb } from "../../engine/rdb.ts";
-import type { RequestArena } from "../../engine/request-memory.ts";
-import type { Log } from "../../io/serving/log.ts";
-import type { Backlog } from "../../replication/backlog.ts";
-import type { Reply } from "../../resp/reply.ts";
-import type { Conditions } from "../base/conditions.ts";
-import type { Gates } from "../base/gates.ts";
-import type { LatencyMonitor } from "../base/latency-monitor.ts";
-import type { NodeRole } from "../base/role.ts";
-import type { Stats } from "../base/stats.ts";
-import type { NodeStatus } from "../base/status.ts";
-import type { Logs } from "../connections/client.ts";
-import type { Clients } from "../connections/clients.ts";
-import type { ReplyOutput } from "../connections/reply-output.ts";
-import type { NodeAccessControl } from "../access/access-control.ts";
-import type { Changes } from "../writes/changes.ts";
-import type { Eviction } from "../writes/eviction.ts";
-import type { MemoryCeiling } from "../writes/memory-ceiling.ts";
-import type { ExecutionFrame } from "../writes/frame.ts";
-import type { KeyFeed } from "../writes/key-feed.ts";
-import type { Pauses } from "../writes/pauses.ts";
-import type { BlockedClients } from "../pubsub/blocked-clients.ts";
-import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
-import type { Notifications } from "../pubsub/notifications.ts";
-import type { Pushes } from "../pubsub/pushes.ts";
-import type { KeyTracking } from "../pubsub/tracking.ts";
+// The modules of the layers below execution. Each class names the ones that it receives.
+import type { BaseLayer } from "../base/layer.ts";
+import type { ConnectionsLayer } from "../connections/layer.ts";
+import type { AccessLayer } from "../access/layer.ts";
+import type { WritesLayer } from "../writes/layer.ts";
+import type { PubSubLayer } from "../pubsub/layer.ts";
 
-export interface LowerModules {
-  readonly table: CommandTable;
-  readonly config: Config;
-  readonly replies: ReplyArena;
-  readonly args: Args;
-  readonly keys: Keys;
-  readonly memory: Memory;
-  readonly rdb: Rdb;
-  readonly requests: RequestArena;
-  readonly log: Log;
-  readonly backlog: Backlog;
-  readonly reply: Reply;
-  readonly conditions: Conditions;
-  readonly gates: Gates;
-  readonly latencyMonitor: LatencyMonitor;
-  readonly role: NodeRole;
-  readonly stats: Stats;
-  readonly status: NodeStatus;
-  readonly logs: Logs;
-  readonly clients: Clients;
-  readonly output: ReplyOutput;
-  readonly acl: NodeAccessControl;
-  readonly changes: Changes;
-  readonly eviction: Eviction;
-  readonly memoryCeiling: MemoryCeiling;
-  readonly frame: ExecutionFrame;
-  readonly feed: KeyFeed;
-  readonly pauses: Pauses;
-  readonly blockedClients: BlockedClients;
-  readonly blocking: BlockedKeys;
-  readonly notifications: Notifications;
-  readonly pushes: Pushes;
-  readonly tracking: KeyTracking;
-}
+export type LowerModules = BaseLayer & ConnectionsLayer & AccessLayer & WritesLayer & PubSubLayer;
 
 export type Parts<Name extends keyof LowerModules> = Pick<LowerModules, Name>;

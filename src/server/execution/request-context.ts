@@ -12,7 +12,7 @@ import type { Parts } from "./parts.ts";
 type ContextParts = Parts<"memory" | "requests" | "replies" | "changes" | "keys" | "rdb">;
 
 export class RequestContext implements Context {
-  /** Attached once all modules exist. */
+  /** Upward link. */
   server!: Server;
   readonly keys: Keys;
   readonly rdb: Rdb;

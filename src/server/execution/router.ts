@@ -57,7 +57,7 @@ export class Router {
     private readonly requests: RequestArena,
     private readonly args: Args,
     private readonly declared: DeclaredFlags,
-    /** Attached once the cluster exists; undefined outside cluster mode. */
+    /** Upward link. Undefined outside cluster mode. */
     public authority?: SlotAuthority,
   ) {
     this.hasKeys = table.hasKeys;

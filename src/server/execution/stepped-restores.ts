@@ -23,7 +23,10 @@ const MAX_IMMEDIATE_BYTES = 262_144;
 const CHUNK_BYTES = 16_384;
 const STEP_US = 1000;
 
-type SteppedRestoresParts = Parts<"memory" | "args" | "keys" | "rdb" | "changes">;
+interface SteppedRestoresParts extends Parts<"memory" | "args" | "keys" | "rdb" | "changes"> {
+  /** Runs the requests in the client's input. */
+  runRequests(client: ClientConnection): void;
+}
 
 interface Pending {
   readonly client: ClientConnection;
@@ -55,8 +58,6 @@ class PayloadCopy implements CopiedArgument {
 }
 
 export class SteppedRestores implements Restores {
-  /** Attached later, because the dispatcher depends on this class. */
-  dispatcher!: { run(client: ClientConnection): void };
   /** A round-robin queue. */
   readonly #pending: Pending[] = [];
   /** The restore whose request is running again. */
@@ -129,7 +130,7 @@ export class SteppedRestores implements Restores {
     client.runDetached(detached, () => {
       this.#running = pending;
       changes.copiedArgument = payload.isComplete ? payload : undefined;
-      this.dispatcher.run(client);
+      this.parts.runRequests(client);
       changes.copiedArgument = undefined;
       this.#running = undefined;
       restore.close();

@@ -8,11 +8,16 @@ import { ReplyError } from "../../resp/errors.ts";
 import { connectionOf } from "../connections/client.ts";
 import type { Parts } from "./parts.ts";
 
+/** What SHUTDOWN and INFO need from the lifecycle layer. */
+export interface ShutdownControl {
+  /** How long a shutdown in progress may still wait for replicas. */
+  readonly remainingMs: number | undefined;
+  request(request: ShutdownRequest, callback: (error: string | undefined) => void): void;
+  abort(): boolean;
+}
+
 interface ControlParts extends Parts<"log" | "clients" | "pauses" | "blockedClients" | "scripting"> {
-  readonly shutdown: {
-    request(request: ShutdownRequest, callback: (error: string | undefined) => void): void;
-    abort(): boolean;
-  };
+  readonly shutdown: ShutdownControl;
 }
 
 type ClientControl = "clients" | "pauseClients" | "resumeClients" | "unblock" | "resolveHost";

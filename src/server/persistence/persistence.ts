@@ -62,8 +62,8 @@ export class NodePersistence implements Persistence {
 
   readonly #fileLock: DataFileLock;
   readonly #name: DataFileName;
-  /** Returns the replication history that an RDB file records. Set by replication. */
-  currentHistory: () => RdbOrigin["replication"] = () => undefined;
+  /** Upward link. Returns the replication history that an RDB file records. */
+  currentHistory!: () => RdbOrigin["replication"];
 
   constructor(private readonly parts: PersistenceParts) {
     const { aof, dataDirectory } = parts;

@@ -32,7 +32,8 @@ interface BlockedClientsParts {
 }
 
 export class BlockedClients {
-  slotStats: { answered(client: ClientConnection, bytesOut: number): void } | undefined;
+  /** Upward link. */
+  slotStats!: { answered(client: ClientConnection, bytesOut: number): void };
   readonly #entries = new Map<ClientConnection, BlockedEntry>();
 
   constructor(private readonly parts: BlockedClientsParts) {}
@@ -76,7 +77,7 @@ export class BlockedClients {
     const bytes = replies.written().slice(from);
     replies.truncate(from);
     if (!entry.isReplySuppressed) pushes.send(client, bytes);
-    this.slotStats?.answered(client, entry.isReplySuppressed ? 0 : bytes.length);
+    this.slotStats.answered(client, entry.isReplySuppressed ? 0 : bytes.length);
     client.unblock();
     soon(resume);
     return bytes.length;

@@ -35,7 +35,8 @@ import {
   NEEDS_WRITABLE,
   NEEDS_WRITES_UNPAUSED,
 } from "../base/gates.ts";
-import { type ClientConnection, connectionOf, type Logs } from "../connections/client.ts";
+import { type ClientConnection, connectionOf } from "../connections/client.ts";
+import type { Logs } from "../connections/logs.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { BlockedClients } from "./blocked-clients.ts";
 
@@ -68,25 +69,20 @@ interface BlockedKeysParts {
   readonly keys: Keys;
   readonly table: CommandTable;
   readonly blockedClients: BlockedClients;
-}
-
-/** What serving a blocked client needs from higher layers. */
-interface BlockedKeysHooks extends Logs {
-  readonly context: Context & {
-    begin(client: ClientConnection): void;
-    end(database: number, from: number, to: number): void;
-  };
-  readonly observer: { recordUnblocked(client: ClientConnection, extraUs: number, replyBytes: number): void };
-  readonly keysInFlight: { has(key: Uint8Array): boolean };
-  readonly snapshots: { prepare(key: Uint8Array): boolean };
-  readonly cluster:
-    | {
-        errorForBlockedClient(request: BlockedRequest): ReplyError | undefined;
-        acceptsWrites(slot: number): boolean;
-      }
-    | undefined;
   readonly frame: ExecutionFrame;
   readonly gates: Gates;
+  readonly logs: Logs;
+}
+
+/** The handlers' context, in which a blocked client is served. */
+interface ServingContext extends Context {
+  begin(client: ClientConnection): void;
+  end(database: number, from: number, to: number): void;
+}
+
+interface BlockingCluster {
+  errorForBlockedClient(request: BlockedRequest): ReplyError | undefined;
+  acceptsWrites(slot: number): boolean;
 }
 
 const qualifyKey = (database: number, key: Uint8Array): string => `${database} ${byteText(key)}`;
@@ -95,8 +91,12 @@ const unblocksOnDeletion = ({ clients }: BlockingKey): boolean =>
   [...clients].some(({ want }) => want.errorIfDeleted !== undefined);
 
 export class BlockedKeys implements Blocking {
-  /** Must be assigned before the first client blocks. */
-  hooks!: BlockedKeysHooks;
+  /** Upward links to the modules that serving a blocked client needs. */
+  context!: ServingContext;
+  observer!: { recordUnblocked(client: ClientConnection, extraUs: number, replyBytes: number): void };
+  snapshots!: { prepare(key: Uint8Array): boolean };
+  keysInFlight!: { has(key: Uint8Array): boolean };
+  cluster: BlockingCluster | undefined;
   hasReady = false;
   readonly #blockingKeys = new Map<string, BlockingKey>();
   #ready = new Set<BlockingKey>();
@@ -130,7 +130,7 @@ export class BlockedKeys implements Blocking {
     this.#count[want.type]!++;
     if (want.dependsOnTime === true) {
       this.#polled.add(blocked);
-      this.#pollTimer ??= every(POLL_MS, () => this.hooks.frame.run(() => this.#poll()));
+      this.#pollTimer ??= every(POLL_MS, () => this.parts.frame.run(() => this.#poll()));
     }
     this.parts.blockedClients.block(connection, timeoutMs, {
       on: "keys",
@@ -198,7 +198,7 @@ export class BlockedKeys implements Blocking {
         const mayRead = client.readsReplica && !isWrite;
         const allKeys = want.target === undefined ? all : [...all, want.target];
         const crossSlot = allKeys.some((other) => keys.slotOf(other) !== slot);
-        const error = this.hooks.cluster?.errorForBlockedClient({
+        const error = this.cluster?.errorForBlockedClient({
           slot,
           crossSlot,
           mayRead,
@@ -268,7 +268,7 @@ export class BlockedKeys implements Blocking {
         if (errorIfDeleted === undefined) continue;
         if (config.compatVersion === "8") this.#serveClient(blocked, key);
         else this.parts.blockedClients.unblockWithError(blocked.client, errorIfDeleted);
-      } else if (has?.(this.hooks.context, key) ?? true) {
+      } else if (has?.(this.context, key) ?? true) {
         this.#serveClient(blocked, key);
       } else if (config.compatVersion === "8") {
         this.#requeue(blocked);
@@ -286,15 +286,13 @@ export class BlockedKeys implements Blocking {
 
   /** A polled client is served without a preceding write that has passed the gates and the router. */
   #admitsWrite(key: Uint8Array): boolean {
-    const { gates, cluster } = this.hooks;
-    return (
-      (gates.closed & WRITE_GATES) === 0 && cluster?.acceptsWrites(this.parts.keys.slotOf(key)) !== false
-    );
+    const { gates, keys } = this.parts;
+    return (gates.closed & WRITE_GATES) === 0 && this.cluster?.acceptsWrites(keys.slotOf(key)) !== false;
   }
 
   /** False while MIGRATE or a snapshot is transferring the key. They call `retryPostponed` afterwards. */
   #mayWrite(key: Uint8Array): boolean {
-    const { keysInFlight, snapshots } = this.hooks;
+    const { keysInFlight, snapshots } = this;
     return !keysInFlight.has(key) && snapshots.prepare(key);
   }
 
@@ -304,7 +302,7 @@ export class BlockedKeys implements Blocking {
     const { acl, memory, blockedClients } = this.parts;
     const refusal = client.user.isRestricted ? acl.refusal(client, client.lastCommand, request) : undefined;
     if (refusal !== undefined) return blockedClients.unblockWithError(client, refusal);
-    const { context, observer } = this.hooks;
+    const { context, observer } = this;
     memory.setU32(STATE_DB, client.database);
     memory.setU32(STATE_PROTOCOL, client.protocol);
     memory.setU32(STATE_NO_TOUCH, client.isNoTouch ? 1 : 0);
@@ -312,7 +310,7 @@ export class BlockedKeys implements Blocking {
     context.begin(client);
     const startUs = monotonicUs();
     const resume = (): void => {
-      client.recordLogOffsets(this.hooks); // the pop counts as this client's write
+      client.recordLogOffsets(this.parts.logs); // the pop counts as this client's write
       client.resume();
     };
     const replyBytes = blockedClients.unblockWithReply(

@@ -74,8 +74,9 @@ function isLost(before: SlotOwnership, now: SlotOwnership): boolean {
 export class NodePubSub implements PubSub {
   /** If set, the position of every message that a client's own request causes it to receive. */
   ownMessagePosition: PushPosition | undefined;
+  /** Upward links. */
   cluster: PubSubCluster | undefined;
-  slotStats: { published(slot: number, bytes: number): void } | undefined;
+  slotStats!: { published(slot: number, bytes: number): void };
   readonly #subscribers: Readonly<Record<"channel" | "shard", Map<string, Subscribers>>> = {
     channel: new Map(),
     shard: new Map(),
@@ -224,7 +225,7 @@ export class NodePubSub implements PubSub {
   #countForSlot(channel: string, count: number): void {
     const { slot } = this.#shardChannelSlots.get(channel)!;
     const length = 1 + HEADS.shard.length + this.#message.bodyBytes;
-    this.slotStats?.published(slot, length * count);
+    this.slotStats.published(slot, length * count);
   }
 
   #subscribersOf(kind: SubscriptionKind, name: string): Subscribers | undefined {

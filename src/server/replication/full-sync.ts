@@ -84,7 +84,7 @@ export class FullSync {
       aofBase: false,
       replication: { database, replId, offset },
       controlRecords: [
-        ...(state.exports?.controlRecords ?? []),
+        ...state.exports.controlRecords,
         ...(inSyncReplicas === undefined ? [] : [formatInSyncReplicas(inSyncReplicas)]),
       ],
       libraries: functions.serializedLibraries,

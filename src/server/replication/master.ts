@@ -48,7 +48,6 @@ export class ReplicationMaster {
   constructor(private readonly parts: MasterParts) {
     this.acks = new WriteAcks(parts, this);
     parts.fullSyncs.produced.on(() => this.flush());
-    parts.conditions.countGoodReplicas = () => this.goodCount;
   }
 
   /** Replicas that count for `cluster-write-acks`: they are online and can be promoted. */

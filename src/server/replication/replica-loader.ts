@@ -172,15 +172,15 @@ export class ReplicaLoader {
   #onControlRecord(text: string): void {
     this.#inSyncReplicas ??= parseInSyncReplicas(text);
     const record = parseControlRecord(text);
-    if (record?.type === "leaving") this.parts.state.exports?.markLeaving(record.slots, record.target);
-    if (record?.type === "stale") this.parts.state.exports?.onStaleRecord(record.slots);
+    if (record?.type === "leaving") this.parts.state.exports.markLeaving(record.slots, record.target);
+    if (record?.type === "stale") this.parts.state.exports.onStaleRecord(record.slots);
   }
 
   /** Deletes the old data. No key is served until the load has ended. */
   #replace(): void {
     const { conditions, databases, frame, master, state } = this.parts;
     this.#replacedAtMs = nowMs();
-    state.exports?.reset();
+    state.exports.reset();
     conditions.isLoadingSync.value = true;
     frame.run(() => databases.discard(true));
     state.forgetHistory(true);

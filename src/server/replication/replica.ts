@@ -73,7 +73,6 @@ export class ReplicationReplica {
   ) {
     const { aof, backlog, config, persistence, state, stream } = parts;
     const synced = (this.#synced = new SyncedOffset(parts));
-    aof.onSyncStart = () => synced.markSyncStart();
     // An ACK must not cover writes that `appendfsync always` has not stored. Once the link has a client, its
     // ACKs wait for the next fsync like any reply.
     const suppressesAcks = (): boolean =>
@@ -162,6 +161,10 @@ export class ReplicationReplica {
   /** The ACK is sent after the current chunk of the stream, so that its offset includes the chunk. */
   handleGetAck(client: Client): void {
     if (client === this.parts.stream.client) this.#mustAcknowledge = true;
+  }
+
+  onAofSyncStart(): void {
+    this.#synced.markSyncStart();
   }
 
   onAofSynced(): void {

@@ -46,11 +46,7 @@ export class NodeReplication implements Replication {
     readonly transitions: RoleTransitions,
     readonly failover: CoordinatedFailover,
   ) {
-    const { aof, backlog, config } = parts;
-    aof.onSynced = () => {
-      replica.onAofSynced();
-      waiters.check();
-    };
+    const { backlog, config } = parts;
     config.onChange("repl-backlog-size", (size) => {
       if (backlog.window > 0) backlog.window = size;
     });

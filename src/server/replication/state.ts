@@ -27,9 +27,10 @@ export interface SlotExports {
 }
 
 export class ReplicationState {
-  /** Undefined if cluster mode is off. */
+  /** Upward link. Undefined if cluster mode is off. */
   cluster: ClusterMembership | undefined;
-  exports: SlotExports | undefined;
+  /** Upward link. */
+  exports!: SlotExports;
   /** Emitted when the role, the master link or the loading state may have changed. */
   readonly changed = new Emitter();
   /** Emitted for each control record in the master's stream that is not about replication. */

@@ -38,7 +38,8 @@ export class Changes {
   evictedKeys = 0;
   /** Increases with each logged write. Messages, control records, expiry and eviction do not count. */
   loggedWrites = 0;
-  listener: (event: EngineEvent) => void = () => {};
+  /** Upward link. Receives the key events. */
+  listener!: (event: EngineEvent) => void;
   /** Belongs to the next request. Cleared when it has been logged. */
   copiedArgument: CopiedArgument | undefined;
   /** Changes made by the current handler. */

@@ -57,8 +57,8 @@ export function evictionTimeLimitUs(tenacity: number): number {
 }
 
 export class Eviction {
-  /** Tasks that delete keys which the node does not serve. They run before any key is evicted. */
-  readonly reclaimers: BackgroundTask[] = [];
+  /** Upward link to the tasks that delete keys which the node does not serve. They run before any eviction. */
+  reclaimers!: readonly BackgroundTask[];
   /** Total time that requests ran above `maxmemory`, without `currentExceededMs`. */
   exceededMs = 0;
   #maxMemoryBytes = 0;

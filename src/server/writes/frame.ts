@@ -15,16 +15,6 @@ import type { Changes } from "./changes.ts";
 /** Shorter than any stall during which a failover can complete, even with a short node timeout. */
 const STALL_MS = 200;
 
-/** The modules of higher layers that act in every frame. They are called directly: this is the hot path. */
-interface FrameHooks {
-  readonly pushes: { beginBatch(): void; endBatch(): void };
-  readonly tracking: { readonly isActive: boolean; flush(): void };
-  readonly blocking: { readonly hasReady: boolean; serve(): void };
-  /** Blocked clients are not served while a script is suspended, because its writes are incomplete. */
-  readonly scripting: { readonly busy: ReplyError | undefined };
-  readonly replicas: { flush(): void };
-}
-
 export class ExecutionFrame {
   /**
    * Emitted when no frame has run for `STALL_MS`: the node was idle, or its process or machine was suspended.
@@ -32,8 +22,13 @@ export class ExecutionFrame {
    * the cluster must check the time now.
    */
   readonly stalled = new Emitter();
-  /** Must be assigned before the first frame. */
-  hooks!: FrameHooks;
+  /** Upward links to the modules that act in every frame. They are called directly: this is the hot path. */
+  pushes!: { beginBatch(): void; endBatch(): void };
+  tracking!: { readonly isActive: boolean; flush(): void };
+  blocking!: { readonly hasReady: boolean; serve(): void };
+  /** Blocked clients are not served while a script is suspended, because its writes are incomplete. */
+  scripting!: { readonly busy: ReplyError | undefined };
+  replicas!: { flush(): void };
   #depth = 0;
 
   constructor(
@@ -68,7 +63,7 @@ export class ExecutionFrame {
   begin(): void {
     if (this.#depth++ > 0) return;
     this.#readClock();
-    this.hooks.pushes.beginBatch();
+    this.pushes.beginBatch();
   }
 
   #readClock(): void {
@@ -81,21 +76,21 @@ export class ExecutionFrame {
   /** Call `flushLog` first, so that a client that is notified of a change soon finds it on a replica. */
   end(): void {
     if (--this.#depth > 0) return;
-    const { pushes, tracking } = this.hooks;
+    const { pushes, tracking } = this;
     if (tracking.isActive) tracking.flush();
     pushes.endBatch();
   }
 
   /** Serves clients that are blocked on ready keys. Reads the clock first, because a key may have expired. */
   serveBlocked(): void {
-    if (!this.hooks.blocking.hasReady || this.hooks.scripting.busy !== undefined) return;
+    if (!this.blocking.hasReady || this.scripting.busy !== undefined) return;
     this.#readClock();
-    this.hooks.blocking.serve();
+    this.blocking.serve();
   }
 
   /** Sends all logged records to the replicas. */
   flushLog(): void {
     this.changes.flush();
-    if (this.backlog.wanted) this.hooks.replicas.flush();
+    if (this.backlog.wanted) this.replicas.flush();
   }
 }

@@ -36,8 +36,8 @@ beforeEach(() => {
   scope = new Scope();
   source = bareNode(fileWide);
   runAll(new Peer(source), mixedKeys(KEYS, new Random(7)));
-  source.exportTracker.onSlotsLost(Array.from({ length: HALF }, (_, slot) => slot));
-  source.frame.run(() => source.slotDeletions.finish());
+  source.layers.migration.exportTracker.onSlotsLost(Array.from({ length: HALF }, (_, slot) => slot));
+  source.layers.writes.frame.run(() => source.layers.migration.slotDeletions.finish());
   rdb = rdbOf(source);
 });
 afterEach(() => scope.close());
@@ -159,14 +159,15 @@ function feedImport(
   target: Target,
   from: number,
   to: number,
-  copy = target.node.importStaging.open(streamTo(target.node)),
+  copy = target.node.layers.migration.importStaging.open(streamTo(target.node)),
 ): typeof copy {
   for (let at = from; at < to; at += 10_007) copy.feed(rdb.subarray(at, Math.min(at + 10_007, to)));
   return copy;
 }
 
 function applyChanges(target: Target): void {
-  const { importStaging, dispatcher } = target.node;
+  const { importStaging } = target.node.layers.migration;
+  const { dispatcher } = target.node.layers.execution;
   const stream = streamTo(target.node);
   const peer = new Peer(source);
   for (const words of CHANGES.filter(isInImportedSlots)) {
@@ -191,7 +192,7 @@ test("Redis and slotmesh replicas match their master, whether they attach before
   const own = await dbSize(target.client);
   const all = own + source.keys.databases.size(0);
   await expectSizes(replicas, [all, own, all, own]);
-  target.node.importStaging.commit(IMPORTED_SLOTS);
+  target.node.layers.migration.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, replicas);
   await expectSizes(replicas, [all, all, all, all]);
   await eventually(() => !target.node.aof.isRewriting, 10_000, "the AOF rewrite has finished");
@@ -245,7 +246,7 @@ test("sub-replicas that attach during an import receive the rest of the import",
   applyChanges(target);
   await expectSame(target, [replica, redis!, ours!]);
   await expectSizes([ours!], [await dbSize(target.client)]);
-  target.node.importStaging.commit(IMPORTED_SLOTS);
+  target.node.layers.migration.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, [replica, redis!, ours!]);
   await expectSizes([ours!], [await dbSize(target.client)]);
 }, 120_000);
@@ -258,14 +259,14 @@ longTest(
     const half = Math.floor(rdb.length / 2);
     const copy = feedImport(target, 0, half);
     await expectSame(target, replicas);
-    const { fullSyncs } = target.node.stats.totals;
+    const { fullSyncs } = target.node.layers.base.stats.totals;
     expect(await target.client.ask("CLIENT", "KILL", "TYPE", "replica")).toBe(2);
     feedImport(target, half, rdb.length, copy);
     applyChanges(target);
     await expectSame(target, replicas);
-    expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
+    expect(target.node.layers.base.stats.totals.fullSyncs).toBe(fullSyncs);
     await expectSizes([replicas[1]], [await dbSize(target.client)]);
-    target.node.importStaging.commit(IMPORTED_SLOTS);
+    target.node.layers.migration.importStaging.commit(IMPORTED_SLOTS);
     await expectSame(target, replicas);
   },
   120_000,
@@ -279,15 +280,15 @@ test("a replica that restarts during an import continues it with a partial resyn
   await expectSame(target, [await server.connect()]);
   const copy = feedImport(target, 0, half);
   await expectSame(target, [await server.connect()]);
-  const { fullSyncs } = target.node.stats.totals;
+  const { fullSyncs } = target.node.layers.base.stats.totals;
   await server.stop("SIGTERM");
   feedImport(target, half, rdb.length, copy);
   applyChanges(target);
   const replica = await (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
   await expectSame(target, [replica]);
-  expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
+  expect(target.node.layers.base.stats.totals.fullSyncs).toBe(fullSyncs);
   await expectSizes([replica], [await dbSize(target.client)]);
-  target.node.importStaging.commit(IMPORTED_SLOTS);
+  target.node.layers.migration.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, [replica]);
   await expectSizes([replica], [await dbSize(target.client)]);
 }, 120_000);
@@ -296,12 +297,12 @@ test("replicas keep the keys of exported slots until the master deletes them, bu
   const target = await Target.start();
   const own = await dbSize(target.client);
   feedImport(target, 0, rdb.length);
-  target.node.importStaging.commit(IMPORTED_SLOTS);
+  target.node.layers.migration.importStaging.commit(IMPORTED_SLOTS);
   const all = await dbSize(target.client);
   const early = await attachReplicas(target);
-  const { slotDeletions } = target.node;
+  const { slotDeletions } = target.node.layers.migration;
   slotDeletions.step = () => false;
-  target.node.exportTracker.onSlotsLost(IMPORTED_SLOTS);
+  target.node.layers.migration.exportTracker.onSlotsLost(IMPORTED_SLOTS);
   const replicas = [...early, ...(await attachReplicas(target))];
   await expectSame(target, replicas);
   await expectSizes([target.client, ...replicas], [own, all, own, all, own]);
@@ -314,10 +315,10 @@ test("a node that crashes before it has deleted the keys of exported slots delet
   const target = await Target.start();
   const digest = await target.client.ask("DEBUG", "DIGEST");
   feedImport(target, 0, rdb.length);
-  target.node.importStaging.commit(IMPORTED_SLOTS);
+  target.node.layers.migration.importStaging.commit(IMPORTED_SLOTS);
   const replicas = await attachReplicas(target);
-  target.node.slotDeletions.step = () => false;
-  target.node.exportTracker.onSlotsLost(IMPORTED_SLOTS);
+  target.node.layers.migration.slotDeletions.step = () => false;
+  target.node.layers.migration.exportTracker.onSlotsLost(IMPORTED_SLOTS);
   await expectSame(target, replicas);
   await target.restart();
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);
@@ -329,17 +330,17 @@ test.each(variants(["FLUSHALL", "FLUSHDB"], 0))(
   async (flush) => {
     const target = await Target.start();
     const replicas = await attachReplicas(target);
-    const { fullSyncs } = target.node.stats.totals;
+    const { fullSyncs } = target.node.layers.base.stats.totals;
     const own = await dbSize(target.client);
     feedImport(target, 0, rdb.length);
     await expectSame(target, replicas);
     await target.client.ok(flush);
-    target.node.importStaging.discard(IMPORTED_SLOTS);
+    target.node.layers.migration.importStaging.discard(IMPORTED_SLOTS);
     expect(target.node.keys.databases.total()).toBe(0);
     await target.fill();
     await expectSame(target, replicas);
     await expectSizes([target.client, ...replicas], [own, own, own]);
-    expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
+    expect(target.node.layers.base.stats.totals.fullSyncs).toBe(fullSyncs);
     await target.restart();
     await expectSizes([target.client], [own]);
   },
@@ -357,7 +358,7 @@ test.each(variants(["yes", "no"], 0))(
     await eventually(() => !target.node.aof.isRewriting, 10_000, "the AOF rewrite has finished");
     feedImport(target, half, rdb.length, copy);
     applyChanges(target);
-    target.node.importStaging.commit(IMPORTED_SLOTS.slice(0, 5000));
+    target.node.layers.migration.importStaging.commit(IMPORTED_SLOTS.slice(0, 5000));
     const digest = await target.client.ask("DEBUG", "DIGEST");
     target.node.simulateCrash();
     const dir = tempDir(scope);

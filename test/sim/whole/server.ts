@@ -53,7 +53,7 @@ export class Server {
 
   /** The role at this instant, read from the node itself. False while the node is down. */
   get isMaster(): boolean {
-    return this.node?.role.isReplica === false;
+    return this.node?.layers.base.role.isReplica === false;
   }
 
   /** True if this replica has been announced as in sync by its master (`cluster-write-acks`). */

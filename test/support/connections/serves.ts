@@ -19,7 +19,7 @@ export function expectServes(scope: Scope, node: Node): void {
   const other = bareNode(scope);
   copyFileSync(node.persistence.path, other.persistence.path);
   loadDump(other);
-  const state = (of: Node): string => Buffer.from(of.rdb.digest()).toString("hex");
+  const state = (of: Node): string => Buffer.from(of.layers.base.rdb.digest()).toString("hex");
   expect(state(other)).toBe(state(node));
   peer.close();
   other.stop();

@@ -119,7 +119,7 @@ export class AofFuzzer implements Fuzzer {
    * are unchanged. Throws in any other case.
    */
   #load(files: Files): boolean {
-    const { databases } = this.#node;
+    const { databases } = this.#node.layers.persistence;
     try {
       databases.reloadAof();
     } catch (error) {

@@ -64,10 +64,14 @@ export function streamTo(node: Node): ClientConnection {
 export function rdbOf(node: Node): Buffer {
   const pieces: Uint8Array[] = [];
   const writer = new RdbWriter(
-    (crc, bytes) => node.rdb.crc64(crc, bytes),
+    (crc, bytes) => node.layers.base.rdb.crc64(crc, bytes),
     (piece) => void pieces.push(piece.slice()),
-    node.snapshots.oldestVersion("redis"),
+    node.layers.persistence.snapshots.oldestVersion("redis"),
   );
-  new Snapshot(node.snapshots.source, writer, { createdAtMs: 0, usedMemory: 0, aofBase: false }).complete();
+  new Snapshot(node.layers.persistence.snapshots.source, writer, {
+    createdAtMs: 0,
+    usedMemory: 0,
+    aofBase: false,
+  }).complete();
   return Buffer.concat(pieces);
 }

@@ -66,10 +66,10 @@ function write(random: Random): string[] {
   ])();
 }
 
-const digests = ({ rdb, keys }: Node, tag: string): string[] =>
+const digests = ({ layers, keys }: Node, tag: string): string[] =>
   KEYS.filter((key) => key.startsWith(tag)).flatMap((key) =>
     ["", "l", "s", "m"].map((kind) => {
-      const digest = rdb.digestOf(keys.copyIn(Buffer.from(key + kind)));
+      const digest = layers.base.rdb.digestOf(keys.copyIn(Buffer.from(key + kind)));
       return Buffer.from(digest).toString("hex");
     }),
   );
@@ -78,7 +78,7 @@ test("replaying the records of one slot reproduces that slot", () =>
   seeded((random) => {
     const node = bareNode(scope);
     const reader = new SlotReader();
-    node.mutations.add(reader);
+    node.layers.base.mutations.add(reader);
     const peer = new Peer(node);
     for (let round = 0; round < 60; round++) {
       const requests = Array.from({ length: random.between(1, 30) }, () => write(random));
@@ -87,7 +87,7 @@ test("replaying the records of one slot reproduces that slot", () =>
       peer.chunk(Buffer.concat(all.map((words) => encodeRequest(words))));
       expect(reader.units).toBe(0);
     }
-    node.frame.run(() => node.changes.flush());
+    node.layers.writes.frame.run(() => node.layers.writes.changes.flush());
     for (const tag of TAGS) {
       const slot = node.keys.slotOf(Buffer.from(tag));
       expect(reader.of(slot).length).toBeGreaterThan(10);

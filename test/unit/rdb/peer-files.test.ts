@@ -38,7 +38,8 @@ function sampleNode(...prefixes: string[]): Node {
 
 function loadBytewise(file: Uint8Array): Node {
   const node = newNode();
-  const { keys, memory, rdb } = node;
+  const { keys, memory } = node;
+  const { rdb } = node.layers.base;
   const sink = new KeyspaceSink({ keys, memory, rdb, loadedDatabases: 1 }, { aux: () => {} });
   const reader = new RdbReader(sink, codecOf(rdb));
   for (const byte of file) reader.feed(Uint8Array.of(byte));

@@ -28,7 +28,7 @@ test.each([
     expect(peer.ask("EVALSHA", sha(used), 0)).toBe(":-3\r\n");
   }
   expect(peer.ask("INFO", "memory")).toContain(`number_of_cached_scripts:${count}\r`);
-  expect(node.stats.totals.evictedScripts).toBe(evicted);
+  expect(node.layers.base.stats.totals.evictedScripts).toBe(evicted);
   expect([loaded, loadedLater, unused].map((code) => isCached(peer, code))).toEqual([
     true,
     true,

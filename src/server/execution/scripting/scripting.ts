@@ -77,7 +77,7 @@ let lua: LuaModules | undefined;
 export class NodeScripting implements Scripting, ScriptHost {
   /** Shared with the function interpreter. */
   readonly runtime: RuntimeParts;
-  /** Attached later: its router reads the flags of the scripts that this class stores. */
+  /** Upward link. It is constructed later, because its router reads the flags of the scripts that this class stores. */
   calls!: ScriptCalls;
   readonly #engine: ScriptEngine;
   /** Readers of the log that the script has excluded with `redis.set_repl`. */

@@ -127,8 +127,8 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   constructor(private readonly parts: SlotMigrationsParts) {}
 
-  /** Connects atomic migration to the cluster, which is constructed later. */
-  attach(cluster: ClusterAccess): void {
+  /** Upward link for all of atomic migration. Undefined if cluster mode is off. */
+  set cluster(cluster: ClusterAccess | undefined) {
     this.#attached =
       this.parts.source.exportTracker.cluster =
       this.parts.target.importStaging.cluster =

@@ -49,10 +49,10 @@ interface AofParts {
 }
 
 export class NodeAof implements AppendOnly {
-  /** Called when an fsync starts, and when more of the log is durable. */
-  onSyncStart: () => void = () => {};
-  onSynced: () => void = () => {};
-  /** The cluster bus, in cluster mode. */
+  /** Upward links, called when an fsync starts, and when more of the log is durable. */
+  onSyncStart!: () => void;
+  onSynced!: () => void;
+  /** Upward link to the cluster bus. Undefined if cluster mode is off. */
   bus: { readonly connectionCount: number } | undefined;
   readonly files: AofFiles;
   readonly writer: AofWriter;

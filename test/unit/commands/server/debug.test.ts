@@ -66,10 +66,10 @@ test("PAUSE-CRON suspends background tasks such as the client timeout", () => {
   const [peer, silent] = [new Peer(node), new Peer(node)];
   expect(peer.ask("DEBUG", "PAUSE-CRON", "1")).toBe(OK);
   for (const client of node.clients.all()) client.lastActiveAtMs -= 60_000;
-  node.cron.run();
+  node.layers.writes.cron.run();
   expect(silent.isClosed).toBe(false);
   expect(peer.ask("DEBUG", "PAUSE-CRON", "0")).toBe(OK);
-  node.cron.run();
+  node.layers.writes.cron.run();
   expect(silent.isClosed).toBe(true);
 });
 

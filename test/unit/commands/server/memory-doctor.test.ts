@@ -20,7 +20,7 @@ test("MEMORY DOCTOR reports unused engine memory and a high peak", () => {
   const node = bareNode(scope, { "enable-debug-command": "yes" });
   const peer = new Peer(node);
   for (let i = 0; i < 100; i++) peer.ask("SET", `k${i}`, "x".repeat(1_000_000));
-  node.cron.run();
+  node.layers.writes.cron.run();
   expect(peer.ask("MEMORY", "DOCTOR")).toMatch(HEALTHY);
   peer.ask("DEBUG", "POPULATE", "100000");
   peer.ask("FLUSHALL");

@@ -17,14 +17,15 @@ class ClockedNode {
   constructor(directives: Readonly<Record<string, string>> = {}) {
     this.node = bareNode(scope, directives);
     this.peer = new Peer(this.node);
-    this.#run = spyOn(this.node.cron, "run");
+    this.#run = spyOn(this.node.layers.writes.cron, "run");
   }
 
   /** Advances the clock by `ms` and returns the number of cron runs in that time. */
   advance(ms: number): number {
     const periodMs = 1000 / this.node.config.number("hz");
     this.#run.mockClear();
-    for (let leftMs = ms; leftMs > 0; leftMs -= periodMs) this.node.cron.tick((this.#nowMs += periodMs));
+    for (let leftMs = ms; leftMs > 0; leftMs -= periodMs)
+      this.node.layers.writes.cron.tick((this.#nowMs += periodMs));
     return this.#run.mock.calls.length;
   }
 
@@ -54,9 +55,15 @@ describe("the cron returns to the full rate", () => {
     ["a command", ({ peer }) => peer.ask("GET", "k")],
     ["a burst of PINGs", ({ peer }) => peer.chunk("PING\r\n".repeat(50))],
     ["part of a long request", ({ peer }) => peer.chunk(`*2\r\n$4\r\nECHO\r\n$9000\r\n${"x".repeat(1000)}`)],
-    ["full sync data from the master", ({ node }) => (node.stats.totals.replicationInputBytes += 1000)],
-    ["full sync data sent to a replica", ({ node }) => (node.stats.totals.replicationOutputBytes += 1000)],
-    ["a background task is scheduled", ({ node }) => node.cron.wake()],
+    [
+      "full sync data from the master",
+      ({ node }) => (node.layers.base.stats.totals.replicationInputBytes += 1000),
+    ],
+    [
+      "full sync data sent to a replica",
+      ({ node }) => (node.layers.base.stats.totals.replicationOutputBytes += 1000),
+    ],
+    ["a background task is scheduled", ({ node }) => node.layers.writes.cron.wake()],
   ])("after %s", (_, work) => {
     const clocked = idleNode();
     work(clocked);
@@ -67,7 +74,7 @@ describe("the cron returns to the full rate", () => {
     const clocked = new ClockedNode();
     clocked.peer.ask("SUBSCRIBE", "news");
     expect(clocked.rate).toBe(1);
-    clocked.node.pubsub.publish("channel", Buffer.from("news"), Buffer.alloc(1000));
+    clocked.node.layers.pubsub.pubsub.publish("channel", Buffer.from("news"), Buffer.alloc(1000));
     expect(clocked.advance(2000)).toBe(20);
   });
 
@@ -105,7 +112,7 @@ describe("a node is never idle", () => {
 
   test("while it defragments", () => {
     const clocked = new ClockedNode({ activedefrag: "no" }); // Disabled, so that the defragmentation pass never finishes.
-    clocked.node.defrag.percent = 1;
+    clocked.node.layers.writes.defrag.percent = 1;
     expect(clocked.rate).toBe(10);
   });
 });
@@ -114,12 +121,15 @@ test("instantaneous rates are still sampled every 100 ms on an idle node", () =>
   const clocked = idleNode();
   clocked.peer.chunk("GET k\r\n".repeat(1600));
   clocked.advance(100);
-  expect(clocked.node.stats.rate("commands")).toBe(1000);
+  expect(clocked.node.layers.base.stats.rate("commands")).toBe(1000);
   for (let i = 0; i < 50; i++) {
     clocked.peer.chunk("PING\r\n".repeat(10));
     clocked.advance(100);
   }
-  expect([clocked.node.stats.rate("commands"), clocked.node.cron.isIdle]).toEqual([100, true]);
+  expect([clocked.node.layers.base.stats.rate("commands"), clocked.node.layers.writes.cron.isIdle]).toEqual([
+    100,
+    true,
+  ]);
   clocked.advance(1600);
-  expect(clocked.node.stats.rate("commands")).toBe(0);
+  expect(clocked.node.layers.base.stats.rate("commands")).toBe(0);
 });

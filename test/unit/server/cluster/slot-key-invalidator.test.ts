@@ -23,11 +23,11 @@ test("a BCAST tracking client receives an invalidation for each key of the slot,
   const caching = new Peer(node);
   caching.ask("HELLO", "3");
   expect(caching.ask("CLIENT", "TRACKING", "ON", "BCAST")).toBe("+OK\r\n");
-  node.disownedKeys.add([slot]);
+  node.layers.cluster.disownedKeys.add([slot]);
   let received = "";
   let steps = 0;
   for (let hasMore = true; hasMore; steps++) {
-    hasMore = node.frame.run(() => node.disownedKeys.step());
+    hasMore = node.layers.writes.frame.run(() => node.layers.cluster.disownedKeys.step());
     received += caching.takeOutput();
   }
   expect(steps).toBeGreaterThan(10);
@@ -41,8 +41,8 @@ test("EXEC fails if a watched key is in the lost slot, and succeeds if it is in 
   const [here, gone] = [new Peer(node), new Peer(node)];
   here.ask("WATCH", "stays");
   gone.ask("WATCH", "{gone}42");
-  node.disownedKeys.add([slot]);
-  while (node.frame.run(() => node.disownedKeys.step()));
+  node.layers.cluster.disownedKeys.add([slot]);
+  while (node.layers.writes.frame.run(() => node.layers.cluster.disownedKeys.step()));
   for (const peer of [here, gone]) peer.ask("MULTI");
   expect(here.ask("EXEC")).toBe("*0\r\n");
   expect(gone.ask("EXEC")).toBe("*-1\r\n");
@@ -50,6 +50,6 @@ test("EXEC fails if a watched key is in the lost slot, and succeeds if it is in 
 
 test("the slot is not scanned if no client tracks or watches keys", () => {
   const { node, slot } = filled();
-  node.disownedKeys.add([slot]);
-  expect(node.disownedKeys.step()).toBe(false);
+  node.layers.cluster.disownedKeys.add([slot]);
+  expect(node.layers.cluster.disownedKeys.step()).toBe(false);
 });

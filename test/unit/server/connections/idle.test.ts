@@ -16,12 +16,12 @@ test("a client that reads its reply slowly or receives a push message is not clo
     peer.reads = false;
     peer.ask("ECHO", "x".repeat(1000));
   }
-  node.cron.run(); // Records the current amount of unsent output.
+  node.layers.writes.cron.run(); // Records the current amount of unsent output.
   for (const client of node.clients.all()) client.lastActiveAtMs -= LONG_MS;
   slow.queuedBytes -= 100;
   active.ask("SET", "k", "v");
   expect(tracking.takeOutput()).toContain("invalidate");
-  node.cron.run();
+  node.layers.writes.cron.run();
   expect([active, slow, tracking].map(({ isClosed }) => isClosed)).toEqual([false, false, false]);
   expect([stuck, silent].map(({ isClosed }) => isClosed)).toEqual([true, true]);
 });

@@ -25,7 +25,7 @@ test("fragmented RESP and inline requests run after the pause ends", async () =>
   ]);
   for (let at = 0; at < sent.length; at += 7) expect(peer.chunk(sent.subarray(at, at + 7))).toBe("");
   expect(operator.chunk("CLIENT UNPAUSE\r\n")).toBe(""); // CLIENT UNPAUSE is paused too: only the timeout ends a pause of all commands.
-  node.pauses.end("operator");
+  node.layers.writes.pauses.end("operator");
   await waitForResume();
   expect(peer.takeOutput()).toBe("+OK\r\n+OK\r\n:9\r\n$9\r\none\r\ntwo!\r\n$4\r\nxA\\y\r\n:1\r\n");
 });
@@ -102,7 +102,7 @@ test("WAIT stays blocked when a pause ends", async () => {
   expect(waiter.ask("PING")).toBe("");
   const client = node.clients.get(clientIdOf(node, waiter));
   if (client === undefined) throw new Error("the client blocked in WAIT has disconnected");
-  expect(node.blockedClients.unblock(client, "timeout")).toBe(true);
+  expect(node.layers.pubsub.blockedClients.unblock(client, "timeout")).toBe(true);
   await waitForResume();
   expect(waiter.takeOutput()).toBe(":0\r\n+PONG\r\n");
 });
@@ -130,7 +130,7 @@ test("a pipeline of blocking commands does not dispatch all remaining input agai
   const node = bareNode(scope);
   const [producer, consumer] = [new Peer(node), new Peer(node)];
   let receiveCount = 0;
-  const { dispatcher } = node;
+  const { dispatcher } = node.layers.execution;
   const receive = dispatcher.receive.bind(dispatcher);
   dispatcher.receive = (client, chunk) => {
     receiveCount++;

@@ -7,8 +7,8 @@ const scope = fileScope();
 
 function setUp(directives: Readonly<Record<string, string>>) {
   const node = bareNode(scope, directives);
-  const logged = (type: keyof typeof node.commandLogs): string[] =>
-    node.commandLogs[type]
+  const logged = (type: keyof typeof node.layers.execution.commandLogs): string[] =>
+    node.layers.execution.commandLogs[type]
       .newest(100)
       .map(({ args }) => args.map((arg) => Buffer.from(arg).toString()).join(" "));
   return { node, peer: new Peer(node), logged };
@@ -19,7 +19,7 @@ test("a log lists the newest entries first, respects its limit and keeps countin
   for (const key of ["a", "b", "c"]) peer.ask("GET", key);
   expect(logged("slow")).toEqual(["GET c", "GET b"]);
   peer.ask("COMMANDLOG", "RESET", "slow");
-  expect(node.commandLogs.slow.newest(9).map(({ id }) => id)).toEqual([3]);
+  expect(node.layers.execution.commandLogs.slow.newest(9).map(({ id }) => id)).toEqual([3]);
   peer.ask("CONFIG", "SET", "slowlog-max-len", 0);
   expect(logged("slow")).toEqual([]);
 });
@@ -41,7 +41,9 @@ test("a request that arrives in several chunks is measured whole", () => {
   const { node, peer } = setUp({});
   const request = `*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2000000\r\n${"x".repeat(2e6)}\r\n`;
   for (let at = 0; at < request.length; at += 60_000) peer.chunk(request.slice(at, at + 60_000));
-  expect(node.commandLogs["large-request"].newest(9)).toMatchObject([{ value: request.length }]);
+  expect(node.layers.execution.commandLogs["large-request"].newest(9)).toMatchObject([
+    { value: request.length },
+  ]);
 });
 
 test("long requests are truncated, and only secrets are redacted", () => {

@@ -17,7 +17,7 @@ test.each(["RENAME k other", "INCRBYFLOAT k 1.5", "EXPIRE k 100 NX", "DELEX k IF
     const peer = new Peer(node);
     peer.ask("SET", "k", 1);
     for (const report of ["changed", "propagate", "propagateVerbatim", "propagateRewritten"] as const)
-      spyOn(node.changes, report).mockImplementation(() => {});
+      spyOn(node.layers.writes.changes, report).mockImplementation(() => {});
     expect(peer.ask("DEL", "missing")).toBe(":0\r\n");
     expect(() => peer.ask(...request.split(" "))).toThrow("modified a key without propagating");
   },

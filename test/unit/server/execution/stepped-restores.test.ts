@@ -125,7 +125,7 @@ describe("RESTORE of a large value", () => {
     payload.copy(cut, cut.length - 10, payload.length - 10);
     new DataView(cut.buffer, cut.byteOffset).setBigUint64(
       cut.length - 8,
-      node.rdb.crc64(0n, cut.subarray(0, -8)),
+      node.layers.base.rdb.crc64(0n, cut.subarray(0, -8)),
       true,
     );
     const used = async (): Promise<number> => {
@@ -190,7 +190,7 @@ describe("RESTORE of a large value", () => {
     for (let i = 0; i < 400; i++) await nextIteration();
     expect(sender.takeOutput()).toBe("");
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
-    node.pauses.end("operator");
+    node.layers.writes.pauses.end("operator");
     expect((await waitForReply(all, ""))[0]).toBe(OK);
     expect(other.ask("HLEN", "big")).toBe(`:${MEMBERS}\r\n`);
   });
@@ -265,7 +265,7 @@ describe("RESTORE of a large value", () => {
     other.ask("SET", "big", 1);
     const [answers] = await waitForReply(all, sent);
     expect(answers).toBe("-BUSYKEY Target key name already exists.\r\n");
-    expect(node.changes.copiedArgument).toBeUndefined();
+    expect(node.layers.writes.changes.copiedArgument).toBeUndefined();
     expect(backlog.end - reader.position).toBeLessThan(100);
   });
 

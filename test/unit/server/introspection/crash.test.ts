@@ -74,14 +74,14 @@ describe("an engine trap crashes the node", () => {
 
   test("while memory is returned to the operating system", async () => {
     const { node, report } = await startNode();
-    node.idleMemory.step = () => trap(node);
+    node.layers.writes.idleMemory.step = () => trap(node);
     expect(await report()).toContain("at assembly/keyspace/fault/fault");
   });
 
   test("during BGSAVE, without leaving an RDB file", async () => {
     const { node, client, report } = await startNode();
     await client.ok("SET", "k", "v");
-    node.rdb.beginSlot = () => trap(node);
+    node.layers.base.rdb.beginSlot = () => trap(node);
     client.ask("BGSAVE").catch(() => {});
     expect(await report()).toContain(NO_REQUEST);
     expect(readdirSync(node.directory)).toEqual(["node.log"]);
@@ -91,7 +91,7 @@ describe("an engine trap crashes the node", () => {
   test("during a full sync to a replica", async () => {
     const { node, client, report } = await startNode();
     await client.ok("SET", "k", "v");
-    node.rdb.beginSlot = () => trap(node);
+    node.layers.base.rdb.beginSlot = () => trap(node);
     client.ask("PSYNC", "?", -1).catch(() => {});
     expect(await report()).toContain(NO_REQUEST);
   });
@@ -100,11 +100,15 @@ describe("an engine trap crashes the node", () => {
     const master = await startNode();
     const { node, report } = await startNode({ replicaof: `127.0.0.1 ${master.node.port}` });
     await eventually(
-      () => node.role.isReplica && !node.conditions.isMasterLinkDown.value,
+      () => node.layers.base.role.isReplica && !node.layers.base.conditions.isMasterLinkDown.value,
       5000,
       "the link to the master is up",
     );
-    await eventually(() => !node.conditions.isLoadingSync.value, 5000, "the replica has finished loading");
+    await eventually(
+      () => !node.layers.base.conditions.isLoadingSync.value,
+      5000,
+      "the replica has finished loading",
+    );
     await master.client.ok("SET", "k", "v");
     node.keys.rename = () => trap(node);
     await master.client.ok("RENAME", "k", "k2");
@@ -113,7 +117,7 @@ describe("an engine trap crashes the node", () => {
 
   test("when a blocked client times out", async () => {
     const { node, client, report } = await startNode();
-    node.blockedClients.unblockWithReply = () => trap(node);
+    node.layers.pubsub.blockedClients.unblockWithReply = () => trap(node);
     client.ask("BLPOP", "none", 0.01).catch(() => {});
     expect(await report()).toContain(NO_REQUEST);
   });
@@ -124,7 +128,7 @@ describe("an engine trap crashes the node", () => {
     (await Client.open(one.node.port)).close();
     expect(await one.report()).toContain(NO_REQUEST);
     const other = await startNode();
-    other.node.transactions.onClientClosed = () => trap(other.node);
+    other.node.layers.execution.transactions.onClientClosed = () => trap(other.node);
     other.client.close();
     expect(await other.report()).toContain(NO_REQUEST);
   });

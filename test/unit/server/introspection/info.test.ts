@@ -23,7 +23,7 @@ test("keyspace hits, misses and expired keys are counted", () => {
   expect(counters(peer, ...names)).toEqual([2, 1, 0]);
   node.memory.nowMs = Date.now() + 200_000;
   node.keys.expiry.expireCycle(1e6);
-  node.changes.handleEvents();
+  node.layers.writes.changes.handleEvents();
   expect(counters(peer, ...names)).toEqual([2, 1, 2]);
   peer.ask("CONFIG", "RESETSTAT");
   expect(counters(peer, ...names)).toEqual([0, 0, 0]);

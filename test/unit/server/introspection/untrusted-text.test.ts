@@ -87,9 +87,9 @@ test("INFO returns the bytes of the master's host", () => {
 test("an exception in a scrape gives HTTP 500, and the node keeps serving", async () => {
   const node = bareNode(scope);
   const port = await freePort();
-  await node.metrics.move(["127.0.0.1"], port);
+  await node.layers.introspection.metrics.move(["127.0.0.1"], port);
   const url = `http://127.0.0.1:${port}/metrics`;
-  const broken = spyOn(node.stats, "rate").mockImplementation(() => {
+  const broken = spyOn(node.layers.base.stats, "rate").mockImplementation(() => {
     throw new Error("injected");
   });
   expect((await fetch(url)).status).toBe(500);

@@ -119,9 +119,9 @@ test("expiry, eviction and automatic saves do not run during loading", async () 
   });
   const before = readFileSync(path);
   setSystemTime(dueAtMs + 1);
-  node.changes.sinceSave = 10;
+  node.layers.writes.changes.sinceSave = 10;
   node.persistence.savedAtClockMs = -Infinity;
-  node.cron.run();
+  node.layers.writes.cron.run();
   expect(node.keys.databases.size(0)).toBe(1);
   expect(node.persistence.isSaving).toBe(false);
   resumeLoading();
@@ -162,7 +162,7 @@ test("a truncated file fails the startup and closes client connections", async (
 
 test("a crash during loading fails the startup", async () => {
   const { node, client, started } = await startLoading(dumpOf(ONE_KEY));
-  node.idleMemory.step = () => node.memory.fault(FAULT_UNREACHABLE);
+  node.layers.writes.idleMemory.step = () => node.memory.fault(FAULT_UNREACHABLE);
   await expect(started).rejects.toThrow("crashed");
   await client.closed;
 });

@@ -60,40 +60,41 @@ class SimulatedFullSync {
   readonly snapshot: Snapshot;
 
   constructor(private readonly node: Node) {
-    node.changes.flush();
+    node.layers.writes.changes.flush();
     node.backlog.forgetDatabase();
     this.#log = node.backlog.open("copy")!;
     const writer = new RdbWriter(
-      (crc, bytes) => node.rdb.crc64(crc, bytes),
+      (crc, bytes) => node.layers.base.rdb.crc64(crc, bytes),
       (piece) => void this.#pieces.push(piece.slice()),
     );
     const origin = { createdAtMs: 0, usedMemory: 0, aofBase: false };
-    this.snapshot = new Snapshot(node.snapshots.source, writer, origin);
+    this.snapshot = new Snapshot(node.layers.persistence.snapshots.source, writer, origin);
     const onFailed = (error: unknown): never => {
       throw error;
     };
-    node.snapshots.add(this.snapshot, { onFailed });
+    node.layers.persistence.snapshots.add(this.snapshot, { onFailed });
   }
 
   /** Loads the snapshot and the stream into a new node and checks that both nodes have the same data. */
   check(): void {
     const { node } = this;
     this.snapshot.complete();
-    node.snapshots.remove(this.snapshot);
+    node.layers.persistence.snapshots.remove(this.snapshot);
     const rdb = Buffer.concat(this.#pieces);
     expectNoDuplicateKeys(node, rdb);
     const copy = bareNode(scope);
     const reader = new RdbReader(
-      new KeyspaceSink({ ...copy, loadedDatabases: 16 }, { aux: none }),
-      codecOf(copy.rdb),
+      new KeyspaceSink(copy.layers.persistence.keyspace, { aux: none }),
+      codecOf(copy.layers.base.rdb),
     );
     reader.feed(rdb);
     reader.finish();
     const stream = streamTo(copy);
-    stream.onControlRecord = (text) => copy.importStaging.onControlRecord(stream, text);
+    stream.onControlRecord = (text) => copy.layers.migration.importStaging.onControlRecord(stream, text);
     copy.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
-    node.changes.flush();
-    for (const run of node.backlog.peekAll(this.#log)) copy.dispatcher.receive(stream, run.slice());
+    node.layers.writes.changes.flush();
+    for (const run of node.backlog.peekAll(this.#log))
+      copy.layers.execution.dispatcher.receive(stream, run.slice());
     node.backlog.close(this.#log);
     expect(dataSummary(copy)).toEqual(dataSummary(node));
     copy.stop();
@@ -103,26 +104,23 @@ class SimulatedFullSync {
 /** Checks that no key occurs twice in the RDB data. redis-server exits if it loads a duplicate key. */
 function expectNoDuplicateKeys(node: Node, rdb: Uint8Array): void {
   const seen = new Set<string>();
-  const checker = new KeyspaceSink(
-    { ...node, loadedDatabases: 16 },
-    {
-      aux: none,
-      shouldKeep: ({ key }) => {
-        const text = Buffer.from(key).toString();
-        if (seen.has(text)) throw new Error(`${text} occurs twice in the RDB data`);
-        seen.add(text);
-        return false;
-      },
+  const checker = new KeyspaceSink(node.layers.persistence.keyspace, {
+    aux: none,
+    shouldKeep: ({ key }) => {
+      const text = Buffer.from(key).toString();
+      if (seen.has(text)) throw new Error(`${text} occurs twice in the RDB data`);
+      seen.add(text);
+      return false;
     },
-  );
-  new RdbReader(checker, codecOf(node.rdb)).feed(rdb);
+  });
+  new RdbReader(checker, codecOf(node.layers.base.rdb)).feed(rdb);
 }
 
 function dataSummary(node: Node): unknown {
   const counts = (database: number): number[] =>
     TAGS.map((tag) => node.keys.slots.countInSlot(node.keys.slotOf(Buffer.from(`{${tag}}`)), database));
   return {
-    digest: Buffer.from(node.rdb.digest()).toString("hex"),
+    digest: Buffer.from(node.layers.base.rdb.digest()).toString("hex"),
     served: counts(0),
     staged: counts(IMPORTING_DATABASE),
     exported: counts(EXPORTED_DATABASE),
@@ -159,7 +157,8 @@ class MigratingSlot {
 
   /** Takes ownership of the slot without an import. Clients then create its keys. */
   #takeEmpty(): void {
-    const { importStaging, frame, slotDeletions } = this.node;
+    const { importStaging, slotDeletions } = this.node.layers.migration;
+    const { frame } = this.node.layers.writes;
     const served = bitmapOf([this.slot]);
     frame.run(() => {
       slotDeletions.finish(served);
@@ -169,7 +168,7 @@ class MigratingSlot {
   }
 
   #begin(random: Random): void {
-    const { importStaging } = this.node;
+    const { importStaging } = this.node.layers.migration;
     const source = bareNode(scope);
     const peer = new Peer(source);
     for (let i = 0; i < KEYS * 2; i++) peer.ask(...randomWrite(random, this.tag));
@@ -189,7 +188,8 @@ class MigratingSlot {
   }
 
   #continueImport(random: Random): void {
-    const { importStaging, dispatcher } = this.node;
+    const { importStaging } = this.node.layers.migration;
+    const { dispatcher } = this.node.layers.execution;
     const copy = this.#loader!;
     if (random.chance(0.005)) {
       copy.abandon();
@@ -213,7 +213,7 @@ class MigratingSlot {
   }
 
   #lose(): void {
-    this.node.exportTracker.onSlotsLost([this.slot]);
+    this.node.layers.migration.exportTracker.onSlotsLost([this.slot]);
     this.#end("theirs");
   }
 
@@ -229,8 +229,8 @@ function importKey(node: Node, key: string): number {
   const source = bareNode(scope);
   new Peer(source).ask("SET", key, "theirs");
   const slot = source.keys.slotOf(Buffer.from(key));
-  node.importStaging.clearNow([slot]);
-  node.importStaging.open(streamTo(node)).feed(rdbOf(source));
+  node.layers.migration.importStaging.clearNow([slot]);
+  node.layers.migration.importStaging.open(streamTo(node)).feed(rdbOf(source));
   return slot;
 }
 
@@ -242,10 +242,10 @@ test("a slot that is lost and reimported during a snapshot appears in the snapsh
   importKey(node, "other"); // Makes the snapshot include the staging database.
   const fullSync = new SimulatedFullSync(node);
   fullSync.snapshot.writeDatabase(0, () => true);
-  node.exportTracker.onSlotsLost([node.keys.slotOf(Buffer.from("key"))]);
+  node.layers.migration.exportTracker.onSlotsLost([node.keys.slotOf(Buffer.from("key"))]);
   const slot = importKey(node, "key");
   fullSync.check();
-  node.importStaging.commit([slot]);
+  node.layers.migration.importStaging.commit([slot]);
   expect(client.ask("GET", "key")).toBe("$6\r\ntheirs\r\n");
 });
 
@@ -260,15 +260,17 @@ class SimulatedReplica {
     this.node.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
     this.#log = master.backlog.open("follower")!;
     this.#stream = streamTo(this.node);
-    this.#stream.onControlRecord = (text) => this.node.importStaging.onControlRecord(this.#stream, text);
+    this.#stream.onControlRecord = (text) =>
+      this.node.layers.migration.importStaging.onControlRecord(this.#stream, text);
   }
 
   applyStream(): void {
-    const { backlog, changes } = this.master;
+    const { backlog } = this.master;
+    const { changes } = this.master.layers.writes;
     changes.flush();
     const bytes = Buffer.concat(backlog.peekAll(this.#log));
     backlog.advance(this.#log, bytes.length);
-    this.node.dispatcher.receive(this.#stream, bytes);
+    this.node.layers.execution.dispatcher.receive(this.#stream, bytes);
   }
 }
 
@@ -284,7 +286,10 @@ test("a snapshot started at any moment, plus the stream after it, reproduces the
     let checked = 0;
     for (let step = 0; step < STEPS; step++) {
       random.pick(slots).step(random);
-      if (random.chance(0.1)) node.frame.run(() => node.importStaging.step() || node.slotDeletions.step());
+      if (random.chance(0.1))
+        node.layers.writes.frame.run(
+          () => node.layers.migration.importStaging.step() || node.layers.migration.slotDeletions.step(),
+        );
       if (random.chance(0.2)) replica.applyStream();
       if (fullSyncs.length < 3 && random.chance(0.02))
         fullSyncs.push(new SimulatedFullSync(random.pick([node, replica.node])));

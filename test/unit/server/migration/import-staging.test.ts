@@ -24,7 +24,7 @@ function sizeOf(parts: readonly { readonly length: number }[]): number {
 
 /** Feeds RDB data to the node's import in chunks of random sizes. */
 function feed(node: Node, rdb: Uint8Array, random: Random): void {
-  const loader = node.importStaging.open(streamTo(node), () => {});
+  const loader = node.layers.migration.importStaging.open(streamTo(node), () => {});
   for (let at = 0; at < rdb.length;) {
     const size = 1 + random.below(random.pick([3, 100, 5000, 100_000]));
     loader.feed(rdb.subarray(at, (at += size)));
@@ -39,17 +39,17 @@ test("keys of all types are invisible while staged and identical to the source a
     runAll(new Peer(source), mixedKeys(count, random));
     const target = bareNode(scope);
     const peer = new Peer(target);
-    target.importStaging.clearNow(ALL);
+    target.layers.migration.importStaging.clearNow(ALL);
     feed(target, rdbOf(source), random);
     expect(target.keys.databases.size(IMPORTING_DATABASE)).toBe(count + 3);
     expect(peer.ask("DBSIZE")).toBe(":0\r\n");
     expect(peer.ask("RANDOMKEY")).toBe("$-1\r\n");
     expect(peer.ask("KEYS", "*")).toBe("*0\r\n");
     expect(peer.ask("GET", "long")).toBe("$-1\r\n");
-    target.importStaging.commit(ALL);
+    target.layers.migration.importStaging.commit(ALL);
     expect(target.keys.databases.size(IMPORTING_DATABASE)).toBe(0);
     expect(peer.ask("DBSIZE")).toBe(`:${count + 3}\r\n`);
-    expect(target.rdb.digest()).toEqual(source.rdb.digest());
+    expect(target.layers.base.rdb.digest()).toEqual(source.layers.base.rdb.digest());
   });
 }, 120_000);
 
@@ -57,7 +57,7 @@ function nodeWithStagedKeys(): { readonly node: Node; readonly peer: Peer } {
   const source = bareNode(scope);
   new Peer(source).ask("MSET", "there", "1", "other", "2");
   const node = bareNode(scope);
-  const loader = node.importStaging.open(streamTo(node));
+  const loader = node.layers.migration.importStaging.open(streamTo(node));
   loader.feed(rdbOf(source));
   return { node, peer: new Peer(node) };
 }
@@ -85,7 +85,7 @@ test("an import that exceeds maxmemory fails with OOM instead of evicting all ex
   const node = bareNode(scope, { maxmemory: "5mb", "maxmemory-policy": "allkeys-random" });
   const peer = new Peer(node);
   for (let i = 0; i < 2000; i++) peer.ask("SET", `own:${i}`, "v".repeat(1000));
-  const loader = node.importStaging.open(streamTo(node));
+  const loader = node.layers.migration.importStaging.open(streamTo(node));
   const feedAll = (): void => {
     for (let at = 0; at < rdb.length; at += 10_000) loader.feed(rdb.subarray(at, at + 10_000));
   };
@@ -101,8 +101,8 @@ test("a very large element is imported regardless of chunk boundaries", () =>
     new Peer(source).ask("HSET", "{h}hash", "field", element);
     feed(node, rdbOf(source), random);
     node.memory.database = IMPORTING_DATABASE;
-    const digests = ({ keys, rdb }: Node): Uint8Array[] =>
-      ["{h}list", "{h}hash"].map((key) => rdb.digestOf(keys.copyIn(Buffer.from(key))));
+    const digests = ({ keys, layers }: Node): Uint8Array[] =>
+      ["{h}list", "{h}hash"].map((key) => layers.base.rdb.digestOf(keys.copyIn(Buffer.from(key))));
     expect(digests(node)).toEqual(digests(source));
   }));
 
@@ -111,12 +111,12 @@ test("staged keys are neither expired nor evicted", () => {
   new Peer(source).ask("SET", "short", "1", "PX", "1000000");
   const rdb = rdbOf(source);
   const node = bareNode(scope, { maxmemory: "3mb", "maxmemory-policy": "allkeys-random" });
-  node.importStaging.open(streamTo(node)).feed(rdb);
+  node.layers.migration.importStaging.open(streamTo(node)).feed(rdb);
   const peer = new Peer(node);
   node.memory.nowMs += 2_000_000;
   node.keys.expiry.expireCycle(1e6);
   for (let i = 0; i < 4000; i++) peer.ask("SET", `k${i}`, "v".repeat(1000));
-  expect(node.changes.evictedKeys).toBeGreaterThan(100);
+  expect(node.layers.writes.changes.evictedKeys).toBeGreaterThan(100);
   expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(1);
 });
 
@@ -124,7 +124,9 @@ test("an expired staged key remains until the source deletes it or the import is
   const { node, peer } = nodeWithStagedKeys();
   const stream = streamTo(node);
   const run = (...words: string[]): void =>
-    node.importStaging.run(() => node.dispatcher.receive(stream, encodeRequest(words)));
+    node.layers.migration.importStaging.run(() =>
+      node.layers.execution.dispatcher.receive(stream, encodeRequest(words)),
+    );
   run("RPUSH", "list", "a");
   run("PEXPIREAT", "list", "1");
   run("PEXPIREAT", "other", "1");
@@ -133,8 +135,8 @@ test("an expired staged key remains until the source deletes it or the import is
   expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(2);
   node.memory.database = IMPORTING_DATABASE;
   const list = node.keys.copyIn(Buffer.from("list"));
-  expect(node.importStaging.run(() => node.keys.values.collection(list).count)).toBe(2);
-  node.importStaging.commit(ALL);
+  expect(node.layers.migration.importStaging.run(() => node.keys.values.collection(list).count)).toBe(2);
+  node.layers.migration.importStaging.commit(ALL);
   expect(peer.ask("EXISTS", "list")).toBe(":0\r\n");
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
 });
@@ -154,10 +156,12 @@ test("writes to staged keys do not reach subscribers, monitors, blocked clients 
     ["SET", "there", "new"],
     ["DEL", "other"],
   ])
-    node.importStaging.run(() => node.dispatcher.receive(stream, encodeRequest(request)));
+    node.layers.migration.importStaging.run(() =>
+      node.layers.execution.dispatcher.receive(stream, encodeRequest(request)),
+    );
   expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(2);
-  node.importStaging.discard(ALL);
-  while (node.frame.run(() => node.importStaging.step()));
+  node.layers.migration.importStaging.discard(ALL);
+  while (node.layers.writes.frame.run(() => node.layers.migration.importStaging.step()));
   expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(0);
   expect(monitor.takeOutput()).toBe("");
   expect(listener.takeOutput() + waiting.takeOutput()).toBe("");
@@ -185,17 +189,18 @@ test.each(["the node itself", "its master"])(
     listener!.ask("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "rea");
     waiter!.submit("XREAD", "BLOCK", 0, "STREAMS", "awaited", "$");
     ["watched", "{watched}", "expired", "absent"].forEach((key, i) => watchers[i]!.ask("WATCH", key));
-    node.importStaging.open(streamTo(node)).feed(rdbOf(source));
+    node.layers.migration.importStaging.open(streamTo(node)).feed(rdbOf(source));
     const stream = streamTo(node);
-    stream.onControlRecord = (text) => node.importStaging.onControlRecord(stream, text);
-    if (committer === "the node itself") node.importStaging.commit(ALL);
-    else node.dispatcher.receive(stream, encodeRequest(["ECHO", "slotmesh:arrived 0-16383"]));
+    stream.onControlRecord = (text) => node.layers.migration.importStaging.onControlRecord(stream, text);
+    if (committer === "the node itself") node.layers.migration.importStaging.commit(ALL);
+    else
+      node.layers.execution.dispatcher.receive(stream, encodeRequest(["ECHO", "slotmesh:arrived 0-16383"]));
     expect(waiter!.takeOutput()).toContain("1-1");
     for (const watcher of watchers) watcher.ask("MULTI");
     expect(watchers.map((watcher) => watcher.ask("EXEC"))).toEqual(
       ["*-1", "*-1", "*-1", "*0"].map((reply) => `${reply}\r\n`),
     );
-    while (node.frame.run(() => node.importInvalidations.step()));
+    while (node.layers.writes.frame.run(() => node.layers.migration.importInvalidations.step()));
     const invalid = ">2\r\n$10\r\ninvalidate\r\n*1\r\n$4\r\nread\r\n";
     expect([reader!.takeOutput(), listener!.takeOutput()]).toEqual([invalid, invalid]);
   },
@@ -214,9 +219,11 @@ test("invalidation after a commit iterates over the tracked keys, not over all i
   caching.ask("MGET", "key:7", "absent", "key:42");
   other.ask("SET", "own", 1);
   caching.ask("GET", "own");
-  node.importStaging.open(streamTo(node)).feed(rdbOf(source));
-  node.importStaging.commit(ALL.filter((slot) => slot !== node.keys.slotOf(Buffer.from("own"))));
-  expect(node.frame.run(() => node.importInvalidations.step())).toBe(false);
+  node.layers.migration.importStaging.open(streamTo(node)).feed(rdbOf(source));
+  node.layers.migration.importStaging.commit(
+    ALL.filter((slot) => slot !== node.keys.slotOf(Buffer.from("own"))),
+  );
+  expect(node.layers.writes.frame.run(() => node.layers.migration.importInvalidations.step())).toBe(false);
   expect(caching.takeOutput().match(/key:\d+|absent|own/g)).toEqual(["key:7", "key:42"]);
 });
 
@@ -242,7 +249,7 @@ test.each<readonly [type: string, count: number, element: (i: number) => Words]>
     const rdb = rdbOf(source);
     const node = bareNode(scope);
     let propagatedBytes = 0;
-    node.mutations.add({
+    node.layers.base.mutations.add({
       wantsRecords: true,
       bySlot: false,
       beginUnit: () => {},
@@ -252,7 +259,7 @@ test.each<readonly [type: string, count: number, element: (i: number) => Words]>
       },
       endUnit: () => {},
     });
-    const loader = node.importStaging.open(streamTo(node));
+    const loader = node.layers.migration.importStaging.open(streamTo(node));
     const steps: number[] = [];
     for (let at = 0; at < rdb.length; at += PIECE_BYTES) {
       propagatedBytes = 0;
@@ -262,8 +269,8 @@ test.each<readonly [type: string, count: number, element: (i: number) => Words]>
     expect(loader.done).toBe(true);
     expect(sizeOf(steps.map((length) => ({ length })))).toBeGreaterThan(1_000_000);
     expect(Math.max(...steps)).toBeLessThan(250_000);
-    node.importStaging.commit(ALL);
-    expect(node.rdb.digest()).toEqual(source.rdb.digest());
+    node.layers.migration.importStaging.commit(ALL);
+    expect(node.layers.base.rdb.digest()).toEqual(source.layers.base.rdb.digest());
     expect(new Peer(node).ask("PEXPIRETIME", "long")).toBe(":99999999999999\r\n");
   },
   120_000,
@@ -277,28 +284,32 @@ test("adding to a large staged value waits for a snapshot that has not written t
   );
   const rdb = rdbOf(source);
   const node = bareNode(scope);
-  const loader = node.importStaging.open(streamTo(node));
+  const loader = node.layers.migration.importStaging.open(streamTo(node));
   const half = rdb.length >> 1;
   loader.feed(rdb.subarray(0, half));
   expect(loader.mustWait).toBe(false);
-  const snapshot = new Snapshot(node.snapshots.source, new RdbWriter(undefined, () => {}), {
-    createdAtMs: 0,
-    usedMemory: 0,
-    aofBase: false,
-  });
-  node.snapshots.add(snapshot, { onFailed: () => {} });
+  const snapshot = new Snapshot(
+    node.layers.persistence.snapshots.source,
+    new RdbWriter(undefined, () => {}),
+    {
+      createdAtMs: 0,
+      usedMemory: 0,
+      aofBase: false,
+    },
+  );
+  node.layers.persistence.snapshots.add(snapshot, { onFailed: () => {} });
   expect(loader.mustWait).toBe(true);
   while (loader.mustWait) snapshot.step(() => false);
   loader.feed(rdb.subarray(half));
   expect(loader.mustWait).toBe(false);
-  node.snapshots.remove(snapshot);
-  node.importStaging.commit(ALL);
-  expect(node.rdb.digest()).toEqual(source.rdb.digest());
+  node.layers.persistence.snapshots.remove(snapshot);
+  node.layers.migration.importStaging.commit(ALL);
+  expect(node.layers.base.rdb.digest()).toEqual(source.layers.base.rdb.digest());
 });
 
 test("corrupt RDB data is rejected, and the node keeps serving", () => {
   const { node, peer } = nodeWithStagedKeys();
-  const loader = node.importStaging.open(streamTo(node));
+  const loader = node.layers.migration.importStaging.open(streamTo(node));
   expect(() => loader.feed(Buffer.from("REDIS0010\x63what"))).toThrow(RdbError);
   loader.abandon();
   expect(peer.ask("SET", "k", "v")).toBe("+OK\r\n");

@@ -25,10 +25,12 @@ function sourceAndTarget(): { readonly source: Node; readonly target: Node; read
   const stream = streamTo(target);
   const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1), { onWritten: () => {}, onFlushed: () => {} });
   const reader = log.open("target")!;
-  source.mutations.add(log);
+  source.layers.base.mutations.add(log);
   const follow = (): void => {
     for (const piece of log.peekAll(reader)) {
-      target.importStaging.run(() => target.dispatcher.receive(stream, piece));
+      target.layers.migration.importStaging.run(() =>
+        target.layers.execution.dispatcher.receive(stream, piece),
+      );
       log.advance(reader, piece.length);
     }
   };
@@ -51,7 +53,7 @@ test("every write to a migrating slot is applied on the target", async () => {
       follow();
     }
     expect(target.keys.databases.size(IMPORTING_DATABASE)).toBe(source.keys.databases.size(0));
-    target.importStaging.commit(ALL);
-    expect(target.rdb.digest()).toEqual(source.rdb.digest());
+    target.layers.migration.importStaging.commit(ALL);
+    expect(target.layers.base.rdb.digest()).toEqual(source.layers.base.rdb.digest());
   });
 }, 60_000);

@@ -62,13 +62,13 @@ test("a snapshot started while a key is in flight contains the key, even if MIGR
   const pieces: Uint8Array[] = [];
   const writer = new RdbWriter(undefined, (piece) => void pieces.push(piece.slice()));
   const origin = { createdAtMs: 0, usedMemory: 0, aofBase: false };
-  const snapshot = new Snapshot(node.snapshots.source, writer, origin);
-  node.snapshots.add(snapshot, { onFailed: (error) => expect(error).toBeUndefined() });
+  const snapshot = new Snapshot(node.layers.persistence.snapshots.source, writer, origin);
+  node.layers.persistence.snapshots.add(snapshot, { onFailed: (error) => expect(error).toBeUndefined() });
   target.write("+OK\r\n+OK\r\n");
   expect(await nextReply(mover)).toBe(OK);
   expect(node.keys.databases.size(0)).toBe(0);
   snapshot.complete();
-  node.snapshots.remove(snapshot);
+  node.layers.persistence.snapshots.remove(snapshot);
   expect(Buffer.concat(pieces).includes("old k")).toBe(true);
 });
 
@@ -186,7 +186,7 @@ test("concurrent MIGRATE commands use separate connections, which are cached and
   expect(await nextReply(other)).toBe(OK);
   first!.write("+OK\r\n+OK\r\n");
   expect(await nextReply(mover)).toBe(OK);
-  expect(node.migration.cachedLinkCount).toBe(2);
+  expect(node.layers.migration.migration.cachedLinkCount).toBe(2);
   other.ask("SET", "i", 1);
   other.ask("MIGRATE", "127.0.0.1", target.port, "i", 0, LONG_MS);
   await target.untilReceived(5);
@@ -227,7 +227,7 @@ test("a connection is not reused if the target sends more replies than expected"
   target.write("+OK\r\n+OK\r\n+OK\r\n");
   expect(await nextReply(mover)).toBe(OK);
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
-  expect(node.migration.cachedLinkCount).toBe(0);
+  expect(node.layers.migration.migration.cachedLinkCount).toBe(0);
 });
 
 test("MIGRATE replies IOERR and keeps the key if it cannot connect", async () => {
@@ -262,7 +262,7 @@ test("a connection is not reused if the target replies before it has received th
   await target.untilReceived(1);
   target.write("-ERR no\r\n-ERR no\r\n");
   expect(await nextReply(mover)).toBe("-ERR Target instance replied with error: ERR no\r\n");
-  expect(node.migration.cachedLinkCount).toBe(0);
+  expect(node.layers.migration.migration.cachedLinkCount).toBe(0);
   mover.ask("MIGRATE", "127.0.0.1", target.port, "short", 0, LONG_MS);
   await target.untilReceived(3);
   expect(target.requests.slice(1)).toEqual(["SELECT 0", "RESTORE short"]);
@@ -307,8 +307,12 @@ describe.each(SEVERAL_STEPS)("MIGRATE of %s deletes nothing if the target", (_ab
     mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, "KEYS", ...keys);
     const answer = await nextReply(mover);
     expect(other.ask("EXISTS", ...keys)).toBe(`:${size}\r\n`);
-    expect(node.migration.inFlight.isEmpty).toBe(true);
-    await eventually(() => node.migration.cachedLinkCount === 0, WAIT_MS, "the connection is closed");
+    expect(node.layers.migration.migration.inFlight.isEmpty).toBe(true);
+    await eventually(
+      () => node.layers.migration.migration.cachedLinkCount === 0,
+      WAIT_MS,
+      "the connection is closed",
+    );
     return answer;
   };
 
@@ -357,7 +361,11 @@ test("an acknowledged key is deleted even if the client has disconnected", async
   const { target, mover, other, node } = await inFlight(["k"]);
   mover.close();
   target.write("+OK\r\n+OK\r\n");
-  await eventually(() => node.migration.inFlight.isEmpty, WAIT_MS, "the key is no longer in flight");
+  await eventually(
+    () => node.layers.migration.migration.inFlight.isEmpty,
+    WAIT_MS,
+    "the key is no longer in flight",
+  );
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
 });
 
@@ -372,7 +380,7 @@ test("a node that becomes a replica aborts MIGRATE and keeps the key", async () 
     WAIT_MS,
     "the connection is closed",
   );
-  expect(node.migration.inFlight.isEmpty).toBe(true);
+  expect(node.layers.migration.migration.inFlight.isEmpty).toBe(true);
   expect(other.ask("EXISTS", "k")).toBe(":1\r\n");
 });
 

@@ -18,9 +18,9 @@ function replay(...requests: string[]): { keys: string[]; staleSlots: number[]; 
   stream.database = 0;
   stream.onError = (text) => void errors.push(text);
   for (const request of ["SET a 1", ...requests])
-    node.importStaging.apply(stream, encodeRequest(request.split(" ")));
+    node.layers.migration.importStaging.apply(stream, encodeRequest(request.split(" ")));
   const keys = ["a", "b"].filter((key) => new Peer(node).ask("EXISTS", key) === ":1\r\n");
-  return { keys, staleSlots: [...node.exportTracker.staleSlots], errors };
+  return { keys, staleSlots: [...node.layers.migration.exportTracker.staleSlots], errors };
 }
 
 test.each([

@@ -47,31 +47,31 @@ test("the keys of a lost slot become invisible immediately, on the master and on
   const { node: replica, peer: reader } = filled({ "cluster-enabled": "yes" });
   const log = node.backlog.open("replica")!;
   const stream = streamTo(replica);
-  stream.onControlRecord = (text) => replica.importStaging.onControlRecord(stream, text);
+  stream.onControlRecord = (text) => replica.layers.migration.importStaging.onControlRecord(stream, text);
   const follow = (): void => {
     const bytes = Buffer.concat(node.backlog.peekAll(log));
     node.backlog.advance(log, bytes.length);
-    replica.dispatcher.receive(stream, bytes);
+    replica.layers.execution.dispatcher.receive(stream, bytes);
   };
-  node.exportTracker.onSlotsLost([slot]);
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
   follow();
   expect([exportedKeyCount(node), exportedKeyCount(replica)]).toEqual([MANY, MANY]);
   expectLostKeysInvisible(peer, slot);
   expectLostKeysInvisible(reader, slot);
-  node.frame.run(() => node.slotDeletions.step());
+  node.layers.writes.frame.run(() => node.layers.migration.slotDeletions.step());
   follow();
   expect(exportedKeyCount(node)).toBeLessThan(MANY);
   expect(exportedKeyCount(replica)).toBe(exportedKeyCount(node));
-  node.frame.run(() => node.slotDeletions.finish());
+  node.layers.writes.frame.run(() => node.layers.migration.slotDeletions.finish());
   follow();
   expect([exportedKeyCount(node), exportedKeyCount(replica)]).toEqual([0, 0]);
-  expect(replica.rdb.digest()).toEqual(node.rdb.digest());
+  expect(replica.layers.base.rdb.digest()).toEqual(node.layers.base.rdb.digest());
 });
 
 test("the keys are deleted in one step if there are no replicas or interested clients", () => {
   const { node, peer, slot } = filled();
-  node.exportTracker.onSlotsLost([slot]);
-  expect(node.slotDeletions.step()).toBe(false);
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
+  expect(node.layers.migration.slotDeletions.step()).toBe(false);
   expect(exportedKeyCount(node)).toBe(0);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
 });
@@ -87,10 +87,10 @@ test("an export of other slots does not make the deletion incremental, but a rep
       onFlushed: () => {},
     });
     log.open("target");
-    node.mutations.add(log);
+    node.layers.base.mutations.add(log);
     if (hasReplica) node.backlog.open("replica");
-    node.exportTracker.onSlotsLost([slot]);
-    node.frame.run(() => node.slotDeletions.step());
+    node.layers.migration.exportTracker.onSlotsLost([slot]);
+    node.layers.writes.frame.run(() => node.layers.migration.slotDeletions.step());
     expect(exportedKeyCount(node)).toBe(left);
     expect(log.end).toBe(0);
   }
@@ -99,12 +99,12 @@ test("an export of other slots does not make the deletion incremental, but a rep
 test("with a replica, the keys are deleted in small steps, and replaying the stream deletes the same keys", () => {
   const { node, peer, slot } = filled();
   const reader = node.backlog.open("test")!;
-  node.exportTracker.onSlotsLost([slot]);
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
   let steps = 0;
   let logged = 0;
   const stream: Buffer[] = [];
   for (let hasMore = true; hasMore; steps++) {
-    hasMore = node.frame.run(() => node.slotDeletions.step());
+    hasMore = node.layers.writes.frame.run(() => node.layers.migration.slotDeletions.step());
     const run = Buffer.from(node.backlog.peek(reader));
     node.backlog.advance(reader, run.length);
     stream.push(run);
@@ -127,14 +127,14 @@ test("while writes are paused, the keys are invisible, but nothing is deleted or
   const reader = node.backlog.open("test")!;
   expect(peer.ask("CLIENT", "PAUSE", "100000", "WRITE")).toBe("+OK\r\n");
   const { end } = node.backlog;
-  node.exportTracker.onSlotsLost([slot]);
-  expect(node.frame.run(() => node.slotDeletions.step())).toBe(false);
-  node.frame.run(() => node.slotDeletions.finish(emptyBitmap())); // The server calls `finish` on every change of slot ownership.
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
+  expect(node.layers.writes.frame.run(() => node.layers.migration.slotDeletions.step())).toBe(false);
+  node.layers.writes.frame.run(() => node.layers.migration.slotDeletions.finish(emptyBitmap())); // The server calls `finish` on every change of slot ownership.
   expect(node.backlog.end).toBe(end);
   expect(exportedKeyCount(node)).toBe(MANY);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
   expect(peer.ask("CLIENT", "UNPAUSE")).toBe("+OK\r\n");
-  node.frame.run(() => node.slotDeletions.step());
+  node.layers.writes.frame.run(() => node.layers.migration.slotDeletions.step());
   expect(exportedKeyCount(node)).toBeLessThan(MANY);
   // The control record "slotmesh:left", which notifies replicas of the lost slot, precedes the first DEL in
   // the stream.
@@ -146,8 +146,8 @@ test("while writes are paused, the keys are invisible, but nothing is deleted or
 test("the snapshot saved at shutdown contains no keys of the lost slot", () => {
   const { node, slot } = filled();
   node.backlog.open("test");
-  node.exportTracker.onSlotsLost([slot]);
-  node.slotDeletions.step();
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
+  node.layers.migration.slotDeletions.step();
   expect(node.shutdown.prepare({ save: true, now: true, force: false })).toBe(undefined);
   const next = bareNode(scope);
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
@@ -158,44 +158,44 @@ test("the snapshot saved at shutdown contains no keys of the lost slot", () => {
 test("a restarted node deletes the keys of the lost slot that its snapshot still contained", () => {
   const { node, peer, slot } = filled();
   node.backlog.open("test");
-  node.exportTracker.onSlotsLost([slot]);
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
   expect(peer.ask("SAVE")).toBe("+OK\r\n");
   const next = bareNode(scope);
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
   loadDump(next);
   expect([next.keys.databases.size(0), exportedKeyCount(next)]).toEqual([1, MANY]);
-  next.importStaging.recover();
-  next.frame.run(() => next.slotDeletions.finish());
+  next.layers.migration.importStaging.recover();
+  next.layers.writes.frame.run(() => next.layers.migration.slotDeletions.finish());
   expect(next.keys.databases.total()).toBe(1);
 });
 
 test("a node that becomes a replica stops deleting and leaves the keys to its master", () => {
   const { node, slot } = filled();
-  node.exportTracker.onSlotsLost([slot]);
-  node.slotDeletions.cancel();
-  expect(node.slotDeletions.step()).toBe(false);
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
+  node.layers.migration.slotDeletions.cancel();
+  expect(node.layers.migration.slotDeletions.step()).toBe(false);
   expect(exportedKeyCount(node)).toBe(MANY);
 });
 
 test("the remaining keys are deleted at once before the node serves the slot again", () => {
   const { node, slot } = filled();
   node.backlog.open("test");
-  node.exportTracker.onSlotsLost([slot]);
-  node.slotDeletions.step();
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
+  node.layers.migration.slotDeletions.step();
   expect(exportedKeyCount(node)).toBeGreaterThan(0);
   const served = emptyBitmap();
   addSlot(served, slot - 1);
-  node.slotDeletions.finish(served);
+  node.layers.migration.slotDeletions.finish(served);
   expect(exportedKeyCount(node)).toBeGreaterThan(0);
   addSlot(served, slot);
-  node.slotDeletions.finish(served);
+  node.layers.migration.slotDeletions.finish(served);
   expect(exportedKeyCount(node)).toBe(0);
-  expect(node.slotDeletions.step()).toBe(false);
+  expect(node.layers.migration.slotDeletions.step()).toBe(false);
 });
 
 test("FLUSHALL also deletes the keys of the lost slot", () => {
   const { node, peer, slot } = filled();
-  node.exportTracker.onSlotsLost([slot]);
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
   expect(node.keys.databases.total()).toBe(0);
 });
@@ -207,13 +207,13 @@ test("keys of the lost slot cause no expiry events", () => {
   peer.ask("CONFIG", "SET", "notify-keyspace-events", "KEA");
   const listener = new Peer(node);
   listener.ask("PSUBSCRIBE", "*");
-  node.exportTracker.onSlotsLost([slot]);
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
   node.memory.nowMs += 2000;
   node.keys.expiry.expireCycle(1e6);
-  node.slotDeletions.finish();
-  node.changes.handleEvents();
+  node.layers.migration.slotDeletions.finish();
+  node.layers.writes.changes.handleEvents();
   expect(exportedKeyCount(node)).toBe(0);
-  expect(node.changes.expiredKeys).toBe(0);
+  expect(node.layers.writes.changes.expiredKeys).toBe(0);
   expect(listener.takeOutput()).toBe("");
 });
 
@@ -224,8 +224,8 @@ test("deleting the keys invalidates them for tracking and WATCH clients", () => 
   caching.ask("CLIENT", "TRACKING", "ON");
   caching.ask("GET", "{gone}7");
   watching.ask("WATCH", "{gone}8");
-  node.exportTracker.onSlotsLost([slot]);
-  node.frame.run(() => node.slotDeletions.finish());
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
+  node.layers.writes.frame.run(() => node.layers.migration.slotDeletions.finish());
   expect(caching.takeOutput()).toContain("{gone}7");
   watching.ask("MULTI");
   expect(watching.ask("EXEC")).toBe("*-1\r\n");
@@ -241,7 +241,7 @@ test("the keys are deleted at once if there is no memory to move them to the sta
   node.keys.slots.moveSlot = () => {
     throw OUT_OF_MEMORY;
   };
-  node.exportTracker.onSlotsLost([slot]);
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
   expect(caching.takeOutput()).toContain("{gone}7");
   expect(node.keys.databases.total()).toBe(1);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
@@ -254,10 +254,10 @@ test("keys of the lost slot are freed before any other key is evicted", () => {
   const { node, peer, slot } = filled({ "maxmemory-policy": "allkeys-random" });
   node.backlog.open("test");
   for (let i = 0; i < 100; i++) peer.ask("SET", `served:${i}`, "v");
-  node.exportTracker.onSlotsLost([slot]);
+  node.layers.migration.exportTracker.onSlotsLost([slot]);
   peer.ask("CONFIG", "SET", "maxmemory", node.memory.usedBytes);
   for (let i = 0; i < 100; i++) peer.ask("SET", `more:${i}`, "v".repeat(1000));
   expect(peer.ask("DBSIZE")).toBe(":201\r\n");
-  expect(node.changes.evictedKeys).toBe(0);
+  expect(node.layers.writes.changes.evictedKeys).toBe(0);
   expect(exportedKeyCount(node)).toBeLessThan(MANY);
 });

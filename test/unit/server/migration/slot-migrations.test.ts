@@ -37,8 +37,8 @@ test("keys left by an aborted import are deleted before the node serves their sl
   const source = bareNode(scope);
   new Peer(source).ask("SET", "key", "old");
   const slot = source.keys.slotOf(Buffer.from("key"));
-  node.importStaging.open(streamTo(node)).feed(rdbOf(source));
-  node.importStaging.discard([slot]);
+  node.layers.migration.importStaging.open(streamTo(node)).feed(rdbOf(source));
+  node.layers.migration.importStaging.discard([slot]);
   expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(1);
   expect(new Peer(node).ask("CLUSTER", "ADDSLOTS", slot)).toBe("+OK\r\n");
   expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(0);
@@ -86,9 +86,9 @@ test("a target incrementally deletes leftover keys of the slots before it accept
   const rdb = rdbOf(source);
   const leftoverKeyCount = (): number =>
     node.keys.databases.size(IMPORTING_DATABASE) + node.keys.databases.size(EXPORTED_DATABASE);
-  node.importStaging.open(streamTo(node)).feed(rdb);
-  node.importStaging.commit([0]); // The node does not own slot 0, so these keys become leftovers that await deletion.
-  node.importStaging.open(streamTo(node)).feed(rdb); // A second import that is never committed.
+  node.layers.migration.importStaging.open(streamTo(node)).feed(rdb);
+  node.layers.migration.importStaging.commit([0]); // The node does not own slot 0, so these keys become leftovers that await deletion.
+  node.layers.migration.importStaging.open(streamTo(node)).feed(rdb); // A second import that is never committed.
   const from = new Peer(node);
   from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
   await eventually(() => from.peek() !== "", WAIT_MS, "the node sends a keepalive");
@@ -117,7 +117,7 @@ test("a migration fails when a slow target exceeds the replica output buffer lim
   peer.submit("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", TARGET);
   await eventually(() => peer.peek() !== "", WAIT_MS, "the target accepts the migration");
   expect(peer.takeOutput()).toBe("+OK\r\n");
-  node.changes.log.append(0, 0, new Uint8Array(32 << 20)); // More than the socket buffers can take.
+  node.layers.writes.changes.log.append(0, 0, new Uint8Array(32 << 20)); // More than the socket buffers can take.
   const migrationStatus = (): string => peer.ask("CLUSTER", "GETSLOTMIGRATIONS");
   await eventually(() => migrationStatus().includes("failed"), WAIT_MS, "the migration fails");
   expect(migrationStatus()).toContain("the replica class of client-output-buffer-limit");

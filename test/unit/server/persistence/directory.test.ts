@@ -62,10 +62,10 @@ test("setting the system clock back does not delay a save point", () => {
   new Peer(node).submit("SET", "a", "1");
   node.persistence.savedAtMs += 3_600_000; // The clock was one hour ahead at the last save.
   node.persistence.savedAtClockMs -= 59_000;
-  node.cron.run();
+  node.layers.writes.cron.run();
   expect(node.persistence.saves).toBe(0);
   node.persistence.savedAtClockMs -= 2000;
-  node.cron.run();
+  node.layers.writes.cron.run();
   expect(node.persistence.saves).toBe(1);
 });
 

@@ -35,7 +35,7 @@ function saved(node: Node): readonly number[] {
 
 test("FLUSHALL of few keys completes the full sync's snapshot first", () => {
   const { node, peer } = filled(500);
-  node.snapshots.flushBudgetUs = 10_000_000; // Large enough even on a busy machine.
+  node.layers.persistence.snapshots.flushBudgetUs = 10_000_000; // Large enough even on a busy machine.
   const replica = new Peer(node);
   replica.chunk("REPLCONF capa eof capa psync2\r\nPSYNC ? -1\r\n");
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
@@ -46,7 +46,7 @@ test("a replica that needs the RDB size in advance gets the whole file after FLU
   const { node, peer } = filled(5000);
   for (let i = 0; i < 50; i++) peer.ask("SET", `long:${i}`, "x".repeat(60_000));
   peer.ask("CONFIG", "SET", "rdbcompression", "no");
-  node.snapshots.flushBudgetUs = 10_000_000;
+  node.layers.persistence.snapshots.flushBudgetUs = 10_000_000;
   const replica = new Peer(node);
   replica.submit("SYNC");
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");

@@ -69,11 +69,11 @@ test("SORT_RO does not free or move a sorted set that a snapshot has partly writ
   const peer = new Peer(node);
   const members = Array.from({ length: 20 }, (_, i) => [i, `${i} `.padEnd(50_000, "abcdefghij")]).flat();
   peer.ask("ZADD", "set", ...members);
-  const digest = node.rdb.digest();
+  const digest = node.layers.base.rdb.digest();
   const pieces: Uint8Array[] = [];
   const writer = new RdbWriter(undefined, (piece) => void pieces.push(piece.slice()));
   const origin = { createdAtMs: 0, usedMemory: 0, aofBase: false };
-  const snapshot = new Snapshot(node.snapshots.source, writer, origin);
+  const snapshot = new Snapshot(node.layers.persistence.snapshots.source, writer, origin);
   while (pieces.every(({ length }) => length < 1000)) snapshot.step(() => false);
   expect(snapshot.isDone).toBe(false);
   expect(peer.ask("SORT_RO", "set", "ALPHA", "LIMIT", 0, 0)).toBe("*0\r\n");
@@ -84,7 +84,7 @@ test("SORT_RO does not free or move a sorted set that a snapshot has partly writ
   const next = bareNode(scope);
   writeFileSync(next.persistence.path, Buffer.concat(pieces));
   loadDump(next);
-  expect(next.rdb.digest()).toEqual(digest);
+  expect(next.layers.base.rdb.digest()).toEqual(digest);
 });
 
 test("a BLMOVE into a large list is served after the snapshot has written the list", async () => {

@@ -37,7 +37,7 @@ test("expiry events of one active expiry step are batched into few writes", asyn
   const before = listener.sendCount;
   await eventually(() => nowMs() > node.memory.nowMs + 2, 5000, "the keys' TTL has passed");
   const sweep = (): boolean => {
-    node.cron.run(); // On a busy machine, one run may use up its time before all keys are expired.
+    node.layers.writes.cron.run(); // On a busy machine, one run may use up its time before all keys are expired.
     return node.keys.databases.size(0) === 0;
   };
   await eventually(sweep, 5000, "all keys are expired");
@@ -51,9 +51,9 @@ test("closing a subscriber removes all its subscriptions", () => {
   peer.ask("SUBSCRIBE", "a", "b");
   peer.ask("PSUBSCRIBE", "p*");
   peer.ask("SSUBSCRIBE", "s");
-  expect(node.pubsub).toMatchObject({ channelCount: 2, patternCount: 1, shardChannelCount: 1 });
+  expect(node.layers.pubsub.pubsub).toMatchObject({ channelCount: 2, patternCount: 1, shardChannelCount: 1 });
   peer.close();
-  expect(node.pubsub).toMatchObject({ channelCount: 0, patternCount: 0, shardChannelCount: 0 });
+  expect(node.layers.pubsub.pubsub).toMatchObject({ channelCount: 0, patternCount: 0, shardChannelCount: 0 });
   expect(new Peer(node).ask("PUBLISH", "p", "x")).toBe(":0\r\n");
 });
 

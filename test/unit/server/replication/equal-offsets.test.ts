@@ -6,7 +6,7 @@ import { SlotEffects } from "../../../../src/server/cluster/slot-effects.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { startFakeMaster } from "../../../support/replication/fakemaster.ts";
-import { bareNode, Peer } from "../../../support/node.ts";
+import { bareNode, modulesOf, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();
 
@@ -14,7 +14,8 @@ test("a master that never had a replica does not pause for a manual failover at 
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   expect(new Peer(node).ask("SET", "key", "value")).toBe("+OK\r\n");
   const offsets: number[] = [];
-  const effects = new ClusterEffects({ ...node, slotEffects: new SlotEffects(node) });
+  const modules = modulesOf(node);
+  const effects = new ClusterEffects({ ...modules, slotEffects: new SlotEffects(modules) });
   const { routing, state } = node.cluster!;
   const reportReplication = (): void => void offsets.push(node.replication.offset);
   effects.execute(
@@ -36,5 +37,5 @@ test("a replica that lost its data in an interrupted full sync rejects PSYNC FAI
   const { replica, state } = node.replication;
   await eventually(() => !state.hasHistory && replica.machine.state === "connect", 30_000);
   expect(peer.ask("PSYNC", replId, 101, "FAILOVER")).toStartWith("-ERR PSYNC FAILOVER replid must match");
-  expect(node.role.isReplica).toBe(true);
+  expect(node.layers.base.role.isReplica).toBe(true);
 }, 60_000);

@@ -119,7 +119,7 @@ async function checkFullSync(node: Node): Promise<void> {
   let keys = 0;
   const ignore = { needed: 0, feed: () => 0, abandon: () => {} };
   const sink = { aux: () => {}, string: () => keys++, collection: () => ignore };
-  const reader = new RdbReader(sink, codecOf(node.rdb));
+  const reader = new RdbReader(sink, codecOf(node.layers.base.rdb));
   reader.feed(Buffer.from(sent.slice(from, -40), "latin1"));
   reader.finish();
   expect(keys).toBe(node.keys.databases.total());

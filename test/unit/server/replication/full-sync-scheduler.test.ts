@@ -28,8 +28,8 @@ const serializedValueCount = (node: Node): number => Math.floor((written.get(nod
 
 function instrumentedNode(directives: Readonly<Record<string, string>> = {}): Node {
   const node = bareNode(scope, { rdbcompression: "no", ...directives });
-  const begin = node.rdb.beginSlot.bind(node.rdb);
-  node.rdb.beginSlot = (database, slot) => {
+  const begin = node.layers.base.rdb.beginSlot.bind(node.layers.base.rdb);
+  node.layers.base.rdb.beginSlot = (database, slot) => {
     const writer = begin(database, slot);
     const more = writer.step.bind(writer);
     writer.step = () => {
@@ -112,7 +112,7 @@ function read(node: Node, sent: string): { line: string; keys: number; rest: str
     throw new Error("a collection");
   };
   const sink = { aux: () => {}, string: () => keys++, collection: unexpected };
-  const reader = new RdbReader(sink, codecOf(node.rdb));
+  const reader = new RdbReader(sink, codecOf(node.layers.base.rdb));
   reader.feed(Buffer.from(sent.slice(start.length, end), "latin1"));
   reader.finish();
   return { line: line.trim(), keys, rest: sent.slice(end + (mark?.length ?? 0)) };
@@ -133,7 +133,7 @@ test("twenty replicas that do not read cost one buffer window, and output per it
   advanceClock(node, 62_000);
   expect(peers.every(({ isClosed }) => isClosed)).toBe(true);
   expect(node.replication.master.fullSyncBytes).toBe(0);
-  expect(node.snapshots.source.databases()).toEqual([0]);
+  expect(node.layers.persistence.snapshots.source.databases()).toEqual([0]);
 }, 60_000);
 
 test("stalled replicas do not hold up the other replicas, which all receive the same bytes", async () => {
@@ -353,5 +353,5 @@ test("a full sync stops when all its replicas disconnect, and a waiting replica 
   expect(read(node, late.takeOutput()).keys).toBe(240);
   late.close();
   expect(node.replication.master.fullSyncBytes).toBe(0);
-  expect(node.gates.closed & 256).toBe(0); // Writes no longer have to check for a running snapshot.
+  expect(node.layers.base.gates.closed & 256).toBe(0); // Writes no longer have to check for a running snapshot.
 }, 60_000);

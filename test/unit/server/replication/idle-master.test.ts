@@ -12,7 +12,8 @@ test(
   "an idle master keeps sending PINGs to its replica",
   async () => {
     const node = bareNode(scope, { "repl-ping-replica-period": "1" });
-    const { cron, replication, backlog } = node;
+    const { cron } = node.layers.writes;
+    const { replication, backlog } = node;
     const replica = new Peer(node);
     backlog.window = 1024;
     expect(replica.ask("PSYNC", replication.state.history.replId, String(backlog.end + 1))).toStartWith(

@@ -91,7 +91,7 @@ function mirror(node: Node): { copy: Node; update: () => void } {
   const reader = node.backlog.open("mirror");
   if (reader === undefined) throw new Error("cannot open a backlog reader");
   const update = (): void => {
-    node.changes.flush();
+    node.layers.writes.changes.flush();
     for (let run = node.backlog.peek(reader); run.length > 0; run = node.backlog.peek(reader)) {
       stream.chunk(Buffer.from(run));
       node.backlog.advance(reader, run.length);
@@ -121,7 +121,7 @@ test.each([first, first + 1, first + 2])(
       else if (random.chance(0.2)) random.pick(peers.filter((other) => other !== peer)).chunk(batch(random));
       peer.chunk(bytes.subarray(cut));
       if (random.chance(0.3)) await new Promise((resolve) => setImmediate(resolve));
-      if (random.chance(0.05)) node.cron.run();
+      if (random.chance(0.05)) node.layers.writes.cron.run();
       if (random.chance(0.2)) {
         update();
         expect(contents(copy)).toEqual(contents(node));

@@ -37,11 +37,11 @@ test.each([
   node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   await eventually(() => remainingBytes() === 10, 5000, "all but the last 10 bytes have arrived");
   // A small RDB payload is loaded in one step when it is complete, so the node is not loading yet.
-  expect(node.conditions.isLoadingSync.value).toBe(whole === LARGE);
+  expect(node.layers.base.conditions.isLoadingSync.value).toBe(whole === LARGE);
   expect(node.replication.replica.masterSeenAtMs).toBe(0);
   expect(node.replication.replica.electionOffset).toBe(0);
   turns[0]?.();
-  await eventually(() => !node.conditions.isLoadingSync.value, 5000, "the full sync is aborted");
+  await eventually(() => !node.layers.base.conditions.isLoadingSync.value, 5000, "the full sync is aborted");
   expect(node.replication.replica.masterSeenAtMs).toBe(0);
   expect(node.replication.replica.electionOffset).toBe(0);
 });
@@ -88,12 +88,13 @@ test("a full sync aborted during loading does not overwrite the previous RDB fil
   const { replication } = node;
   replication.transitions.becomeReplica("127.0.0.1", master.port);
   await new Promise<void>((resolve) => {
-    const poll = (): unknown => (node.conditions.isLoadingSync.value ? resolve() : setImmediate(poll));
+    const poll = (): unknown =>
+      node.layers.base.conditions.isLoadingSync.value ? resolve() : setImmediate(poll);
     poll();
   });
   replication.transitions.becomeReplica("127.0.0.1", 1);
   expect(node.keys.databases.total()).toBe(0);
-  node.cron.run();
+  node.layers.writes.cron.run();
   await eventually(() => !node.persistence.isSaving, 5000);
   expect(readFileSync(node.persistence.path).equals(before)).toBe(true);
 });

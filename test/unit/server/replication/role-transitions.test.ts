@@ -13,7 +13,9 @@ test("each role change emits its events once and in order", async () => {
   const { transitions } = node.replication;
   const events: string[] = [];
   transitions.demoting.on(() => events.push(`demoting ${node.log.role}`));
-  node.role.changed.on((isReplica) => events.push(`${isReplica ? "replica" : "master"} ${node.log.role}`));
+  node.layers.base.role.changed.on((isReplica) =>
+    events.push(`${isReplica ? "replica" : "master"} ${node.log.role}`),
+  );
   transitions.promoted.on(() => events.push(`promoted ${node.log.role}`));
   const peer = new Peer(node);
   for (let i = 0; i < 2; i++) expect(peer.ask("REPLICAOF", "127.0.0.1", port)).toStartWith("+OK");
@@ -24,9 +26,9 @@ test("each role change emits its events once and in order", async () => {
 test("a node that is promoted without having had a master link deletes the keys of exported slots", () => {
   const node = bareNode(scope);
   new Peer(node).ask("SET", "key", "value");
-  node.exportTracker.onLeftRecord([node.keys.slotOf(Buffer.from("key"))]);
+  node.layers.migration.exportTracker.onLeftRecord([node.keys.slotOf(Buffer.from("key"))]);
   expect(node.keys.databases.size(EXPORTED_DATABASE)).toBe(1);
   node.replication.transitions.becomeMaster();
-  node.frame.run(() => node.slotDeletions.finish());
+  node.layers.writes.frame.run(() => node.layers.migration.slotDeletions.finish());
   expect(node.keys.databases.size(EXPORTED_DATABASE)).toBe(0);
 });

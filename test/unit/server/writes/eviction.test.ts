@@ -100,7 +100,7 @@ describe.each([
     bench.fill("cold", KEYS, ...expiry);
     // Advance the access clock past the keys' creation time.
     node.memory.nowMs += 5000;
-    node.eviction.tick();
+    node.layers.writes.eviction.tick();
     for (let again = 0; again < 30; again++) {
       for (let i = 0; i < KEYS / 10; i++) node.memory.wasm.typeOf(...at(node, `hot${i}`), 2);
     }
@@ -108,16 +108,16 @@ describe.each([
     expect(bench.fill("new", KEYS * 0.7, ...expiry)).toBe(0);
     expect(bench.countExisting("hot", KEYS / 10)).toBeGreaterThan((KEYS / 10) * share);
     expect(bench.countExisting("cold", KEYS)).toBeLessThan(KEYS * 0.6);
-    expect(node.changes.evictedKeys).toBeGreaterThan(KEYS * 0.5);
-    expect(peer.ask("INFO", "stats")).toContain(`evicted_keys:${node.changes.evictedKeys}\r\n`);
+    expect(node.layers.writes.changes.evictedKeys).toBeGreaterThan(KEYS * 0.5);
+    expect(peer.ask("INFO", "stats")).toContain(`evicted_keys:${node.layers.writes.changes.evictedKeys}\r\n`);
   });
 });
 
 /** Copies a key into the engine's memory and returns its pointer and length. */
 function at(node: Node, key: string): [number, number] {
   const bytes = bytesOf(key);
-  node.memory.bytes.set(bytes, node.requests.ptr);
-  return [node.requests.ptr, bytes.length];
+  node.memory.bytes.set(bytes, node.layers.base.requests.ptr);
+  return [node.layers.base.requests.ptr, bytes.length];
 }
 
 test("volatile-ttl evicts the keys that expire soonest", () => {
@@ -164,7 +164,7 @@ test("keys are evicted from all databases", () => {
   bench.peer.ask("SELECT", "3");
   bench.fill("three", 1000);
   bench.node.memory.nowMs += 100_000;
-  bench.node.eviction.tick();
+  bench.node.layers.writes.eviction.tick();
   bench.peer.ask("SELECT", "0");
   bench.fill("zero", 1000);
   bench.limitToCurrentUsage();
@@ -178,18 +178,18 @@ test("a DEL is propagated for each evicted key, before the write that caused the
   const gone: string[] = [];
   bench.fill("k", 200);
   bench.limitToCurrentUsage();
-  node.changes.listener = ({ kind, key }) => {
+  node.layers.writes.changes.listener = ({ kind, key }) => {
     if (kind === EVENT_EVICTED) gone.push(Buffer.from(key).toString());
   };
   const log = node.backlog;
   const reader = log.open("test")!;
   bench.fill("n", 50);
-  node.frame.flushLog();
+  node.layers.writes.frame.flushLog();
   const propagated = Buffer.from(log.peek(reader)).toString();
   expect(propagated.indexOf(gone[0]!)).toBeLessThan(propagated.indexOf("$2\r\nn1\r\n"));
   expect(propagated.match(/DEL\r\n/g)?.length).toBe(gone.length);
   expect(gone.length).toBeGreaterThan(30);
-  expect(gone.length).toBe(node.changes.evictedKeys);
+  expect(gone.length).toBe(node.layers.writes.changes.evictedKeys);
 });
 
 test("background tasks evict keys after maxmemory is lowered", async () => {
@@ -215,12 +215,12 @@ test("OBJECT FREQ reports the LFU counter, which saturates and decays, and requi
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toBe(":255\r\n");
   // The counter decreases by one every lfu-decay-time minutes.
   bench.node.memory.nowMs += 180_000;
-  bench.node.eviction.tick();
+  bench.node.layers.writes.eviction.tick();
   const frequency = (): number => bench.node.keys.clocks.frequency(bytesOf("k"))!;
   expect(frequency()).toBe(252);
   bench.peer.ask("CONFIG", "SET", "lfu-decay-time", "3");
   bench.node.memory.nowMs += 180_000;
-  bench.node.eviction.tick();
+  bench.node.layers.writes.eviction.tick();
   expect(frequency()).toBe(254);
   bench.peer.ask("CONFIG", "SET", "lfu-decay-time", "0");
   expect(frequency()).toBe(255);

@@ -21,7 +21,8 @@ function watched() {
 }
 
 /** Deletes the key as a background task would, outside any command. */
-function deleteKey({ keys, memory, changes, feed }: Node): void {
+function deleteKey({ keys, memory, layers }: Node): void {
+  const { changes, feed } = layers.writes;
   memory.database = 0;
   const key = Buffer.from("key");
   memory.slot = keys.slotOf(key);
@@ -32,10 +33,10 @@ function deleteKey({ keys, memory, changes, feed }: Node): void {
 
 test("changes in a nested frame are notified when the outermost frame ends", () => {
   const { node, caching, logged } = watched();
-  node.frame.run(() => {
-    node.frame.begin();
+  node.layers.writes.frame.run(() => {
+    node.layers.writes.frame.begin();
     deleteKey(node);
-    node.frame.end();
+    node.layers.writes.frame.end();
     expect(caching.takeOutput()).toBe("");
   });
   expect(caching.takeOutput()).toContain("invalidate");
@@ -45,7 +46,7 @@ test("changes in a nested frame are notified when the outermost frame ends", () 
 test("changes made before a ReplyError are still notified and propagated", () => {
   const { node, caching, logged } = watched();
   const refused = (): void =>
-    node.frame.run(() => {
+    node.layers.writes.frame.run(() => {
       deleteKey(node);
       throw new ReplyError("ERR no");
     });
@@ -57,7 +58,7 @@ test("changes made before a ReplyError are still notified and propagated", () =>
 test("changes made before an internal error are not notified", () => {
   const { node, caching } = watched();
   const faulty = (): void =>
-    node.frame.run(() => {
+    node.layers.writes.frame.run(() => {
       deleteKey(node);
       throw new Error("a fault");
     });
@@ -84,7 +85,7 @@ test("a write is logged before its reply, even if a push does not fit into the r
   monitor.ask("MONITOR");
   const offsetsAtSend: number[] = [];
   spyOn(monitor, "send").mockImplementation(() => void offsetsAtSend.push(node.backlog.end));
-  spyOn(node.replies, "reserve").mockImplementation(() => {
+  spyOn(node.layers.base.replies, "reserve").mockImplementation(() => {
     throw OUT_OF_MEMORY;
   });
   monitor.ask("SET", "key", "value");

@@ -47,7 +47,7 @@ class Subject {
   fill(requestOf: (index: number) => Argument[]) {
     for (let index = 0; ; index++) {
       const reply = this.ask(...requestOf(index));
-      if (this.node.changes.evictedKeys > 0) return index + 1;
+      if (this.node.layers.writes.changes.evictedKeys > 0) return index + 1;
       if (!reply.startsWith("-")) continue;
       expect(reply).toStartWith("-OOM");
       return index;
@@ -62,14 +62,15 @@ class Subject {
   replayer() {
     const fail = (cause: string) => expect.unreachable(cause);
     const client = createStreamClient(this.node.clients, unconnected(), { failed: fail, stopped: fail });
-    return (stream: Uint8Array) => inChunks(stream, (chunk) => this.node.dispatcher.receive(client, chunk));
+    return (stream: Uint8Array) =>
+      inChunks(stream, (chunk) => this.node.layers.execution.dispatcher.receive(client, chunk));
   }
 
   /** Returns a list that collects the log's records from now on. */
   recordLog() {
     const records: Buffer[] = [];
     const add = (record: Uint8Array) => void records.push(Buffer.from(record));
-    this.node.changes.log.add({
+    this.node.layers.writes.changes.log.add({
       wantsRecords: true,
       bySlot: false,
       beginUnit: () => add(encodeRequest(["MULTI"])),
@@ -160,7 +161,7 @@ describe("a command that is repeated after making room", () => {
     const { subject, records } = withLargeHash();
     subject.ask("DEBUG", "POPULATE", 800, "{a}", 30_000);
     subject.node.keys.slots.moveSlot(slotOf("a"), 0, EXPORTED_DATABASE);
-    subject.node.slotDeletions.resume();
+    subject.node.layers.migration.slotDeletions.resume();
     expect(subject.ask("COPY", "hash", "new")).toBe(":1\r\n");
     expect(String(records.at(-1))).toContain("COPY");
   });
@@ -172,7 +173,7 @@ describe("a command that is repeated after making room", () => {
     subject.ask("SUBSCRIBE", "__keyevent@0__:evicted");
     subject.ask("CLIENT", "REPLY", "OFF");
     const messages = subject.ask("SETRANGE", "new", 15e6, "x").match(/message/g);
-    expect(messages).toHaveLength(subject.node.changes.evictedKeys);
+    expect(messages).toHaveLength(subject.node.layers.writes.changes.evictedKeys);
   });
 });
 

@@ -12,7 +12,7 @@ const END_MS = 11_000;
 const CONVERGENCE_MS = 30_000;
 
 const jobsOf = (bed: Testbed, name: string): readonly SlotMigrationJob[] =>
-  bed.server(name).node!.slotMigrations.jobs;
+  bed.server(name).node!.layers.migration.slotMigrations.jobs;
 const isOver = ({ endedAtMs }: SlotMigrationJob): boolean => endedAtMs !== undefined;
 
 /** An export, as its source reports it. */

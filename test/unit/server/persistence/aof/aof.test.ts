@@ -165,7 +165,7 @@ test("shutdown fails if the AOF buffer cannot be written, unless FORCE is given"
   symlinkSync("/dev/full", increment);
   load(node);
   new Peer(node).submit("SET", "key", "value");
-  await eventually(() => node.conditions.aofError !== undefined, 5000, "the AOF write fails");
+  await eventually(() => node.layers.base.conditions.aofError !== undefined, 5000, "the AOF write fails");
   const request = { save: undefined, now: true, force: false };
   expect(node.shutdown.prepare(request)).toBe("Errors trying to SHUTDOWN. Check logs.");
   expect(node.shutdown.prepare({ ...request, force: true })).toBeUndefined();
@@ -258,7 +258,7 @@ test("startup does not rewrite the manifest if all files exist, because the disk
   node.aof.finish();
   const manifest = join(node.directory, "appendonlydir", "appendonly.aof.manifest");
   const before = statSync(manifest).ino;
-  node.databases.reloadAof();
+  node.layers.persistence.databases.reloadAof();
   expect([node.aof.state, node.keys.databases.total(), statSync(manifest).ino]).toEqual(["on", 1, before]);
 });
 
@@ -308,10 +308,10 @@ test("when the dataset is replaced, the old AOF files stay valid until the new o
   const node = startedNode();
   const peer = new Peer(node);
   peer.submit("SET", "old", "1");
-  node.frame.run(() => node.databases.discard(true));
+  node.layers.writes.frame.run(() => node.layers.persistence.databases.discard(true));
   expect(startedNode({}, node).keys.databases.total()).toBe(1);
   peer.submit("MSET", "a", "1", "b", "2");
-  node.databases.finishLoad();
+  node.layers.persistence.databases.finishLoad();
   await waitForRewrite(node);
   peer.submit("SET", "c", "3");
   expect([node.aof.state, startedNode({}, node).keys.databases.total()]).toEqual(["on", 3]);
@@ -320,12 +320,12 @@ test("when the dataset is replaced, the old AOF files stay valid until the new o
 test("a rewrite aborted by a full sync restarts after the replica has finished loading", async () => {
   const node = bareNode(scope, { save: "" });
   expect(new Peer(node).ask("BGREWRITEAOF")).toContain("rewriting started");
-  node.conditions.isLoadingSync.value = true;
-  node.frame.run(() => node.databases.discard(true));
-  node.cron.run();
+  node.layers.base.conditions.isLoadingSync.value = true;
+  node.layers.writes.frame.run(() => node.layers.persistence.databases.discard(true));
+  node.layers.writes.cron.run();
   expect([node.aof.isRewriting, node.aof.rewriter.isScheduled]).toEqual([false, true]);
-  node.conditions.isLoadingSync.value = false;
-  node.cron.run();
+  node.layers.base.conditions.isLoadingSync.value = false;
+  node.layers.writes.cron.run();
   expect(node.aof.isRewriting).toBe(true);
   await waitForRewrite(node);
 });
@@ -334,7 +334,7 @@ test("FLUSHALL during a rewrite restarts the rewrite", async () => {
   const node = startedNode();
   const peer = new Peer(node);
   for (let i = 0; i < repetitions(5000, 20_000); i++) peer.submit("SET", `key:${i}`, "value");
-  node.snapshots.flushBudgetUs = 0;
+  node.layers.persistence.snapshots.flushBudgetUs = 0;
   peer.submit("BGREWRITEAOF");
   peer.submit("FLUSHALL");
   peer.submit("SET", "only", "one");
@@ -371,7 +371,7 @@ test("a load error gives the byte offset and the cause, and suggests no repair t
     node.aof.finish();
     writeFileSync(join(node.directory, "appendonlydir", "appendonly.aof.1.incr.aof"), whole + end);
     try {
-      node.databases.reloadAof();
+      node.layers.persistence.databases.reloadAof();
     } catch (error) {
       return String(error);
     }

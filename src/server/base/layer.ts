@@ -1,0 +1,111 @@
+// Builds the base layer: the engine, the logs, statistics, and the state that decides which requests may run.
+import type { CommandTable } from "../../commands/table.ts";
+import type { Config } from "../../config/config.ts";
+import { renameCommands } from "../../config/renamed-commands.ts";
+import { ReplyArena } from "../../engine/arena.ts";
+import { Args } from "../../engine/args.ts";
+import { Keys } from "../../engine/keys.ts";
+import { Memory } from "../../engine/memory.ts";
+import { Rdb } from "../../engine/rdb.ts";
+import { RequestArena } from "../../engine/request-memory.ts";
+import { nowMs } from "../../io/clock.ts";
+import type { FaultDomain } from "../../io/fault-domain.ts";
+import { randomFraction, randomWords } from "../../io/random.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { MutationLog } from "../../log/mutation-log.ts";
+import { Backlog } from "../../replication/backlog.ts";
+import { Reply } from "../../resp/reply.ts";
+import { Conditions } from "./conditions.ts";
+import { Gates } from "./gates.ts";
+import { LatencyMonitor } from "./latency-monitor.ts";
+import { NodeRole } from "./role.ts";
+import { openDirectory, openLog } from "./setup.ts";
+import { Stats } from "./stats.ts";
+import { NodeStatus } from "./status.ts";
+import { UpwardLinks } from "./upward-links.ts";
+
+export interface BaseLayer {
+  readonly config: Config;
+  /** False if the directory is temporary, so that its files need not survive a crash. */
+  readonly isDurable: boolean;
+  /** The absolute `dir`, against which relative paths are resolved. */
+  readonly directory: string;
+  readonly log: Log;
+  /** The commands under their original names, which ACL rules use. */
+  readonly commands: CommandTable;
+  /** The commands after `rename-command`. */
+  readonly table: CommandTable;
+  readonly memory: Memory;
+  readonly requests: RequestArena;
+  readonly replies: ReplyArena;
+  readonly reply: Reply;
+  readonly args: Args;
+  readonly keys: Keys;
+  readonly rdb: Rdb;
+  readonly mutations: MutationLog;
+  readonly backlog: Backlog;
+  readonly role: NodeRole;
+  readonly stats: Stats;
+  readonly latencyMonitor: LatencyMonitor;
+  readonly status: NodeStatus;
+  /** Runs all of the node's timer and socket callbacks. */
+  readonly domain: FaultDomain;
+  readonly conditions: Conditions;
+  readonly gates: Gates;
+  readonly links: UpwardLinks;
+}
+
+/** Throws a StartError if `dir` or the log file is unusable, and a FatalConfigError for an invalid rename. */
+export function createBase(config: Config, commands: CommandTable, isDurable: boolean): BaseLayer {
+  const memory = new Memory({ seed: randomWords() });
+  const requests = new RequestArena(memory);
+  const replies = new ReplyArena(memory);
+  const reply = new Reply(replies);
+  const args = new Args(memory);
+  const keys = new Keys(memory, randomFraction);
+  const rdb = new Rdb(memory);
+
+  const table = renameCommands(commands, config.renames);
+  const directory = openDirectory(config);
+  const log = openLog(config, directory);
+  memory.nowMs = nowMs();
+
+  const mutations = new MutationLog();
+  const backlog = new Backlog();
+  mutations.add(backlog);
+
+  const role = new NodeRole();
+  const stats = new Stats(table.rows.length);
+  const latencyMonitor = new LatencyMonitor();
+  const status = new NodeStatus(log);
+  const conditions = new Conditions(config, role);
+  const gates = new Gates(table, conditions);
+
+  const links = new UpwardLinks();
+  links.declare(conditions, "countGoodReplicas");
+  return {
+    config,
+    isDurable,
+    directory,
+    log,
+    commands,
+    table,
+    memory,
+    requests,
+    replies,
+    reply,
+    args,
+    keys,
+    rdb,
+    mutations,
+    backlog,
+    role,
+    stats,
+    latencyMonitor,
+    status,
+    domain: status.domain,
+    conditions,
+    gates,
+    links,
+  };
+}

@@ -1,0 +1,121 @@
+// Builds the cluster layer: the cluster state machine, its effects on the node, and per-slot statistics.
+import type { BaseLayer } from "../base/layer.ts";
+import type { ConnectionsLayer } from "../connections/layer.ts";
+import type { WritesLayer } from "../writes/layer.ts";
+import { SlotKeyInvalidator } from "../writes/slot-key-invalidator.ts";
+import type { PubSubLayer } from "../pubsub/layer.ts";
+import { CallTimer } from "../execution/call-timer.ts";
+import type { ExecutionLayer } from "../execution/layer.ts";
+import { SlotTimer } from "../execution/slot-timer.ts";
+import type { PersistenceLayer } from "../persistence/layer.ts";
+import type { ReplicationLayer } from "../replication/layer.ts";
+import type { MigrationLayer } from "../migration/layer.ts";
+import { Cluster } from "./cluster.ts";
+import { ClusterEffects } from "./effects.ts";
+import { SlotEffects } from "./slot-effects.ts";
+import { NodeSlotStats } from "./slot-stats.ts";
+
+interface LowerLayers {
+  readonly base: BaseLayer;
+  readonly connections: ConnectionsLayer;
+  readonly writes: WritesLayer;
+  readonly pubsub: PubSubLayer;
+  readonly execution: ExecutionLayer;
+  readonly persistence: PersistenceLayer;
+  readonly replication: ReplicationLayer;
+  readonly migration: MigrationLayer;
+}
+
+export interface ClusterLayer {
+  /** Undefined when cluster mode is off. */
+  readonly cluster: Cluster | undefined;
+  readonly disownedKeys: SlotKeyInvalidator;
+  readonly slotStats: NodeSlotStats;
+}
+
+/** Throws a StartError if nodes.conf is in use or invalid. */
+export function createCluster(lower: LowerLayers): ClusterLayer {
+  const { backlog, config, directory, domain, isDurable, keys, links, log } = lower.base;
+  const { memory, reply, role, stats, table } = lower.base;
+  const { clients, tls } = lower.connections;
+  const { changes, cron, feed, frame, pauses } = lower.writes;
+  const { blockedClients, blocking, pubsub } = lower.pubsub;
+  const { dispatcher, observer, router, scripting } = lower.execution;
+  const { aof, databases } = lower.persistence;
+  const { replication } = lower.replication;
+  const { exportTracker, importStaging, migration, slotDeletions, slotMigrations } = lower.migration;
+  const { master, state } = replication;
+
+  const disownedKeys = new SlotKeyInvalidator({ keys, memory }, feed);
+  const slotStats = new NodeSlotStats({ blockedClients, cron, keys, reply });
+  const slotEffects = new SlotEffects({
+    blocking,
+    cron,
+    disownedKeys,
+    exportTracker,
+    frame,
+    importStaging,
+    keys,
+    pubsub,
+    scripting,
+    slotDeletions,
+    slotMigrations,
+    slotStats,
+  });
+  const effects = new ClusterEffects({
+    cron,
+    databases,
+    frame,
+    log,
+    migration,
+    pauses,
+    pubsub,
+    replication,
+    role,
+    scripting,
+    slotEffects,
+    slotMigrations,
+  });
+  const openCluster = (): Cluster =>
+    new Cluster({
+      backlog,
+      config,
+      directory,
+      effects,
+      isDurable,
+      keys,
+      log,
+      memory,
+      pubsub,
+      role,
+      slotEffects,
+      table,
+      tls,
+    });
+  const cluster = config.flag("cluster-enabled") ? domain.within(openCluster) : undefined;
+
+  for (const event of [frame.stalled, state.changed, migration.settledWhilePaused])
+    event.on(() => cluster?.reportReplication());
+  config.watch("cluster-slot-stats-enabled", (enabled) => {
+    if (!slotStats.enable(enabled, cluster?.state)) return;
+    const { counters } = slotStats;
+    if (counters === undefined) return dispatcher.setTimer(new CallTimer(stats, observer));
+    dispatcher.setTimer(
+      new SlotTimer(
+        { backlog, blockedClients, changes, master, memory, observer, slotStats, stats },
+        counters,
+      ),
+    );
+  });
+
+  links.connect(clients, "bus", cluster?.bus);
+  links.connect(pubsub, "cluster", cluster);
+  links.connect(pubsub, "slotStats", slotStats);
+  links.connect(blockedClients, "slotStats", slotStats);
+  links.connect(blocking, "cluster", cluster);
+  links.connect(router, "authority", cluster?.routing);
+  links.connect(aof, "bus", cluster?.bus);
+  links.connect(state, "cluster", cluster);
+  links.connect(slotMigrations, "cluster", cluster);
+  return { cluster, disownedKeys, slotStats };
+}

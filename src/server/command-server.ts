@@ -1,0 +1,65 @@
+// Collects the modules that command handlers may use, as `ctx.server`.
+import { EXPIRED_ALIVE, STATE_KEEP_EXPIRED } from "../../assembly/abi.ts";
+import type { Server } from "../commands/context.ts";
+import type { BaseLayer } from "./base/layer.ts";
+import type { AccessLayer } from "./access/layer.ts";
+import type { PubSubLayer } from "./pubsub/layer.ts";
+import type { ExecutionLayer } from "./execution/layer.ts";
+import type { PersistenceLayer } from "./persistence/layer.ts";
+import type { ReplicationLayer } from "./replication/layer.ts";
+import type { MigrationLayer } from "./migration/layer.ts";
+import type { ClusterLayer } from "./cluster/layer.ts";
+import type { IntrospectionLayer } from "./introspection/layer.ts";
+
+interface LowerLayers {
+  readonly base: BaseLayer;
+  readonly access: AccessLayer;
+  readonly pubsub: PubSubLayer;
+  readonly execution: ExecutionLayer;
+  readonly persistence: PersistenceLayer;
+  readonly replication: ReplicationLayer;
+  readonly migration: MigrationLayer;
+  readonly cluster: ClusterLayer;
+}
+
+export function createCommandServer(lower: LowerLayers, { admin }: IntrospectionLayer): Server {
+  const { config, memory, role, table } = lower.base;
+  const { acl } = lower.access;
+  const { blocking, pubsub, tracking } = lower.pubsub;
+  const { functions, hotKeys, restores, router, scripting, transactions } = lower.execution;
+  const { databases } = lower.persistence;
+  const { replication } = lower.replication;
+  const { migration, slotMigrations } = lower.migration;
+  const { cluster, slotStats } = lower.cluster;
+
+  return {
+    table,
+    acl,
+    blocking,
+    pubsub,
+    tracking,
+    functions,
+    hotKeys,
+    restores,
+    scripting,
+    transactions,
+    databases,
+    replication,
+    migration,
+    slotMigrations,
+    cluster,
+    slotStats,
+    admin,
+    clusterEnabled: config.flag("cluster-enabled"),
+    databaseCount: config.number("databases"),
+    get compatVersion() {
+      return config.compatVersion;
+    },
+    get requiresSameSlot() {
+      return router.bindsKeys;
+    },
+    get keepsExpired() {
+      return role.isReplica || memory.getU32(STATE_KEEP_EXPIRED) === EXPIRED_ALIVE;
+    },
+  };
+}

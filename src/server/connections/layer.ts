@@ -1,0 +1,48 @@
+// Builds the connections layer: listeners, certificates, clients and their output.
+import type { Users } from "../../acl/users.ts";
+import { configuredUsers } from "../../config/users.ts";
+import type { BaseLayer } from "../base/layer.ts";
+import { Clients } from "./clients.ts";
+import { limitClients } from "./limit.ts";
+import { Logs } from "./logs.ts";
+import { Ports } from "./ports.ts";
+import { ReplyBarrier } from "./reply-barrier.ts";
+import { ReplyOutput } from "./reply-output.ts";
+import { NodeTls } from "./tls.ts";
+
+export interface ConnectionsLayer {
+  readonly users: Users;
+  readonly replyBarrier: ReplyBarrier;
+  readonly clients: Clients;
+  readonly output: ReplyOutput;
+  readonly logs: Logs;
+  readonly ports: Ports;
+  readonly tls: NodeTls;
+  readonly tlsPorts: Ports;
+}
+
+/** Throws a StartError if TLS cannot be configured, and a FatalConfigError for an invalid user. */
+export function createConnections({ base }: { readonly base: BaseLayer }): ConnectionsLayer {
+  const { backlog, commands, config, directory, domain, links, log } = base;
+  const { memory, replies, reply, requests, stats } = base;
+
+  limitClients(config, log);
+  const users = configuredUsers(config, commands, undefined, (text) => log.warn(text));
+  const replyBarrier = new ReplyBarrier();
+  const clients = new Clients({ config, log, replyBarrier, requests, stats, users });
+  const output = new ReplyOutput(config, memory, replies, reply);
+  const logs = new Logs(backlog);
+
+  const ports = new Ports({ config, directory, domain, log });
+  const tls = new NodeTls(config, log);
+  const tlsOptions = tls.listenOptions({
+    clientAuth: () => config.value("tls-auth-clients"),
+    pending: clients.handshakes,
+    admit: () => clients.admitHandshake(),
+  });
+  const tlsPorts = new Ports({ config, directory, domain, log }, tlsOptions);
+
+  links.declare(clients, "frame", "dispatcher", "bus");
+  links.declare(logs, "aof");
+  return { users, replyBarrier, clients, output, logs, ports, tls, tlsPorts };
+}

@@ -1,0 +1,287 @@
+// Builds the execution layer: scripts, the checks that admit a request, and the pipeline that runs it.
+import type { BaseLayer } from "../base/layer.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import type { ConnectionsLayer } from "../connections/layer.ts";
+import type { AccessLayer } from "../access/layer.ts";
+import type { WritesLayer } from "../writes/layer.ts";
+import type { PubSubLayer } from "../pubsub/layer.ts";
+import { Admission } from "./admission.ts";
+import { CallTimer } from "./call-timer.ts";
+import { type CommandLogs, createCommandLogs } from "./command-log.ts";
+import { CommandRunner } from "./command-runner.ts";
+import { Dispatcher } from "./dispatch.ts";
+import { Exec } from "./exec.ts";
+import { RequestFaults } from "./faults.ts";
+import { NodeHotKeys } from "./hot-keys/hot-keys.ts";
+import { CommandObserver } from "./observer.ts";
+import { RequestContext } from "./request-context.ts";
+import { RequestErrors } from "./request-errors.ts";
+import { RequestProcessor } from "./request-processor.ts";
+import { Router } from "./router.ts";
+import { ScriptCalls } from "./script-calls.ts";
+import { DeclaredFlags } from "./scripting/declared-flags.ts";
+import { NodeFunctions } from "./scripting/functions.ts";
+import { LongScripts } from "./scripting/long-scripts.ts";
+import { NodeScripting } from "./scripting/scripting.ts";
+import { SteppedRestores } from "./stepped-restores.ts";
+import { NodeTransactions } from "./transactions.ts";
+
+interface LowerLayers {
+  readonly base: BaseLayer;
+  readonly connections: ConnectionsLayer;
+  readonly access: AccessLayer;
+  readonly writes: WritesLayer;
+  readonly pubsub: PubSubLayer;
+}
+
+interface Scripts {
+  readonly longScripts: LongScripts;
+  readonly scripting: NodeScripting;
+  readonly functions: NodeFunctions;
+  readonly declared: DeclaredFlags;
+}
+
+interface Checks {
+  readonly router: Router;
+  readonly transactions: NodeTransactions;
+  readonly restores: SteppedRestores;
+  readonly faults: RequestFaults;
+  readonly admission: Admission;
+}
+
+interface Observers {
+  readonly context: RequestContext;
+  readonly commandLogs: CommandLogs;
+  readonly observer: CommandObserver;
+  readonly hotKeys: NodeHotKeys;
+}
+
+export interface ExecutionLayer extends Scripts, Checks, Observers {
+  readonly dispatcher: Dispatcher;
+}
+
+export function createExecution(lower: LowerLayers): ExecutionLayer {
+  const { args, conditions, config, gates, links, replies, reply, requests, stats, table } = lower.base;
+  const { clients, logs, output } = lower.connections;
+  const { acl } = lower.access;
+  const { changes, feed, frame, memoryCeiling } = lower.writes;
+  const { blocking, notifications, pushes, tracking } = lower.pubsub;
+
+  const scripts = createScripts(lower);
+  const checks = createChecks(lower, scripts, (client) => dispatcher.run(client));
+  const observers = createObservers(lower);
+  const { declared, scripting } = scripts;
+  const { admission, router, transactions } = checks;
+  const { context, observer } = observers;
+
+  const errors = new RequestErrors({
+    args,
+    config,
+    observer,
+    output,
+    replies,
+    stats,
+    table,
+    tracking,
+    transactions,
+  });
+  const runner = new CommandRunner(
+    {
+      args,
+      changes,
+      context,
+      errors,
+      feed,
+      memoryCeiling,
+      notifications,
+      observer,
+      output,
+      pushes,
+      replies,
+      reply,
+      requests,
+      table,
+      tracking,
+    },
+    new CallTimer(stats, observer),
+  );
+  const exec = new Exec({
+    acl,
+    admission,
+    changes,
+    errors,
+    gates,
+    notifications,
+    output,
+    pushes,
+    replies,
+    reply,
+    requests,
+    router,
+    stats,
+    transactions,
+  });
+  const processor = new RequestProcessor({
+    acl,
+    admission,
+    args,
+    declared,
+    errors,
+    exec,
+    gates,
+    memoryCeiling,
+    output,
+    replies,
+    reply,
+    router,
+    table,
+    transactions,
+  });
+  const dispatcher = new Dispatcher(
+    {
+      blocking,
+      errors,
+      frame,
+      logs,
+      memoryCeiling,
+      output,
+      processor,
+      replies,
+      requests,
+      stats,
+      tracking,
+      transactions,
+    },
+    runner,
+  );
+  const calls = new ScriptCalls(
+    {
+      acl,
+      admission,
+      args,
+      changes,
+      conditions,
+      config,
+      dispatcher,
+      gates,
+      notifications,
+      replies,
+      reply,
+      requests,
+      router,
+      scripting,
+      stats,
+      table,
+    },
+    runner.withTimer(new CallTimer(stats, observer)),
+  );
+
+  links.connect(clients, "dispatcher", dispatcher);
+  links.connect(frame, "scripting", scripting);
+  links.connect(blocking, "context", context);
+  links.connect(blocking, "observer", observer);
+  links.connect(scripting, "calls", calls);
+  return { ...scripts, ...checks, ...observers, dispatcher };
+}
+
+function createScripts(lower: LowerLayers): Scripts {
+  const { args, config, links, log, memory, rdb, replies, reply, requests } = lower.base;
+  const { role, stats, status, table } = lower.base;
+  const { logs } = lower.connections;
+  const { acl } = lower.access;
+  const { changes, frame, pauses } = lower.writes;
+  const { blockedClients } = lower.pubsub;
+
+  const longScripts = new LongScripts({ blockedClients, config, frame, log, memory, pauses, role, status });
+  const scripting = new NodeScripting({
+    acl,
+    args,
+    blockedClients,
+    changes,
+    config,
+    frame,
+    log,
+    logs,
+    longScripts,
+    replies,
+    reply,
+    requests,
+    stats,
+    table,
+  });
+  const functions = new NodeFunctions(scripting, rdb);
+  const declared = new DeclaredFlags({ args, functions, scripting, table });
+
+  links.declare(scripting, "calls");
+  return { longScripts, scripting, functions, declared };
+}
+
+/** @param runRequests runs the requests in a client's input */
+function createChecks(
+  lower: LowerLayers,
+  { declared, scripting }: Scripts,
+  runRequests: (client: ClientConnection) => void,
+): Checks {
+  const { args, conditions, config, gates, keys, links, memory, rdb, requests, table } = lower.base;
+  const { clients, logs } = lower.connections;
+  const { changes, eviction, feed } = lower.writes;
+  const { tracking } = lower.pubsub;
+
+  const router = new Router(table, requests, args, declared);
+  const transactions = new NodeTransactions({
+    args,
+    conditions,
+    config,
+    declared,
+    feed,
+    gates,
+    keys,
+    logs,
+    requests,
+    router,
+    table,
+  });
+  const restores = new SteppedRestores({ args, changes, keys, memory, rdb, runRequests });
+  const faults = new RequestFaults({ gates, memory, router, table });
+  const admission = new Admission({
+    clients,
+    conditions,
+    config,
+    eviction,
+    faults,
+    restores,
+    router,
+    scripting,
+    table,
+    tracking,
+    transactions,
+  });
+
+  links.declare(router, "authority");
+  links.declare(admission, "snapshots", "redirects", "keysInFlight");
+  return { router, transactions, restores, faults, admission };
+}
+
+function createObservers(lower: LowerLayers): Observers {
+  const { args, config, keys, latencyMonitor, links, memory, rdb, replies, requests, table } = lower.base;
+  const { clients } = lower.connections;
+  const { changes } = lower.writes;
+  const { pushes } = lower.pubsub;
+
+  const context = new RequestContext({ changes, keys, memory, rdb, replies, requests });
+  const commandLogs = createCommandLogs();
+  const observer = new CommandObserver({
+    args,
+    clients,
+    commandLogs,
+    config,
+    context,
+    latencyMonitor,
+    pushes,
+    table,
+  });
+  const hotKeys = new NodeHotKeys({ args, memory, observer, table });
+
+  links.declare(context, "server");
+  return { context, commandLogs, observer, hotKeys };
+}

@@ -1,0 +1,170 @@
+// Builds the lifecycle layer: starting and stopping the node, and all work whose order spans several layers.
+import type { BaseLayer } from "../base/layer.ts";
+import { checkClients } from "../connections/client-checks.ts";
+import type { ConnectionsLayer } from "../connections/layer.ts";
+import { lazyFree } from "../writes/idle-memory.ts";
+import type { WritesLayer } from "../writes/layer.ts";
+import type { PubSubLayer } from "../pubsub/layer.ts";
+import type { ExecutionLayer } from "../execution/layer.ts";
+import type { PersistenceLayer } from "../persistence/layer.ts";
+import type { ReplicationLayer } from "../replication/layer.ts";
+import type { MigrationLayer } from "../migration/layer.ts";
+import type { ClusterLayer } from "../cluster/layer.ts";
+import type { Sentinel } from "../sentinel/sentinel.ts";
+import type { IntrospectionLayer } from "../introspection/layer.ts";
+import type { MetricsPort } from "../introspection/metrics/port.ts";
+import { logCrash } from "./crash-log.ts";
+import { recoverStep } from "./recovery.ts";
+import { Shutdown } from "./shutdown.ts";
+import { startUp, type StartupParts } from "./startup.ts";
+
+interface LowerLayers {
+  readonly base: BaseLayer;
+  readonly connections: ConnectionsLayer;
+  readonly writes: WritesLayer;
+  readonly pubsub: PubSubLayer;
+  readonly execution: ExecutionLayer;
+  readonly persistence: PersistenceLayer;
+  readonly replication: ReplicationLayer;
+  readonly migration: MigrationLayer;
+  readonly cluster: ClusterLayer;
+  readonly sentinel: Sentinel | undefined;
+}
+
+export interface LifecycleLayer {
+  readonly shutdown: Shutdown;
+  /** See `Node.start`. */
+  start(onServing: () => void): Promise<void>;
+  /** Closes everything immediately, without saving. */
+  stop(): void;
+}
+
+/** Called before introspection is built, because SHUTDOWN and INFO use the result. */
+export function createShutdown(lower: LowerLayers): Shutdown {
+  const { conditions, config, keys, log } = lower.base;
+  const { tls } = lower.connections;
+  const { changes, frame, pauses } = lower.writes;
+  const { scripting } = lower.execution;
+  const { aof, persistence } = lower.persistence;
+  const { replication } = lower.replication;
+  const { migration, slotDeletions } = lower.migration;
+  const { cluster } = lower.cluster;
+
+  return new Shutdown({
+    aof,
+    changes,
+    cluster,
+    conditions,
+    config,
+    frame,
+    keys,
+    keysInFlight: migration.inFlight,
+    log,
+    pauses,
+    persistence,
+    replication,
+    scripting,
+    slotDeletions,
+    tls,
+  });
+}
+
+export function createLifecycle(
+  lower: LowerLayers,
+  { admin, metrics }: IntrospectionLayer,
+  shutdown: Shutdown,
+): LifecycleLayer {
+  const { conditions, config, log, memory, stats, status, table } = lower.base;
+  const { clients, ports, tlsPorts } = lower.connections;
+  const { cron, frame } = lower.writes;
+  const { aof, persistence } = lower.persistence;
+  const { replication } = lower.replication;
+  const { slotDeletions } = lower.migration;
+  const { cluster } = lower.cluster;
+  const { sentinel } = lower;
+
+  status.failed.on((cause) => logCrash({ clients, config, log, memory, table }, cause));
+  scheduleTasks(lower);
+  releaseClosedClients(lower);
+  const loadStep = (budgetUs?: number): boolean =>
+    recoverStep(
+      { admin, aof, cluster, config, frame, persistence, replication, slotDeletions, stats },
+      budgetUs,
+    );
+  const startup: StartupParts = {
+    clients,
+    cluster,
+    conditions,
+    config,
+    cron,
+    loadStep,
+    metrics,
+    ports,
+    replication,
+    sentinel,
+    stats,
+    status,
+    tlsPorts,
+  };
+  const stop = (): void => stopAll(lower, metrics, shutdown);
+  return { shutdown, start: (onServing) => startUp(startup, onServing, stop), stop };
+}
+
+/** Tasks run in the order of registration. */
+function scheduleTasks(lower: LowerLayers): void {
+  const { config, keys, memory } = lower.base;
+  const { clients, tls } = lower.connections;
+  const { cron, defrag, eviction, expiry, idleMemory } = lower.writes;
+  const { tracking } = lower.pubsub;
+  const { aof, persistence } = lower.persistence;
+  const { importInvalidations, importStaging, slotDeletions } = lower.migration;
+  const { disownedKeys, slotStats } = lower.cluster;
+
+  cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.nowMs) }, tracking);
+  cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag, tls);
+  cron.addBackground(lazyFree(keys), expiry, eviction, slotDeletions, disownedKeys);
+  cron.addBackground(importInvalidations, importStaging, slotStats, defrag, idleMemory);
+}
+
+function releaseClosedClients(lower: LowerLayers): void {
+  const { blockedClients, pubsub, tracking } = lower.pubsub;
+  const { restores, transactions } = lower.execution;
+  const { master } = lower.replication.replication;
+
+  lower.connections.clients.clientClosed.on((client) => {
+    master.onClientClosed(client);
+    tracking.onClientClosed(client);
+    transactions.onClientClosed(client);
+    pubsub.unsubscribeAll(client);
+    blockedClients.onClientClosed(client);
+    restores.onClientClosed(client);
+  });
+}
+
+function stopAll(lower: LowerLayers, metrics: MetricsPort, shutdown: Shutdown): void {
+  const { clients, ports, tlsPorts } = lower.connections;
+  const { cron, pauses } = lower.writes;
+  const { faults, hotKeys } = lower.execution;
+  const { aof, persistence } = lower.persistence;
+  const { replication } = lower.replication;
+  const { migration, slotMigrations } = lower.migration;
+  const { cluster } = lower.cluster;
+
+  lower.base.status.isStopped = true;
+  cron.stop();
+  shutdown.stop();
+  pauses.stop();
+  faults.stop();
+  hotKeys.stop();
+  ports.stop();
+  tlsPorts.stop();
+  metrics.stop();
+  migration.stop();
+  slotMigrations.stop();
+  replication.stop();
+  aof.stop();
+  clients.closeAll();
+  persistence.stop();
+  cluster?.stop();
+  lower.sentinel?.stop();
+}

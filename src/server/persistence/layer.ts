@@ -1,0 +1,107 @@
+// Builds the persistence layer: snapshots, the RDB file, the AOF, and operations on whole databases.
+import type { KeyspaceParts } from "../../rdb/keyspace-sink.ts";
+import { Emitter } from "../base/emitter.ts";
+import type { BaseLayer } from "../base/layer.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import type { ConnectionsLayer } from "../connections/layer.ts";
+import type { WritesLayer } from "../writes/layer.ts";
+import type { PubSubLayer } from "../pubsub/layer.ts";
+import type { ExecutionLayer } from "../execution/layer.ts";
+import { NodeAof } from "./aof/aof.ts";
+import { DataDirectory } from "./data-directory.ts";
+import { NodeDatabases } from "./databases.ts";
+import { NodePersistence } from "./persistence.ts";
+import { Snapshots } from "./snapshots.ts";
+import type { SnapshotFileParts } from "./snapshot-file.ts";
+
+interface LowerLayers {
+  readonly base: BaseLayer;
+  readonly connections: ConnectionsLayer;
+  readonly writes: WritesLayer;
+  readonly pubsub: PubSubLayer;
+  readonly execution: ExecutionLayer;
+}
+
+export interface PersistenceLayer {
+  /** What loaders write keys into. */
+  readonly keyspace: KeyspaceParts;
+  readonly snapshots: Snapshots;
+  readonly dataDirectory: DataDirectory;
+  readonly aof: NodeAof;
+  readonly persistence: NodePersistence;
+  readonly databases: NodeDatabases;
+  /** Emitted for each control record that is replayed from the AOF. */
+  readonly controlRecord: Emitter<[client: ClientConnection, text: string]>;
+}
+
+export function createPersistence(lower: LowerLayers): PersistenceLayer {
+  const { conditions, config, directory, gates, isDurable, keys, latencyMonitor, links } = lower.base;
+  const { log, memory, rdb, role, stats, status } = lower.base;
+  const { clients, logs, replyBarrier } = lower.connections;
+  const { changes, frame, pauses } = lower.writes;
+  const { blocking, tracking } = lower.pubsub;
+  const { admission, dispatcher, functions, router, scripting, transactions } = lower.execution;
+
+  const clusterEnabled = config.flag("cluster-enabled");
+  const loadedDatabases = clusterEnabled ? 1 : config.number("databases");
+  const keyspace = { clusterEnabled, keys, loadedDatabases, memory, rdb };
+  const snapshots = new Snapshots({ blocking, frame, gates, keys, rdb, router });
+  const dataDirectory = new DataDirectory(config, conditions, directory, isDurable);
+  const snapshotFile: SnapshotFileParts = {
+    changes,
+    config,
+    functions,
+    isDurable,
+    keyspace,
+    snapshots,
+    stats,
+  };
+  const controlRecord = new Emitter<[ClientConnection, string]>();
+  const aof = new NodeAof({
+    changes,
+    conditions,
+    config,
+    dataDirectory,
+    latencyMonitor,
+    log,
+    pauses,
+    replay: { changes, clients, config, controlRecord, dispatcher, functions, keyspace, log },
+    replyBarrier,
+    role,
+    scripting,
+    snapshotFile,
+    status,
+  });
+  const persistence = new NodePersistence({
+    aof,
+    changes,
+    conditions,
+    config,
+    dataDirectory,
+    log,
+    role,
+    scripting,
+    snapshotFile,
+  });
+  const databases = new NodeDatabases({
+    aof,
+    blocking,
+    changes,
+    frame,
+    functions,
+    keys,
+    log,
+    memory,
+    persistence,
+    snapshots,
+    tracking,
+    transactions,
+  });
+
+  links.connect(logs, "aof", aof);
+  links.connect(blocking, "snapshots", snapshots);
+  links.connect(admission, "snapshots", snapshots);
+  links.declare(aof, "onSyncStart", "onSynced", "bus");
+  links.declare(persistence, "currentHistory");
+  return { keyspace, snapshots, dataDirectory, aof, persistence, databases, controlRecord };
+}

@@ -1,0 +1,139 @@
+// Builds the replication layer: the master side, the replica side, and the transitions between the two roles.
+import type { BaseLayer } from "../base/layer.ts";
+import type { ConnectionsLayer } from "../connections/layer.ts";
+import type { WritesLayer } from "../writes/layer.ts";
+import type { PubSubLayer } from "../pubsub/layer.ts";
+import type { ExecutionLayer } from "../execution/layer.ts";
+import type { PersistenceLayer } from "../persistence/layer.ts";
+import { AckWaiters } from "./ack-waiters.ts";
+import { CoordinatedFailover } from "./coordinated-failover.ts";
+import { FullSyncScheduler } from "./full-sync-scheduler.ts";
+import { MasterStream } from "./master-stream.ts";
+import { ReplicationMaster } from "./master.ts";
+import { Redirects } from "./redirects.ts";
+import { ReplicationReplica } from "./replica.ts";
+import { NodeReplication } from "./replication.ts";
+import { RoleTransitions } from "./role-transitions.ts";
+import { ReplicationState } from "./state.ts";
+
+interface LowerLayers {
+  readonly base: BaseLayer;
+  readonly connections: ConnectionsLayer;
+  readonly writes: WritesLayer;
+  readonly pubsub: PubSubLayer;
+  readonly execution: ExecutionLayer;
+  readonly persistence: PersistenceLayer;
+}
+
+export interface ReplicationLayer {
+  readonly replication: NodeReplication;
+}
+
+export function createReplication(lower: LowerLayers): ReplicationLayer {
+  const { backlog, conditions, config, gates, links, log, memory, rdb, role, stats } = lower.base;
+  const { clients, replyBarrier, tls } = lower.connections;
+  const { changes, cron, frame, pauses } = lower.writes;
+  const { blockedClients } = lower.pubsub;
+  const { admission, dispatcher, functions, longScripts, scripting } = lower.execution;
+  const { aof, databases, dataDirectory, keyspace, persistence, snapshots } = lower.persistence;
+
+  const state = new ReplicationState();
+  const fullSyncs = new FullSyncScheduler({
+    backlog,
+    config,
+    dataDirectory,
+    functions,
+    log,
+    memory,
+    rdb,
+    role,
+    scripting,
+    snapshots,
+    state,
+  });
+  const master = new ReplicationMaster({
+    backlog,
+    changes,
+    clients,
+    conditions,
+    config,
+    fullSyncs,
+    log,
+    pauses,
+    replyBarrier,
+    role,
+    state,
+    stats,
+  });
+  const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, config, master });
+
+  const stream = new MasterStream({ backlog, clients, dispatcher, log, memory, role, state });
+  const replica = new ReplicationReplica(
+    { aof, backlog, conditions, config, log, master, persistence, role, state, stats, stream, tls },
+    {
+      aof,
+      backlog,
+      changes,
+      conditions,
+      databases,
+      frame,
+      functions,
+      keyspace,
+      master,
+      persistence,
+      state,
+      stats,
+    },
+  );
+  longScripts.suspended.on(() => replica.pauseInput());
+  longScripts.finished.on(() => replica.resumeInput());
+
+  const redirects = new Redirects({ blockedClients, config, gates, role, state });
+  const transitions = new RoleTransitions({
+    backlog,
+    blockedClients,
+    changes,
+    config,
+    databases,
+    log,
+    master,
+    memory,
+    redirects,
+    replica,
+    role,
+    scripting,
+    state,
+  });
+  const failover = new CoordinatedFailover({
+    backlog,
+    log,
+    master,
+    pauses,
+    replica,
+    role,
+    state,
+    transitions,
+    waiters,
+  });
+  const replication = new NodeReplication(
+    { aof, backlog, conditions, config, cron, role },
+    state,
+    master,
+    replica,
+    waiters,
+    transitions,
+    failover,
+  );
+
+  links.connect(conditions, "countGoodReplicas", () => master.goodCount);
+  links.connect(frame, "replicas", master);
+  links.connect(admission, "redirects", redirects);
+  links.connect(aof, "onSyncStart", () => replica.onAofSyncStart());
+  links.connect(aof, "onSynced", () => {
+    replica.onAofSynced();
+    waiters.check();
+  });
+  links.connect(persistence, "currentHistory", () => replication.currentHistory());
+  links.declare(state, "exports", "cluster");
+  return { replication };
+}
