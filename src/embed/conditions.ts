@@ -85,10 +85,8 @@ export class Conditions {
     const busy = this.#running.find(({ cluster, running }) => {
       const { importing, leaving, migrating } = cluster.state.slots;
       const isOpen = importing.size + leaving.size + migrating.size > 0;
-      return (
-        isOpen ||
-        running.layers.migration.slotMigrations.jobs.some(({ endedAtMs }) => endedAtMs === undefined)
-      );
+      const { slotMigrations } = running.layers.migration;
+      return isOpen || slotMigrations.jobs.some(({ endedAtMs }) => endedAtMs === undefined);
     });
     return busy && `port ${busy.port} is still importing or exporting slots`;
   }

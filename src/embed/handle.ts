@@ -4,7 +4,7 @@
 import { DiskError, pathAndReasonOf } from "../io/disk.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
-import type { RequestFault } from "../server/execution/faults.ts";
+import type { RequestFault, RequestFaults } from "../server/execution/faults.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import type { BreakableNode, EmbeddedServer } from "./api.ts";
 import {
@@ -64,6 +64,7 @@ export function createRootHandle<State extends object, Methods extends { stop():
 export const addressOf = ({ host, port, url, dir }: EmbeddedNode): Address => ({ host, port, url, dir });
 
 export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Address> {
+  const faults = (): RequestFaults => node.running.layers.execution.faults;
   return {
     kill: () => node.kill(),
     stop: () => node.stop(),
@@ -76,14 +77,11 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
     failOn: (value) => {
       const options = readOptions("failOn", value, [...PATTERN_OPTIONS, "error"]);
       const answer = new ReplyError(fromUnicode(readString("error", options.error)));
-      node.running.layers.execution.faults.add({ ...readPattern(options), answer });
+      faults().add({ ...readPattern(options), answer });
     },
     slowOn: (value) => {
       const options = readOptions("slowOn", value, [...PATTERN_OPTIONS, "ms"]);
-      node.running.layers.execution.faults.add({
-        ...readPattern(options),
-        answer: readAmount("ms", options.ms),
-      });
+      faults().add({ ...readPattern(options), answer: readAmount("ms", options.ms) });
     },
   };
 }

@@ -173,13 +173,13 @@ export const librariesOf = ({ layers }: Node): readonly Uint8Array[] =>
  * @param libraries the function libraries that replace the current ones. Default: no change.
  */
 export function flushData(node: Node, libraries?: readonly Uint8Array[]): void {
-  const { changes } = node.layers.writes;
-  const { config } = node;
+  const { config, role } = node.layers.base;
+  const { changes, frame } = node.layers.writes;
   const { databases } = node.layers.persistence;
   const { functions } = node.layers.execution;
   const isRenamed = config.renames.some(({ words }) => /^(flushall|function)$/i.test(words[1] ?? ""));
   inDomain(node, () => {
-    node.layers.writes.frame.run(() => {
+    frame.run(() => {
       if (isRenamed) {
         // FLUSHALL or FUNCTION is renamed, so replicas and the AOF loader would not recognize the propagated
         // command. Each node discards its own data instead.
@@ -188,7 +188,7 @@ export function flushData(node: Node, libraries?: readonly Uint8Array[]): void {
         loadEach(node, kept, (code) => functions.load(code, false, false));
         databases.finishLoad();
         node.persistence.saveFlushed(0);
-      } else if (!node.layers.base.role.isReplica) {
+      } else if (!role.isReplica) {
         // Replace the functions first, because FLUSHALL saves a snapshot.
         if (libraries !== undefined) replaceLibraries(node, libraries);
         databases.flush();

@@ -127,12 +127,8 @@ export class EmbeddedNode {
   /** The address and credentials for a client connection. */
   get clientSettings(): Target {
     const { host, port, login } = this;
-    return {
-      host,
-      port,
-      ...credentialsOf(login),
-      tls: this.#isTlsOnly ? this.node.layers.connections.tls.context : undefined,
-    };
+    const { tls } = this.node.layers.connections;
+    return { host, port, ...credentialsOf(login), tls: this.#isTlsOnly ? tls.context : undefined };
   }
 
   /** Stops the node immediately, without saving. */
