@@ -24,6 +24,8 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const DIST = `${ROOT}dist`;
 const LIBRARY = `${ROOT}src/embed/index.ts`;
 const MAIN = `${ROOT}src/main.ts`;
+const SHARED_ENTRY = `${ROOT}src/tooling/shared-entry.ts`;
+const SHARED_FILE = "slotmesh.js";
 const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
 const PAGE_FILES = /[\\/]http[\\/]page-files\.ts$/;
 
@@ -131,59 +133,71 @@ interface Output {
   readonly entry: string;
   readonly file: string;
   readonly format: "esm" | "cjs";
-  /**
-   * The output's first line, used for a shebang. The shebang cannot be in the source file, because Bun would
-   * then bundle for the runtime that the shebang names.
-   */
-  readonly banner?: string;
+  readonly sourcemap: "linked" | "none";
 }
 
+/**
+ * The ES module library and the CLI share one bundle. It is not split into chunks, because an application's
+ * bundler would then emit several files, and a running node could not load a chunk after an upgrade.
+ *
+ * The CommonJS library is a second copy. Jest and Node 20 cannot `require` an ES module, and an ES module that
+ * wraps CommonJS fails in an application bundled as an ES module, where `require` does not exist.
+ */
 const OUTPUTS: readonly Output[] = [
-  { entry: LIBRARY, file: "index.js", format: "esm" },
-  { entry: LIBRARY, file: "index.cjs", format: "cjs" },
-  { entry: MAIN, file: "main.js", format: "esm", banner: "#!/usr/bin/env node" },
+  { entry: SHARED_ENTRY, file: SHARED_FILE, format: "esm", sourcemap: "linked" },
+  { entry: LIBRARY, file: "index.cjs", format: "cjs", sourcemap: "none" },
 ];
 
 async function buildPackage(): Promise<void> {
   const fresh = `${DIST}.${process.pid}`;
   const inputs = inputsOf(await buildPage());
-  for (const { entry, file, format, banner } of OUTPUTS) {
-    // The output is not minified, because Node prints the whole source line of an uncaught error.
+  for (const { entry, file, format, sourcemap } of OUTPUTS) {
+    // The output is not minified. Stack traces then have function names without a source map, and Node prints
+    // the whole source line of an uncaught error.
     const build = await Bun.build({
       entrypoints: [entry],
       outdir: fresh,
       naming: file,
       target: "node",
       format,
-      sourcemap: "linked",
+      sourcemap,
       metafile: true,
-      ...(banner === undefined ? withRuntimeGlobals(format) : { banner }),
+      ...withRuntimeGlobals(format),
       plugins: [withEngine, withPage, withPortableRequire],
     });
     inputs.push(...inputsOf(build));
-    trimSourceMap(`${fresh}/${file}.map`);
   }
+  removeSourceText(`${fresh}/${SHARED_FILE}.map`);
+  writeEntryFiles(fresh);
   writeFileSync(`${fresh}/${NOTICES_FILE}`, thirdPartyNotices(inputs, "package"));
   // api.ts is self-contained, so it serves as the declaration file unchanged.
   for (const types of ["index.d.ts", "index.d.cts"])
     copyFileSync(`${ROOT}src/embed/api.ts`, `${fresh}/${types}`);
-  chmodSync(`${fresh}/main.js`, 0o755);
   putInPlace(fresh);
 }
 
+/** Writes the two small files through which the ES module library and the CLI load the shared bundle. */
+function writeEntryFiles(folder: string): void {
+  const { exports } = new Bun.Transpiler({ loader: "ts" }).scan(readFileSync(LIBRARY));
+  const importing = (name: string): string => `import { ${name} } from "./${SHARED_FILE}";\n`;
+  writeFileSync(
+    `${folder}/index.js`,
+    `${importing("loadLibrary")}export const { ${exports.join(", ")} } = loadLibrary();\n`,
+  );
+  writeFileSync(
+    `${folder}/main.js`,
+    `#!/usr/bin/env node\n${importing("runCommandLine")}runCommandLine();\n`,
+  );
+  chmodSync(`${folder}/main.js`, 0o755);
+}
+
 /**
- * Removes the source text of embedded files and of dependencies, and all text of the CommonJS build, whose
- * sources the ES module's map already has. Their positions are still mapped.
+ * Keeps only the positions, which give a stack trace its source files and lines. The texts are emptied instead
+ * of removed, so that tools do not look for the sources on disk.
  */
-function trimSourceMap(mapFile: string): void {
-  const map = JSON.parse(readFileSync(mapFile, "utf8")) as { sources: string[]; sourcesContent: string[] };
-  const isOmitted = (source: string): boolean =>
-    mapFile.endsWith(".cjs.map") ||
-    WASM_FILES.test(source) ||
-    PAGE_FILES.test(source) ||
-    source.includes("node_modules");
-  const sourcesContent = map.sourcesContent.map((text, i) => (isOmitted(map.sources[i]!) ? "" : text));
-  writeFileSync(mapFile, JSON.stringify({ ...map, sourcesContent }));
+function removeSourceText(mapFile: string): void {
+  const map = JSON.parse(readFileSync(mapFile, "utf8")) as { sources: string[] };
+  writeFileSync(mapFile, JSON.stringify({ ...map, sourcesContent: map.sources.map(() => "") }));
 }
 
 /**

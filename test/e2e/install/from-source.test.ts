@@ -1,7 +1,7 @@
 // Runs the README's commands for using slotmesh from source: installing from a git URL, and running in a
 // fresh clone.
 import { beforeAll, expect, test } from "bun:test";
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { daemonEnvironment } from "../../support/system/daemons.ts";
 import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../../support/install/installs.ts";
@@ -73,11 +73,29 @@ test.each(
     writeFileSync(`${project}/package.json`, "{}");
     writeFileSync(`${project}/use.mjs`, USE_LIBRARY);
     await succeeds([...install, `git+file://${REPOSITORY}`], project);
+    const installed = `${project}/node_modules/slotmesh`;
+    const files = readdirSync(installed).filter((file) => !file.startsWith("."));
+    expect(files.toSorted()).toEqual(["LICENSE", "dist", "package.json"]);
     expect(await succeeds([...runtime, "use.mjs"], project)).toBe("master\n");
     await servesCluster(scope, [...runtime, "node_modules/.bin/slotmesh"], project);
   },
   2 * INSTALL_MS,
 );
+
+test.each([
+  ["a checkout", "checkout", [".git"]],
+  ["a checkout inside node_modules", "cloned/node_modules/slotmesh", [".git", ".bun-tag"]],
+  ["a copy inside node_modules", "copied/node_modules/slotmesh", []],
+  ["a copy of a git dependency", "vendor/slotmesh", [".bun-tag"]],
+])("the clean-up after a git install deletes nothing in %s", async (_, folder, markers) => {
+  const root = `${dir}/${folder}`;
+  const script = "src/tooling/prune-install.ts";
+  for (const part of ["package.json", script]) cpSync(`${ROOT}${part}`, `${root}/${part}`);
+  for (const name of ["node_modules", ...markers]) mkdirSync(`${root}/${name}`);
+  const before = readdirSync(root);
+  await succeeds([process.execPath, script], root);
+  expect(readdirSync(root)).toEqual(before);
+});
 
 test(
   "Deno runs a server in a fresh clone",

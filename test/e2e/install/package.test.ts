@@ -10,7 +10,7 @@ import { provideDeno } from "../../support/install/runtimes.ts";
 import { redisCli, ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { type Project, projects, versionOf } from "../../support/install/projects.ts";
-import { IS_LONG_RUN } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, longTest } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const dir = tempDir(scope);
@@ -71,7 +71,7 @@ test("the package is no larger than the documented size", () => {
 /** Asserts that a notices file has the licence text of the JavaScript and WebAssembly that slotmesh bundles. */
 function expectNotices(folder: string): string {
   const notices = readFileSync(`${folder}/THIRD-PARTY-NOTICES.txt`, "utf8");
-  const sourceMap = JSON.parse(readFileSync(`${ROOT}dist/main.js.map`, "utf8")) as { sources: string[] };
+  const sourceMap = JSON.parse(readFileSync(`${ROOT}dist/slotmesh.js.map`, "utf8")) as { sources: string[] };
   const bundled = sourceMap.sources.flatMap(
     (file) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
   );
@@ -108,6 +108,23 @@ test.each([
   },
   INSTALL_MS,
 );
+
+test(
+  "a stack trace names the source files under Node with --enable-source-maps",
+  async () => {
+    const cwd = await install({ packages: [], files: {} });
+    const program = `import { startServer } from "slotmesh";
+      await startServer({ config: { maxmemory: "plenty" } }).catch((error) => console.log(error.stack));`;
+    writeFileSync(`${cwd}/trace.mjs`, program);
+    const stack = await succeeds(["node", "--enable-source-maps", "trace.mjs"], cwd);
+    expect(stack).toMatch(/\/src\/embed\/[\w-]+\.ts:\d+/);
+  },
+  INSTALL_MS,
+);
+
+longTest("the smoke test for other operating systems passes", async () => {
+  await succeeds(["node", ".ci/smoke.mjs", PACKED], ROOT);
+});
 
 test("all public declarations are documented", async () => {
   await succeeds([provideDeno(), "doc", "--lint", "--no-npm", "src/embed/api.ts"], ROOT);
