@@ -7,7 +7,7 @@ const LAYERS = {
   "src/server": `base connections access writes pubsub execution persistence replication migration cluster sentinel
     introspection lifecycle`,
   assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch string bitmap
-    hyperloglog keys list hash set zset geo stream rdb host debug lua`,
+    hyperloglog keys list hash set zset geo stream rdb extended host debug lua`,
 };
 
 const forbid = (name, from, to) => ({ name, severity: "error", from, to });
@@ -41,6 +41,11 @@ export default {
       "only-constants-from-assembly",
       { path: "^src/" },
       { path: "^assembly/", pathNot: "^assembly/(abi|rdb/format)\\.ts$" },
+    ),
+    forbid(
+      "sample-kind-only-in-debug",
+      { path: "^assembly/", pathNot: "^assembly/(debug|extended/sample)/" },
+      { path: "^assembly/extended/sample/" },
     ),
     forbid("page-runs-in-browser", { pathNot: "^src/http/page/" }, { path: "^src/http/page/" }),
     // $1 is the importer's folder.

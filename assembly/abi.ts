@@ -337,6 +337,11 @@ export const TYPE_SET = 3;
 export const TYPE_ZSET = 4;
 export const TYPE_HASH = 5;
 export const TYPE_STREAM = 6;
+/**
+ * The last type code, which all further data types share (kinds/extended.ts). The host sees such a value as
+ * TYPE_EXTENDED plus the index of its kind.
+ */
+export const TYPE_EXTENDED = 7;
 
 export const ENCODING_RAW = 0;
 export const ENCODING_INT = 1;
@@ -353,7 +358,8 @@ export const ENCODING_INTSET = 4;
 /**
  * The value is stored outside the key's entry (the heap block that contains the key). The entry contains only
  * a fixed-size header of the value, called a "record". The type determines the structure: a hash table for a
- * hash or set, a quicklist for a list, a hash table and a B+tree for a sorted set, or a stream.
+ * hash or set, a quicklist for a list, a hash table and a B+tree for a sorted set, a stream, or what an
+ * extended kind defines.
  */
 export const ENCODING_RECORD = 5;
 /** The value is a small hash whose listpack also has an expiry time per field. */

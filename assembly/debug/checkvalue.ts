@@ -24,6 +24,7 @@ import {
   TYPE_STRING,
   TYPE_ZSET,
   ENCODING_LISTPACK_EX,
+  TYPE_EXTENDED,
 } from "../abi";
 import { STREAM_BYTES, Stream } from "../entrylog/stream";
 import { Entry, entrySize } from "../table/entry";
@@ -45,6 +46,7 @@ import { TIMED_RECORD, TimedHash } from "../kinds/timedhash";
 import { INDEX_BYTES } from "../table/deadlines";
 import { ItemExpiry } from "../table/itemexpiry";
 import { areTriples } from "../rdb/hash/in";
+import { Extended } from "../kinds/extended";
 
 /**
  * Values with up to SMALL elements are fully checked every time. Larger values are fully checked only
@@ -102,6 +104,7 @@ export function checkEntry(entry: usize): void {
   else if (type == TYPE_HASH) checkHash(entry);
   else if (type == TYPE_ZSET) checkZset(entry);
   else if (type == TYPE_STREAM) checkStreamEntry(entry);
+  else if (type == TYPE_EXTENDED) checkExtended(entry);
   else assert(false, "an entry has an invalid type");
 }
 
@@ -196,6 +199,14 @@ function checkStreamEntry(entry: usize): void {
   assert(Entry.encoding(entry) == ENCODING_RECORD, "a stream has an invalid encoding");
   assert(Entry.valueLength(entry) == STREAM_BYTES, "a stream header has the wrong size");
   if (isDue(<u32>Stream.length(Entry.value(entry)))) checkStream(Entry.value(entry));
+}
+
+function checkExtended(entry: usize): void {
+  const value = Entry.value(entry);
+  const kind = Extended.kind(value);
+  assert(Entry.encoding(entry) == ENCODING_RECORD, "an extended value has an invalid encoding");
+  assert(Entry.valueLength(entry) == kind.valueBytes, "an extended value's record has the wrong size");
+  if (isDue(Extended.blocks(value))) kind.check(Extended.record(value));
 }
 
 /**

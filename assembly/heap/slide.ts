@@ -6,7 +6,7 @@
 //
 //   owner, second   addresses of the pointers to or into the block; 0 if none was noted
 //   fixed           the large block or slab is known to be immovable
-import { KIND, LARGE, Page, freeRun, moveRun, slideRun, takePages } from "./pages";
+import { KIND, LARGE, Page, SLAB, freeRun, moveRun, slideRun, takePages } from "./pages";
 import { Quarantine } from "./quarantine";
 
 export const FIXED: usize = 3;
@@ -15,6 +15,10 @@ const SECOND: usize = 12;
 
 export function isLarge(page: u32): bool {
   return load<u8>(Page.record(page), KIND) == LARGE;
+}
+
+export function isSlab(page: u32): bool {
+  return load<u8>(Page.record(page), KIND) == SLAB;
 }
 
 /** Call before a pass. */

@@ -9,12 +9,9 @@ import {
   REFUSED_WRONG_TYPE,
   STATE_RESULT_NUMBER,
   STATE_RESULT_PTR,
-  TYPE_HASH,
   TYPE_LIST,
   TYPE_NONE,
   TYPE_SET,
-  TYPE_STREAM,
-  TYPE_STRING,
   TYPE_ZSET,
 } from "../abi";
 import { Bytes } from "../base/bytes";
@@ -50,7 +47,7 @@ let length: u32 = 0;
 export function collectionOf(key: usize, keyLength: u32): i32 {
   const entry = lookupRead(slotOf(key, keyLength), key, keyLength);
   const type = entry == 0 ? <u32>TYPE_NONE : Entry.type(entry);
-  if (type == TYPE_STRING || type == TYPE_HASH || type == TYPE_STREAM) return REFUSED_WRONG_TYPE;
+  if (entry != 0 && type != TYPE_LIST && type != TYPE_SET && type != TYPE_ZSET) return REFUSED_WRONG_TYPE;
   store<f64>(STATE_RESULT_NUMBER, entry == 0 ? 0 : <f64>countElements(entry));
   // The conversion may fail when memory is full, which is harmless because the listpack can still be read. A
   // large listpack is not converted: a snapshot or DUMP may be partway through writing it, so a read command
@@ -66,6 +63,7 @@ function countElements(entry: usize): u32 {
     openList(entry);
     return List.count();
   }
+  if (Entry.type(entry) != TYPE_ZSET) unreachable();
   Zset.open(entry);
   return Zset.count();
 }

@@ -4,11 +4,11 @@
 // Values move, so the host calls it only between commands.
 import { STATE_NOW_MS, STATE_RESERVE_PAGES } from "../abi";
 import { freeEmptySlabs } from "../heap/heap";
-import { KIND, Page, SLAB, availablePages, growToLimit, hasRun, setFence } from "../heap/pages";
+import { Page, availablePages, growToLimit, hasRun, setFence } from "../heap/pages";
 import { Quarantine } from "../heap/quarantine";
 import { reclaim } from "../heap/reclaim";
 import { isBuffer } from "../heap/reserve";
-import { FIXED, forgetOwners, isLarge, isMovable, slideBlocks } from "../heap/slide";
+import { FIXED, forgetOwners, isLarge, isMovable, isSlab, slideBlocks } from "../heap/slide";
 import { endQuarantine, quarantine, quarantineSurplus, relocate, surplusSlabs } from "../heap/sparse";
 import { Window, selectCheapest, selectLongest } from "../heap/window";
 import { beginList } from "../keyspace/keylist";
@@ -111,8 +111,7 @@ function joinFreePages(run: u32, maxWindows: u32): void {
 /** Moves the small blocks out of the window. The same pass finds the owners of all large blocks. */
 function emptySlabs(): void {
   endQuarantine();
-  for (let page = Window.from; page < Window.to; page++)
-    if (load<u8>(Page.record(page), KIND) == SLAB) quarantine(page);
+  for (let page = Window.from; page < Window.to; page++) if (isSlab(page)) quarantine(page);
   forgetOwners();
   runPass();
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {

@@ -1,8 +1,5 @@
 // DEBUG DIGEST and DEBUG DIGEST-VALUE: 20-byte digests of the data set or of one value, identical to Redis's.
 // Servers with the same data return the same digest, regardless of encoding and iteration order.
-//
-//   mix:  digest = SHA-1(digest xor SHA-1(bytes))    for ordered data
-//   add:  digest = digest xor SHA-1(bytes)           for unordered data, such as keys and set members
 import {
   IMPORTING_DATABASE,
   DATABASE_COUNT,
@@ -16,6 +13,7 @@ import {
   TYPE_STREAM,
   TYPE_STRING,
   TYPE_ZSET,
+  TYPE_EXTENDED,
 } from "../abi";
 import { Bucket, bucketAt } from "../table/bucket";
 import { slotOf } from "../base/crc16";
@@ -27,19 +25,18 @@ import { Found, beginAll, beginFields, fieldAt, nextEntry, nextField, valueAt } 
 import { elementLength, elementPtr, readText } from "../formats/listpackelement";
 import { renderUnsigned } from "../stream/access";
 import { Entry, stringBytes, stringLength } from "../table/entry";
-import { sha1 } from "../base/sha1";
+import { DIGEST_BYTES, add, mix } from "../base/digest";
 import { DIGITS } from "../keyspace/stringvalue";
 import { find } from "../keyspace/slottable";
 import { TableRecord } from "../table/record";
 import { isCompat8 } from "../wire/compat";
 import { NEVER } from "../base/fieldtime";
+import { Extended } from "../kinds/extended";
 
-const BYTES: u32 = 20;
-/** Digest buffers for the data set, the current key, the current element and the current byte string. */
+/** Digest buffers for the data set, the current key and the current element. */
 const ALL: usize = memory.data(20, 8);
 const KEY: usize = memory.data(20, 8);
 const ELEMENT: usize = memory.data(20, 8);
-const PIECE: usize = memory.data(20, 8);
 const NUMBER: usize = memory.data(4);
 const SCORE: usize = memory.data(MAX_DOUBLE_BYTES);
 const ID: usize = memory.data(48);
@@ -49,25 +46,25 @@ const EXPIRES: usize = memory.data<u8>([33, 33, 101, 120, 112, 105, 114, 101, 33
 const FIELD_EXPIRES: usize = memory.data<u8>([33, 33, 104, 101, 120, 112, 105, 114, 101, 33, 33]);
 
 /** Maps a TYPE_ constant to Redis's object type number. */
-abstract class RedisType {
-  static of(type: u32): u32 {
-    if (type == TYPE_STRING) return 0;
-    if (type == TYPE_LIST) return 1;
-    if (type == TYPE_SET) return 2;
-    if (type == TYPE_ZSET) return 3;
-    return type == TYPE_STREAM ? 6 : 4;
+function redisTypeOf(type: u32): u32 {
+  switch (type) {
+    case TYPE_STRING:
+      return 0;
+    case TYPE_LIST:
+      return 1;
+    case TYPE_SET:
+      return 2;
+    case TYPE_ZSET:
+      return 3;
+    case TYPE_HASH:
+      return 4;
+    case TYPE_EXTENDED:
+      return 5;
+    case TYPE_STREAM:
+      return 6;
+    default:
+      return unreachable();
   }
-}
-
-function add(digest: usize, ptr: usize, length: u32): void {
-  sha1(ptr, length, PIECE);
-  for (let i: u32 = 0; i < BYTES; i += 4)
-    store<u32>(digest + i, load<u32>(digest + i) ^ load<u32>(PIECE + i));
-}
-
-function mix(digest: usize, ptr: usize, length: u32): void {
-  add(digest, ptr, length);
-  sha1(digest, BYTES, digest);
 }
 
 function mixNumber(digest: usize, value: u32): void {
@@ -78,23 +75,29 @@ function mixNumber(digest: usize, value: u32): void {
 /** Mixes a key's type and value into the digest, and also whether the key has an expiry. */
 function mixValue(digest: usize, entry: usize): void {
   const type = Entry.type(entry);
-  mixNumber(digest, RedisType.of(type));
+  mixNumber(digest, redisTypeOf(type));
   if (type == TYPE_STRING) mix(digest, stringBytes(entry, DIGITS), stringLength(entry));
   else if (type == TYPE_STREAM) mixEntries(digest, Entry.value(entry));
+  else if (type == TYPE_EXTENDED) mixExtended(digest, Entry.value(entry));
   else for (beginElements(entry); nextElement();) mixElement(digest, type);
   if (Entry.expires(entry)) add(digest, EXPIRES, 10);
+}
+
+function mixExtended(digest: usize, value: usize): void {
+  Extended.kind(value).digest(Extended.record(value), digest);
 }
 
 function mixElement(digest: usize, type: u32): void {
   if (type == TYPE_LIST) return mix(digest, Element.text, Element.textLength);
   if (type == TYPE_SET) return add(digest, Element.text, Element.textLength);
-  memory.fill(ELEMENT, 0, BYTES);
+  memory.fill(ELEMENT, 0, DIGEST_BYTES);
   mix(ELEMENT, Element.text, Element.textLength);
   if (type == TYPE_HASH) mix(ELEMENT, Element.value, Element.valueLength);
+  else if (type != TYPE_ZSET) unreachable();
   else if (isCompat8()) mix(ELEMENT, SCORE, renderFloating(Element.score, SCORE, true));
   else mix(ELEMENT, SCORE, renderDouble(Element.score, SCORE));
   if (Element.expireAtMs != NEVER) add(ELEMENT, FIELD_EXPIRES, 11);
-  add(digest, ELEMENT, BYTES);
+  add(digest, ELEMENT, DIGEST_BYTES);
 }
 
 /** Mixes in a stream's entries in order. Each ID is formatted as "ms.seq", with a dot. */
@@ -121,7 +124,7 @@ function mixEntries(digest: usize, stream: usize): void {
  * store the key return the same digest.
  */
 export function digestKey(key: usize, length: u32): void {
-  memory.fill(KEY, 0, BYTES);
+  memory.fill(KEY, 0, DIGEST_BYTES);
   const entry = find(slotOf(key, length), key, length);
   if (entry != 0) mixValue(KEY, entry);
   publish(KEY);
@@ -133,7 +136,7 @@ export function digestKey(key: usize, length: u32): void {
  * count as part of database 0, because a Redis replica of this node stores them in database 0.
  */
 export function digestAll(): void {
-  memory.fill(ALL, 0, BYTES);
+  memory.fill(ALL, 0, DIGEST_BYTES);
   const importing = Database.at(IMPORTING_DATABASE);
   const exported = Database.at(EXPORTED_DATABASE);
   for (let index: u32 = 0; index < <u32>DATABASE_COUNT; index++) {
@@ -160,10 +163,10 @@ function addSlot(record: usize): void {
     for (let line = bucketAt(record, i); line != 0; line = Bucket.next(line)) {
       for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
         const entry = Bucket.entry(line, ctz(taken));
-        memory.fill(KEY, 0, BYTES);
+        memory.fill(KEY, 0, DIGEST_BYTES);
         mix(KEY, Entry.key(entry), Entry.keyLength(entry));
         mixValue(KEY, entry);
-        add(ALL, KEY, BYTES);
+        add(ALL, KEY, DIGEST_BYTES);
       }
     }
   }
@@ -171,5 +174,5 @@ function addSlot(record: usize): void {
 
 function publish(digest: usize): void {
   store<u32>(STATE_RESULT_PTR, <u32>digest);
-  store<u32>(STATE_RESULT_LENGTH, BYTES);
+  store<u32>(STATE_RESULT_LENGTH, DIGEST_BYTES);
 }

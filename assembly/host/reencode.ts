@@ -14,8 +14,12 @@ import {
   SLOT_COUNT,
   STATE_DB,
   STATE_SET_MAX_VALUE,
+  TYPE_EXTENDED,
   TYPE_HASH,
+  TYPE_LIST,
   TYPE_SET,
+  TYPE_STREAM,
+  TYPE_STRING,
   TYPE_ZSET,
 } from "../abi";
 import { NEVER } from "../base/fieldtime";
@@ -25,15 +29,15 @@ import { elementSize, integerSize } from "../formats/listpackelement";
 import { NO_TIME_BYTES } from "../formats/listpackex";
 import { fitsListpack, recordBytesFor, tableFrom } from "../hash/convert";
 import { countFields, isSmallPair } from "../hash/value";
-import { free, roundUp, sizeOf } from "../heap/heap";
+import { roundUp, sizeOf } from "../heap/heap";
 import { Database } from "../keyspace/database";
 import { FieldSchedule } from "../keyspace/fieldschedule";
 import { isBeingSerialised } from "../keyspace/pins";
 import { find, movedFound } from "../keyspace/slottable";
 import { Element } from "../kinds/element";
-import { beginElements, externalBytes, isInlineValue, nextElement, releaseRecord } from "../kinds/kind";
+import { beginElements, externalBytes, freeEntry, isInlineValue, nextElement } from "../kinds/kind";
 import { TimedHash } from "../kinds/timedhash";
-import { built, resumeBuild, siblingOf, trimBuilt } from "../rdb/builder";
+import { built, resumeBuild, siblingOf, siblingWithRecord, trimBuilt } from "../rdb/builder";
 import { addNewField, markAsTriples } from "../rdb/hash/builder";
 import { fitsPacked, packedCopy } from "../rdb/zsetbuilder";
 import { copySet, maxMembers } from "../set/add";
@@ -42,7 +46,7 @@ import { hasOnlyIntegers } from "../set/walk";
 import { Bucket, LINE, bucketAt } from "../table/bucket";
 import { INDEX_BYTES } from "../table/deadlines";
 import { Entry, entrySize } from "../table/entry";
-import { TABLE_RECORD, TableRecord } from "../table/record";
+import { TableRecord } from "../table/record";
 import { recordFrom } from "../zset/change";
 import { Pack } from "../zset/pack";
 import { ZSET_RECORD } from "../zset/zset";
@@ -65,13 +69,31 @@ function shrinkSlot(slot: u32): void {
   const record = Database.slot(Database.selected(), slot);
   for (let bucket: u32 = 0; bucket < TableRecord.buckets(record); bucket++) {
     for (let line = bucketAt(record, bucket); line != 0; line = Bucket.next(line)) {
-      for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
-        const entry = Bucket.entry(line, ctz(taken));
-        if (Entry.type(entry) == TYPE_HASH) keepSmaller(slot, entry, otherHash(entry));
-        else if (Entry.type(entry) == TYPE_ZSET) keepSmaller(slot, entry, otherZset(entry));
-        else if (Entry.type(entry) == TYPE_SET) shrinkSet(slot, entry);
-      }
+      for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1)
+        shrinkValue(slot, Bucket.entry(line, ctz(taken)));
     }
+  }
+}
+
+function shrinkValue(slot: u32, entry: usize): void {
+  switch (Entry.type(entry)) {
+    case TYPE_HASH:
+      keepSmaller(slot, entry, otherHash(entry));
+      break;
+    case TYPE_ZSET:
+      keepSmaller(slot, entry, otherZset(entry));
+      break;
+    case TYPE_SET:
+      shrinkSet(slot, entry);
+      break;
+    // These types have no choice of encodings.
+    case TYPE_STRING:
+    case TYPE_LIST:
+    case TYPE_STREAM:
+    case TYPE_EXTENDED:
+      break;
+    default:
+      unreachable();
   }
 }
 
@@ -97,11 +119,6 @@ function totalBytes(entry: usize): f64 {
   return externalBytes(entry, 0) + sizeOf(entry);
 }
 
-function freeEntry(entry: usize): void {
-  if (!isInlineValue(entry)) assert(releaseRecord(Entry.type(entry), Entry.value(entry), u32.MAX_VALUE));
-  free(entry);
-}
-
 /** Returns true if a listpack leaves so much of its block unused that a hashtable may be smaller. */
 function hasSlack(entry: usize, count: u32): bool {
   return sizeOf(entry) > sizeWith(entry, Entry.valueLength(entry)) + LINE + count * TABLE_OVERHEAD_BYTES;
@@ -111,20 +128,11 @@ function sizeWith(entry: usize, valueLength: u32): u32 {
   return entrySize(Entry.keyLength(entry), valueLength, Entry.expires(entry));
 }
 
-/** Returns a copy of an entry with the given record as its value. Returns 0 and frees the record on failure. */
-function withRecord(entry: usize, record: usize, recordBytes: u32, valueLength: u32): usize {
-  if (record == 0) return 0;
-  const copy = siblingOf(entry, ENCODING_RECORD, valueLength, valueLength);
-  if (copy == 0) assert(releaseRecord(Entry.type(entry), record, u32.MAX_VALUE));
-  else memory.copy(Entry.value(copy), record, recordBytes);
-  return copy;
-}
-
 /** Returns a copy in the other encoding, or 0 if that is not allowed or cannot be smaller. */
 function otherHash(entry: usize): usize {
   if (!isInlineValue(entry)) return mayPackHash(entry) ? packedHash(entry) : 0;
   if (!hasSlack(entry, countFields(entry))) return 0;
-  return withRecord(entry, tableFrom(entry), TABLE_RECORD, recordBytesFor(entry));
+  return siblingWithRecord(entry, tableFrom(entry), recordBytesFor(entry));
 }
 
 function mayPackHash(entry: usize): bool {
@@ -163,9 +171,7 @@ function packedHash(entry: usize): usize {
 function otherZset(entry: usize): usize {
   const value = Entry.value(entry);
   if (!isInlineValue(entry)) return fitsPacked(value) && !hasNegativeZero(entry) ? packedCopy(entry) : 0;
-  return hasSlack(entry, Pack.count(value))
-    ? withRecord(entry, recordFrom(value), ZSET_RECORD, ZSET_RECORD)
-    : 0;
+  return hasSlack(entry, Pack.count(value)) ? siblingWithRecord(entry, recordFrom(value), ZSET_RECORD) : 0;
 }
 
 /** A listpack stores the score -0 as 0. */

@@ -7,9 +7,9 @@ import {
   ENCODING_INT,
   ENCODING_RECORD,
   SLOT_COUNT,
-  TYPE_LIST,
   TYPE_SET,
-  TYPE_STREAM,
+  TYPE_HASH,
+  TYPE_ZSET,
 } from "../abi";
 import { slotOf } from "../base/crc16";
 import { CLASS_CAPACITY, CLASS_SIZE, USED, classes, sizeOf } from "../heap/heap";
@@ -19,9 +19,10 @@ import { find } from "../keyspace/slottable";
 import { Bucket, bucketAt } from "../table/bucket";
 import { chainLength } from "../table/chain";
 import { Entry, isString } from "../table/entry";
-import { copySet, freeSet } from "../set/add";
+import { copySet } from "../set/add";
 import { SetValue } from "../set/value";
 import { TableRecord } from "../table/record";
+import { freeEntry } from "../kinds/kind";
 
 const WORD: u32 = 4;
 /** Result of `heapStats`: four summary words, then four words for each of up to 128 size classes. */
@@ -101,9 +102,10 @@ export function valueTableStats(key: usize, length: u32): bool {
   const isEmulated = stored != 0 && Entry.type(stored) == TYPE_SET && SetValue.emulatesTable(stored);
   const entry = isEmulated ? copySet(stored, ENCODING_RECORD) : stored;
   if (entry == 0 || Entry.encoding(entry) != ENCODING_RECORD) return false;
-  if (Entry.type(entry) == TYPE_LIST || Entry.type(entry) == TYPE_STREAM) return false;
+  const type = Entry.type(entry);
+  if (type != TYPE_SET && type != TYPE_HASH && type != TYPE_ZSET) return false;
   addTable(Entry.value(entry));
-  if (isEmulated) freeSet(entry);
+  if (isEmulated) freeEntry(entry);
   publish(TABLES, 32);
   return true;
 }

@@ -3,6 +3,7 @@ import {
   EVENT_PERSIST,
   REFUSED_OUT_OF_MEMORY,
   STATE_NOW_MS,
+  TYPE_EXTENDED,
   TYPE_HASH,
   TYPE_LIST,
   TYPE_SET,
@@ -16,7 +17,8 @@ import { Database } from "../keyspace/database";
 import { Entry } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupCounted, lookupWrite } from "../keyspace/expiry";
-import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger, replySimple } from "../wire/reply";
+import { Extended } from "../kinds/extended";
 
 /** DBSIZE */
 export function dbsize(): i32 {
@@ -29,24 +31,29 @@ export function dbsize(): i32 {
 export function type(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupCounted(Args.slot(), Args.ptr(1), Args.length(1));
-  // Write the type name directly. The constants are ASCII text packed into little-endian words.
-  let end = Reply.end();
-  const kind = entry == 0 ? 0 : Entry.type(entry);
-  store<u8>(end++, 0x2b);
-  if (kind == TYPE_STRING) end = word(end, 0x676e69727473, 6);
-  else if (kind == TYPE_LIST) end = word(end, 0x7473696c, 4);
-  else if (kind == TYPE_SET) end = word(end, 0x746573, 3);
-  else if (kind == TYPE_ZSET) end = word(end, 0x7465737a, 4);
-  else if (kind == TYPE_HASH) end = word(end, 0x68736168, 4);
-  else if (kind == TYPE_STREAM) end = word(end, 0x6d6165727473, 6);
-  else end = word(end, 0x656e6f6e, 4);
-  Reply.setEnd(word(end, 0x0a0d, 2));
+  replySimple(entry == 0 ? "none" : typeNameOf(entry));
   return 0;
 }
 
-function word(at: usize, text: u64, length: u32): usize {
-  store<u64>(at, text);
-  return at + length;
+function typeNameOf(entry: usize): string {
+  switch (Entry.type(entry)) {
+    case TYPE_STRING:
+      return "string";
+    case TYPE_LIST:
+      return "list";
+    case TYPE_SET:
+      return "set";
+    case TYPE_ZSET:
+      return "zset";
+    case TYPE_HASH:
+      return "hash";
+    case TYPE_STREAM:
+      return "stream";
+    case TYPE_EXTENDED:
+      return Extended.kind(Entry.value(entry)).name;
+    default:
+      return unreachable();
+  }
 }
 
 /** TTL key */

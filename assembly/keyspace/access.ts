@@ -24,7 +24,7 @@ import { lookup, lookupPeek, lookupForDelete, lookupInspected, lookupRead, looku
 import { frequencyOf } from "../table/frequency";
 import { free, sizeOf } from "../heap/heap";
 import { dispose } from "./lazyfree";
-import { externalBytes, reportedEncoding } from "../kinds/kind";
+import { externalBytes, reportedEncoding, reportedType } from "../kinds/kind";
 import { DIGITS, storePlain, storeString, stringEncodingOf } from "./stringvalue";
 import { find, foundHash, insert, removeFound, replaceFound, reshapeFound, unlinkFound } from "./slottable";
 import { FieldSchedule } from "./fieldschedule";
@@ -38,21 +38,21 @@ export function lookupByMode(key: usize, length: u32, mode: u32): usize {
   return mode == LOOKUP_COUNTED ? lookupInspected(slot, key, length) : lookup(slot, key, length);
 }
 
-/** Returns the key's TYPE_ constant, or TYPE_NONE if the key does not exist. */
+/** Returns the key's `reportedType`, or TYPE_NONE if the key does not exist. */
 export function typeOf(key: usize, length: u32, mode: u32): u32 {
   const entry = lookupByMode(key, length, mode);
-  return entry == 0 ? TYPE_NONE : Entry.type(entry);
+  return entry == 0 ? TYPE_NONE : reportedType(entry);
 }
 
 /**
- * Returns the key's TYPE_ constant + 8 * the ENCODING_ constant that OBJECT ENCODING reports, or 0 if the key
- * does not exist.
+ * Returns the key's `reportedType` + 256 * the ENCODING_ constant that OBJECT ENCODING reports, or 0 if the
+ * key does not exist.
  */
 export function typeAndEncodingOf(key: usize, length: u32, mode: u32): u32 {
   const entry = lookupByMode(key, length, mode);
   return entry == 0
     ? 0
-    : Entry.type(entry) | ((isString(entry) ? stringEncodingOf(entry) : reportedEncoding(entry)) << 3);
+    : reportedType(entry) | ((isString(entry) ? stringEncodingOf(entry) : reportedEncoding(entry)) << 8);
 }
 
 /**

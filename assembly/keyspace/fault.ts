@@ -8,6 +8,7 @@ import { ENTRIES, Element } from "../table/element";
 import { Entry } from "../table/entry";
 import { hashOf } from "../base/siphash";
 import { TableRecord } from "../table/record";
+import { reportedType } from "../kinds/kind";
 
 /**
  * Address of the last word of the 32-bit address space. A load at an offset of 8 from here is always out of
@@ -39,7 +40,7 @@ export function inspect(slot: u32, key: usize, length: u32): u32 {
     for (let matches = Bucket.matches(line, Bucket.tagOf(hash)); matches != 0; matches &= matches - 1) {
       const entry = Cell.element(Cell.of(line, ctz(matches)));
       if (Element.hasKey(entry, key, length, ENTRIES))
-        return Entry.type(entry) | ((<u32>Entry.encoding(entry)) << 3);
+        return reportedType(entry) | (Entry.encoding(entry) << 8);
     }
     line = Bucket.next(line);
   }

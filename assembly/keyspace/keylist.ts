@@ -4,6 +4,7 @@ import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { Entry } from "../table/entry";
 import { allocBuffer, resizeBuffer } from "../heap/buffers";
 import { free, sizeOf } from "../heap/heap";
+import { reportedType } from "../kinds/kind";
 
 const TRIPLE: u32 = 12;
 const MAX_RETAINED_CAPACITY: u32 = 65536;
@@ -23,7 +24,7 @@ export function beginList(keptBytes: u32 = MAX_RETAINED_CAPACITY): void {
  * Appends the key of a keyspace entry (table/entry.ts). `type` overrides the reported type. Returns false if
  * out of memory.
  */
-export function addToList(entry: usize, type: u32 = Entry.type(entry)): bool {
+export function addToList(entry: usize, type: u32 = reportedType(entry)): bool {
   if (list == 0) {
     list = allocBuffer(1024);
     if (list == 0) return false;

@@ -24,6 +24,7 @@ import { isCheapToFree, isInlineValue, releaseRecord } from "../kinds/kind";
 import { deferFreeIfPinned, pinCount } from "./pins";
 import { releaseChain, releaseElements } from "../table/release";
 import { TABLE_RECORD, TableRecord } from "../table/record";
+import { MAX_RECORD_BYTES } from "../kinds/extended";
 
 /** Values with at most this many elements are freed immediately. Redis uses the same threshold. */
 const LAZYFREE_THRESHOLD: u32 = 64;
@@ -34,7 +35,7 @@ const NODE_HEAD: usize = 8;
  * Working copy of the value or table header being freed. The copy is needed because freeing may release the
  * block that contains the original. The buffer is large enough for any header.
  */
-const CURRENT_RECORD: usize = memory.data(96);
+const CURRENT_RECORD: usize = memory.data(MAX_RECORD_BYTES);
 
 const NEXT_DIRECTORY: usize = 12;
 const NEXT_SLOT: usize = 28;

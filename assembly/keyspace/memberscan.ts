@@ -151,6 +151,7 @@ function appendItem(item: usize, type: u32): bool {
   if (!Scan.append(Item.key(item), Item.keyLength(item))) return false;
   if (!withValues) return true;
   if (type == TYPE_HASH) return Scan.append(Item.value(item), Item.valueLength(item));
+  if (type != TYPE_ZSET) unreachable();
   // Redis 8 also uses the notation of 7.0 here.
   return Scan.append(SCORE, renderDouble(Item.score(item), SCORE));
 }

@@ -1,7 +1,7 @@
 // Iterates, frees, copies, measures and defragments hash-table-encoded hashes and sets. kind.ts documents
 // these operations. A `record` is the header of a hash table. An "item" is the heap block of one member, or
 // of one field and its value.
-import { TYPE_HASH, TYPE_ZSET } from "../abi";
+import { TYPE_HASH, TYPE_SET, TYPE_ZSET } from "../abi";
 import { alloc, free } from "../heap/heap";
 import { Page } from "../heap/pages";
 import { isLarge, noteOwner } from "../heap/slide";
@@ -77,6 +77,8 @@ export function copyItem(item: usize, to: usize, type: u32, padding: u32 = 0): u
   } else if (type == TYPE_HASH) {
     const value = Item.valueLength(item);
     payload = Length.size(value) + value;
+  } else if (type != TYPE_SET) {
+    unreachable();
   }
   const size = itemSize(length, payload);
   const fresh = alloc(size + padding);

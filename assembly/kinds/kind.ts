@@ -7,10 +7,14 @@
 //             zset.ts       a large sorted set
 //             quicklist.ts  a list that is too large to be inline
 //             stream.ts     a stream of any size (stream entries have their own iterator)
+//             extended.ts   any other data type, through its descriptor (no iterator)
+//
+// In all code that several types share, a branch on a type or an encoding names every case and traps on any
+// other. A default would treat one structure as another, and corrupt memory.
 //
 // A key's "entry" is the heap block that contains the key. An inline value, like a string, is stored entirely
-// in the entry. For an external value, the entry contains only a header, called the value's "record". Except
-// for streams, the record has the element count at the offset defined in table/record.ts.
+// in the entry. For an external value, the entry contains only a header, called the value's "record". The
+// record of a list, set, sorted set or hash has the element count at the offset defined in table/record.ts.
 import {
   ENCODING_LISTPACK,
   ENCODING_RECORD,
@@ -19,6 +23,9 @@ import {
   TYPE_STREAM,
   TYPE_ZSET,
   ENCODING_LISTPACK_EX,
+  ENCODING_INTSET,
+  TYPE_EXTENDED,
+  TYPE_HASH,
 } from "../abi";
 import { Entry } from "../table/entry";
 import { TableRecord } from "../table/record";
@@ -32,6 +39,8 @@ import { ListpackKind } from "./listpack";
 import { ZsetKind } from "./zset";
 import { NEVER } from "../base/fieldtime";
 import { Element } from "./element";
+import { free } from "../heap/heap";
+import { Extended } from "./extended";
 
 /** Type and encoding of the value being iterated. */
 let type: u32 = 0;
@@ -51,20 +60,31 @@ export function beginElements(entry: usize): void {
   encoding = Entry.encoding(entry);
   Element.expireAtMs = NEVER;
   if (encoding == ENCODING_LISTPACK || encoding == ENCODING_LISTPACK_EX) ListpackKind.begin(value);
-  else if (encoding != ENCODING_RECORD) IntsetKind.begin(value);
+  else if (encoding == ENCODING_INTSET) IntsetKind.begin(value);
+  else if (encoding != ENCODING_RECORD) unreachable();
   else if (type == TYPE_LIST) QuicklistKind.begin(value);
   else if (type == TYPE_ZSET) ZsetKind.begin(value);
-  else HashtableKind.begin(value);
+  else if (type == TYPE_SET || type == TYPE_HASH) HashtableKind.begin(value);
+  else unreachable();
 }
 
 /** Loads the next element into `Element`. Returns false at the end. */
 export function nextElement(): bool {
   if (encoding == ENCODING_LISTPACK) return ListpackKind.next(type);
   if (encoding == ENCODING_LISTPACK_EX) return ListpackKind.nextTriple();
-  if (encoding != ENCODING_RECORD) return IntsetKind.next();
+  if (encoding == ENCODING_INTSET) return IntsetKind.next();
   if (type == TYPE_LIST) return QuicklistKind.next();
   if (type == TYPE_ZSET) return ZsetKind.next();
-  return HashtableKind.next(type);
+  if (type == TYPE_SET || type == TYPE_HASH) return HashtableKind.next(type);
+  return unreachable();
+}
+
+/**
+ * Returns the type that the host sees: the TYPE_ constant, plus the index of the kind for an extended value.
+ */
+export function reportedType(entry: usize): u32 {
+  const valueType = Entry.type(entry);
+  return valueType == TYPE_EXTENDED ? valueType + Extended.kindIndex(Entry.value(entry)) : valueType;
 }
 
 /**
@@ -87,9 +107,19 @@ export function isInlineValue(entry: usize): bool {
 
 /** Returns true if an external value is small enough to free synchronously. */
 export function isCheapToFree(valueType: u32, record: usize, limit: u32): bool {
-  return valueType == TYPE_STREAM
-    ? StreamKind.isCheapToFree(record, limit)
-    : TableRecord.count(record) <= limit;
+  switch (valueType) {
+    case TYPE_LIST:
+    case TYPE_SET:
+    case TYPE_HASH:
+    case TYPE_ZSET:
+      return TableRecord.count(record) <= limit;
+    case TYPE_STREAM:
+      return StreamKind.isCheapToFree(record, limit);
+    case TYPE_EXTENDED:
+      return Extended.blocks(record) <= limit;
+    default:
+      return unreachable();
+  }
 }
 
 /**
@@ -97,10 +127,27 @@ export function isCheapToFree(valueType: u32, record: usize, limit: u32): bool {
  * allocate, because it also runs when memory is full.
  */
 export function releaseRecord(valueType: u32, record: usize, budget: u32): bool {
-  if (valueType == TYPE_LIST) return QuicklistKind.release(record, budget);
-  if (valueType == TYPE_ZSET) return ZsetKind.release(record, budget);
-  if (valueType == TYPE_STREAM) return StreamKind.release(record, budget);
-  return HashtableKind.release(record, budget);
+  switch (valueType) {
+    case TYPE_LIST:
+      return QuicklistKind.release(record, budget);
+    case TYPE_SET:
+    case TYPE_HASH:
+      return HashtableKind.release(record, budget);
+    case TYPE_ZSET:
+      return ZsetKind.release(record, budget);
+    case TYPE_STREAM:
+      return StreamKind.release(record, budget);
+    case TYPE_EXTENDED:
+      return Extended.kind(record).release(Extended.record(record), budget);
+    default:
+      return unreachable();
+  }
+}
+
+/** Frees an entry that is outside the keyspace, and its whole value at once. */
+export function freeEntry(entry: usize): void {
+  if (!isInlineValue(entry)) assert(releaseRecord(Entry.type(entry), Entry.value(entry), u32.MAX_VALUE));
+  free(entry);
 }
 
 /**
@@ -110,10 +157,22 @@ export function releaseRecord(valueType: u32, record: usize, budget: u32): bool 
 export function copyRecord(entry: usize, to: usize): bool {
   const valueType = Entry.type(entry);
   const record = Entry.value(entry);
-  if (valueType == TYPE_LIST) return QuicklistKind.copy(record, to);
-  if (valueType == TYPE_ZSET) return ZsetKind.copy(record, to);
-  if (valueType == TYPE_STREAM) return StreamKind.copy(record, to);
-  return HashtableKind.copy(record, to, valueType);
+  switch (valueType) {
+    case TYPE_LIST:
+      return QuicklistKind.copy(record, to);
+    case TYPE_SET:
+    case TYPE_HASH:
+      return HashtableKind.copy(record, to, valueType);
+    case TYPE_ZSET:
+      return ZsetKind.copy(record, to);
+    case TYPE_STREAM:
+      return StreamKind.copy(record, to);
+    case TYPE_EXTENDED:
+      Extended.init(to, Extended.kind(record));
+      return Extended.kind(record).copy(Extended.record(record), Extended.record(to));
+    default:
+      return unreachable();
+  }
 }
 
 /**
@@ -124,10 +183,21 @@ export function externalBytes(entry: usize, samples: u32): f64 {
   if (isInlineValue(entry)) return 0;
   const valueType = Entry.type(entry);
   const record = Entry.value(entry);
-  if (valueType == TYPE_LIST) return QuicklistKind.bytes(record, samples);
-  if (valueType == TYPE_ZSET) return ZsetKind.bytes(record, samples);
-  if (valueType == TYPE_STREAM) return StreamKind.bytes(record, samples);
-  return HashtableKind.bytes(record, samples);
+  switch (valueType) {
+    case TYPE_LIST:
+      return QuicklistKind.bytes(record, samples);
+    case TYPE_SET:
+    case TYPE_HASH:
+      return HashtableKind.bytes(record, samples);
+    case TYPE_ZSET:
+      return ZsetKind.bytes(record, samples);
+    case TYPE_STREAM:
+      return StreamKind.bytes(record, samples);
+    case TYPE_EXTENDED:
+      return Extended.kind(record).bytes(Extended.record(record), samples);
+    default:
+      return unreachable();
+  }
 }
 
 /**
@@ -139,8 +209,19 @@ export function externalBytes(entry: usize, samples: u32): f64 {
 export function relocateRecord(entry: usize, from: u32): u32 {
   const valueType = Entry.type(entry);
   const record = Entry.value(entry);
-  if (valueType == TYPE_LIST) return QuicklistKind.relocate(record, from);
-  if (valueType == TYPE_ZSET) return ZsetKind.relocate(record, from);
-  if (valueType == TYPE_STREAM) return StreamKind.relocate(record, from);
-  return HashtableKind.relocate(record, from);
+  switch (valueType) {
+    case TYPE_LIST:
+      return QuicklistKind.relocate(record, from);
+    case TYPE_SET:
+    case TYPE_HASH:
+      return HashtableKind.relocate(record, from);
+    case TYPE_ZSET:
+      return ZsetKind.relocate(record, from);
+    case TYPE_STREAM:
+      return StreamKind.relocate(record, from);
+    case TYPE_EXTENDED:
+      return Extended.kind(record).relocate(Extended.record(record), from);
+    default:
+      return unreachable();
+  }
 }

@@ -82,7 +82,7 @@ function readItems(count: u32): u32 {
 
 function hasBigTable(entry: usize): bool {
   const type = Entry.type(entry);
-  // Lists and streams also use ENCODING_RECORD, but have no hashtable.
+  // Other types also use ENCODING_RECORD, but have no hashtable.
   if (type != TYPE_HASH && type != TYPE_SET && type != TYPE_ZSET) return false;
   if (Entry.encoding(entry) != ENCODING_RECORD) return false;
   return isBigTable(Entry.value(entry));

@@ -106,7 +106,9 @@ function beginCommand(type: u32, key: usize, keyLength: u32): void {
 function commandNameOf(type: u32): string {
   if (type == RDB_TYPE_HASH) return "HSET";
   if (type == RDB_TYPE_SET) return "SADD";
-  return type == RDB_TYPE_ZSET_2 ? "ZADD" : "RPUSH";
+  if (type == RDB_TYPE_ZSET_2) return "ZADD";
+  if (type == RDB_TYPE_LIST_QUICKLIST_2) return "RPUSH";
+  return unreachable();
 }
 
 /** Writes the array header directly before the arguments, and returns its offset in the buffer. */
@@ -132,6 +134,7 @@ function addElement(type: u32): bool {
   const length = textLength;
   if (type == RDB_TYPE_SET) return add(ptr, length);
   if (type == RDB_TYPE_HASH) return readString(1) && addPair(ptr, length, textPtr, textLength);
+  if (type != RDB_TYPE_ZSET_2) unreachable();
   return readDouble() && addPair(DIGITS, renderDouble(doubleRead, DIGITS), ptr, length);
 }
 

@@ -8,10 +8,11 @@
 //
 // Builder functions return true on success. On failure they set `buildError`. The value can then still be
 // freed, even if it contains a partial element.
-import { REFUSED_OUT_OF_MEMORY } from "../abi";
+import { ENCODING_RECORD, REFUSED_OUT_OF_MEMORY } from "../abi";
 import { Entry, createEntry, entrySize, canHoldValue } from "../table/entry";
 import { free, roundUp, sizeOf } from "../heap/heap";
 import { RDB_PAYLOAD_DAMAGED } from "./format";
+import { releaseRecord } from "../kinds/kind";
 
 /** The entry under construction. */
 export let built: usize = 0;
@@ -42,6 +43,26 @@ export function siblingOf(entry: usize, encoding: u32, length: u32, capacity: u3
   const expireAtMs = Entry.expires(entry) ? Entry.expireAt(entry) : 0;
   const type = Entry.type(entry);
   return createEntry(Entry.key(entry), Entry.keyLength(entry), type, encoding, length, capacity, expireAtMs);
+}
+
+/**
+ * Like `siblingOf`, with a copy of a record as the value. Returns 0 if `record` is 0 or if out of memory, and
+ * then frees the record's blocks.
+ */
+export function siblingWithRecord(entry: usize, record: usize, length: u32): usize {
+  if (record == 0) return 0;
+  const fresh = siblingOf(entry, ENCODING_RECORD, length, length);
+  if (fresh == 0) assert(releaseRecord(Entry.type(entry), record, u32.MAX_VALUE));
+  else memory.copy(Entry.value(fresh), record, length);
+  return fresh;
+}
+
+/** Replaces an inline value with a record, as in `siblingWithRecord`. */
+export function convertToRecord(record: usize, length: u32): bool {
+  const fresh = siblingWithRecord(built, record, length);
+  if (fresh == 0) return failOutOfMemory();
+  replaceBuilt(fresh);
+  return true;
 }
 
 /**

@@ -8,9 +8,19 @@
 //
 //   dump state (80 bytes plus the key):
 //     | database u32 | slot u32 | key length u32 | started u8 | compression u8 | type u8 | encoding u8 |
-//     | value length u32 | elements u32 | buckets u32 | RDB version u16 | RDB type u16 | CRC-64 u64 |
+//     | value length u32 | extent u64 | RDB version u16 | RDB type u16 | CRC-64 u64 |
 //     | cursor, 40 bytes | key bytes |
-import { REFUSED_OUT_OF_MEMORY, STATE_DB, STATE_RESULT_PTR, TYPE_LIST } from "../abi";
+import {
+  REFUSED_OUT_OF_MEMORY,
+  STATE_DB,
+  STATE_RESULT_PTR,
+  TYPE_EXTENDED,
+  TYPE_HASH,
+  TYPE_LIST,
+  TYPE_SET,
+  TYPE_STREAM,
+  TYPE_ZSET,
+} from "../abi";
 import { Bytes } from "../base/bytes";
 import { Cell, Chain } from "../table/chain";
 import { crc64 } from "../base/crc64";
@@ -37,6 +47,7 @@ import {
 } from "./write";
 import { TableRecord } from "../table/record";
 import { countDump } from "../keyspace/pins";
+import { Extended } from "../kinds/extended";
 
 /** Approximate payload size up to which a value is written in one call. */
 const SMALL_BYTES: u32 = 16384;
@@ -121,35 +132,39 @@ abstract class Shape {
     store<u8>(dump, <u8>Entry.type(entry), 14);
     store<u8>(dump, <u8>Entry.encoding(entry), 15);
     store<u32>(dump, Entry.valueLength(entry), 16);
-    store<u32>(dump, elementsOf(entry), 20);
-    store<u32>(dump, bucketsOf(entry), 24);
+    store<u64>(dump, extentOf(entry), 20);
   }
   static matches(dump: usize, entry: usize): bool {
     return (
       load<u8>(dump, 14) == <u8>Entry.type(entry) &&
       load<u8>(dump, 15) == <u8>Entry.encoding(entry) &&
       load<u32>(dump, 16) == Entry.valueLength(entry) &&
-      load<u32>(dump, 20) == elementsOf(entry) &&
-      load<u32>(dump, 24) == bucketsOf(entry)
+      load<u64>(dump, 20) == extentOf(entry)
     );
   }
 }
 
 /**
- * Returns the element count of a large value (for a stream, its number of listpacks), or 0 for a value that
- * is stored entirely in its entry.
+ * Returns two numbers that describe the part of a value outside its entry. They serve only to detect a
+ * change.
  */
-function elementsOf(entry: usize): u32 {
-  return isInlineValue(entry) ? 0 : TableRecord.count(Entry.value(entry));
-}
-
-/**
- * Returns the bucket count of a hashtable value, or 0 for a list or for a value that is stored entirely in
- * its entry. A stream has no buckets, so the result is the header field at the same offset. That is harmless,
- * because the result is only used to detect a change.
- */
-function bucketsOf(entry: usize): u32 {
-  return isInlineValue(entry) || Entry.type(entry) == TYPE_LIST ? 0 : TableRecord.buckets(Entry.value(entry));
+function extentOf(entry: usize): u64 {
+  if (isInlineValue(entry)) return 0;
+  const value = Entry.value(entry);
+  switch (Entry.type(entry)) {
+    case TYPE_LIST:
+      return TableRecord.count(value);
+    // At the same offsets, a stream has its number of listpacks and another field of its header.
+    case TYPE_SET:
+    case TYPE_HASH:
+    case TYPE_ZSET:
+    case TYPE_STREAM:
+      return ((<u64>TableRecord.buckets(value)) << 32) | TableRecord.count(value);
+    case TYPE_EXTENDED:
+      return ((<u64>Extended.identity(value)) << 32) | Extended.blocks(value);
+    default:
+      return unreachable();
+  }
 }
 
 /**

@@ -15,6 +15,9 @@ import {
   TYPE_STRING,
   TYPE_ZSET,
   ENCODING_LISTPACK_EX,
+  ENCODING_RECORD,
+  TYPE_EXTENDED,
+  TYPE_SET,
 } from "../abi";
 import { parseDouble, parsedDouble } from "../base/double";
 import { built, buildError, fillBuilt, failCorrupt } from "./builder";
@@ -207,22 +210,49 @@ function takeZiplist(ptr: usize, bytes: u32): bool {
 
 function addPair(first: usize, length: u32, second: usize, secondLength: u32): bool {
   if (Entry.type(built) == TYPE_HASH) return addField(first, length, second, secondLength);
+  if (Entry.type(built) != TYPE_ZSET) unreachable();
   return parseDouble(second, secondLength) ? addScored(first, length, parsedDouble) : failCorrupt();
 }
 
 /** Returns true if the value under construction is an empty collection, which must not be stored. */
 export function isBuiltEmpty(): bool {
-  // An empty stream is valid: it still has its last ID and its groups.
-  if (Entry.type(built) == TYPE_STRING || Entry.type(built) == TYPE_STREAM) return false;
-  const value = Entry.value(built);
-  const encoding = Entry.encoding(built);
+  switch (Entry.type(built)) {
+    case TYPE_LIST:
+    case TYPE_SET:
+    case TYPE_HASH:
+    case TYPE_ZSET:
+      return hasNoElements(Entry.value(built), Entry.encoding(built));
+    // An empty stream is valid: it still has its last ID and its groups.
+    case TYPE_STRING:
+    case TYPE_STREAM:
+    case TYPE_EXTENDED:
+      return false;
+    default:
+      return unreachable();
+  }
+}
+
+function hasNoElements(value: usize, encoding: u32): bool {
   if (encoding == ENCODING_LISTPACK || encoding == ENCODING_LISTPACK_EX) return Listpack.isEmpty(value);
   if (encoding == ENCODING_INTSET) return Intset.count(value) == 0;
-  return TableRecord.count(value) == 0;
+  if (encoding == ENCODING_RECORD) return TableRecord.count(value) == 0;
+  return unreachable();
 }
 
 /** Converts a completed value to the encoding that suits its size. */
 export function convertBuilt(): bool {
-  if (Entry.type(built) == TYPE_HASH) return convertHashIfLarge();
-  return Entry.type(built) != TYPE_ZSET || packScored();
+  switch (Entry.type(built)) {
+    case TYPE_HASH:
+      return convertHashIfLarge();
+    case TYPE_ZSET:
+      return packScored();
+    case TYPE_STRING:
+    case TYPE_LIST:
+    case TYPE_SET:
+    case TYPE_STREAM:
+    case TYPE_EXTENDED:
+      return true;
+    default:
+      return unreachable();
+  }
 }

@@ -90,6 +90,13 @@ export const RDB_TYPE_HASH_VALKEY = RDB_VALKEY_TYPE_BIT | 22;
 /** Valkey's opcode 243: the name and the slot ranges of an atomic slot import that is in progress. */
 export const RDB_SLOT_IMPORT = RDB_VALKEY_TYPE_BIT | 243;
 
+// Opcodes of the fields of a module's data.
+export const RDB_MODULE_END = 0;
+export const RDB_MODULE_INTEGER = 2;
+export const RDB_MODULE_FLOAT = 3;
+export const RDB_MODULE_DOUBLE = 4;
+export const RDB_MODULE_TEXT = 5;
+
 /** The node's string is a single element. */
 export const RDB_NODE_PLAIN = 1;
 /** The node's string is a listpack. */

@@ -4,7 +4,7 @@
 //
 //   load state (68 bytes):
 //     | entry u32 | RDB type u16 | counted u8 | kept u8 | left u64 | read u32 | written u32 |
-//     | stream load state, 40 bytes (stream/builder.ts) | next open value u32 |
+//     | state of stream/builder.ts or module/in.ts, 40 bytes | next open value u32 |
 //
 //     entry:    the heap block with the key and the value under construction
 //     kept:     0 if the value is only validated
@@ -25,6 +25,7 @@ import {
   STATE_RESULT_LENGTH,
   STATE_RESULT_NUMBER,
   STATE_RESULT_PTR,
+  TYPE_EXTENDED,
   TYPE_HASH,
   TYPE_LIST,
   TYPE_SET,
@@ -52,6 +53,7 @@ import {
   RDB_TYPE_LIST_QUICKLIST,
   RDB_TYPE_LIST_QUICKLIST_2,
   RDB_TYPE_LIST_ZIPLIST,
+  RDB_TYPE_MODULE,
   RDB_TYPE_SET,
   RDB_TYPE_SET_INTSET,
   RDB_TYPE_SET_LISTPACK,
@@ -76,10 +78,12 @@ import { Input, rawPacked, rawPtr, rawSize, readRaw } from "./read";
 import { STREAM_STATE_BYTES, isStreamWhole, readStreamPart } from "./stream/builder";
 import { WHOLE_TEXT } from "./text";
 import { hasFieldTimes, headCount, headTimeMs, readHead } from "./hash/in";
+import { Field } from "./module/field";
+import { readModulePart } from "./module/in";
 
 const EARLIEST_TIME: usize = 16;
-const STREAM_STATE: u32 = 24;
-const NEXT_OPEN: u32 = STREAM_STATE + STREAM_STATE_BYTES;
+const PART_STATE: u32 = 24;
+const NEXT_OPEN: u32 = PART_STATE + STREAM_STATE_BYTES;
 const VALUE_BYTES: u32 = NEXT_OPEN + 4;
 /** Head of the list of all load states. Compaction must find these values, which are not in the keyspace. */
 const FIRST_OPEN: usize = memory.data(4);
@@ -163,6 +167,8 @@ function typeOf(type: u32): u32 {
     case RDB_TYPE_STREAM_4:
     case RDB_TYPE_STREAM_5:
       return TYPE_STREAM;
+    case RDB_TYPE_MODULE:
+      return TYPE_EXTENDED;
     default:
       return hasFieldTimes(type) ? TYPE_HASH : 0;
   }
@@ -189,7 +195,7 @@ export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, 
   Value.setBuilt(value, entry);
   store<u32>(value, type, 4);
   store<u8>(value, <u8>isKept, 7);
-  memory.fill(value + STREAM_STATE, 0, STREAM_STATE_BYTES);
+  memory.fill(value + PART_STATE, 0, STREAM_STATE_BYTES);
   if (isBlob(type)) Value.setLeft(value, 1);
   store<u32>(STATE_RESULT_PTR, <u32>value);
   return 0;
@@ -208,6 +214,8 @@ function newBuilt(type: u32, key: usize, keyLength: u32, expireAtMs: f64): usize
     if (stream != 0) Stream.init(Entry.value(stream));
     return stream;
   }
+  if (type == TYPE_EXTENDED) return createEntry(key, keyLength, type, ENCODING_RAW, 0, 0, expireAtMs);
+  if (type != TYPE_LIST && type != TYPE_HASH) unreachable();
   const size = LISTPACK_EMPTY;
   const entry = createEntry(key, keyLength, type, ENCODING_LISTPACK, size, size, expireAtMs);
   if (entry != 0) emptyListpack(Entry.value(entry));
@@ -243,6 +251,7 @@ export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
  */
 function readNext(value: usize): bool {
   if (Entry.type(Value.built(value)) == TYPE_STREAM) return readNextStreamPart(value);
+  if (Value.type(value) == RDB_TYPE_MODULE) return readNextModulePart(value);
   if (!Value.isCounted(value)) {
     if (!readHead(Value.type(value))) return false;
     Value.setLeft(value, headCount);
@@ -262,8 +271,16 @@ function readNext(value: usize): bool {
 
 function readNextStreamPart(value: usize): bool {
   resumeBuild(Value.built(value));
-  if (!readStreamPart(value + STREAM_STATE, Value.type(value), Value.isKept(value))) return false;
-  if (isStreamWhole(value + STREAM_STATE)) Value.setLeft(value, 0);
+  if (!readStreamPart(value + PART_STATE, Value.type(value), Value.isKept(value))) return false;
+  if (isStreamWhole(value + PART_STATE)) Value.setLeft(value, 0);
+  return true;
+}
+
+function readNextModulePart(value: usize): bool {
+  resumeBuild(Value.built(value));
+  if (!readModulePart(value + PART_STATE, Value.isKept(value))) return false;
+  Value.setBuilt(value, built);
+  if (Field.isEnd()) Value.setLeft(value, 0);
   return true;
 }
 

@@ -7,11 +7,13 @@
 //   hash with field expiry     depends on the dialect                                  hash/out.ts
 //   sorted set                 count, then the members and scores                      scoredout.ts
 //   stream                     listpack count, the listpacks, metadata and groups      stream/out.ts
+//   extended                   module ID, then the kind's fields                       module/out.ts
 import {
   ENCODING_INT,
   ENCODING_INTSET,
   ENCODING_LISTPACK,
   ENCODING_RECORD,
+  TYPE_EXTENDED,
   TYPE_HASH,
   TYPE_LIST,
   TYPE_NONE,
@@ -28,6 +30,7 @@ import { countMembers } from "../table/members";
 import {
   RDB_NODE_PACKED,
   RDB_TYPE_LIST_QUICKLIST_2,
+  RDB_TYPE_MODULE,
   RDB_TYPE_SET,
   RDB_TYPE_SET_INTSET,
   RDB_TYPE_STRING,
@@ -45,6 +48,7 @@ import { TimesOut, TriplesOut, rdbTypeOfHash } from "./hash/out";
 import { TimedHash } from "../kinds/timedhash";
 import { countFields } from "../hash/value";
 import { INDEX_BYTES } from "../table/deadlines";
+import { ModuleOut } from "./module/out";
 
 /**
  * The value in progress: NOTHING, TEXT for a value written as one string, or the TYPE_ constant of a large
@@ -68,13 +72,19 @@ export function rdbTypeOf(entry: usize): u32 {
     case TYPE_LIST:
       return RDB_TYPE_LIST_QUICKLIST_2;
     case TYPE_SET:
-      return encoding == ENCODING_INTSET ? RDB_TYPE_SET_INTSET : RDB_TYPE_SET;
+      if (encoding == ENCODING_INTSET) return RDB_TYPE_SET_INTSET;
+      return encoding == ENCODING_LISTPACK || encoding == ENCODING_RECORD ? RDB_TYPE_SET : unreachable();
     case TYPE_HASH:
       return rdbTypeOfHash(entry);
     case TYPE_STREAM:
       return rdbTypeOfStream(Entry.value(entry));
+    case TYPE_ZSET:
+      if (encoding == ENCODING_LISTPACK) return RDB_TYPE_ZSET_LISTPACK;
+      return encoding == ENCODING_RECORD ? RDB_TYPE_ZSET_2 : unreachable();
+    case TYPE_EXTENDED:
+      return RDB_TYPE_MODULE;
     default:
-      return encoding == ENCODING_LISTPACK ? RDB_TYPE_ZSET_LISTPACK : RDB_TYPE_ZSET_2;
+      return unreachable();
   }
 }
 
@@ -101,14 +111,24 @@ export function writeValue(entry: usize): bool {
     return writeWhole(0);
   }
   writing = type;
-  if (type == TYPE_LIST) {
-    NodesOut.begin(value);
-    return writeCount(Quicklist.nodes(value));
+  switch (type) {
+    case TYPE_LIST:
+      NodesOut.begin(value);
+      return writeCount(Quicklist.nodes(value));
+    case TYPE_SET:
+    case TYPE_HASH:
+      MembersOut.begin(value, type == TYPE_HASH);
+      return writeCount(countMembers(value));
+    case TYPE_ZSET:
+      ScoredOut.begin(value, countMembers(value));
+      return writeCount(countMembers(value));
+    case TYPE_STREAM:
+      return StreamOut.begin(value);
+    case TYPE_EXTENDED:
+      return ModuleOut.begin(value);
+    default:
+      return unreachable();
   }
-  if (type == TYPE_STREAM) return StreamOut.begin(value);
-  if (type == TYPE_ZSET) ScoredOut.begin(value, countMembers(value));
-  else MembersOut.begin(value, type == TYPE_HASH);
-  return writeCount(countMembers(value));
 }
 
 function unpaddedLength(entry: usize): u32 {
@@ -151,12 +171,27 @@ function writeCount(count: u32): bool {
 
 /** Returns true if the value in progress is unfinished. */
 export function isWriting(): bool {
-  if (writing == NOTHING) return false;
-  if (writing == TEXT) return true;
-  if (writing == TYPE_LIST) return NodesOut.isOpen();
-  if (writing == TRIPLES) return TriplesOut.isOpen();
-  if (writing == TYPE_STREAM) return StreamOut.isOpen();
-  return writing == TYPE_ZSET ? ScoredOut.isOpen() : MembersOut.isOpen();
+  switch (writing) {
+    case NOTHING:
+      return false;
+    case TEXT:
+      return true;
+    case TRIPLES:
+      return TriplesOut.isOpen();
+    case TYPE_LIST:
+      return NodesOut.isOpen();
+    case TYPE_SET:
+    case TYPE_HASH:
+      return MembersOut.isOpen();
+    case TYPE_ZSET:
+      return ScoredOut.isOpen();
+    case TYPE_STREAM:
+      return StreamOut.isOpen();
+    case TYPE_EXTENDED:
+      return ModuleOut.isOpen();
+    default:
+      return unreachable();
+  }
 }
 
 /**
@@ -164,12 +199,27 @@ export function isWriting(): bool {
  * or one step of a long string has run. Returns false if out of memory.
  */
 export function writeMore(budget: u32): bool {
-  if (writing == NOTHING) return true;
-  if (writing == TEXT) return writeWhole(budget);
-  if (writing == TYPE_LIST) return NodesOut.more(budget);
-  if (writing == TRIPLES) return TriplesOut.more(budget);
-  if (writing == TYPE_STREAM) return StreamOut.more(budget);
-  return writing == TYPE_ZSET ? ScoredOut.more(budget) : MembersOut.more(budget);
+  switch (writing) {
+    case NOTHING:
+      return true;
+    case TEXT:
+      return writeWhole(budget);
+    case TRIPLES:
+      return TriplesOut.more(budget);
+    case TYPE_LIST:
+      return NodesOut.more(budget);
+    case TYPE_SET:
+    case TYPE_HASH:
+      return MembersOut.more(budget);
+    case TYPE_ZSET:
+      return ScoredOut.more(budget);
+    case TYPE_STREAM:
+      return StreamOut.more(budget);
+    case TYPE_EXTENDED:
+      return ModuleOut.more(budget);
+    default:
+      return unreachable();
+  }
 }
 
 /** Discards the state of the value in progress, so that the value may change again. */
@@ -198,7 +248,9 @@ export abstract class WriteCursor {
       else if (writing == TRIPLES) TriplesOut.suspend(to + POSITION);
       else if (writing == TYPE_ZSET) ScoredOut.suspend(to + POSITION);
       else if (writing == TYPE_STREAM) StreamOut.suspend(to + POSITION);
-      else MembersOut.suspend(to + POSITION);
+      else if (writing == TYPE_SET || writing == TYPE_HASH) MembersOut.suspend(to + POSITION);
+      else if (writing == TYPE_EXTENDED) ModuleOut.suspend(to + POSITION);
+      else unreachable();
     }
     LongText.suspend();
     endWriting();
@@ -222,6 +274,9 @@ export abstract class WriteCursor {
     else if (writing == TRIPLES) TriplesOut.resume(from + POSITION, value);
     else if (writing == TYPE_ZSET) ScoredOut.resume(from + POSITION, value);
     else if (writing == TYPE_STREAM) StreamOut.resume(from + POSITION, value);
-    else MembersOut.resume(from + POSITION, value, writing == TYPE_HASH);
+    else if (writing == TYPE_SET) MembersOut.resume(from + POSITION, value, false);
+    else if (writing == TYPE_HASH) MembersOut.resume(from + POSITION, value, true);
+    else if (writing == TYPE_EXTENDED) ModuleOut.resume(from + POSITION, value);
+    else unreachable();
   }
 }

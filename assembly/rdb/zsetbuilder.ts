@@ -6,7 +6,7 @@
 // converted to a listpack at the end if it is small enough.
 import { ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
 import { parseDouble } from "../base/double";
-import { built, fillBuilt, failOutOfMemory, failCorrupt, replaceBuilt, siblingOf } from "./builder";
+import { built, failOutOfMemory, failCorrupt, replaceBuilt, siblingOf, convertToRecord } from "./builder";
 import { takeListpack } from "./listpackbuilder";
 import { Entry } from "../table/entry";
 import { Item } from "../table/item";
@@ -66,11 +66,7 @@ function isAfter(at: usize, before: usize): bool {
 
 /** Converts the listpack, which must be sorted and free of duplicates, to a hashtable plus a tree. */
 function convertToTree(): bool {
-  const record = recordFrom(Entry.value(built));
-  if (record == 0) return failOutOfMemory();
-  if (fillBuilt(ENCODING_RECORD, record, ZSET_RECORD)) return true;
-  releaseRecord(record);
-  return false;
+  return convertToRecord(recordFrom(Entry.value(built)), ZSET_RECORD);
 }
 
 /** Converts a completed sorted set to a listpack if it is within the configured limits. */

@@ -23,11 +23,12 @@ import { foundHash, insert, movedFound } from "../keyspace/slottable";
 import { resizeValue } from "../keyspace/value";
 import { Entry, createEntry } from "../table/entry";
 import { createItem } from "../table/item";
-import { initMembers, insertMember, releaseMembers } from "../table/members";
+import { initMembers, insertMember } from "../table/members";
 import { TABLE_RECORD } from "../table/record";
 import { Member } from "./member";
 import { SetValue, hasMember } from "./value";
 import { SetWalk } from "./walk";
+import { freeEntry } from "../kinds/kind";
 
 /** Hard limit on the size of an intset, regardless of set-max-intset-entries. */
 const MAX_INTSET_ENTRIES: u32 = 1 << 30;
@@ -46,7 +47,8 @@ export let changedSet: usize = 0;
 /** Returns the maximum number of members of a set in the given encoding. */
 export function maxMembers(encoding: u32): u32 {
   if (encoding == ENCODING_INTSET) return min(load<u32>(STATE_SET_MAX_INTSET), MAX_INTSET_ENTRIES);
-  return encoding == ENCODING_LISTPACK ? load<u32>(STATE_SET_MAX_ENTRIES) : u32.MAX_VALUE;
+  if (encoding == ENCODING_LISTPACK) return load<u32>(STATE_SET_MAX_ENTRIES);
+  return encoding == ENCODING_RECORD ? u32.MAX_VALUE : unreachable();
 }
 
 /**
@@ -60,14 +62,9 @@ export function createEmptySet(key: usize, keyLength: u32, encoding: u32, expire
   if (entry == 0) return 0;
   if (encoding == ENCODING_INTSET) Intset.init(Entry.value(entry));
   else if (encoding == ENCODING_LISTPACK) emptyListpack(Entry.value(entry));
-  else initMembers(Entry.value(entry));
+  else if (encoding == ENCODING_RECORD) initMembers(Entry.value(entry));
+  else unreachable();
   return entry;
-}
-
-/** Frees a set that is outside the keyspace. */
-export function freeSet(entry: usize): void {
-  if (SetValue.isTable(entry)) assert(releaseMembers(Entry.value(entry), u32.MAX_VALUE));
-  free(entry);
 }
 
 /**
@@ -80,7 +77,7 @@ export function createSet(slot: u32, key: usize, keyLength: u32, expected: u32):
   const empty = createEmptySet(key, keyLength, initialEncoding(expected), 0);
   if (empty == 0) return false;
   if (addMember(empty, false) != NO_MEMORY && insert(slot, changedSet, hash)) return true;
-  freeSet(changedSet);
+  freeEntry(changedSet);
   return false;
 }
 
@@ -99,7 +96,8 @@ export function addMember(entry: usize, isStored: bool = true, isNew: bool = fal
   // In the other encodings, the lookup also finds the insertion point.
   if (!(isNew && SetValue.isListpack(entry)) && hasMember(entry)) return 0;
   if (SetValue.isTable(entry)) return addToTable(Entry.value(entry));
-  return SetValue.isIntset(entry) ? addToIntset(entry, isStored) : addToListpack(entry, isStored);
+  if (SetValue.isIntset(entry)) return addToIntset(entry, isStored);
+  return SetValue.isListpack(entry) ? addToListpack(entry, isStored) : unreachable();
 }
 
 function addToTable(record: usize): i32 {
@@ -163,7 +161,7 @@ export function copySet(entry: usize, encoding: u32): usize {
   if (fresh == 0) return 0;
   for (let position = SetWalk.first(entry); position != 0; position = SetWalk.next(entry, position)) {
     if (addMember(fresh, false, true) == NO_MEMORY) {
-      freeSet(changedSet);
+      freeEntry(changedSet);
       return 0;
     }
     fresh = changedSet;
@@ -180,6 +178,6 @@ export function convertSet(entry: usize, encoding: u32, isStored: bool): NewAddr
   if (fresh == 0) return 0;
   Entry.setClock(fresh, Entry.clock(entry));
   if (isStored) movedFound(fresh);
-  freeSet(entry);
+  freeEntry(entry);
   return fresh;
 }

@@ -2,9 +2,10 @@
 // argument 1. A function that runs out of memory frees the set and returns false.
 import { ENCODING_INTSET, ENCODING_LISTPACK } from "../abi";
 import { Args } from "../wire/args";
-import { NO_MEMORY, addMember, changedSet, convertSet, createEmptySet, freeSet, maxMembers } from "./add";
+import { NO_MEMORY, addMember, changedSet, convertSet, createEmptySet, maxMembers } from "./add";
 import { SetValue, takeMember } from "./value";
 import { hasOnlyIntegers } from "./walk";
+import { freeEntry } from "../kinds/kind";
 
 let set: usize = 0;
 
@@ -50,6 +51,6 @@ export abstract class SetBuild {
     return converted != 0;
   }
   static drop(): void {
-    freeSet(set);
+    freeEntry(set);
   }
 }

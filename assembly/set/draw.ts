@@ -41,7 +41,8 @@ export function drawToken(set: usize): u32 {
 export function memberOfToken(set: usize, token: u32): void {
   if (SetValue.isTable(set)) Member.fromItem(token);
   else if (SetValue.isListpack(set)) Member.fromElement(token);
-  else Member.fromInteger(Intset.at(Entry.value(set), token - 1));
+  else if (SetValue.isIntset(set)) Member.fromInteger(Intset.at(Entry.value(set), token - 1));
+  else unreachable();
 }
 
 /** Returns the token of the member at a `SetWalk` position. */

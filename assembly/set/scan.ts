@@ -2,10 +2,11 @@
 import { ENCODING_RECORD, TYPE_SET } from "../abi";
 import { Entry } from "../table/entry";
 import { Scan, beginScan, endScan, scanTable } from "../keyspace/memberscan";
-import { copySet, freeSet } from "./add";
+import { copySet } from "./add";
 import { Member } from "./member";
 import { SetValue } from "./value";
 import { SetWalk } from "./walk";
+import { freeEntry } from "../kinds/kind";
 
 /** SSCAN key cursor [MATCH pattern] [COUNT count] */
 export function sscan(): i32 {
@@ -25,7 +26,7 @@ function scanAsTable(set: usize): i32 {
   const table = copySet(set, ENCODING_RECORD);
   if (table == 0) return scanWhole(set);
   const outcome = scanTable(Entry.value(table));
-  freeSet(table);
+  freeEntry(table);
   return outcome;
 }
 

@@ -39,7 +39,8 @@ export abstract class SetValue {
   static count(entry: usize): u32 {
     const value = Entry.value(entry);
     if (SetValue.isTable(entry)) return TableRecord.count(value);
-    return SetValue.isIntset(entry) ? Intset.count(value) : listpackCount(value);
+    if (SetValue.isIntset(entry)) return Intset.count(value);
+    return SetValue.isListpack(entry) ? listpackCount(value) : unreachable();
   }
 }
 
@@ -48,6 +49,7 @@ export function hasMember(entry: usize): bool {
   const value = Entry.value(entry);
   if (SetValue.isTable(entry)) return findHashed(value, Member.hash(), Member.ptr(), Member.length()) != 0;
   if (SetValue.isIntset(entry)) return Member.isInteger() && findInteger(value, Member.integer());
+  if (!SetValue.isListpack(entry)) unreachable();
   foundElement = findCanonical(value, Member.ptr(), Member.length());
   return foundElement != 0;
 }

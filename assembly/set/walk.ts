@@ -17,7 +17,8 @@ export abstract class SetWalk {
   /** Moves to the first member. Returns its position, or 0 if the set is empty. */
   static first(entry: usize): u64 {
     if (SetValue.isTable(entry)) return atPosition(MemberIterator.first(Entry.value(entry)));
-    return SetValue.isIntset(entry) ? atIndex(entry, 0) : atElement(Listpack.first(Entry.value(entry)));
+    if (SetValue.isIntset(entry)) return atIndex(entry, 0);
+    return SetValue.isListpack(entry) ? atElement(Listpack.first(Entry.value(entry))) : unreachable();
   }
   /** Moves to the next member. Returns its position, or 0 at the end. */
   @inline static next(entry: usize, position: u64): u64 {

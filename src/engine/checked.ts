@@ -23,6 +23,12 @@ export interface Checks {
   /** Changes whenever a command modifies a key. Expiry and eviction do not count. */
   modificationCount(): number;
   countModification(): void;
+  /** Starts a defragmentation pass that moves every small block. */
+  beginFullDefrag(): void;
+  /** Returns the size of the blocks that the pass has not moved. */
+  quarantinedBytes(): number;
+  /** Moves every large block that compaction can move, and returns their number. */
+  moveLargeBlocks(): number;
 }
 
 /** Exports with which a handler modifies a key, each with the lowest result that means a modification. */
@@ -159,7 +165,7 @@ export function failedAssertion(bytes: Uint8Array, message: number, file: number
 }
 
 /** Decodes an AssemblyScript string: UTF-16, preceded by its length in bytes. */
-function textAt(bytes: Uint8Array, ptr: number): string {
+export function textAt(bytes: Uint8Array, ptr: number): string {
   if (ptr === 0) return "assertion failed";
   const view = new DataView(bytes.buffer);
   return new TextDecoder("utf-16le").decode(bytes.subarray(ptr, ptr + view.getUint32(ptr - 4, true)));

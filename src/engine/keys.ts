@@ -71,10 +71,10 @@ export class Keys {
     this.reclaim = new Reclaim(memory);
   }
 
-  /** Returns the key's TYPE_ constant, or TYPE_NONE if the key does not exist. */
+  /** Returns the key's type, or TYPE_NONE if the key does not exist. */
   type(key: Bytes, mode: LookupMode = LOOKUP_NO_TOUCH): TypeCode {
     const { ptr, length } = this.#keys.copyIn(key);
-    return this.memory.wasm.typeOf(ptr, length, mode) as TypeCode;
+    return this.memory.wasm.typeOf(ptr, length, mode);
   }
 
   has(key: Bytes, mode: LookupMode = LOOKUP_NO_TOUCH): boolean {

@@ -62,6 +62,11 @@ export class Rdb {
     return this.memory.wasm.rdbTypeOfByte(byte, version);
   }
 
+  /** Returns true if an extended kind can load the values that have this module ID. */
+  canLoadModule(id: bigint): boolean {
+    return this.memory.wasm.kindOfModule(id) >= 0;
+  }
+
   /** Returns the version for the footer of a DUMP payload that contains a value of this RDB type. */
   versionOfType(type: number): number {
     return this.memory.wasm.rdbVersionOfType(type);

@@ -35,6 +35,7 @@ export function codecOf(rdb: Rdb): RdbCodec {
     longestString: LARGEST_STRING,
     crc64: (crc, bytes) => rdb.crc64(crc, bytes),
     typeOfByte: (byte, version) => rdb.typeOfByte(byte, version),
+    canLoadModule: (id) => rdb.canLoadModule(id),
     decompress: (packed, length) => rdb.decompress(packed, length),
   };
 }

@@ -23,6 +23,10 @@ import {
   RDB_LENGTH_6,
   RDB_LENGTH_64,
   RDB_MODULE_AUX,
+  RDB_MODULE_DOUBLE,
+  RDB_MODULE_END,
+  RDB_MODULE_FLOAT,
+  RDB_MODULE_TEXT,
   RDB_RESIZEDB,
   RDB_SELECTDB,
   RDB_SLOT_IMPORT,
@@ -40,6 +44,7 @@ import {
   RDB_TYPE_LIST_QUICKLIST,
   RDB_TYPE_LIST_QUICKLIST_2,
   RDB_TYPE_LIST_ZIPLIST,
+  RDB_TYPE_MODULE,
   RDB_TYPE_SET,
   RDB_TYPE_SET_INTSET,
   RDB_TYPE_SET_LISTPACK,
@@ -56,7 +61,13 @@ import {
 } from "../../assembly/rdb/format.ts";
 import { RdbError, UnsupportedDataError } from "./errors.ts";
 import { parseHeader, RDB_HEADER_BYTES } from "./header.ts";
-import { describeUnsupported, isUnsupportedType, MODULE_ID_BYTES, moduleTypeName } from "./unsupported.ts";
+import {
+  describeUnsupported,
+  isExtendedValue,
+  isUnsupportedType,
+  MODULE_ID_BYTES,
+  moduleTypeName,
+} from "./unsupported.ts";
 import { stagingDatabase, stagingName } from "./staging-databases.ts";
 import { type Checksum, STAGING_FIELD } from "./writer.ts";
 
@@ -95,7 +106,7 @@ export interface RdbSink {
    */
   piece?(bytes: Uint8Array): RdbPiece | undefined;
   /**
-   * Starts a collection value.
+   * Starts a collection or an extended value.
    * @param type the RDB type byte (see assembly/rdb/format.ts)
    */
   collection(key: RdbKey, type: number): RdbValue;
@@ -137,6 +148,8 @@ export interface RdbCodec {
   readonly crc64: Checksum;
   /** Returns the RDB_TYPE_ constant for a type byte, whose meaning depends on the version. */
   typeOfByte(byte: number, version: number): number;
+  /** Returns true if an extended kind can load the values that have this module ID. */
+  canLoadModule(id: bigint): boolean;
   /**
    * Decompresses LZF data. Returns undefined if the input is corrupt or does not expand to `length` bytes.
    */
@@ -157,8 +170,6 @@ const MISSING = Symbol("incomplete record");
 const UNEXPECTED_EOF = "unexpected end of file";
 /** Size of the ID of a class of key metadata. */
 const METADATA_CLASS_BYTES = 4;
-/** A module's data is a sequence of tagged items. The other tags are for integers. */
-const MODULE_TAGS = { end: 0, float: 3, double: 4, string: 5 } as const;
 /** Strings up to this many bytes are buffered completely. Longer strings are streamed to the sink. */
 const MAX_BUFFERED_STRING_BYTES = 262_144;
 /**
@@ -389,10 +400,10 @@ export class RdbReader {
   #skipKeyMetadata(): void {
     for (let classCount = this.#length(); classCount > 0; classCount--) {
       this.#take(METADATA_CLASS_BYTES);
-      for (let tag = this.#length(); tag !== MODULE_TAGS.end; tag = this.#length()) {
-        if (tag === MODULE_TAGS.string) this.#string();
-        else if (tag === MODULE_TAGS.float) this.#take(4);
-        else if (tag === MODULE_TAGS.double) this.#take(8);
+      for (let tag = this.#length(); tag !== RDB_MODULE_END; tag = this.#length()) {
+        if (tag === RDB_MODULE_TEXT) this.#string();
+        else if (tag === RDB_MODULE_FLOAT) this.#take(4);
+        else if (tag === RDB_MODULE_DOUBLE) this.#take(8);
         else this.#skipInteger();
       }
     }
@@ -416,8 +427,19 @@ export class RdbReader {
     throw new UnsupportedDataError(`cannot load key ${description}`);
   }
 
+  /** Looks ahead at the module ID, which follows the key. */
+  #startsExtendedValue(type: number): boolean {
+    if (type !== RDB_TYPE_MODULE) return false;
+    const from = this.#at;
+    this.#string();
+    const id = this.#raw(MODULE_ID_BYTES);
+    this.#at = from;
+    return isExtendedValue(this.codec, type, id);
+  }
+
   #entry(type: number): void {
-    if (type !== RDB_TYPE_STRING && !COLLECTIONS.has(type)) return this.#otherEntry(type);
+    if (type !== RDB_TYPE_STRING && !COLLECTIONS.has(type) && !this.#startsExtendedValue(type))
+      return this.#otherEntry(type);
     const key = this.#string();
     const length = type === RDB_TYPE_STRING ? this.#largeStringLength() : undefined;
     const value = type === RDB_TYPE_STRING && length === undefined ? this.#string() : undefined;

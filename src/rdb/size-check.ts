@@ -1,6 +1,10 @@
 // Detects an RDB that cannot fit in memory while it is only being validated, so that a replica keeps its data.
 // The `used-mem` field is no guide, because Redis can need several times as much memory for the same keys.
-import { RDB_TYPE_LIST_QUICKLIST, RDB_TYPE_LIST_QUICKLIST_2 } from "../../assembly/rdb/format.ts";
+import {
+  RDB_TYPE_LIST_QUICKLIST,
+  RDB_TYPE_LIST_QUICKLIST_2,
+  RDB_TYPE_MODULE,
+} from "../../assembly/rdb/format.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { KeyspaceSink } from "./keyspace-sink.ts";
 import type { RdbSink, RdbValue } from "./reader.ts";
@@ -9,8 +13,12 @@ import type { RdbSink, RdbValue } from "./reader.ts";
 const MIN_TEXT_BYTES = 21;
 /** A collection of numbers can take less memory than its RDB encoding, but not less than this share. */
 const MIN_COLLECTION_SHARE = 1 / 3;
-/** Lists are compressed in memory, so their size in the RDB sets no bound. */
-const LIST_TYPES: ReadonlySet<number> = new Set([RDB_TYPE_LIST_QUICKLIST, RDB_TYPE_LIST_QUICKLIST_2]);
+/** Lists are compressed in memory, and an extended kind may be, so their size in the RDB sets no bound. */
+const UNBOUNDED_TYPES: ReadonlySet<number> = new Set([
+  RDB_TYPE_LIST_QUICKLIST,
+  RDB_TYPE_LIST_QUICKLIST_2,
+  RDB_TYPE_MODULE,
+]);
 
 /** Wraps a sink. Throws OUT_OF_MEMORY once a lower bound on the size of the keys exceeds `limitBytes`. */
 export function withSizeCheck(sink: KeyspaceSink, limitBytes: number): RdbSink {
@@ -44,7 +52,7 @@ export function withSizeCheck(sink: KeyspaceSink, limitBytes: number): RdbSink {
     collection(keyInfo, type) {
       add(keyInfo.key.length);
       const value = sink.collection(keyInfo, type);
-      return LIST_TYPES.has(type) ? value : counted(value);
+      return UNBOUNDED_TYPES.has(type) ? value : counted(value);
     },
   };
 }

@@ -13,16 +13,37 @@ import { keyText } from "./errors.ts";
 export const MODULE_ID_BYTES = 9;
 const NAME_CHARACTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
+/** Decodes the ID at the start of a module's data. Returns undefined if there is none. */
+function moduleIdOf(bytes: Uint8Array): bigint | undefined {
+  if (bytes.length < MODULE_ID_BYTES || bytes[0] !== RDB_LENGTH_64) return undefined;
+  return new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(1);
+}
+
+/**
+ * Returns true if the value is a module's value that an extended kind can load.
+ * @param value the start of the serialized value
+ */
+export function isExtendedValue(
+  engine: { canLoadModule(id: bigint): boolean },
+  type: number,
+  value: Uint8Array,
+): boolean {
+  const id = type === RDB_TYPE_MODULE ? moduleIdOf(value) : undefined;
+  return id !== undefined && engine.canLoadModule(id);
+}
+
 /** Returns the name in the ID of a module type, as TYPE prints it, such as `ReJSON-RL`. */
 export function moduleTypeName(id: Uint8Array): string {
-  if (id.length < MODULE_ID_BYTES || id[0] !== RDB_LENGTH_64) return "unknown";
-  const bits = new DataView(id.buffer, id.byteOffset).getBigUint64(1);
+  const bits = moduleIdOf(id);
+  if (bits === undefined) return "unknown";
   let name = "";
   for (let shift = 58n; shift >= 10n; shift -= 6n) name += NAME_CHARACTERS[Number((bits >> shift) & 63n)];
   return name;
 }
 
-/** Returns true if the type is valid in this RDB version, but slotmesh cannot store it. */
+/**
+ * Returns true if the type is valid in this RDB version, but slotmesh can store at most an `isExtendedValue`.
+ */
 export function isUnsupportedType(type: number, version: number): boolean {
   if (type === RDB_TYPE_MODULE || type === RDB_TYPE_MODULE_PRE_GA) return true;
   return version > RDB_VERSION_FIELD_EXPIRY && (type === RDB_TYPE_ARRAY || type === RDB_KEY_METADATA);

@@ -1,6 +1,6 @@
 // Builds a hash from its RDB elements. See ../builder.ts for the shared state and the error convention.
-import { ENCODING_RECORD, STATE_HASH_MAX_ENTRIES, ENCODING_LISTPACK_EX } from "../../abi";
-import { built, fillBuilt, failOutOfMemory, failCorrupt, growBuilt } from "../builder";
+import { STATE_HASH_MAX_ENTRIES, ENCODING_LISTPACK_EX } from "../../abi";
+import { built, failOutOfMemory, failCorrupt, growBuilt, convertToRecord } from "../builder";
 import { appendText, takeListpack } from "../listpackbuilder";
 import { Entry } from "../../table/entry";
 import { tableFrom, fitsListpack, recordBytesFor } from "../../hash/convert";
@@ -11,7 +11,6 @@ import { NEVER } from "../../base/fieldtime";
 import { INDEX_BYTES } from "../../table/deadlines";
 import { TimedHash } from "../../kinds/timedhash";
 import { NO_TIME_BYTES, appendNoTime, setTripleTime, timeGrowth } from "../../formats/listpackex";
-import { HashtableKind } from "../../kinds/hashtable";
 import { Element } from "../../kinds/element";
 
 /** Adds a field. A duplicate field means that the input is corrupt. */
@@ -67,11 +66,7 @@ function staysSmall(fieldLength: u32, length: u32): bool {
 
 /** Converts the listpack, which must not have duplicate fields, to a hashtable. */
 function convertToHashtable(): bool {
-  const record = tableFrom(built);
-  if (record == 0) return failOutOfMemory();
-  if (fillBuilt(ENCODING_RECORD, record, recordBytesFor(built))) return true;
-  assert(HashtableKind.release(record, u32.MAX_VALUE));
-  return false;
+  return convertToRecord(tableFrom(built), recordBytesFor(built));
 }
 
 /** Converts a loaded listpack to a hashtable if it has more than hash-max-listpack-entries fields. */

@@ -1,6 +1,6 @@
 // Chooses the RDB type of a hash and writes the expiry times of its fields. in.ts describes the formats. In
 // Redis's dialect, a time after REDIS_MAX_TIME is written as that time.
-import { ENCODING_LISTPACK, ENCODING_LISTPACK_EX } from "../../abi";
+import { ENCODING_LISTPACK, ENCODING_LISTPACK_EX, ENCODING_RECORD } from "../../abi";
 import { NEVER, REDIS_MAX_TIME } from "../../base/fieldtime";
 import { Listpack, skipElements } from "../../formats/listpack";
 import { elementLength, elementPtr, readText } from "../../formats/listpackelement";
@@ -24,6 +24,7 @@ const MAX_LENGTH_BYTES: u32 = 9;
 export function rdbTypeOfHash(entry: usize): u32 {
   const encoding = Entry.encoding(entry);
   if (encoding == ENCODING_LISTPACK) return RDB_TYPE_HASH_LISTPACK;
+  if (encoding != ENCODING_LISTPACK_EX && encoding != ENCODING_RECORD) unreachable();
   if (!TimedHash.hasExpiringField(entry)) return RDB_TYPE_HASH;
   if (readerVersion == RDB_VERSION_VALKEY) return RDB_TYPE_HASH_VALKEY;
   return encoding == ENCODING_LISTPACK_EX ? RDB_TYPE_HASH_LISTPACK_EX : RDB_TYPE_HASH_METADATA;

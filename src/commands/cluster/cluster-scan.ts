@@ -4,11 +4,11 @@
 //
 // The tag hashes to the next slot, so clients route a cursor like a key. The position within the slot is valid
 // only for the process that the fingerprint identifies. Any other process scans the slot from its start.
-import { SLOT_COUNT, TYPE_NONE } from "../../../assembly/abi.ts";
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
-import { TYPE_NAMES } from "../../engine/keyspace/value-types.ts";
+import type { TypeCode } from "../../engine/keyspace/value-types.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { NOVALUES_OUTSIDE_HSCAN, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -28,6 +28,7 @@ const SLOTS = BigInt(SLOT_COUNT);
 
 interface Options extends ScanOptions {
   readonly slot: number | undefined;
+  readonly typeCode: TypeCode | undefined;
 }
 
 /** Where a scan continues. `position` is 0 at the start of a slot. */
@@ -38,7 +39,7 @@ interface Cursor {
 
 export function clusterScan(ctx: Context, args: Args, reply: Reply): void {
   const { state } = clusterOf(ctx);
-  const options = readOptions(args);
+  const options = readOptions(ctx.keys, args);
   const cursor = readCursor(ctx.keys, state, args);
   if (cursor !== undefined && (options.slot ?? cursor.slot) !== cursor.slot) throw SLOT_MISMATCH;
   const matchSlot = options.pattern && slotOfPattern(ctx.keys, options.pattern);
@@ -56,7 +57,7 @@ export function clusterScan(ctx: Context, args: Args, reply: Reply): void {
   for (const key of found) reply.bulk(key);
 }
 
-function readOptions(args: Args): Options {
+function readOptions(keys: Keys, args: Args): Options {
   let slot: number | undefined;
   const options = readScanOptions(args, (index) => {
     if (args.is(index, "NOVALUES")) throw NOVALUES_OUTSIDE_HSCAN;
@@ -64,13 +65,10 @@ function readOptions(args: Args): Options {
     if (slot !== undefined) throw SLOT_REPEATED;
     slot = slotAt(args, index + 1);
   });
-  const { type } = options;
-  if (
-    type !== undefined &&
-    (type === TYPE_NAMES[TYPE_NONE] || !Object.values<string>(TYPE_NAMES).includes(type))
-  )
-    throw new ReplyError(`ERR unknown type name '${type}'`);
-  return { ...options, slot };
+  if (options.type === undefined) return { ...options, slot, typeCode: undefined };
+  const typeCode = keys.inspection.typeNamed(options.type);
+  if (typeCode === undefined) throw new ReplyError(`ERR unknown type name '${options.type}'`);
+  return { ...options, slot, typeCode };
 }
 
 /** Returns undefined for the cursor that starts a scan. */
@@ -106,12 +104,12 @@ function scanSlots(
   keys: Keys,
   from: Cursor,
   last: number,
-  { glob, count, type }: Options,
+  { glob, count, typeCode }: Options,
   found: Uint8Array[],
 ): Cursor {
   const matching: Uint8Array[] = [];
   const next = keys.databases.scan(from.position * SLOTS + BigInt(from.slot), count, (key, code) => {
-    if (type !== undefined && TYPE_NAMES[code] !== type) return;
+    if (typeCode !== undefined && code !== typeCode) return;
     if (glob === undefined || glob.matchesAll || glob.matches(keys.linear, key.ptr, key.length))
       matching.push(keys.bytesOf(key));
   });

@@ -7,7 +7,7 @@ import { LOOKUP_READ, type Keys } from "../../engine/keys.ts";
 import type { IncomingValue } from "../../engine/incoming.ts";
 import type { SteppedRestore } from "../../engine/stepped-restore.ts";
 import { payloadVersion } from "../../rdb/payload.ts";
-import { describeUnsupported, isUnsupportedType } from "../../rdb/unsupported.ts";
+import { describeUnsupported, isExtendedValue, isUnsupportedType } from "../../rdb/unsupported.ts";
 import {
   BUSY_KEY,
   INVALID_FREQUENCY,
@@ -83,10 +83,9 @@ function takeValue({ rdb }: Context, args: Args, reading: SteppedRestore): Incom
     const payload = args.view(3);
     const version = payloadVersion(payload);
     const type = rdb.typeOfByte(payload[0]!, version);
-    if (!isUnsupportedType(type, version)) throw error;
-    throw new ReplyError(
-      UNSUPPORTED_PAYLOAD_PREFIX + describeUnsupported(args.view(1), type, payload.subarray(1)),
-    );
+    const value = payload.subarray(1);
+    if (!isUnsupportedType(type, version) || isExtendedValue(rdb, type, value)) throw error;
+    throw new ReplyError(UNSUPPORTED_PAYLOAD_PREFIX + describeUnsupported(args.view(1), type, value));
   }
 }
 

@@ -1,7 +1,7 @@
 // KEYS, SCAN and RANDOMKEY: commands that enumerate the keyspace.
 import { TYPE_NONE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
-import { TYPE_NAMES, type TypeCode } from "../../engine/keyspace/value-types.ts";
+import type { TypeCode } from "../../engine/keyspace/value-types.ts";
 import type { CompatVersion } from "../../resp/compatibility.ts";
 import { INVALID_CURSOR, NOVALUES_OUTSIDE_HSCAN, SYNTAX } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
@@ -96,13 +96,14 @@ export function scan(ctx: Context, args: Args, reply: Reply): void {
   const { glob, count, type } = readOptions(args, ctx.server.compatVersion);
   const found = new Found();
   const expired: Uint8Array[] = [];
+  const wanted = type === undefined ? undefined : ctx.keys.inspection.typeNamed(type);
   let lookups = 0;
   const visit = (key: Slice, code: TypeCode): void => {
     if (glob !== undefined && !glob.matchesAll && !glob.matches(ctx.keys.linear, key.ptr, key.length)) return;
     if (code === TYPE_NONE) return void expired.push(ctx.keys.bytesOf(key));
     if (type !== undefined) {
       lookups++;
-      if (TYPE_NAMES[code] !== type) return;
+      if (code !== wanted) return;
     }
     found.add(key);
   };

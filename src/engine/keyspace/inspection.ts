@@ -1,5 +1,5 @@
-// Describes how values are stored, for OBJECT ENCODING, MEMORY USAGE and DEBUG.
-import { LOOKUP_COUNTED } from "../../../assembly/abi.ts";
+// Describes how values are stored, for SCAN TYPE, OBJECT ENCODING, MEMORY USAGE and DEBUG.
+import { LOOKUP_COUNTED, TYPE_STRING } from "../../../assembly/abi.ts";
 import type { Memory } from "../memory.ts";
 import type { Bytes, Scratch } from "../scratch.ts";
 import {
@@ -12,7 +12,7 @@ import {
   valueShape,
 } from "../shapes.ts";
 import type { LookupMode } from "./lookup-mode.ts";
-import { encodingOf } from "./value-types.ts";
+import { encodingName, type TypeCode, typeName } from "./value-types.ts";
 
 export class Inspection {
   constructor(
@@ -20,11 +20,25 @@ export class Inspection {
     private readonly keyScratch: Scratch,
   ) {}
 
+  /**
+   * Returns the type that has a name, given in lower case. Returns undefined if no value can have that name.
+   */
+  typeNamed(wanted: string): TypeCode | undefined {
+    for (let type = TYPE_STRING; ; type++) {
+      const name = typeName(this.memory, type);
+      if (name === undefined) return undefined;
+      if (name.toLowerCase() === wanted) return type;
+    }
+  }
+
   /** Returns the name that OBJECT ENCODING reports, or undefined if the key does not exist. */
   encoding(key: Bytes, mode: LookupMode = LOOKUP_COUNTED): string | undefined {
     const { ptr, length } = this.keyScratch.copyIn(key);
     const shape = this.memory.wasm.typeAndEncodingOf(ptr, length, mode);
-    return shape === 0 ? undefined : encodingOf(shape);
+    if (shape === 0) return undefined;
+    const name = encodingName(this.memory, shape);
+    if (name === undefined) throw new Error(`a value has the unknown type and encoding ${shape}`);
+    return name;
   }
 
   /**

@@ -11,6 +11,6 @@ export function visitKeyList(memory: Memory, count: number, visit: KeyVisitor): 
   const { u32 } = memory;
   let at = memory.getU32(STATE_RESULT_PTR) >>> 2;
   for (let i = 0; i < count; i++, at += 3) {
-    visit({ ptr: u32[at] as number, length: u32[at + 1] as number }, u32[at + 2] as TypeCode);
+    visit({ ptr: u32[at] as number, length: u32[at + 1] as number }, u32[at + 2] as number);
   }
 }

@@ -94,7 +94,7 @@ export class Values {
    * key does not exist. Throws WRONG_TYPE for other types.
    */
   collection(key: Slice): { readonly type: TypeCode; readonly count: number } {
-    const type = orThrow(this.memory.wasm.collectionOf(key.ptr, key.length)) as TypeCode;
+    const type = orThrow(this.memory.wasm.collectionOf(key.ptr, key.length));
     return { type, count: this.memory.getF64(abi.STATE_RESULT_NUMBER) };
   }
 

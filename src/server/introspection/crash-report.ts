@@ -106,5 +106,5 @@ function keyLine(memory: Memory, args: Args, index: number): readonly string[] {
   const key = args.at(index);
   const slot = memory.slotOf(key);
   const shape = memory.wasm.inspect(slot, key.ptr, key.length);
-  return [`Key: argument ${index}, slot ${slot}, ${shapeText(shape)}`];
+  return [`Key: argument ${index}, slot ${slot}, ${shapeText(memory, shape)}`];
 }

@@ -166,6 +166,7 @@ export function readAofFingerprint(path: string): string | undefined {
         crc64: () => 0n,
         decompress: () => undefined,
         typeOfByte: stop,
+        canLoadModule: stop,
       };
       const head = file.read(HEAD_BYTES) ?? new Uint8Array(0);
       new RdbReader({ aux, string: stop, collection: stop }, codec, false).feed(head);

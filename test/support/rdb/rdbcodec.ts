@@ -36,6 +36,7 @@ export function plainDecompress(packed: Uint8Array, length: number): Uint8Array 
 export const plainCodec: RdbCodec = {
   longestString: 536_870_912,
   typeOfByte: (byte) => byte,
+  canLoadModule: () => false,
   crc64: plainCrc64,
   decompress: plainDecompress,
 };

@@ -6,7 +6,7 @@ const latin = (text: string): number[] => [...Buffer.from(text, "latin1")];
 const u16 = (value: number): number[] => [value & 255, (value >> 8) & 255];
 const u32 = (value: number): number[] => [...u16(value & 65535), ...u16(value >>> 16)];
 
-function length(value: number): number[] {
+export function length(value: number): number[] {
   if (value < 64) return [value];
   if (value < 16384) return [0x40 | (value >> 8), value & 255];
   return [0x80, (value >>> 24) & 255, (value >> 16) & 255, (value >> 8) & 255, value & 255];

@@ -1,0 +1,36 @@
+// Lets tests move every block that defragmentation and compaction could move, however full the pages are.
+import { CLASS_SIZE, USED } from "../heap/heap";
+import { CLASS, Page } from "../heap/pages";
+import { nextQuarantined } from "../heap/quarantine";
+import { forgetOwners, isMovable, isSlab, slideBlocks } from "../heap/slide";
+import { endQuarantine, quarantine } from "../heap/sparse";
+import { beginDefrag, defrag } from "../host/defrag";
+
+/** Starts a defragmentation pass that empties all slabs. */
+export function beginFullDefrag(): void {
+  endQuarantine();
+  for (let page = Page.first(); page < Page.end(); page++) if (isSlab(page)) quarantine(page);
+  beginDefrag();
+}
+
+/** Returns the size of the blocks that the pass has not moved. */
+export function quarantinedBytes(): u32 {
+  let bytes: u32 = 0;
+  for (let page = nextQuarantined(0); page != 0; page = nextQuarantined(page + 1)) {
+    const record = Page.record(page);
+    bytes += load<u32>(CLASS_SIZE + ((<u32>load<u8>(record, CLASS)) << 2)) * load<u16>(record, USED);
+  }
+  return bytes;
+}
+
+/** Moves each large block whose owner is known, and returns their number. */
+export function moveLargeBlocks(): u32 {
+  endQuarantine();
+  forgetOwners();
+  beginDefrag();
+  while (defrag(65536)) {}
+  let count: u32 = 0;
+  for (let page = Page.first(); page < Page.end(); page += Page.span(page)) count += u32(isMovable(page));
+  slideBlocks(Page.first(), Page.end(), true);
+  return count;
+}

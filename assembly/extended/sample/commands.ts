@@ -1,0 +1,39 @@
+// The command of the sample kind. No row of the command table names it, so clients cannot call it.
+import {
+  EVENT_MODIFIED,
+  REFUSED_NOT_FLOAT,
+  REFUSED_OUT_OF_MEMORY,
+  REFUSED_WRONG_TYPE,
+  STATE_DB,
+} from "../../abi";
+import { parseDouble, parsedDouble } from "../../base/double";
+import { placeIn } from "../../keyspace/access";
+import { Events } from "../../keyspace/events";
+import { lookupWrite } from "../../keyspace/expiry";
+import { dispose } from "../../keyspace/lazyfree";
+import { recordOf } from "../../kinds/extended";
+import { Args } from "../../wire/args";
+import { MAX_LINE_BYTES, Reply, replyInteger } from "../../wire/reply";
+import { LOG, Log } from "./value";
+
+/** LOG.APPEND key weight line: replies with the number of lines. */
+export function logAppend(): i32 {
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
+  if (!parseDouble(Args.ptr(2), Args.length(2))) return REFUSED_NOT_FLOAT;
+  const weight = parsedDouble;
+  const found = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
+  if (found != 0 && !LOG.isKindOf(found)) return REFUSED_WRONG_TYPE;
+  // A new key enters the keyspace only once it is complete, so that a failure leaves nothing behind.
+  const isNew = found == 0;
+  const entry = isNew ? LOG.createEntry(Args.ptr(1), Args.length(1)) : found;
+  if (entry == 0) return REFUSED_OUT_OF_MEMORY;
+  const log = recordOf<Log>(entry);
+  if (!log.append(Args.ptr(3), Args.length(3)) || (isNew && !placeIn(load<u32>(STATE_DB), entry))) {
+    if (isNew) dispose(entry);
+    return REFUSED_OUT_OF_MEMORY;
+  }
+  log.weight += weight;
+  Events.changed(EVENT_MODIFIED, Args.ptr(1), Args.length(1));
+  replyInteger(log.count);
+  return 1;
+}
