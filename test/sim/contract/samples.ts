@@ -1,0 +1,175 @@
+// The values on which the contract test runs: one for each way in which the engine stores a value. Every type
+// needs a sample whose DUMP payload has more than LARGE_BYTES, and every encoding needs a sample.
+import { logForm } from "../../support/rdb/module-forms.ts";
+import { payload } from "../../support/rdb/rdbforms.ts";
+import type { Argument } from "../../support/resp.ts";
+
+/** A payload of this size takes several steps to save and to load. */
+export const LARGE_BYTES = 131_072;
+
+/** A command and the arguments that follow its key. It must be smaller than 512 KiB. */
+export type Request = readonly [command: string, ...args: Argument[]];
+
+export interface Sample {
+  /** The reply of TYPE. */
+  readonly type: string;
+  /** The reply of OBJECT ENCODING, under `compat-version 8`. */
+  readonly encoding: string;
+  /** Distinguishes samples that have the same type and encoding. */
+  readonly variant?: string;
+  /** The requests that create the value. The result must not depend on time or randomness. */
+  readonly create: readonly Request[] | ((key: string) => Argument[][]);
+  /** A `denyoom` write that changes the digest, and keeps the encoding. */
+  readonly change: Request;
+  /** A read of data that the digest does not cover. */
+  readonly read?: Request;
+  /** True if the value has a block of more than 32 KiB that compaction must be able to move. */
+  readonly hasLargeBlock?: true;
+  /** True if defragmentation leaves some small blocks in place. */
+  readonly hasFixedBlocks?: true;
+}
+
+/** Returns text that does not compress. */
+export function noise(length: number, seed = 1): string {
+  let state = seed;
+  const next = (): string => ((state = (state * 48_271) % 2_147_483_647) % 36).toString(36);
+  return Array.from({ length }, next).join("");
+}
+
+const times = <T>(count: number, make: (i: number) => T): T[] =>
+  Array.from({ length: count }, (_, i) => make(i));
+
+const FAR_MS = 4_102_444_800_000;
+/** A string that takes several steps by itself, and is a large block. */
+const LONG = noise(70_000);
+const WORDS = times(1200, (i) => noise(80, i + 2));
+const FIELDS = WORDS.flatMap((word, i) => [`field${i}`, word]);
+
+const restoreLog = (weight: number, lines: readonly string[]): Request => [
+  "RESTORE",
+  0,
+  payload(logForm(weight, lines)),
+  "REPLACE",
+];
+
+export const SAMPLES: readonly Sample[] = [
+  { type: "string", encoding: "int", create: [["SET", 12]], change: ["INCR"] },
+  { type: "string", encoding: "embstr", create: [["SET", "short"]], change: ["SET", "other"] },
+  {
+    type: "string",
+    encoding: "raw",
+    create: [["SET", noise(200_000)]],
+    change: ["APPEND", LONG],
+    hasLargeBlock: true,
+  },
+  { type: "list", encoding: "listpack", create: [["RPUSH", "a", 1, "c"]], change: ["LPUSH", "d"] },
+  {
+    type: "list",
+    encoding: "quicklist",
+    create: [["RPUSH", ...WORDS, LONG, "last"]],
+    change: ["LPUSH", ...WORDS],
+  },
+  { type: "set", encoding: "intset", create: [["SADD", 1, -2, 70_000]], change: ["SADD", 2 ** 40] },
+  { type: "set", encoding: "listpack", create: [["SADD", "a", 1]], change: ["SADD", "b"] },
+  {
+    type: "set",
+    encoding: "hashtable",
+    create: [["SADD", ...WORDS, LONG]],
+    change: ["SADD", "a", "b"],
+    hasLargeBlock: true,
+  },
+  { type: "zset", encoding: "listpack", create: [["ZADD", 1, "a", 2.5, "b"]], change: ["ZADD", 3, "c"] },
+  {
+    type: "zset",
+    encoding: "skiplist",
+    create: [["ZADD", ...WORDS.flatMap((word, i) => [i / 4, word]), -1, LONG]],
+    change: ["ZADD", 7, "a", 8, "b"],
+  },
+  { type: "hash", encoding: "listpack", create: [["HSET", "a", 1, "b", "c"]], change: ["HSET", "d", 2] },
+  {
+    type: "hash",
+    encoding: "listpackex",
+    create: [
+      ["HSET", "a", 1, "b", "c"],
+      ["HPEXPIREAT", FAR_MS, "FIELDS", 1, "b"],
+    ],
+    change: ["HSET", "d", 2],
+    read: ["HPEXPIRETIME", "FIELDS", 2, "a", "b"],
+  },
+  {
+    type: "hash",
+    encoding: "hashtable",
+    create: [["HSET", ...FIELDS, "long", LONG]],
+    change: ["HSET", "a", 1, "b", 2],
+    hasLargeBlock: true,
+  },
+  {
+    type: "hash",
+    encoding: "hashtable",
+    variant: "with expiring fields",
+    create: [
+      ["HSET", ...FIELDS, "long", LONG],
+      ["HPEXPIREAT", FAR_MS, "FIELDS", 301, "long", ...times(300, (i) => `field${i}`)],
+    ],
+    change: ["HSET", "field0", 1, "b", 2],
+    read: ["HPEXPIRETIME", "FIELDS", 3, "long", "field299", "field300"],
+    hasLargeBlock: true,
+  },
+  {
+    type: "stream",
+    encoding: "stream",
+    create: [
+      ...times(30, (i): Request => ["XADD", `${i + 1}-0`, ...FIELDS.slice(i * 80, i * 80 + 80)]),
+      ["XADD", "40-0", "long", LONG],
+    ],
+    change: ["XADD", "50-0", "a", LONG],
+  },
+  {
+    type: "stream",
+    encoding: "stream",
+    variant: "with a group",
+    create: (key) => [
+      ...times(5, (i) => ["XADD", key, `${i + 1}-0`, "field", i]),
+      ["XGROUP", "CREATE", key, "group", 0],
+      ["XREADGROUP", "GROUP", "group", "consumer", "COUNT", 3, "STREAMS", key, ">"],
+    ],
+    change: ["XADD", "50-0", "a", 1],
+    read: ["XPENDING", "group"],
+    hasFixedBlocks: true,
+  },
+  // The sample kind has no command that clients can call.
+  {
+    type: "SampleLog",
+    encoding: "lines",
+    create: [restoreLog(0.5, ["a", "12"])],
+    change: restoreLog(1, ["a"]),
+  },
+  {
+    type: "SampleLog",
+    encoding: "lines",
+    variant: "large",
+    create: [restoreLog(-3, [...WORDS, LONG, "last"])],
+    change: restoreLog(-3, WORDS),
+    hasLargeBlock: true,
+  },
+];
+
+export const nameOf = ({ type, encoding, variant }: Sample): string =>
+  `${type}, ${encoding}${variant === undefined ? "" : `, ${variant}`}`;
+
+export const on = (key: string, [command, ...args]: Request): Argument[] => [command, key, ...args];
+
+export const creationOf = ({ create }: Sample, key: string): Argument[][] =>
+  typeof create === "function" ? create(key) : create.map((request) => on(key, request));
+
+/** Returns requests whose replies are equal for two keys only if their values and expiry times are. */
+export const probesOf = ({ read }: Sample, key: string): Argument[][] => [
+  ["TYPE", key],
+  ["OBJECT", "ENCODING", key],
+  ["DEBUG", "DIGEST-VALUE", key],
+  ["EXPIRETIME", key], // in seconds, because MIGRATE sends a relative time
+  ...(read === undefined ? [] : [on(key, read)]),
+];
+
+/** The expiry time of every sample's key. */
+export const EXPIRE_AT_MS = FAR_MS + 1;
