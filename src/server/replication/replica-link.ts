@@ -83,7 +83,7 @@ export class ReplicaLink implements ConnectedReplica {
       const buffered = this.#buffered ?? [];
       this.#buffered = undefined;
       if (this.#isClosed) return;
-      for (const bytes of buffered) this.send(bytes);
+      for (const bytes of buffered) this.client.connection.send(bytes); // `send` has counted them
       then();
     });
   }

@@ -320,6 +320,14 @@ test("a full sync waits for repl-diskless-sync-delay, or until repl-diskless-syn
   expect(serializedValueCount(node)).toBe(20);
 });
 
+test("a replica whose full sync starts later in the same iteration gets its PSYNC reply, counted once", async () => {
+  const node = bareNode(scope, { "repl-diskless-sync-delay": "5", "repl-diskless-sync-max-replicas": "2" });
+  const [first, second] = [replica(node), replica(node)];
+  await runUntilIdle(node, [first, second]);
+  expect(read(node, first.takeOutput()).line).toStartWith("+FULLRESYNC");
+  expect(node.replication.master.replicas[0]!.client.traffic.outputBytes).toBe(first.sentBytes);
+});
+
 test("many replicas in a partial resync from an old offset share the backlog", async () => {
   const node = instrumentedNode({ "repl-backlog-size": "64mb" });
   const first = replica(node);
