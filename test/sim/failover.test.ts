@@ -552,6 +552,20 @@ describe("CLUSTER FAILOVER", () => {
     expect(world.ownerOf(0)).toBe("m0");
   });
 
+  test("the request of a second replica renews the master's write pause", () => {
+    const world = new World({ seed: 17, masters: 3, replicas: 4 });
+    world.node("m0").offset = 1000;
+    const siblings = ["r0", "r3"];
+    for (const name of siblings) world.node(name).stuck = true;
+    for (const name of siblings) {
+      expect(world.ask(name, { type: "failover", how: "normal" })).toEqual({ status: "OK" });
+      world.run(3000);
+    }
+    expect(world.node("m0").writesPaused).toBe(true); // r0 has timed out, but r3 relies on the final offset
+    world.run(3000);
+    expect(world.node("m0").writesPaused).toBe(false);
+  });
+
   test("concurrent failovers in all shards get distinct epochs", () => {
     for (let seed = 1; seed <= repetitions(2, 20); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 60] });

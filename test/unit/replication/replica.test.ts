@@ -268,6 +268,14 @@ describe("a replica", () => {
     expect(harness.machine.state).toBe("sync");
   });
 
+  test("sends at most one keepalive per second", () => {
+    const harness = new Harness();
+    harness.handshake();
+    expect(harness.tickAfter(3000)).toEqual(["send "]);
+    expect(harness.tickAfter(999)).toEqual([]);
+    expect(harness.tickAfter(1)).toEqual(["send "]);
+  });
+
   test("reconnects with exponential backoff, up to one second", () => {
     const harness = new Harness();
     harness.replicate();
@@ -279,6 +287,19 @@ describe("a replica", () => {
       waits.push(waited + 50);
     }
     expect(waits).toEqual([100, 200, 400, 800, 1000, 1000]);
+  });
+
+  test("resets the reconnect delay when the link comes up", () => {
+    const harness = new Harness();
+    harness.environment.replId = ID;
+    harness.replicate();
+    harness.closed();
+    harness.tickAfter(100);
+    harness.connected();
+    harness.receive("+PONG\r\n+OK\r\n+OK\r\n+OK\r\n+CONTINUE\r\n");
+    expect(harness.machine.state).toBe("connected");
+    harness.closed();
+    expect(harness.tickAfter(100)).toEqual(["connect 10.0.0.1:7000"]);
   });
 
   test("records when the link went down, and drops the buffered stream if loading fails", () => {

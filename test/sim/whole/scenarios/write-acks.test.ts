@@ -13,6 +13,18 @@ const hasServingReplica = (bed: Testbed) => (): boolean =>
   bed.names.some((name) => name.startsWith("r0") && bed.isMaster(name) && bed.state(name).ok);
 
 describe("a master with cluster-write-acks 1", () => {
+  bedScenario(
+    "replies as soon as the replica acknowledges",
+    { ...withAcks(1, [1]), delayMs: 1 },
+    async (bed) => {
+      (await SetWriter.start(bed, 0, 0)).stop();
+      const startedAtMs = bed.sim.nowMs;
+      await bed.fill("m0", 0, 20);
+      // Replies that waited for the periodic check would take 100 ms each.
+      expect((bed.sim.nowMs - startedAtMs) / 20).toBeLessThan(20);
+    },
+  );
+
   bedScenario("is replaced promptly after a crash", withAcks(1, [2, 0, 0]), async (bed) => {
     const writer = await SetWriter.start(bed);
     bed.kill("m0");

@@ -89,6 +89,14 @@ test("a file that is closed during two syncs is released after the last sync", a
   await eventually(() => filesOpenIn(directory) === 0, 5000);
 });
 
+test("an idle file is released as soon as its fault domain aborts", () => {
+  const domain = new FaultDomain(() => {});
+  domain.within(() => new AppendFile(path, false, true));
+  expect(filesOpenIn(directory)).toBe(1);
+  domain.abort();
+  expect(filesOpenIn(directory)).toBe(0);
+});
+
 test("a file is released if it is closed, or its fault domain aborts, during a sync", async () => {
   const domain = new FaultDomain(() => {});
   const files = domain.within(() => [1, 2].map((n) => new AppendFile(path + n, false, true)));

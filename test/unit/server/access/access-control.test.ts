@@ -54,6 +54,13 @@ test.each([
   expect(run(withUser("~app ~get ~STREAMS +@all").user, request)).toBe(NO_KEY);
 });
 
+test("-@all also revokes a command that was allowed for one first argument", () => {
+  const { admin, user } = withUser("+select|0");
+  expect(run(user, "SELECT 0")).toBe(OK);
+  expect(run(admin, "ACL SETUSER u -@all")).toBe(OK);
+  expect(run(user, "SELECT 0")).toStartWith("-NOPERM");
+});
+
 test("a function runs with the permissions of its caller", () => {
   const { admin, user } = withUser("~app +fcall +get");
   const body = "redis.register_function('f', function(_, args) return redis.call(unpack(args)) end)";
@@ -104,6 +111,16 @@ test("a rejected CONFIG SET keeps the default user's passwords", () => {
   expect(run(new Peer(node), "AUTH kept")).toBe(OK);
 });
 
+test.each([
+  [{}, false],
+  [{ requirepass: "secret" }, false],
+  [{ requirepass: "secret", user: "default off" }, false],
+  [{ requirepass: "secret", user: "default on >other" }, true],
+])("with %j, the node warns that requirepass has no effect: %p", (directives, isWarned) => {
+  const log = readFileSync(join(bareNode(scope, directives).directory, "node.log"), "latin1");
+  expect(log.includes("requirepass has no effect")).toBe(isWarned);
+});
+
 test("passwords appear in no log, even if their request is invalid", () => {
   const { node, admin, user } = withUser("~* +@all", { "slowlog-log-slower-than": "0", loglevel: "debug" });
   const monitor = new Peer(node);
@@ -138,6 +155,14 @@ test("ACL LOG keeps only the start of long names", () => {
       .match(/\$\d{3,}/g)
       ?.join(" "),
   ).toBe("$16384 $16384 $16384 $16384");
+});
+
+test("ACL LOG lists the newest denials, up to its count and acllog-max-len", () => {
+  const { admin, user } = withUser("+get", { "acllog-max-len": "2" });
+  for (const key of ["key1", "key2", "key3"]) expect(run(user, `GET ${key}`)).toBe(NO_KEY);
+  expect(run(admin, "ACL LOG").match(/key\d/g)).toEqual(["key3", "key2"]);
+  expect(run(admin, "ACL LOG 1").match(/key\d/g)).toEqual(["key3"]);
+  expect(run(admin, "ACL LOG 0")).toBe("*0\r\n");
 });
 
 describe("the ACL file", () => {

@@ -1,6 +1,6 @@
 // Tests the reply barrier with conditions that the test controls.
 import { expect, test } from "bun:test";
-import type { Outlet } from "../../../../src/io/output/gathered-output.ts";
+import { GatheredOutput, type Outlet } from "../../../../src/io/output/gathered-output.ts";
 import { writeBatch } from "../../../../src/io/output/write-batch.ts";
 import { ClientOutput, ReplyBarrier } from "../../../../src/server/connections/reply-barrier.ts";
 import { pickSeeds, Random } from "../../../support/random.ts";
@@ -135,6 +135,28 @@ test("a graceful close passes an empty ack queue, but waits for the fsync", () =
   expect([first.received, second.received]).toEqual(["<end>", ""]);
   barrier.fsync.releaseAll();
   expect(second.received).toBe("<end>");
+});
+
+test("a queued graceful close asks the condition's owner for a release", () => {
+  const barrier = new ReplyBarrier();
+  let queuedCount = 0;
+  barrier.fsync.register({ onQueued: () => queuedCount++ });
+  new Client(barrier).finish();
+  expect(queuedCount).toBe(1);
+});
+
+test("a stalled queue allocates full-size buffers only for its first four batches", () => {
+  const barrier = new ReplyBarrier();
+  const client = new Client(barrier);
+  barrier.fsync.register(NEXT_RELEASE);
+  for (let offset = 1; offset <= 6; offset++) {
+    client.reply("a");
+    barrier.fsync.seal(offset);
+  }
+  const isFullSize = barrier.fsync
+    .discard()
+    .map((part) => part instanceof GatheredOutput && part.hasDefaultCapacity);
+  expect(isFullSize).toEqual([true, true, true, true, false, false]);
 });
 
 test("abandon drops replies and reports their connections; discard also drops a graceful close", () => {

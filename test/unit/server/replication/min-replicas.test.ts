@@ -1,19 +1,37 @@
-// Tests that min-replicas-to-write rejects writes as soon as a replica disconnects, without waiting for the
-// next cron tick.
-import { expect, test } from "bun:test";
+// Tests which replicas count for min-replicas-to-write.
+import { afterEach, expect, setSystemTime, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();
+afterEach(() => setSystemTime());
 
-test("writes are rejected as soon as the last replica disconnects", () => {
+/** Returns a master that requires one replica and has one. */
+function withReplica() {
   const node = bareNode(scope);
   const [client, replica] = [new Peer(node), new Peer(node)];
   const { history } = node.replication.state;
   node.backlog.window = 1024;
   expect(replica.ask("PSYNC", history.replId, String(node.backlog.end + 1))).toStartWith("+CONTINUE");
   expect(client.ask("CONFIG", "SET", "min-replicas-to-write", "1")).toStartWith("+OK");
+  return { client, replica };
+}
+
+test("writes are rejected as soon as the last replica disconnects", () => {
+  const { client, replica } = withReplica();
   expect(client.ask("SET", "k", "v")).toStartWith("+OK");
   replica.close();
   expect(client.ask("SET", "k", "v")).toStartWith("-NOREPLICAS");
+});
+
+test.each([
+  [2999, 1],
+  [3000, 0],
+])("with min-replicas-max-lag 2, a lag of %d ms leaves %d good replicas", (lagMs, count) => {
+  const startedAtMs = Date.now();
+  setSystemTime(startedAtMs);
+  const { client } = withReplica();
+  expect(client.ask("CONFIG", "SET", "min-replicas-max-lag", "2")).toStartWith("+OK");
+  setSystemTime(startedAtMs + lagMs);
+  expect(client.ask("INFO", "replication")).toContain(`min_slaves_good_slaves:${count}\r\n`);
 });

@@ -1,6 +1,7 @@
 // Tests what happens to a replica's data, files and election offset when its master misbehaves. The election
 // offset is the replication offset that the replica reports in a failover election.
 import { readFileSync } from "node:fs";
+import type { Socket } from "node:net";
 import { expect, test } from "bun:test";
 import { STATE_MEMORY_LIMIT } from "../../../../assembly/abi.ts";
 import type { Node } from "../../../../src/server/node.ts";
@@ -110,6 +111,18 @@ test("a promoted replica keeps its replication ID and backlog for partial resync
   const info = new Peer(node).ask("INFO", "replication");
   expect(info).toContain(`\r\nmaster_replid2:${ID}\r\n`);
   expect(info).toContain("\r\nrepl_backlog_active:1\r\n");
+});
+
+test("a replica that stops closes its link to the master", async () => {
+  const link = Promise.withResolvers<Socket>();
+  const master = await startFakeMaster(scope, link.resolve);
+  const node = bareNode(scope);
+  node.replication.transitions.becomeReplica("127.0.0.1", master.port);
+  const socket = await link.promise;
+  const closed = new Promise((resolve) => socket.on("close", resolve));
+  node.stop();
+  expect(node.replication.replica.machine.state).toBe("none");
+  await closed;
 });
 
 test("PSYNC, SYNC and MONITOR in the master's stream register no replica or monitor", async () => {

@@ -32,3 +32,14 @@ test("a node that is promoted without having had a master link deletes the keys 
   node.layers.writes.frame.run(() => node.layers.migration.slotDeletions.finish());
   expect(node.keys.databases.size(EXPORTED_DATABASE)).toBe(0);
 });
+
+test("a master whose data is discarded without a log record forces its replicas into a full sync", () => {
+  const node = bareNode(scope);
+  const { replId } = node.replication.state.history;
+  node.backlog.window = 1024;
+  const replica = new Peer(node);
+  expect(replica.ask("PSYNC", replId, 1)).toStartWith("+CONTINUE");
+  node.replication.onDataDiscarded();
+  expect(replica.isClosed).toBe(true);
+  expect(new Peer(node).ask("PSYNC", replId, 1)).toStartWith("+FULLRESYNC");
+});

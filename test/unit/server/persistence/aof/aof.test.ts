@@ -82,6 +82,17 @@ test("PUBLISH is not written to the AOF", () => {
   expect(words).toEqual(["SELECT", "MULTI", "SET", "a", "SET", "b", "EXEC"]);
 });
 
+test("aof-timestamp-enabled annotates the records that are logged while it is on", () => {
+  const node = startedNode();
+  const peer = new Peer(node);
+  expect(peer.ask("SET", "before", "1")).toBe("+OK\r\n");
+  expect(peer.ask("CONFIG", "SET", "aof-timestamp-enabled", "yes")).toBe("+OK\r\n");
+  expect(peer.ask("SET", "after", "2")).toBe("+OK\r\n");
+  node.aof.finish();
+  const text = readFileSync(join(node.directory, "appendonlydir", "appendonly.aof.1.incr.aof"), "latin1");
+  expect(text.match(/before|after|#TS:(?=\d{10}\r\n)/g)).toEqual(["before", "#TS:", "after"]);
+});
+
 test("a key with a past expiry time exists for later commands in the AOF, and is expired after loading", () => {
   const node = startedNode();
   const peer = new Peer(node);
