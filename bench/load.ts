@@ -172,17 +172,13 @@ const STEADY_READINGS = 10;
 /** Waits until a process's resident memory is stable and returns it in bytes. */
 export async function steadyBytes(pid: number): Promise<number> {
   let readings: number[] = [];
-  await eventually(
-    async () => {
-      readings = [...readings.slice(1 - STEADY_READINGS), residentBytes(pid)];
-      await Bun.sleep(250);
-      return (
-        readings.length === STEADY_READINGS && Math.max(...readings) - Math.min(...readings) < STEADY_BYTES
-      );
-    },
-    30_000,
-    "resident memory is stable",
-  );
+  await eventually(async () => {
+    readings = [...readings.slice(1 - STEADY_READINGS), residentBytes(pid)];
+    await Bun.sleep(250);
+    return (
+      readings.length === STEADY_READINGS && Math.max(...readings) - Math.min(...readings) < STEADY_BYTES
+    );
+  }, "resident memory is stable");
   return readings.at(-1) ?? 0;
 }
 

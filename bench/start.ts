@@ -9,7 +9,6 @@ import { MAIN, redisCli } from "../test/support/servers.ts";
 import { tempDir } from "../test/support/temp.ts";
 import { type Findings, median, type Options } from "./report.ts";
 
-const TIMEOUT_MS = 30_000;
 const SHAPE = { masters: 3, replicas: 1 };
 const NODES = SHAPE.masters * (1 + SHAPE.replicas);
 
@@ -23,7 +22,7 @@ async function server(scope: Scope): Promise<void> {
     client.close();
     return pong === "PONG";
   };
-  await eventually(answers, TIMEOUT_MS, "PONG");
+  await eventually(answers, "PONG");
 }
 
 /** Runs `slotmesh cluster` and waits for its node table, which it prints when the cluster is ready. */
@@ -35,7 +34,7 @@ async function cluster(scope: Scope): Promise<void> {
   const last = String(first + NODES - 1);
   const isTablePrinted = (): boolean =>
     (child.output.match(/\breplica\b(?! of)/g)?.length ?? 0) >= SHAPE.masters && child.output.includes(last);
-  await eventually(isTablePrinted, TIMEOUT_MS, "the node table");
+  await eventually(isTablePrinted, "the node table");
   const checked = await redisCli(["--cluster", "check", `127.0.0.1:${first}`]);
   if (!checked.includes("[OK] All 16384 slots covered."))
     throw new Error(`the node table was printed before the cluster was ready:\n${checked}`);

@@ -82,7 +82,7 @@ async function runOnce(contender: Contender, workload: Workload, requests: numbe
   if (contender.name !== FLOOR) {
     const isDone = async (): Promise<boolean> =>
       checkWork(before, await readCounters(contender, workload), workload.counters, requests);
-    await eventually(isDone, 10_000, `${contender.name} has executed the load`);
+    await eventually(isDone, `${contender.name} has executed the load`);
   }
   return { ...timing, processorUs };
 }

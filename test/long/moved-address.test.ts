@@ -81,8 +81,8 @@ async function startSentinel(
   writeFileSync(file, lines.map((line) => `sentinel ${line}\n`).join(""));
   const child = start(host, ["sentinel", file, "--port", "26379"], env);
   // A sentinel discovers the replica and the other sentinels in any order.
-  await child.waitForOutput("+slave", 20_000);
-  await child.waitForOutput(/\+sentinel[^]*\+sentinel/, 20_000);
+  await child.waitForOutput("+slave");
+  await child.waitForOutput(/\+sentinel[^]*\+sentinel/);
 }
 
 /**
@@ -111,11 +111,11 @@ function writes(host: string): Promise<boolean> {
 
 /** Kills the master and returns the milliseconds until the client can write again. */
 async function outageMs(master: Child, canWrite: () => Promise<boolean>): Promise<number> {
-  await eventually(canWrite, 10_000, "the client writes before the fault");
+  await eventually(canWrite, "the client writes before the fault");
   const killedAtMs = performance.now();
   await master.stop("SIGKILL");
   expect(await canWrite()).toBe(false);
-  await eventually(canWrite, 20_000, "the client writes again");
+  await eventually(canWrite, "the client writes again");
   return performance.now() - killedAtMs;
 }
 

@@ -16,10 +16,10 @@ test("SIGINT during the shutdown save makes the node remove the unfinished file 
   const signalledAtMs = Date.now();
   server.child.kill("SIGTERM");
   const isUnfinished = (): boolean => readdirSync(server.dir).some((name) => name.includes("tmp"));
-  await eventually(isUnfinished, 10_000, "the save has started");
+  await eventually(isUnfinished, "the save has started");
   server.child.kill("SIGSTOP");
   // The node ignores a second signal that arrives within a second of the first.
-  await eventually(() => Date.now() - signalledAtMs > 1100, 5000, "one second has passed");
+  await eventually(() => Date.now() - signalledAtMs > 1100, "one second has passed");
   server.child.kill("SIGINT");
   server.child.kill("SIGCONT");
   expect((await server.child.exited).code).toBe(1);

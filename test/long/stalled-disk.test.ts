@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import { nodesOf } from "../support/cluster.ts";
 import { canMount, command, makeDisk, mountDisk, smallDisk } from "../support/persistence/disks.ts";
-import { eventually, within } from "../support/eventually.ts";
+import { eventually } from "../support/eventually.ts";
 import { startSlotmesh } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -40,7 +40,7 @@ test.skipIf(!hasLoopDevices)("a node with a stalled disk keeps responding on the
   await client.ok("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
   await client.ok("CLUSTER", "MEET", "127.0.0.1", String(peer.port));
   const seen = async () => (await nodesOf(peer.port)).find(({ port }) => port === node.port);
-  await eventually(async () => (await seen())?.slots.length === 1, 20_000, "the peer knows the node's slots");
+  await eventually(async () => (await seen())?.slots.length === 1, "the peer knows the node's slots");
   // Run several rounds. On a busy machine the node may classify the disk as slow. The node then never waits
   // for fsync on its main thread, so that round proves nothing.
   for (let round = 0; round < 5; round++) {
@@ -52,7 +52,7 @@ test.skipIf(!hasLoopDevices)("a node with a stalled disk keeps responding on the
     try {
       // This timeout is shorter than the client's reply timeout, so the disk is unfrozen before the test
       // ends.
-      await within(
+      await eventually(
         async () => ((await seen())?.pongAtMs ?? 0) > frozenAtMs + 1500,
         20_000,
         "the node replies to PINGs",

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { readJournal } from "../../src/io/journal.ts";
 import type { Scope } from "./cleanup.ts";
 import { Client, type ConnectOptions } from "./client.ts";
-import { eventually } from "./eventually.ts";
+import { DEFAULT_WAIT_MS, eventually } from "./eventually.ts";
 import { parseInfo } from "./info.ts";
 import { freePorts } from "./ports.ts";
 import { redisCli, type Server, startSubject, startRedis, type Flags } from "./servers.ts";
@@ -23,12 +23,6 @@ export interface NodeLine {
   readonly linkState: string;
   readonly slots: readonly string[];
 }
-
-/**
- * Default timeout for the nodes to agree. Long enough for redis-server, which pings one random peer per
- * second.
- */
-const AGREE_MS = 30_000;
 
 export function parseNodes(text: string): NodeLine[] {
   return text
@@ -89,7 +83,7 @@ export async function nodesOf(port: number, access?: Access): Promise<NodeLine[]
  */
 export async function untilAgreed(
   ports: readonly number[],
-  timeoutMs = AGREE_MS,
+  timeoutMs = DEFAULT_WAIT_MS,
   access?: Access,
 ): Promise<NodeLine[]> {
   let last = "";
@@ -110,12 +104,12 @@ export async function untilAgreed(
   }
 }
 
-export async function untilOk(ports: readonly number[], timeoutMs = AGREE_MS): Promise<void> {
+export async function untilOk(ports: readonly number[]): Promise<void> {
   const isOk = async (): Promise<boolean> => {
     const infos = await Promise.all(ports.map(clusterInfo));
     return infos.every((found) => found["cluster_state"] === "ok");
   };
-  await eventually(isOk, timeoutMs, "cluster_state:ok on every node");
+  await eventually(isOk, "cluster_state:ok on every node");
 }
 
 export async function clusterInfo(port: number): Promise<Record<string, string>> {
@@ -136,12 +130,12 @@ async function fields(port: number, ...command: readonly string[]): Promise<Reco
 }
 
 /** Waits until each replica reports `master_link_status:up`. */
-export async function untilReplicating(replicaPorts: readonly number[], timeoutMs = AGREE_MS): Promise<void> {
+export async function untilReplicating(replicaPorts: readonly number[]): Promise<void> {
   const isUp = async (): Promise<boolean> => {
     const infos = await Promise.all(replicaPorts.map((port) => info(port, "replication")));
     return infos.every((found) => found["role"] === "slave" && found["master_link_status"] === "up");
   };
-  await eventually(isUp, timeoutMs, `replicas ${replicaPorts.join(", ")} are connected to their masters`);
+  await eventually(isUp, `replicas ${replicaPorts.join(", ")} are connected to their masters`);
 }
 
 /**
@@ -151,7 +145,7 @@ export async function untilReplicating(replicaPorts: readonly number[], timeoutM
 export async function untilInFile({ dir }: Server): Promise<void> {
   const path = join(dir, "nodes.conf");
   const isInFile = (): boolean => readJournal(path, readFileSync(path, "utf8")) === undefined;
-  await eventually(isInFile, 5000, "nodes.conf is up to date");
+  await eventually(isInFile, "nodes.conf is up to date");
 }
 
 /**

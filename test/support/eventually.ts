@@ -1,34 +1,31 @@
-// Polling helpers, so that tests wait for a condition instead of sleeping for a fixed time.
+// Polling, so that tests wait for a condition instead of sleeping for a fixed time.
 
 const FIRST_PAUSE_MS = 2;
 /** A poll often opens a connection to every node, so frequent polls would take CPU time from the servers. */
 const LONGEST_PAUSE_MS = 100;
-/** Minimum timeout of `eventually`. A busy machine can stall servers for seconds. */
-const MIN_TIMEOUT_MS = 30_000;
+/** A busy machine can stall servers for seconds. */
+export const DEFAULT_WAIT_MS = 30_000;
 
-/**
- * Like `within`, but the timeout is at least MIN_TIMEOUT_MS. Use this function when the test does not depend
- * on how quickly the condition becomes true.
- */
-export function eventually<T>(
-  condition: () => T | Promise<T>,
-  timeoutMs: number,
-  what = condition.toString(),
-): Promise<Exclude<T, false | undefined>> {
-  return within(condition, Math.max(timeoutMs, MIN_TIMEOUT_MS), what);
-}
+type Condition<T> = () => T | Promise<T>;
+type Met<T> = Promise<Exclude<T, false | undefined>>;
 
 /**
  * Polls `condition` until it returns a value other than false or undefined. An exception counts as false. The
  * condition is checked once more after the timeout, because this process may itself have stalled.
+ * @param timeoutMs Default: DEFAULT_WAIT_MS. Give a shorter one only if the test depends on it.
+ * @param what describes the condition in the error. Default: its source text.
  * @returns the condition's value
- * @throws after `timeoutMs`, with the exception from the last attempt as the cause
+ * @throws after the timeout, with the exception from the last attempt as the cause
  */
-export async function within<T>(
-  condition: () => T | Promise<T>,
-  timeoutMs: number,
-  what = condition.toString(),
-): Promise<Exclude<T, false | undefined>> {
+export function eventually<T>(condition: Condition<T>, what?: string): Met<T>;
+export function eventually<T>(condition: Condition<T>, timeoutMs: number, what?: string): Met<T>;
+export function eventually<T>(condition: Condition<T>, second?: number | string, what?: string): Met<T> {
+  return typeof second === "number"
+    ? poll(condition, second, what)
+    : poll(condition, DEFAULT_WAIT_MS, second);
+}
+
+async function poll<T>(condition: Condition<T>, timeoutMs: number, what = condition.toString()): Met<T> {
   const endAtMs = performance.now() + timeoutMs;
   let pauseMs = FIRST_PAUSE_MS;
   let lastError: unknown;

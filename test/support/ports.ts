@@ -65,7 +65,7 @@ export function borrowPort(): number {
 
 /** Waits until the port and its bus port are free. */
 export async function untilFree(port: number): Promise<void> {
-  await eventually(() => isFreeWithBus(port), 20_000, `port ${port} is free`);
+  await eventually(() => isFreeWithBus(port), `port ${port} is free`);
 }
 
 export async function freePorts(count: number): Promise<number[]> {

@@ -1,7 +1,7 @@
 // Child processes for tests. Captures their output, waits for expected output or for exit, and kills them
 // when the test process exits.
 import { atExit, type Scope } from "./cleanup.ts";
-import { eventually } from "./eventually.ts";
+import { DEFAULT_WAIT_MS, eventually } from "./eventually.ts";
 import { TEST_TIMEOUT_MS } from "./timeouts.ts";
 
 export interface ExitResult {
@@ -79,7 +79,7 @@ export class Child {
    * Waits until the output contains `text` at or after index `from`. Throws with the output if the process
    * exits first.
    */
-  async waitForOutput(text: string | RegExp, timeoutMs = 10_000, from = 0): Promise<void> {
+  async waitForOutput(text: string | RegExp, timeoutMs = DEFAULT_WAIT_MS, from = 0): Promise<void> {
     const found = (): boolean =>
       typeof text === "string" ? this.output.includes(text, from) : text.test(this.output.slice(from));
     await eventually(() => found() || !this.isRunning, timeoutMs, `'${text}' in the output`).catch(

@@ -219,7 +219,6 @@ export async function ownAllSlots(server: Server): Promise<void> {
   await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
   await eventually(
     async () => (await client.text("CLUSTER", "INFO")).includes("cluster_state:ok"),
-    10_000,
     "cluster_state:ok",
   );
   client.close();

@@ -36,7 +36,7 @@ async function send(client: Client, ...requests: readonly (readonly Argument[])[
   client.write(
     Buffer.concat([...requests, ["PING", "the end"]].map((request) => encodeRequest([...request]))),
   );
-  await eventually(() => client.received.includes("the end", before), 5000, "the last reply");
+  await eventually(() => client.received.includes("the end", before), "the last reply");
   return mask(client.received.subarray(before).toString("latin1"));
 }
 
@@ -47,7 +47,7 @@ test("after the reply to QUIT, the client is not in CLIENT LIST even if it keeps
     let received = "";
     socket.on("data", (chunk) => (received += Buffer.from(chunk).toString("latin1")));
     socket.write("CLIENT ID\r\nQUIT\r\n");
-    await eventually(() => received.endsWith("+OK\r\n"), 5000, "the last reply");
+    await eventually(() => received.endsWith("+OK\r\n"), "the last reply");
     const other = await server.connect();
     return other.ask("CLIENT", "LIST", "ID", received.slice(1, received.indexOf("\r")));
   }));
@@ -219,7 +219,7 @@ test("MONITOR shows executed commands, but no passwords and no admin commands", 
       ["HELLO", "3", "AUTH", "default", "hidden"],
       ["CLIENT", "ID"],
     );
-    await eventually(() => monitor.received.includes("the end"), 5000, "the last line");
+    await eventually(() => monitor.received.includes("the end"), "the last line");
     return mask(monitor.received.toString("latin1"));
   }));
 
@@ -248,7 +248,7 @@ test("a blocked command is added to the slow log when it is served, but not when
     const served = waiter.ask("BLPOP", "queue", "another", "0");
     const isBlocked = async (): Promise<boolean> =>
       / flags=b/.test(await client.text("CLIENT", "LIST", "ID", id));
-    await eventually(isBlocked, 5000, "the client is blocked");
+    await eventually(isBlocked, "the client is blocked");
     await client.ok("SLOWLOG", "RESET");
     await client.ask("RPUSH", "queue", "1");
     await served;
@@ -334,7 +334,7 @@ test("CLIENT UNBLOCK unblocks WAIT, either like a timeout or with an error", () 
         unblocked = await other.ask("CLIENT", "UNBLOCK", id, ...how);
         return unblocked === 1;
       };
-      await eventually(tryUnblock, 5000, "the client is blocked");
+      await eventually(tryUnblock, "the client is blocked");
       results.push(unblocked, (await waiting.read()).raw.toString());
     }
     results.push(await other.ask("CLIENT", "UNBLOCK", id), await waiting.ask("PING"));

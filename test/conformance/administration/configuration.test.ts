@@ -192,7 +192,7 @@ describe("a binary password", () => {
         scope.defer(() => client?.close());
         return true;
       };
-      await eventually(opens, 15_000, `${command[0]} listens`);
+      await eventually(opens, `${command[0]} listens`);
       if (client !== undefined) return { file, port, client };
       if (attempt === 3) throw new Error(child.output);
     }
@@ -260,7 +260,7 @@ describe("a binary password", () => {
       await client.ok("REPLICAOF", "127.0.0.1", masterServer.port);
       const isUp = async (): Promise<boolean> =>
         (await client.text("INFO", "replication")).includes("master_link_status:up");
-      await eventually(isUp, 15_000, "the link is up");
+      await eventually(isUp, "the link is up");
     },
   );
 });
@@ -348,7 +348,7 @@ test.each(variants(["SIGHUP", "SIGALRM", "SIGPIPE", "SIGCONT", "SIGWINCH"] as co
       // The signals have been delivered once /proc shows no pending signals for the process.
       const isDelivered = (): boolean =>
         /^ShdPnd:\s*0+$/m.test(readFileSync(`/proc/${server.child.pid}/status`, "utf8"));
-      await eventually(isDelivered, 5000, "the signal was delivered");
+      await eventually(isDelivered, "the signal was delivered");
       return [
         await client.ask("SET", "k", "v"),
         await (await server.connect()).ask("GET", "k"),

@@ -84,7 +84,7 @@ test("DEBUG DROP-CLUSTER-PACKET-FILTER drops cluster bus packets of the given ty
     Number(/messages_ping_received:(\d+)/.exec(await client.text("CLUSTER", "INFO"))?.[1] ?? 0);
   const untilMorePings = async (): Promise<void> => {
     const before = await heartbeats();
-    await eventually(async () => (await heartbeats()) > before + 1, 20_000, "two more PINGs have arrived");
+    await eventually(async () => (await heartbeats()) > before + 1, "two more PINGs have arrived");
   };
   await untilMorePings();
   await listener.ask("SUBSCRIBE", "news");

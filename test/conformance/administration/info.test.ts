@@ -46,7 +46,7 @@ test("INFO counts blocked clients and blocked clients with a timeout", async () 
       let text = "";
       const wait = async (): Promise<boolean> =>
         (text = await client!.text("INFO", "clients")).includes("blocked_clients:4\r");
-      await eventually(wait, 5000, "all four clients are blocked");
+      await eventually(wait, "all four clients are blocked");
       return /clients_in_timeout_table:\d+/.exec(text)?.[0];
     }),
   );

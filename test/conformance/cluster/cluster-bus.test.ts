@@ -11,7 +11,6 @@ import { longTest } from "../../support/repetitions.ts";
 import { redisCli, startRedis, type Server } from "../../support/servers.ts";
 
 const scope = fileScope();
-const LIMIT_MS = 20_000;
 
 async function cli(port: number, ...args: string[]): Promise<string> {
   return (await redisCli(["-p", port, ...args])).trimEnd();
@@ -72,7 +71,7 @@ async function untilAgreed(
     const [first] = seen;
     if (new Set(seen).size === 1 && first?.split("\n").length === nodes) return first;
     throw new Error(`the nodes disagree:\n${[...new Set(seen)].join("\n---\n")}`);
-  }, LIMIT_MS);
+  });
 }
 
 async function makeMixed(): Promise<{ redisPorts: number[]; ours: BusNode[] }> {
@@ -98,11 +97,8 @@ async function makeMixed(): Promise<{ redisPorts: number[]; ours: BusNode[] }> {
 test("three Redis nodes and three slotmesh nodes converge on one view, including role changes and slot migrations", async () => {
   const { redisPorts, ours } = await makeMixed();
   const [first, second, third] = ours;
-  await eventually(
-    async () => (await cli(redisPorts[0]!, "cluster", "info")).includes("cluster_state:ok"),
-    LIMIT_MS,
-  );
-  await eventually(() => ours.every((node) => node.machine.state.ok), LIMIT_MS);
+  await eventually(async () => (await cli(redisPorts[0]!, "cluster", "info")).includes("cluster_state:ok"));
+  await eventually(() => ours.every((node) => node.machine.state.ok));
 
   // A slotmesh node becomes the replica of a Redis master.
   const realId = await cli(redisPorts[0]!, "cluster", "myid");
@@ -139,11 +135,8 @@ longTest("all nodes mark a stopped slotmesh node as FAIL, and remove it after CL
     (await views(redisPorts, [second!, third!])).every((view) =>
       view.split("\n").some((line) => line.startsWith(dead) && line.includes(flag)),
     );
-  await eventually(() => allViewsShow(" master,fail "), LIMIT_MS);
-  await eventually(
-    async () => (await cli(redisPorts[0]!, "cluster", "info")).includes("cluster_state:fail"),
-    LIMIT_MS,
-  );
+  await eventually(() => allViewsShow(" master,fail "));
+  await eventually(async () => (await cli(redisPorts[0]!, "cluster", "info")).includes("cluster_state:fail"));
   for (const port of redisPorts) expect(await cli(port, "cluster", "forget", dead)).toBe("OK");
   for (const node of [second!, third!])
     expect(node.ask({ type: "forget", node: dead })).toEqual({ status: "OK" });
@@ -154,7 +147,7 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
   const { redisPorts, ours } = await makeMixed();
   const [first, second, third] = ours;
   const idOf = (node: BusNode | undefined): string => node!.machine.state.myself.id;
-  await eventually(() => ours.every((node) => node.machine.state.ok), LIMIT_MS);
+  await eventually(() => ours.every((node) => node.machine.state.ok));
 
   // A slotmesh node replicates a Redis master, which is then killed. Two Redis masters and two slotmesh
   // masters can vote.
@@ -162,12 +155,9 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
   third!.ask({ type: "replicate", node: dying });
   await untilAgreed(redisPorts, ours, 6);
   await servers.get(redisPorts[0]!)!.stop("SIGKILL");
-  await eventually(() => third!.machine.state.slots.owner(0)?.id === idOf(third), LIMIT_MS);
+  await eventually(() => third!.machine.state.slots.owner(0)?.id === idOf(third));
   const left = redisPorts.slice(1);
-  await eventually(
-    async () => (await cli(left[0]!, "cluster", "info")).includes("cluster_state:ok"),
-    LIMIT_MS,
-  );
+  await eventually(async () => (await cli(left[0]!, "cluster", "info")).includes("cluster_state:ok"));
   expect(await cli(left[0]!, "cluster", "nodes")).toContain(`${idOf(third)} 127.0.0.1:`);
   // Three of the four votes are enough, so one of the two Redis masters may not have voted if it learned of
   // the failure late. On a busy machine, several elections may be needed, so the vote count may exceed 1.
@@ -184,9 +174,9 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
   await untilAgreed([...left, fresh], ours, 6);
   first!.stop();
   const promotedId = await cli(fresh, "cluster", "myid");
-  await eventually(() => second!.machine.state.slots.owner(6000)?.id === promotedId, LIMIT_MS);
+  await eventually(() => second!.machine.state.slots.owner(6000)?.id === promotedId);
   expect(second!.machine.state.sent.get("authAck")).toBeGreaterThan(0);
-  await eventually(() => second!.machine.state.ok && third!.machine.state.ok, LIMIT_MS);
+  await eventually(() => second!.machine.state.ok && third!.machine.state.ok);
 });
 
 test("Redis ignores the PING extension with which slotmesh offers its compact packet format once per link", async () => {
@@ -203,7 +193,7 @@ test("Redis ignores the PING extension with which slotmesh offers its compact pa
   const pongCount = (): number => node.machine.state.received.get("pong") ?? 0;
   const before = pongCount();
   const second = await startRedis(scope, { "cluster-enabled": "yes" }, { dir: first.dir, port });
-  await eventually(() => pongCount() > before + 3, LIMIT_MS);
+  await eventually(() => pongCount() > before + 3);
   const warnings = second.child.output.match(/Received unknown extension type 29549/g) ?? [];
   expect(warnings.length).toBeGreaterThan(0);
   expect(warnings.length).toBeLessThan(pongCount() - before);

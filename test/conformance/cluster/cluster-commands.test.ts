@@ -165,7 +165,7 @@ async function startPair(start: (flags: Flags) => Promise<Server>): Promise<Pair
       (JSON.stringify(await link.ask("CLUSTER", "SLOTS")).match(/"127\.0\.0\.1"/g)?.length ?? 0) === 2;
     for (const link of links) {
       // CLUSTER SLOTS omits a replica until the cluster bus has reported a replication offset for it.
-      await eventually(() => knowsReplica(link), 30_000, "CLUSTER SLOTS lists the replica");
+      await eventually(() => knowsReplica(link), "CLUSTER SLOTS lists the replica");
     }
     const [masterId, replicaId] = await Promise.all(links.map((link) => link.text("CLUSTER", "MYID")));
     return { servers: { master, replica }, ids: { master: masterId!, replica: replicaId! } };

@@ -18,7 +18,7 @@ async function pair(start: (flags: Flags) => Promise<Server>): Promise<readonly 
   await client.ok("CLUSTER", "MEET", "127.0.0.1", peer!.port);
   const linked = async (): Promise<boolean> =>
     ((await client.ask("CLUSTER", "LINKS")) as unknown[]).length === 2;
-  await eventually(linked, 20_000, "the links in both directions exist");
+  await eventually(linked, "the links in both directions exist");
   return [sender!, peer!];
 }
 
@@ -45,30 +45,22 @@ test.each([
     };
 
     // Without a limit, the send buffer keeps growing, and CLUSTER LINKS reports its size.
-    await eventually(
-      async () => {
-        await publish();
-        return (await queuedBytes(client)) > 2 * LIMIT;
-      },
-      20_000,
-      "the send buffer exceeds the limit",
-    );
+    await eventually(async () => {
+      await publish();
+      return (await queuedBytes(client)) > 2 * LIMIT;
+    }, "the send buffer exceeds the limit");
     expect(await overLimit(client)).toBe(0);
 
     // A limit that is set at run time also applies to data that is already queued.
     await client.ok("CONFIG", "SET", "cluster-link-sendbuf-limit", "1mb");
-    await eventually(async () => (await overLimit(client)) === 1, 20_000, "the link was closed");
+    await eventually(async () => (await overLimit(client)) === 1, "the link was closed");
     expect(await queuedBytes(client)).toBeLessThan(LIMIT);
 
     // The link is reconnected, and closed again when its buffer fills.
-    await eventually(
-      async () => {
-        await publish();
-        return (await overLimit(client)) > 1;
-      },
-      30_000,
-      "the link was closed again",
-    );
+    await eventually(async () => {
+      await publish();
+      return (await overLimit(client)) > 1;
+    }, "the link was closed again");
     expect(await queuedBytes(client)).toBeLessThan(LIMIT + MESSAGE.length * 2);
     expect(String(await client.ask("PING"))).toBe("PONG");
     peer.child.kill("SIGCONT");
@@ -85,7 +77,7 @@ test("the send buffer limit is checked after each message that a transaction pub
   for (let i = 0; i < 40; i++) await client.ask("PUBLISH", "channel", MESSAGE); // more data than the kernel's socket buffers can take
   await client.ask("EXEC");
   const closing = /Freeing cluster link \((\d+) bytes queued\)/;
-  await eventually(() => closing.test(sender.child.output), 20_000, "the link was closed");
+  await eventually(() => closing.test(sender.child.output), "the link was closed");
   const [, bytes] = closing.exec(sender.child.output)!;
   expect(Number(bytes)).toBeLessThan(LIMIT + MESSAGE.length * 2);
   peer.child.kill("SIGCONT");
@@ -105,13 +97,13 @@ test.each([
       return links.map((link) => Number(link[link.indexOf("create-time") + 1]));
     };
     const before = Math.max(...(await createTimes()));
-    await eventually(() => Date.now() > before + 1, 5000, "the clock has advanced");
+    await eventually(() => Date.now() > before + 1, "the clock has advanced");
     await client.ok("DEBUG", "CLUSTERLINK", "KILL", "ALL", id);
     const areNew = async (): Promise<boolean> => {
       const times = await createTimes();
       return times.length === 2 && times.every((time) => time > before);
     };
-    await eventually(areNew, 20_000, "new links exist in both directions");
+    await eventually(areNew, "new links exist in both directions");
     expect(await client.ask("DEBUG", "CLUSTERLINK", "KILL", "TO", "nobody")).toContain("Unknown node nobody");
   },
   60_000,

@@ -64,7 +64,6 @@ class Target {
     await target.client.ok("CLUSTER", "ADDSLOTSRANGE", 0, HALF - 1);
     await eventually(
       async () => (await target.client.text("CLUSTER", "INFO")).includes("cluster_slots_ok:8192"),
-      5000,
       "the node owns its slots",
     );
     await target.fill();
@@ -115,20 +114,16 @@ async function expectSizes(clients: readonly Client[], sizes: readonly number[])
   await eventually(async () => {
     expect(await Promise.all(clients.map(dbSize))).toEqual([...sizes]);
     return true;
-  }, 20_000);
+  });
 }
 
 async function expectSame(target: Target, replicas: readonly Client[]): Promise<void> {
   const clients = [target.client, ...replicas];
-  await eventually(
-    async () => {
-      const digests = await Promise.all(clients.map((client) => client.ask("DEBUG", "DIGEST")));
-      expect(new Set(digests).size).toBe(1); // retried, because a key may expire between two digests
-      return true;
-    },
-    20_000,
-    "all digests are equal",
-  );
+  await eventually(async () => {
+    const digests = await Promise.all(clients.map((client) => client.ask("DEBUG", "DIGEST")));
+    expect(new Set(digests).size).toBe(1); // retried, because a key may expire between two digests
+    return true;
+  }, "all digests are equal");
 }
 
 /** Attaches two replicas to the target: a redis-server and a slotmesh node. */
@@ -195,7 +190,7 @@ test("Redis and slotmesh replicas match their master, whether they attach before
   target.node.layers.migration.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, replicas);
   await expectSizes(replicas, [all, all, all, all]);
-  await eventually(() => !target.node.aof.isRewriting, 10_000, "the AOF rewrite has finished");
+  await eventually(() => !target.node.aof.isRewriting, "the AOF rewrite has finished");
   const digest = await target.client.ask("DEBUG", "DIGEST");
   await target.client.ok("CLUSTER", "ADDSLOTSRANGE", HALF, SLOT_COUNT - 1);
   await target.restart();
@@ -212,7 +207,6 @@ test("a target that crashes before it owns the slots discards the imported keys,
   await target.restart();
   await eventually(
     () => target.node.keys.databases.size(IMPORTING_DATABASE) === 0,
-    10_000,
     "the staging database is empty",
   );
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);
@@ -355,7 +349,7 @@ test.each(variants(["yes", "no"], 0))(
     const half = Math.floor(rdb.length / 2);
     const copy = feedImport(target, 0, half);
     expect(await target.client.ask("BGREWRITEAOF")).toContain("started");
-    await eventually(() => !target.node.aof.isRewriting, 10_000, "the AOF rewrite has finished");
+    await eventually(() => !target.node.aof.isRewriting, "the AOF rewrite has finished");
     feedImport(target, half, rdb.length, copy);
     applyChanges(target);
     target.node.layers.migration.importStaging.commit(IMPORTED_SLOTS.slice(0, 5000));
@@ -364,15 +358,10 @@ test.each(variants(["yes", "no"], 0))(
     const dir = tempDir(scope);
     copyAof(target.node, dir);
     const redis = await (await startRedis(scope, { appendonly: "yes" }, { dir })).connect();
-    await eventually(
-      async () => (await redis.ask("DEBUG", "DIGEST")) === digest,
-      5000,
-      "the digests are equal",
-    );
+    await eventually(async () => (await redis.ask("DEBUG", "DIGEST")) === digest, "the digests are equal");
     await target.start();
     await eventually(
       () => target.node.keys.databases.size(IMPORTING_DATABASE) === 0,
-      10_000,
       "the staging database is empty",
     );
   },
@@ -389,7 +378,7 @@ test.each([
     const replica = await Target.startEmpty();
     await replica.client.ok("CLUSTER", "MEET", "127.0.0.1", target.port);
     const id = String(await target.client.ask("CLUSTER", "MYID"));
-    await eventually(async () => (await replica.client.ask("CLUSTER", "REPLICATE", id)) === "OK", 10_000);
+    await eventually(async () => (await replica.client.ask("CLUSTER", "REPLICATE", id)) === "OK");
     await expectSame(target, [replica.client]);
     const own = await dbSize(target.client);
     feedImport(target, 0, rdb.length);
@@ -399,13 +388,11 @@ test.each([
     const last = hasSlots ? SLOT_COUNT - 1 : HALF - 1;
     await eventually(
       async () => (await replica.client.text("CLUSTER", "NODES")).includes(` 0-${last}\n`),
-      10_000,
       "the replica knows its master's slots",
     );
     await replica.client.ok("CLUSTER", "FAILOVER", "TAKEOVER");
     await eventually(
       () => replica.node.keys.databases.size(IMPORTING_DATABASE) === 0,
-      10_000,
       "the staging database is empty",
     );
     await expectSizes([replica.client], [own + (hasSlots ? source.keys.databases.size(0) : 0)]);

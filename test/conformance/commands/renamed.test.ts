@@ -117,16 +117,12 @@ test("a slotmesh replica applies its master's commands even if it renamed or dis
   const [masterClient, replicaClient] = [await master.connect(), await replica.connect()];
   const isUp = async (): Promise<boolean> =>
     (await replicaClient.text("INFO", "replication")).includes("master_link_status:up");
-  await eventually(isUp, 15_000, "the link is up");
+  await eventually(isUp, "the link is up");
   await masterClient.reply("MULTI");
   await masterClient.reply("SADD", "s", "x");
   await masterClient.reply("EXEC");
   await masterClient.ok("SET", "k", "v");
-  await eventually(
-    async () => (await replicaClient.ask("GET", "k")) === "v",
-    15_000,
-    "the replica has the key",
-  );
+  await eventually(async () => (await replicaClient.ask("GET", "k")) === "v", "the replica has the key");
   expect(await replicaClient.ask("SCARD", "s")).toBe(1);
 });
 

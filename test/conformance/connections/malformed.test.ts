@@ -147,7 +147,7 @@ describe("random bytes", () => {
     expect(await witness.ask("GET", "witness")).toBe("untouched");
     const isOnlyClient = async (): Promise<boolean> =>
       (await witness.text("INFO", "clients")).includes("connected_clients:1\r\n");
-    await eventually(isOnlyClient, 5000, "all other clients have disconnected");
+    await eventually(isOnlyClient, "all other clients have disconnected");
   }, 180_000);
 });
 

@@ -182,22 +182,13 @@ test("changing the port in cluster mode keeps the bus port, and peers learn the 
   const id = await nodeClient.text("CLUSTER", "MYID");
   const lineOnPeer = async (): Promise<string> =>
     (await peerClient.text("CLUSTER", "NODES")).split("\n").find((line) => line.startsWith(id)) ?? "";
-  await eventually(
-    async () => (await lineOnPeer()).includes(" connected"),
-    15_000,
-    "the handshake completes",
-  );
+  await eventually(async () => (await lineOnPeer()).includes(" connected"), "the handshake completes");
   const port = await freePort();
   await nodeClient.ok("CONFIG", "SET", "port", port);
   const idAndAddress = `${id} 127.0.0.1:${port}@${node.port + 10_000}`;
-  await eventually(
-    async () => (await lineOnPeer()).startsWith(idAndAddress),
-    15_000,
-    "the peer lists the new port",
-  );
+  await eventually(async () => (await lineOnPeer()).startsWith(idAndAddress), "the peer lists the new port");
   await eventually(
     async () => (await lineOnPeer()).includes(" connected"),
-    15_000,
     "the peer's bus link is connected",
   );
   expect(await nodeClient.text("CLUSTER", "NODES")).toContain(idAndAddress);

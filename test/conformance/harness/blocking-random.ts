@@ -122,7 +122,7 @@ class Side {
     }
     if (unblocks) writerReplies.push(String(await this.writer.ask("CLIENT", "UNBLOCK", this.ids[who]!)));
     for (const { raw } of await this.writer.pipeline(changes)) writerReplies.push(raw.toString("latin1"));
-    await eventually(() => this.#isSettled(), 5000, "every client has its reply or is blocked");
+    await eventually(() => this.#isSettled(), "every client has its reply or is blocked");
     const clientReplies = this.#replies.map((replies) => replies.splice(0));
     this.#requestCounts.fill(0);
     for (const waiter of this.#blocked) this.#requestCounts[waiter] = 1;

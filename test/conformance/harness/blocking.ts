@@ -20,5 +20,5 @@ export async function sendBlocking(
   client.write(Buffer.concat(requests.map(encodeRequest)));
   const isBlocked = async (): Promise<boolean> =>
     / flags=\S*b/.test(await listed()) || TIMEOUT_REPLY.test(client.received.toString("latin1", before));
-  await eventually(isBlocked, 5000, "the client is blocked");
+  await eventually(isBlocked, "the client is blocked");
 }

@@ -52,7 +52,7 @@ export class ClientGroup {
     const before = client.received.length;
     client.write(Buffer.concat(words.map((request) => encodeRequest(request))));
     const isDone = (): boolean => client.isClosed || client.received.includes(end, before);
-    await eventually(isDone, 5000, "the last reply");
+    await eventually(isDone, "the last reply");
   }
 
   /**
@@ -89,7 +89,7 @@ export class ClientGroup {
     const observer = await this.server.connect();
     const hasArrived = async (): Promise<boolean> =>
       !/ qbuf=0 .* argv-mem=0 /.test(await observer.text("CLIENT", "LIST", "ID", this.#ids.get(name)!));
-    await eventually(hasArrived, 5000, `the server has read the first part of the request from ${name}`);
+    await eventually(hasArrived, `the server has read the first part of the request from ${name}`);
     observer.close();
     await meanwhile();
     client.write(bytes.subarray(length));
@@ -110,11 +110,7 @@ export class ClientGroup {
     const client = this.#client(name);
     const before = client.received.length;
     client.write(encodeRequest(request));
-    await eventually(
-      () => client.received.includes("subscribe", before),
-      5000,
-      "the subscription is confirmed",
-    );
+    await eventually(() => client.received.includes("subscribe", before), "the subscription is confirmed");
   }
 
   /** Waits until the server has closed the named connection. */
@@ -150,14 +146,14 @@ export class ClientGroup {
       return Number(seconds) * 1000 + Number(us) / 1000;
     };
     const endMs = (await nowMs()) + lifeMs + 2;
-    await eventually(async () => (await nowMs()) > endMs, 5000, `${lifeMs} ms pass`);
+    await eventually(async () => (await nowMs()) > endMs, `${lifeMs} ms pass`);
     observer.close();
   }
 
   /** Waits until DBSIZE returns `count`. */
   async untilKeyCount(count: number): Promise<void> {
     const observer = await this.server.connect();
-    await eventually(async () => (await observer.ask("DBSIZE")) === count, 5000, `${count} keys are left`);
+    await eventually(async () => (await observer.ask("DBSIZE")) === count, `${count} keys are left`);
     observer.close();
   }
 
@@ -173,7 +169,7 @@ export class ClientGroup {
     this.#client(name).close();
     const observer = await this.server.connect();
     const isGone = async (): Promise<boolean> => (await observer.text("CLIENT", "LIST", "ID", id)) === "";
-    await eventually(isGone, 5000, `${name} is disconnected`);
+    await eventually(isGone, `${name} is disconnected`);
     observer.close();
   }
 
@@ -212,7 +208,7 @@ export class ClientGroup {
     const observer = await this.server.connect();
     const hasLine = async (): Promise<boolean> =>
       (await observer.text("INFO", "everything")).includes(`\n${line}\r`);
-    await eventually(hasLine, 5000, line);
+    await eventually(hasLine, line);
     observer.close();
   }
 

@@ -4,7 +4,7 @@
 // sequence a "stream", which is unrelated to Redis streams.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
-import { within } from "../../support/eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { hasPeer, type PeerName, startPeer } from "../../support/peers.ts";
 import { Random, pickSeed } from "../../support/random.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
@@ -217,7 +217,7 @@ async function crashOutput({ name, child }: Server): Promise<string> {
  * before it exits.
  */
 function exitsSoon(child: Server["child"]): Promise<boolean> {
-  return within(() => !child.isRunning, CRASH_MS, "the server exits").then(
+  return eventually(() => !child.isRunning, CRASH_MS, "the server exits").then(
     () => true,
     () => false,
   );

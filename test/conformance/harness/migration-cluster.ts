@@ -19,7 +19,6 @@ export const SLOT = 3300;
 export type Start = (scope: Scope, flags: Flags) => Promise<Server>;
 
 const JOIN_MS = 40_000;
-const AGREE_MS = 15_000;
 
 export class MigrationCluster {
   /** The config epochs of `a` and `b` after the last `reset`. */
@@ -166,7 +165,7 @@ export class MigrationCluster {
       const wanted = await offset(master, "master_repl_offset");
       const hasCaughtUp = async (): Promise<boolean> =>
         (await offset(replica, "slave_repl_offset")) >= wanted;
-      await eventually(hasCaughtUp, AGREE_MS, `${replica} reaches offset ${wanted}`);
+      await eventually(hasCaughtUp, `${replica} reaches offset ${wanted}`);
     }
   }
 
@@ -200,7 +199,7 @@ export class MigrationCluster {
       views = await Promise.all(Array.from(this.links.values(), view));
       return new Set(views).size === 1;
     };
-    await eventually(agree, AGREE_MS, `all nodes report the same ${what}`).catch((reason: unknown) => {
+    await eventually(agree, `all nodes report the same ${what}`).catch((reason: unknown) => {
       throw new Error(`${String(reason)}\n${views.join("\n--\n")}`, { cause: reason });
     });
   }

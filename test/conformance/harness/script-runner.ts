@@ -63,7 +63,7 @@ export class ScriptRunner {
     const line = `\nblocked_clients:${count}\r`;
     const hasCount = async (): Promise<boolean> =>
       (await this.cluster.link(node).text("INFO", "clients")).includes(line);
-    await eventually(hasCount, 10_000, `${count} clients are blocked on ${node}`);
+    await eventually(hasCount, `${count} clients are blocked on ${node}`);
   }
 
   /**

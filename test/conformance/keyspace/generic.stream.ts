@@ -139,7 +139,7 @@ function expiring(random: Random, mode: Mode): Probe {
 async function untilTtlElapsed(client: Client, name: string): Promise<string> {
   const timerKey = `${name}:twin`;
   await client.ok("SET", timerKey, "v", "PX", 1);
-  await eventually(async () => (await client.ask("EXISTS", timerKey)) === 0, 10_000, `${timerKey} expires`);
+  await eventually(async () => (await client.ask("EXISTS", timerKey)) === 0, `${timerKey} expires`);
   return "gone";
 }
 

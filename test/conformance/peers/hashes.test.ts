@@ -71,7 +71,7 @@ describe.skipIf(!hasPeer("redis"))("fields that have expired but are not deleted
 
   async function observe(client: Client, subscriber: Client, request: readonly string[]): Promise<unknown> {
     await client.pipeline(SETUP);
-    await eventually(async () => String(await client.ask("HKEYS", "o")) === "", 10_000, "the fields expire");
+    await eventually(async () => String(await client.ask("HKEYS", "o")) === "", "the fields expire");
     await subscriber.reply("PSUBSCRIBE", "__keyevent*");
     const replies = await client.pipeline([request, ["DEBUG", "DIGEST"]]);
     const events: string[] = [];

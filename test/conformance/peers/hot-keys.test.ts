@@ -142,11 +142,7 @@ describe.skipIf(!hasPeer("redis")).each(["no", "yes"])("cluster-enabled %s", (mo
   test("DURATION stops the tracking", async () => {
     await compare("HOTKEYS START METRICS 1 NET DURATION 1", "GET a");
     for (const client of [ours, redis])
-      await eventually(
-        async () => (await reportOf(client))["tracking-active"] === 0,
-        20_000,
-        "tracking stops",
-      );
+      await eventually(async () => (await reportOf(client))["tracking-active"] === 0, "tracking stops");
     await compare("GET b", "HOTKEYS GET", "HOTKEYS STOP");
   });
 

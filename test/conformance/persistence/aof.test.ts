@@ -73,7 +73,7 @@ const aofInfo = async (client: Client): Promise<ReadonlyMap<string, string>> =>
   parseInfo(await client.text("INFO", "persistence"));
 
 async function untilRewritten(client: Client): Promise<void> {
-  await eventually(async () => (await aofInfo(client)).get("aof_rewrite_in_progress") === "0", 20_000);
+  await eventually(async () => (await aofInfo(client)).get("aof_rewrite_in_progress") === "0");
   expect((await aofInfo(client)).get("aof_last_bgrewrite_status")).toBe("ok");
 }
 
@@ -82,7 +82,7 @@ async function untilRewritten(client: Client): Promise<void> {
  * in progress.
  */
 async function untilWritten(client: Client): Promise<void> {
-  await eventually(async () => ((await aofInfo(client)).get("aof_buffer_length") ?? "0") === "0", 5000);
+  await eventually(async () => ((await aofInfo(client)).get("aof_buffer_length") ?? "0") === "0");
 }
 
 describe("each server loads the AOF that the other wrote", () => {
@@ -109,7 +109,7 @@ describe("each server loads the AOF that the other wrote", () => {
     await fill(client, "b");
     for (const database of [3, 0]) {
       await client.ok("SELECT", database);
-      await eventually(async () => (await client.ask("EXISTS", "passing")) === 0, 5000);
+      await eventually(async () => (await client.ask("EXISTS", "passing")) === 0);
     }
     const expected = await digest(client);
     await untilWritten(client);
@@ -164,7 +164,7 @@ test("the same requests produce the same AOF files and the same INFO persistence
   const pair = await Promise.all(servers.map((server) => server.connect()));
   const compare = async (): Promise<void> => {
     await Promise.all(pair.map(untilWritten));
-    await eventually(() => expect(filesOf(servers[1])).toEqual(filesOf(servers[0])) === undefined, 10_000);
+    await eventually(() => expect(filesOf(servers[1])).toEqual(filesOf(servers[0])) === undefined);
     const [theirs, mine] = await Promise.all(pair.map(aofInfo));
     expect([...mine!.keys()]).toEqual([...theirs!.keys()]);
     const plain = (info: ReadonlyMap<string, string>): string[] =>
@@ -241,7 +241,7 @@ describe("when the disk is full", () => {
     const pair = await Promise.all((await fullPair({})).map((server) => server.connect()));
     await same(pair, "SET", "a", 1);
     for (const client of pair)
-      await eventually(async () => (await aofInfo(client)).get("aof_last_write_status") === "err", 5000);
+      await eventually(async () => (await aofInfo(client)).get("aof_last_write_status") === "err");
     expect(await same(pair, "SET", "a", 2)).toBe(
       "-MISCONF Errors writing to the AOF file: No space left on device\r\n",
     );

@@ -117,7 +117,6 @@ test("BGSAVE writes a point-in-time snapshot", async () => {
   await client.pipeline([["BGSAVE"], ...after]);
   await eventually(
     async () => (await client.text("INFO", "persistence")).includes("rdb_bgsave_in_progress:0"),
-    20_000,
     "the background save finishes",
   );
   expect(await client.text("INFO", "persistence")).toContain(`rdb_changes_since_last_save:${after.length}`);
@@ -158,7 +157,7 @@ async function untilSaved(pair: readonly Client[]): Promise<void> {
   for (const client of pair) {
     const isDone = async (): Promise<boolean> =>
       (await client.text("INFO", "persistence")).includes("rdb_bgsave_in_progress:0");
-    await eventually(isDone, 20_000, "no background save is in progress");
+    await eventually(isDone, "no background save is in progress");
   }
 }
 
@@ -229,11 +228,7 @@ describe("SAVE, BGSAVE and SHUTDOWN reply like Redis", () => {
       child.kill("SIGTERM");
       const refusals = (): number =>
         child.output.split("Error trying to save the DB, can't exit.").length - 1;
-      await eventually(
-        () => refusals() === 4,
-        10_000,
-        "SIGTERM fails to save, like the three SHUTDOWN commands",
-      );
+      await eventually(() => refusals() === 4, "SIGTERM fails to save, like the three SHUTDOWN commands");
     }
     await same("GET", "a");
     for (const { dir } of servers) rmSync(join(dir, "dump.rdb"), { recursive: true });
@@ -390,7 +385,7 @@ test("SHUTDOWN waits for lagging replicas, and SHUTDOWN ABORT cancels it", async
     // aborting.
     const areAllBlocked = async (): Promise<boolean> =>
       (await client.text("CLIENT", "LIST")).match(/ flags=b /g)?.length === 3;
-    await eventually(areAllBlocked, 10_000, "both SHUTDOWN clients and the writer are blocked");
+    await eventually(areAllBlocked, "both SHUTDOWN clients and the writer are blocked");
     expect(await client.ask("SHUTDOWN", "ABORT")).toBe("OK");
     expect((await shutdownReply).raw.toString()).toBe("-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
     expect((await secondShutdownReply).raw.toString()).toBe(
@@ -402,15 +397,11 @@ test("SHUTDOWN waits for lagging replicas, and SHUTDOWN ABORT cancels it", async
     const again = await master.connect();
     again.write("SHUTDOWN\r\n");
     const waits = (): boolean => master.child.output.split("Waiting for replicas before").length === 3;
-    await eventually(waits, 10_000, "the second shutdown waits for replicas");
+    await eventually(waits, "the second shutdown waits for replicas");
     replica.child.kill("SIGCONT");
     expect((await again.untilClosed(20_000)).toString()).toBe("");
     expect((await master.child.exited).code).toBe(0);
-    await eventually(
-      async () => (await reads.ask("GET", "a")) === "d",
-      10_000,
-      "the replica has the last write",
-    );
+    await eventually(async () => (await reads.ask("GET", "a")) === "d", "the replica has the last write");
   }
 });
 
@@ -435,7 +426,6 @@ describe("signals follow shutdown-on-sigterm and shutdown-on-sigint", () => {
       child.kill(signal);
       await eventually(
         () => !child.isRunning || child.output.includes(REFUSED),
-        10_000,
         "the server exits or logs that it cannot",
       );
       const saved = works && existsSync(path) ? "saved" : "nothing saved";

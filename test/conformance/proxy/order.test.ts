@@ -58,7 +58,7 @@ test("a queued BLPOP does not pop an element after its client has disconnected",
   expect(await direct.ask("LLEN", `{${keys[1]}}list`)).toBe(1);
   const hasNoBlockedClient = async (): Promise<boolean> =>
     !(await direct.text("CLIENT", "LIST")).includes("cmd=blpop");
-  await eventually(hasNoBlockedClient, 5000, "no connection is blocked in BLPOP");
+  await eventually(hasNoBlockedClient, "no connection is blocked in BLPOP");
 });
 
 test("a Pub/Sub message does not overtake earlier replies or the SUBSCRIBE confirmation", async () => {
@@ -119,9 +119,9 @@ test("the proxy detects the disconnect of a blocked client that has megabytes of
   const client = await proxy.connect();
   client.write(`BLPOP {${keys[1]}}queue 0\r\n${`SET filler ${"x".repeat(1000)}\r\n`.repeat(3000)}`);
   const isBlocked = async (): Promise<boolean> => (await direct.text("CLIENT", "LIST")).includes("cmd=blpop");
-  await eventually(isBlocked, 5000, "the client is blocked");
+  await eventually(isBlocked, "the client is blocked");
   client.close();
-  await eventually(async () => !(await isBlocked()), 5000, "the client is no longer blocked");
+  await eventually(async () => !(await isBlocked()), "the client is no longer blocked");
 });
 
 test("a subscriber receives each message once after the proxy reconnects to its shard", async () => {
@@ -136,7 +136,7 @@ test("a subscriber receives each message once after the proxy reconnects to its 
   await direct.ask("CLIENT", "KILL", "TYPE", "pubsub");
   await other.reply("SUBSCRIBE", channel);
   const isSubscribed = async (): Promise<boolean> => (await publisher.ask("PUBLISH", channel, "test")) === 1;
-  await eventually(isSubscribed, 5000, "the proxy has exactly one subscription again");
+  await eventually(isSubscribed, "the proxy has exactly one subscription again");
   await Bun.sleep(200); // long enough for a duplicate connection to appear
   expect(await publisher.ask("PUBLISH", channel, "last")).toBe(1);
 });

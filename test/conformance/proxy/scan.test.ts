@@ -45,7 +45,6 @@ test("SCAN returns all keys when servers are added and reordered", async () => {
     writeFileSync(proxy.file, text + changed.join(""));
     await eventually(
       async () => (await client.text("INFO")).includes("shard4:"),
-      5000,
       "the proxy has reloaded its configuration",
     );
   });
@@ -89,11 +88,7 @@ test("SCAN returns all keys when slots migrate to a master that was already scan
   // until a new iteration begins with the first phase.
   const firstCursor = async (): Promise<string> => ((await client.ask("SCAN", 0)) as string[])[0]!;
   const isListing = (cursor: bigint): boolean => ((cursor >> 14n) & 1n) === 1n;
-  await eventually(
-    async () => !isListing(BigInt(await firstCursor())),
-    5000,
-    "no slot counts as recently moved",
-  );
+  await eventually(async () => !isListing(BigInt(await firstCursor())), "no slot counts as recently moved");
   let moves = 0;
   let listed = 0;
   const found = await scanAll(

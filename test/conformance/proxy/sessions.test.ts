@@ -197,12 +197,12 @@ test.each([2, 3] as const)("Pub/Sub replies and messages match redis-server, RES
       const received = (): string => printable(listener.received.subarray(before), 10_000);
       const publish = async (channel: string): Promise<void> => {
         await publisher.reply("PUBLISH", channel, `to ${channel}`);
-        await eventually(() => received().includes(`to ${channel}`), 5000, "the message arrives");
+        await eventually(() => received().includes(`to ${channel}`), "the message arrives");
       };
       const sendAndWaitFor = async (words: string, end: string): Promise<void> => {
         const from = received().length;
         listener.write(`${words}\r\n`);
-        await eventually(() => received().slice(from).includes(end), 5000, `${words}: ${end}`);
+        await eventually(() => received().slice(from).includes(end), `${words}: ${end}`);
       };
       await sendAndWaitFor("subscribe one two three four", ":4");
       for (const channel of ["one", "two", "three", "four"]) await publish(channel);

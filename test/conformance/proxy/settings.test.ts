@@ -53,7 +53,6 @@ test("clients and shards can use Unix sockets", async () => {
   await listener.reply("SUBSCRIBE", "channel");
   await eventually(
     async () => (await client.ask("PUBLISH", "channel", "message")) === 1,
-    5000,
     "the message reaches the subscriber",
   );
   // A killed proxy leaves its socket file behind. The next proxy must start anyway.
@@ -86,19 +85,15 @@ test.each(variants(["ketama", "modula"], 0))(
     expect(new Set(before)).toEqual(new Set([0, 1, 2]));
     for (const other of others) expect(other).toEqual(before);
     stops[2]!();
-    const without = await eventually(
-      async () => {
-        const [ours, ...same] = await shardsPerProxy();
-        return same.every((other) => Bun.deepEquals(other, ours)) && !ours!.some(Number.isNaN) && ours;
-      },
-      10_000,
-      "all proxies reroute the keys of the ejected shard to the same shards",
-    );
+    const without = await eventually(async () => {
+      const [ours, ...same] = await shardsPerProxy();
+      return same.every((other) => Bun.deepEquals(other, ours)) && !ours!.some(Number.isNaN) && ours;
+    }, "all proxies reroute the keys of the ejected shard to the same shards");
     expect(new Set(without)).toEqual(new Set([0, 1]));
     await startShard(scope, ports[2]!, 2);
     const areBack = async (): Promise<boolean> =>
       (await shardsPerProxy()).slice(1).every((other) => Bun.deepEquals(other, before));
-    await eventually(areBack, 10_000, "the keys are routed to the restarted shard again");
+    await eventually(areBack, "the keys are routed to the restarted shard again");
     expect(await shardsOf(longRetryPort, keys)).toEqual(without);
   },
 );
@@ -119,7 +114,6 @@ test("channels of an ejected shard move to another shard", async () => {
   await shards[0]!.stop("SIGKILL");
   await eventually(
     async () => (await reached()).every((count) => count === 1),
-    5000,
     "every channel reaches the subscriber",
   );
 });
@@ -240,7 +234,6 @@ test("redis_auth is required from clients as in redis-server, and is sent to sha
     expect(printable((await listener!.reply("SUBSCRIBE", key)).raw)).toStartWith("*3");
     await eventually(
       async () => (await publisher!.ask("PUBLISH", key, "")) === 1,
-      5000,
       "the message reaches the subscriber",
     );
     await listener!.read();
@@ -258,7 +251,6 @@ test("timeout also applies to connecting, and preconnect connects to shards at s
   await startProxy(scope, { preconnect: true, servers });
   await eventually(
     async () => !(await hasClients()).includes(false),
-    5000,
     "every shard has a connection from the proxy",
   );
   const { pid } = shards[1]!.child;
@@ -270,7 +262,6 @@ test("timeout also applies to connecting, and preconnect connects to shards at s
   scope.defer(() => void pendingSockets.map((socket) => socket.destroy()));
   await eventually(
     () => pendingSockets.filter(({ connecting }) => !connecting).length >= 2,
-    5000,
     "the accept queue is full",
   );
   const client = await proxy.connect();

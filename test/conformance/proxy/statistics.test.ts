@@ -53,18 +53,14 @@ test.skipIf(!hasNutcracker)(
       );
     // The baseline must include all startup traffic: the preconnected links, the readiness probe of
     // startNutcracker, which Twemproxy publishes with a delay, and the COMMAND request of slotmesh.
-    const [first, second] = await eventually(
-      async () => {
-        const both = await readBothStats();
-        const hasStarted =
-          both.every((stats) => sumOf(stats, "server_connections") === shards.length) &&
-          sumOf(both[0]!, "client_eof") === 1 &&
-          sumOf(both[1]!, "responses") === 1;
-        return hasStarted && both;
-      },
-      5000,
-      "both proxies report their startup traffic",
-    );
+    const [first, second] = await eventually(async () => {
+      const both = await readBothStats();
+      const hasStarted =
+        both.every((stats) => sumOf(stats, "server_connections") === shards.length) &&
+        sumOf(both[0]!, "client_eof") === 1 &&
+        sumOf(both[1]!, "responses") === 1;
+      return hasStarted && both;
+    }, "both proxies report their startup traffic");
     expect([...second!.keys()].toSorted()).toEqual([...first!.keys()].toSorted());
 
     const before = [first!, second!];
@@ -92,7 +88,7 @@ test.skipIf(!hasNutcracker)(
         last = await changes();
         return last[0]!.some((line) => line.startsWith(expected)) && last[0]!.join() === last[1]!.join();
       };
-      await eventually(isSame, 5000).catch(() => {
+      await eventually(isSame).catch(() => {
         throw new Error(`${expected}: ${last.join("; slotmesh: ")}`);
       });
     };

@@ -61,7 +61,7 @@ const whoAmI = (pool: InProcessProxy, tls?: ConnectionOptions): Promise<string> 
     .catch(String);
 
 const untilLogged = (pool: InProcessProxy, pattern: RegExp): Promise<unknown> =>
-  eventually(() => pattern.test(pool.logText()), 5000, String(pattern));
+  eventually(() => pattern.test(pool.logText()), String(pattern));
 
 /** Uses a shared, a dedicated and a subscriber link. */
 async function expectLinksToWork(pool: InProcessProxy): Promise<void> {
@@ -106,10 +106,10 @@ test("a client certificate is verified, and selects the user", async () => {
 test("a pending handshake counts against client_connections", async () => {
   const pool = await startInProcessProxy(scope, { ...backend, ...tlsOf("tls"), client_connections: 1 });
   const silent = await pool.connect();
-  await eventually(() => pool.proxy.pools[0]!.pendingHandshakes.count === 1, 5000);
+  await eventually(() => pool.proxy.pools[0]!.pendingHandshakes.count === 1);
   expect(await whoAmI(pool)).toContain("closed");
   silent.close();
-  await eventually(async () => (await whoAmI(pool)) === "default", 5000);
+  await eventually(async () => (await whoAmI(pool)) === "default");
 });
 
 test("changed certificates are reloaded without closing a connection", async () => {

@@ -33,11 +33,7 @@ test("a replica sends invalidations for a full sync, replicated writes and expir
     await group.send("listener", ["CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "k"]);
     await group.send("reader", ["REPLICAOF", "127.0.0.1", String(master.port)]);
     const witness = await replica.connect();
-    await eventually(
-      async () => (await witness.ask("GET", "k")) === "theirs",
-      20_000,
-      "the full sync finishes",
-    );
+    await eventually(async () => (await witness.ask("GET", "k")) === "theirs", "the full sync finishes");
     await group.send("reader", ["MGET", "k", "l", "e"]);
     // Wait until each write is replicated before sending the next, so that the replica does not batch them.
     const writes = [
@@ -72,7 +68,6 @@ test("a node sends invalidations for the keys of a slot that it loses", async ()
     /cluster_state:ok[^]*cluster_known_nodes:2/.test(await client.text("CLUSTER", "INFO"));
   await eventually(
     async () => (await isOk(old)) && (await isOk(fresh)),
-    20_000,
     "both nodes know each other and report cluster_state:ok",
   );
   const [reader, listener] = [await loser.connect({ protocol: 3 }), await loser.connect({ protocol: 3 })];

@@ -258,12 +258,12 @@ test("exceeding tracking-table-max-keys sends an invalidation without a further 
     await client.ok(...tracking("ON"));
     await client.ask("MGET", "k", "l");
     await other.ok("CONFIG", "SET", "tracking-table-max-keys", "1");
-    await eventually(() => client.received.includes("invalidate"), 5000, "an invalidation arrives");
+    await eventually(() => client.received.includes("invalidate"), "an invalidation arrives");
     await other.ok("CONFIG", "SET", "tracking-table-max-keys", "1000000");
     client.close();
     const isGone = async (): Promise<boolean> =>
       (await other.text("INFO", "clients")).includes("tracking_clients:0");
-    await eventually(isGone, 5000, "the tracking client has disconnected");
+    await eventually(isGone, "the tracking client has disconnected");
   }
 });
 

@@ -38,9 +38,9 @@ test.each([
     socket.on("close", () => clearInterval(timer));
   });
   await client.ok("REPLICAOF", "127.0.0.1", master.port);
-  await eventually(async () => (await info()).get("async_loading") === "1", 10_000);
+  await eventually(async () => (await info()).get("async_loading") === "1");
   expect([(await info()).get("loading"), await client.ask("GET", "old")]).toEqual(["0", "data"]);
   isComplete = true;
-  await eventually(async () => (await info()).get("master_link_status") === "up", 10_000);
+  await eventually(async () => (await info()).get("master_link_status") === "up");
   expect([(await info()).get("async_loading"), await client.ask("GET", "old")]).toEqual(["0", null]);
 });

@@ -33,14 +33,13 @@ async function pair(startMaster: Start, startReplica: Start): Promise<Pair> {
   const replica = await attachReplica(servers[1], servers[0]);
   const isOnline = async (): Promise<boolean> =>
     (await master.text("INFO", "replication")).includes("state=online");
-  await eventually(isOnline, 20_000, "the master reports the replica as online");
+  await eventually(isOnline, "the master reports the replica as online");
   return { servers, master, replica };
 }
 
 async function until(client: Client, state: string): Promise<void> {
   await eventually(
     async () => (await replicationInfo(client)).get("master_failover_state") === state,
-    20_000,
     `master_failover_state is ${state}`,
   );
 }
@@ -102,7 +101,7 @@ describe.each(variants(pairings, 1, 2))("%s master with a %s replica", (_, start
         acknowledged++;
       }
     })();
-    await eventually(() => acknowledged > 100, 20_000, "more than 100 writes are acknowledged");
+    await eventually(() => acknowledged > 100, "more than 100 writes are acknowledged");
     await servers.master.ok("FAILOVER", "TO", "127.0.0.1", servers.servers[1].port, "TIMEOUT", 20_000);
     expect(await load).toStartWith("-READONLY");
     await until(servers.master, "no-failover");

@@ -82,7 +82,7 @@ test.each(scripts)("%s", async (script) => {
   for (const { client, next } of listeners) {
     for (const line of script.split("; ")) {
       const untilMs = Date.now() + SHORT_MS * 2;
-      if (line === "~") await eventually(() => Date.now() > untilMs, 15_000, "the short TTLs elapse");
+      if (line === "~") await eventually(() => Date.now() > untilMs, "the short TTLs elapse");
       else await client.reply(...line.split(" "));
     }
     propagated.push(withoutTimes(await next()));

@@ -89,13 +89,11 @@ test("slotmesh and redis-server report the same state as replicas of one master,
   for (const client of [redis, subject]) {
     await eventually(
       async () => (await replicationInfo(client)).get("master_link_status") === "up",
-      20_000,
       "the link is up",
     );
   }
   await eventually(
     async () => (await master.text("INFO", "replication")).match(/^slave\d:.*state=online/gm)?.length === 2,
-    10_000,
     "the master lists both replicas as online",
   );
   const info = async (client: Client): Promise<[string, string | undefined][]> => {
@@ -107,16 +105,12 @@ test("slotmesh and redis-server report the same state as replicas of one master,
   };
   await master.ok("SET", "a", "2");
   const written = (await replicationInfo(master)).get("master_repl_offset");
-  await eventually(
-    async () => {
-      const [one, other] = [await info(redis), await info(subject)];
-      expect(other).toEqual(one);
-      expect(one).toContainEqual(["slave_repl_offset", written]);
-      return true;
-    },
-    10_000,
-    "both replicas report the same INFO replication",
-  );
+  await eventually(async () => {
+    const [one, other] = [await info(redis), await info(subject)];
+    expect(other).toEqual(one);
+    expect(one).toContainEqual(["slave_repl_offset", written]);
+    return true;
+  }, "both replicas report the same INFO replication");
   await expectEqual("ROLE");
   await expectEqual("SET", "a", "3");
   await expectEqual("WAIT", 1, 1);
@@ -128,7 +122,6 @@ test("slotmesh and redis-server report the same state as replicas of one master,
   for (const client of [redis, subject]) {
     await eventually(
       async () => (await replicationInfo(client)).get("master_link_status") === "down",
-      10_000,
       "the link is down",
     );
   }
@@ -170,10 +163,9 @@ test("a writable replica expires the keys that its own clients wrote, and keeps 
     await writer.ok("SET", "own", 1, "PX", 1);
     await writer.ok("SET", "longer", 1, "PX", 100_000);
     await writer.ok("SET", "for ever", 1);
-    await eventually(hasExpired, 20_000, "the locally written key expires");
+    await eventually(hasExpired, "the locally written key expires");
     await eventually(
       async () => (await writer.ask("EXISTS", "theirs")) === 1,
-      20_000,
       "the master's key is replicated",
     );
     found.push(await writer.ask("DBSIZE"));
@@ -188,6 +180,6 @@ test("ROLE reports handshake while the replica waits for the PSYNC reply", async
     const client = await replica.connect();
     await client.ok("REPLICAOF", "127.0.0.1", master.port);
     const state = async (): Promise<unknown> => ((await client.ask("ROLE")) as unknown[])[3];
-    await eventually(async () => (await state()) === "handshake", 20_000, "ROLE reports handshake");
+    await eventually(async () => (await state()) === "handshake", "ROLE reports handshake");
   }
 }, 60_000);

@@ -63,9 +63,9 @@ describe.each(variants(servers, 1))("%s", (_name, start) => {
     await attachReplica(replica, master);
     // The RDB file can still have its temporary name when the link comes up.
     const isWritten = (): boolean => !readdirSync(replica.dir).some((name) => /temp-|\.tmp-/.test(name));
-    await eventually(isWritten, 10_000, "no temporary file remains");
+    await eventually(isWritten, "no temporary file remains");
     const path = join(replica.dir, "dump.rdb");
-    if (rdbState === "absent") await eventually(() => !existsSync(path), 10_000, "dump.rdb is deleted");
+    if (rdbState === "absent") await eventually(() => !existsSync(path), "dump.rdb is deleted");
     await replica.stop("SIGKILL");
     expect(existsSync(path)).toBe(rdbState !== "absent");
     const again = await (await start({ save: "" }, replica.dir)).connect();

@@ -254,7 +254,7 @@ test("a long-running function causes BUSY errors, appears in FUNCTION STATS, and
     const text = async (...request: string[]): Promise<string> =>
       (await observer.reply(...request)).raw.toString();
     const ended = caller.reply("FCALL", "F", 1, "key", "a b");
-    await eventually(async () => (await text("GET", "a")).startsWith("-BUSY"), 10_000);
+    await eventually(async () => (await text("GET", "a")).startsWith("-BUSY"));
     const stats = await text("FUNCTION", "STATS");
     expect(stats).toMatch(/duration_ms\r\n:\d+\r\n/);
     results.push([
@@ -299,10 +299,7 @@ test("each server loads functions from the other's RDB and AOF files", async () 
       await client.text("FUNCTION", "LOAD", code);
       if ("appendonly" in flags) {
         await client.ask("BGREWRITEAOF");
-        await eventually(
-          async () => (await client.text("INFO")).includes("aof_rewrite_in_progress:0"),
-          10_000,
-        );
+        await eventually(async () => (await client.text("INFO")).includes("aof_rewrite_in_progress:0"));
         await client.text("FUNCTION", "LOAD", library(registerFunction("return 'later'", "g"), "other"));
       } else await client.ok("SAVE");
       await writer.stop();
@@ -339,7 +336,7 @@ test("Redis and slotmesh replicas receive functions in a full sync and in the re
       const server = await start(scope, { "cluster-enabled": "no" });
       const replica = await server.connect();
       const replies = (wanted: string): Promise<boolean> =>
-        eventually(async () => (await replica.ask("FCALL_RO", "f", 0)) === wanted, 10_000);
+        eventually(async () => (await replica.ask("FCALL_RO", "f", 0)) === wanted);
       await client.text("FUNCTION", "LOAD", "REPLACE", libraryReturning("copied"));
       await replica.ok("REPLICAOF", "127.0.0.1", master.port);
       await replies("copied");
@@ -369,14 +366,11 @@ test("a full sync replaces the libraries only after the running function has end
     ["REPLICAOF", "127.0.0.1", redisServer.port],
     ["FCALL", "endless", 0],
   ]);
-  await eventually(async () => (await handshakes()) > before, 10_000, "the replica has connected");
+  await eventually(async () => (await handshakes()) > before, "the replica has connected");
   expect(await replica.ask("PING")).toStartWith("-BUSY");
   await replica.ok("FUNCTION", "KILL");
   expect((await ended)[1]!.raw.toString()).toContain("killed by user");
-  await eventually(
-    async () => (await replica.text("INFO", "replication")).includes("link_status:up"),
-    10_000,
-  );
+  await eventually(async () => (await replica.text("INFO", "replication")).includes("link_status:up"));
   expect(await replica.ask("FCALL", "endless", 0)).toBe("-ERR Function not found");
   await server.stop();
 });

@@ -48,11 +48,7 @@ async function repliesWhileBusy(
     const answer = runner.reply("EVAL", script, 0);
     const text = async (line: string): Promise<string> =>
       (await observer.reply(...line.split(" "))).raw.toString();
-    await eventually(
-      async () => (await text("GET a")).startsWith("-BUSY"),
-      10_000,
-      "the server replies BUSY",
-    );
+    await eventually(async () => (await text("GET a")).startsWith("-BUSY"), "the server replies BUSY");
     const lines: string[] = [];
     for (const line of [...BUSY_REQUESTS, ...finalRequests]) lines.push(`${line}: ${await text(line)}`);
     release(i);
@@ -97,10 +93,10 @@ test("a script continues after its client disconnects, and its result is discard
     sender.write(encodeRequest(["EVAL", script, 0]));
     const isBusy = async (): Promise<boolean> =>
       (await observer.reply("GET", "left")).raw.toString().startsWith("-BUSY");
-    await eventually(isBusy, 10_000, "the server replies BUSY");
+    await eventually(isBusy, "the server replies BUSY");
     sender.close();
     other.close();
-    await eventually(async () => !(await isBusy()), 10_000, "the script has ended");
+    await eventually(async () => !(await isBusy()), "the script has ended");
     expect(await observer.text("GET", "left")).toBe("1");
     expect(await observer.text("EVAL", "return 'new'", 0)).toBe("new");
   }
@@ -117,11 +113,7 @@ test.each([
       runner.write(encodeRequest(["EVAL", script, 0]));
       const text = async (line: string): Promise<string> =>
         (await observer.reply(...line.split(" "))).raw.toString();
-      await eventually(
-        async () => (await text("GET a")).startsWith("-BUSY"),
-        10_000,
-        "the server replies BUSY",
-      );
+      await eventually(async () => (await text("GET a")).startsWith("-BUSY"), "the server replies BUSY");
       const results: unknown[] = [];
       for (const words of ["", " SAVE", " NOW", " FORCE", " ABORT", " NOSAVE x"])
         results.push(await text(`SHUTDOWN${words}`));
@@ -150,7 +142,7 @@ test("SIGTERM waits for a script that has written to finish, and all its writes 
     runner.write(encodeRequest(["EVAL", script, 0]));
     const isBusy = async (): Promise<boolean> =>
       (await observer.reply("GET", "a")).raw.toString().startsWith("-BUSY");
-    await eventually(isBusy, 10_000, "the server replies BUSY");
+    await eventually(isBusy, "the server replies BUSY");
     server.child.kill("SIGTERM");
     for (let i = 0; i < 20; i++) expect(await isBusy()).toBe(true);
     witness.close();

@@ -230,6 +230,6 @@ describe("command durations", () => {
       await client.ask("EVAL", `${work} redis.call('get', KEYS[1]) ${work}`, 1, "a");
       return (await usOf("get")) < (await usOf("eval")) / 4;
     };
-    await eventually(isTimedSeparately, 30_000, "GET takes less than a quarter of the script's time");
+    await eventually(isTimedSeparately, "GET takes less than a quarter of the script's time");
   });
 });

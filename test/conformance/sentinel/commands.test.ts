@@ -36,7 +36,6 @@ beforeAll(async () => {
         printable((await client.reply("SENTINEL", "SENTINELS", MASTER)).raw).includes(
           "$8\\r\\nsentinel\\r\\n",
         ),
-      20_000,
       "the sentinels have discovered each other",
     );
   }

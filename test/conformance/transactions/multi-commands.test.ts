@@ -64,7 +64,7 @@ async function receivedBytes(server: Server, request: Words, protocol: 2 | 3): P
   const client = await Client.open(server.port);
   try {
     client.write(dialogue(request, protocol));
-    await eventually(() => client.isClosed || client.received.includes("the end"), 5000, "the last reply");
+    await eventually(() => client.isClosed || client.received.includes("the end"), "the last reply");
     const hello = await client.read();
     return printable(client.received.subarray(hello.raw.length), Infinity);
   } finally {
@@ -207,6 +207,6 @@ test("BGSAVE inside a transaction starts after the transaction ends", async () =
     // No unsaved changes remain, so the RDB file includes the write that followed BGSAVE.
     const isSaved = async (): Promise<boolean> =>
       (await client.text("INFO", "persistence")).includes("rdb_changes_since_last_save:0\r");
-    await eventually(isSaved, 10_000, `${server.name} has saved all changes`);
+    await eventually(isSaved, `${server.name} has saved all changes`);
   }
 });

@@ -12,7 +12,6 @@ import { redisCli } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
-const READY_MS = 30_000;
 /**
  * A private TMPDIR, which is removed after the tests. A killed cluster leaves its control socket and other
  * files there.
@@ -21,7 +20,7 @@ const env = { TMPDIR: tempDir(scope) };
 
 async function startCluster(...flags: readonly (string | number)[]): Promise<Child> {
   const child = spawn(scope, [...slotmesh(TESTED_RUNTIME), "cluster", ...flags.map(String)], { env });
-  await child.waitForOutput("next: ", READY_MS);
+  await child.waitForOutput("next: ");
   return child;
 }
 
@@ -58,12 +57,12 @@ beforeAll(async () => {
 test("a killed master is failed over, stays down, and rejoins as a replica after restart", async () => {
   const [master, , , replica] = ports as [number, number, number, number];
   await chaos("kill", master);
-  await eventually(async () => (await roleOf(replica)) === "master", READY_MS);
+  await eventually(async () => (await roleOf(replica)) === "master");
   expect(await acceptsConnections(master)).toBe(false);
   expect(await attempt("--port", master, "kill", replica, master)).toMatchObject({ code: 1 });
   expect(await acceptsConnections(replica)).toBe(true);
   await chaos("restart", master);
-  await eventually(async () => (await roleOf(master)) === "slave", READY_MS);
+  await eventually(async () => (await roleOf(master)) === "slave");
   await untilAgreed(ports);
 });
 
@@ -115,7 +114,7 @@ test("a paused node does not reply until it is resumed", async () => {
   });
   const isMarkedFailed = async (): Promise<boolean> =>
     (await nodesOf(ports[1]!)).some((node) => node.port === port && node.flags.includes("fail"));
-  await eventually(isMarkedFailed, READY_MS, "another node marks the paused node as FAIL");
+  await eventually(isMarkedFailed, "another node marks the paused node as FAIL");
   expect(isAnswered).toBe(false);
   expect(await attempt("--port", ports[0]!, "failover", port)).toMatchObject({
     code: 1,
@@ -136,7 +135,6 @@ test("failover promotes a replica, and given a master names the replica to use",
   const master = await eventually(
     async () =>
       /chaos failover (\d+)/.exec((await attempt("--port", ports[0]!, "failover", replica)).output)?.[1],
-    READY_MS,
     "the error names the former master, which is now the replica",
   );
   expect((await info(Number(master), "replication"))["master_port"]).toBe(String(replica));
@@ -154,7 +152,7 @@ test("heal restores a healthy cluster, and no key of a killed master is lost", a
   await chaos("kill", masters[0]!.port);
   await chaos("pause", masters[1]!.port);
   expect(await chaos("heal")).toContain("the cluster is healthy");
-  expect((await untilAgreed(ports, 0)).length).toBe(6);
+  expect((await untilAgreed(ports)).length).toBe(6);
   expect(await askEach((key) => `get ${key}`)).toBe(`${keys.join("\n")}\n`);
 });
 
@@ -217,7 +215,7 @@ test("paused nodes exit when their supervisor is killed", async () => {
   expect(await attempt("--port", port, "pause", "all")).toMatchObject({ code: 0 });
   await cluster.stop("SIGKILL");
   const areGone = (): boolean => processes.every((pid) => !existsSync(`/proc/${pid}`));
-  await eventually(areGone, READY_MS, "both processes have exited");
+  await eventually(areGone, "both processes have exited");
 });
 
 test("--port selects one of two clusters, and the stale socket of a killed cluster does not block a new one", async () => {
@@ -229,11 +227,7 @@ test("--port selects one of two clusters, and the stale socket of a killed clust
     output: expect.stringContaining(`--port ${port}`),
   });
   await killed.stop("SIGKILL");
-  await eventually(
-    async () => !(await acceptsConnections(port)),
-    READY_MS,
-    "the killed cluster's node has exited",
-  );
+  await eventually(async () => !(await acceptsConnections(port)), "the killed cluster's node has exited");
   expect(await attempt("--port", port, "resume", port)).toMatchObject({ code: 1 });
   await startCluster(...flags);
   const before = await pidOf(port);
@@ -248,12 +242,12 @@ test("a partitioned master is failed over, stays isolated across a restart, and 
   const replica = nodes.find((node) => node.master === master.id)!;
   const isReplaced = async (): Promise<boolean> => (await roleOf(replica.port)) === "master";
   await chaos("partition", master.port);
-  await eventually(isReplaced, READY_MS, "the replica is promoted");
+  await eventually(isReplaced, "the replica is promoted");
   const isIsolated = async (): Promise<boolean> =>
     (await clusterInfo(master.port))["cluster_state"] === "fail" && (await roleOf(master.port)) === "master";
-  await eventually(isIsolated, READY_MS, "the isolated master reports cluster_state:fail");
+  await eventually(isIsolated, "the isolated master reports cluster_state:fail");
   await chaos("restart", master.port);
-  await eventually(isIsolated, READY_MS, "the restarted master is still isolated");
+  await eventually(isIsolated, "the restarted master is still isolated");
   await chaos("heal");
   expect(await roleOf(master.port)).toBe("slave");
 });
@@ -272,12 +266,12 @@ test("delay slows traffic in either direction, and drop stalls it, until heal", 
     return performance.now() - startedAtMs;
   };
   await chaos("delay", master.port, replica.port, 300);
-  await eventually(async () => (await writeMs()) >= 299, READY_MS, "the write is delayed");
+  await eventually(async () => (await writeMs()) >= 299, "the write is delayed");
   await chaos("heal");
   await chaos("delay", replica.port, master.port, 300);
-  await eventually(async () => (await writeMs()) >= 299, READY_MS, "the acknowledgement is delayed");
+  await eventually(async () => (await writeMs()) >= 299, "the acknowledgement is delayed");
   await chaos("heal");
-  await eventually(async () => (await writeMs()) < 299, READY_MS, "the delay is removed");
+  await eventually(async () => (await writeMs()) < 299, "the delay is removed");
   // The outage can outlast the node timeout, and the master must keep its role.
   const replicaClient = await Client.open(replica.port);
   await replicaClient.ok("CONFIG", "SET", "cluster-replica-no-failover", "yes");
@@ -286,7 +280,7 @@ test("delay slows traffic in either direction, and drop stalls it, until heal", 
     await client.ok("SET", key, "2");
     return (await client.ask("WAIT", "1", "100")) === 0;
   };
-  await eventually(isLost, READY_MS, "the write does not reach the replica");
+  await eventually(isLost, "the write does not reach the replica");
   await chaos("heal");
   expect(await client.ask("WAIT", "1", "0")).toBe(1);
   await replicaClient.ok("CONFIG", "SET", "cluster-replica-no-failover", "no");

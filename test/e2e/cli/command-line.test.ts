@@ -66,7 +66,7 @@ test("server, sentinel and proxy take --flag=value", async () => {
     const child = spawn(scope, [process.execPath, MAIN, ...words.replace("PORT", String(port)).split(" ")], {
       cwd,
     });
-    await child.waitForOutput(`-p ${port} `, 30_000);
+    await child.waitForOutput(`-p ${port} `);
     await child.stop();
   }
 });
@@ -98,7 +98,7 @@ describe("slotmesh cluster reports that it is ready", () => {
       // Closing the terminal also stops the cluster.
       const words = (await command()).join(" ");
       const child = spawn(scope, [...terminal, ...more, "script", "-qfc", words, "/dev/null"]);
-      await child.waitForOutput("Ctrl-C stops all nodes", 30_000);
+      await child.waitForOutput("Ctrl-C stops all nodes");
       expect(child.output.includes(`${ESCAPE}32mmaster`)).toBe(!isPlain);
       expect(child.output.includes(ESCAPE)).toBe(!isPlain);
       await child.stop();
@@ -107,10 +107,10 @@ describe("slotmesh cluster reports that it is ready", () => {
 
   test("without colour in a pipe, or as one line of JSON with --json", async () => {
     const table = spawn(scope, await command(), { env: { TERM: "xterm" } });
-    await table.waitForOutput("Ctrl-C stops all nodes", 30_000);
+    await table.waitForOutput("Ctrl-C stops all nodes");
     expect(table.output).not.toContain(ESCAPE);
     const child = spawn(scope, await command("--json", "--save", ""));
-    await child.waitForOutput("\n", 30_000);
+    await child.waitForOutput("\n");
     const { host, nodes } = JSON.parse(child.output);
     const [master, replica] = nodes;
     expect([host, nodes.length]).toEqual(["127.0.0.1", 2]);

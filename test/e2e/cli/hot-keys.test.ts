@@ -34,11 +34,10 @@ test("merges a master and its replica, stops on Ctrl-C, and reports an unreachab
   await reader.ok("CLUSTER", "REPLICATE", await writer.text("CLUSTER", "MYID"));
   await untilReplicating([replica.port]);
   await reader.ok("READONLY");
-  await eventually(async () => (await reader.ask("GET", "a")) === null, 20_000, "the replica serves reads");
+  await eventually(async () => (await reader.ask("GET", "a")) === null, "the replica serves reads");
 
   const child = spawn(scope, command(master, "--duration", "600", "--by", "net"));
-  for (const client of [writer, reader])
-    await eventually(() => isTracking(client), 20_000, "tracking starts");
+  for (const client of [writer, reader]) await eventually(() => isTracking(client), "tracking starts");
   await writer.ask("GET", "a");
   await reader.ask("GET", Buffer.from("{b}\x1b\n\xff", "latin1"));
   const { code, output } = await child.stop("SIGINT");
@@ -87,7 +86,7 @@ test("--by requests finds a cheap, frequent key among costly keys that are used 
   const client = await server.connect();
   expect(String(await client.ask("HOTKEYS", "START", "METRICS", 3, "CPU", "NET", "x"))).toContain("<= 2");
   const child = spawn(scope, command(server, "--duration", "600", "--by", "requests", "--count", "1"));
-  await eventually(() => isTracking(client), 20_000, "tracking starts");
+  await eventually(() => isTracking(client), "tracking starts");
   await client.pipeline([
     ["GET", "hot"],
     ["MGET", "hot", "other"],
@@ -112,7 +111,6 @@ test("does not stop a tracking that has replaced its own", async () => {
   const result = trackHotKeys([node], { seconds: 600, signal: abort.signal });
   await eventually(
     async () => (await client.text("INFO", "commandstats")).includes("hotkeys|get"),
-    20_000,
     "the start time is read",
   );
   // The pause gives the second tracking a different start time.

@@ -36,7 +36,6 @@ test.each(
   const id = await first.text("CLUSTER", "MYID");
   await eventually(
     async () => (await second.text("CLUSTER", "NODES")).includes(`${id} 127.0.0.1`),
-    20_000,
     "the replica knows the master",
   );
   await second.ok("CLUSTER", "REPLICATE", id);
@@ -46,12 +45,12 @@ test.each(
     stdout: expect.stringContaining("cluster fail: 2 nodes, 16,383 of 16,384 slots served"),
   });
   await first.ok("CLUSTER", "ADDSLOTS", 16_383);
-  await eventually(async () => (await status(master.port)).code === 0, 20_000, "the cluster is ok");
+  await eventually(async () => (await status(master.port)).code === 0, "the cluster is ok");
 
   const watch: Child = spawn(scope, command("--port", replica.port, "--watch", "--json"), { env });
-  await watch.waitForOutput('"isFollowing":true', 20_000);
+  await watch.waitForOutput('"isFollowing":true');
   await first.ok("SET", "key", "value");
-  await watch.waitForOutput(/"keys":1,.*"keys":1,/, 20_000);
+  await watch.waitForOutput(/"keys":1,.*"keys":1,/);
   await watch.stop();
 
   await replica.stop("SIGKILL");
@@ -73,7 +72,7 @@ test("the slots of a dead master are reported as unreachable before the cluster 
   await first.ok("CLUSTER", "ADDSLOTSRANGE", 0, 9999);
   await second.ok("CLUSTER", "ADDSLOTSRANGE", 10_000, 16_383);
   await first.ok("CLUSTER", "MEET", "127.0.0.1", dead.port);
-  await eventually(async () => (await status(alive.port)).code === 0, 20_000, "the cluster is ok");
+  await eventually(async () => (await status(alive.port)).code === 0, "the cluster is ok");
 
   await dead.stop("SIGKILL");
   expect(await status(alive.port)).toMatchObject({

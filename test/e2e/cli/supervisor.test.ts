@@ -10,8 +10,6 @@ import { type Child, spawn } from "../../support/process.ts";
 import { MAIN, redisCli, ROOT, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
-const READY_MS = 30_000;
-
 function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -38,7 +36,7 @@ async function untilTable(child: Child, ports: readonly number[]): Promise<void>
       (child.output.match(/\b(master|replica(?! of))\b/g)?.length ?? 0) >= ports.length
     );
   };
-  await eventually(isReady, READY_MS, "the table of nodes is printed");
+  await eventually(isReady, "the table of nodes is printed");
 }
 
 describe("slotmesh cluster --masters 3 --replicas 1", () => {
@@ -84,7 +82,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     const first = start([MAIN, "cluster"], firstPort, dir);
     await untilTable(first, ports);
     // Once the table is printed, every node must be ok, all slots covered and all replicas online.
-    const before = await untilAgreed(ports, 2000);
+    const before = await untilAgreed(ports);
     expect(before.filter(({ flags }) => flags.includes("master")).length).toBe(3);
     for (const port of ports)
       expect(await clusterInfo(port)).toMatchObject({
@@ -112,11 +110,11 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     const ended = await first.exited;
     expect([0, 130]).toContain(ended.code);
     expect(ended.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
-    await eventually(() => !pids.some(isAlive), 5000, "all node processes have exited");
+    await eventually(() => !pids.some(isAlive), "all node processes have exited");
 
     const second = start([MAIN, "cluster"], firstPort, dir);
     await untilTable(second, ports);
-    const after = await untilAgreed(ports, 5000);
+    const after = await untilAgreed(ports);
     const identity = (nodes: readonly NodeLine[]): string[] =>
       nodes.map(({ id, port, slots }) => `${id} ${port} ${slots.join()}`).toSorted();
     expect(identity(after)).toEqual(identity(before));
@@ -124,7 +122,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     expect(timeout).toBe("cluster-node-timeout\n7000\n");
     const pidsAgain = await pidsOf(ports);
     await second.stop("SIGTERM");
-    await eventually(() => !pidsAgain.some(isAlive), 5000, "all node processes have exited after SIGTERM");
+    await eventually(() => !pidsAgain.some(isAlive), "all node processes have exited after SIGTERM");
   });
 
   test("bun run cluster starts a cluster, and killing one node leaves the others running", async () => {
@@ -135,7 +133,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     const [victim] = await pidsOf([firstPort + 5]);
     if (victim === undefined) throw new Error("the node did not report a process ID");
     process.kill(victim, "SIGKILL");
-    await eventually(() => !isAlive(victim), 5000, "the killed node has exited");
+    await eventually(() => !isAlive(victim), "the killed node has exited");
     for (const port of ports.slice(0, 5)) {
       const client = await Client.open(port);
       expect(await client.ask("PING")).toBe("PONG");
@@ -144,7 +142,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     expect(viewOf(await nodesOf(firstPort)).split("\n").length).toBe(6);
     const pids = await pidsOf(ports.slice(0, 5));
     await child.stop("SIGINT");
-    await eventually(() => !pids.some(isAlive), 5000, "all node processes have exited");
+    await eventually(() => !pids.some(isAlive), "all node processes have exited");
   });
 
   test("nodes exit when the supervisor is killed", async () => {
@@ -155,7 +153,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     await untilTable(child, ports);
     const pids = await pidsOf(ports);
     await child.stop("SIGKILL");
-    await eventually(() => !pids.some(isAlive), 5000, "all node processes have exited");
+    await eventually(() => !pids.some(isAlive), "all node processes have exited");
   });
 
   test("SIGHUP stops the supervisor except under nohup; nodes ignore SIGHUP, and all processes ignore SIGALRM", async () => {
@@ -185,7 +183,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
         child.kill("SIGTERM");
       }
       expect((await child.exited).code).toBe(0);
-      await eventually(() => !pids.some(isAlive), 5000, "all node processes have exited");
+      await eventually(() => !pids.some(isAlive), "all node processes have exited");
     }
   });
 

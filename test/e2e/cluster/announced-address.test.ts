@@ -41,15 +41,11 @@ test("clearing the announced address restores the real one, with a redis-server 
     busPort = server.port + 10_000,
     name = "",
   ): Promise<unknown> =>
-    eventually(
-      async () => {
-        const wanted = [`${ip}:${port}@${busPort}${name}`, `${ip}:${port}`, `${ip}:${port}`];
-        const reported = [await reportedAddresses(client, id), await reportedAddresses(peer, id)];
-        return reported.every((each) => JSON.stringify(each) === JSON.stringify(wanted));
-      },
-      20_000,
-      `both nodes report ${ip}:${port}`,
-    );
+    eventually(async () => {
+      const wanted = [`${ip}:${port}@${busPort}${name}`, `${ip}:${port}`, `${ip}:${port}`];
+      const reported = [await reportedAddresses(client, id), await reportedAddresses(peer, id)];
+      return reported.every((each) => JSON.stringify(each) === JSON.stringify(wanted));
+    }, `both nodes report ${ip}:${port}`);
   const file = (): string => readFileSync(join(server.dir, "nodes.conf"), "utf8");
   await untilBothReport("127.0.0.1");
   // Do not announce a different bus port. The peer would try to connect to that port and lose its link to
@@ -57,13 +53,12 @@ test("clearing the announced address restores the real one, with a redis-server 
   await client.ok("CONFIG", "SET", "cluster-announce-ip", "127.0.0.9", "cluster-announce-port", 7);
   await client.ok("CONFIG", "SET", "cluster-announce-hostname", "nine.example");
   await untilBothReport("127.0.0.9", 7, server.port + 10_000, ",nine.example");
-  await eventually(() => file().includes("127.0.0.9:7@"), 5000, "nodes.conf contains the announced address");
+  await eventually(() => file().includes("127.0.0.9:7@"), "nodes.conf contains the announced address");
   await client.ok("CONFIG", "SET", "cluster-announce-ip", "", "cluster-announce-port", 0);
   await client.ok("CONFIG", "SET", "cluster-announce-hostname", "");
   await untilBothReport("127.0.0.1");
   await eventually(
     () => !/127\.0\.0\.9|nine/.test(file()),
-    5000,
     "nodes.conf no longer contains the announced address",
   );
 });
@@ -96,5 +91,5 @@ test("CLUSTER MEET accepts a host name", async () => {
   const other = await peer.connect();
   const haveMet = async (): Promise<boolean> =>
     (await other.text("CLUSTER", "NODES")).split("\n").length === 3;
-  await eventually(haveMet, 10_000, "the two nodes know each other");
+  await eventually(haveMet, "the two nodes know each other");
 });

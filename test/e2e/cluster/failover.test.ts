@@ -16,7 +16,6 @@ import { longTest, variants } from "../../support/repetitions.ts";
 import { redisCli, type Server } from "../../support/servers.ts";
 
 const scope = fileScope();
-const LIMIT_MS = 30_000;
 const KEYS = Array.from({ length: 40 }, (_, i) => `key:${i}`);
 
 const isReplica = (node: NodeLine | undefined): boolean => node?.flags.includes("slave") === true;
@@ -56,7 +55,7 @@ describe.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 1))("a cluster of %
     for (const replica of replicas) {
       expect(await redisCli(["-p", replica.port, "cluster", "failover"])).toBe("OK\n");
       const master = nodes.find(({ id }) => id === replica.master)!;
-      await eventually(async () => isReplica(await lineOf(master.port, master.id)), LIMIT_MS);
+      await eventually(async () => isReplica(await lineOf(master.port, master.id)));
     }
     await untilAgreed(ports);
     await untilOk(ports);
@@ -70,7 +69,7 @@ describe.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 1))("a cluster of %
     const left = ports.filter((port) => port !== victim!.port);
     // Lower the timeout only now: on a busy machine, a short timeout would fail over healthy masters.
     for (const port of left) await redisCli(["-p", port, "config", "set", "cluster-node-timeout", 1500]);
-    await eventually(async () => (await lineOf(left[0]!, candidate.id))?.flags.includes("master"), LIMIT_MS);
+    await eventually(async () => (await lineOf(left[0]!, candidate.id))?.flags.includes("master"));
     await untilOk(left);
     await expectKeys(left[0]!);
   });

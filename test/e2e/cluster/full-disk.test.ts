@@ -55,7 +55,7 @@ test("the node retries the save after a transient failure", async () => {
   expect(reply).toContain("ERR error saving the cluster node config: No space left on device");
   const status = async (): Promise<boolean> =>
     (await client.text("INFO", "cluster")).includes("cluster_config_last_write_status:ok");
-  await eventually(status, 5000, "nodes.conf is saved");
+  await eventually(status, "nodes.conf is saved");
   const { nodes, currentEpoch } = parseNodesConf(readFileSync(`${server.dir}/nodes.conf`, "utf8"));
   expect([nodes.length, currentEpoch]).toEqual([1, 0]);
 });

@@ -61,7 +61,7 @@ test("join completes a partly formed cluster", async () => {
   await opened[0]!.ask("CLUSTER", "ADDSLOTSRANGE", 0, 99, 200, 16383);
   await opened[0]!.ask("CLUSTER", "MEET", "127.0.0.1", servers[1]!.port);
   const haveMet = async (): Promise<boolean> => (await nodesOf(servers[1]!.port)).length === 2;
-  await eventually(haveMet, TIMEOUT_MS, "the two nodes know each other");
+  await eventually(haveMet, "the two nodes know each other");
   const { view } = await join(opened, { masters: 1, replicas: 2, timeoutMs: TIMEOUT_MS });
   const master = view.nodes.find(({ port }) => port === servers[0]!.port);
   expect(master?.slots).toEqual([{ start: 0, end: 16383 }]);

@@ -82,7 +82,6 @@ describe.each([
       expect(Number(keyCount)).toBeGreaterThan(20);
       await eventually(
         async () => (await replicaClient.ask("DBSIZE")) === keyCount,
-        10_000,
         `the replica has ${String(keyCount)} keys`,
       );
       masterClient.close();
@@ -95,7 +94,7 @@ describe.each([
     const before = (await clusterInfo(ports[0] ?? 0))["cluster_stats_messages_received"];
     const hasMoreMessages = async (): Promise<boolean> =>
       Number((await clusterInfo(ports[0] ?? 0))["cluster_stats_messages_received"]) > Number(before) + count;
-    await eventually(hasMoreMessages, 30_000, `the node has received ${count} more bus messages`);
+    await eventually(hasMoreMessages, `the node has received ${count} more bus messages`);
     for (const node of await untilAgreed(ports)) expect(["master", "slave"]).toContain(node.flags.join());
   });
 });

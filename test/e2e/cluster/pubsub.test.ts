@@ -128,7 +128,7 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
     await subscriber!.subscribe("io:news");
     await subscriber!.psubscribe("io:o*");
     for (let n = 0; n < 20; n++) await publisher!.publish(n % 2 === 0 ? "io:news" : "io:other", String(n));
-    await eventually(() => received.length === 20, 10_000, "all messages have arrived");
+    await eventually(() => received.length === 20, "all messages have arrived");
     expect(received.toSorted()).toEqual(
       Array.from({ length: 20 }, (_, n) => (n % 2 === 0 ? `io:news ${n}` : `io:o* io:other ${n}`)).toSorted(),
     );
@@ -145,7 +145,7 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
       await cluster.sSubscribe(`nr:${n}`, (text, channel) => received.push(`${channel} ${text}`));
     await cluster.publish("nr:news", "plain");
     for (let n = 0; n < 10; n++) expect(await cluster.sPublish(`nr:${n}`, "sharded")).toBe(1);
-    await eventually(() => received.length === 11, 10_000, "all messages have arrived");
+    await eventually(() => received.length === 11, "all messages have arrived");
     expect(received.toSorted()).toEqual(
       [...Array.from({ length: 10 }, (_, n) => `nr:${n} sharded`), "plain"].toSorted(),
     );
@@ -181,7 +181,7 @@ describe.each([
       await client.ok("REPLICAOF", "127.0.0.1", String(to.port));
       const isUp = async (): Promise<boolean> =>
         (await client.text("INFO", "replication")).includes("master_link_status:up");
-      await eventually(isUp, 20_000, "the replication link is up");
+      await eventually(isUp, "the replication link is up");
     }
     const listeners = await Promise.all([replica.connect(), last.connect()]);
     for (const listener of listeners) {
@@ -238,7 +238,7 @@ describe("one node", () => {
         for (let n = 0; n < 100; n++, sent++) await publisher.ask("PUBLISH", "news", text);
         return (await publisher.ask("PUBSUB", "NUMSUB", "news"))?.toString() === "news,1";
       };
-      await eventually(isDisconnected, 30_000, "the slow subscriber is disconnected");
+      await eventually(isDisconnected, "the slow subscriber is disconnected");
       expect((await messages(quick, sent)).length).toBe(sent);
       slow.resume();
       await slow.untilClosed();
@@ -255,7 +255,7 @@ describe("one node", () => {
     client.on("message", (channel, key) => received.push(`${channel} ${key}`));
     await client.subscribe("__keyevent@0__:expired", "__keyevent@0__:set");
     await writer.set("gone", "soon", "PX", 20);
-    await eventually(() => received.length === 2, 10_000, "the set and expired events have arrived");
+    await eventually(() => received.length === 2, "the set and expired events have arrived");
     expect(received).toEqual(["__keyevent@0__:set gone", "__keyevent@0__:expired gone"]);
     expect(await redisCli(["-p", server.port, "config", "get", "notify-keyspace-events"])).toContain("$xE");
   });

@@ -67,11 +67,7 @@ describe("redis-cli --cluster create on six nodes", () => {
         const found = await clusterInfo(port);
         return ["sent", "received"].every((way) => Number(found[`cluster_stats_messages_ping_${way}`]) > 0);
       };
-      await eventually(
-        hasPinged,
-        10_000,
-        "the node has sent and received a ping, which happens once per second",
-      );
+      await eventually(hasPinged, "the node has sent and received a ping, which happens once per second");
       const info = await clusterInfo(port);
       expect(info).toMatchObject({
         cluster_state: "ok",
@@ -137,7 +133,6 @@ describe("redis-cli --cluster create on six nodes", () => {
       expect(keyCount).toBeGreaterThan(50);
       await eventually(
         async () => (await replicaClient.ask("DBSIZE")) === keyCount,
-        10_000,
         `replica ${replica.port} has ${keyCount} keys`,
       );
       await replicaClient.ok("READONLY");
@@ -162,11 +157,7 @@ describe("redis-cli --cluster create on six nodes", () => {
     const moved = `-MOVED 12539 127.0.0.1:${master.port}`;
     expect(await client.ask("GET", "key")).toBe(moved);
     await client.ok("READONLY");
-    await eventually(
-      async () => (await client.ask("GET", "key")) === "value",
-      5000,
-      "the replica serves reads",
-    );
+    await eventually(async () => (await client.ask("GET", "key")) === "value", "the replica serves reads");
     expect(await client.ask("SET", "key", "other")).toBe(moved);
     await client.ok("READWRITE");
     expect(await client.ask("GET", "key")).toBe(moved);

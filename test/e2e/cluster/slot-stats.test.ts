@@ -73,7 +73,6 @@ test("a master and its replica report their shard's slots, and a migrated slot's
   expect(await statsOf(master!, "SLOTSRANGE", 0, 0)).toEqual([]);
   await eventually(
     async () => (await statsOf(replica!, "SLOTSRANGE", 0, 0)).length === 0,
-    10_000,
     "the replica no longer reports the slot",
   );
 });

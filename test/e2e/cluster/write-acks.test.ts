@@ -7,7 +7,6 @@ import { info, untilAgreed, untilOk, untilReplicating } from "../../support/clus
 import { eventually } from "../../support/eventually.ts";
 import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
 
-const LIMIT_MS = 20_000;
 const NO_REPLICAS = "-NOREPLICAS Not enough good replicas to write.";
 
 let scope: Scope;
@@ -45,11 +44,7 @@ function useMasterWithReplica(flags: Record<string, string | number>): void {
 async function untilWritable(): Promise<void> {
   await untilOk([master.port, replica.port]);
   const client = await master.connect();
-  await eventually(
-    async () => (await client.ask("SET", "x", "1")) === "OK",
-    LIMIT_MS,
-    "the master accepts writes",
-  );
+  await eventually(async () => (await client.ask("SET", "x", "1")) === "OK", "the master accepts writes");
 }
 
 /** Runs `work` while the replica is stopped with SIGSTOP. */
@@ -94,7 +89,7 @@ describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (fl
     const [writer, reader, popper, other] = await Promise.all([1, 2, 3, 4].map(() => master.connect()));
     await writer!.ok("SET", "a", "old");
     const popped = popper!.ask("BLPOP", "list", 0);
-    await eventually(async () => (await info(master.port, "clients"))["blocked_clients"] === "1", LIMIT_MS);
+    await eventually(async () => (await info(master.port, "clients"))["blocked_clients"] === "1");
     const waiting = await whileStopped(async () => {
       const all = Promise.all([
         writer!.pipeline([
@@ -152,7 +147,7 @@ describe("a master that restarts before its failure is detected is replaced by i
   async function expectReplaced(): Promise<void> {
     const hasTakenOver = async (): Promise<boolean> =>
       (await info(replica.port, "replication"))["role"] === "master";
-    await eventually(hasTakenOver, LIMIT_MS, "the replica is promoted");
+    await eventually(hasTakenOver, "the replica is promoted");
     await untilOk([replica.port]);
     expect(await (await replica.connect()).ask("GET", "x")).toBe("1");
   }

@@ -67,7 +67,7 @@ describe("misbehaving clients", () => {
     async (_, first, expectedReply) => {
       server = await startSubject(scope);
       const peer = flood(server.port, first, new Uint8Array(65_536));
-      await eventually(() => peer.isClosed, 10_000, "the connection is closed");
+      await eventually(() => peer.isClosed, "the connection is closed");
       expect(peer.received).toBe(expectedReply);
       expect(peer.sentBytes).toBeLessThan(MAX_SENT_BYTES);
     },
@@ -78,9 +78,9 @@ describe("misbehaving clients", () => {
     const operator = await server.connect();
     const peer = flood(server.port, "CLIENT ID\r\n", Buffer.from("PING\r\n".repeat(1000)));
     peer.socket.on("data", () => (peer.received = peer.received.slice(0, 20)));
-    await eventually(() => peer.sentBytes > 100_000, 10_000, "the client has sent 100 KB");
+    await eventually(() => peer.sentBytes > 100_000, "the client has sent 100 KB");
     await operator.ask("CLIENT", "KILL", "ID", peer.received.slice(1).split("\r\n")[0]!);
-    await eventually(() => peer.isClosed, 10_000, "the connection is closed");
+    await eventually(() => peer.isClosed, "the connection is closed");
   });
 
   test("a protocol error reaches a client that has sent another 100 KB, as in Redis", async () => {
@@ -110,14 +110,10 @@ describe("misbehaving clients", () => {
     const publisher = await server.connect();
     const message = Buffer.alloc(500, "m");
     const batch = Array.from({ length: 2000 }, () => ["PUBLISH", "c", message] as const);
-    await eventually(
-      async () => {
-        await publisher.pipeline(batch);
-        return (await publisher.ask("PUBLISH", "c", "x")) === 0;
-      },
-      20_000,
-      "the subscriber is disconnected",
-    );
+    await eventually(async () => {
+      await publisher.pipeline(batch);
+      return (await publisher.ask("PUBLISH", "c", "x")) === 0;
+    }, "the subscriber is disconnected");
     expect(Number((await info(server.port, "clients"))["connected_clients"])).toBeLessThan(4);
   });
 

@@ -133,7 +133,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("under %s", (runtime) => {
       const hasReplied = async (): Promise<boolean> =>
         (await direct.text("INFO", "commandstats")).includes("cmdstat_get:") ||
         (await direct.ask("DBSIZE")) === 0;
-      await eventually(hasReplied, 20_000, "the first shard has replied");
+      await eventually(hasReplied, "the first shard has replied");
       client.resume();
       expect(await wrongReplies(client, count, length)).toEqual([]);
     },

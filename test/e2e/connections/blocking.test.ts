@@ -18,7 +18,7 @@ test("a thousand clients block on one list, and each is served once", async () =
   const pusher = await server.connect();
   const waiting = async (): Promise<boolean> =>
     (await pusher.text("INFO", "clients")).includes("blocked_clients:1000\r");
-  await eventually(waiting, 20_000, "all clients are blocked");
+  await eventually(waiting, "all clients are blocked");
   const elements = Array.from({ length: 1500 }, (_, i) => String(i));
   expect(await pusher.ask("RPUSH", "l", ...elements)).toBe(1500);
   const got = (await Promise.all(replies)).map((reply) => (reply as readonly string[])[1]);

@@ -13,7 +13,6 @@ import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
 const scope = fileScope();
-const WAIT_MS = 30_000;
 const SETUPS: [Runtime, string][] = [
   ["bun", "always"],
   ["bun", "never"],
@@ -47,7 +46,7 @@ describe.each(variants(SETUPS, 0, 2))("under %s with SLOTMESH_POLLER=%s", (runti
     const { server, connect } = await (started ??= start(runtime, poller));
     const [worker, producer] = [await connect[transport](), await server.connect()];
     const untilBlocked = (count: number) =>
-      eventually(async () => (await producer.text("INFO")).includes(`\nblocked_clients:${count}`), WAIT_MS);
+      eventually(async () => (await producer.text("INFO")).includes(`\nblocked_clients:${count}`));
     await producer.ask("DEL", "queue");
     worker.write("BLPOP queue 0\r\n");
     await untilBlocked(1);

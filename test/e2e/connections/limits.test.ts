@@ -33,7 +33,6 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
     nonReader.write(Buffer.concat(Array.from({ length: 200 }, () => encodeRequest(["GET", "big"]))));
     await eventually(
       async () => (await info(server.port, "clients"))["connected_clients"] === "2",
-      10_000,
       "only the witness and the INFO client are connected",
     );
     expect(await witness.ask("PING")).toBe("PONG");
@@ -91,7 +90,6 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
     victim.write(encodeRequest(["GET", "big"]));
     await eventually(
       async () => (await witness.text("CLIENT", "LIST", "ID", id)).includes("cmd=get"),
-      10_000,
       "the victim's GET has run",
     );
     expect(await witness.ask("CLIENT", "KILL", "ID", id)).toBe(1);
@@ -127,7 +125,6 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
     sendPartialRequest(noEvict, 5 * MIB);
     await eventually(
       async () => Number((await info(server.port, "memory"))["mem_clients_normal"]) > 6 * MIB,
-      10_000,
       "the server has buffered both requests",
     );
     sendPartialRequest(large, 4 * MIB);
@@ -153,7 +150,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
       again.close();
       return pong === "PONG";
     };
-    await eventually(canConnect, 5000, "a new connection is accepted");
+    await eventually(canConnect, "a new connection is accepted");
   });
 
   test("maxmemory rejects writes with -OOM, while reads and deletes still work", async () => {
@@ -181,7 +178,6 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
     await writer.ok("SET", "big", Buffer.alloc(5 * MIB, "x"));
     await eventually(
       async () => (await reader.ask("STRLEN", "big")) === 5 * MIB,
-      10_000,
       "the replica has the value",
     );
     expect((await info(replica.port, "replication"))["master_link_status"]).toBe("up");

@@ -9,7 +9,7 @@ import { BUS_OFFSET } from "../../../src/cluster/options.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { createWithCli, info, nodesOf, startNodes, untilAgreed, untilOk } from "../../support/cluster.ts";
-import { eventually, within } from "../../support/eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/ports.ts";
 import {
   ownAllSlots,
@@ -76,7 +76,6 @@ describe.if(isLinux)("open files", () => {
     const client = await again.connect();
     await eventually(
       async () => (await client.ask("GET", "{a}k")) === "v",
-      15_000,
       "the restarted server has the saved key",
     );
     await again.stop();
@@ -126,11 +125,10 @@ describe.if(isLinux)("open files", () => {
     // Wait for exactly one bus link per peer. If two nodes connect to each other at the same time, a second
     // link exists briefly.
     const links = async (): Promise<string> => operator.text("INFO", "clients");
-    await eventually(async () => (await links()).includes("cluster_connections:2\r\n"), 10_000);
+    await eventually(async () => (await links()).includes("cluster_connections:2\r\n"));
     const idleConnections = await openIdleConnections(port, 300);
     await eventually(
       () => idleConnections.filter(({ isClosed }) => isClosed).length >= 79,
-      10_000,
       "the excess connections are refused",
     );
     const refused = idleConnections.filter(({ isClosed }) => isClosed);
@@ -141,7 +139,6 @@ describe.if(isLinux)("open files", () => {
       await client.ok("CONFIG", "SET", "cluster-node-timeout", 1000);
     await eventually(
       async () => (await operator.text("CLUSTER", "NODES")).includes(" master,fail "),
-      15_000,
       "the killed node is marked FAIL",
     );
     expect(await operator.ask("SAVE")).toBe("OK");
@@ -149,7 +146,7 @@ describe.if(isLinux)("open files", () => {
     expect(limited.openFileCount).toBeLessThan(250);
     for (const { socket } of idleConnections) socket.destroy();
     const isServed = async (): Promise<boolean> => (await nodesOf(port)).length === 3;
-    await eventually(isServed, 10_000, "new connections are accepted again");
+    await eventually(isServed, "new connections are accepted again");
     expect(limited.child.isRunning).toBe(true);
   });
 
@@ -160,7 +157,6 @@ describe.if(isLinux)("open files", () => {
     const idleConnections = await openIdleConnections(server.port, 600);
     await eventually(
       () => idleConnections.filter(({ isClosed }) => isClosed).length === 501,
-      10_000,
       "501 connections are refused",
     );
     expect(server.openFileCount).toBeLessThan(130);
@@ -182,13 +178,12 @@ describe.if(isLinux)("open files", () => {
       );
       await eventually(
         () => quitters.every(({ isClosed }) => isClosed),
-        10_000,
         "the server has closed all the connections",
       );
       expect(
         quitters.filter(({ received }) => /^(\+OK|-ERR Protocol)/.test(received)).length,
       ).toBeGreaterThan(100);
-      await within(() => server.openFileCount < 120, 4000, "fewer than 120 files are open");
+      await eventually(() => server.openFileCount < 120, 4000, "fewer than 120 files are open");
       await expectHealthy(server, operator);
     }
     await expectRestartKeepsData(server, config);
@@ -205,7 +200,6 @@ describe.if(isLinux)("open files", () => {
     const unknownPeers = await openIdleConnections(port + BUS_OFFSET, 1000);
     await eventually(
       () => unknownPeers.filter(({ isClosed }) => isClosed).length > 950,
-      10_000,
       "most bus connections are closed",
     );
     expect(server.openFileCount).toBeLessThan(252);
@@ -213,7 +207,6 @@ describe.if(isLinux)("open files", () => {
     await eventually(
       async () =>
         (await nodesOf(peer.port)).filter(({ linkState }) => linkState === "connected").length === 2,
-      15_000,
       "the two nodes are connected",
     );
     await expectHealthy(server, operator);
@@ -243,7 +236,6 @@ describe.if(isLinux)("open files", () => {
     const idleConnections = await openIdleConnections(proxy.port, 300);
     await eventually(
       () => idleConnections.filter(({ isClosed }) => isClosed).length > 150,
-      10_000,
       "clients above half of the open file limit are refused",
     );
     const refused = idleConnections.filter(({ isClosed }) => isClosed);
@@ -255,14 +247,13 @@ describe.if(isLinux)("open files", () => {
     const direct = await shard.connect();
     await eventually(
       async () => (await direct.text("CLIENT", "LIST")).includes("cmd=blpop"),
-      5000,
       "the first BLPOP reaches the shard",
     );
     expect(await client.ask("BLPOP", "list", 1)).toBe("-ERR max number of clients reached");
     await shard.stop("SIGKILL");
     await startRedis(scope, {}, { port: shard.port });
     const isReached = async (): Promise<boolean> => (await client.ask("GET", "key")) === null;
-    await eventually(isReached, 5000, "the shard replies again");
+    await eventually(isReached, "the shard replies again");
   });
 
   test("an unknown peer that declares a huge bus packet is disconnected", async () => {
@@ -273,7 +264,7 @@ describe.if(isLinux)("open files", () => {
     head.write("RCmb");
     head.writeUInt32BE(1 << 29, 4);
     unknownPeer!.socket.write(head);
-    await eventually(() => unknownPeer!.isClosed, 10_000, "the connection is closed");
+    await eventually(() => unknownPeer!.isClosed, "the connection is closed");
     const client = await server.connect();
     client.write(encodeRequest(["PING"]));
     expect((await client.read()).raw.toString()).toBe("+PONG\r\n");

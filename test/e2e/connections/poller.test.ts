@@ -10,7 +10,6 @@ import { startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
-const WAIT_MS = 10_000;
 
 const info = async (client: Client, field: string) =>
   Number(new RegExp(`^${field}:(\\d+)`, "m").exec(await client.text("INFO"))?.[1]);
@@ -40,10 +39,7 @@ describe.each(process.platform === "linux" ? ["always", "never"] : ["never"])(
     test("INFO counts the polled sockets, and a closed socket no longer counts", async () => {
       const [client, closed, killed] = [await connect(), await connect(), await connect()];
       const untilPolled = (count: number) =>
-        eventually(
-          async () => (await info(client, "polled_sockets")) === (mode === "always" ? count : 0),
-          WAIT_MS,
-        );
+        eventually(async () => (await info(client, "polled_sockets")) === (mode === "always" ? count : 0));
       await untilPolled(3);
       closed.close();
       expect(await client.ask("CLIENT", "KILL", "ID", Number(await killed.ask("CLIENT", "ID")))).toBe(1);
@@ -67,7 +63,7 @@ describe.each(process.platform === "linux" ? ["always", "never"] : ["never"])(
     test("the input of a blocked client survives the requests of other clients", async () => {
       const [blocked, other] = [await connect(), await connect()];
       blocked.write(encodeRequest(["BLPOP", "queue", 0]));
-      await eventually(async () => (await info(other, "blocked_clients")) === 1, WAIT_MS);
+      await eventually(async () => (await info(other, "blocked_clients")) === 1);
       blocked.write(encodeRequest(["ECHO", "mine"]));
       await other.ask("ECHO", "overwrites the shared buffer");
       await other.ask("RPUSH", "queue", "job");
@@ -109,7 +105,7 @@ describe.each(process.platform === "linux" ? ["always", "never"] : ["never"])(
         await new Promise(setImmediate);
         client.close();
         child.kill("SIGCONT");
-        await eventually(async () => (await other.ask("GET", name)) === "2500", WAIT_MS);
+        await eventually(async () => (await other.ask("GET", name)) === "2500");
       });
     });
 

@@ -108,7 +108,7 @@ describe.each(["bun", "node", "deno"] as const)("on %s", (runtime) => {
     const others = await Promise.all(Array.from({ length: MAX_STREAMS - 1 }, open));
     expect(await statusOf(`GET ${url.pathname}events`)).toBe(429);
     others[0]!.close();
-    expect((await eventually(open, 5000)).snapshot.nodes).toHaveLength(1);
+    expect((await eventually(open)).snapshot.nodes).toHaveLength(1);
   });
 
   test("the password never reaches the page", async () => {

@@ -27,7 +27,7 @@ test("the nodes are polled only while a page is open, and stop() ends the dashbo
   expect(await cluster.dashboard()).toBe(url);
   expect(await info(cluster.ports[0]!, "commandstats")).not.toHaveProperty(["cmdstat_cluster|nodes"]);
   (await openPage(cluster)).close();
-  await eventually(async () => (await clients()) === "1", 10_000);
+  await eventually(async () => (await clients()) === "1");
   const page = await openPage(cluster);
   await page.plan({ kind: "enable-slot-stats" });
   await cluster.stop();
@@ -142,7 +142,7 @@ test.each(Object.entries(LAUNCHERS))("%s: restarting a master keeps the keys", a
     await page.untilOk(6);
     return page.node(Number((await page.call("key", { key: "key" })).owner));
   };
-  const rows = () => eventually(async () => (await page.call("key", { key: "key" })).value?.rows, 10_000);
+  const rows = () => eventually(async () => (await page.call("key", { key: "key" })).value?.rows);
   const { id, port } = await owner();
   expect(await redisCli(["-p", port], { stdin: "set key value\nwait 1 0\n" })).toBe("OK\n1\n");
   await page.call("fault", { kind: "kill", nodeIds: [id] });

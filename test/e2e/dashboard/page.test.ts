@@ -14,7 +14,6 @@ import { spawnDashboard } from "../../support/dashboard-client.ts";
 import { redisCli } from "../../support/servers.ts";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
-const WAIT_MS = 30_000;
 
 const browserScope = fileScope();
 const scope = new Scope();
@@ -30,11 +29,11 @@ const see = (text: string | RegExp, within: Locator | Page = page): Promise<void
 
 /** Repeats the key press, because the page hides its content and ignores keys while this process is stalled. */
 async function pressUntil(target: Locator, key: string, expected: Locator): Promise<void> {
-  await eventually(() => target.press(key).then(() => expected.isVisible()), WAIT_MS);
+  await eventually(() => target.press(key).then(() => expected.isVisible()));
 }
 
 const heightOf = (target: Locator): Promise<number> =>
-  eventually(async () => (await target.boundingBox())?.height, WAIT_MS);
+  eventually(async () => (await target.boundingBox())?.height);
 
 /** Returns the colour of the slot map at a fraction of its width, above the labels. */
 function mapColour(x: number): Promise<string> {
@@ -101,11 +100,11 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     expect(second!.slots).toEqual([{ start: 16_001, end: 16_383 }]);
     const countColours = async (): Promise<number> =>
       new Set(await Promise.all([0.1, 0.3, 0.7, 0.9].map(mapColour))).size;
-    await eventually(async () => (await countColours()) === 1, WAIT_MS);
+    await eventually(async () => (await countColours()) === 1);
 
     await button("Confirm").click();
     await see("Done");
-    await eventually(async () => (await countColours()) === 2, WAIT_MS);
+    await eventually(async () => (await countColours()) === 2);
     await button("Show table").click();
     await see("8,192", nodeRow(second!.port, "ok"));
     await pressUntil(page.getByRole("slider"), "End", page.getByText(`Slot 16383 · owner ${second!.port}`));

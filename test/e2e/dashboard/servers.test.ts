@@ -39,10 +39,10 @@ for (const [name, isInstalled, start] of SERVERS) {
       const slots = (await page.call("slots", { by })).values.flatMap((value, slot) => (value ? slot : []));
       return slots.length > 0 && slots;
     };
-    expect(await eventually(() => usedSlots("keys"), 10_000)).toEqual([SLOT_OF_KEY]);
+    expect(await eventually(() => usedSlots("keys"))).toEqual([SLOT_OF_KEY]);
     const hasSlotStats = name !== "Redis 7";
     const reason = hasSlotStats ? "cluster-slot-stats-enabled is off" : "no CLUSTER SLOT-STATS";
-    await eventually(async () => (await page.call("slots", { by: "load" })).notice?.includes(reason), 10_000);
+    await eventually(async () => (await page.call("slots", { by: "load" })).notice?.includes(reason));
 
     const [sourceId, targetId] = [page.node(source.port).id, page.node(target.port).id];
     await client.ok("CLUSTER", "SETSLOT", 7, "MIGRATING", targetId);
@@ -57,7 +57,7 @@ for (const [name, isInstalled, start] of SERVERS) {
     expect((await page.answer(await page.plan({ kind: "enable-slot-stats" }))).phase).toEqual({
       kind: "done",
     });
-    expect(await eventually(() => usedSlots("load"), 10_000)).toEqual([SLOT_OF_KEY]);
+    expect(await eventually(() => usedSlots("load"))).toEqual([SLOT_OF_KEY]);
     if (name === "slotmesh") return; // actions.test.ts stalls its atomic migration
 
     await client.ok("CONFIG", "SET", "rdb-key-save-delay", 60_000_000);

@@ -8,7 +8,6 @@ import { ask, Client } from "../../support/client.ts";
 import { clusterInfo, info } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 
-const LIMIT_MS = 20_000;
 const running: EmbeddedCluster[] = [];
 
 afterEach(async () => {
@@ -32,7 +31,6 @@ test("a partitioned master is failed over, and becomes a replica after heal()", 
   cluster.partition([master]);
   await eventually(
     async () => (await stateOf(master)) === "fail",
-    LIMIT_MS,
     "the isolated master reports cluster_state:fail",
   );
   expect(await ask(master, "GET", "key")).toStartWith("-CLUSTERDOWN");
@@ -40,11 +38,7 @@ test("a partitioned master is failed over, and becomes a replica after heal()", 
   expect(await ask(replica, "SET", "key", "after")).toBe("OK");
   await master.kill();
   await master.restart();
-  await eventually(
-    async () => (await stateOf(master)) === "fail",
-    LIMIT_MS,
-    "the restarted master is still isolated",
-  );
+  await eventually(async () => (await stateOf(master)) === "fail", "the restarted master is still isolated");
   expect(master.role).toBe("master"); // the isolated master has not learned about the failover
   cluster.heal();
   await cluster.until("ok");
@@ -95,7 +89,7 @@ test('partition(["clients"]) blocks both requests and replies until heal()', asy
   const answer = client.ask("BLPOP", "list", "20");
   const isWaiting = async (): Promise<boolean> =>
     (await info(node!.port, "clients"))["blocked_clients"] === "1";
-  await eventually(isWaiting, LIMIT_MS, "the client is blocked");
+  await eventually(isWaiting, "the client is blocked");
   cluster.partition(["clients"]);
   const answers = Promise.all([answer, client.ask("PING"), ask(node!, "PING")]);
   await cluster.clock.advance(21_000); // BLPOP times out

@@ -12,7 +12,6 @@ import { clusterInfo, untilAgreed } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { IS_LONG_RUN, longTest, repetitions } from "../../support/repetitions.ts";
 
-const LIMIT_MS = 20_000;
 const HOUR_MS = 3_600_000;
 const config = { "cluster-node-timeout": 1000 };
 const running: { stop(): unknown }[] = [];
@@ -50,7 +49,7 @@ async function untilNewOwner(
     }
   };
   const isReplaced = (): boolean => ![undefined, lost].includes(owner());
-  await eventually(isReplaced, LIMIT_MS, `the master on port ${lost.port} is replaced`);
+  await eventually(isReplaced, `the master on port ${lost.port} is replaced`);
   return cluster.ownerOf(key);
 }
 
@@ -58,7 +57,7 @@ async function untilNewOwner(
 async function untilReceived(node: BreakableNode, command: string): Promise<void> {
   const isReceived = async (): Promise<boolean> =>
     String(await ask(node, "CLIENT", "LIST")).includes(`cmd=${command}`);
-  await eventually(isReceived, LIMIT_MS, `the node has received ${command}`);
+  await eventually(isReceived, `the node has received ${command}`);
 }
 
 test("a killed master is failed over, clients continue, and it rejoins as a replica", async () => {
@@ -68,7 +67,7 @@ test("a killed master is failed over, clients continue, and it rejoins as a repl
   const master = cluster.ownerOf("key");
   const watcher = await Client.open(master.port);
   const replica = cluster.replicaOf("key")!;
-  await eventually(async () => (await ask(replica, "DBSIZE")) === 1, LIMIT_MS, "the replica has the key");
+  await eventually(async () => (await ask(replica, "DBSIZE")) === 1, "the replica has the key");
   const { id } = master;
   await master.kill();
   await watcher.untilClosed();
@@ -78,7 +77,6 @@ test("a killed master is failed over, clients continue, and it rejoins as a repl
   await master.restart();
   await eventually(
     () => master.masterPort === replica.port,
-    LIMIT_MS,
     "the former master replicates from the promoted replica",
   );
   expect(master.id).toBe(id);
@@ -99,11 +97,11 @@ test("a killed node keeps only its saved data, and a stopped node keeps all writ
   await node!.kill();
   await node!.restart();
   expect([node!.id, node!.slots]).toEqual([id, slots]);
-  await eventually(isUp, LIMIT_MS, "the cluster is up");
+  await eventually(isUp, "the cluster is up");
   expect(await ask(node!, "GET", "key")).toBe("saved");
   await ask(node!, "SET", "key", "told");
   await node!.restart(); // a restart first shuts the node down cleanly, which saves the data
-  await eventually(isUp, LIMIT_MS, "the cluster is up");
+  await eventually(isUp, "the cluster is up");
   expect(await ask(node!, "GET", "key")).toBe("told");
 }, 60_000);
 
@@ -122,7 +120,7 @@ test("a paused master is failed over, and becomes a replica when it resumes", as
   await client.set("key", "before");
   const master = cluster.ownerOf("key");
   const replica = cluster.replicaOf("key")!;
-  await eventually(async () => (await ask(replica, "DBSIZE")) === 1, LIMIT_MS, "the replica has the key");
+  await eventually(async () => (await ask(replica, "DBSIZE")) === 1, "the replica has the key");
   const late = await Client.open(master.port);
   master.pause();
   const answer = late.ask("SET", "key", "lost");
@@ -132,7 +130,6 @@ test("a paused master is failed over, and becomes a replica when it resumes", as
   master.resume();
   await eventually(
     () => master.masterPort === replica.port,
-    LIMIT_MS,
     "the former master replicates from the promoted replica",
   );
   await answer;
@@ -314,11 +311,11 @@ longTest(
     expect(await ask(replica!, "GET", "key")).toBe("after");
     await Promise.all([sentinel!.restart(), master!.restart()]);
     const hasNewData = async (): Promise<boolean> => (await ask(master!, "GET", "key")) === "after";
-    await eventually(hasNewData, LIMIT_MS, "the former master has the promoted replica's data");
+    await eventually(hasNewData, "the former master has the promoted replica's data");
     const address = ["127.0.0.1", String(replica!.port)];
     const knowsNewMaster = async (): Promise<boolean> =>
       Bun.deepEquals(await ask(sentinel!, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", master!.name), address);
-    await eventually(knowsNewMaster, LIMIT_MS, "the restarted sentinel knows the new master");
+    await eventually(knowsNewMaster, "the restarted sentinel knows the new master");
   },
   60_000,
 );

@@ -144,7 +144,7 @@ describe("startCluster", () => {
       return counts.reduce((sum, count) => sum + Number(count), 0);
     };
     expect(await sizes("master")).toBe(20);
-    await eventually(async () => (await sizes("replica")) === 20, 20_000, "the replicas have all keys");
+    await eventually(async () => (await sizes("replica")) === 20, "the replicas have all keys");
   });
 
   test("a directory preserves node IDs and slots across starts, even on other ports", async () => {

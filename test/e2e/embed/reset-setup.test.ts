@@ -96,7 +96,7 @@ test("with keepSetup, blocked, watching and tracking clients see the same as aft
   await watcher.ok("MULTI");
   worker.write("BLPOP jobs 0\r\n");
   reader.write("XREADGROUP GROUP group ann BLOCK 0 STREAMS stream >\r\n");
-  await eventually(async () => (await info(master.port, "clients"))["blocked_clients"] === "2", 30_000);
+  await eventually(async () => (await info(master.port, "clients"))["blocked_clients"] === "2");
   await cluster.reset(KEEP);
   expect(await nextReply(reader)).toStartWith("-UNBLOCKED");
   expect(await nextReply(watcher)).toContain("invalidate");

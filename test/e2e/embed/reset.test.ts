@@ -12,7 +12,6 @@ import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 const LIBRARY = "#!lua name=l\nredis.register_function('f', function() return 1 end)";
-const WAIT_MS = 30_000;
 
 async function connect({ port }: ClusterMember): Promise<Client> {
   const client = await Client.open(port);
@@ -21,7 +20,7 @@ async function connect({ port }: ClusterMember): Promise<Client> {
 }
 
 const untilBlocked = ({ port }: ClusterMember): Promise<unknown> =>
-  eventually(async () => (await info(port, "clients"))["blocked_clients"] === "1", WAIT_MS);
+  eventually(async () => (await info(port, "clients"))["blocked_clients"] === "1");
 
 async function describeNode(node: ClusterMember): Promise<unknown> {
   const { db0 } = await info(node.port, "keyspace");
@@ -89,7 +88,7 @@ describe("a master with a replica", () => {
   ])("a client in %j is disconnected", async (request) => {
     const client = await connect(master);
     client.write(`${request.join(" ")}\r\n`);
-    await eventually(() => client.received.length > 0, WAIT_MS);
+    await eventually(() => client.received.length > 0);
     await expectFreshAfterReset();
     await client.closed;
   });
@@ -111,7 +110,7 @@ describe("a master with a replica", () => {
     expect(JSON.stringify(await ask(master, "SLOWLOG", "GET"))).not.toContain("DEBUG");
     expect(await ask(master, "LATENCY", "LATEST")).toEqual([]);
     await ask(master, "SET", "key", "value", "PX", "1");
-    await eventually(async () => (await ask(master, "DBSIZE")) === 0, WAIT_MS);
+    await eventually(async () => (await ask(master, "DBSIZE")) === 0);
   });
 
   // A reset makes blocked commands time out. Closing their connections would not be enough, because client
@@ -131,7 +130,7 @@ describe("a master with a replica", () => {
   test("a script that has written and never ends is stopped, and its client gets an error", async () => {
     const client = await connect(master);
     const reply = client.ask("EVAL", "redis.call('SET', 'key', 1) while true do end", 0);
-    await eventually(async () => String(await ask(master, "PING")).startsWith("-BUSY"), WAIT_MS);
+    await eventually(async () => String(await ask(master, "PING")).startsWith("-BUSY"));
     await expectFreshAfterReset();
     expect(await reply).toBe("-ERR the cluster was reset");
   });

@@ -19,7 +19,7 @@ test("advancing the clock expires keys and times out blocked clients", async () 
   const popped = client.ask("BLPOP", "nothing", 1800);
   const isBlocked = async (): Promise<boolean> =>
     (await info(server.port, "clients"))["blocked_clients"] === "1";
-  await eventually(isBlocked, 10_000, "the client is blocked");
+  await eventually(isBlocked, "the client is blocked");
   await server.clock.advance(HOUR_MS);
   expect(await popped).toBeNull();
   expect(await client.ask("TTL", "key")).toBeWithin(3500, 3601);

@@ -65,13 +65,13 @@ describe("one cluster under three runtimes", () => {
       const [witness] = others;
       await master.child.stop("SIGKILL");
       await untilOk(others.map(({ port }) => port));
-      await eventually(async () => (await keysLost(witness!)) === 0, 30_000, "every key is readable");
+      await eventually(async () => (await keysLost(witness!)) === 0, "every key is readable");
       const { port, dir } = master;
       const again = await startSlotmesh(scope, {}, { port, dir, config, runtime });
       servers[RUNTIMES.indexOf(runtime)] = again;
       const isReplica = async (): Promise<boolean> =>
         (await nodesOf(witness!.port)).some((node) => node.port === port && node.flags.join() === "slave");
-      await eventually(isReplica, 20_000, "the old master is a replica");
+      await eventually(isReplica, "the old master is a replica");
       await untilReplicating([port]);
       expect(await keysLost(again)).toBe(0);
     },

@@ -19,7 +19,6 @@ import { type Mode, parseSteps, type Step, Terminal } from "../../support/instal
 
 const scope = fileScope();
 const TUTORIAL_MS = 400_000;
-const SETTLE_MS = 30_000;
 
 const stepsOf = (page: string): Step[] => parseSteps(readFileSync(`${ROOT}${page}`, "utf8"));
 
@@ -36,7 +35,7 @@ async function settleCluster(terminal: Terminal, command: string): Promise<void>
   const members = await eventually(async () => {
     const ports = (await nodesOf(terminal.port(8001))).map(({ port }) => port);
     return ports.includes(terminal.port(Number(added))) && new Set(ports).size === ports.length && ports;
-  }, SETTLE_MS);
+  });
   await untilAgreed(members);
   await untilOk(members);
 }

@@ -70,11 +70,7 @@ describe("a cluster of three masters", () => {
       expect([await cluster.get(key), await cluster.get(key)]).toEqual(["1", "1"]);
       expect(cache.stats().hitCount).toBe(before + 1);
       await writer.set(key, "2");
-      await eventually(
-        async () => (await cluster.get(key)) === "2",
-        5000,
-        `the cached ${key} is invalidated`,
-      );
+      await eventually(async () => (await cluster.get(key)) === "2", `the cached ${key} is invalidated`);
     }
     cluster.destroy();
     writer.disconnect();

@@ -42,15 +42,11 @@ test("a queue is identical on a replica and after a restart from the AOF", async
   const ended = async (): Promise<boolean> =>
     (await queue.getJobCountByTypes("completed", "failed")) === JOBS + 1 &&
     (await queue.getFailedCount()) > 0;
-  await eventually(ended, 20_000, "all jobs have completed or failed");
+  await eventually(ended, "all jobs have completed or failed");
   await worker.close();
   await queues.close();
   const written = await digest(server);
-  await eventually(
-    async () => (await digest(replica)) === written,
-    10_000,
-    "the replica has the same digest",
-  );
+  await eventually(async () => (await digest(replica)) === written, "the replica has the same digest");
   await server.stop();
   expect(await digest(await startSlotmesh(scope, flags, { dir }))).toBe(written);
 });

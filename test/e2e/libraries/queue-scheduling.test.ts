@@ -59,7 +59,6 @@ describe.each(variants(DEPLOYMENTS, 0))("BullMQ on %s", (_name, start) => {
     expect(startsMs[2]! - startsMs[1]!).toBeGreaterThanOrEqual(200);
     await eventually(
       async () => (await queue.getFailedCount()) === 1,
-      10_000,
       "the job that always throws has failed",
     );
     expect(await queue.getJob(hopeless.id!)).toMatchObject({ failedReason: "attempt 2", attemptsMade: 2 });
@@ -73,7 +72,6 @@ describe.each(variants(DEPLOYMENTS, 0))("BullMQ on %s", (_name, start) => {
       const worker = queues.work("limited", async () => "done", { limiter, concurrency: 5 });
       await eventually(
         async () => (await queue.getCompletedCount()) === completed,
-        10_000,
         "two more jobs have completed",
       );
       expect(await queue.getRateLimitTtl()).toBeWithin(1, 3_600_001);
@@ -93,7 +91,7 @@ describe.each(variants(DEPLOYMENTS, 0))("BullMQ on %s", (_name, start) => {
       { pattern: "0 0 3 * * *", tz: "Europe/Vienna" },
       { name: "report" },
     );
-    await eventually(() => ran.length >= 3, 10_000, "the scheduled job has run three times");
+    await eventually(() => ran.length >= 3, "the scheduled job has run three times");
     expect(ran[0]).toEqual({ of: "the clock" });
     const schedulers = await queue.getJobSchedulers();
     expect(schedulers.map(({ key }) => key).toSorted()).toEqual(["nightly", "tick"]);
@@ -133,11 +131,7 @@ describe("BullMQ on a cluster that fails over", () => {
     await add(0);
     await failOverAll(deployment);
     await add(50);
-    await eventually(
-      async () => (await queue.getCompletedCount()) === 100,
-      20_000,
-      "all jobs have completed",
-    );
+    await eventually(async () => (await queue.getCompletedCount()) === 100, "all jobs have completed");
     const done = await queue.getCompleted(0, -1);
     expect(done.map(({ data }) => data.n).toSorted((a, b) => a - b)).toEqual(
       Array.from({ length: 100 }, (_, n) => n),

@@ -35,7 +35,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_name, start) => {
     const jobs = await queue.addBulk(numbers.map((n) => ({ name: "square", data: { n } })));
     expect(await results(jobs, events)).toEqual(numbers.map((n) => n ** 2));
     expect(ran.toSorted((a, b) => a - b)).toEqual(numbers);
-    await eventually(() => progress.length > 0, 5000, "the progress event arrives");
+    await eventually(() => progress.length > 0, "the progress event arrives");
     expect(progress).toEqual([{ half: true }]);
     expect(await queue.getJobLogs(jobs[7]!.id!)).toEqual({ logs: ["squares 7"], count: 1 });
     expect(await queue.getJobCounts()).toMatchObject({ completed: 9, waiting: 0, active: 0, failed: 0 });

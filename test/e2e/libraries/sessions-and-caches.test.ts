@@ -62,7 +62,6 @@ describe.each(DEPLOYMENTS)("on %s", (_name, start) => {
     await users.set("bob", 1, 50);
     await eventually(
       async () => (await users.get("bob")) === undefined || undefined,
-      5000,
       "the key bob has expired",
     );
     await users.setMany(Array.from({ length: 40 }, (_, n) => ({ key: `user:${n}`, value: n })));

@@ -52,14 +52,13 @@ describe.each(DEPLOYMENTS)("Socket.IO on %s", (_name, start) => {
           const client = io(`http://127.0.0.1:${port}`, { transports: ["websocket"], forceNew: true });
           client.on("news", (text: string) => received[i]!.push(text));
           clients.push(client);
-          await eventually(() => client.connected, 10_000, "connected");
+          await eventually(() => client.connected, "connected");
         }
         await clients[1]!.emitWithAck("join", "sports");
         const [first, second] = servers;
         // Poll, because the first server can query the second server only after discovering it.
         await eventually(
           async () => (await first!.fetchSockets()).length === 2,
-          20_000,
           "the first server sees both clients",
         );
         expect((await first!.in("sports").fetchSockets()).map(({ id }) => id)).toEqual([clients[1]!.id!]);
@@ -68,7 +67,6 @@ describe.each(DEPLOYMENTS)("Socket.IO on %s", (_name, start) => {
         second!.emit("news", "the end");
         await eventually(
           () => received[0]!.includes("the end") && received[1]!.length === 3,
-          10_000,
           "both clients have received their events",
         );
         expect(received[0]!.toSorted()).toEqual(["for all", "the end"]);

@@ -36,14 +36,10 @@ async function scrapeMetrics(server: Server): Promise<Map<string, string>> {
   };
   spawn(scope, [EXPORTER, "-export-client-list", ...Object.entries(flags).map(([k, v]) => `-${k}=${v}`)]);
   let text = "";
-  await eventually(
-    async () => {
-      text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
-      return true;
-    },
-    20_000,
-    "the exporter responds",
-  );
+  await eventually(async () => {
+    text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    return true;
+  }, "the exporter responds");
   return parseMetrics(text);
 }
 

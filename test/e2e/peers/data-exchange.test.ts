@@ -130,7 +130,6 @@ test.skipIf(!hasPeer("redis"))(
     const reason = "cannot load key numbers: slotmesh does not support an array";
     await eventually(
       async () => (await replicationInfo(replica)).get("master_sync_error") === reason,
-      20_000,
       reason,
     );
     expect(await replica.ask("KEYS", "*")).toEqual(["before"]);

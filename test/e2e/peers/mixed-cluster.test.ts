@@ -86,15 +86,11 @@ for (const peer of PEERS)
     }
 
     async function expectData(onePerShard: readonly Member[]): Promise<void> {
-      await eventually(
-        async () => {
-          expect(changes(contents, await readPortableContents(portsOf(onePerShard)))).toEqual([]);
-          expect(await Promise.all(onePerShard.map(shardIdOf))).toEqual(shardIds);
-          return true;
-        },
-        0,
-        "the nodes have the data and the shard IDs",
-      );
+      await eventually(async () => {
+        expect(changes(contents, await readPortableContents(portsOf(onePerShard)))).toEqual([]);
+        expect(await Promise.all(onePerShard.map(shardIdOf))).toEqual(shardIds);
+        return true;
+      }, "the nodes have the data and the shard IDs");
     }
 
     /** Also checks that no replica needed a second full sync, which would hide a divergence. */
@@ -291,7 +287,7 @@ for (const peer of PEERS)
           peer === "redis" ? "AUTH" : advice,
         );
         return true;
-      }, 0);
+      });
       if (peer === "redis") await a.master.client.ask("CLUSTER", "MIGRATION", "CANCEL", "ALL");
       await expectIntact();
     });

@@ -17,7 +17,6 @@ import { freePort } from "../../support/ports.ts";
 import { startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
-const WAIT_MS = 30_000;
 const config = ["cluster-enabled yes", "cluster-node-timeout 60000", ...PROMPT_REPLICATION];
 
 /** Forwards connections. Returns the accepted sockets, to which the target's replies are written. */
@@ -58,14 +57,14 @@ for (const peer of PEERS)
     await untilAgreed(ports);
 
     for (const socket of relay) socket.cork();
-    await eventually(() => relay.some((socket) => socket.writableLength > 0), WAIT_MS);
+    await eventually(() => relay.some((socket) => socket.writableLength > 0));
     await replica.ok("CLUSTER", "FAILOVER", "TAKEOVER");
     await untilReplicating([theirs.port]);
     const pingCount = async (): Promise<number> =>
       Number((await clusterInfo(ours.port))["cluster_stats_messages_ping_received"]);
     const before = await pingCount();
     for (const socket of relay) socket.uncork();
-    await eventually(async () => (await pingCount()) > before, WAIT_MS, `${peer} sends its next PING`);
+    await eventually(async () => (await pingCount()) > before, `${peer} sends its next PING`);
     await untilAgreed(ports);
     await untilOk(ports);
     expect(await master.ask("GET", "key")).toBe(`-MOVED 12539 ${ours.address}`);

@@ -170,7 +170,7 @@ for (const name of ["Redis 7.0", "Valkey"]) {
       const hasWarned = (): boolean => server.child.output.includes("may differ: XNACK was propagated");
       expect(hasWarned()).toBe(false);
       await run(master, "XNACK s g FATAL IDS 1 1");
-      await eventually(hasWarned, 20_000, "the master warns about XNACK");
+      await eventually(hasWarned, "the master warns about XNACK");
     },
   );
 }

@@ -64,7 +64,7 @@ longTest(
     const killed = (async () => {
       for (;;) acknowledged = Number(await client.ask("INCR", KEY));
     })().catch((error: unknown) => expect(error).toBeInstanceOf(Closed));
-    await eventually(() => acknowledged >= 200, 20_000, "200 writes are acknowledged");
+    await eventually(() => acknowledged >= 200, "200 writes are acknowledged");
     await master!.stop("SIGKILL");
     await killed;
 
@@ -80,7 +80,7 @@ longTest(
       await reads.ok("READONLY");
       return Number(await reads.ask("GET", KEY)) === found;
     };
-    await eventually(isReplicated, 20_000, "the replica has the same value");
+    await eventually(isReplicated, "the replica has the same value");
   },
 );
 
@@ -104,7 +104,7 @@ test.skipIf(!hasTmpfs)(
     expect(reply).toContain("-MISCONF Errors writing to the AOF file: No space left on device");
     expect(await client.ask("SHUTDOWN")).toBe("-ERR Errors trying to SHUTDOWN. Check logs.");
     rmSync(ballast);
-    await eventually(async () => (await write()) === "OK", 5000, "writes succeed again");
+    await eventually(async () => (await write()) === "OK", "writes succeed again");
     await server.stop("SIGKILL");
     const restarted = await (await startSlotmesh(scope, flags, { dir })).connect();
     expect(await restarted.ask("DBSIZE")).toBe(acknowledged);

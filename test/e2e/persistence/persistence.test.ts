@@ -95,17 +95,16 @@ describe("one node", () => {
     const { server, client } = await startWithKey(SAVES);
     const replica = await server.connect();
     replica.write("PSYNC ? -1\r\n");
-    await eventually(() => replica.received.includes("repl-offset"), 5000, "the RDB transfer arrives");
+    await eventually(() => replica.received.includes("repl-offset"), "the RDB transfer arrives");
     replica.write("REPLCONF ACK 0\r\n");
     const state = async (): Promise<string | undefined> => (await info(server.port, "replication"))["slave0"];
-    await eventually(async () => (await state())?.includes("online") === true, 5000, "the replica is online");
+    await eventually(async () => (await state())?.includes("online") === true, "the replica is online");
     await client.ok("SET", "key", "it never says that it has this");
     server.child.kill("SIGINT");
     await server.child.waitForOutput("Waiting for replicas before shutting down");
     const signalledAtMs = Date.now();
     await eventually(
       () => Date.now() > signalledAtMs + 1050,
-      5000,
       "the second SIGINT no longer counts as a duplicate",
     );
     server.child.kill("SIGINT");
@@ -129,7 +128,7 @@ describe("one node", () => {
     });
     const hasBegun = async (): Promise<boolean> =>
       Number(await redisCli(["-p", server.port, "dbsize"])) === 9;
-    await eventually(hasBegun, 10_000, "all clients have written");
+    await eventually(hasBegun, "all clients have written");
     server.child.kill("SIGTERM");
     const lastAcked = await Promise.all(answered);
     await server.child.exited;
@@ -147,7 +146,7 @@ describe("one node", () => {
     await client.ask("BGSAVE");
     const isSaved = async (): Promise<boolean> =>
       (await info(server.port, "persistence"))["rdb_changes_since_last_save"] === "0";
-    await eventually(isSaved, 10_000, "the background save has finished");
+    await eventually(isSaved, "the background save has finished");
     await client.ok("SET", "key", "too late");
     await server.stop("SIGKILL");
     expect(await valueAfterRestart(server.dir)).toBe("value");
@@ -157,7 +156,7 @@ describe("one node", () => {
     const { server } = await startWithKey({ save: "1 1" });
     const isSaved = async (): Promise<boolean> =>
       (await info(server.port, "persistence"))["rdb_changes_since_last_save"] === "0";
-    await eventually(isSaved, 10_000, "the save point has triggered a save");
+    await eventually(isSaved, "the save point has triggered a save");
     await server.stop("SIGKILL");
     expect(await valueAfterRestart(server.dir)).toBe("value");
   });
@@ -168,7 +167,7 @@ describe("one node", () => {
     await client.ok("SET", "long", "x", "EX", 1000);
     await server.stop();
     const endedAtMs = Date.now();
-    await eventually(() => Date.now() > endedAtMs + 100, 5000, "the key has expired");
+    await eventually(() => Date.now() > endedAtMs + 100, "the key has expired");
     const again = await (await startSlotmesh(scope, SAVES, { dir: server.dir })).connect();
     expect(await again.ask("DBSIZE")).toBe(2);
     expect(await again.ask("TTL", "long")).toBeGreaterThan(900);
@@ -199,7 +198,7 @@ describe("one node", () => {
       await client.ask("BGSAVE");
       const hasFailed = async (): Promise<boolean> =>
         (await info(server.port, "persistence"))["rdb_last_bgsave_status"] === "err";
-      await eventually(hasFailed, 10_000, "the background save fails");
+      await eventually(hasFailed, "the background save fails");
       expect(await client.ask("SET", "a", "b")).toMatch(/^-MISCONF /);
       expect(await client.ask("SHUTDOWN")).toBe("-ERR Errors trying to SHUTDOWN. Check logs.");
       await server.child.waitForOutput("No space left on device");
@@ -237,7 +236,7 @@ describe("slotmesh cluster --dir", () => {
     const sets = Array.from({ length: 300 }, (_, i) => `set key:${i} value:${i}`);
     await redisCli(["-c", "-p", ports[0]!], { stdin: `${sets.join("\n")}\n` });
     const sum = (counts: number[]): number => counts.reduce((total, count) => total + count, 0);
-    await eventually(async () => sum(await sizes()) === 600, 10_000, "replicas have all keys");
+    await eventually(async () => sum(await sizes()) === 600, "replicas have all keys");
     const before = await sizes();
     expect((await first.stop("SIGINT")).code).toBe(0);
     const second = await start(ports, dir);

@@ -72,7 +72,6 @@ test.each(
     await fill(client);
     await eventually(
       async () => (await client.ask("EXISTS", "gone")) === 0,
-      5000,
       "the short-lived key has expired",
     );
     const digest = await digestOf(client);

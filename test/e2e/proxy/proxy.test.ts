@@ -81,11 +81,11 @@ test("when a master dies under load, its shard recovers after the Sentinel failo
       await Bun.sleep(PACE_MS);
     }
   });
-  await eventually(() => written.every((count) => count > 50), 10_000, "all shards accept writes");
+  await eventually(() => written.every((count) => count > 50), "all shards accept writes");
   const master = await Client.open(port);
   process.kill(Number(/^process_id:(\d+)/m.exec(await master.text("INFO", "server"))?.[1]), "SIGKILL");
   await setDownAfter(sentinels, SHORT_DOWN_AFTER_MS);
-  await eventually(() => failed[0]! > 0, 10_000, "writes to the first shard fail");
+  await eventually(() => failed[0]! > 0, "writes to the first shard fail");
   const before = [...written];
   await eventually(
     () => written.every((count, i) => count > before[i]! + 50),
@@ -112,7 +112,7 @@ test("requests to a hung shard time out without delaying requests to other shard
   for (const reply of pending)
     expect(JSON.stringify((await reply).value)).toContain("no reply within 1000 ms");
   process.kill(shards[0]!.child.pid, "SIGCONT");
-  await eventually(async () => (await waiter!.ask("GET", slow!)) === "1", 5000, "the shard replies again");
+  await eventually(async () => (await waiter!.ask("GET", slow!)) === "1", "the shard replies again");
   expect((await listener!.reply("SUBSCRIBE", slow!)).value.kind).toBe("array");
 });
 
@@ -134,7 +134,6 @@ test("requests to a dead shard fail at once, and the proxy reconnects when the s
   await startRedis(scope, {}, { port, dir });
   await eventually(
     async () => (await client.reply("GET", keys[0]!)).value.kind === "null",
-    5000,
     "the shard replies again",
   );
 });
@@ -169,13 +168,9 @@ test("the proxy reloads a changed configuration file without disconnecting clien
     renameSync(next, proxy.file);
   };
   replaceBy(text.replace(String(shards[0]!.port), String(shards[1]!.port)));
-  await eventually(async () => (await client.ask("GET", "key")) === null, 5000, "the second shard replies");
+  await eventually(async () => (await client.ask("GET", "key")) === null, "the second shard replies");
   replaceBy(text);
-  await eventually(
-    async () => (await client.ask("GET", "key")) !== null,
-    5000,
-    "the first shard replies again",
-  );
+  await eventually(async () => (await client.ask("GET", "key")) !== null, "the first shard replies again");
 });
 
 test("the stats port serves statistics and a health check", async () => {
@@ -199,7 +194,6 @@ test("the stats port serves statistics and a health check", async () => {
     // can delay the request that long, so retry.
     await eventually(
       async () => ending.test(await exchange(statsPort, request)),
-      10_000,
       `the response to '${request}'`,
     );
   }
@@ -319,7 +313,6 @@ test("cluster backend: requests pending on a hung master fail as soon as its rep
   const waiting = waiter.reply("BLPOP", `${slow}list`, 0);
   await eventually(
     async () => (await direct.text("CLIENT", "LIST")).includes("cmd=blpop"),
-    5000,
     "BLPOP is blocked on the master",
   );
   direct.close();
@@ -334,7 +327,7 @@ test("cluster backend: requests pending on a hung master fail as soon as its rep
     expect(await other.ask("INCR", `${quick}count`)).toBeNumber();
     return (await nodesOf(witness)).find((node) => node.id === id)!.slots.length === 0;
   };
-  await eventually(isReplaced, 30_000, "the replica is promoted");
+  await eventually(isReplaced, "the replica is promoted");
   const replacedAtMs = performance.now();
   for (const reply of await Promise.all([written, waiting]))
     expect(JSON.stringify(reply.value)).toContain("this node is no longer the master; the command may have");
@@ -359,7 +352,7 @@ test("cluster backend: a shard channel subscription follows its slot to the new 
     await redisCli(["-p", port, "cluster", "setslot", slot, "node", to!.id]);
   expect(printable((await late.reply("SSUBSCRIBE", channels[1]!)).raw)).toStartWith("*3");
   for (const channel of channels)
-    await eventually(() => hasSubscriber(channel), 5000, `${channel} has a subscriber`);
+    await eventually(() => hasSubscriber(channel), `${channel} has a subscriber`);
 });
 
 test("cluster backend: SSUBSCRIBE fails while nodes disagree about the slot's owner, and succeeds once they agree", async () => {
@@ -439,7 +432,6 @@ test.skipIf(!hasNutcracker)(
     for (let i = 0; i < 20; i++) await proxied.ok("SET", `after${i}`, i);
     await eventually(
       async () => (await client.reply("SET", "key", "new")).value.kind === "simple",
-      5000,
       "the slotmesh proxy accepts writes",
     );
     await again.stop();
@@ -463,16 +455,16 @@ test("several workers share the port, and a killed worker is replaced", async ()
     await probe();
     return pids.size === count;
   };
-  await eventually(haveSeen(2), 20_000, "two workers have replied");
+  await eventually(haveSeen(2), "two workers have replied");
   // The statistics leave out a worker that is slow to report.
   let stats: { total_connections?: number } = {};
   const includesAll = async (): Promise<boolean> => {
     stats = (await (await fetch(`http://127.0.0.1:${statsPort}`)).json()) as typeof stats;
     return stats.total_connections === connections;
   };
-  await eventually(includesAll, 20_000, "both workers are in the statistics");
+  await eventually(includesAll, "both workers are in the statistics");
   expect(stats).toMatchObject({ total_connections: connections, pool: { client_err: 0 } });
   const worker = [...pids].find((pid) => pid !== proxy.child.pid)!;
   process.kill(worker, "SIGKILL");
-  await eventually(haveSeen(3), 20_000, "a new worker has replied");
+  await eventually(haveSeen(3), "a new worker has replied");
 }, 120_000);

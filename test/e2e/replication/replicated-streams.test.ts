@@ -125,12 +125,12 @@ async function checkReplication(
 function untilLinkUp(replica: Client): Promise<unknown> {
   const isUp = async (): Promise<boolean> =>
     (await replica.text("INFO", "replication")).includes("master_link_status:up");
-  return eventually(isUp, 20_000, "the link to the master is up");
+  return eventually(isUp, "the link to the master is up");
 }
 
 function untilSameOffset(master: Client, replica: Client): Promise<unknown> {
   const isEqual = async (): Promise<boolean> => (await offsetOf(master)) === (await offsetOf(replica));
-  return eventually(isEqual, 20_000, "the replica has caught up");
+  return eventually(isEqual, "the replica has caught up");
 }
 
 /**

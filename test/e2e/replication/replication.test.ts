@@ -122,7 +122,7 @@ describe.each(
       ["COPY", "five", "copied", "DB", 0],
       ["SELECT", 0],
     ]);
-    await eventually(async () => (await master.ask("GET", "brief")) === null, 5000, "the key expires");
+    await eventually(async () => (await master.ask("GET", "brief")) === null, "the key expires");
     await master.ask("SET", "after", "expiry");
     await expectSame(master, replica);
 
@@ -151,11 +151,7 @@ test("a chain of slotmesh and redis-server replicas forwards the stream exactly,
   await fill(top, 4 * BATCH, 4 * BATCH);
   await top.ok("SET", "last", "word");
   for (const replica of clients.slice(1)) {
-    await eventually(
-      async () => (await replica.ask("GET", "last")) === "word",
-      10_000,
-      "the write is replicated",
-    );
+    await eventually(async () => (await replica.ask("GET", "last")) === "word", "the write is replicated");
     await expectSame(top, replica);
   }
   const fieldOfAll = (field: string): Promise<(string | undefined)[]> =>
@@ -165,7 +161,7 @@ test("a chain of slotmesh and redis-server replicas forwards the stream exactly,
   // Poll, because a replication PING may be in flight.
   const haveSameOffset = async (): Promise<boolean> =>
     new Set(await fieldOfAll("master_repl_offset")).size === 1;
-  await eventually(haveSameOffset, 10_000, "all nodes have the same replication offset");
+  await eventually(haveSameOffset, "all nodes have the same replication offset");
 
   const promoted = clients[1] as Client;
   await promoted.ok("REPLICAOF", "NO", "ONE");
@@ -174,7 +170,6 @@ test("a chain of slotmesh and redis-server replicas forwards the stream exactly,
   for (const replica of clients.slice(2)) {
     await eventually(
       async () => (await replica.ask("GET", "after")) === "promotion",
-      20_000,
       "the write is replicated",
     );
     await expectSame(promoted, replica);
@@ -193,7 +188,7 @@ test("with replica-serve-stale-data no, a disconnected replica replies -MASTERDO
   expect(await replica.ask("GET", "a")).toBe("1");
   await masterServer.stop("SIGKILL");
   const down = "-MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
-  await eventually(async () => (await replica.ask("GET", "a")) === down, 5000, "MASTERDOWN");
+  await eventually(async () => (await replica.ask("GET", "a")) === down, "MASTERDOWN");
   expect(((await replica.ask("ROLE")) as string[]).slice(0, 3)).toEqual([
     "slave",
     "127.0.0.1",
@@ -211,11 +206,7 @@ test("min-replicas-to-write and WAIT count the connected replicas", async () => 
   const master = await masterServer.connect();
   expect(await master.ask("SET", "a", "1")).toBe("-NOREPLICAS Not enough good replicas to write.");
   const replica = await attachReplica(replicaServer, masterServer);
-  await eventually(
-    async () => (await master.ask("SET", "a", "1")) === "OK",
-    5000,
-    "the master accepts writes",
-  );
+  await eventually(async () => (await master.ask("SET", "a", "1")) === "OK", "the master accepts writes");
   expect(await master.ask("WAIT", 1, 5000)).toBe(1);
   expect(await master.ask("WAIT", 2, 50)).toBe(1);
   // WAIT without a timeout returns once enough replicas exist, or fails if the master becomes a replica.
@@ -227,7 +218,7 @@ test("min-replicas-to-write and WAIT count the connected replicas", async () => 
   const waitForThree = waiter.ask("WAIT", 3, 0);
   const isBlocked = async (): Promise<boolean> =>
     (await master.text("INFO", "clients")).includes("blocked_clients:1\r");
-  await eventually(isBlocked, 5000, "WAIT is blocked");
+  await eventually(isBlocked, "WAIT is blocked");
   await second.ok("REPLICAOF", "NO", "ONE");
   await replica.ok("REPLICAOF", "NO", "ONE");
   await master.ok("REPLICAOF", "127.0.0.1", other.port);
@@ -237,7 +228,6 @@ test("min-replicas-to-write and WAIT count the connected replicas", async () => 
   await master.ok("REPLICAOF", "NO", "ONE");
   await eventually(
     async () => (await master.ask("SET", "a", "2")) === "-NOREPLICAS Not enough good replicas to write.",
-    5000,
     "the master rejects writes again",
   );
 }, 120_000);
@@ -268,7 +258,6 @@ test.each(variants(SOCKET_RUNTIMES, 0))(
     socket.write("REPLCONF capa eof\r\nPSYNC ? -1\r\n");
     await eventually(
       async () => (await replicationInfo(master)).get("connected_slaves") === "1",
-      5000,
       "the connection is registered as a replica",
     );
     socket.pause();
@@ -276,7 +265,6 @@ test.each(variants(SOCKET_RUNTIMES, 0))(
     for (let i = 0; i < 300; i++) await master.ok("SET", "big", value);
     await eventually(
       async () => (await replicationInfo(master)).get("connected_slaves") === "0",
-      5000,
       "the replica that does not read is disconnected",
     );
     socket.resume();
@@ -314,7 +302,6 @@ test("an unknown command in the replication stream breaks the link and is logged
   await replica.ok("REPLICAOF", "127.0.0.1", master.port);
   await eventually(
     () => server.child.output.includes("the unknown command 'MYMODULE1'"),
-    10_000,
     "the reason is logged",
   );
 }, 120_000);
@@ -341,14 +328,10 @@ test("a replica keeps its data if an RDB transfer is truncated or corrupt", asyn
   const replica = await server.connect();
   await replica.ok("SET", "old", "o");
   await replica.ok("REPLICAOF", "127.0.0.1", master.port);
-  await eventually(() => master.psyncRequests.length >= 2, 10_000, "the replica reconnects");
+  await eventually(() => master.psyncRequests.length >= 2, "the replica reconnects");
   expect(await replica.ask("GET", "old")).toBe("o");
   oldDataChecked.resolve();
-  await eventually(
-    async () => (await replica.ask("GET", "k")) === "v",
-    10_000,
-    "the third full sync has succeeded",
-  );
+  await eventually(async () => (await replica.ask("GET", "k")) === "v", "the third full sync has succeeded");
   expect(await replica.ask("MGET", "old", "new")).toEqual([null, "n"]);
   // The replication offset counts only complete commands.
   const offset = 100 + "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n".length;

@@ -32,7 +32,6 @@ import { spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
 
 const NODE_TIMEOUT_MS = 2000;
-const TAKEOVER_MS = 20_000;
 /** The node that redis-cli connects to. Its shard never fails over. */
 const ENTRY = "C";
 const AGREED = "[OK] All nodes agree about slots configuration.";
@@ -101,7 +100,7 @@ async function takeOver(
   await allowFailover(replica, true);
   if (trigger === "a manual failover") await replica.client.ok("CLUSTER", "FAILOVER");
   else await master.kill();
-  await eventually(() => isPromoted(cluster, replica), TAKEOVER_MS, `${replica.name} is promoted`);
+  await eventually(() => isPromoted(cluster, replica), `${replica.name} is promoted`);
   if (master.isRunning) {
     await untilReplicating([master.port]);
     await allowFailover(master, false);
@@ -113,7 +112,7 @@ async function takeOver(
 async function rejoin(cluster: FixtureCluster, node: FixtureNode): Promise<void> {
   if (node.isRunning) return;
   await node.start();
-  await untilReplicating([node.port], TAKEOVER_MS);
+  await untilReplicating([node.port]);
   await allowFailover(node, false);
   await cluster.untilHeartbeats();
 }
@@ -242,7 +241,7 @@ describe("a failover during a reshard under load loses no key", () => {
     // redis-cli refuses to reshard until all nodes agree. Wait until heartbeats have informed the replicas of
     // the slot changes made by the previous test's fix.
     const passesCheck = async (): Promise<boolean> => (await cluster.cli("check", ENTRY)).code === 0;
-    await eventually(passesCheck, 20_000, "all nodes agree");
+    await eventually(passesCheck, "all nodes agree");
     const writer = new Writer(cluster, moving.tags);
     const address = `127.0.0.1:${cluster.node(ENTRY).port}`;
     const ends = `--cluster-from ${source.id} --cluster-to ${target.id} --cluster-slots ${MOVING_SLOTS}`;
@@ -269,22 +268,18 @@ describe("a failover during a reshard under load loses no key", () => {
     await writer.stop();
     expect(writer.unexpectedReplies).toEqual([]);
 
-    const fixed = await eventually(
-      async () => {
-        const { code, output: text } = await cluster.cli(
-          "fix",
-          ENTRY,
-          ...(former.isRunning ? [] : [UNREACHABLE]),
-        );
-        if (code !== 0) throw new Error(text);
-        return text;
-      },
-      20_000,
-      "fix succeeds",
-    );
+    const fixed = await eventually(async () => {
+      const { code, output: text } = await cluster.cli(
+        "fix",
+        ENTRY,
+        ...(former.isRunning ? [] : [UNREACHABLE]),
+      );
+      if (code !== 0) throw new Error(text);
+      return text;
+    }, "fix succeeds");
     await rejoin(cluster, former);
     const diagnostics = `${cluster.named(output).slice(-1500)}\n${fixed}`;
-    await eventually(passesCheck, 5000, `check succeeds\n${diagnostics}`);
+    await eventually(passesCheck, `check succeeds\n${diagnostics}`);
     for (const [key, value] of writer.replicated) wanted.set(key, value);
     expect(writer.replicated.size).toBeGreaterThan(0);
     const { lost, duplicated, changed } = await compare(cluster, moving.slots, wanted);

@@ -28,7 +28,6 @@ const FLAGS = {
   "repl-diskless-sync-delay": 0,
   appendonly: "yes",
 };
-const LIMIT_MS = 20_000;
 const FIRST_SLOTS = Array.from({ length: 60 }, (_, i) => i);
 /** A hash tag of slot 0, for the tests that migrate a single slot. */
 const [TAG = ""] = tagsFor([0]);
@@ -82,7 +81,7 @@ async function untilReplicasMatch(): Promise<void> {
       digests.set(id, await (await servers.get(port)!.connect()).ask("DEBUG", "DIGEST"));
     return nodes.every((node) => isMaster(node) || digests.get(node.id) === digests.get(node.master));
   };
-  await eventually(isSame, LIMIT_MS, "every replica has the same data as its master");
+  await eventually(isSame, "every replica has the same data as its master");
 }
 
 test("clients under load see at most one MOVED per migrated slot, and no errors, ASK or TRYAGAIN", async () => {
@@ -97,7 +96,7 @@ test("clients under load see at most one MOVED per migrated slot, and no errors,
   await load.start();
   const untilLoadProgresses = async (): Promise<void> => {
     const before = load.report.requests;
-    await eventually(() => load.report.requests > before + requests, LIMIT_MS, "the load makes progress");
+    await eventually(() => load.report.requests > before + requests, "the load makes progress");
   };
   await untilLoadProgresses();
   load.resetCounters();
@@ -126,7 +125,7 @@ test("values of every type are migrated unchanged, with their expiry times", asy
   await migrateSlots(source, all, target.id);
   const gone = async (): Promise<boolean> =>
     (await atTarget.ask("EXISTS", `{${TAG}}:brief`, `{${TAG}}:soon`)) === 0;
-  await eventually(gone, LIMIT_MS, "the short-lived keys have expired");
+  await eventually(gone, "the short-lived keys have expired");
   const after = await contentsOfMasters();
   expect(changes(before, after)).toEqual([]);
   expect(after.expiries).toEqual(before.expiries);
@@ -142,7 +141,7 @@ test("MIGRATESLOTS replies with an error if the migration is cancelled before th
     const other = await servers.get(source.port)!.connect();
     const isCancelled = async (): Promise<boolean> =>
       (await other.text("CLUSTER", "CANCELSLOTMIGRATIONS")) === "OK";
-    await eventually(isCancelled, LIMIT_MS, "the migration has started and is cancelled");
+    await eventually(isCancelled, "the migration has started and is cancelled");
     expect((await begun).raw.toString()).toBe("-ERR the slot migration was cancelled\r\n");
   } finally {
     child.kill("SIGCONT");
@@ -154,7 +153,6 @@ test("no migration connection remains in CLIENT LIST", async () => {
     const client = await servers.get(port)!.connect();
     await eventually(
       async () => (await client.text("CLIENT", "LIST", "TYPE", "master")) === "",
-      LIMIT_MS,
       "all migration connections are closed",
     );
   }

@@ -119,7 +119,7 @@ test("a script waits for MIGRATE, even for keys that it does not declare", async
   await target.untilReceived(2);
   const script = `redis.call('set', KEYS[1], 'new') redis.call('set', '${KEYS[1]}', 'new') return 1`;
   const reply = (await server.connect()).ask("EVAL", script, 1, KEYS[0]!);
-  await eventually(async () => (await client.text("CLIENT", "LIST")).includes("cmd=eval"), LIMIT_MS);
+  await eventually(async () => (await client.text("CLIENT", "LIST")).includes("cmd=eval"));
   target.write("+OK\r\n+OK\r\n");
   expect([await migrated, await reply, await values(client)]).toEqual(["OK", 1, NEW]);
 });

@@ -66,7 +66,7 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
         reply = await client.ask("FUNCTION", "LOAD", "REPLACE", library("kept", "return 1", code));
         return !String(reply).includes("FUNCTION LOAD timeout"); // on a busy machine, the load can time out before the code fails
       };
-      await eventually(isInTime, 30_000, "the library fails within its time limit");
+      await eventually(isInTime, "the library fails within its time limit");
       expect(reply).toBe(`-ERR Error registering functions: ${error.slice(1)}`);
       await expectIntact();
     });
@@ -102,21 +102,13 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
     const master = await startSlotmesh(scope, { ...flags, "busy-reply-threshold": 1 }, { runtime });
     const [writer, reader] = [await master.connect(), await (await startSlotmesh(scope, flags)).connect()];
     await reader.ok("REPLICAOF", "127.0.0.1", master.port);
-    await eventually(
-      async () => (await reader.text("INFO")).includes("master_link_status:up"),
-      30_000,
-      "sync",
-    );
+    await eventually(async () => (await reader.text("INFO")).includes("master_link_status:up"), "sync");
     for (const delay of ["", "for i = 1, 5e6 do end"]) {
       const script = `redis.call('incr', 'n') ${delay} redis.call('incr', 'n') ${OVERFLOW} redis.call('del', 'n')`;
       expect(await writer.ask("EVAL", script, 0)).toBe(OVERFLOW_ERROR);
     }
     expect(await writer.ask("GET", "n")).toBe("4");
-    await eventually(
-      async () => (await reader.ask("GET", "n")) === "4",
-      30_000,
-      "the replica has the writes",
-    );
+    await eventually(async () => (await reader.ask("GET", "n")) === "4", "the replica has the writes");
   });
 
   test.each([
@@ -245,7 +237,7 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
       const reply = evaluate(
         "local function f(n) if n > 0 then for i = 1, 50 do pcall(f, n - 1) end end end f(30)",
       );
-      await eventually(async () => (await killer.ask("SCRIPT", "KILL")) === "OK", 20_000, "SCRIPT KILL");
+      await eventually(async () => (await killer.ask("SCRIPT", "KILL")) === "OK", "SCRIPT KILL");
       expect(await reply).toMatch(/Script killed by user/);
     });
   });

@@ -105,7 +105,6 @@ test("a node survives unknown peers that declare huge packets, send partial ones
   }
   await eventually(
     () => claims.every((socket) => socket.destroyed || socket.readyState !== "open"),
-    10_000,
     "all connections are closed",
   );
 
@@ -116,7 +115,7 @@ test("a node survives unknown peers that declare huge packets, send partial ones
   const slow = await open(server);
   const ping = packets[0]!;
   for (const byte of ping) slow.write(Uint8Array.of(byte));
-  await eventually(() => slow.bytesRead > 0, 10_000, "the node replies to a PING that was sent byte by byte");
+  await eventually(() => slow.bytesRead > 0, "the node replies to a PING that was sent byte by byte");
   expect((await residentBytes(client)) - before).toBeLessThan(GROWTH_BYTES);
   expect(String(await client.ask("PING"))).toBe("PONG");
   await expectLoads(server);

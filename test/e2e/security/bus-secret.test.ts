@@ -42,7 +42,7 @@ async function untilAnswered(ports: readonly number[], sinceMs: number): Promise
       nodes.every(({ port, pongAtMs }) => port === ports[i] || pongAtMs >= sinceMs),
     );
   };
-  await eventually(areAnswered, 20_000, "all peers reply after the secret has changed");
+  await eventually(areAnswered, "all peers reply after the secret has changed");
 }
 
 const countInLog = ({ dir }: { readonly dir: string }, text: string): number =>
@@ -72,18 +72,17 @@ test("a node without the secret cannot join, whichever side sends MEET, and each
   for (const { port } of [plain, other, redis]) {
     const before = await refusedLinkCount(member);
     await redisCli(["-p", port, "cluster", "meet", "127.0.0.1", member]);
-    await eventually(async () => (await refusedLinkCount(member)) > before, 10_000, "the link is refused");
+    await eventually(async () => (await refusedLinkCount(member)) > before, "the link is refused");
     const afterFirstMeet = await refusedLinkCount(member);
     await redisCli(["-p", member, "cluster", "meet", "127.0.0.1", port]);
     await eventually(
       async () => (await refusedLinkCount(member)) > afterFirstMeet + 3,
-      10_000,
       "several retries are refused",
     );
   }
   const knowsOnlyMembers = async (): Promise<boolean> =>
     (await clusterInfo(member))["cluster_known_nodes"] === "3";
-  await eventually(knowsOnlyMembers, 20_000, "the handshakes time out");
+  await eventually(knowsOnlyMembers, "the handshakes time out");
   await untilAgreed(cluster.ports);
   for (const { port } of [plain, other, redis]) {
     expect(

@@ -95,7 +95,6 @@ test("sentinels fail over with the certificates and the aclfile of a configurati
   expect(await cli("chaos", "kill", port, "--port", port)).toContain("was killed");
   await eventually(
     async () => (await runSuggested(cluster)).includes(`${port + 1}\n`),
-    30_000,
     "the replica is promoted",
   );
 });

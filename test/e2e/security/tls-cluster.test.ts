@@ -14,7 +14,7 @@ import { TestCa } from "../../support/tls.ts";
 const scope = fileScope();
 const tls = new TestCa(tempDir(scope)).issue();
 const FLAGS = { "cluster-enabled": "yes", "tls-cluster": "yes", "tls-replication": "yes" };
-const until = <T>(condition: () => T | Promise<T>) => eventually(condition, 30_000);
+const until = <T>(condition: () => T | Promise<T>) => eventually(condition);
 
 test("redis-cli --tls creates, reshards and fails over a mixed TLS-only cluster as a named user", async () => {
   // The `node` user has the permissions that docs/operators/security.md recommends.
@@ -40,7 +40,7 @@ test("redis-cli --tls creates, reshards and fails over a mixed TLS-only cluster 
     managed(scope, [...access, "--cluster", ...args, "--cluster-yes"]);
   const idOf = (server: Server) => cli(server, "CLUSTER MYID");
   const untilReply = (server: Server, request: string, text: string) =>
-    eventually(async () => (await cli(server, request)).includes(text), 30_000, `${request}: ${text}`);
+    eventually(async () => (await cli(server, request)).includes(text), `${request}: ${text}`);
   const members = [bun, deno, redis];
   const untilConsistent = () =>
     untilAgreed(

@@ -19,9 +19,8 @@ const foreign = new TestCa(tempDir(scope), { commonName: "other CA" }).issue();
 const expired = ca.issue("old", validDays(-2, -1));
 const ONLY_CA = { tls: { ca: ca.pem.cert } };
 
-const until = <T>(condition: () => T | Promise<T>) => eventually(condition, 30_000);
-const untilLogged = ({ child }: Server, text: string) =>
-  eventually(() => child.output.includes(text), 30_000, text);
+const until = <T>(condition: () => T | Promise<T>) => eventually(condition);
+const untilLogged = ({ child }: Server, text: string) => eventually(() => child.output.includes(text), text);
 
 /** Returns the user of a new connection, or "closed". */
 const whoAmI = (server: Server, options: ConnectOptions) =>

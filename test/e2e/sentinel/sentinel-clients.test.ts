@@ -90,7 +90,7 @@ test("ioredis and node-redis keep writing through a failover and read their writ
   const writers = [ioredis(sentinels), await nodeRedis(sentinels)];
   const load = writers.map((writer) => new Load(writer));
   const untilAll = (condition: (each: Load) => boolean, what: string): Promise<unknown> =>
-    eventually(() => load.every(condition), 20_000, what);
+    eventually(() => load.every(condition), what);
   await untilAll(({ written }) => written > 200, "both clients are writing");
   const port = await replaceMaster(sentinels, servers[0]!);
   await untilAll(({ written, lastFailed }) => written > lastFailed + 200, "both clients are writing again");

@@ -111,7 +111,7 @@ test("startSentinels resolves after discovery is complete, and SIMULATE-FAILURE 
   ]);
   await client.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
   await client.ask("SENTINEL", "FAILOVER", "mymaster").catch(() => {}); // the sentinel may crash before it replies
-  await eventually(() => crashed.length === 1, 10_000, "the sentinel has crashed");
+  await eventually(() => crashed.length === 1, "the sentinel has crashed");
   expect(crashed).toEqual([first!.port]);
   expect(await masterPort(await open(set.sentinels[1]!.port))).toBe(set.masters[0]!.port);
 }, 120_000);

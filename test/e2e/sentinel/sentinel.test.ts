@@ -109,7 +109,6 @@ test("SENTINEL FAILOVER switches the master, and a later failover completes alth
   await subscriber.ask("SUBSCRIBE", "+switch-master");
   await eventually(
     async () => (await operator.ask("SENTINEL", "FAILOVER", MASTER)) === "OK",
-    10_000,
     "the sentinel has recent INFO from the replicas and accepts SENTINEL FAILOVER",
   );
   const port = await untilSwitched(sentinels, servers[0]!.port);
@@ -122,7 +121,6 @@ test("SENTINEL FAILOVER switches the master, and a later failover completes alth
     const client = await sentinel.connect();
     await eventually(
       async () => String(await client.ask("SENTINEL", "CKQUORUM", MASTER)).startsWith("OK 3"),
-      20_000,
       "all three sentinels are usable",
     );
     await client.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
@@ -200,7 +198,6 @@ test("notification and client-reconfig scripts receive events and the new master
   expect(events).not.toContain("+slave"); // only warning-level events run the script
   await eventually(
     async () => ((await client.ask("SENTINEL", "PENDING-SCRIPTS")) as unknown[]).length === 0,
-    10_000,
     "no script is pending",
   );
 }, 210_000);

@@ -126,7 +126,6 @@ describe("a server", () => {
     const replicaClient = await replica.connect();
     await eventually(
       async () => (await info(replica.port, "replication"))["master_link_status"] === "down",
-      5000,
       "the replica's link to the master is down",
     );
     expect(await replicaClient.text("GET", "whole")).toBe("1");
@@ -148,7 +147,7 @@ describe("slotmesh cluster", () => {
       cwd: ROOT,
       group: true,
     });
-    await child.waitForOutput("ready in", 30_000);
+    await child.waitForOutput("ready in");
     return { child, ports: Array.from({ length: count }, (_, i) => firstPort + i) };
   }
 
@@ -165,7 +164,7 @@ describe("slotmesh cluster", () => {
         `node ${victim} \\(process \\d+\\) crashed because of an internal error \\(exit code 70\\); see .*node.log`,
       ),
     );
-    await child.waitForOutput(`node ${victim} was restarted`, 20_000);
+    await child.waitForOutput(`node ${victim} was restarted`);
     await untilOk(ports);
     await untilReplicating([victim]);
     const line = (await untilAgreed(ports)).find(({ port }) => port === victim);
@@ -182,11 +181,10 @@ describe("slotmesh cluster", () => {
     await redisCli(["-p", master], { stdin });
     await eventually(
       async () => (await redisCli(["-p", replica, "dbsize"])).trim() === "20",
-      10_000,
       "the replica has all keys",
     );
     await crash(master);
-    await child.waitForOutput(`node ${master} was restarted`, 30_000);
+    await child.waitForOutput(`node ${master} was restarted`);
     await untilReplicating([master]);
     for (const port of ports) expect((await redisCli(["-p", port, "dbsize"])).trim()).toBe("20");
     expect((await child.stop("SIGINT")).code).toBe(0);
@@ -209,7 +207,6 @@ describe("slotmesh cluster", () => {
           () => true,
           () => false,
         ),
-      5000,
       "the bus port is taken",
     );
     process.kill(child.pid, "SIGCONT");
@@ -217,11 +214,10 @@ describe("slotmesh cluster", () => {
     const log = child.output.match(/see (.*node\.log)/)?.[1] ?? "";
     await eventually(
       async () => readFileSync(log, "utf8").includes("in use"),
-      20_000,
       "the restart fails because the port is in use",
     );
     await new Promise((resolve) => portBlocker.close(resolve));
-    await child.waitForOutput(`node ${port} was restarted`, 30_000);
+    await child.waitForOutput(`node ${port} was restarted`);
     expect((await child.stop("SIGINT")).code).toBe(0);
   }, 120_000);
 
@@ -273,7 +269,7 @@ describe("embedded nodes", () => {
       onCrash: (error, port) => crashes.push([error.message, port]),
     });
     await crash(server.port);
-    await eventually(() => crashes.length > 0, 5000, "onCrash is called");
+    await eventually(() => crashes.length > 0, "onCrash is called");
     expect(crashes).toEqual([[expect.stringContaining("Unreachable code"), server.port]]);
     expect(readFileSync(`${dir}/node.log`, "utf8")).toContain("  at assembly/keyspace/fault/fault\n");
     await expect(Client.open(server.port)).rejects.toThrow();
@@ -296,16 +292,12 @@ describe("embedded nodes", () => {
     running.push(cluster);
     const [victim = 0, ...rest] = cluster.ports;
     await crash(victim, "SEGFAULT");
-    await eventually(() => crashes.length > 0, 5000, "onCrash is called");
+    await eventually(() => crashes.length > 0, "onCrash is called");
     expect(crashes).toEqual([victim]);
-    await eventually(
-      async () => {
-        const nodes = await nodesOf(rest[0]!);
-        return nodes.some(({ port, flags }) => port === victim && flags.includes("fail"));
-      },
-      10_000,
-      "the crashed node is marked as FAIL",
-    );
+    await eventually(async () => {
+      const nodes = await nodesOf(rest[0]!);
+      return nodes.some(({ port, flags }) => port === victim && flags.includes("fail"));
+    }, "the crashed node is marked as FAIL");
     await untilOk(rest);
   });
 });

@@ -117,7 +117,7 @@ test("under each runtime, the daemon is serving when the command exits, and keep
     await redisCli(["-p", port, "config", "set", "proc-title-template", `mine {title} ${"x".repeat(5000)}`]);
     expect(await parentAndTitle(pid)).toStartWith("1 mine slotmesh x"); // the title is truncated to the available space
     await redisCli(["-p", port, "shutdown"]);
-    await eventually(() => !existsSync(join(dir, "slotmesh.pid")), 20_000, "the pidfile is removed");
+    await eventually(() => !existsSync(join(dir, "slotmesh.pid")), "the pidfile is removed");
     expect(readFileSync(join(dir, "node.log"), "utf8")).toContain("Ready to accept connections");
   };
   await Promise.all(variants(RUNTIMES, 0, 2).map(expectServes));
@@ -189,7 +189,7 @@ describe("during daemon startup", () => {
     const child = spawn(scope, [program, "server", "redis.conf"], { cwd: daemonDir.dir, env });
     const reader = async (processName: string): Promise<(text: string) => void> => {
       const open = (): number => openSync(fifo, constants.O_WRONLY | constants.O_NONBLOCK); // throws until the FIFO has a reader
-      const writer = await eventually(open, 10_000, `${processName} opens the FIFO`);
+      const writer = await eventually(open, `${processName} opens the FIFO`);
       return (text) => {
         writeSync(writer, text);
         closeSync(writer);
@@ -198,7 +198,7 @@ describe("during daemon startup", () => {
     (await reader("the parent process"))("maxclients 77\n");
     const hasDaemon = async (): Promise<boolean> =>
       (await run(["pgrep", "-P", String(child.pid)])).code === 0;
-    await eventually(hasDaemon, 10_000, "the parent has spawned the daemon");
+    await eventually(hasDaemon, "the parent has spawned the daemon");
     return { ...daemonDir, child, feed: await reader("the daemon") };
   }
 
@@ -206,7 +206,7 @@ describe("during daemon startup", () => {
     const { port, child, feed } = await begin();
     await child.stop("SIGKILL");
     feed("maxclients 77\n");
-    await eventually(async () => (await info(port, "server"))["process_id"], 10_000, "the daemon is serving");
+    await eventually(async () => (await info(port, "server"))["process_id"], "the daemon is serving");
   });
 
   test("SIGINT to the parent process stops both processes", async () => {
@@ -222,7 +222,7 @@ test("a daemon that crashes writes the bug report to its log", async () => {
   expect((await start({ dir, port })).code).toBe(0);
   await redisCli(["-p", port, "debug", "panic"], { mayFail: true });
   const pidFile = join(dir, "slotmesh.pid");
-  await eventually(() => !existsSync(pidFile), 20_000, "the pidfile is removed");
+  await eventually(() => !existsSync(pidFile), "the pidfile is removed");
   expect(readFileSync(join(dir, "node.log"), "utf8")).toContain("=== SLOTMESH BUG REPORT END");
 });
 
@@ -260,7 +260,7 @@ describe("supervised", () => {
     const command = [program, "server", "redis.conf", "--supervised", "auto"];
     const child = spawn(scope, command, { cwd: dir, env: { ...env, UPSTART_JOB: "slotmesh" } });
     const state = (): string => readFileSync(`/proc/${child.pid}/stat`, "utf8").split(") ")[1]![0]!;
-    await eventually(() => state() === "T", 10_000, "the server has stopped itself");
+    await eventually(() => state() === "T", "the server has stopped itself");
     child.kill("SIGCONT");
     expect((await info(port, "server"))["process_supervised"]).toBe("upstart");
   });
@@ -269,11 +269,7 @@ describe("supervised", () => {
     const daemonDir = await createDaemonDir("logfile node.log", "supervised systemd");
     expect((await start(daemonDir)).code).toBe(0);
     const log = (): string => readFileSync(join(daemonDir.dir, "node.log"), "utf8");
-    await eventually(
-      () => log().includes("Ready to accept"),
-      20_000,
-      "the server has logged that it is ready",
-    );
+    await eventually(() => log().includes("Ready to accept"), "the server has logged that it is ready");
     expect(log()).toContain(
       "Could not notify the service manager that the node is ready: this process was not started by systemd",
     );

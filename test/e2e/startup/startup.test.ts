@@ -51,10 +51,9 @@ describe("startup output", () => {
     const port = await freePort();
     const command = [process.execPath, "run", "server", "--port", String(port), "--dir", tempDir(scope)];
     const child = spawn(scope, command, { cwd: ROOT, group: true });
-    await child.waitForOutput(String(port), 30_000);
+    await child.waitForOutput(String(port));
     await eventually(
       async () => (await redisCli(["-p", port, "ping"], { mayFail: true })) === "PONG\n",
-      15_000,
       "PONG",
     );
     expect(await redisCli(["-c", "-p", port, "set", "a", "b"])).toBe("OK\n");
@@ -277,7 +276,7 @@ describe("shutdown and restart", () => {
       for (let i = 1; i < 20; i++) await client.ok("REPLICAOF", "127.0.0.1", i); // each command writes to the log
       return (await client.ask("PING")) === "PONG";
     };
-    await eventually(alive, 15_000, "the node replies");
+    await eventually(alive, "the node replies");
     const client = await Client.open(port);
     client.write("SHUTDOWN NOSAVE\r\n");
     await client.untilClosed();
@@ -319,7 +318,6 @@ describe("safe defaults", () => {
     spawn(scope, [process.execPath, MAIN, "server", "--port", String(port)], { cwd: dir });
     await eventually(
       async () => (await redisCli(["-p", port, "ping"], { mayFail: true })) === "PONG\n",
-      15_000,
       "PONG",
     );
     const own = Object.values(networkInterfaces())

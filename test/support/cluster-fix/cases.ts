@@ -5,8 +5,6 @@ import { nodesOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { ownerIn, SlotFixture } from "./slot-fixture.ts";
 
-const UNASSIGN_MS = 20_000;
-
 export interface FixCase {
   readonly name: string;
   make(fixture: SlotFixture): Promise<void>;
@@ -536,7 +534,7 @@ async function unassign({ cluster, slot }: SlotFixture): Promise<void> {
     const views = await Promise.all(cluster.nodes.map(({ port }) => nodesOf(port)));
     return views.every((lines) => ownerIn(lines, slot) === undefined);
   };
-  await eventually(isUnassigned, UNASSIGN_MS, `slot ${slot} is unassigned on every node`);
+  await eventually(isUnassigned, `slot ${slot} is unassigned on every node`);
 }
 
 /**

@@ -10,7 +10,6 @@ import { SlotFixture } from "./slot-fixture.ts";
 import type { FixtureCluster } from "./fixture-cluster.ts";
 import { slotsOfTags } from "./tags.ts";
 
-const WAIT_MS = 20_000;
 const DEAD = "D";
 const MOVED = SlotFixture.SAMPLES.slice(0, 5);
 
@@ -53,14 +52,14 @@ export async function runDeadNodeCase(cluster: FixtureCluster): Promise<DeadNode
 
   const dead = cluster.node(DEAD);
   await dead.kill();
-  await eventually(() => hasFailedEverywhere(cluster, dead.id), WAIT_MS, `${DEAD} is marked as failed`);
+  await eventually(() => hasFailedEverywhere(cluster, dead.id), `${DEAD} is marked as failed`);
   const refused = summarize(await cluster.cli("fix", ENTRY));
   const fix = summarize(await cluster.cli("fix", ENTRY, "--cluster-fix-with-unreachable-masters"));
   const agreed = async (): Promise<CliSummary | false> => {
     const check = summarize(await cluster.cli("check", ENTRY));
     return check.code === 0 && (await areSettled([incoming, outgoing])) && check;
   };
-  const after = await eventually(agreed, WAIT_MS, "all nodes agree and no slot is open");
+  const after = await eventually(agreed, "all nodes agree and no slot is open");
   const snapshots = { incoming: await snapshotOf(incoming), outgoing: await snapshotOf(outgoing) };
 
   await dead.start();
@@ -68,7 +67,7 @@ export async function runDeadNodeCase(cluster: FixtureCluster): Promise<DeadNode
     const line = (await nodesOf(dead.port)).find(({ id }) => id === dead.id)!;
     return line.flags.join() === "slave" && line.slots.length === 0;
   };
-  await eventually(hasYielded, WAIT_MS, `${DEAD} is a replica without slots`);
+  await eventually(hasYielded, `${DEAD} is a replica without slots`);
   await cluster.untilHeartbeats();
   const returned = summarize(await cluster.cli("check", ENTRY));
   const then = {

@@ -32,8 +32,6 @@ const ID_LENGTH = 40;
  * is ready.
  */
 const STARTUP_NODE_TIMEOUT_MS = 15_000;
-/** Timeout for one round of heartbeats between all nodes. */
-const HEARTBEAT_TIMEOUT_MS = 20_000;
 
 export class FixtureNode {
   server!: Server;
@@ -144,7 +142,6 @@ export class FixtureCluster {
       await eventually(
         async () =>
           (await Promise.all(this.running.map((node) => this.#hasPongsSince(node, sinceMs)))).every(Boolean),
-        HEARTBEAT_TIMEOUT_MS,
         "every node has a new PONG from every peer",
       );
     }

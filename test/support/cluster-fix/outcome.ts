@@ -2,7 +2,7 @@
 // slot migration. Collects an outcome that can be compared between clusters: the output, the exit codes, each
 // node's view of the slot and the location of each key.
 import { nodesOf } from "../cluster.ts";
-import { eventually, within } from "../eventually.ts";
+import { eventually } from "../eventually.ts";
 import { subjectIsRedis } from "../servers.ts";
 import type { FixCase } from "./cases.ts";
 import { deletersOf, gaveUp, type KeyLocations } from "./gossip-race.ts";
@@ -14,7 +14,6 @@ import type { CliResult, FixtureCluster, FixtureNode } from "./fixture-cluster.t
  * reset a slot that is still migrating, importing or disputed.
  */
 const SETTLE_MS = 5000;
-const CLEAR_MS = 20_000;
 
 export interface Outcome {
   readonly before: CliSummary;
@@ -121,7 +120,7 @@ function isRedis({ role }: FixtureNode): boolean {
 
 async function settles(fixture: SlotFixture): Promise<boolean> {
   try {
-    return await within(async () => isSettled(await slotViewsOf(fixture)), SETTLE_MS);
+    return await eventually(async () => isSettled(await slotViewsOf(fixture)), SETTLE_MS);
   } catch {
     return false;
   }
@@ -159,7 +158,7 @@ export async function clear(fixture: SlotFixture, owner: string): Promise<void> 
     await cluster.untilHeartbeats();
     return isSettled(await slotViewsOf(fixture));
   };
-  await eventually(isClear, CLEAR_MS, `${owner} owns slot ${slot} again`);
+  await eventually(isClear, `${owner} owns slot ${slot} again`);
 }
 
 export async function mastersOf(cluster: FixtureCluster): Promise<FixtureNode[]> {

@@ -6,10 +6,6 @@ import { eventually } from "../eventually.ts";
 import type { Argument } from "../resp.ts";
 import type { FixtureCluster, FixtureNode } from "./fixture-cluster.ts";
 
-const MEET_MS = 20_000;
-const GOSSIP_TIMEOUT_MS = 20_000;
-const EMPTY_MS = 10_000;
-
 /** A subcommand of CLUSTER SETSLOT that takes a node ID. */
 type Setting = "MIGRATING" | "IMPORTING" | "NODE";
 
@@ -112,7 +108,7 @@ export class SlotFixture {
       if (views.every((lines) => ownerIn(lines, slot)?.id === cluster.node(name).id)) return true;
       throw new Error(cluster.named(views.map(viewOf).join("\n--\n"))); // `eventually` retries, and shows this error only if it times out
     };
-    await eventually(isOwner, GOSSIP_TIMEOUT_MS, `every node reports ${name} as the owner of slot ${slot}`);
+    await eventually(isOwner, `every node reports ${name} as the owner of slot ${slot}`);
   }
 
   /** Waits until a node has no keys in the slot. */
@@ -120,7 +116,7 @@ export class SlotFixture {
     const { client } = this.cluster.node(at);
     const isEmpty = async (): Promise<boolean> =>
       (await client.ask("CLUSTER", "COUNTKEYSINSLOT", this.slot)) === 0;
-    await eventually(isEmpty, EMPTY_MS, `${at} has no keys in slot ${this.slot}`);
+    await eventually(isEmpty, `${at} has no keys in slot ${this.slot}`);
   }
 
   /**
@@ -142,7 +138,7 @@ export class SlotFixture {
       const lines = (await client.text("CLUSTER", "NODES")).split("\n");
       return lines.some((line) => line.startsWith(id) && line.includes(" connected"));
     };
-    await eventually(known, MEET_MS, `${at} knows ${other} again`);
+    await eventually(known, `${at} knows ${other} again`);
     await client.ok("CONFIG", "SET", "cluster-require-full-coverage", "yes");
     await this.cluster.untilHeartbeats();
   }

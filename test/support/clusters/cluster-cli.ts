@@ -1,6 +1,7 @@
 // Runs `redis-cli --cluster` and answers its interactive prompts. Also normalizes its output, so that runs
 // against different clusters can be compared.
 import type { Scope } from "../cleanup.ts";
+import { DEFAULT_WAIT_MS } from "../eventually.ts";
 import { spawn } from "../process.ts";
 
 /** The text of a prompt (or just its end), and the text to type in response. */
@@ -22,8 +23,6 @@ export interface ManageOptions {
  * slots takes anywhere from ten seconds to several minutes. However, redis-cli prints a line for every slot.
  */
 const SILENCE_MS = 40_000;
-/** Timeout for a prompt to appear. */
-const QUESTION_MS = 20_000;
 /** Number of output characters to include in a failure message. */
 const SHOWN_LENGTH = 3000;
 
@@ -52,7 +51,7 @@ export async function manage(
     // Length of the output at the previous answer. The search for the next prompt starts there.
     let seen = 0;
     for (const [question, typed] of answers) {
-      await child.waitForOutput(question, QUESTION_MS, seen);
+      await child.waitForOutput(question, DEFAULT_WAIT_MS, seen);
       seen = child.output.length;
       child.writeInput(`${typed}\n`);
     }

@@ -5,7 +5,7 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { rangesOf, rangeText } from "../../../src/cluster/bus/slot-bitmap.ts";
 import type { Scope } from "../cleanup.ts";
 import { eventually } from "../eventually.ts";
-import { FakeTarget, WAIT_MS } from "../migration/fake-target.ts";
+import { FakeTarget } from "../migration/fake-target.ts";
 
 interface FakeNode {
   readonly id: string;
@@ -74,7 +74,7 @@ export class FakeCluster {
 
   /** Waits until at least `count` jobs have started in total. */
   async untilBegun(count: number): Promise<void> {
-    await eventually(() => this.jobs.length >= count, WAIT_MS, `${count} migration jobs have started`);
+    await eventually(() => this.jobs.length >= count, `${count} migration jobs have started`);
   }
 
   #slotsOf(id: string): number[] {

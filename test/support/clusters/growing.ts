@@ -43,7 +43,6 @@ export interface RemovedNode {
 const FIRST_NAME = 8001;
 const SIX = 6;
 const KEYS_PER_FORM = repetitions(40, 60);
-const CATCH_UP_MS = 10_000;
 
 const CONFIG = ["cluster-enabled yes", "cluster-node-timeout 5000", ...PROMPT_REPLICATION];
 
@@ -151,7 +150,7 @@ export class GrowingCluster {
       found = await this.#changes(replicas.map(({ port }) => port));
       return found.length === 0;
     };
-    await eventually(areEqual, CATCH_UP_MS, "the replicas have the written data").catch(() => {});
+    await eventually(areEqual, "the replicas have the written data").catch(() => {});
     return found;
   }
 

@@ -17,8 +17,6 @@ import { tempDir } from "../temp.ts";
 
 /** Number of hot slots. These are the lowest slots, and they hold half of the workload's keys. */
 export const HOT_SLOTS = 40;
-/** Timeout for a topology change to reach all nodes. */
-export const AGREE_MS = 20_000;
 export const LIMIT_MS = 40_000;
 const MASTERS = 3;
 const KEYS_PER_CLIENT = 512;
@@ -157,7 +155,6 @@ export class LoadedCluster {
       alone.every(({ id }, i) => views.find((node) => node.id === spare[i]!.id)!.master === id);
     await eventually(
       async () => moved(await nodesOf(nodes[0]!.port)),
-      AGREE_MS,
       "the spare replicas have switched masters",
     );
     return this.untilHealthy();

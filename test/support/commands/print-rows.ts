@@ -24,7 +24,7 @@ try {
     client = await Client.open(port, { protocol: 3 });
     return true;
   };
-  await eventually(open, 10_000, "redis-server accepts connections");
+  await eventually(open, "redis-server accepts connections");
   for (const { group, rows } of await redisFamilies(client!)) {
     for (const row of rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
       if (wanted.has(group) || wanted.has(row.name)) console.log(printRow(row, "  "));

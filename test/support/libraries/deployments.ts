@@ -40,7 +40,7 @@ export async function failOverAll({ ports }: Deployment): Promise<void> {
     const node = await Client.open(port);
     await node.ok("CLUSTER", "FAILOVER");
     node.close();
-    await eventually(() => isMaster(port), 10_000, `${port} is promoted`);
+    await eventually(() => isMaster(port), `${port} is promoted`);
   }
 }
 

@@ -5,9 +5,6 @@ import { createServer, type AddressInfo, type Socket } from "node:net";
 import type { Scope } from "../cleanup.ts";
 import { eventually } from "../eventually.ts";
 
-/** Timeout for receiving data over a loopback socket. */
-export const WAIT_MS = 10_000;
-
 /** A response that closes the connection instead of replying. */
 export const HANG_UP = Symbol("hang up");
 
@@ -56,7 +53,7 @@ export class FakeTarget {
 
   /** Waits until at least `count` requests have arrived in total. */
   async untilReceived(count: number): Promise<void> {
-    await eventually(() => this.words.length >= count, WAIT_MS, `${count} requests`);
+    await eventually(() => this.words.length >= count, `${count} requests`);
   }
 
   /** Writes to the most recent connection. */

@@ -16,7 +16,6 @@ import type { KeyVersions } from "../clusters/cluster-load.ts";
 import { type NodeLine, nodesOf, untilOk } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import {
-  AGREE_MS,
   HOT_SLOTS,
   countHotSlots,
   isMaster,
@@ -147,7 +146,7 @@ export class Reshards {
     const masterPorts = (await cluster.untilHealthy()).filter(isMaster).map(({ port }) => port);
     const isAsBefore = async (): Promise<boolean> =>
       Bun.deepEquals(await cluster.locateKeys(masterPorts), places);
-    await eventually(isAsBefore, AGREE_MS, "every key is still on the same master after the restart");
+    await eventually(isAsBefore, "every key is still on the same master after the restart");
     await load.verify();
     cluster.expectClean();
     this.asked += load.report.asked;
@@ -198,17 +197,13 @@ export class Reshards {
    */
   async #checkAgreed(port: number): Promise<{ code: number | null; output: string }> {
     const sinceMs = performance.now();
-    return eventually(
-      async () => {
-        const check = await run(["redis-cli", "--cluster", "check", `127.0.0.1:${port}`], {}, LIMIT_MS);
-        this.cluster.notes.push(check.output);
-        const needsFix =
-          check.output.includes("slots are open") && performance.now() - sinceMs > OPEN_SLOT_GRACE_MS;
-        return check.output.includes("Nodes don't agree") && !needsFix ? undefined : check;
-      },
-      AGREE_MS,
-      "the nodes agree",
-    );
+    return eventually(async () => {
+      const check = await run(["redis-cli", "--cluster", "check", `127.0.0.1:${port}`], {}, LIMIT_MS);
+      this.cluster.notes.push(check.output);
+      const needsFix =
+        check.output.includes("slots are open") && performance.now() - sinceMs > OPEN_SLOT_GRACE_MS;
+      return check.output.includes("Nodes don't agree") && !needsFix ? undefined : check;
+    }, "the nodes agree");
   }
 }
 

@@ -14,7 +14,6 @@ import type { KeyVersions } from "../clusters/cluster-load.ts";
 import { type NodeLine, nodesOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import {
-  AGREE_MS,
   HOT_SLOTS,
   isMaster,
   LIMIT_MS,
@@ -56,7 +55,6 @@ export interface FaultResult {
 
 /** Migration states in order, as the source reports them. */
 const PHASES = ["connecting", "snapshotting", "replicating", "failover-paused", "success"];
-const ENDS_WITHIN_MS = 10_000;
 /**
  * Values of `cluster-node-timeout`. The long timeout prevents a failover during a fault, and the short
  * timeout causes a quick failover.
@@ -165,7 +163,7 @@ export class MigrationFaults {
 
     const backAtMs = performance.now();
     const hasEnded = async (): Promise<boolean> => !(await this.#isMigrating());
-    await eventually(hasEnded, ENDS_WITHIN_MS, "the migration has ended and no slot is open");
+    await eventually(hasEnded, "the migration has ended and no slot is open");
     const endedAfterMs = performance.now() - backAtMs;
     const masters = (await cluster.untilHealthy()).filter(isMaster);
     const check = await run(["redis-cli", "--cluster", "check", `127.0.0.1:${source.port}`], {}, LIMIT_MS);
@@ -173,7 +171,7 @@ export class MigrationFaults {
     await load.pause();
     const unreplicated = await load.verify(snapshots.length === 0 ? undefined : snapshots);
     cluster.expectClean();
-    await eventually(() => this.#expectInPlace(masters), AGREE_MS, "every key is on the owner of its slot");
+    await eventually(() => this.#expectInPlace(masters), "every key is on the owner of its slot");
     await cluster.resumeLoad();
     const owner = masters.find((node) => ownsSlot(node, 0))!;
     const hasMoved = owner.id === target.id || (victim === "target" && owner.id === candidate?.id);

@@ -2,11 +2,9 @@
 import type { Client } from "../client.ts";
 import { eventually } from "../eventually.ts";
 
-const LIMIT_MS = 20_000;
-
 /** Returns when no rewrite is running or scheduled. */
 export async function untilRewritten(client: Client): Promise<void> {
   const isDone = async (): Promise<boolean> =>
     /aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/.test(await client.text("INFO", "persistence"));
-  await eventually(isDone, LIMIT_MS, "the AOF rewrite has finished");
+  await eventually(isDone, "the AOF rewrite has finished");
 }

@@ -136,8 +136,8 @@ async function killWhileWriting(
     }
   });
   const wanted = before + random.between(100, 1000);
-  await eventually(() => writers.reduce((sum, { acknowledged }) => sum + acknowledged, 0) >= wanted, 20_000);
-  await eventually(() => performance.now() >= beganAtMs + minDurationMs, 20_000);
+  await eventually(() => writers.reduce((sum, { acknowledged }) => sum + acknowledged, 0) >= wanted);
+  await eventually(() => performance.now() >= beganAtMs + minDurationMs);
   if (random.chance(0.5)) {
     const client = await server.connect();
     await client.reply("BGREWRITEAOF");
@@ -147,7 +147,7 @@ async function killWhileWriting(
   const killedAtMs = performance.now();
   if (disk !== undefined) {
     server.child.kill("SIGSTOP");
-    await eventually(() => / T /.test(readFileSync(`/proc/${server.child.pid}/stat`, "latin1")), 5000);
+    await eventually(() => / T /.test(readFileSync(`/proc/${server.child.pid}/stat`, "latin1")));
     await disk.losePower();
   }
   await server.stop("SIGKILL");

@@ -58,14 +58,10 @@ export const restartNutcracker = (scope: Scope, { command, ports }: RunningNutcr
 async function begin(scope: Scope, command: readonly string[], ports: readonly number[]): Promise<Child> {
   const child = spawn(scope, command);
   for (const port of ports) {
-    await eventually(
-      async () => {
-        (await Client.open(port)).close();
-        return true;
-      },
-      10_000,
-      `nutcracker listens on ${port}`,
-    );
+    await eventually(async () => {
+      (await Client.open(port)).close();
+      return true;
+    }, `nutcracker listens on ${port}`);
   }
   return child;
 }

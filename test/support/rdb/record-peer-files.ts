@@ -51,7 +51,6 @@ try {
     await client.ok("CONFIG", "SET", "aof-use-rdb-preamble", preamble, "appendonly", "yes");
     await eventually(
       async () => (await client.text("INFO")).includes("aof_rewrite_in_progress:0"),
-      10_000,
       "a base file",
     );
     await writeSample(client, "incr:");

@@ -21,7 +21,6 @@ export async function attachReplica(replica: Server, master: { readonly port: nu
 export async function untilLinked(replica: Client): Promise<void> {
   await eventually(
     async () => (await replicationInfo(replica)).get("master_link_status") === "up",
-    20_000,
     "the link to the master is up",
   );
 }
@@ -29,14 +28,10 @@ export async function untilLinked(replica: Client): Promise<void> {
 /** Waits until the replica reaches the master's current replication offset. */
 export async function untilCaughtUp(master: Client, replica: Client): Promise<void> {
   const wanted = Number((await replicationInfo(master)).get("master_repl_offset"));
-  await eventually(
-    async () => {
-      const info = await replicationInfo(replica);
-      return info.get("master_link_status") === "up" && Number(info.get("slave_repl_offset")) >= wanted;
-    },
-    20_000,
-    `the replica reaches offset ${wanted}`,
-  );
+  await eventually(async () => {
+    const info = await replicationInfo(replica);
+    return info.get("master_link_status") === "up" && Number(info.get("slave_repl_offset")) >= wanted;
+  }, `the replica reaches offset ${wanted}`);
 }
 
 /** Returns every key of the selected database with its string value and expiry time, sorted by key. */

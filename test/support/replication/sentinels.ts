@@ -164,11 +164,7 @@ export async function replaceMaster(sentinels: readonly Server[], master: Server
 }
 
 /** Waits until all sentinels report the same master port and it differs from `before`. Returns that port. */
-export async function untilSwitched(
-  sentinels: readonly Server[],
-  before: number,
-  withinMs = SENTINEL_TIMEOUT_MS,
-): Promise<number> {
+export async function untilSwitched(sentinels: readonly Server[], before: number): Promise<number> {
   const clients = await Promise.all(sentinels.map((sentinel) => sentinel.connect()));
   const port = await eventually(
     async () => {
@@ -176,7 +172,7 @@ export async function untilSwitched(
       const [first] = ports;
       return ports.size === 1 && first !== before && first;
     },
-    withinMs,
+    SENTINEL_TIMEOUT_MS,
     "all sentinels report the new master",
   );
   for (const client of clients) client.close();

@@ -40,12 +40,12 @@ export async function listenToStream(
     const value = String(1000 + ++count);
     const mark = encodeRequest(["SET", markKey, value]).toString("latin1");
     await client.ok("SET", markKey, value);
-    await eventually(() => received.includes(mark), 15_000, "the marker arrives in the replication stream");
+    await eventually(() => received.includes(mark), "the marker arrives in the replication stream");
     const stream = received.slice(0, received.indexOf(mark));
     received = received.slice(stream.length + mark.length);
     return stream;
   };
-  await eventually(() => received.includes("+FULLRESYNC"), 15_000, "a full sync starts");
+  await eventually(() => received.includes("+FULLRESYNC"), "a full sync starts");
   await next();
   return { client, next };
 }

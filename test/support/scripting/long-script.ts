@@ -48,7 +48,7 @@ export async function startLongScript(
     (replies) => replies.at(-1)!.raw.toString().trimEnd(),
     (error: unknown) => String(error),
   );
-  await eventually(() => isBusy(observer), 20_000, "the script is suspended");
+  await eventually(() => isBusy(observer), "the script is suspended");
   return {
     finish: () => {
       gate.close();

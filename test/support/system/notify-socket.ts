@@ -36,6 +36,6 @@ export class NotifySocket {
       const length = this.#libc.recv(this.#socket, bytes, bytes.length, MSG_DONTWAIT);
       return length >= 0 && bytes.toString("utf8", 0, length);
     };
-    return eventually(received, 10_000, `a message to ${this.name}`);
+    return eventually(received, `a message to ${this.name}`);
   }
 }

@@ -44,7 +44,7 @@ test("requests wait for AUTH, replies are matched in order, and further replies 
   );
   const { client, events } = open({ ...server, username: "u", password: "p" });
   for (const name of ["first", "second"]) client.ask([name], (reply) => events.push([name, reply]));
-  await eventually(() => events.length === 4, 5000);
+  await eventually(() => events.length === 4);
   expect(events).toEqual(["connected", ["first", 1], ["second", 2], ["unrequested", 3]]);
   expect(server.received).toStartWith("*3\r\n$4\r\nAUTH\r\n$1\r\nu\r\n$1\r\np\r\n");
 });
@@ -69,7 +69,7 @@ test.each([
       () => events.push("PING failed"),
     );
     expect(await failure).toEqual({ kind, reason });
-    await eventually(() => server.acceptedCount === 1 && server.openCount === 0, 5000);
+    await eventually(() => server.acceptedCount === 1 && server.openCount === 0);
     expect(events).toEqual(["PING failed", kind]);
     expect(server.received).not.toContain("PING");
   },
@@ -78,7 +78,7 @@ test.each([
 test("with isAuthOptional, a server without a password is accepted", async () => {
   const server = startScriptedServer(scope, () => `-${NO_PASSWORD.message}\r\n`);
   const { events } = open({ ...server, password: "p" }, { isAuthOptional: true });
-  await eventually(() => events.length > 0, 5000);
+  await eventually(() => events.length > 0);
   expect(events).toEqual(["connected"]);
 });
 
@@ -87,7 +87,7 @@ test("a client that is closed while connecting sends nothing and calls nothing",
   const { client, events } = open(server);
   client.request("PING");
   client.close();
-  await eventually(() => server.acceptedCount === 1 && server.openCount === 0, 5000);
+  await eventually(() => server.acceptedCount === 1 && server.openCount === 0);
   expect([events, server.received]).toEqual([[], ""]);
 });
 

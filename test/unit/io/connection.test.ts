@@ -69,7 +69,7 @@ test("a small chunk is delivered at once, and further data in order", async () =
   connection.onData(bytes.subarray(0, 100));
   expect(all().length).toBe(100);
   connection.onData(bytes.subarray(100));
-  await eventually(() => all().length === bytes.length, 10_000, "all data is delivered");
+  await eventually(() => all().length === bytes.length, "all data is delivered");
   expect(all().equals(bytes)).toBe(true);
 });
 
@@ -80,7 +80,7 @@ test("with a slow handler, the socket is paused and the remaining data is delive
   connection.onData(bytes.subarray(150_000, 150_010));
   connection.onData(bytes.subarray(150_010));
   expect(calls).toEqual(["pause"]);
-  await eventually(() => calls.includes("resume"), 10_000, "all data is delivered");
+  await eventually(() => calls.includes("resume"), "all data is delivered");
   expect(all().equals(bytes)).toBe(true);
   expect(calls).toEqual(["pause", "resume"]);
 });
@@ -90,7 +90,7 @@ test("the peer's EOF is reported after its data", async () => {
   connection.onData(bytes);
   connection.onEnd();
   expect(isClosed()).toBe(false);
-  await eventually(isClosed, 10_000, "the connection is closed");
+  await eventually(isClosed, "the connection is closed");
   expect(all().equals(bytes)).toBe(true);
 });
 
@@ -207,7 +207,7 @@ test("a connection that is established after its fault domain has failed is clos
   const attempt = domain.within(() => connect("127.0.0.1", listener.port, 5000));
   domain.fail("why");
   await expect(attempt).rejects.toThrow("could not connect to");
-  await eventually(() => accepted === 1 && closed === 1, 5000, "the peer sees the connection open and close");
+  await eventually(() => accepted === 1 && closed === 1, "the peer sees the connection open and close");
   listener.stop();
   expect(openSockets.count).toBeLessThanOrEqual(before); // sockets left by other tests in this process may close in the meantime
 });
@@ -273,12 +273,12 @@ test("a handler that is attached late receives the earlier data and the close", 
   };
   connection.handler = user;
   expect(events).toEqual([]); // the setter must not call the handler synchronously
-  await eventually(() => events.length === 2, 5000, "the handler receives the data and the close");
+  await eventually(() => events.length === 2, "the handler receives the data and the close");
   expect(events).toEqual(["10 bytes", "closed"]);
 
   const gone = new Connection(fakeSocket().raw);
   gone.onClose();
   gone.handler = user;
-  await eventually(() => events.length === 3, 5000, "the handler receives the earlier close");
+  await eventually(() => events.length === 3, "the handler receives the earlier close");
   expect(events.at(-1)).toBe("closed");
 });

@@ -137,7 +137,7 @@ describe.each([true, false])("a NewFile (durable: %p)", (isDurable) => {
       expect(filesOpenIn(directory)).toBe(1);
       domain.fail("why");
       expect(readdirSync(directory)).toEqual(["file"]);
-      await eventually(() => filesOpenIn(directory) === 0, 5000, "the file is closed");
+      await eventually(() => filesOpenIn(directory) === 0, "the file is closed");
       writeFileSync(`${path}.tmp-${process.pid}`, "of the next");
       file.abandon();
       expect(readdirSync(directory).length).toBe(2);
@@ -155,7 +155,7 @@ describe.each([true, false])("a NewFile (durable: %p)", (isDurable) => {
     domain.fail("why");
     expect(readFileSync(path).equals(all)).toBe(true);
     expect(readdirSync(directory).length).toBe(2);
-    await eventually(() => filesOpenIn(directory) === 0, 5000, "the file is closed");
+    await eventually(() => filesOpenIn(directory) === 0, "the file is closed");
   });
 
   test("reports a failed rename as a DiskError", async () => {

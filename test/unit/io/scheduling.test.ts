@@ -27,18 +27,14 @@ function listThreads() {
 // The runtime starts and stops its threads at any time, and `deprioritizeJitThreads` is rate-limited.
 test.skipIf(!existsSync(THREADS))("only JIT compiler threads are deprioritized", async () => {
   compileSomething();
-  const before = await eventually(listThreads, 5000);
-  const after = await eventually(
-    () => {
-      deprioritizeJitThreads();
-      const threads = listThreads();
-      const compilers = threads.filter(({ name }) => name === "JITWorker");
-      expect(new Set(compilers.map(({ nice }) => nice))).toEqual(new Set([10]));
-      return threads;
-    },
-    5000,
-    "every compiler thread has the nice value 10",
-  );
+  const before = await eventually(listThreads);
+  const after = await eventually(() => {
+    deprioritizeJitThreads();
+    const threads = listThreads();
+    const compilers = threads.filter(({ name }) => name === "JITWorker");
+    expect(new Set(compilers.map(({ nice }) => nice))).toEqual(new Set([10]));
+    return threads;
+  }, "every compiler thread has the nice value 10");
   const others = after.filter(({ id, name }) => name !== "JITWorker" && before.some((old) => old.id === id));
   expect(others.map(({ id }) => id)).toContain(String(process.pid));
   for (const { id, name, nice } of others)

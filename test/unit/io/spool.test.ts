@@ -31,7 +31,7 @@ test("a spool is closed exactly once when its fault domain fails", async () => {
     const domain = new FaultDomain(() => {});
     const make = (): Spool => domain.within(() => new Spool(directory));
     make().close();
-    const allClosed = (): Promise<unknown> => eventually(() => filesOpenIn(directory) === 0, 10_000);
+    const allClosed = (): Promise<unknown> => eventually(() => filesOpenIn(directory) === 0);
     await allClosed(); // the close happens on another thread
     const spool = make();
     spool.write(Uint8Array.of(1));

@@ -37,7 +37,7 @@ async function pair(transport: Transport): Promise<{ server: Side; client: Side;
   const [server, client] = [new Side(), new Side()];
   const listener = await transport.listen(HOST, 0, "served", server);
   await transport.connect(HOST, listener.port, "asked", client).ended;
-  await eventually(() => server.socket !== undefined, 5000, "the connection is accepted");
+  await eventually(() => server.socket !== undefined, "the connection is accepted");
   return { server, client, stop: () => listener.stop() };
 }
 
@@ -60,9 +60,9 @@ describe.each([
     expect(client.socket!.localPort).toBe(server.socket!.remotePort);
     expect(server.socket!.remoteAddress).toBe(HOST);
     client.socket!.end();
-    await eventually(() => server.events.includes("end"), 5000, "the server sees EOF");
+    await eventually(() => server.events.includes("end"), "the server sees EOF");
     server.socket!.end();
-    await eventually(() => server.events.includes("close"), 5000, "the server sees the close");
+    await eventually(() => server.events.includes("close"), "the server sees the close");
     expect(client.socket!.write(new Uint8Array(1), 0, 1)).toBe(-1);
     stop();
   });
@@ -85,11 +85,11 @@ describe.each([
     client.socket!.resume();
     while (sent < bytes.length) {
       const drained = server.events.length;
-      await eventually(() => server.events.length > drained, 30_000, "the socket drains");
+      await eventually(() => server.events.length > drained, "the socket drains");
       send();
     }
     server.socket!.end();
-    await eventually(() => client.events.includes("end"), 30_000, "all data has arrived");
+    await eventually(() => client.events.includes("end"), "all data has arrived");
     expect(client.received.equals(bytes)).toBe(true);
     client.socket!.end();
     stop();
@@ -98,7 +98,7 @@ describe.each([
   test("chunks are plain Uint8Arrays, whose slice() is a copy", async () => {
     const { server, client, stop } = await pair(transport);
     client.socket!.write(Buffer.from("chunk"), 0, 5);
-    await eventually(() => server.received.length === 5, 5000, "the bytes arrive");
+    await eventually(() => server.received.length === 5, "the bytes arrive");
     for (const chunk of server.chunks) expect(chunk.constructor).toBe(Uint8Array);
     client.socket!.terminate();
     server.socket!.terminate();
@@ -108,10 +108,10 @@ describe.each([
   test("a half-closed socket can still read", async () => {
     const { server, client, stop } = await pair(transport);
     client.socket!.shutdown();
-    await eventually(() => server.events.includes("end"), 5000, "the server sees EOF");
+    await eventually(() => server.events.includes("end"), "the server sees EOF");
     server.socket!.write(Buffer.from("late"), 0, 4);
     server.socket!.end();
-    await eventually(() => client.events.includes("close"), 5000, "both sides have closed");
+    await eventually(() => client.events.includes("close"), "both sides have closed");
     expect(client.received.toString()).toBe("late");
     stop();
   });
@@ -158,7 +158,7 @@ test("a client that connects before serve() waits, and its early data is deliver
     received: (chunk) => void received.push(Buffer.from(chunk).toString()),
     closed: () => {},
   }));
-  await eventually(() => received.join("") === "early", 5000, "the early data is delivered");
+  await eventually(() => received.join("") === "early", "the early data is delivered");
   listener.stop();
   early.close();
 });

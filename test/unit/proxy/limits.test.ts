@@ -8,7 +8,6 @@ import { startScriptedServer } from "../../support/connections/scripted-server.t
 import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
-const WAIT_MS = 30_000;
 const VALUE = "x".repeat(100_000);
 const NAMES = Array.from({ length: 20 }, (_, i) => `${i}${VALUE}`);
 let started: ReturnType<typeof startRedis> | undefined;
@@ -67,6 +66,6 @@ test("a blocking request that arrives together with its client's close takes no 
   await client.ask("BLPOP", "queue", 0); // opens the dedicated connection
   client.write(encodeRequest(["BLPOP", "queue", 0]));
   client.close();
-  await eventually(() => proxy.proxy.pools[0]!.clients.size === 0, WAIT_MS);
+  await eventually(() => proxy.proxy.pools[0]!.clients.size === 0);
   expect(await direct.ask("LLEN", "queue")).toBe(1);
 });

@@ -39,7 +39,7 @@ test("a shard that replied during a stall of the proxy does not time out and is 
   expect(await ask()).toBe("+PONG\r\n");
   server.child.kill("SIGSTOP");
   const answer = ask();
-  await eventually(() => link.sent.count === 1 && link.queuedBytes === 0, 5000, "the request is sent");
+  await eventually(() => link.sent.count === 1 && link.queuedBytes === 0, "the request is sent");
   server.child.kill("SIGCONT");
   blockMs(TIMEOUT_MS * 2);
   Bun.spawnSync(["redis-cli", "-p", String(server.port), "ping"]); // When this returns, the server has also replied to the proxy's PING.

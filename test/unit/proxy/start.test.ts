@@ -30,7 +30,7 @@ function startSlowNode(port: number): void {
           const isSlow = request.includes("SLOTS");
           const isTime = (): boolean => !isSlow || performance.now() > startedAtMs + SLOW_MS;
           socket.data.last = socket.data.last
-            .then(() => eventually(isTime, 5000))
+            .then(() => eventually(isTime))
             .then(() => socket.write(isSlow ? slots : "$5\r\nvalue\r\n"));
         }
       },
@@ -48,7 +48,7 @@ test("requests succeed despite a slow CLUSTER SLOTS reply, at startup and when a
     startSlowNode(node);
     const settings = `a:\n  listen: 127.0.0.1:${port}\n  cluster: [127.0.0.1:${node}]\n`;
     const applied = proxy.apply(readSettings(settings, "proxy.yml"));
-    client ??= await eventually(() => Client.open(port), 5000);
+    client ??= await eventually(() => Client.open(port));
     expect(await client.ask("GET", "key")).toBe("value");
     await applied;
     expect(await client.ask("GET", "key")).toBe("value");

@@ -23,7 +23,7 @@ async function createPool(lines: string): Promise<Pool> {
 test("a pool that stops while it connects to a sentinel closes those connections", async () => {
   const sentinel = startScriptedServer(scope, () => "");
   (await createPool(`sentinels: [127.0.0.1:${sentinel.port}]\n  servers: [one]`)).stop();
-  await eventually(() => sentinel.acceptedCount === 2 && sentinel.openCount === 0, 5000);
+  await eventually(() => sentinel.acceptedCount === 2 && sentinel.openCount === 0);
   expect(sentinel.received).toBe("");
 });
 
@@ -34,9 +34,9 @@ test.each([
   const shard = startScriptedServer(scope, () => "");
   const pool = await createPool(lines(shard.port));
   if (command === "COMMAND") await pool.start();
-  await eventually(() => shard.received.includes(command), 5000);
+  await eventually(() => shard.received.includes(command));
   pool.stop();
   await advance(5000);
-  await eventually(() => shard.openCount === 0, 5000);
+  await eventually(() => shard.openCount === 0);
   expect(shard.acceptedCount).toBe(1);
 });

@@ -35,6 +35,6 @@ test("the link does not subscribe to a master that was replaced while the link w
   scope.defer(() => link.close());
   link.subscribe("channel", "news");
   shard.switchMaster(second!);
-  await eventually(() => received[1]!.includes("news"), 5000, "the new master receives the subscription");
+  await eventually(() => received[1]!.includes("news"), "the new master receives the subscription");
   expect(received[0]).toBe("");
 });

@@ -86,7 +86,7 @@ describe.each([...RECORDED_RELEASES])("the data of %s", (release) => {
     expect(peer.ask("FUNCTION", "RESTORE", Buffer.from(functions, "hex"))).toBe(OK);
     await expectLoaded(node, BASE);
     peer.submit("DEBUG", "LOADAOF");
-    await eventually(() => peer.peek() === OK, 10_000, "the AOF has loaded");
+    await eventually(() => peer.peek() === OK, "the AOF has loaded");
     await expectLoaded(node, BASE);
     const aof = readFileSync(join(node.directory, "appendonlydir/appendonly.aof.1.incr.aof"), "hex");
     for (const hex of [...Object.values(keys), functions]) expect(aof).not.toContain(hex);

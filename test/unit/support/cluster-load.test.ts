@@ -70,7 +70,7 @@ describe("on one node", () => {
     const load = new ClusterLoad({ ports: [server.port], clients: 2, keysPerClient: 16 });
     scope.defer(() => load.close());
     await load.start();
-    await eventually(() => load.report.requests > 300, 15_000, "more than 300 requests");
+    await eventually(() => load.report.requests > 300, "more than 300 requests");
     await load.pause();
     const name = (kind: string): string => {
       const found = load.names.find((text) => text.includes(`:${kind}`));
@@ -104,14 +104,10 @@ describe("on one node", () => {
     const key = name("string");
     const setBack = (): Promise<void> => client.ok("SET", key, `1:${key}:`.padEnd(200, "x"));
     load.resume();
-    await eventually(
-      async () => {
-        await setBack();
-        return load.report.stale > 0;
-      },
-      15_000,
-      "the older version was read",
-    );
+    await eventually(async () => {
+      await setBack();
+      return load.report.stale > 0;
+    }, "the older version was read");
     await load.pause();
     await setBack();
     const report = await load.stop();
@@ -164,7 +160,7 @@ longTest("the load follows slots that redis-cli migrates, and counts the redirec
   };
   await eventually(isAsked, 60_000, "the load gets ASK and TRYAGAIN replies");
   const seen = load.report.requests;
-  await eventually(() => load.report.requests > seen + 200, 15_000, "the load continues");
+  await eventually(() => load.report.requests > seen + 200, "the load continues");
   const report = await load.stop();
   expect(report).toMatchObject(CLEAN);
   expect(report.moved).toBeGreaterThan(moving.length);

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { Scope } from "../../support/cleanup.ts";
-import { eventually, within } from "../../support/eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { freePort, freePortRun, namePorts, rangeOf } from "../../support/ports.ts";
 import { run, spawn } from "../../support/process.ts";
 import { Random, seeded } from "../../support/random.ts";
@@ -32,8 +32,8 @@ test("a failure prints its seed", async () => {
 
 test("waiting returns the condition's value, or times out", async () => {
   let asked = 0;
-  expect(await eventually(() => ++asked === 4 && "done", 1000)).toBe("done");
-  await expect(within(() => false, 20, "never")).rejects.toThrow("never");
+  expect(await eventually(() => ++asked === 4 && "done")).toBe("done");
+  await expect(eventually(() => false, 20, "never")).rejects.toThrow("never");
 });
 
 test("allocated ports are distinct and leave space for their bus ports", async () => {

@@ -20,7 +20,7 @@ test("POPULATE keeps existing keys and does not affect a snapshot in progress", 
   expect(peer.ask("DBSIZE")).toBe(":40000\r\n");
   expect(peer.chunk("GET key:19999\r\nGET more:3\r\n")).toBe("$11\r\nvalue:19999\r\n$4\r\nmine\r\n");
   expect(peer.ask("GET", "more:12")).toBe(`$100\r\nvalue:12${"\0".repeat(92)}\r\n`);
-  await eventually(() => !node.persistence.isSaving, 20_000, "the snapshot to finish");
+  await eventually(() => !node.persistence.isSaving, "the snapshot to finish");
   const next = bareNode(scope, ALLOWED);
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
   loadDump(next);

@@ -86,7 +86,7 @@ test("a file that is closed during two syncs is released after the last sync", a
   file.close();
   expect([await first, await second]).toEqual([undefined, undefined]);
   expect(file.isSyncing).toBe(false);
-  await eventually(() => filesOpenIn(directory) === 0, 5000);
+  await eventually(() => filesOpenIn(directory) === 0);
 });
 
 test("an idle file is released as soon as its fault domain aborts", () => {
@@ -106,7 +106,7 @@ test("a file is released if it is closed, or its fault domain aborts, during a s
   }
   files[0]!.close();
   domain.abort();
-  await eventually(() => filesOpenIn(directory) === 0, 5000);
+  await eventually(() => filesOpenIn(directory) === 0);
 });
 
 test("a file closed during many syncs stays open until the last has completed", async () => {
@@ -118,5 +118,5 @@ test("a file closed during many syncs stays open until the last has completed", 
   file.close();
   expect((await Promise.all(syncs)).filter((problem) => problem !== undefined)).toEqual([]);
   expect(file.syncedBytes).toBe(20_000);
-  await eventually(() => filesOpenIn(directory) === 0, 5000);
+  await eventually(() => filesOpenIn(directory) === 0);
 });

@@ -64,7 +64,7 @@ function untilJournaled(file: AppendFile): Promise<unknown> {
     grow(file, 10);
     sync(file);
     return readFileSync(journalOf(file.path)).readUInt32LE(FIRST_AT + 4) > 0;
-  }, 5000);
+  });
 }
 
 test("recovery restores every synced byte, at any crash point", () =>
@@ -201,7 +201,7 @@ test("a restored backup is not modified, even if it has its original modificatio
   await eventually(() => {
     utimesSync(path, mtimeMs / 1000, mtimeMs / 1000);
     return statSync(path).ctimeMs > mtimeMs + 50;
-  }, 5000);
+  });
   recoverFromJournal(path);
   expect(readFileSync(path)).toEqual(textOf(0, size));
 });
@@ -282,7 +282,7 @@ test.each([
       sync(file);
       expect(synced.splice(0)).toEqual(["file"]);
       return !existsSync(journalOf(file.path));
-    }, 5000);
+    });
     expect(file.syncedBytes).toBe(file.sizeBytes);
     file.close();
   });

@@ -55,9 +55,9 @@ async function runNode(): Promise<void> {
     const peer = new Peer(node);
     for (const request of ["INCR n", "SAVE", "BGSAVE", "SAVE", "BGREWRITEAOF"])
       peer.submit(...request.split(" "));
-    await eventually(() => !node.aof.isRewriting && !node.persistence.isSaving, 5000);
+    await eventually(() => !node.aof.isRewriting && !node.persistence.isSaving);
     expect([node.aof.rewriter.lastSucceeded, node.persistence.lastSucceeded]).toEqual([true, true]);
-    await eventually(() => peer.peek().includes("rewriting started"), 5000);
+    await eventually(() => peer.peek().includes("rewriting started"));
     expect(peer.takeOutput()).toStartWith(`:${count}\r\n+OK\r\n`);
     node.stop();
   }

@@ -151,7 +151,7 @@ describe("requests and replies", () => {
     const paused = new Peer(node);
     paused.ask("SET", "key", "value");
     peer.ask("CLIENT", "UNPAUSE");
-    await eventually(() => paused.takeOutput() === "+OK\r\n", 10_000, "the reply");
+    await eventually(() => paused.takeOutput() === "+OK\r\n", "the reply");
     expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [1, 33, 5] });
   });
 });
@@ -283,7 +283,7 @@ describe("memory-bytes", () => {
     const gone = new Peer(node);
     gone.submit(...request);
     gone.close();
-    await eventually(() => peer.peek().endsWith("+PONG\r\n"), 10_000, "the reply");
+    await eventually(() => peer.peek().endsWith("+PONG\r\n"), "the reply");
     const later = parse(peer.takeOutput().replace(/\+PONG\r\n$/, "")) as unknown as Row[];
     expect(later.map(([slot]) => slot).toSorted()).toEqual(
       ["0", "1", "2"].map((tag) => slotOf(node, tag)).toSorted(),

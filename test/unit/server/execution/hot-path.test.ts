@@ -128,7 +128,7 @@ describe("at the engine's memory limit", () => {
       peer.ask("DEBUG", "SET-ACTIVE-EXPIRE", 0);
       expect(peer.ask("SET", longKey, 1, "PX", 1)).toBe("+OK\r\n");
       const expiredAtMs = node.memory.nowMs + 2;
-      await eventually(() => nowMs() > expiredAtMs, 5000, "the key has expired");
+      await eventually(() => nowMs() > expiredAtMs, "the key has expired");
       const logged = logOf(node);
       fill(node);
       peer.ask(name, longKey);

@@ -102,9 +102,9 @@ test("a replica whose link breaks inside a transaction resumes from the MULTI", 
   const node = bareNode(scope);
   node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   node.replication.start();
-  await eventually(() => master.psyncRequests.length === 2, 5000, "the replica reconnects");
+  await eventually(() => master.psyncRequests.length === 2, "the replica reconnects");
   expect(master.psyncRequests[1]).toBe(`PSYNC ${ID} ${101 + all(["PING"]).length}`);
   const end = 100 + all(["PING"]).length + transaction.length;
-  await eventually(() => node.replication.offset === end, 5000, "the whole transaction is applied");
+  await eventually(() => node.replication.offset === end, "the whole transaction is applied");
   expect(new Peer(node).ask("MGET", "a", "b")).toBe("*2\r\n$1\r\n1\r\n$1\r\n1\r\n");
 });

@@ -47,7 +47,7 @@ async function startNode(directives: Readonly<Record<string, string>> = {}): Pro
   const client = await Client.open(port);
   scope.defer(() => client.close());
   const report = async (): Promise<string> => {
-    await eventually(() => crashes.length > 0, 5000, "the node crashes");
+    await eventually(() => crashes.length > 0, "the node crashes");
     await expect(Client.open(port)).rejects.toThrow();
     expect(crashes).toEqual([expect.any(WebAssembly.RuntimeError)]);
     return readFileSync(`${dir}/node.log`, "utf8");
@@ -85,7 +85,7 @@ describe("an engine trap crashes the node", () => {
     client.ask("BGSAVE").catch(() => {});
     expect(await report()).toContain(NO_REQUEST);
     expect(readdirSync(node.directory)).toEqual(["node.log"]);
-    await eventually(() => filesOpenIn(node.directory) === 0, 5000, "a background thread closes the file");
+    await eventually(() => filesOpenIn(node.directory) === 0, "a background thread closes the file");
   });
 
   test("during a full sync to a replica", async () => {
@@ -139,7 +139,7 @@ test("the crash report marks a section as unavailable if collecting it throws", 
   node.clients.all = () => {
     throw new Error("damaged");
   };
-  await eventually(() => node.domain.hasEnded, 5000, "the node crashes");
+  await eventually(() => node.domain.hasEnded, "the node crashes");
   const log = readFileSync(`${node.directory}/node.log`, "utf8");
   expect(log).toContain("Request: unavailable, Error: damaged");
   expect(log).toContain("SLOTMESH BUG REPORT END");
@@ -209,7 +209,7 @@ describe("FaultDomain", () => {
       soon(() => after(0, () => soon(inner)));
     });
     expect(FaultDomain.current).toBeUndefined();
-    await eventually(() => reported.length > 0, 2000, "the error is reported");
+    await eventually(() => reported.length > 0, "the error is reported");
     expect(reported).toEqual(["Error: deep"]);
     expect(FaultDomain.current).toBeUndefined();
   });

@@ -43,16 +43,8 @@ test("total_net_repl_output_bytes counts the RDB transfer and the replication st
   const sent = (): number => counters(peer, "total_net_repl_output_bytes")[0] ?? 0;
   expect(sent()).toBe(0);
   let received = replica.ask("PSYNC", "?", -1);
-  await eventually(
-    () => (received += replica.takeOutput()).includes("REDIS0010"),
-    5000,
-    "the RDB transfer starts",
-  );
-  await eventually(
-    () => node.replication.master.replicas[0]?.phase === "online",
-    5000,
-    "the replica is online",
-  );
+  await eventually(() => (received += replica.takeOutput()).includes("REDIS0010"), "the RDB transfer starts");
+  await eventually(() => node.replication.master.replicas[0]?.phase === "online", "the replica is online");
   const before = sent();
   expect(before).toBeGreaterThan(100);
   peer.ask("SET", "a", "1");

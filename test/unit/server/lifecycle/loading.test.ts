@@ -69,7 +69,7 @@ async function startLoading(
   const started = node.start();
   started.catch(() => {}); // Prevents an unhandled rejection. Tests check the promise later.
   scope.defer(() => node.stop());
-  await eventually(() => steps > 1, 5000, "the node is loading");
+  await eventually(() => steps > 1, "the node is loading");
   const client = await Client.open(port);
   scope.defer(() => client.close());
   return { node, port, started, client, path, resumeLoading: () => (persistence.continueLoading = step) };
@@ -178,7 +178,7 @@ test("a replica connects to its master only after it has loaded its own data", a
   expect(await role()).toEqual(["slave", "127.0.0.1", master.port, "connect", -1]);
   resumeLoading();
   await started;
-  await eventually(async () => (await client.ask("GET", "key")) === "value", 5000, "the full sync completes");
+  await eventually(async () => (await client.ask("GET", "key")) === "value", "the full sync completes");
   expect(await role()).toEqual(["slave", "127.0.0.1", master.port, "connected", expect.any(Number)]);
 });
 

@@ -37,7 +37,7 @@ test("the final save contains all keys, and writes are not served while it runs"
   expect(answers).toEqual([]);
   expect(node.shutdown.isInProgress).toBe(true);
   expect(peer.ask("SET", "late", "x")).toBe("");
-  await eventually(() => hasEnded, 10_000, "the shutdown");
+  await eventually(() => hasEnded, "the shutdown");
   expect(answers).toEqual([undefined]);
   expect(peer.takeOutput()).toBe("");
   expect(savedKeys(node)).toBe(KEYS);
@@ -50,7 +50,7 @@ test("a running BGSAVE is replaced by a save that includes the latest writes", a
   let hasEnded = false;
   node.onShutdown = () => (hasEnded = true);
   node.shutdown.request(SAVE, (refusal) => expect(refusal).toBeUndefined());
-  await eventually(() => hasEnded, 10_000, "the shutdown");
+  await eventually(() => hasEnded, "the shutdown");
   expect(savedKeys(node)).toBe(KEYS + 1);
 });
 
@@ -61,10 +61,10 @@ test("SHUTDOWN ABORT during the save lets the node resume", async () => {
   node.shutdown.request(SAVE, (refusal) => answers.push(refusal));
   expect(peer.ask("SET", "late", "x")).toBe("");
   expect(node.shutdown.abort()).toBe(true);
-  await eventually(() => peer.peek() !== "", 5000, "the reply to the paused write");
+  await eventually(() => peer.peek() !== "", "the reply to the paused write");
   expect(peer.takeOutput()).toBe("+OK\r\n");
   expect(answers).toEqual([expect.any(String)]);
-  await eventually(() => !node.persistence.isSaving, 10_000, "the save finishes");
+  await eventually(() => !node.persistence.isSaving, "the save finishes");
   expect(existsSync(node.persistence.path)).toBe(true);
 });
 
@@ -76,10 +76,10 @@ test("a failed save aborts the shutdown with an error, unless FORCE is given", a
   let hasEnded = false;
   node.onShutdown = () => (hasEnded = true);
   node.shutdown.request(SAVE, (refusal) => answers.push(refusal));
-  await eventually(() => answers.length > 0, 10_000, "the error");
+  await eventually(() => answers.length > 0, "the error");
   expect(answers).toEqual(["Errors trying to SHUTDOWN. Check logs."]);
   expect(hasEnded).toBe(false);
   expect(peer.ask("SET", "late", "x")).toBe("+OK\r\n"); // Writes are accepted: this was not a failed BGSAVE.
   node.shutdown.request({ ...SAVE, force: true }, (refusal) => answers.push(refusal));
-  await eventually(() => hasEnded, 10_000, "the shutdown");
+  await eventually(() => hasEnded, "the shutdown");
 });

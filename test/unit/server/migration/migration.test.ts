@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import type { Socket } from "node:net";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { FakeTarget, WAIT_MS } from "../../../support/migration/fake-target.ts";
+import { FakeTarget } from "../../../support/migration/fake-target.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { Random } from "../../../support/random.ts";
 import { Snapshot } from "../../../../src/rdb/snapshot.ts";
@@ -43,7 +43,7 @@ async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<F
 }
 
 async function nextReply(peer: Peer): Promise<string> {
-  await eventually(() => peer.peek() !== "", WAIT_MS, "a reply");
+  await eventually(() => peer.peek() !== "", "a reply");
   return peer.takeOutput();
 }
 
@@ -81,7 +81,7 @@ test("a graceful shutdown waits for a key in flight, which is then deleted", asy
   expect(answers).toEqual([]);
   target.write("+OK\r\n+OK\r\n");
   expect(await nextReply(mover)).toBe(OK);
-  await eventually(() => hasEnded, WAIT_MS, "the shutdown");
+  await eventually(() => hasEnded, "the shutdown");
   expect(answers).toEqual([undefined]);
   expect(node.keys.databases.size(0)).toBe(0);
 });
@@ -206,7 +206,7 @@ test("MIGRATE reconnects once if the connection breaks before any key is acknowl
 test("if the connection breaks, acknowledged keys are deleted and the others remain", async () => {
   const { target, mover, other } = await inFlight(["a", "b", "c"]);
   target.write("+OK\r\n+OK\r\n+OK\r\n-BUSY");
-  await eventually(() => target.sockets[0]!.bytesWritten > 15, WAIT_MS, "the target has written its replies");
+  await eventually(() => target.sockets[0]!.bytesWritten > 15, "the target has written its replies");
   target.sockets[0]!.end();
   expect(await nextReply(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
   expect(target.sockets.length).toBe(1);
@@ -377,7 +377,6 @@ test("a node that becomes a replica aborts MIGRATE and keeps the key", async () 
   );
   await eventually(
     () => target.sockets[0]!.destroyed || target.sockets[0]!.readableEnded,
-    WAIT_MS,
     "the connection is closed",
   );
   expect(node.layers.migration.migration.inFlight.isEmpty).toBe(true);
@@ -452,7 +451,7 @@ test("a large value that expires while it is being encoded is not sent", async (
   other.ask("PEXPIRE", "k", 1);
   other.ask("SET", "j", 1);
   mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, "KEYS", "k", "j");
-  await eventually(() => target.requests.includes("RESTORE j"), WAIT_MS);
+  await eventually(() => target.requests.includes("RESTORE j"));
   const sent = target.requests.length;
   target.write("+OK\r\n".repeat(sent));
   expect(await nextReply(mover)).toBe(OK);

@@ -9,7 +9,7 @@ import type { Node } from "../../../../src/server/node.ts";
 import { rdbOf, streamTo } from "../../../support/migration/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { FakeTarget, WAIT_MS } from "../../../support/migration/fake-target.ts";
+import { FakeTarget } from "../../../support/migration/fake-target.ts";
 import { tagsFor } from "../../../support/load/slots.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { encodeRequest } from "../../../support/resp.ts";
@@ -64,7 +64,7 @@ test("CLUSTER SETSLOT IMPORTING aborts an atomic import of the same slot", async
   const node = nodeInTwoMasterCluster();
   const [from, peer] = [new Peer(node), new Peer(node)];
   from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
-  await eventually(() => from.peek() !== "", WAIT_MS, "the node replies");
+  await eventually(() => from.peek() !== "", "the node replies");
   expect(from.takeOutput()).toBe("+OK\r\n");
   const source = bareNode(scope);
   const [tag = ""] = tagsFor([0]);
@@ -91,10 +91,10 @@ test("a target incrementally deletes leftover keys of the slots before it accept
   node.layers.migration.importStaging.open(streamTo(node)).feed(rdb); // A second import that is never committed.
   const from = new Peer(node);
   from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
-  await eventually(() => from.peek() !== "", WAIT_MS, "the node sends a keepalive");
+  await eventually(() => from.peek() !== "", "the node sends a keepalive");
   expect(from.peek()).toMatch(/^\n+$/);
   expect(leftoverKeyCount()).toBeGreaterThan(0);
-  await eventually(() => from.peek().endsWith("+OK\r\n"), WAIT_MS, "the node accepts the import");
+  await eventually(() => from.peek().endsWith("+OK\r\n"), "the node accepts the import");
   expect(leftoverKeyCount()).toBe(0);
 });
 
@@ -115,10 +115,10 @@ test("a migration fails when a slow target exceeds the replica output buffer lim
   node.cluster!.start(false);
   const peer = new Peer(node);
   peer.submit("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", TARGET);
-  await eventually(() => peer.peek() !== "", WAIT_MS, "the target accepts the migration");
+  await eventually(() => peer.peek() !== "", "the target accepts the migration");
   expect(peer.takeOutput()).toBe("+OK\r\n");
   node.layers.writes.changes.log.append(0, 0, new Uint8Array(32 << 20)); // More than the socket buffers can take.
   const migrationStatus = (): string => peer.ask("CLUSTER", "GETSLOTMIGRATIONS");
-  await eventually(() => migrationStatus().includes("failed"), WAIT_MS, "the migration fails");
+  await eventually(() => migrationStatus().includes("failed"), "the migration fails");
   expect(migrationStatus()).toContain("the replica class of client-output-buffer-limit");
 });

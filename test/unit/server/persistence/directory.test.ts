@@ -76,6 +76,6 @@ test("rdb-key-save-delay slows down a background save", async () => {
   for (let turn = 0; turn < 100; turn++) await new Promise(setImmediate);
   expect(peer.ask("INFO", "persistence")).toContain("rdb_bgsave_in_progress:1");
   expect(peer.ask("CONFIG", "SET", "rdb-key-save-delay", "0")).toBe(OK);
-  await eventually(() => !node.persistence.isSaving, 10_000, "the save ends");
+  await eventually(() => !node.persistence.isSaving, "the save ends");
   expect(peer.ask("INFO", "persistence")).toContain("rdb_last_bgsave_status:ok");
 });

@@ -55,7 +55,7 @@ test("a replica that needs the RDB size in advance gets the whole file after FLU
     text += replica.takeOutput();
     const [, size] = /^\n*\$(\d+)\r\n/.exec(text) ?? [];
     return size !== undefined && text.trimStart().length >= size.length + 3 + Number(size);
-  }, 10_000);
+  });
   expect(text.length).toBeGreaterThan(3_000_000);
 });
 
@@ -81,6 +81,6 @@ test("SWAPDB interrupts neither BGSAVE nor a full sync", async () => {
   expect(node.persistence.isSaving).toBe(true);
   expect(replica.isClosed).toBe(false);
   expect(peer.ask("DBSIZE")).toBe(`:${count}\r\n`);
-  await eventually(() => !node.persistence.isSaving, 10_000);
+  await eventually(() => !node.persistence.isSaving);
   expect(saved(node)).toEqual([count, 1]);
 });

@@ -54,8 +54,8 @@ test.each(WRITES)(
     expect(other.ask("SET", "another", "x")).toBe("+OK\r\n");
     expect(other.ask("INCR", "small")).toBe(":2\r\n");
     other.ask("DECR", "small");
-    await eventually(() => peer.peek().endsWith(answer), 5000, "the write gets its reply");
-    await eventually(() => !node.persistence.isSaving, 5000, "the file is written");
+    await eventually(() => peer.peek().endsWith(answer), "the write gets its reply");
+    await eventually(() => !node.persistence.isSaving, "the file is written");
     expect(node.persistence.lastSucceeded).toBe(true);
     const loaded = reloaded(node.persistence.path);
     expect(loaded.ask("HGET", "big", "field 7")).toBe("$7\r\nvalue 7\r\n");
@@ -97,7 +97,7 @@ test("a BLMOVE into a large list is served after the snapshot has written the li
   peer.ask("BGSAVE");
   expect(peer.ask("RPUSH", "{big}source", "it")).toBe(":1\r\n");
   expect(waiting.peek()).toBe("");
-  await eventually(() => waiting.peek() === "$2\r\nit\r\n", 5000, "the BLMOVE is served");
+  await eventually(() => waiting.peek() === "$2\r\nit\r\n", "the BLMOVE is served");
   expect(peer.ask("LINDEX", "{big}list", 0)).toBe("$2\r\nit\r\n");
 });
 
@@ -108,6 +108,6 @@ test("a write from the master is not postponed: the snapshot writes the value im
     if (client.address.endsWith(`:${stream.remotePort}`)) client.isMaster = true;
   peer.ask("BGSAVE");
   expect(stream.ask("HSET", "big", "field 7", "new")).toBe(":0\r\n");
-  await eventually(() => !node.persistence.isSaving, 5000, "the file is written");
+  await eventually(() => !node.persistence.isSaving, "the file is written");
   expect(reloaded(node.persistence.path).ask("HGET", "big", "field 7")).toBe("$7\r\nvalue 7\r\n");
 });

@@ -35,12 +35,12 @@ test("expiry events of one active expiry step are batched into few writes", asyn
   listener.ask("SUBSCRIBE", "__keyevent@0__:expired");
   for (let n = 0; n < 100; n++) writer.ask("SET", `k${n}`, "v", "PX", 1);
   const before = listener.sendCount;
-  await eventually(() => nowMs() > node.memory.nowMs + 2, 5000, "the keys' TTL has passed");
+  await eventually(() => nowMs() > node.memory.nowMs + 2, "the keys' TTL has passed");
   const sweep = (): boolean => {
     node.layers.writes.cron.run(); // On a busy machine, one run may use up its time before all keys are expired.
     return node.keys.databases.size(0) === 0;
   };
-  await eventually(sweep, 5000, "all keys are expired");
+  await eventually(sweep, "all keys are expired");
   expect(listener.takeOutput().match(/\r\nk\d+\r\n/g)?.length).toBe(100);
   expect(listener.sendCount - before).toBeLessThan(20);
 });

@@ -35,7 +35,7 @@ test("a replica that lost its data in an interrupted full sync rejects PSYNC FAI
   const peer = new Peer(node);
   expect(peer.ask("REPLICAOF", "127.0.0.1", master.port)).toBe("+OK\r\n");
   const { replica, state } = node.replication;
-  await eventually(() => !state.hasHistory && replica.machine.state === "connect", 30_000);
+  await eventually(() => !state.hasHistory && replica.machine.state === "connect");
   expect(peer.ask("PSYNC", replId, 101, "FAILOVER")).toStartWith("-ERR PSYNC FAILOVER replid must match");
   expect(node.layers.base.role.isReplica).toBe(true);
 }, 60_000);

@@ -315,11 +315,7 @@ async function runFaultyMaster(random: Random): Promise<void> {
   node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   node.replication.start();
   const what = `the replica syncs from the correct master after invalid data in ${faultyReply.step}: ${JSON.stringify(Buffer.concat(faultyReply.pieces).subarray(0, 300).toString("latin1"))}`;
-  await eventually(
-    () => faultySocket !== undefined && peer.ask("GET", "new") === "$1\r\nn\r\n",
-    15_000,
-    what,
-  );
+  await eventually(() => faultySocket !== undefined && peer.ask("GET", "new") === "$1\r\nn\r\n", what);
   expect(keysOf(node)).toEqual(["new", "old"]);
   expect(new Set([...node.clients.all()].map(({ kind }) => kind))).toEqual(new Set(["normal", "master"]));
   expect(peer.ask("REPLICAOF", "NO", "ONE")).toBe("+OK\r\n");

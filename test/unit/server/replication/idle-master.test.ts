@@ -22,7 +22,7 @@ test(
     for (const nowMs of [1_000_000, 1_010_000, 1_020_000]) cron.tick(nowMs);
     expect(cron.isIdle).toBe(true);
     replication.start();
-    await eventually(() => replica.peek().includes("PING"), LIMIT_MS, "the replica is sent a PING");
+    await eventually(() => replica.peek().includes("PING"), "the replica is sent a PING");
   },
   2 * LIMIT_MS,
 );

@@ -36,7 +36,7 @@ function requestSync(node: Node, announcement: string): Peer {
 
 async function headerOf(replica: Peer): Promise<string> {
   const transfer = /\$EOF:(.{40})\r\n(.{9}).*\1/s;
-  await eventually(() => transfer.test(replica.peek()), 10_000, "an RDB");
+  await eventually(() => transfer.test(replica.peek()), "an RDB");
   return transfer.exec(replica.peek())![2]!;
 }
 

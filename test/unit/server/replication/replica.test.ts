@@ -36,7 +36,7 @@ test.each([
   const remainingBytes = (): number =>
     whole.length - (node.replication.replica.machine.transferProgress?.received ?? 0);
   node.replication.transitions.becomeReplica("127.0.0.1", master.port);
-  await eventually(() => remainingBytes() === 10, 5000, "all but the last 10 bytes have arrived");
+  await eventually(() => remainingBytes() === 10, "all but the last 10 bytes have arrived");
   // A small RDB payload is loaded in one step when it is complete, so the node is not loading yet.
   expect(node.layers.base.conditions.isLoadingSync.value).toBe(whole === LARGE);
   expect(node.replication.replica.masterSeenAtMs).toBe(0);
@@ -58,7 +58,7 @@ test("a replica with data stores no key of a full sync before the transfer is co
   peer.ask("SET", "own", "x");
   node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   const received = (): number | undefined => node.replication.replica.machine.transferProgress?.received;
-  await eventually(() => received() === rdb.length - 20, 5000, "the first two keys have arrived");
+  await eventually(() => received() === rdb.length - 20, "the first two keys have arrived");
   expect(peer.ask("MGET", "own", "new")).toBe("*2\r\n$1\r\nx\r\n$-1\r\n");
 });
 
@@ -68,14 +68,14 @@ test("the election offset is reset when the replica switches to a master with a 
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   const follow = { type: "replicateFrom", node: ID, ip: "127.0.0.1", sharesHistory: false } as const;
   node.cluster!.bus.perform([{ ...follow, port: first.port }]);
-  await eventually(() => isOnline(node), 5000, "the full sync completes");
+  await eventually(() => isOnline(node), "the full sync completes");
   expect(node.replication.replica.electionOffset).toBe(100);
   node.cluster!.bus.perform([{ ...follow, port: first.port }]);
   expect(node.replication.replica.electionOffset).toBe(100); // Unchanged: the master is the same.
   node.cluster!.bus.perform([{ ...follow, port: second.port }]);
   expect(node.replication.replica.masterSeenAtMs).toBe(0);
   expect(node.replication.replica.electionOffset).toBe(0);
-  await eventually(() => second.psyncRequests.length > 0, 5000, "the second master receives PSYNC");
+  await eventually(() => second.psyncRequests.length > 0, "the second master receives PSYNC");
   expect(second.psyncRequests).toEqual(["PSYNC ? -1"]);
 });
 
@@ -105,7 +105,7 @@ test("a promoted replica keeps its replication ID and backlog for partial resync
   const node = bareNode(scope);
   const { replication } = node;
   replication.transitions.becomeReplica("127.0.0.1", master.port);
-  await eventually(() => isOnline(node), 5000, "the full sync completes");
+  await eventually(() => isOnline(node), "the full sync completes");
   replication.transitions.becomeMaster();
   replication.master.tick();
   const info = new Peer(node).ask("INFO", "replication");
@@ -136,7 +136,7 @@ test("PSYNC, SYNC and MONITOR in the master's stream register no replica or moni
   const node = bareNode(scope);
   node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   node.replication.start();
-  await eventually(() => master.psyncRequests.length === 2 && isOnline(node), 5000, "the replica reconnects");
+  await eventually(() => master.psyncRequests.length === 2 && isOnline(node), "the replica reconnects");
   expect(node.replication.master.replicas).toEqual([]);
   expect(node.clients.monitorCount).toBe(0);
 });
@@ -149,13 +149,13 @@ test("a replica closes the link and resets its election offset if a write does n
   });
   const node = bareNode(scope);
   node.replication.transitions.becomeReplica("127.0.0.1", master.port);
-  await eventually(() => isOnline(node), 5000, "the full sync completes");
+  await eventually(() => isOnline(node), "the full sync completes");
   expect(new Peer(node).ask("GET", "old")).toBe("$1\r\no\r\n");
   const seen = node.replication.replica.masterSeenAtMs;
   expect(seen).toBeGreaterThan(0);
   node.memory.setF64(STATE_MEMORY_LIMIT, node.memory.bytes.length);
   full.socket(encodeRequest(["SET", "new", Buffer.alloc(40_000_000)]));
-  await eventually(() => !isOnline(node), 5000, "the link is closed");
+  await eventually(() => !isOnline(node), "the link is closed");
   expect(node.replication.replica.electionOffset).toBe(0);
 });
 
@@ -184,11 +184,7 @@ test.each(["1e9", "-1", "16", "x", "1.5"])(
     node.replication.start();
     const peer = new Peer(node);
     peer.ask("SELECT", 3);
-    await eventually(
-      () => peer.ask("GET", "new") === "$1\r\nn\r\n",
-      5000,
-      "the stream is applied to database 3",
-    );
+    await eventually(() => peer.ask("GET", "new") === "$1\r\nn\r\n", "the stream is applied to database 3");
     expect(turns).toEqual([0, 1]);
   },
 );
@@ -219,7 +215,6 @@ test.each([
   const peer = new Peer(node);
   await eventually(
     () => peer.ask("GET", "new") === "$1\r\nn\r\n",
-    5000,
     "the stream of the second connection is applied",
   );
   expect(master.psyncRequests.slice(1)).toEqual(["PSYNC ? -1"]);
@@ -230,7 +225,7 @@ test("a transaction received in 50 000 chunks advances the offset only at EXEC",
   const master = await startFakeMaster(scope, (socket) => void socket.write(fullResyncReply(GOOD)));
   const node = bareNode(scope);
   node.replication.transitions.becomeReplica("127.0.0.1", master.port);
-  await eventually(() => isOnline(node), 5000, "the full sync completes");
+  await eventually(() => isOnline(node), "the full sync completes");
   const { replica } = node.replication;
   const before = node.replication.offset;
   replica.feed({ type: "received", bytes: encodeRequest(["MULTI"]) });

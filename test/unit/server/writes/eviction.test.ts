@@ -197,7 +197,7 @@ test("background tasks evict keys after maxmemory is lowered", async () => {
   bench.fill("k", KEYS);
   const limitBytes = bench.node.memory.usedBytes - 200_000;
   bench.peer.ask("CONFIG", "SET", "maxmemory", limitBytes);
-  await eventually(() => bench.node.memory.usedBytes <= limitBytes, 5000, "memory usage is below maxmemory");
+  await eventually(() => bench.node.memory.usedBytes <= limitBytes, "memory usage is below maxmemory");
   expect(bench.node.keys.databases.size()).toBeGreaterThan(KEYS / 4);
 });
 

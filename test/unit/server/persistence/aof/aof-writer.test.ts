@@ -206,7 +206,7 @@ test("always: the next fsync waits for the clients of the previous batch, for at
   await nextIteration();
   expect(host.file.syncs.length).toBe(0);
   host.ms += 8;
-  await eventually(() => host.file.syncs.length === 1, 5000, "the writer stops waiting for client b");
+  await eventually(() => host.file.syncs.length === 1, "the writer stops waiting for client b");
   sync();
   ask(a); // The writer no longer waits for client b.
   await nextIteration();

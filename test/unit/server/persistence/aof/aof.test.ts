@@ -44,7 +44,7 @@ function load(node: Node): void {
 }
 
 const names = (node: Node): string[] => readdirSync(join(node.directory, "appendonlydir")).toSorted();
-const waitForRewrite = (node: Node): Promise<unknown> => eventually(() => !node.aof.isRewriting, 10_000);
+const waitForRewrite = (node: Node): Promise<unknown> => eventually(() => !node.aof.isRewriting);
 const digest = (node: Node): string => new Peer(node).ask("DEBUG", "DIGEST");
 
 test("a rewrite with concurrent writes records each change exactly once", async () => {
@@ -60,7 +60,7 @@ test("a rewrite with concurrent writes records each change exactly once", async 
     await new Promise(setImmediate);
   }
   expect([node.aof.rewriter.lastSucceeded, node.aof.rewriter.count]).toEqual([true, 1]);
-  await eventually(() => names(node).length === 3, 5000, "the obsolete files are deleted");
+  await eventually(() => names(node).length === 3, "the obsolete files are deleted");
   const expected = digest(node);
   expect(expected).toMatch(/^\+[0-9a-f]{40}\r\n$/);
   expect(digest(startedNode({ "enable-debug-command": "yes" }, node))).toBe(expected);
@@ -117,7 +117,7 @@ test("an automatic rewrite starts when the AOF has grown, and is delayed after r
   node.aof.tick();
   expect(node.aof.isRewriting).toBe(false);
   peer.submit("SET", "key", "x".repeat(2000));
-  await eventually(() => node.aof.waitingBytes === 0, 5000);
+  await eventually(() => node.aof.waitingBytes === 0);
   node.aof.tick();
   expect(node.aof.isRewriting).toBe(true);
   await waitForRewrite(node);
@@ -125,7 +125,7 @@ test("an automatic rewrite starts when the AOF has grown, and is delayed after r
   for (const seq of [3, 4, 5, 6])
     mkdirSync(join(directory, `appendonly.aof.${seq}.base.rdb`, "x"), { recursive: true });
   peer.submit("SET", "other", "x".repeat(9000));
-  await eventually(() => node.aof.waitingBytes === 0, 5000);
+  await eventually(() => node.aof.waitingBytes === 0);
   for (let failures = 1; failures <= 3; failures++) {
     node.aof.tick();
     await waitForRewrite(node);
@@ -193,7 +193,7 @@ test("enabling AOF after a start without it continues the file sequence and dele
   expect(peer.ask("CONFIG", "SET", "appendonly", "yes")).toContain("+OK");
   await waitForRewrite(node);
   const files = ["appendonly.aof.2.base.rdb", "appendonly.aof.2.incr.aof", "appendonly.aof.manifest"];
-  await eventually(() => expect(names(node)).toEqual(files) === undefined, 5000);
+  await eventually(() => expect(names(node)).toEqual(files) === undefined);
 });
 
 test("an invalid manifest is not overwritten", () => {
@@ -287,7 +287,7 @@ test("after CONFIG SET dir, the manifest in the new directory is read before fil
   expect(peer.ask("CONFIG", "SET", "appendonly", "yes")).toBe("+OK\r\n");
   await waitForRewrite(node);
   const files = ["appendonly.aof.2.base.rdb", "appendonly.aof.2.incr.aof", "appendonly.aof.manifest"];
-  await eventually(() => expect(names(other)).toEqual(files) === undefined, 5000);
+  await eventually(() => expect(names(other)).toEqual(files) === undefined);
 });
 
 test("CONFIG SET dir is rejected while AOF is enabled", () => {

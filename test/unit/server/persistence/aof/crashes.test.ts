@@ -69,7 +69,7 @@ class Scenario {
       await eventually(() => {
         this.node.aof.tick();
         return this.node.aof.waitingBytes === 0 && !this.node.aof.writer.isSyncing;
-      }, 30_000);
+      });
     },
     save: (): void => {
       this.#ask("SAVE");
@@ -89,7 +89,7 @@ class Scenario {
       if (!this.node.aof.isRewriting) this.#ask("BGREWRITEAOF");
     },
     done: async (): Promise<void> => {
-      await eventually(() => !this.node.aof.isRewriting, 30_000);
+      await eventually(() => !this.node.aof.isRewriting);
       expect(this.node.aof.rewriter.lastSucceeded).toBe(true);
     },
     end: (): void => {

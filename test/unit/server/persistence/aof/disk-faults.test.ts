@@ -33,7 +33,7 @@ test("a new base file is kept if the manifest that lists it was renamed but coul
   const node = start(tempDir(scope));
   new Peer(node).chunk("SET a 1\r\nBGREWRITEAOF\r\n");
   const { fsyncSync } = failingDirectorySync("EIO");
-  await withFs({ fsyncSync: fsyncSync! }, () => eventually(() => !node.aof.isRewriting, 5000).then(() => {}));
+  await withFs({ fsyncSync: fsyncSync! }, () => eventually(() => !node.aof.isRewriting).then(() => {}));
   expect(node.aof.rewriter.lastSucceeded).toBe(false);
   node.stop();
   expect(new Peer(start(node.directory)).ask("GET", "a")).toBe("$1\r\n1\r\n");

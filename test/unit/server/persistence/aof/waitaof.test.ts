@@ -45,7 +45,7 @@ test("WAITAOF waits until the client's own writes are synced, and does not force
   expect(writer.ask("WAITAOF", 1, 0, 0)).toBe("");
   expect(idle.ask("WAITAOF", 1, 0, 0)).toBe(found(1, 0));
   expect(idle.ask("BGREWRITEAOF")).toStartWith("+");
-  await eventually(() => writer.peek() !== "", 5000, "the rewrite syncs the file");
+  await eventually(() => writer.peek() !== "", "the rewrite syncs the file");
   expect(writer.takeOutput()).toBe(found(1, 0));
 });
 
@@ -54,7 +54,7 @@ test("WAITAOF returns the current counts on timeout and inside a transaction", a
   const [peer, other] = [new Peer(node), new Peer(node)];
   expect(peer.ask("SET", "a", "1")).toBe("+OK\r\n");
   peer.submit("WAITAOF", 1, 0, 1);
-  await eventually(() => peer.peek() !== "", 5000, "the timeout expires");
+  await eventually(() => peer.peek() !== "", "the timeout expires");
   expect(peer.takeOutput()).toBe(found(0, 0));
   other.chunk("SET b 1\r\nMULTI\r\nWAITAOF 1 3 0\r\n");
   expect(other.ask("EXEC")).toBe(`*1\r\n${found(0, 0)}`);
@@ -74,7 +74,7 @@ test("WAITAOF counts a replica by its FACK offset, and ignores offsets beyond th
   const node = bareNode(scope);
   const [peer, replica] = [new Peer(node), new Peer(node)];
   replica.submit("PSYNC", "?", "-1");
-  await eventually(() => replica.peek().includes("REDIS"), 5000, "the RDB transfer starts");
+  await eventually(() => replica.peek().includes("REDIS"), "the RDB transfer starts");
   replica.submit("REPLCONF", "ACK", 0);
   peer.ask("SET", "a", "1");
   const { end } = node.backlog;
