@@ -65,7 +65,7 @@ function sendOperatorCommand(world: World, random: Random, node: SimNode, operat
 function setSlot(world: World, random: Random, { name }: SimNode, other: SimNode): void {
   const slot = random.pick(WATCHED_SLOTS);
   const to = random.pick(["importing", "migrating", "stable"] as const);
-  world.ask(
+  void world.ask(
     name,
     to === "stable" ? { type: "setSlot", slot, to } : { type: "setSlot", slot, to, node: other.id },
   );
@@ -74,7 +74,7 @@ function setSlot(world: World, random: Random, { name }: SimNode, other: SimNode
 /** Makes the replica `node` replicate `target`. Half of the time, kills `target` before the full sync. */
 function replicate(world: World, random: Random, node: SimNode, target: SimNode): void {
   if (!isReplica(node.machine.state.myself)) return;
-  world.ask(node.name, { type: "replicate", node: target.id });
+  void world.ask(node.name, { type: "replicate", node: target.id });
   if (random.chance(0.5)) world.crash(target.name);
 }
 

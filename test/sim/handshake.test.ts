@@ -95,7 +95,7 @@ describe.each([
     neverRepeatMeet(world, "m1");
     world.runUntil("agreed", 100);
     world.run(100);
-    world.ask("m0", { type: "forget", node: world.node("m1").id });
+    world.must("m0", { type: "forget", node: world.node("m1").id });
     world.run(5 * TIMEOUT_MS);
     expect(knows(world, "m0", "m1")).toBe(false);
   });
@@ -122,7 +122,7 @@ describe.each([
     world.meet("m0", "m1");
     world.runUntil("agreed", 100);
     world.run(5);
-    world.ask(name, type === "forget" ? { type, node: world.node(other).id } : { type, hard: false });
+    world.must(name, type === "forget" ? { type, node: world.node(other).id } : { type, hard: false });
     world.run(5 * TIMEOUT_MS);
     expect(knows(world, name, other)).toBe(false);
   });

@@ -30,7 +30,7 @@ function createUnjoined(
     const start = Math.round((i * SLOTS) / masters);
     const end = Math.round(((i + 1) * SLOTS) / masters) - 1;
     expect(world.ask(node.name, { type: "addSlots", ranges: [{ start, end }] })).toEqual({ status: "OK" });
-    if (withEpochs) world.ask(node.name, { type: "setConfigEpoch", epoch: i + 1 });
+    if (withEpochs) world.must(node.name, { type: "setConfigEpoch", epoch: i + 1 });
   }
   return world;
 }
@@ -80,7 +80,7 @@ describe("convergence after CLUSTER MEET", () => {
       world.run(150);
       for (const [i, node] of world.nodes.slice(1).entries()) {
         const { ip, port } = world.nodes[i]!;
-        world.ask(node.name, { type: "meet", ip, port, busPort: port + 10_000 });
+        world.must(node.name, { type: "meet", ip, port, busPort: port + 10_000 });
       }
       world.runUntil("agreed", 500);
     }
@@ -168,7 +168,7 @@ describe("CLUSTER FORGET", () => {
       for (const asked of world.nodes)
         for (const other of world.nodes) {
           if (asked === other) continue;
-          world.ask(asked.name, { type: "forget", node: other.id });
+          world.must(asked.name, { type: "forget", node: other.id });
           world.run(5000);
           expect([seed, asked.name, other.name, knows(world, asked.name, other.id)]).toEqual([
             seed,
@@ -185,12 +185,12 @@ describe("CLUSTER FORGET", () => {
       const world = new World({ seed, masters: 3 });
       const [asked, other] = seed % 2 === 0 ? (["m0", "m1"] as const) : (["m1", "m0"] as const);
       const idOf = (name: string): string => world.node(name).id;
-      world.ask(other, { type: "forget", node: idOf(asked) });
+      world.must(other, { type: "forget", node: idOf(asked) });
       world.run(1000);
       world.meet(other, asked);
       world.runUntil(() => knows(world, other, idOf(asked)), 1000);
       world.run(100);
-      world.ask(asked, { type: "forget", node: idOf(other) });
+      world.must(asked, { type: "forget", node: idOf(other) });
       world.run(5000);
       expect([seed, knows(world, asked, idOf(other))]).toEqual([seed, false]);
     }
@@ -202,7 +202,7 @@ describe("CLUSTER FORGET", () => {
     world.crash("s1");
     world.crash("m2");
     world.run(100);
-    world.ask("m0", { type: "forget", node: gone });
+    world.must("m0", { type: "forget", node: gone });
     world.run(10_000);
     world.restart("m2");
     world.runUntil(() => !knows(world, "m2", gone), 2000);
@@ -213,7 +213,7 @@ describe("CLUSTER FORGET", () => {
   test.each([1000, 5000])("does not undo a MEET sent %d ms later", (laterMs) => {
     const world = new World({ seed: 6, masters: 3, spares: 2 });
     const { id } = world.node("s1");
-    world.ask("m0", { type: "forget", node: id });
+    world.must("m0", { type: "forget", node: id });
     world.run(laterMs);
     world.meet("m1", "s1");
     world.run(50_000);
@@ -226,7 +226,7 @@ describe("CLUSTER FORGET", () => {
     const gone = world.node("m1").id;
     world.crash("m1");
     world.runUntil(() => hasFailed(world.node("m2").machine.state.nodes.get(gone)!), 10_000);
-    world.ask("m0", { type: "forget", node: gone });
+    world.must("m0", { type: "forget", node: gone });
     world.run(100);
     expect([knows(world, "m2", gone), knows(world, "r1", gone)]).toEqual([false, true]);
   });
@@ -234,7 +234,7 @@ describe("CLUSTER FORGET", () => {
   test("of a healthy master with slots applies only to the receiving node and expires after a minute", () => {
     const world = new World({ seed: 8, masters: 6 });
     const gone = world.node("m5").id;
-    world.ask("m0", { type: "forget", node: gone });
+    world.must("m0", { type: "forget", node: gone });
     world.run(50_000);
     expect(["m0", "m1", "m2", "m3", "m4"].filter((name) => !knows(world, name, gone))).toEqual(["m0"]);
     world.runUntil("agreed", 30_000);
@@ -245,7 +245,7 @@ describe("CLUSTER FORGET", () => {
     const gone = world.node("m3").id;
     world.crash("m3");
     world.run(10_000);
-    for (const name of ["m0", "m1", "m2"]) world.ask(name, { type: "forget", node: gone });
+    for (const name of ["m0", "m1", "m2"]) world.must(name, { type: "forget", node: gone });
     world.run(90_000);
     for (const name of ["m0", "m1", "m2"]) {
       expect(world.node(name).machine.state.nodes.has(gone)).toBe(false);
@@ -280,7 +280,7 @@ test("a MEET between nodes of two clusters merges the clusters", () => {
   world.run(150);
   const meet = (from: string, to: string): void => {
     const { ip, port } = world.node(to);
-    world.ask(from, { type: "meet", ip, port, busPort: port + 10_000 });
+    world.must(from, { type: "meet", ip, port, busPort: port + 10_000 });
   };
   for (const [from, to] of [
     ["m1", "m0"],
@@ -305,7 +305,7 @@ test("an unanswered MEET is repeated within a second, even with a long node time
 
 test("a MEET to an unreachable address times out", () => {
   const world = new World({ seed: 41, masters: 3 });
-  world.ask("m0", { type: "meet", ip: "10.9.9.9", port: 7000, busPort: 17_000 });
+  world.must("m0", { type: "meet", ip: "10.9.9.9", port: 7000, busPort: 17_000 });
   expect(world.node("m0").machine.state.nodes.size).toBe(4);
   world.run(5000);
   expect(world.node("m0").machine.state.nodes.size).toBe(3);

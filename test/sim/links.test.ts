@@ -81,7 +81,7 @@ test("no Pub/Sub message is lost while two connections are merged into one", () 
         const payload = `${name} ${n}`;
         wanted.get(other)!.push(payload);
         expect([...machine.state.peers()][0]!.linkUp).toBe(true);
-        world.ask(name, {
+        world.must(name, {
           type: "publish",
           shard: false,
           channel: bytesOf("news"),

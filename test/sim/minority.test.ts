@@ -14,7 +14,7 @@ function afterMissedFailovers(): World {
   for (const promoted of ["r0", "r1"]) {
     world.cut(promoted, "r2");
     world.cut("r2", promoted);
-    world.ask(promoted, { type: "failover", how: "normal" });
+    world.must(promoted, { type: "failover", how: "normal" });
     world.run(1500);
   }
   expect(world.node("r2").machine.state.size).toBe(3);
@@ -33,6 +33,6 @@ test("two of five masters cannot elect a replica that counts only three masters"
 
 test("three of five masters can elect a replica that counts only three masters", () => {
   const world = afterMissedFailovers();
-  world.ask("r2", { type: "failover", how: "normal" });
+  world.must("r2", { type: "failover", how: "normal" });
   world.runUntil(() => isMaster(world.node("r2").machine.state.myself), 2000);
 });

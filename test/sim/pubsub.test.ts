@@ -11,7 +11,7 @@ import { World } from "./world.ts";
 setDefaultTimeout(120_000);
 
 function publish(world: World, from: string, channel: string, payload: string): void {
-  world.ask(from, { type: "publish", shard: false, channel: bytesOf(channel), payload: bytesOf(payload) });
+  world.must(from, { type: "publish", shard: false, channel: bytesOf(channel), payload: bytesOf(payload) });
 }
 
 /**

@@ -76,7 +76,7 @@ describe("a returning node rejoins its own shard", () => {
   test("although the shard's master is a node that it never knew as a member", () => {
     for (const seed of SEEDS) {
       const world = afterFailover(seed);
-      world.ask("r1", { type: "replicate", node: world.node("r0").id });
+      world.must("r1", { type: "replicate", node: world.node("r0").id });
       world.run(1000);
       replace(world, "r0", "r1");
       expectRejoined(world, ["m0", "r3"], "r1");
@@ -88,8 +88,8 @@ describe("a returning node rejoins its own shard", () => {
       const world = afterFailover(seed);
       move(world, "m2", "r0", 16_383);
       const ranges = [{ start: 0, end: 5460 }];
-      for (const type of ["delSlots", "addSlots"] as const) world.ask("m1", { type, ranges });
-      world.ask("m1", { type: "bumpEpoch" });
+      for (const type of ["delSlots", "addSlots"] as const) world.must("m1", { type, ranges });
+      world.must("m1", { type: "bumpEpoch" });
       world.runUntil(() => world.ownerOf(0) === "m1", LIMIT_MS);
       expectRejoined(world, ["m0", "r3"], "r0");
     }
@@ -116,7 +116,7 @@ describe("replication offsets that do not reflect the data", () => {
     for (const name of ["m0", "r0", "r3"]) world.node(name).keys.set(SLOT, KEYS);
     world.crash("r0");
     world.node("r1").stuck = true;
-    world.ask("r1", { type: "replicate", node: world.node("m0").id });
+    world.must("r1", { type: "replicate", node: world.node("m0").id });
     world.run(1000);
     return world;
   }

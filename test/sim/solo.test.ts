@@ -15,15 +15,15 @@ function createUnjoined(masters: number, slotless: number, seed: number): World 
   for (let i = 0; i < masters; i++) {
     const start = Math.round((i * 16_384) / masters);
     const end = Math.round(((i + 1) * 16_384) / masters) - 1;
-    world.ask(`m${i}`, { type: "addSlots", ranges: [{ start, end }] });
-    world.ask(`m${i}`, { type: "setConfigEpoch", epoch: i + 1 });
+    world.must(`m${i}`, { type: "addSlots", ranges: [{ start, end }] });
+    world.must(`m${i}`, { type: "setConfigEpoch", epoch: i + 1 });
   }
   return world;
 }
 
 function meet(world: World, from: string, to: string): void {
   const { ip, port } = world.node(to);
-  world.ask(from, { type: "meet", ip, port, busPort: port + 10_000 });
+  world.must(from, { type: "meet", ip, port, busPort: port + 10_000 });
 }
 
 const importing = (world: World, name: string): (string | undefined)[] =>
@@ -34,7 +34,7 @@ test("a solo node serves every slot until its first cluster configuration comman
   const { machine } = world.node("m0");
   expect(machine.state.solo).toBe(true);
   expect(machine.serveHere.every((here) => here === 1)).toBe(true);
-  world.ask("m0", { type: "bumpEpoch" });
+  world.must("m0", { type: "bumpEpoch" });
   expect(machine.state.solo).toBe(false);
   expect(machine.serveHere.every((here) => here === 0)).toBe(true);
 });
@@ -69,7 +69,7 @@ describe("keys in slots that other nodes own", () => {
 
   test("an owner with epoch 0 keeps its slots too", () => {
     const world = new World({ seed: 4, masters: 2, joined: false });
-    world.ask("m0", { type: "addSlots", ranges: [{ start: 0, end: 16_383 }] });
+    world.must("m0", { type: "addSlots", ranges: [{ start: 0, end: 16_383 }] });
     world.node("m0").keys.set(5, 1);
     world.node("m1").keys.set(5, 1);
     meet(world, "m1", "m0");
@@ -99,7 +99,7 @@ test("when several nodes join with keys in the same slot, one node owns the slot
 test("keys loaded at startup make a node claim unassigned slots and import foreign slots", () => {
   const world = new World({ seed: 6, masters: 3 });
   const { slots } = world.node("m0").machine.state;
-  world.ask("m0", { type: "delSlots", ranges: [{ start: 5, end: 5 }] });
+  world.must("m0", { type: "delSlots", ranges: [{ start: 5, end: 5 }] });
   world.node("m0").keys.set(5, 1).set(16_383, 1);
   world.finishLoading("m0");
   expect(importing(world, "m0")).toEqual(["m2"]);

@@ -30,7 +30,7 @@ function expectWriteSurvives(world: World): void {
 test("a promoted replica keeps its slots when it was elected with its old master's unannounced epoch", () => {
   const world = new World({ seed: 1, masters: 3, replicas: 3 });
   world.run(1000);
-  world.ask("m0", { type: "bumpEpoch" });
+  world.must("m0", { type: "bumpEpoch" });
   failOverAndWrite(world);
   expect(epochOf(world.node("r0"))).toBe(epochOf(world.node("m0")));
   world.restart("m0");
@@ -40,9 +40,9 @@ test("a promoted replica keeps its slots when it was elected with its old master
 test("a restarted master does not outrank its promoted replica by resolving an epoch collision with another master", () => {
   const world = new World({ seed: 1, masters: 3, replicas: 3 });
   world.run(1000);
-  world.ask("m0", { type: "bumpEpoch" });
+  world.must("m0", { type: "bumpEpoch" });
   world.crash("m0", true);
-  world.ask("m1", { type: "bumpEpoch" });
+  world.must("m1", { type: "bumpEpoch" });
   failOverAndWrite(world);
   expect(epochOf(world.node("m1"))).toBe(epochOf(world.node("m0")));
   for (const name of ["m2", "r0", "r1", "r2"]) world.cut(name, "m0"); // m1's heartbeat arrives first

@@ -23,6 +23,7 @@ import type { WorldContext } from "./world-context.ts";
 import { Transcript } from "./transcript.ts";
 import { WatchedMachine } from "./watched-machine.ts";
 import { Network } from "./network.ts";
+import { checkAnswer } from "../support/unexpected.ts";
 
 const SLOT_COUNT = 16_384;
 const START_MS = 1_700_000_000_000;
@@ -186,10 +187,15 @@ export class World implements WorldContext {
     return saveError === undefined ? answer : saveFailedError(saveError);
   }
 
+  /** Like `ask`, but throws if the node refuses the request. */
+  must(name: string, request: ClusterRequest): Answer {
+    return checkAnswer(this.ask(name, request), request);
+  }
+
   /** Sends CLUSTER MEET to node `name`, with the address of node `to`. */
   meet(name: string, to: string): void {
     const { ip, port } = this.node(to);
-    this.ask(name, { type: "meet", ip, port, busPort: port + 10_000 });
+    this.must(name, { type: "meet", ip, port, busPort: port + 10_000 });
   }
 
   /** Makes all other nodes meet the first node, at the same virtual time. */

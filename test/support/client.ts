@@ -12,6 +12,7 @@ import {
   ReplyReader,
   type Value,
 } from "./resp.ts";
+import { checkReply } from "./unexpected.ts";
 
 export interface ConnectOptions {
   readonly host?: string;
@@ -77,7 +78,7 @@ export class Client {
     const client = new Client(socket);
     if (options.password !== undefined)
       await client.ok("AUTH", ...(username === undefined ? [] : [username]), options.password);
-    if (options.protocol === 3) await client.reply("HELLO", 3);
+    if (options.protocol === 3) await client.must("HELLO", 3);
     return client;
   }
 
@@ -174,6 +175,20 @@ export class Client {
     return plain(value);
   }
 
+  /** Like `ask`, but throws if the reply is an error or contains one. */
+  async must(...args: Argument[]): Promise<Plain> {
+    const { value } = await this.reply(...args);
+    checkReply(value, args);
+    return plain(value);
+  }
+
+  /** Like `pipeline`, but throws if a reply is an error or contains one. */
+  async mustAll(requests: readonly (readonly Argument[])[]): Promise<Reply[]> {
+    const replies = await this.pipeline(requests);
+    for (const [i, { value }] of replies.entries()) checkReply(value, requests[i]!);
+    return replies;
+  }
+
   /** Sends a request and returns the reply as a string. Throws if the reply is an error or not a string. */
   async text(...args: Argument[]): Promise<string> {
     const { value } = await this.reply(...args);
@@ -235,15 +250,21 @@ function isError(value: Value): boolean {
   return value.kind === "error" || value.kind === "bulkError";
 }
 
-/** Sends one request on a new connection and returns the reply as plain JavaScript values. */
-export async function ask(
-  { port }: { readonly port: number },
-  ...words: readonly string[]
-): Promise<unknown> {
+type Target = { readonly port: number };
+
+async function withClient<T>({ port }: Target, use: (client: Client) => Promise<T>): Promise<T> {
   const client = await Client.open(port);
   try {
-    return await client.ask(...words);
+    return await use(client);
   } finally {
     client.close();
   }
 }
+
+/** Sends one request on a new connection and returns the reply as plain JavaScript values. */
+export const ask = (target: Target, ...words: readonly string[]): Promise<unknown> =>
+  withClient(target, (client) => client.ask(...words));
+
+/** Like `ask`, but throws if the reply is an error or contains one. */
+export const must = (target: Target, ...words: readonly string[]): Promise<unknown> =>
+  withClient(target, (client) => client.must(...words));

@@ -5,8 +5,9 @@ import { Config } from "../../src/config/config.ts";
 import { applyLines } from "../../src/config/parse.ts";
 import { Node } from "../../src/server/node.ts";
 import type { Scope } from "./cleanup.ts";
-import { type Argument, encodeRequest } from "./resp.ts";
+import { type Argument, encodeRequest, ReplyReader } from "./resp.ts";
 import { tempDir } from "./temp.ts";
+import { checkReply } from "./unexpected.ts";
 
 /**
  * Creates a "bare" node, which does not listen on a port or run background tasks.
@@ -114,6 +115,16 @@ export class Peer {
     return this.chunk(encodeRequest(args));
   }
 
+  /** Like `ask`, but throws if the output contains an error reply. */
+  must(...args: readonly Argument[]): string {
+    return checkOutput(this.ask(...args), args);
+  }
+
+  /** Like `chunk`, but throws if the output contains an error reply. */
+  mustChunk(bytes: Uint8Array | string): string {
+    return checkOutput(this.chunk(bytes), [bytes]);
+  }
+
   /** Returns and clears the output received so far. */
   takeOutput(): string {
     const text = this.peek();
@@ -153,4 +164,13 @@ export class Peer {
   }
 
   keepAlive(): void {}
+}
+
+function checkOutput(output: string, request: readonly Argument[]): string {
+  if (!/^[-!]/m.test(output)) return output;
+  const reader = new ReplyReader();
+  reader.feed(Buffer.from(output, "latin1"));
+  for (let reply = reader.next(); reply !== undefined; reply = reader.next())
+    checkReply(reply.value, request);
+  return output;
 }

@@ -55,7 +55,7 @@ test("after the reply to QUIT, the client is not in CLIENT LIST even if it keeps
 test.each([2, 3])("DEBUG PROTOCOL returns every reply type in RESP%i", (protocol) =>
   same(async (server) => {
     const client = await server.connect();
-    await client.reply("HELLO", protocol);
+    await client.must("HELLO", protocol);
     const types = "string INTEGER double bignum null array set map attrib push verbatim true false nope";
     return send(client, ...types.split(" ").map((type) => ["DEBUG", "PROTOCOL", type]));
   }),
@@ -139,7 +139,7 @@ test("CLIENT LIST shows the last command even if it was rejected, queued or unkn
     const id = String(await client.ask("CLIENT", "ID"));
     const results: (string | undefined)[] = [];
     for (const line of ["NOSUCH", "GET", "CLIENT NOSUCH", "CLIENT", "MULTI", "SET a b", "NOSUCH", "EXEC"]) {
-      await client.ask(...line.split(" "));
+      void (await client.ask(...line.split(" ")));
       results.push(/ cmd=(\S+)/.exec(await other.text("CLIENT", "LIST", "ID", id))?.[1]);
     }
     return results;
@@ -199,7 +199,7 @@ test("CLIENT PAUSE ALL ends after its timeout", () =>
     const client = await server.connect();
     const since = performance.now(); // read the clock first: the reply to CLIENT PAUSE may be read late
     await client.ok("CLIENT", "PAUSE", "50");
-    await client.ask("PING");
+    await client.must("PING");
     return performance.now() - since >= 40;
   }));
 
@@ -228,12 +228,12 @@ test("the slow log truncates long requests and redacts passwords", () =>
     const client = await server.connect();
     await client.ok("CONFIG", "SET", "slowlog-log-slower-than", "0", "slowlog-max-len", "6");
     await client.ok("SLOWLOG", "RESET");
-    await client.ask("EXISTS", ...Array.from({ length: 40 }, (_, i) => `k${i}`));
+    await client.must("EXISTS", ...Array.from({ length: 40 }, (_, i) => `k${i}`));
     await client.ok("SET", "k", "x".repeat(200));
-    await client.ask("AUTH", "hidden");
+    expect(await client.ask("AUTH", "hidden")).toStartWith("-ERR AUTH");
     await client.ok("CONFIG", "SET", "masterauth", "hidden", "hz", "10");
     await client.ok("CLIENT", "SETNAME", "me");
-    await client.ask("GET", "k");
+    await client.must("GET", "k");
     const entries = await client.ask("SLOWLOG", "GET", "10");
     await client.ok("CONFIG", "SET", "slowlog-log-slower-than", "10000", "masterauth", "");
     if (!Array.isArray(entries)) throw new Error("SLOWLOG GET did not return an array");
@@ -250,9 +250,9 @@ test("a blocked command is added to the slow log when it is served, but not when
       / flags=b/.test(await client.text("CLIENT", "LIST", "ID", id));
     await eventually(isBlocked, "the client is blocked");
     await client.ok("SLOWLOG", "RESET");
-    await client.ask("RPUSH", "queue", "1");
+    await client.must("RPUSH", "queue", "1");
     await served;
-    await waiter.ask("BLPOP", "queue", "0.01");
+    await waiter.must("BLPOP", "queue", "0.01");
     const entries = await client.ask("SLOWLOG", "GET", "10");
     await client.ok("CONFIG", "SET", "slowlog-log-slower-than", "10000");
     if (!Array.isArray(entries)) throw new Error("SLOWLOG GET did not return an array");
@@ -302,8 +302,8 @@ test("LATENCY HISTOGRAM lists the commands that were called, with a separate ent
   same(async (server) => {
     const client = await server.connect({ protocol: 3 });
     await client.ok("CONFIG", "RESETSTAT");
-    await client.pipeline(Array.from({ length: 20 }, () => ["GET", "k"]));
-    await client.ask("CLIENT", "ID");
+    await client.mustAll(Array.from({ length: 20 }, () => ["GET", "k"]));
+    await client.must("CLIENT", "ID");
     const results = await client.ask(
       "LATENCY",
       "HISTOGRAM",

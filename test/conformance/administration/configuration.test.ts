@@ -281,7 +281,7 @@ test("a setting that is changed and then changed back has no lasting effect", as
     await set("min-replicas-to-write", "0");
     results.push(await client.ask("SET", "k", "v"));
     const listener = await server.connect();
-    await listener.reply("PSUBSCRIBE", "__key*");
+    await listener.must("PSUBSCRIBE", "__key*");
     await set("notify-keyspace-events", "KEA", "");
     results.push(await client.ask("SET", "k", "v"));
     await set("notify-keyspace-events", "KAn", "AK"); // CONFIG GET shows the same text for both values, but only "KAn" reports new keys

@@ -14,7 +14,7 @@ test("DEBUG replies as Redis does, apart from allocation sizes", async () => {
     const client = await server.connect();
     await client.ok("SET", "key", "x".repeat(100));
     await client.ok("SET", "number", "12");
-    await client.ask("RPUSH", "list", "a");
+    await client.must("RPUSH", "list", "a");
     const requests = [
       ["SDSLEN", "key"], ["SDSLEN", "number"], ["SDSLEN", "list"], ["SDSLEN", "nosuch"], ["SDSLEN"],
       ["REPLYBUFFER", "PEAK-RESET-TIME", "100"], ["REPLYBUFFER", "peak-reset-time", "never"],
@@ -52,7 +52,7 @@ test("watched keys and subscriptions count towards client memory", async () => {
   const grown = async (server: Server): Promise<boolean[]> => {
     // Connect one after the other: CLIENT LIST is in order of connection.
     const [client, listener] = [await server.connect(), await server.connect()];
-    await listener.ask("PING");
+    await listener.must("PING");
     const bytes = async (): Promise<number[]> =>
       [...(await client.text("CLIENT", "LIST")).matchAll(/tot-mem=(\d+)/g)].map(([, found]) => Number(found));
     const before = await bytes();
@@ -60,7 +60,7 @@ test("watched keys and subscriptions count towards client memory", async () => {
     // shrink a client's query and reply buffers at any time.
     const names = Array.from({ length: 4000 }, (_, i) => `name:${i}`);
     await client.ok("WATCH", ...names);
-    await listener.ask("SUBSCRIBE", ...names);
+    await listener.must("SUBSCRIBE", ...names);
     // Read the other confirmations, so that pending output does not count.
     for (let i = 1; i < names.length; i++) await listener.read();
     const after = await bytes();
@@ -87,12 +87,12 @@ test("DEBUG DROP-CLUSTER-PACKET-FILTER drops cluster bus packets of the given ty
     await eventually(async () => (await heartbeats()) > before + 1, "two more PINGs have arrived");
   };
   await untilMorePings();
-  await listener.ask("SUBSCRIBE", "news");
+  await listener.must("SUBSCRIBE", "news");
   const PUBLISH = 4;
   await client.ok("DEBUG", "DROP-CLUSTER-PACKET-FILTER", PUBLISH);
-  await publisher.ask("PUBLISH", "news", "lost");
+  await publisher.must("PUBLISH", "news", "lost");
   await untilMorePings();
   await client.ok("DEBUG", "DROP-CLUSTER-PACKET-FILTER", -1);
-  await publisher.ask("PUBLISH", "news", "heard");
+  await publisher.must("PUBLISH", "news", "heard");
   expect(plain((await listener.read()).value)).toEqual(["message", "news", "heard"]);
 }, 60_000);

@@ -276,14 +276,14 @@ describe("several blocked clients", () => {
       await group.connect("e", 3);
       await group.send("e", ...all("CLIENT TRACKING ON; LRANGE k 0 -1; LRANGE l 0 -1"));
       await group.block("a", words("BLMOVE k l LEFT LEFT 0"));
-      await group.pipeline("b", ...all("WATCH l; MULTI; PING"));
-      await group.pipeline("c", ...all("WATCH k; MULTI; PING"));
+      await group.exchange("b", ...all("WATCH l; MULTI; PING"));
+      await group.exchange("c", ...all("WATCH k; MULTI; PING"));
       await group.send("d", words("RPUSH k 1"));
-      await group.pipeline("b", ["EXEC"]);
-      await group.pipeline("c", ["EXEC"]);
+      await group.exchange("b", ["EXEC"]);
+      await group.exchange("c", ["EXEC"]);
       await group.send("e", ...all("LRANGE l 0 -1"));
       await group.block("a", words("BLPOP k 0"));
-      await group.pipeline("b", ...all("WATCH k; MULTI; RPUSH k 1; PING; EXEC"));
+      await group.exchange("b", ...all("WATCH k; MULTI; RPUSH k 1; PING; EXEC"));
     }));
 
   test("serving a blocked client publishes keyspace notifications", () =>
@@ -327,9 +327,9 @@ describe("blocked clients and changes of the server's state", () => {
   test("a list that expires before the end of the transaction that created it does not serve a client", () =>
     same(async (group) => {
       await group.block("a", ["BLPOP", "l", "0"]);
-      await group.pipeline("b", ...all("MULTI; RPUSH l 1; PEXPIRE l 20; DEBUG SLEEP 0.05; EXEC"));
+      await group.exchange("b", ...all("MULTI; RPUSH l 1; PEXPIRE l 20; DEBUG SLEEP 0.05; EXEC"));
       await group.recordMatch(["CLIENT", "LIST", "ID", "$a"], /(flags=\S+)/);
-      await group.pipeline("b", ...all("EXISTS l; RPUSH l 2"));
+      await group.exchange("b", ...all("EXISTS l; RPUSH l 2"));
       await group.untilBlockedCount();
     }));
 

@@ -84,12 +84,12 @@ async function makeMixed(): Promise<{ redisPorts: number[]; ours: BusNode[] }> {
   }
   for (const [i, node] of ours.slice(0, 2).entries()) {
     const start = 6000 + i * 5000;
-    node.ask({ type: "addSlots", ranges: [{ start, end: i === 1 ? 16_383 : start + 4999 }] });
-    node.ask({ type: "setConfigEpoch", epoch: i + 4 });
+    node.must({ type: "addSlots", ranges: [{ start, end: i === 1 ? 16_383 : start + 4999 }] });
+    node.must({ type: "setConfigEpoch", epoch: i + 4 });
   }
   for (const port of redisPorts.slice(1)) await cli(port, "cluster", "meet", "127.0.0.1", `${redisPorts[0]}`);
   for (const node of ours)
-    node.ask({ type: "meet", ip: "127.0.0.1", port: redisPorts[0]!, busPort: redisPorts[0]! + 10_000 });
+    node.must({ type: "meet", ip: "127.0.0.1", port: redisPorts[0]!, busPort: redisPorts[0]! + 10_000 });
   await untilAgreed(redisPorts, ours, 6);
   return { redisPorts, ours };
 }
@@ -117,9 +117,9 @@ test("three Redis nodes and three slotmesh nodes converge on one view, including
   expect(first!.ask({ type: "setSlot", slot: 6000, to: "node", node: target })).toEqual({ status: "OK" });
   await untilAgreed(redisPorts, ours, 6);
   expect(second!.machine.state.slots.owner(6000)?.id).toBe(target);
-  first!.ask({ type: "setSlot", slot: 6000, to: "importing", node: target });
+  first!.must({ type: "setSlot", slot: 6000, to: "importing", node: target });
   await cli(redisPorts[1]!, "cluster", "setslot", "6000", "migrating", source);
-  first!.ask({ type: "setSlot", slot: 6000, to: "node", node: source });
+  first!.must({ type: "setSlot", slot: 6000, to: "node", node: source });
   await cli(redisPorts[1]!, "cluster", "setslot", "6000", "node", source);
   await untilAgreed(redisPorts, ours, 6);
   expect(second!.machine.state.slots.owner(6000)?.id).toBe(source);
@@ -152,7 +152,7 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
   // A slotmesh node replicates a Redis master, which is then killed. Two Redis masters and two slotmesh
   // masters can vote.
   const dying = await cli(redisPorts[0]!, "cluster", "myid");
-  third!.ask({ type: "replicate", node: dying });
+  third!.must({ type: "replicate", node: dying });
   await untilAgreed(redisPorts, ours, 6);
   await servers.get(redisPorts[0]!)!.stop("SIGKILL");
   await eventually(() => third!.machine.state.slots.owner(0)?.id === idOf(third));
@@ -164,7 +164,7 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
   const votes = await Promise.all(left.map((port) => cli(port, "cluster", "info")));
   expect(votes.join()).toMatch(/auth-ack_sent:[1-9]/);
   for (const port of left) await cli(port, "cluster", "forget", dying);
-  for (const node of ours) node.ask({ type: "forget", node: dying });
+  for (const node of ours) node.must({ type: "forget", node: dying });
 
   // A Redis node replicates a slotmesh master, which is then stopped.
   const fresh = await startRedisNode();
@@ -182,7 +182,7 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
 test("Redis ignores the PING extension with which slotmesh offers its compact packet format once per link", async () => {
   const port = await startRedisNode();
   const node = await startBus();
-  node.ask({ type: "meet", ip: "127.0.0.1", port, busPort: port + 10_000 });
+  node.must({ type: "meet", ip: "127.0.0.1", port, busPort: port + 10_000 });
   await untilAgreed([port], [node], 2);
 
   // Redis parses a packet's extensions only if it knows the sender, which it did not during the handshake.

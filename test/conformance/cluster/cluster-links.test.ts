@@ -41,7 +41,7 @@ test.each([
     const client = await sender.connect();
     peer.child.kill("SIGSTOP");
     const publish = async (): Promise<void> => {
-      await client.ask("PUBLISH", "news", MESSAGE);
+      await client.must("PUBLISH", "news", MESSAGE);
     };
 
     // Without a limit, the send buffer keeps growing, and CLUSTER LINKS reports its size.
@@ -74,8 +74,8 @@ test("the send buffer limit is checked after each message that a transaction pub
   const client = await sender.connect();
   peer.child.kill("SIGSTOP");
   await client.ok("MULTI");
-  for (let i = 0; i < 40; i++) await client.ask("PUBLISH", "channel", MESSAGE); // more data than the kernel's socket buffers can take
-  await client.ask("EXEC");
+  for (let i = 0; i < 40; i++) await client.must("PUBLISH", "channel", MESSAGE); // more data than the kernel's socket buffers can take
+  await client.must("EXEC");
   const closing = /Freeing cluster link \((\d+) bytes queued\)/;
   await eventually(() => closing.test(sender.child.output), "the link was closed");
   const [, bytes] = closing.exec(sender.child.output)!;

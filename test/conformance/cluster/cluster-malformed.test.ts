@@ -96,7 +96,7 @@ test("random CLUSTER requests are accepted or rejected as in Redis, with the sam
       // An accepted MEET adds a node, which would make later replies depend on timing. Reset to remove that
       // node.
       if (isMeet(words) && replies[0]!.startsWith("+OK")) {
-        for (const { client } of sides) await client.ask("CLUSTER", "RESET");
+        for (const { client } of sides) await client.must("CLUSTER", "RESET");
       }
     }
   });

@@ -75,7 +75,7 @@ class Target {
    * are ignored.
    */
   async fill(): Promise<void> {
-    for (let i = 0; i < 50; i++) await this.client.reply("SET", `own:${i}`, i);
+    for (let i = 0; i < 50; i++) void (await this.client.ask("SET", `own:${i}`, i));
   }
 
   async start(): Promise<void> {
@@ -166,7 +166,7 @@ function applyChanges(target: Target): void {
   const stream = streamTo(target.node);
   const peer = new Peer(source);
   for (const words of CHANGES.filter(isInImportedSlots)) {
-    peer.ask(...words);
+    peer.must(...words);
     importStaging.run(() => dispatcher.receive(stream, encodeRequest(words)));
   }
 }

@@ -89,9 +89,9 @@ test("COMMAND INFO looks up the new name and reports the original name", async (
 
 test("commands propagate under the name that the client used, and rewritten commands under the original name", async () => {
   const result = await same(async ({ client, next }) => {
-    await client.reply("SET", "a", "1");
-    await client.reply("evenmore", "a", "1");
-    await client.reply("dEl", "a", "b");
+    await client.must("SET", "a", "1");
+    await client.must("evenmore", "a", "1");
+    await client.must("dEl", "a", "b");
     return next();
   });
   expect(result).toContain("KEEPTTL");
@@ -102,7 +102,7 @@ test("MONITOR shows the name that the client used", async () => {
   await same(async ({ client }) => {
     const monitor = await servers[listeners.findIndex((listener) => listener.client === client)]!.connect();
     await monitor.ok("MONITOR");
-    await client.reply("Fetch", "a");
+    await client.must("Fetch", "a");
     const { raw: seen } = await monitor.read();
     return seen.toString("latin1").replace(/^.*\] /, "");
   });
@@ -118,9 +118,9 @@ test("a slotmesh replica applies its master's commands even if it renamed or dis
   const isUp = async (): Promise<boolean> =>
     (await replicaClient.text("INFO", "replication")).includes("master_link_status:up");
   await eventually(isUp, "the link is up");
-  await masterClient.reply("MULTI");
-  await masterClient.reply("SADD", "s", "x");
-  await masterClient.reply("EXEC");
+  await masterClient.must("MULTI");
+  await masterClient.must("SADD", "s", "x");
+  await masterClient.must("EXEC");
   await masterClient.ok("SET", "k", "v");
   await eventually(async () => (await replicaClient.ask("GET", "k")) === "v", "the replica has the key");
   expect(await replicaClient.ask("SCARD", "s")).toBe(1);

@@ -108,7 +108,7 @@ describe("a large value", () => {
       const { value: back } = await client.reply("GET", "big");
       if (back.kind !== "bulk") throw new Error(`expected a bulk reply to GET, got ${back.kind}`);
       expect(back.bytes.equals(big)).toBe(true);
-      await client.ask("DEL", "big");
+      await client.must("DEL", "big");
       client.close();
     }
   });

@@ -37,7 +37,7 @@ export class ClientGroup {
     const client = await this.server.connect();
     this.#ids.set(name, String(await client.ask("CLIENT", "ID")));
     this.#transcriptStarts.set(name, client.received.length);
-    if (protocol === 3) await client.reply("HELLO", "3");
+    if (protocol === 3) void (await client.reply("HELLO", "3"));
     this.clients.set(name, client);
   }
 
@@ -59,10 +59,10 @@ export class ClientGroup {
    * Sends requests in one write and waits for one reply to each. Use it inside MULTI, where the marker PING
    * of `send` would be queued.
    */
-  async pipeline(name: string, ...requests: readonly Words[]): Promise<void> {
+  async exchange(name: string, ...requests: readonly Words[]): Promise<void> {
     const client = this.#client(name);
     client.discardReplies();
-    await client.pipeline(this.#withClientIds(requests));
+    void (await client.pipeline(this.#withClientIds(requests))); // the transcript has the replies
   }
 
   /** Sends requests, the first of which blocks, and returns once the server reports the client as blocked. */

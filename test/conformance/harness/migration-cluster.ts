@@ -217,7 +217,7 @@ export class MigrationCluster {
    * recorded another owner.
    */
   async #reclaimSlot(slot: number): Promise<void> {
-    await this.link("a").pipeline([
+    await this.link("a").mustAll([
       ["MULTI"],
       ["CLUSTER", "DELSLOTS", slot],
       ["CLUSTER", "SETSLOT", slot, "IMPORTING", this.id("b")],

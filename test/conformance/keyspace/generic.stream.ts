@@ -129,7 +129,7 @@ function expiring(random: Random, mode: Mode): Probe {
       const waitResult = await untilTtlElapsed(client, name);
       const after = await client.reply(...access);
       const ttl = await client.reply("TTL", name);
-      await client.reply("DEL", name, `${name}2`);
+      await client.must("DEL", name, `${name}2`);
       return `${waitResult} ${after.raw.toString("latin1")} ${ttl.raw.toString("latin1")}`;
     },
   };

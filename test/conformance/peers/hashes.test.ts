@@ -41,7 +41,7 @@ describe.each([...PEERS])("payloads of %s", (peer) => {
     test.each([3, 600])("keeps the times of %d fields", async (count) => {
       const [theirs, ours] = [await pair.servers.theirs.connect(), await pair.servers.ours.connect()];
       const names = Array.from({ length: count }, (_, i) => `f${i}`);
-      await theirs.pipeline(
+      await theirs.mustAll(
         names.map((name, i) => [
           "HSETEX",
           count,
@@ -70,9 +70,9 @@ describe.skipIf(!hasPeer("redis"))("fields that have expired but are not deleted
     HSETEX e PX 1 FIELDS 2 x 3 y 4; HSETEX o PX 1 FIELDS 1 x 3; CONFIG RESETSTAT`);
 
   async function observe(client: Client, subscriber: Client, request: readonly string[]): Promise<unknown> {
-    await client.pipeline(SETUP);
+    await client.mustAll(SETUP);
     await eventually(async () => String(await client.ask("HKEYS", "o")) === "", "the fields expire");
-    await subscriber.reply("PSUBSCRIBE", "__keyevent*");
+    await subscriber.must("PSUBSCRIBE", "__keyevent*");
     const replies = await client.pipeline([request, ["DEBUG", "DIGEST"]]);
     const events: string[] = [];
     for (

@@ -56,7 +56,7 @@ describe.skipIf(!hasPeer("redis")).each(["no", "yes"])("cluster-enabled %s", (mo
 
   test.each([2, 3])("options and state changes in RESP%d", (protocol) =>
     seeded(async (random) => {
-      for (const client of [ours, redis]) await client.ask("HELLO", protocol);
+      for (const client of [ours, redis]) await client.must("HELLO", protocol);
       await compare("HOTKEYS", "HOTKEYS x", "HOTKEYS GET x", START, "HOTKEYS START");
       for (let i = 0; i < 300; i++) {
         const metrics = random.pick(random.chance(0.2) ? METRICS : ["metrics 1 cpu", "METRICS 2 NET CPU"]);

@@ -30,7 +30,7 @@ async function keepFieldsExpiring(client: Client): Promise<void> {
   for (const key of await keysOf(client)) {
     if ((await client.ask("OBJECT", "ENCODING", key)) !== "listpackex") continue;
     const [field] = (await namesFrom(client, "HKEYS", key)).toSorted(Buffer.compare);
-    await client.ask("HEXPIREAT", key, FAR_FUTURE_SECONDS, "NX", "FIELDS", 1, field!);
+    await client.must("HEXPIREAT", key, FAR_FUTURE_SECONDS, "NX", "FIELDS", 1, field!);
   }
 }
 
@@ -39,7 +39,7 @@ async function rebuildSets(client: Client): Promise<void> {
   for (const key of await keysOf(client)) {
     if ((await client.ask("TYPE", key)) !== "set") continue;
     const members = (await namesFrom(client, "SMEMBERS", key)).toSorted(Buffer.compare);
-    await client.pipeline([
+    await client.mustAll([
       ["DEL", key],
       ["SADD", key, ...members],
     ]);

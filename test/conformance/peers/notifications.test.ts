@@ -18,8 +18,8 @@ async function eventsOf(server: Server, requests: readonly Request[]): Promise<s
   const [writer, listener] = [await server.connect(), await server.connect()];
   await writer.ok("CONFIG", "SET", "notify-keyspace-events", "EAmn");
   await writer.ok("DEBUG", "SET-ACTIVE-EXPIRE", 0);
-  await listener.reply("PSUBSCRIBE", "*");
-  await writer.pipeline(requests.flatMap(({ args }) => [args, ["PUBLISH", END, ""]]));
+  await listener.must("PSUBSCRIBE", "*");
+  void (await writer.pipeline(requests.flatMap(({ args }) => [args, ["PUBLISH", END, ""]]))); // random requests may fail
   const lines: string[] = [];
   for (const { args } of requests) {
     const events: string[] = [];

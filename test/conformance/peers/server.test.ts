@@ -98,7 +98,7 @@ describe.skipIf(!hasPeer("valkey"))("Valkey 9.1", () => {
     await expectSameDialogue(pair.servers, { a: 2, b: 2, plain: 2 }, async (group) => {
       for (const name of ["a", "b"]) await send(group, name, "CLIENT CAPA redirect");
       await group.block("b", ["BLPOP", "list", "0"]);
-      await group.pipeline("a", ["MULTI"], ["GET", "k"]);
+      await group.exchange("a", ["MULTI"], ["GET", "k"]);
       await send(group, "plain", `REPLICAOF 127.0.0.1 ${silentMaster.port}; GET k; SET k v`);
       await send(
         group,

@@ -39,7 +39,7 @@ const FAR_FUTURE_AT_MS = 4_000_000_000_000;
 async function fill(client: Client, round: string): Promise<void> {
   const numbers = Array.from({ length: 700 }, (_, i) => `${round}${i}`);
   for (const database of [0, 3]) {
-    await client.pipeline([
+    await client.mustAll([
       ["SELECT", database],
       ["SET", `string${round}`, "\r\n*1\r\n\0\xff"],
       ["SET", `expires${round}`, "v", "PXAT", FAR_FUTURE_AT_MS],
@@ -104,7 +104,7 @@ describe("each server loads the AOF that the other wrote", () => {
     const client = await writer.connect();
     await fill(client, "a");
     await client.ok("SELECT", 0);
-    await client.reply("BGREWRITEAOF");
+    await client.must("BGREWRITEAOF");
     await untilRewritten(client);
     await fill(client, "b");
     for (const database of [3, 0]) {
@@ -374,7 +374,7 @@ describe("startup with damaged or altered AOF files", () => {
     const dir = tempDir(scope);
     const server = await redis({}, dir);
     const client = await server.connect();
-    await client.pipeline([
+    await client.mustAll([
       ["SET", "a", "1"],
       ["RPUSH", "l", 1, 2, 3],
       ["LPOP", "l"],

@@ -40,8 +40,8 @@ async function redisPayloads(redis: Client, random: Random): Promise<Buffer[]> {
       ["SET", "seed", words.join("")],
     ];
     for (const request of requests) {
-      await redis.reply("DEL", "seed");
-      await redis.reply(...request);
+      await redis.must("DEL", "seed");
+      await redis.must(...request);
       all.push(await dump(redis, "seed"));
     }
   }

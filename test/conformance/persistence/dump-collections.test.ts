@@ -131,8 +131,8 @@ describe("DUMP and RESTORE of collections work in both directions", () => {
         await seeded(async (random) => {
           for (let i = 0; i < repetitions(12, 120); i++) {
             const count = 1 + random.below(random.pick([3, 40, 140, 1200]));
-            await redis.reply("DEL", "key");
-            await redis.reply(...build(random, count));
+            await redis.must("DEL", "key");
+            await redis.must(...build(random, count));
             await restoreBothWays();
           }
         });
@@ -143,16 +143,16 @@ describe("DUMP and RESTORE of collections work in both directions", () => {
 
   test("DEBUG DIGEST of a keyspace with all these types is the same as in Redis", async () => {
     await seeded(async (random) => {
-      for (const client of [redis, subject]) await client.reply("FLUSHALL");
+      for (const client of [redis, subject]) await client.must("FLUSHALL");
       for (const [name, build] of Object.entries(BUILDERS)) {
-        await redis.reply("DEL", "key");
-        await redis.reply(...build(random, 50));
+        await redis.must("DEL", "key");
+        await redis.must(...build(random, 50));
         const payload = await bytesOf(redis, "DUMP", "key");
         for (const client of [redis, subject]) {
-          await client.reply("RESTORE", name, 0, payload);
-          await client.reply("RESTORE", `${name} that expires`, 1e6, payload);
-          await client.reply("SET", `text of ${name}`, name);
-          await client.reply("DEL", "key");
+          await client.must("RESTORE", name, 0, payload);
+          await client.must("RESTORE", `${name} that expires`, 1e6, payload);
+          await client.must("SET", `text of ${name}`, name);
+          await client.must("DEL", "key");
         }
       }
       const digest = await textOf(redis, "DEBUG", "DIGEST");

@@ -37,8 +37,8 @@ async function fill(client: Client): Promise<void> {
   for (const database of [0, 3, 15]) {
     await client.ok("SELECT", database);
     const values = ["", "x", "12", "-129", "70000", "2147483648", "ab".repeat(3000), "\r\n\0\xff", "0012"];
-    await client.pipeline(values.map((value, i) => ["SET", `value:${i}`, Buffer.from(value, "latin1")]));
-    await client.pipeline(values.map((value, i) => ["SET", `expires:${i}`, value, "PX", 1e9 + i]));
+    await client.mustAll(values.map((value, i) => ["SET", `value:${i}`, Buffer.from(value, "latin1")]));
+    await client.mustAll(values.map((value, i) => ["SET", `expires:${i}`, value, "PX", 1e9 + i]));
     await client.ok("SET", Buffer.from([0, 255, 13, 10]), "binary");
     await client.ok("SET", "k".repeat(20_000), "a long key");
     const many = Array.from({ length: repetitions(100, 500) }, (_, i) => [
@@ -46,7 +46,7 @@ async function fill(client: Client): Promise<void> {
       `many:${i}:${database}`,
       i * 7919,
     ]);
-    await client.pipeline(many);
+    await client.mustAll(many);
   }
 }
 
@@ -107,14 +107,14 @@ test("BGSAVE writes a point-in-time snapshot", async () => {
   const server = await slotmesh({}, tempDir(scope));
   const client = await server.connect();
   const keys = Array.from({ length: repetitions(6000, 30_000) }, (_, i) => i);
-  await client.pipeline(keys.map((key) => ["SET", `key:${key}`, "before".repeat(50)]));
+  await client.mustAll(keys.map((key) => ["SET", `key:${key}`, "before".repeat(50)]));
   // Send the writes in the same pipeline as BGSAVE, so that the first write runs before the snapshot has
   // saved any keys.
   const after = keys.flatMap((key): [string, ...string[]][] => {
     if (key % 3 === 0) return [["SET", `key:${key}`, "after"]];
     return key % 3 === 1 ? [["DEL", `key:${key}`]] : [["SET", `new:${key}`, "after"]];
   });
-  await client.pipeline([["BGSAVE"], ...after]);
+  await client.mustAll([["BGSAVE"], ...after]);
   await eventually(
     async () => (await client.text("INFO", "persistence")).includes("rdb_bgsave_in_progress:0"),
     "the background save finishes",
@@ -266,7 +266,7 @@ describe("an RDB file that cannot be loaded aborts startup and is left unchanged
   test("truncated file, wrong checksum, wrong signature or unknown version", async () => {
     const server = await redis({}, tempDir(scope));
     const client = await server.connect();
-    await client.pipeline(Array.from({ length: 50 }, (_, i) => ["SET", `key:${i}`, "value"]));
+    await client.mustAll(Array.from({ length: 50 }, (_, i) => ["SET", `key:${i}`, "value"]));
     await client.ok("SAVE");
     await server.stop();
     const path = join(server.dir, "dump.rdb");

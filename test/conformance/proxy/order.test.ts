@@ -38,7 +38,7 @@ async function whileFirstShardStopped(...actions: readonly (() => unknown)[]): P
   try {
     for (const action of actions) {
       await action();
-      await witness.ask("GET", keys[1]!);
+      await witness.must("GET", keys[1]!);
     }
   } finally {
     process.kill(pid, "SIGCONT");
@@ -54,7 +54,7 @@ test("a queued BLPOP does not pop an element after its client has disconnected",
   });
   const other = await proxy.connect();
   expect(await other.ask("GET", keys[0]!)).toBe("1"); // the stalled shard has replied by now
-  await direct.ask("RPUSH", `{${keys[1]}}list`, "precious");
+  await direct.must("RPUSH", `{${keys[1]}}list`, "precious");
   expect(await direct.ask("LLEN", `{${keys[1]}}list`)).toBe(1);
   const hasNoBlockedClient = async (): Promise<boolean> =>
     !(await direct.text("CLIENT", "LIST")).includes("cmd=blpop");
@@ -64,14 +64,14 @@ test("a queued BLPOP does not pop an element after its client has disconnected",
 test("a Pub/Sub message does not overtake earlier replies or the SUBSCRIBE confirmation", async () => {
   const channel = keys[1]!;
   const [early, late, publisher] = await Promise.all([proxy.connect(), proxy.connect(), proxy.connect()]);
-  await early.reply("SUBSCRIBE", channel);
+  await early.must("SUBSCRIBE", channel);
   const before = late.received.length;
   await whileFirstShardStopped(
     () => late.write(`GET ${keys[0]}\r\nSUBSCRIBE ${channel}\r\n`),
     () => publisher.reply("PUBLISH", channel, "hello"),
   );
   const received = (): string => printable(late.received.subarray(before));
-  while (!received().includes("hello")) await publisher.reply("PUBLISH", channel, "hello");
+  while (!received().includes("hello")) await publisher.must("PUBLISH", channel, "hello");
   expect(received()).toMatch(/^\$1\\r\\n1\\r\\n\*3\\r\\n\$9\\r\\nsubscribe/);
 });
 
@@ -132,9 +132,9 @@ test("a subscriber receives each message once after the proxy reconnects to its 
     shards[1]!.connect(),
   ]);
   const channel = `${keys[1]}`;
-  await listener.reply("SUBSCRIBE", channel);
-  await direct.ask("CLIENT", "KILL", "TYPE", "pubsub");
-  await other.reply("SUBSCRIBE", channel);
+  await listener.must("SUBSCRIBE", channel);
+  await direct.must("CLIENT", "KILL", "TYPE", "pubsub");
+  await other.must("SUBSCRIBE", channel);
   const isSubscribed = async (): Promise<boolean> => (await publisher.ask("PUBLISH", channel, "test")) === 1;
   await eventually(isSubscribed, "the proxy has exactly one subscription again");
   await Bun.sleep(200); // long enough for a duplicate connection to appear

@@ -65,7 +65,7 @@ test("SCAN returns all keys when slots migrate to a master that was already scan
   const [tag] = tagsFor([half]);
   const keys = [...KEYS, `{${tag}}key-a`, `{${tag}}key-b`];
   await client.ok("MSET", ...keys.flatMap((key) => [key, 1]));
-  await client.ask("SADD", `{${tag}}key-set`, 1);
+  await client.must("SADD", `{${tag}}key-set`, 1);
   const move = async (from: number, to: number): Promise<void> => {
     const ends = ["--cluster-from", nodes[from]!.id, "--cluster-to", nodes[to]!.id];
     const args = ["--cluster", "reshard", servers[0]!.address, ...ends, "--cluster-slots", 60];

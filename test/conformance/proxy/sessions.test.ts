@@ -196,7 +196,7 @@ test.each([2, 3] as const)("Pub/Sub replies and messages match redis-server, RES
       const before = listener.received.length;
       const received = (): string => printable(listener.received.subarray(before), 10_000);
       const publish = async (channel: string): Promise<void> => {
-        await publisher.reply("PUBLISH", channel, `to ${channel}`);
+        await publisher.must("PUBLISH", channel, `to ${channel}`);
         await eventually(() => received().includes(`to ${channel}`), "the message arrives");
       };
       const sendAndWaitFor = async (words: string, end: string): Promise<void> => {
@@ -232,7 +232,7 @@ test("CLIENT LIST filters clients, and CLIENT KILL disconnects them", async () =
     const mine = await id(me!, "me");
     const others = await id(other!, "other");
     const theirs = await id(listener!, "listener");
-    await listener!.reply("SUBSCRIBE", "channel");
+    await listener!.must("SUBSCRIBE", "channel");
     const names = async (...filter: readonly (string | number)[]): Promise<string[]> =>
       [...(await me!.text("CLIENT", "LIST", ...filter)).matchAll(/ name=(\w+) /g)].map(([, name]) => name!);
     expect(await names("ID", theirs, 99_999, mine)).toEqual(["listener", "me"]);

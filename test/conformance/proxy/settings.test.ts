@@ -50,7 +50,7 @@ test("clients and shards can use Unix sockets", async () => {
   await client.ok("MSET", ...KEYS.flatMap((key) => [key, 1]));
   const sizes = await Promise.all(shards.map(async (shard) => (await shard.connect()).ask("DBSIZE")));
   expect(sizes).not.toContain(0);
-  await listener.reply("SUBSCRIBE", "channel");
+  await listener.must("SUBSCRIBE", "channel");
   await eventually(
     async () => (await client.ask("PUBLISH", "channel", "message")) === 1,
     "the message reaches the subscriber",
@@ -107,7 +107,7 @@ test("channels of an ejected shard move to another shard", async () => {
   });
   const [listener, publisher] = await Promise.all([proxy.connect(), proxy.connect()]);
   const channels = KEYS.slice(0, 10);
-  for (const channel of channels) await listener.reply("SUBSCRIBE", channel);
+  for (const channel of channels) await listener.must("SUBSCRIBE", channel);
   const reached = (): Promise<unknown[]> =>
     Promise.all(channels.map((channel) => publisher.ask("PUBLISH", channel, "message")));
   expect(new Set(await reached())).toEqual(new Set([1]));
@@ -156,7 +156,7 @@ test.each(SOCKET_RUNTIMES)(
     // The proxy limits a client's unanswered requests, based on the average size of the client's earlier
     // replies. Request many small replies first. This raises the limit, so that the proxy forwards all 250
     // large GETs below at once.
-    for (let i = 0; i < 2; i++) await greedy.pipeline(Array.from({ length: 5000 }, () => ["GET", "small"]));
+    for (let i = 0; i < 2; i++) await greedy.mustAll(Array.from({ length: 5000 }, () => ["GET", "small"]));
     greedy.pause();
     greedy.write("GET large\r\n".repeat(250));
     await Promise.all([
@@ -313,7 +313,7 @@ test.skipIf(Bun.which("ss") === null)("connections to shards use TCP keepalive",
   const proxy = await startProxy(scope, { servers: serverLines([shard]) });
   const [client, listener] = await Promise.all([proxy.connect(), proxy.connect()]);
   await client.ok("SET", "key", 1);
-  await listener.reply("SUBSCRIBE", "channel");
+  await listener.must("SUBSCRIBE", "channel");
   const { output } = await run(["ss", "-tnoH", "state", "established", `dport = :${shard.port}`]);
   const lines = output.trim().split("\n");
   expect(lines).toHaveLength(2);

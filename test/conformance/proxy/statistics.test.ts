@@ -95,7 +95,7 @@ test.skipIf(!hasNutcracker)(
     const clients = await Promise.all(proxies.map(({ port }) => Client.open(port)));
     for (const client of clients) {
       for (const key of "abcdefgh") await client.ok("SET", key, 1);
-      await client.ask("MGET", ..."abcdefgh");
+      await client.must("MGET", ..."abcdefgh");
       client.finish();
       await client.closed;
     }
@@ -114,7 +114,7 @@ test.skipIf(!hasNutcracker)(
     await untilSameChanges("pool.shard-0.out_queue_bytes");
     process.kill(shards[0]!.child.pid, "SIGCONT");
     await Promise.all(pendingReplies.flat());
-    for (const shard of shards) await (await shard.connect()).ask("CLIENT", "KILL", "TYPE", "normal");
+    for (const shard of shards) await (await shard.connect()).must("CLIENT", "KILL", "TYPE", "normal");
     await untilSameChanges("pool.shard-0.server_eof 1");
     for (const client of waitingClients) client.close();
   },

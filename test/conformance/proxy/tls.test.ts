@@ -66,7 +66,7 @@ const untilLogged = (pool: InProcessProxy, pattern: RegExp): Promise<unknown> =>
 /** Uses a shared, a dedicated and a subscriber link. */
 async function expectLinksToWork(pool: InProcessProxy): Promise<void> {
   const [client, subscriber] = await Promise.all([pool.connect(), pool.connect()]);
-  await subscriber.ask("SUBSCRIBE", pool.port);
+  await subscriber.must("SUBSCRIBE", pool.port);
   expect(await client.ask("PUBLISH", pool.port, "x")).toBe(1);
   await client.ok("WATCH", "key");
 }
@@ -164,7 +164,7 @@ test("a failed handshake with a shard is logged and reported to the client", asy
     expect(pool.logText()).toMatch(reason);
   }
   await pool.reload({ servers: backend["servers"]! });
-  await client.ask("GET", "key");
+  expect(await client.ask("GET", "key")).toStartWith("-ERR shard one");
   expect(pool.logText()).toContain("requires 'redis_tls: true'");
   await pool.reload({ ...backend, redis_tls_server_name: "localhost" });
   await expectLinksToWork(pool);

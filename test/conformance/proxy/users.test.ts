@@ -111,14 +111,14 @@ test("no ACL subcommand reaches a shard", async () => {
   const client = await logIn("admin");
   expect(await client.ask("ACL", "HELP")).toContain("WHOAMI");
   expect(await client.ask("ACL", "SETUSER", "new")).toContain("only ACL WHOAMI");
-  await client.pipeline([["MULTI"], ["ACL", "LIST"], ["ACL", "WHOAMI"], ["EXEC"]]);
+  void (await client.pipeline([["MULTI"], ["ACL", "LIST"], ["ACL", "WHOAMI"], ["EXEC"]]));
   for (const shard of shards)
     expect(await (await shard.connect()).text("INFO", "commandstats")).not.toContain("cmdstat_acl");
 });
 
 test("HELLO authenticates, and CLIENT LIST and CLIENT KILL know the user", async () => {
   const [admin, client] = await Promise.all([logIn("admin"), pool.connect()]);
-  await client.reply("HELLO", 3, "AUTH", "reader", "pw");
+  await client.must("HELLO", 3, "AUTH", "reader", "pw");
   expect(await admin.text("CLIENT", "LIST")).toContain("user=reader resp=3");
   expect(await admin.ask("CLIENT", "KILL", "USER", "reader")).toBe(1);
   await client.untilClosed();
@@ -153,8 +153,8 @@ test("a reload affects only the clients that lose access", async () => {
     after("MULTI"),
     after("MULTI"),
   ]);
-  await aborted.ask("SET", "lost", 1);
-  await queued.ask("RPUSH", "kept", "x");
+  await aborted.must("SET", "lost", 1);
+  await queued.must("RPUSH", "kept", "x");
   const { set } = own.proxy.pools[0]!;
   await own.reload({ users: { app: "on >new ~kept &kept +@all", off: `${ALL} off`, default: ALL } });
   expect(own.proxy.pools[0]!.set).toBe(set);

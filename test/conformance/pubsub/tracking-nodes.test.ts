@@ -73,8 +73,8 @@ test("a node sends invalidations for the keys of a slot that it loses", async ()
   const [reader, listener] = [await loser.connect({ protocol: 3 }), await loser.connect({ protocol: 3 })];
   for (const key of ["{k}b", "{k}a", "stays"]) await old.ok("SET", key, "1");
   await reader.ok("CLIENT", "TRACKING", "ON");
-  await reader.ask("MGET", "{k}b", "{k}none");
-  await reader.ask("GET", "stays");
+  await reader.must("MGET", "{k}b", "{k}none");
+  await reader.must("GET", "stays");
   await listener.ok("CLIENT", "TRACKING", "ON", "BCAST");
   const slot = String(await old.ask("CLUSTER", "KEYSLOT", "{k}"));
   const [from, to] = [await old.text("CLUSTER", "MYID"), await fresh.text("CLUSTER", "MYID")];

@@ -254,9 +254,9 @@ describe("CLIENT TRACKING options", () => {
 test("exceeding tracking-table-max-keys sends an invalidation without a further request", async () => {
   for (const server of [pair.servers.theirs, pair.servers.ours]) {
     const [client, other] = [await server.connect(), await server.connect()];
-    await client.ask("HELLO", "3");
+    await client.must("HELLO", "3");
     await client.ok(...tracking("ON"));
-    await client.ask("MGET", "k", "l");
+    await client.must("MGET", "k", "l");
     await other.ok("CONFIG", "SET", "tracking-table-max-keys", "1");
     await eventually(() => client.received.includes("invalidate"), "an invalidation arrives");
     await other.ok("CONFIG", "SET", "tracking-table-max-keys", "1000000");
@@ -271,9 +271,9 @@ test("exceeding tracking-table-max-keys sends an invalidation before the next QU
   same({ me: 3, other: 2 }, async (group) => {
     group.mask(/(?<=invalidate\\r\\n\*1\\r\\n)\$\d\\r\\n(?:k|m|nope)/g, "<key>");
     await group.send("other", ["DEBUG", "PAUSE-CRON", "1"]);
-    await group.pipeline("me", tracking("ON"), ["MGET", "k", "m"], ["MULTI"]);
-    await group.pipeline("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
-    await group.pipeline("me", ["SET", "l", "1"], ["GET", "nope"], ["EXEC"]);
+    await group.exchange("me", tracking("ON"), ["MGET", "k", "m"], ["MULTI"]);
+    await group.exchange("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
+    await group.exchange("me", ["SET", "l", "1"], ["GET", "nope"], ["EXEC"]);
     await group.send(
       "other",
       ["CONFIG", "SET", "tracking-table-max-keys", "1000000"],

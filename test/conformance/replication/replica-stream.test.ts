@@ -83,10 +83,10 @@ test.each(scripts)("%s", async (script) => {
     for (const line of script.split("; ")) {
       const untilMs = Date.now() + SHORT_MS * 2;
       if (line === "~") await eventually(() => Date.now() > untilMs, "the short TTLs elapse");
-      else await client.reply(...line.split(" "));
+      else void (await client.ask(...line.split(" "))); // some scripts include a failing request
     }
     propagated.push(withoutTimes(await next()));
-    await client.reply("FLUSHALL");
+    await client.must("FLUSHALL");
     await next();
   }
   // RANDOMKEY deletes expired keys in random order.

@@ -50,11 +50,11 @@ describe.each(variants(servers, 1))("%s", (_name, start) => {
   test.each(variants(named, 1, 3, 5, 7))("%s", async (_title, { settings, hasData, rdbState }) => {
     const [master, replica] = [await start({ "repl-diskless-sync-delay": 0 }), await start({ save: "" })];
     const writes = await master.connect();
-    await writes.pipeline(Array.from({ length: KEYS }, (_, i) => ["SET", `key:${i}`, i]));
+    await writes.mustAll(Array.from({ length: KEYS }, (_, i) => ["SET", `key:${i}`, i]));
     const client = await replica.connect();
     await client.ok("SET", "old", 1);
     await client.ok("SAVE");
-    if (!hasData) await client.ask("DEL", "old");
+    if (!hasData) await client.must("DEL", "old");
     for (const [name, value] of Object.entries(settings)) {
       await client.ok("CONFIG", "SET", name, value);
       expect(await client.ask("CONFIG", "GET", name)).toEqual([name, value]);

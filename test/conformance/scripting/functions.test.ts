@@ -298,7 +298,7 @@ test("each server loads functions from the other's RDB and AOF files", async () 
       const client = await writer.connect();
       await client.text("FUNCTION", "LOAD", code);
       if ("appendonly" in flags) {
-        await client.ask("BGREWRITEAOF");
+        await client.must("BGREWRITEAOF");
         await eventually(async () => (await client.text("INFO")).includes("aof_rewrite_in_progress:0"));
         await client.text("FUNCTION", "LOAD", library(registerFunction("return 'later'", "g"), "other"));
       } else await client.ok("SAVE");

@@ -86,9 +86,9 @@ describe("script effects replication", () => {
   ])("%s", async (_, requests) => {
     const propagated: string[] = [];
     for (const { client, next } of listeners) {
-      for (const request of requests) await client.reply(...request);
+      for (const request of requests) void (await client.ask(...request)); // some scripts fail
       propagated.push(await next());
-      await client.reply("FLUSHALL");
+      await client.must("FLUSHALL");
       await next();
     }
     expect(propagated[1]!.split("\r\n")).toEqual(propagated[0]!.split("\r\n"));
@@ -102,10 +102,10 @@ const same = (dialogue: (group: ClientGroup) => Promise<void>): Promise<void> =>
 describe("script effects on clients", () => {
   test("a script runs inside a transaction, and its writes abort another client's WATCH", () =>
     same(async (group) => {
-      await group.pipeline("a", ["WATCH", "a"], ["MULTI"], ["GET", "a"]);
-      await group.pipeline("b", run(SETS));
-      await group.pipeline("a", ["EXEC"]);
-      await group.pipeline(
+      await group.exchange("a", ["WATCH", "a"], ["MULTI"], ["GET", "a"]);
+      await group.exchange("b", run(SETS));
+      await group.exchange("a", ["EXEC"]);
+      await group.exchange(
         "a",
         ["MULTI"],
         run("return redis.call('incr','a')"),
@@ -113,7 +113,7 @@ describe("script effects on clients", () => {
         ["GET", "a"],
         ["EXEC"],
       );
-      await group.pipeline(
+      await group.exchange(
         "a",
         ["MULTI"],
         run("return redis.call('select','3')"),
@@ -126,7 +126,7 @@ describe("script effects on clients", () => {
   test("blocked clients are served after the script ends", () =>
     same(async (group) => {
       await group.block("b", ["BLPOP", "queue", "0"]);
-      await group.pipeline("a", run("redis.call('rpush','queue',1,2) return redis.call('llen','queue')"), [
+      await group.exchange("a", run("redis.call('rpush','queue',1,2) return redis.call('llen','queue')"), [
         "LRANGE",
         "queue",
         "0",
@@ -137,31 +137,31 @@ describe("script effects on clients", () => {
 
   test("a script's writes emit keyspace notifications", () =>
     same(async (group) => {
-      await group.pipeline("c", ["CONFIG", "SET", "notify-keyspace-events", "KEA"]);
-      await group.pipeline("b", ["PSUBSCRIBE", "__key*"]);
-      await group.pipeline("a", run(`${SETS} redis.call('del','a') return redis.call('get','a')`));
+      await group.exchange("c", ["CONFIG", "SET", "notify-keyspace-events", "KEA"]);
+      await group.exchange("b", ["PSUBSCRIBE", "__key*"]);
+      await group.exchange("a", run(`${SETS} redis.call('del','a') return redis.call('get','a')`));
       await group.untilBlockedCount();
-      await group.pipeline("c", ["CONFIG", "SET", "notify-keyspace-events", ""]);
+      await group.exchange("c", ["CONFIG", "SET", "notify-keyspace-events", ""]);
     }));
 
   test("a script's reads are tracked and its writes send invalidations", () =>
     same(async (group) => {
-      await group.pipeline(
+      await group.exchange(
         "b",
         ["HELLO", "3"],
         ["CLIENT", "TRACKING", "ON"],
         run("return redis.call('get',KEYS[1])", "a"),
       );
-      await group.pipeline("a", run(SETS));
+      await group.exchange("a", run(SETS));
       await group.untilBlockedCount();
-      await group.pipeline("b", ["EVAL_RO", "return redis.call('get','b')", "1", "c"]);
-      await group.pipeline("a", run(SETS), run("redis.call('set','c',2)"));
+      await group.exchange("b", ["EVAL_RO", "return redis.call('get','b')", "1", "c"]);
+      await group.exchange("a", run(SETS), run("redis.call('set','c',2)"));
       await group.untilBlockedCount();
     }));
 
   test("SELECT and redis.setresp in a script do not affect the caller", () =>
     same(async (group) => {
-      await group.pipeline(
+      await group.exchange(
         "a",
         run("redis.setresp(3) redis.call('select',2) redis.call('set','x',1)"),
         ["GET", "x"],
@@ -178,14 +178,14 @@ describe("script effects on clients", () => {
       group.mask(/\$\d+\\r\\n127\.0\.0\.1:\d+/g, "<address>");
       await group.send("b", ["MONITOR"]);
       await group.send("c", ["CONFIG", "SET", "slowlog-log-slower-than", "0"], ["SLOWLOG", "RESET"]);
-      await group.pipeline(
+      await group.exchange(
         "a",
         ["CLIENT", "SETNAME", "caller"],
         run(SETS),
         ["MULTI"],
         run("redis.call('select', 1) redis.call('get', 'a')"),
       );
-      await group.pipeline(
+      await group.exchange(
         "a",
         ["EXEC"],
         run("redis.call('x')"),
@@ -200,8 +200,8 @@ describe("script effects on clients", () => {
 
   test("commandstats and errorstats count scripts and the commands that they call", () =>
     same(async (group) => {
-      await group.pipeline("c", ["CONFIG", "RESETSTAT"]);
-      await group.pipeline(
+      await group.exchange("c", ["CONFIG", "RESETSTAT"]);
+      await group.exchange(
         "a",
         run(SETS),
         run("return redis.pcall('incr','none','x')"),
@@ -227,7 +227,7 @@ describe("command durations", () => {
     // Retry, because a busy machine can deschedule the process while GET runs.
     const isTimedSeparately = async (): Promise<boolean> => {
       await client.ok("CONFIG", "RESETSTAT");
-      await client.ask("EVAL", `${work} redis.call('get', KEYS[1]) ${work}`, 1, "a");
+      await client.must("EVAL", `${work} redis.call('get', KEYS[1]) ${work}`, 1, "a");
       return (await usOf("get")) < (await usOf("eval")) / 4;
     };
     await eventually(isTimedSeparately, "GET takes less than a quarter of the script's time");

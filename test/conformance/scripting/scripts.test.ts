@@ -15,8 +15,8 @@ beforeAll(async () => {
   const subject = await startSubject(scope, { "cluster-enabled": "no" });
   for (const protocol of [2, 3]) {
     const pair = { redis: await redis.connect(), subject: await subject.connect() };
-    await pair.redis.reply("HELLO", protocol);
-    await pair.subject.reply("HELLO", protocol);
+    await pair.redis.must("HELLO", protocol);
+    await pair.subject.must("HELLO", protocol);
     clients.push(pair);
   }
 }, 60_000);

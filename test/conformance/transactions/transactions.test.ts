@@ -107,7 +107,7 @@ describe("one connection", () => {
         // requests that precede DEBUG SLEEP in a single write, so that a short TTL cannot expire between
         // these requests on a busy machine.
         for (const packet of lines.split(/; (?=DEBUG SLEEP)|(?<=SLEEP [\d.]+); /))
-          await group.pipeline("a", ...all(packet));
+          await group.exchange("a", ...all(packet));
         await group.send("a", ["RESET"], ["GET", "k"], ["DBSIZE"]);
       }),
     );
@@ -116,7 +116,7 @@ describe("one connection", () => {
   test("a transaction works when each request arrives in its own packet", () =>
     same(async (group) => {
       for (const line of all("MULTI; SET k 1; GET k; NOSUCH; EXEC; MULTI; GET k; EXEC"))
-        await group.pipeline("a", line);
+        await group.exchange("a", line);
     }));
 
   test("CLIENT REPLY works before and inside a transaction", () =>
@@ -136,7 +136,7 @@ describe("one connection", () => {
         const size = random.chance(0.1) ? random.below(20_000) : random.below(40);
         return random.chance(0.5) ? ["SET", `k${i % 50}`, "x".repeat(size)] : ["GET", `k${random.below(50)}`];
       });
-      await group.pipeline("a", ["MULTI"], ...queued, ["EXEC"]);
+      await group.exchange("a", ["MULTI"], ...queued, ["EXEC"]);
     }));
 });
 
@@ -144,47 +144,47 @@ describe("several connections", () => {
   test("another client's change to a watched key aborts EXEC", () =>
     same(async (group) => {
       for (const write of all("SET k 1; SET j 1; DEL j; DEL k; APPEND k x; FLUSHALL; PING; EXPIRE k -1")) {
-        await group.pipeline("a", ["WATCH", "k"], ["MULTI"], ["GET", "k"]);
-        await group.pipeline("b", ["WATCH", "j", "k"]);
-        await group.pipeline("c", write);
-        await group.pipeline("a", ["EXEC"]);
-        await group.pipeline("b", ["MULTI"], ["PING"], ["EXEC"]);
+        await group.exchange("a", ["WATCH", "k"], ["MULTI"], ["GET", "k"]);
+        await group.exchange("b", ["WATCH", "j", "k"]);
+        await group.exchange("c", write);
+        await group.exchange("a", ["EXEC"]);
+        await group.exchange("b", ["MULTI"], ["PING"], ["EXEC"]);
       }
     }));
 
   test("a transaction's writes abort other clients' transactions that watch the keys", () =>
     same(async (group) => {
-      await group.pipeline("a", ...all("WATCH k; MULTI; GET k"));
-      await group.pipeline("b", ...all("MULTI; SET j 1; EXEC"));
-      await group.pipeline("a", ["EXEC"]);
-      await group.pipeline("a", ...all("WATCH k; MULTI; GET k"));
-      await group.pipeline("b", ...all("MULTI; SET j 1; SET k 1; DEL k; EXEC"));
-      await group.pipeline("a", ["EXEC"]);
+      await group.exchange("a", ...all("WATCH k; MULTI; GET k"));
+      await group.exchange("b", ...all("MULTI; SET j 1; EXEC"));
+      await group.exchange("a", ["EXEC"]);
+      await group.exchange("a", ...all("WATCH k; MULTI; GET k"));
+      await group.exchange("b", ...all("MULTI; SET j 1; SET k 1; DEL k; EXEC"));
+      await group.exchange("a", ["EXEC"]);
     }));
 
   test("queued commands do not run before EXEC and are discarded on disconnect", () =>
     same(async (group) => {
-      await group.pipeline("a", ...all("MULTI; SET k 1"));
-      await group.pipeline("b", ...all("GET k"));
-      await group.pipeline("b", ...all("MULTI; SET l 1"));
+      await group.exchange("a", ...all("MULTI; SET k 1"));
+      await group.exchange("b", ...all("GET k"));
+      await group.exchange("b", ...all("MULTI; SET l 1"));
       await group.disconnect("b");
-      await group.pipeline("a", ...all("EXEC; GET l"));
+      await group.exchange("a", ...all("EXEC; GET l"));
     }));
 
   test("CLIENT LIST shows the transaction state, and CLIENT KILL closes a client in MULTI", () =>
     same(async (group) => {
-      await group.pipeline("a", ...all("MULTI; GET k; GET k"));
-      await group.pipeline("b", ...all("WATCH k; SET k 1"));
+      await group.exchange("a", ...all("MULTI; GET k; GET k"));
+      await group.exchange("b", ...all("WATCH k; SET k 1"));
       for (const name of ["a", "b"]) {
         await group.recordMatch(
           ["CLIENT", "LIST", "ID", `$${name}`],
           /(flags=\S+).*( multi=\S+).*( cmd=\S+)/,
         );
       }
-      await group.pipeline("b", ...all("CLIENT NO-EVICT ON; MULTI"));
+      await group.exchange("b", ...all("CLIENT NO-EVICT ON; MULTI"));
       await group.recordMatch(["CLIENT", "LIST", "ID", "$b"], /(flags=\S+).*( multi=\S+).*( cmd=\S+)/);
-      await group.pipeline("c", ["CLIENT", "KILL", "ID", "$b"]);
-      await group.pipeline("a", ["EXEC"]);
+      await group.exchange("c", ["CLIENT", "KILL", "ID", "$b"]);
+      await group.exchange("a", ["EXEC"]);
     }));
 });
 
@@ -197,7 +197,7 @@ test("CLIENT LIST reports the buffers of running, blocked and incomplete request
     await group.recordMatch(["CLIENT", "INFO"], BUFFERS);
     await group.block("a", ["BLPOP", "queue", "another", "0"], ["GET", "behind it"]);
     await group.recordMatch(["CLIENT", "LIST", "ID", "$a"], BUFFERS);
-    await group.pipeline("b", ["RPUSH", "queue", "1"]);
+    await group.exchange("b", ["RPUSH", "queue", "1"]);
     await group.untilBlockedCount();
     await group.sendSplit("b", ["SET", "there", "only half of it"], 30, () =>
       group.recordMatch(["CLIENT", "LIST", "ID", "$b"], BUFFERS),
@@ -207,31 +207,31 @@ test("CLIENT LIST reports the buffers of running, blocked and incomplete request
 describe("transactions are rejected", () => {
   test("over maxmemory, when queueing and at EXEC", () =>
     same(async (group) => {
-      await group.pipeline("b", ["SET", "big", "x".repeat(100_000)]);
+      await group.exchange("b", ["SET", "big", "x".repeat(100_000)]);
       await group.untilLazyFreed();
-      await group.pipeline("a", ...all("MULTI; SET k 1; GET k"));
-      await group.pipeline("b", ...all("CONFIG SET maxmemory 1"));
-      await group.pipeline("a", ["EXEC"]);
-      await group.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC"));
-      await group.pipeline("a", ...all("MULTI; GET k; DISCARD"));
-      await group.pipeline("b", ...all("CONFIG SET maxmemory 0"));
-      await group.pipeline("a", ...all("MULTI; GET k"));
-      await group.pipeline("b", ...all("CONFIG SET maxmemory 1"));
-      await group.pipeline("a", ["EXEC"]);
-      await group.pipeline("b", ...all("CONFIG SET maxmemory 0; GET k"));
+      await group.exchange("a", ...all("MULTI; SET k 1; GET k"));
+      await group.exchange("b", ...all("CONFIG SET maxmemory 1"));
+      await group.exchange("a", ["EXEC"]);
+      await group.exchange("a", ...all("MULTI; SET k 1; GET k; EXEC"));
+      await group.exchange("a", ...all("MULTI; GET k; DISCARD"));
+      await group.exchange("b", ...all("CONFIG SET maxmemory 0"));
+      await group.exchange("a", ...all("MULTI; GET k"));
+      await group.exchange("b", ...all("CONFIG SET maxmemory 1"));
+      await group.exchange("a", ["EXEC"]);
+      await group.exchange("b", ...all("CONFIG SET maxmemory 0; GET k"));
     }));
 
   test("on a replica, including writes queued before REPLICAOF", () =>
     same(async (group) => {
-      await group.pipeline("a", ...all("MULTI; SET k 1; GET k"));
-      await group.pipeline("b", ...all("MULTI; GET k"));
-      await group.pipeline("c", ...all("CONFIG SET replica-serve-stale-data yes; REPLICAOF 127.0.0.1 1"));
-      await group.pipeline("a", ["EXEC"]);
-      await group.pipeline("b", ["EXEC"]);
-      await group.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC"));
-      await group.pipeline("c", ...all("CONFIG SET replica-serve-stale-data no"));
-      await group.pipeline("a", ...all("MULTI; GET k; EXEC"));
-      await group.pipeline(
+      await group.exchange("a", ...all("MULTI; SET k 1; GET k"));
+      await group.exchange("b", ...all("MULTI; GET k"));
+      await group.exchange("c", ...all("CONFIG SET replica-serve-stale-data yes; REPLICAOF 127.0.0.1 1"));
+      await group.exchange("a", ["EXEC"]);
+      await group.exchange("b", ["EXEC"]);
+      await group.exchange("a", ...all("MULTI; SET k 1; GET k; EXEC"));
+      await group.exchange("c", ...all("CONFIG SET replica-serve-stale-data no"));
+      await group.exchange("a", ...all("MULTI; GET k; EXEC"));
+      await group.exchange(
         "c",
         ...all("MULTI; REPLICAOF NO ONE; CONFIG SET replica-serve-stale-data yes; EXEC"),
       );
@@ -239,27 +239,27 @@ describe("transactions are rejected", () => {
 
   test("before authentication", () =>
     same(async (group) => {
-      await group.pipeline("c", ...all("CONFIG SET requirepass secret"));
+      await group.exchange("c", ...all("CONFIG SET requirepass secret"));
       await group.connect("d", 2);
-      await group.pipeline("d", ...all("MULTI; GET k; EXEC; DISCARD; AUTH secret; MULTI; GET k; EXEC"));
-      await group.pipeline("c", ["CONFIG", "SET", "requirepass", ""]);
+      await group.exchange("d", ...all("MULTI; GET k; EXEC; DISCARD; AUTH secret; MULTI; GET k; EXEC"));
+      await group.exchange("c", ["CONFIG", "SET", "requirepass", ""]);
     }));
 
   test("with fewer replicas than min-replicas-to-write", () =>
     same(async (group) => {
-      await group.pipeline("a", ...all("MULTI; SET k 1"));
-      await group.pipeline("c", ...all("CONFIG SET min-replicas-to-write 1"));
-      await group.pipeline("a", ["EXEC"]);
-      await group.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC; GET k"));
-      await group.pipeline("c", ...all("CONFIG SET min-replicas-to-write 0"));
+      await group.exchange("a", ...all("MULTI; SET k 1"));
+      await group.exchange("c", ...all("CONFIG SET min-replicas-to-write 1"));
+      await group.exchange("a", ["EXEC"]);
+      await group.exchange("a", ...all("MULTI; SET k 1; GET k; EXEC; GET k"));
+      await group.exchange("c", ...all("CONFIG SET min-replicas-to-write 0"));
     }));
 });
 
 describe("observing a transaction", () => {
   test("commandstats and errorstats count its commands and errors", () =>
     same(async (group) => {
-      await group.pipeline("a", ["CONFIG", "RESETSTAT"]);
-      await group.pipeline(
+      await group.exchange("a", ["CONFIG", "RESETSTAT"]);
+      await group.exchange(
         "a",
         ...all("MULTI; SET k v; INCR k; GET k; EXEC; MULTI; GET; EXEC; WATCH k; SET k 1; MULTI; EXEC"),
       );
@@ -303,13 +303,13 @@ describe("observing a transaction", () => {
 describe("in a cluster", () => {
   test("keys in different slots fail with CROSSSLOT", () =>
     same(async (group) => {
-      await group.pipeline("a", ...all("MULTI; SET k 1; SET l 1; EXEC"));
-      await group.pipeline("a", ...all("MULTI; SET k 1; MGET k l; EXEC; EXEC"));
-      await group.pipeline(
+      await group.exchange("a", ...all("MULTI; SET k 1; SET l 1; EXEC"));
+      await group.exchange("a", ...all("MULTI; SET k 1; MGET k l; EXEC; EXEC"));
+      await group.exchange(
         "a",
         ...all("WATCH k l; WATCH k; WATCH l; SET {k}1 2; MULTI; SET {k}1 1; GET {k}1; EXEC"),
       );
-      await group.pipeline(
+      await group.exchange(
         "a",
         ...all("MULTI; SELECT 1; CLUSTER KEYSLOT k; CLUSTER COUNTKEYSINSLOT 12706; EXEC"),
       );
@@ -318,21 +318,21 @@ describe("in a cluster", () => {
   test("EXEC fails if the slot became unassigned after queueing, and slot commands work inside MULTI", () =>
     same(async (group) => {
       const id = "0123456789012345678901234567890123456789";
-      await group.pipeline("b", ...all("SET k 1; WATCH k"));
-      await group.pipeline("a", ...all("MULTI; GET k; GET {k}2"));
-      await group.pipeline("c", ...all("CONFIG SET cluster-require-full-coverage no"));
-      await group.pipeline("c", ...all(`CLUSTER SETSLOT 7629 IMPORTING ${id}; CLUSTER SETSLOT 7629 STABLE`));
-      await group.pipeline("c", ["CLUSTER", "DELSLOTS", "7629"]);
-      await group.pipeline("a", ["EXEC"]);
-      await group.pipeline("a", ...all("MULTI; GET k; EXEC; GET l"));
-      await group.pipeline("c", ["CLUSTER", "ADDSLOTS", "7629"]);
-      await group.pipeline("b", ...all("MULTI; PING; EXEC"));
-      await group.pipeline(
+      await group.exchange("b", ...all("SET k 1; WATCH k"));
+      await group.exchange("a", ...all("MULTI; GET k; GET {k}2"));
+      await group.exchange("c", ...all("CONFIG SET cluster-require-full-coverage no"));
+      await group.exchange("c", ...all(`CLUSTER SETSLOT 7629 IMPORTING ${id}; CLUSTER SETSLOT 7629 STABLE`));
+      await group.exchange("c", ["CLUSTER", "DELSLOTS", "7629"]);
+      await group.exchange("a", ["EXEC"]);
+      await group.exchange("a", ...all("MULTI; GET k; EXEC; GET l"));
+      await group.exchange("c", ["CLUSTER", "ADDSLOTS", "7629"]);
+      await group.exchange("b", ...all("MULTI; PING; EXEC"));
+      await group.exchange(
         "c",
         ...all(
           "MULTI; CLUSTER DELSLOTS 7629; CLUSTER ADDSLOTS 7629; CLUSTER BUMPEPOCH; CLUSTER SETSLOT 7629 STABLE; EXEC",
         ),
       );
-      await group.pipeline("c", ...all("CONFIG SET cluster-require-full-coverage yes"));
+      await group.exchange("c", ...all("CONFIG SET cluster-require-full-coverage yes"));
     }, clustered.servers));
 });

@@ -112,8 +112,8 @@ function pop(random: Random): Probe {
       const isRight = JSON.stringify([...popped, ...after].toSorted()) === JSON.stringify(before);
       const encoding = comparableEncoding(String(await client.ask("OBJECT", "ENCODING", name)), before);
       if (before.length > 0) {
-        await client.reply("DEL", name);
-        await client.reply("SADD", name, ...before.map((text) => Buffer.from(text, "latin1")));
+        await client.must("DEL", name);
+        await client.must("SADD", name, ...before.map((text) => Buffer.from(text, "latin1")));
       }
       return `${taken.kind} ${popped.length} ${isRight} ${String(encoding)} ${taken.kind === "error" ? reply.raw.toString() : ""}`;
     },

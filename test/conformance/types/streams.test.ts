@@ -24,10 +24,10 @@ test("lowering stream-node-max-bytes on an existing stream is safe, although it 
   const client = await (await startSlotmesh(scope)).connect();
   const value = "1234567890123456789012345678";
   await client.ok("CONFIG", "SET", "stream-node-max-bytes", 60);
-  await client.ask("XADD", "s", "1-1", "a", "b");
+  await client.must("XADD", "s", "1-1", "a", "b");
   await client.ok("CONFIG", "SET", "stream-node-max-bytes", 1);
-  await client.ask("XADD", "s", "2-1", "a", value);
-  await client.ask("XADD", "s", "3-1", "a", "c");
+  await client.must("XADD", "s", "2-1", "a", value);
+  await client.must("XADD", "s", "3-1", "a", "c");
   expect(await client.ask("XRANGE", "s", "-", "+")).toEqual([
     ["1-1", ["a", "b"]],
     ["2-1", ["a", value]],

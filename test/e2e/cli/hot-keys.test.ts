@@ -38,8 +38,8 @@ test("merges a master and its replica, stops on Ctrl-C, and reports an unreachab
 
   const child = spawn(scope, command(master, "--duration", "600", "--by", "net"));
   for (const client of [writer, reader]) await eventually(() => isTracking(client), "tracking starts");
-  await writer.ask("GET", "a");
-  await reader.ask("GET", Buffer.from("{b}\x1b\n\xff", "latin1"));
+  await writer.must("GET", "a");
+  await reader.must("GET", Buffer.from("{b}\x1b\n\xff", "latin1"));
   const { code, output } = await child.stop("SIGINT");
   expect(code).toBe(130);
   expect(output).toMatch(
@@ -64,7 +64,7 @@ async function checkStandalone(server: Server): Promise<void> {
     code: 0,
     stdout: "No key accesses were recorded.\n",
   });
-  await client.pipeline([START, ["GET", "a"], ["GET", "longer"]]);
+  await client.mustAll([START, ["GET", "a"], ["GET", "longer"]]);
   expect(await hotkeys(server)).toMatchObject(failure("another client is already tracking"));
   const { stdout } = await hotkeys(server, "--existing", "--json", "--by", "net", "--count", "1");
   expect(JSON.parse(stdout)).toMatchObject({
@@ -87,7 +87,7 @@ test("--by requests finds a cheap, frequent key among costly keys that are used 
   expect(String(await client.ask("HOTKEYS", "START", "METRICS", 3, "CPU", "NET", "x"))).toContain("<= 2");
   const child = spawn(scope, command(server, "--duration", "600", "--by", "requests", "--count", "1"));
   await eventually(() => isTracking(client), "tracking starts");
-  await client.pipeline([
+  await client.mustAll([
     ["GET", "hot"],
     ["MGET", "hot", "other"],
     ...Array.from({ length: 500 }, (_, i) => ["SET", `once:${i}`, "x".repeat(1000)]),
@@ -96,7 +96,7 @@ test("--by requests finds a cheap, frequent key among costly keys that are used 
   expect((await child.stop("SIGINT")).output).toMatch(/ requests\n +hot .* 3\n$/);
   expect((await hotkeys(server, "--existing", "--json")).stdout).not.toContain("requests");
 
-  await client.pipeline([START, ["GET", "a"]]);
+  await client.mustAll([START, ["GET", "a"]]);
   expect(await hotkeys(server, "--existing", "--by", "requests")).toMatchObject(
     failure("did not count requests"),
   );
@@ -114,7 +114,7 @@ test("does not stop a tracking that has replaced its own", async () => {
     "the start time is read",
   );
   // The pause gives the second tracking a different start time.
-  await client.pipeline([["HOTKEYS", "STOP"], ["DEBUG", "SLEEP", "0.005"], START]);
+  await client.mustAll([["HOTKEYS", "STOP"], ["DEBUG", "SLEEP", "0.005"], START]);
   abort.abort();
   expect((await result).failures).toEqual([{ node: "node", reason: expect.stringContaining("discarded") }]);
   expect(await isTracking(client)).toBe(true);

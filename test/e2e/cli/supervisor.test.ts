@@ -56,7 +56,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
       while (!ready.signal.aborted) {
         try {
           const client = await Client.open(port);
-          for (let i = 0; i < 20; i++) await client.ask("SET", `key${i}`, 1);
+          for (let i = 0; i < 20; i++) void (await client.ask("SET", `key${i}`, 1));
           client.close();
         } catch {
           await Bun.sleep(5); // the node is not listening yet

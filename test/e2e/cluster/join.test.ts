@@ -57,9 +57,9 @@ test("join forms a cluster from empty nodes, and a second join changes nothing",
 test("join completes a partly formed cluster", async () => {
   const servers = await startNodes(3);
   const opened = await connect(servers);
-  await opened[0]!.ask("CLUSTER", "SET-CONFIG-EPOCH", 1);
-  await opened[0]!.ask("CLUSTER", "ADDSLOTSRANGE", 0, 99, 200, 16383);
-  await opened[0]!.ask("CLUSTER", "MEET", "127.0.0.1", servers[1]!.port);
+  await opened[0]!.text("CLUSTER", "SET-CONFIG-EPOCH", 1);
+  await opened[0]!.text("CLUSTER", "ADDSLOTSRANGE", 0, 99, 200, 16383);
+  await opened[0]!.text("CLUSTER", "MEET", "127.0.0.1", servers[1]!.port);
   const haveMet = async (): Promise<boolean> => (await nodesOf(servers[1]!.port)).length === 2;
   await eventually(haveMet, "the two nodes know each other");
   const { view } = await join(opened, { masters: 1, replicas: 2, timeoutMs: TIMEOUT_MS });

@@ -53,7 +53,7 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
   test("a message published on any node is delivered once on every node", async () => {
     const listeners = await Promise.all(servers.map((server) => server.connect()));
     for (const [i, listener] of listeners.entries())
-      await (i % 2 === 0 ? listener.ask("SUBSCRIBE", "news") : listener.ask("PSUBSCRIBE", "n?ws"));
+      await (i % 2 === 0 ? listener.must("SUBSCRIBE", "news") : listener.must("PSUBSCRIBE", "n?ws"));
     const big = "x".repeat(100_000);
     for (const [n, server] of servers.entries()) {
       const publisher = await server.connect();
@@ -102,7 +102,7 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
       const [first, last] = source.slots[0]!.split("-").map(Number);
       const channel = await channelIn(first!, last!, serverOf(source.port));
       const listener = await serverOf(source.port).connect();
-      await listener.ask("SSUBSCRIBE", channel);
+      await listener.must("SSUBSCRIBE", channel);
       const slot = await (await serverOf(source.port).connect()).ask("CLUSTER", "KEYSLOT", channel);
       // Only an import raises the target's configEpoch. Otherwise a heartbeat that the source sends between
       // the two SETSLOT NODE commands can take the slot back, and then neither master claims it.
@@ -185,11 +185,11 @@ describe.each([
     }
     const listeners = await Promise.all([replica.connect(), last.connect()]);
     for (const listener of listeners) {
-      await listener.ask("SUBSCRIBE", "news");
-      await listener.ask("SSUBSCRIBE", "shard");
+      await listener.must("SUBSCRIBE", "news");
+      await listener.must("SSUBSCRIBE", "shard");
     }
     const publisher = await master.connect();
-    await publisher.pipeline([
+    await publisher.mustAll([
       ["PUBLISH", "news", "1"],
       ["SET", "k", "v"],
       ["MULTI"],
@@ -230,12 +230,12 @@ describe("one node", () => {
         await server.connect(),
         await server.connect(),
       ];
-      for (const client of [slow, quick]) await client.ask("SUBSCRIBE", "news");
+      for (const client of [slow, quick]) await client.must("SUBSCRIBE", "news");
       slow.pause();
       const text = "x".repeat(10_000);
       let sent = 0;
       const isDisconnected = async (): Promise<boolean> => {
-        for (let n = 0; n < 100; n++, sent++) await publisher.ask("PUBLISH", "news", text);
+        for (let n = 0; n < 100; n++, sent++) await publisher.must("PUBLISH", "news", text);
         return (await publisher.ask("PUBSUB", "NUMSUB", "news"))?.toString() === "news,1";
       };
       await eventually(isDisconnected, "the slow subscriber is disconnected");

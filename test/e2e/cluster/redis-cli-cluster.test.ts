@@ -373,7 +373,7 @@ const KEY_TYPES = ["text", "list", "set", "hash", "zset"];
 
 async function fillStandalone(twin: Twin, name: string, prefix: string): Promise<void> {
   const client = await twin.server(name).connect();
-  await client.pipeline([
+  await client.mustAll([
     ["SET", `${prefix}:text`, `the text of ${prefix}`, "EX", 1000],
     ["RPUSH", `${prefix}:list`, "1", "two", "3"],
     ["SADD", `${prefix}:set`, "1", "two", "3"],

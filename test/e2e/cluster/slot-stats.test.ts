@@ -54,7 +54,7 @@ test("a master and its replica report their shard's slots, and a migrated slot's
   expect(await statsOf(replica!, "ORDERBY", "network-bytes-in", "LIMIT", 1)).toEqual(figures(1, length, 0));
   // If a command is rewritten for propagation, the size of the rewritten command is counted.
   await master!.ok("CONFIG", "RESETSTAT");
-  await master!.ask("GETEX", `${TAG}key`, "EX", 100);
+  await master!.must("GETEX", `${TAG}key`, "EX", 100);
   const [[, stats]] = (await statsOf(master!, "SLOTSRANGE", 0, 0)) as [Row];
   const record = ["PEXPIREAT", `${TAG}key`, "1700000000000"].map((word) => `$${word.length}\r\n${word}\r\n`);
   expect(stats.at(-1)).toBe("$5\r\nvalue\r\n".length + 4 + record.join("").length);

@@ -60,7 +60,7 @@ async function whileStopped<T>(work: () => Promise<T>): Promise<T> {
 /** Returns true if `reply` has arrived after 20 PING round trips on another connection. */
 async function hasArrived(reply: Promise<unknown>): Promise<boolean> {
   const client = await master.connect();
-  for (let i = 0; i < 20; i++) await client.ask("PING");
+  for (let i = 0; i < 20; i++) await client.must("PING");
   return Promise.race([reply.then(() => true), Promise.resolve(false)]);
 }
 

@@ -79,7 +79,7 @@ describe("misbehaving clients", () => {
     const peer = flood(server.port, "CLIENT ID\r\n", Buffer.from("PING\r\n".repeat(1000)));
     peer.socket.on("data", () => (peer.received = peer.received.slice(0, 20)));
     await eventually(() => peer.sentBytes > 100_000, "the client has sent 100 KB");
-    await operator.ask("CLIENT", "KILL", "ID", peer.received.slice(1).split("\r\n")[0]!);
+    await operator.must("CLIENT", "KILL", "ID", peer.received.slice(1).split("\r\n")[0]!);
     await eventually(() => peer.isClosed, "the connection is closed");
   });
 
@@ -111,7 +111,7 @@ describe("misbehaving clients", () => {
     const message = Buffer.alloc(500, "m");
     const batch = Array.from({ length: 2000 }, () => ["PUBLISH", "c", message] as const);
     await eventually(async () => {
-      await publisher.pipeline(batch);
+      await publisher.mustAll(batch);
       return (await publisher.ask("PUBLISH", "c", "x")) === 0;
     }, "the subscriber is disconnected");
     expect(Number((await info(server.port, "clients"))["connected_clients"])).toBeLessThan(4);

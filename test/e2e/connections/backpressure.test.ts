@@ -46,7 +46,7 @@ function requestValues(client: Client, count: number): void {
 }
 
 async function storeValues(client: Client, count: number, length: number): Promise<void> {
-  await client.pipeline(indexes(count).map((i) => ["SET", keyOf(i), valueOf(i, length)]));
+  await client.mustAll(indexes(count).map((i) => ["SET", keyOf(i), valueOf(i, length)]));
 }
 
 test.each(SOCKET_RUNTIMES)(
@@ -55,7 +55,7 @@ test.each(SOCKET_RUNTIMES)(
     const flags = { "cluster-enabled": "no", "client-output-buffer-limit": "pubsub 0 0 0" };
     const server = await startSlotmesh(scope, flags, { runtime });
     const [subscriber, publisher] = [await server.connect(), await server.connect()];
-    await subscriber.reply("SUBSCRIBE", "news");
+    await subscriber.must("SUBSCRIBE", "news");
     subscriber.pause();
     const length = 100_000;
     const count = Math.ceil(QUEUED_BYTES / length);
@@ -103,7 +103,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("under %s", (runtime) => {
     const [client, observer] = [await proxy.connect(), await proxy.connect()];
     // The proxy allows a client more requests in flight if its replies have been small, so request many small
     // replies first.
-    await client.pipeline(indexes(2000).map((i) => ["GET", keyOf(i)]));
+    await client.mustAll(indexes(2000).map((i) => ["GET", keyOf(i)]));
     for (const shard of shards) shard.child.kill("SIGSTOP");
     // Size the value so that each request fills exactly one input chunk. The proxy then forwards the request
     // directly from its receive buffer.

@@ -63,8 +63,8 @@ async function replicate(master: Server, replica: Server, random: Random): Promi
     const push = random.chance(0.5)
       ? ["RPUSH", key(), `a${i}`, `b${i}`]
       : ["ZADD", `z${key()}`, String(i), `m${i}`, "1.5", `n${i}`];
-    if (random.chance(0.3)) await writer.pipeline([["MULTI"], push, ["RPUSH", key(), "x"], ["EXEC"]]);
-    else await writer.reply(...push);
+    if (random.chance(0.3)) await writer.mustAll([["MULTI"], push, ["RPUSH", key(), "x"], ["EXEC"]]);
+    else await writer.must(...push);
   }
   await Promise.all(last);
   await untilCaughtUp(writer, replicaClient);

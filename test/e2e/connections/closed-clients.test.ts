@@ -47,7 +47,7 @@ describe.each(variants(SETUPS, 0, 2))("under %s with SLOTMESH_POLLER=%s", (runti
     const [worker, producer] = [await connect[transport](), await server.connect()];
     const untilBlocked = (count: number) =>
       eventually(async () => (await producer.text("INFO")).includes(`\nblocked_clients:${count}`));
-    await producer.ask("DEL", "queue");
+    await producer.must("DEL", "queue");
     worker.write("BLPOP queue 0\r\n");
     await untilBlocked(1);
     return { child: server.child, worker, producer, untilBlocked };

@@ -53,7 +53,7 @@ describe.each(process.platform === "linux" ? ["always", "never"] : ["never"])(
       const values = [1, 4096, 16_383, 70_000, 5, 262_144, 3_000_000, 9].map((n) =>
         `<${n}>`.repeat(n).slice(0, n),
       );
-      await client.pipeline(values.map((value, i) => ["SET", `size:${i}`, value]));
+      await client.mustAll(values.map((value, i) => ["SET", `size:${i}`, value]));
       await untilCaughtUp(client, replicaClient);
       for (const reader of [client, replicaClient])
         for (const [i, value] of values.entries()) expect(await reader.ask("GET", `size:${i}`)).toBe(value);
@@ -65,8 +65,8 @@ describe.each(process.platform === "linux" ? ["always", "never"] : ["never"])(
       blocked.write(encodeRequest(["BLPOP", "queue", 0]));
       await eventually(async () => (await info(other, "blocked_clients")) === 1);
       blocked.write(encodeRequest(["ECHO", "mine"]));
-      await other.ask("ECHO", "overwrites the shared buffer");
-      await other.ask("RPUSH", "queue", "job");
+      await other.must("ECHO", "overwrites the shared buffer");
+      await other.must("RPUSH", "queue", "job");
       expect(String((await blocked.read()).raw)).toEndWith("job\r\n");
       expect(String((await blocked.read()).raw)).toBe("$4\r\nmine\r\n");
     });

@@ -87,7 +87,7 @@ for (const { kind, start, isInstalled } of KINDS)
       [["ZADD", "1.5", "v"], "1 member", ["v", "1.5"]],
       [["XADD", "1-1", "f", "v", "f", "w"], "1 message", ["1-1", "f: v, f: w"]],
     ])("previews the result of %j", async ([command, ...args], size, row) => {
-      await a.client.pipeline([
+      await a.client.mustAll([
         [command!, "b", ...args],
         ["EXPIRE", "b", 1000],
       ]);
@@ -105,7 +105,7 @@ for (const { kind, start, isInstalled } of KINDS)
       "limits rows and cells after %s",
       async (line) => {
         const texts = numbered("x".repeat(600), 101);
-        await a.client.pipeline(texts.map((text) => line.replace("#", text).split(" ").toSpliced(1, 0, "b")));
+        await a.client.mustAll(texts.map((text) => line.replace("#", text).split(" ").toSpliced(1, 0, "b")));
         const { rows, notice } = await preview("b");
         expect([rows.length, Math.max(...rows.flat().map(({ length }) => length))]).toEqual([100, 513]);
         expect(notice).toMatch(/^Showing .* 100 .* truncated/);
@@ -115,7 +115,7 @@ for (const { kind, start, isInstalled } of KINDS)
     test.each([["SET"], ["RPUSH"], ["HSET f"], ["SADD"], ["ZADD 1"], ["XADD * f"]])(
       "does not fetch a huge element after %s",
       async (line) => {
-        await a.client.ask(...line.split(" ").toSpliced(1, 0, "b"), HUGE);
+        await a.client.must(...line.split(" ").toSpliced(1, 0, "b"), HUGE);
         await a.client.ok("CONFIG", "RESETSTAT");
         expect(JSON.stringify(await preview("b"))).toMatch(/too large to show|first 4,096 bytes/);
         expect(Number((await info(a.server.port, "stats"))["total_net_output_bytes"])).toBeLessThan(10_000);
@@ -136,7 +136,7 @@ for (const { kind, start, isInstalled } of KINDS)
       const keys = numbered("key:", 4000);
       // Each master accepts its own keys, and redirects the others.
       for (const { client } of [a, b])
-        await client.pipeline([...keys.map((key) => ["SET", key, "v"]), ["SET", "key:7", HUGE]]);
+        void (await client.pipeline([...keys.map((key) => ["SET", key, "v"]), ["SET", "key:7", HUGE]]));
       const pages = await allPages((cursor) => scanKeys([a, b], "*", cursor));
       expect(new Set(pages.flatMap(({ items }) => items.map(({ key }) => key)))).toEqual(new Set(keys));
       expect(Math.max(...pages.map(({ items }) => items.length))).toBeLessThan(150);
@@ -148,7 +148,7 @@ for (const { kind, start, isInstalled } of KINDS)
     });
 
     test("follows MOVED and ASK", async () => {
-      await a.client.ask("HSET", "b", "f", "v");
+      await a.client.must("HSET", "b", "f", "v");
       const expected = { owner: "a", value: { rows: [["f", "v"]] }, failures: [] };
       expect(await describeClusterKey([{ ...b, slots: a.slots }, a], "b")).toMatchObject(expected);
       await b.client.ok("CLUSTER", "SETSLOT", SLOT, "IMPORTING", a.id);
@@ -178,7 +178,7 @@ for (const { kind, start, isInstalled } of KINDS)
 
     test("the slow log is bounded and escaped", async () => {
       await a.client.ok("CLIENT", "SETNAME", "app");
-      await a.client.pipeline(
+      await a.client.mustAll(
         Array.from({ length: 200 }, (_, i) => ["RPUSH", "b", i, ...numbered("\n".repeat(99), 20)]),
       );
       const { items } = await readSlowLog([a, b]);
@@ -210,7 +210,9 @@ for (const { kind, start, isInstalled } of KINDS)
       "COMMAND GETKEYS MIGRATE 127.0.0.1 PORT b 0 1000 AUTH #",
     ])("the slow log hides the password in %s", async (line) => {
       await a.client.ok("SLOWLOG", "RESET");
-      await a.client.ask(...line.replace("#", SECRET).replace("PORT", String(b.server.port)).split(" "));
+      void (await a.client.ask(
+        ...line.replace("#", SECRET).replace("PORT", String(b.server.port)).split(" "),
+      )); // a failed request is logged too
       const { items } = await readSlowLog([a]);
       expect(items[0]!.command).toEndWith("(redacted)");
       expect(JSON.stringify(items)).not.toContain(SECRET);

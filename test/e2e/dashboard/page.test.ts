@@ -120,7 +120,7 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     const clientName = '<img/src="x"/onerror=alert(1)>';
     const client = await Client.open(ports[0]!);
     scope.defer(() => client.close());
-    await client.pipeline([
+    await client.mustAll([
       ["SLOWLOG", "RESET"],
       ["CLIENT", "SETNAME", clientName],
       ["SET", MARKUP, MARKUP],
@@ -159,7 +159,7 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     scope.defer(() => client.close());
     await client.ok("HOTKEYS", "START", "METRICS", 3, "CPU", "NET", "REQUESTS");
     await client.ok("SET", "large", "x".repeat(100_000));
-    for (let i = 0; i < 3; i++) await client.ask("GET", "frequent");
+    for (let i = 0; i < 3; i++) await client.must("GET", "frequent");
     await openView("Keys");
     const firstRow = region("Hot keys").locator("tbody tr").first();
     for (const text of ["frequent", "3"]) await see(text, firstRow);

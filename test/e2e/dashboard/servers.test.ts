@@ -35,7 +35,7 @@ for (const [name, isInstalled, start] of SERVERS) {
     expect(await page.call("fault", { kind: "heal" }).catch(String)).toContain("403 only a dashboard");
 
     const usedSlots = async (by: "keys" | "load") => {
-      await client.ask("BITCOUNT", "key");
+      await client.must("BITCOUNT", "key");
       const slots = (await page.call("slots", { by })).values.flatMap((value, slot) => (value ? slot : []));
       return slots.length > 0 && slots;
     };
@@ -62,7 +62,7 @@ for (const [name, isInstalled, start] of SERVERS) {
 
     await client.ok("CONFIG", "SET", "rdb-key-save-delay", 60_000_000);
     const range = [12_000, 13_000];
-    if (name === "Redis 8") await (await target.connect()).ask("CLUSTER", "MIGRATION", "IMPORT", ...range);
+    if (name === "Redis 8") await (await target.connect()).must("CLUSTER", "MIGRATION", "IMPORT", ...range);
     else {
       await (await target.connect()).ok("CLIENT", "PAUSE", 60_000, "ALL");
       await client.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...range, "NODE", targetId);

@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "bun:test";
 import { startCluster } from "../../../src/embed/index.ts";
 import type { ClusterMember, ClusterOptions, EmbeddedCluster } from "../../../src/embed/index.ts";
 import { testUnderOtherRuntimes } from "../../support/embed/other-runtimes.ts";
-import { ask, Client } from "../../support/client.ts";
+import { ask, Client, must } from "../../support/client.ts";
 import { clusterInfo, info } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 
@@ -27,7 +27,7 @@ test("a partitioned master is failed over, and becomes a replica after heal()", 
   const cluster = await started();
   const master = cluster.ownerOf("key");
   const replica = cluster.replicaOf("key")!;
-  await ask(master, "SET", "key", "before");
+  await must(master, "SET", "key", "before");
   cluster.partition([master]);
   await eventually(
     async () => (await stateOf(master)) === "fail",

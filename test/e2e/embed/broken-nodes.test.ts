@@ -7,7 +7,7 @@ import { Cluster, Redis } from "ioredis";
 import { startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
 import type { BreakableNode, ClusterMember, EmbeddedCluster } from "../../../src/embed/index.ts";
 import { testUnderOtherRuntimes } from "../../support/embed/other-runtimes.ts";
-import { ask, Client } from "../../support/client.ts";
+import { ask, Client, must } from "../../support/client.ts";
 import { clusterInfo, untilAgreed } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { IS_LONG_RUN, longTest, repetitions } from "../../support/repetitions.ts";
@@ -91,15 +91,15 @@ test("a killed node keeps only its saved data, and a stopped node keeps all writ
   const [node] = cluster.nodes;
   const { id, slots } = node!;
   const isUp = async (): Promise<boolean> => (await clusterInfo(node!.port))["cluster_state"] === "ok";
-  await ask(node!, "SET", "key", "saved");
-  await ask(node!, "SAVE");
-  await ask(node!, "SET", "key", "not saved");
+  await must(node!, "SET", "key", "saved");
+  await must(node!, "SAVE");
+  await must(node!, "SET", "key", "not saved");
   await node!.kill();
   await node!.restart();
   expect([node!.id, node!.slots]).toEqual([id, slots]);
   await eventually(isUp, "the cluster is up");
   expect(await ask(node!, "GET", "key")).toBe("saved");
-  await ask(node!, "SET", "key", "told");
+  await must(node!, "SET", "key", "told");
   await node!.restart(); // a restart first shuts the node down cleanly, which saves the data
   await eventually(isUp, "the cluster is up");
   expect(await ask(node!, "GET", "key")).toBe("told");
@@ -126,7 +126,7 @@ test("a paused master is failed over, and becomes a replica when it resumes", as
   const answer = late.ask("SET", "key", "lost");
   expect(await untilNewOwner(cluster, "key", master)).toBe(replica);
   expect(master.role).toBe("master"); // the paused master has not learned about the failover yet
-  await ask(replica, "SET", "key", "after");
+  await must(replica, "SET", "key", "after");
   master.resume();
   await eventually(
     () => master.masterPort === replica.port,
@@ -163,7 +163,7 @@ describe("a server", () => {
   test("that cannot save its data still stops, and restart() rejects", async () => {
     const server = await started(startServer({ config: { save: [3600, 1] } }));
     mkdirSync(`${server.dir}/dump.rdb`);
-    await ask(server, "SET", "key", "value");
+    await must(server, "SET", "key", "value");
     await expect(server.restart()).rejects.toThrow(`the data in ${server.dir} could not be saved`);
     await expect(Client.open(server.port)).rejects.toThrow();
   });

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { mkdirSync } from "node:fs";
 import { type ClusterMember, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { ask } from "../../support/client.ts";
+import { ask, must } from "../../support/client.ts";
 import { tempDir } from "../../support/temp.ts";
 
 test("a shard keeps its keys with keepData, and loses them without", async () => {
@@ -21,7 +21,7 @@ test("a shard keeps its keys with keepData, and loses them without", async () =>
 
 test("a node that cannot save keeps running with its keys", async () => {
   await using server = await startServer();
-  await ask(server, "SET", "key", "value");
+  await must(server, "SET", "key", "value");
   mkdirSync(`${server.dir}/dump.rdb`);
   await expect(server.restart({ keepData: true })).rejects.toThrow("could not be saved");
   expect(await ask(server, "GET", "key")).toBe("value");
@@ -36,7 +36,7 @@ test("keepData is rejected when the keys are already lost", async () => {
 
 test("a killed node with persistence loads its files", async () => {
   await using server = await startServer({ config: { appendonly: true } });
-  await ask(server, "SET", "key", "value");
+  await must(server, "SET", "key", "value");
   await server.kill();
   await server.restart({ keepData: true });
   expect(await ask(server, "GET", "key")).toBe("value");
@@ -46,7 +46,7 @@ test("two servers in one directory keep their own keys", async () => {
   const dir = tempDir(fileScope());
   await using first = await startServer({ dir, config: { "cluster-config-file": "first.conf" } });
   await using second = await startServer({ dir, config: { "cluster-config-file": "second.conf" } });
-  for (const server of [first, second]) await ask(server, "SET", "port", String(server.port));
+  for (const server of [first, second]) await must(server, "SET", "port", String(server.port));
   for (const server of [first, second]) {
     await server.restart({ keepData: true });
     expect(await ask(server, "GET", "port")).toBe(String(server.port));
@@ -56,7 +56,7 @@ test("two servers in one directory keep their own keys", async () => {
 test("a paused master and a sentinel restart with keepData", async () => {
   await using set = await startSentinels({ sentinels: 1, replicas: 0 });
   const [master, sentinel] = [set.masters[0]!, set.sentinels[0]!];
-  await ask(master, "SET", "key", "value");
+  await must(master, "SET", "key", "value");
   master.pause();
   for (const node of [master, sentinel]) await node.restart({ keepData: true });
   expect([await ask(master, "GET", "key"), await ask(sentinel, "PING")]).toEqual(["value", "PONG"]);

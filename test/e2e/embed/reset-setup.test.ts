@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { type ClusterMember, startCluster } from "../../../src/embed/index.ts";
 import { fileScope, Scope } from "../../support/cleanup.ts";
-import { ask, Client } from "../../support/client.ts";
+import { ask, Client, must } from "../../support/client.ts";
 import { info } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Queues } from "../../support/libraries/queues.ts";
@@ -57,7 +57,7 @@ describe.each<[string, () => unknown]>([
   });
 
   test("with keepSetup keeps functions and deletes keys", async () => {
-    await ask(master, "FUNCTION", "LOAD", LIBRARY);
+    await must(master, "FUNCTION", "LOAD", LIBRARY);
     await cluster.fill(3);
     await change();
     await cluster.reset(KEEP);
@@ -73,7 +73,7 @@ test("keepSetup keeps settings, users, statistics and subscribers, and undoes fa
   const [client, subscriber] = [await connect(), await connect()];
   await client.ok("CONFIG", "SET", "notify-keyspace-events", "E$");
   await client.ok("ACL", "SETUSER", "app");
-  await subscriber.ask("SUBSCRIBE", "__keyevent@0__:set");
+  await subscriber.must("SUBSCRIBE", "__keyevent@0__:set");
   for (const node of [replica, master]) {
     await cluster.failover(node);
     await cluster.until("ok");
@@ -90,7 +90,7 @@ test("keepSetup keeps settings, users, statistics and subscribers, and undoes fa
 test("with keepSetup, blocked, watching and tracking clients see the same as after FLUSHALL", async () => {
   const [worker, reader, watcher] = [await connect(), await connect(), await connect()];
   await watcher.ok("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM");
-  await watcher.ask("HELLO", 3);
+  await watcher.must("HELLO", 3);
   await watcher.ok("CLIENT", "TRACKING", "ON");
   await watcher.ok("WATCH", "stream");
   await watcher.ok("MULTI");
@@ -101,13 +101,13 @@ test("with keepSetup, blocked, watching and tracking clients see the same as aft
   expect(await nextReply(reader)).toStartWith("-UNBLOCKED");
   expect(await nextReply(watcher)).toContain("invalidate");
   expect(await watcher.ask("EXEC")).toBeNull();
-  await ask(master, "RPUSH", "jobs", "first");
+  await must(master, "RPUSH", "jobs", "first");
   expect(await nextReply(worker)).toContain("first");
 });
 
 test("keepSetup keeps functions if FLUSHALL is renamed", async () => {
   await using own = await startCluster({ masters: 1, config: { "rename-command": ["FLUSHALL", ""] } });
-  await ask(own.nodes[0]!, "FUNCTION", "LOAD", LIBRARY);
+  await must(own.nodes[0]!, "FUNCTION", "LOAD", LIBRARY);
   await own.fill(3);
   await own.until("ok");
   await own.reset(KEEP);

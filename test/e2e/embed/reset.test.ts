@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readdirSync, writeFileSync } from "node:fs";
 import { type ClusterMember, type EmbeddedCluster, startCluster } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { ask, Client } from "../../support/client.ts";
+import { ask, Client, must } from "../../support/client.ts";
 import { info } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePortRun } from "../../support/ports.ts";
@@ -100,16 +100,16 @@ describe("a master with a replica", () => {
   });
 
   test("the slow log, statistics and DEBUG switches are reset", async () => {
-    await ask(master, "CONFIG", "SET", "slowlog-log-slower-than", "0", "latency-monitor-threshold", "1");
-    await ask(master, "DEBUG", "SLEEP", "0.005");
-    await ask(master, "DEBUG", "SET-ACTIVE-EXPIRE", "0");
-    await ask(master, "LPUSH", "key");
+    await must(master, "CONFIG", "SET", "slowlog-log-slower-than", "0", "latency-monitor-threshold", "1");
+    await must(master, "DEBUG", "SLEEP", "0.005");
+    await must(master, "DEBUG", "SET-ACTIVE-EXPIRE", "0");
+    expect(await ask(master, "LPUSH", "key")).toStartWith("-ERR wrong number");
     await cluster.reset();
     expect(await info(master.port, "commandstats")).not.toHaveProperty("cmdstat_debug");
     expect(await info(master.port, "errorstats")).toEqual({});
     expect(JSON.stringify(await ask(master, "SLOWLOG", "GET"))).not.toContain("DEBUG");
     expect(await ask(master, "LATENCY", "LATEST")).toEqual([]);
-    await ask(master, "SET", "key", "value", "PX", "1");
+    await must(master, "SET", "key", "value", "PX", "1");
     await eventually(async () => (await ask(master, "DBSIZE")) === 0);
   });
 
@@ -117,13 +117,13 @@ describe("a master with a replica", () => {
   // libraries reconnect and send the command again.
   test.each([false, true])("blocked commands time out (nodes restart: %p)", async (isRestarted) => {
     const client = await connect(master);
-    await client.ask("DEL", "jobs");
+    await client.must("DEL", "jobs");
     client.write("BLPOP jobs 0\r\nBLPOP jobs 0\r\n");
     await untilBlocked(master);
     if (isRestarted) await replica.kill();
     await cluster.reset();
     for (const _ of [1, 2]) expect((await client.read()).raw.toString()).toBe("*-1\r\n");
-    await ask(master, "RPUSH", "jobs", "job");
+    await must(master, "RPUSH", "jobs", "job");
     expect(await ask(master, "LLEN", "jobs")).toBe(1);
   });
 
@@ -136,7 +136,7 @@ describe("a master with a replica", () => {
   });
 
   test("an RDB file saved before the reset does not restore keys at a later restart", async () => {
-    await ask(master, "SAVE");
+    await must(master, "SAVE");
     await cluster.reset();
     await master.restart();
     expect(await ask(master, "DBSIZE")).toBe(0);
@@ -192,7 +192,7 @@ test("a reset removes the data and the added nodes from a persistent dir", async
   for (const isRestarted of [false, true]) {
     await using cluster = await startCluster(options);
     const [node] = cluster.nodes as [ClusterMember];
-    await ask(node, "FUNCTION", "LOAD", LIBRARY);
+    await must(node, "FUNCTION", "LOAD", LIBRARY);
     await cluster.fill(10);
     const added = isRestarted ? await cluster.addNode() : undefined;
     await cluster.reset();

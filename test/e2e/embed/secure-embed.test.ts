@@ -94,8 +94,8 @@ test("reset restores the users and clears ACL LOG", async () => {
   onTestFinished(() => client.close());
   await client.ok("AUTH", "app", "secret");
   const initial = await client.ask("ACL", "LIST");
-  await client.ask("GET", "denied");
-  await client.ask("ACL", "DELUSER", "old");
+  expect(await client.ask("GET", "denied")).toStartWith("-NOPERM");
+  await client.must("ACL", "DELUSER", "old");
   await client.ok("ACL", "SETUSER", "new");
   await client.ok("ACL", "SETUSER", "app", "-@all");
   await cluster.reset();

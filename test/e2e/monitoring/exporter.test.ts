@@ -20,13 +20,13 @@ const DATA = [
   ["XREADGROUP", "GROUP", "group", "consumer", "COUNT", 1, "STREAMS", "stream", ">"],
   ["CONFIG", "SET", "latency-monitor-threshold", 1],
   ["DEBUG", "SLEEP", "0.01"],
-  ["GET"],
 ] as const;
 
 /** Loads `DATA` into the server and returns the exported metric values, keyed by name and labels. */
 async function scrapeMetrics(server: Server): Promise<Map<string, string>> {
   const client = await server.connect();
-  for (const request of DATA) await client.reply(...request);
+  for (const request of DATA) await client.must(...request);
+  expect(await client.ask("GET")).toStartWith("-ERR");
   const port = await freePort();
   const flags = {
     "redis.addr": `redis://127.0.0.1:${server.port}`,

@@ -12,9 +12,9 @@ test("INFO and CLUSTER INFO fields are exported as metrics", async () => {
   const port = await freePort();
   const server = await startSlotmesh(scope, { "metrics-port": port });
   const client = await server.connect();
-  await client.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
+  await client.must("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
   await client.ok("SET", "a", "1", "EX", 1000);
-  await client.reply("GET");
+  expect(await client.ask("GET")).toStartWith("-ERR wrong number");
   const response = await fetch(`http://127.0.0.1:${port}/metrics`);
   expect(response.headers.get("content-type")).toStartWith("text/plain; version=0.0.4");
   const text = await response.text();
@@ -44,7 +44,9 @@ test("an error code with special characters becomes one valid label", async () =
   ).connect();
   const codes = ["quota:user=7,count=-1,limit=5", "x\r\nused_memory:7\r\n", 'a"}\\', "é€", "a:b", "a#b"];
   for (const code of codes)
-    await client.reply("EVAL", "return {err=ARGV[1]}", 0, Buffer.from(`${code} exceeded`));
+    expect(await client.ask("EVAL", "return {err=ARGV[1]}", 0, Buffer.from(`${code} exceeded`))).toStartWith(
+      "-",
+    );
   const response = await fetch(`http://127.0.0.1:${port}/metrics`);
   expect(response.status).toBe(200);
   const text = await response.text();

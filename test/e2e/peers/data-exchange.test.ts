@@ -27,8 +27,8 @@ async function started(name: PeerName | "slotmesh", extra: Flags = {}) {
 async function fill(client: Client, prefix: string): Promise<void> {
   await writeSample(client, prefix);
   const pairs = Array.from({ length: 5000 }, (_, i) => [`field:${i}`, `value:${i}`]).flat();
-  await client.ask("HSET", `${prefix}large`, ...pairs);
-  await client.ask("HPEXPIREAT", `${prefix}large`, FAR_FUTURE_MS, "FIELDS", 2, "field:1", "field:4000");
+  await client.must("HSET", `${prefix}large`, ...pairs);
+  await client.must("HPEXPIREAT", `${prefix}large`, FAR_FUTURE_MS, "FIELDS", 2, "field:1", "field:4000");
 }
 
 async function expectReplicated(master: Client, replica: Client): Promise<void> {
@@ -50,7 +50,7 @@ for (const name of PEERS) {
         ]);
         await fill(writer, "full:");
         const replicas = [await attachReplica(middle, master), await attachReplica(last, middle)];
-        await writer.ask("CLIENT", "KILL", "TYPE", "replica");
+        await writer.must("CLIENT", "KILL", "TYPE", "replica");
         await fill(writer, "partial:");
         for (const replica of replicas) await expectReplicated(writer, replica);
         expect(await writer.text("INFO", "stats")).toContain("sync_full:1\r\nsync_partial_ok:1");
@@ -123,7 +123,7 @@ test.skipIf(!hasPeer("redis"))(
     const [[master, writer], [server]] = await Promise.all([started("redis"), started("slotmesh")]);
     await writer.ok("SET", "before", 1);
     const replica = await attachReplica(server, master);
-    await writer.pipeline([
+    await writer.mustAll([
       ["ARSET", "numbers", 0, "x"],
       ["SET", "after", 1],
     ]);
@@ -133,7 +133,7 @@ test.skipIf(!hasPeer("redis"))(
       reason,
     );
     expect(await replica.ask("KEYS", "*")).toEqual(["before"]);
-    await writer.ask("DEL", "numbers");
+    await writer.must("DEL", "numbers");
     await expectReplicated(writer, replica);
     expect((await replicationInfo(replica)).has("master_sync_error")).toBe(false);
   },

@@ -116,7 +116,8 @@ for (const peer of PEERS)
       await load.start();
       await work();
       expect(await load.stop()).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0 });
-      for (const { client } of masters()) await client.pipeline(load.names.map((name) => ["DEL", name]));
+      for (const { client } of masters())
+        void (await client.pipeline(load.names.map((name) => ["DEL", name]))); // each master redirects the keys of the others
       await expectIntact();
     }
 
@@ -197,8 +198,8 @@ for (const peer of PEERS)
         ["s", c.master, c.replica, last],
       ] as const) {
         const subscriber = await to.server.connect();
-        await subscriber.ask(`${prefix}subscribe`, channel);
-        await from.client.ask(`${prefix}publish`, channel, "hello");
+        await subscriber.must(`${prefix}subscribe`, channel);
+        await from.client.must(`${prefix}publish`, channel, "hello");
         expect(plain((await subscriber.read()).value)).toEqual([`${prefix}message`, channel, "hello"]);
         subscriber.close();
       }
@@ -256,7 +257,7 @@ for (const peer of PEERS)
       await hold(true);
       await migrateAtomically(1, a.master, b.master);
       await untilKeyCount(b.replica, 1, Number(await a.master.client.ask("CLUSTER", "COUNTKEYSINSLOT", 1)));
-      if (peer === "redis") await b.master.client.ask("CLUSTER", "MIGRATION", "CANCEL", "ALL");
+      if (peer === "redis") await b.master.client.must("CLUSTER", "MIGRATION", "CANCEL", "ALL");
       else await a.master.client.ok("CLUSTER", "CANCELSLOTMIGRATIONS");
       await untilKeyCount(b.replica, 1, 0);
       await hold(false);
@@ -288,7 +289,7 @@ for (const peer of PEERS)
         );
         return true;
       });
-      if (peer === "redis") await a.master.client.ask("CLUSTER", "MIGRATION", "CANCEL", "ALL");
+      if (peer === "redis") await a.master.client.must("CLUSTER", "MIGRATION", "CANCEL", "ALL");
       await expectIntact();
     });
 

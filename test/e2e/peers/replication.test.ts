@@ -64,7 +64,8 @@ const ACCEPTED_BY_PEERS = "RPUSH l a b;LSET l 4294967297 c;MSETEX 1 k v EX 5000 
 
 async function run(client: Client, script: string): Promise<void> {
   const lines = script.split(/[\n;]/).map((line) => line.trim().split(" "));
-  await client.pipeline(lines.map((words) => words.map((word) => word.replace("_", " "))));
+  // Whether the master accepts an unportable write depends on compat-version.
+  void (await client.pipeline(lines.map((words) => words.map((word) => word.replace("_", " ")))));
 }
 
 async function expectReplicated(master: Client, replicas: readonly Client[]): Promise<void> {
@@ -89,9 +90,10 @@ async function writeAndCompare(
       (random.chance(0.8) ? peerMixedStep : random.pick(others))(random, "alone"),
     );
     const requests = steps.flatMap((step) => (isProbe(step) ? [] : [step.args]));
-    await master.pipeline(
+    // Random requests may fail.
+    void (await master.pipeline(
       requests.filter((args) => !patterns.some((pattern) => pattern.test(args.join(" ")))),
-    );
+    ));
     await expectReplicated(master, replicas);
   }
 }

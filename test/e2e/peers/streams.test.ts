@@ -32,11 +32,12 @@ const readsHistory = (args: readonly Argument[]): boolean => args[0] === "XREADG
 
 async function write(master: Client, random: Random, excludedWords: readonly string[]): Promise<void> {
   const requests = Array.from({ length: 200 }, () => newerStreamRequest(random).args);
-  await master.pipeline(
+  // Random requests may fail.
+  void (await master.pipeline(
     requests.filter(
       (args) => !readsHistory(args) && !args.some((arg) => excludedWords.includes(String(arg).toUpperCase())),
     ),
-  );
+  ));
 }
 
 /** Compares `replica` with the master, or with `reference`, which becomes a second replica. */
@@ -48,7 +49,7 @@ function compare(server: Server, replica: Server, isRedis8: boolean, reference?:
     await write(master, random, [...excluded, "MINID"]);
     // MINID can leave a listpack without live entries. Redis 8.8 saves it but cannot load it; slotmesh omits it.
     if (reference === undefined)
-      await master.pipeline(
+      await master.mustAll(
         ["XADD e 1 f v", "XADD e 3 f v", "XDEL e 3", "XTRIM e MINID 2"].map((line) => line.split(" ")),
       );
     const [found, expected] = await Promise.all([
@@ -115,11 +116,11 @@ for (const [name, isMissing, startOlder] of [
         ["g", "named"],
         ["h", ""],
       ] as const;
-      for (const id of [1, 2, 3]) await master.ask("XADD", "s", id, "f", "v");
+      for (const id of [1, 2, 3]) await master.must("XADD", "s", id, "f", "v");
       for (const [group, consumer] of groups) {
         await master.ok("XGROUP", "CREATE", "s", group, 0);
-        await master.ask("XREADGROUP", "GROUP", group, consumer, "STREAMS", "s", ">");
-        await master.ask("XNACK", "s", group, "FAIL", "IDS", 2, 3, 1);
+        await master.must("XREADGROUP", "GROUP", group, consumer, "STREAMS", "s", ">");
+        await master.must("XNACK", "s", group, "FAIL", "IDS", 2, 3, 1);
       }
       const expectClaimable = async (): Promise<void> => {
         for (const [group] of groups) {

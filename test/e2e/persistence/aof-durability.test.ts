@@ -15,7 +15,7 @@ const STALLED_REWRITE = { "rdb-key-save-delay": 60_000_000 };
 
 async function populated(server: Server): Promise<Client> {
   const client = await server.connect();
-  await client.pipeline(Array.from({ length: KEYS }, (_, i) => ["SET", `key:${i}`, i]));
+  await client.mustAll(Array.from({ length: KEYS }, (_, i) => ["SET", `key:${i}`, i]));
   return client;
 }
 

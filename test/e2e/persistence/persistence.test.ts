@@ -143,7 +143,7 @@ describe("one node", () => {
 
   longTest("kill -9 keeps the data of the last background save", async () => {
     const { server, client } = await startWithKey(SAVES);
-    await client.ask("BGSAVE");
+    await client.must("BGSAVE");
     const isSaved = async (): Promise<boolean> =>
       (await info(server.port, "persistence"))["rdb_changes_since_last_save"] === "0";
     await eventually(isSaved, "the background save has finished");
@@ -193,9 +193,9 @@ describe("one node", () => {
       await client.ok("SAVE");
       const old = readFileSync(join(dir, "dump.rdb"));
       const random = Array.from({ length: 2_000 }, () => crypto.getRandomValues(new Uint8Array(1000)));
-      await client.pipeline(random.map((value, i) => ["SET", `key:${i}`, value]));
+      await client.mustAll(random.map((value, i) => ["SET", `key:${i}`, value]));
       expect(await client.ask("SAVE")).toBe("-ERR");
-      await client.ask("BGSAVE");
+      await client.must("BGSAVE");
       const hasFailed = async (): Promise<boolean> =>
         (await info(server.port, "persistence"))["rdb_last_bgsave_status"] === "err";
       await eventually(hasFailed, "the background save fails");

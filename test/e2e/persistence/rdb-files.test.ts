@@ -45,7 +45,7 @@ async function fill(client: Client): Promise<void> {
   requests.push(["SADD", "gone", "a"], ["PEXPIRE", "gone", 1]);
   requests.push(["SELECT", 3], ["RPUSH", "elsewhere", "x", "y"], ["SELECT", 0]);
   for (let from = 0; from < requests.length; from += 200)
-    await client.pipeline(requests.slice(from, from + 200));
+    await client.mustAll(requests.slice(from, from + 200));
 }
 
 async function digestOf(client: Client): Promise<string> {
@@ -103,7 +103,7 @@ test.each(
     const first = await KINDS[writer](flags);
     const client = await first.connect();
     await client.ok("SET", "text", "x");
-    await client.reply("RPUSH", "list", "x");
+    await client.must("RPUSH", "list", "x");
     for (const key of ["text", "list"]) {
       const { value } = await client.reply("DUMP", key);
       const payload = value.kind === "bulk" ? value.bytes : Buffer.of();

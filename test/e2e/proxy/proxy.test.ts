@@ -345,7 +345,7 @@ test("cluster backend: a shard channel subscription follows its slot to the new 
   const channels = ["a", "b"].map((name) => `{${tagsFor([slot])[0]}}${name}`);
   const hasSubscriber = async (channel: string): Promise<boolean> =>
     (await publisher.ask("SPUBLISH", channel, "message")) === 1;
-  await early.reply("SSUBSCRIBE", channels[0]!);
+  await early.must("SSUBSCRIBE", channels[0]!);
   expect(await hasSubscriber(channels[0]!)).toBe(true);
   await redisCli(["-p", to!.port, "cluster", "setslot", slot, "importing", from!.id]); // IMPORTING makes the SETSLOT NODE below bump the target's configEpoch
   for (const { port } of [to!, from!, other!])
@@ -368,7 +368,7 @@ test("cluster backend: SSUBSCRIBE fails while nodes disagree about the slot's ow
     "-ERR too many redirections: the cluster nodes disagree about the owner of this channel's slot\\r\\n",
   );
   const subscribed = client.reply("SSUBSCRIBE", `{${tag}}b`);
-  await (await proxy.connect()).ask("PING"); // after this round trip the proxy has read the SSUBSCRIBE
+  await (await proxy.connect()).must("PING"); // after this round trip the proxy has read the SSUBSCRIBE
   await redisCli(["-p", from!.port, "cluster", "setslot", slot, "node", from!.id]);
   expect(printable((await subscribed).raw)).toStartWith("*3");
 });
@@ -379,7 +379,7 @@ test("cluster backend: a transaction follows its keys during a key-by-key migrat
   const client = await proxy.connect();
   const add = async (...keys: string[]): Promise<unknown> => {
     await client.ok("MULTI");
-    for (const key of keys) await client.ask("INCR", key);
+    for (const key of keys) await client.must("INCR", key);
     return (await client.reply("EXEC")).value;
   };
   for (const source of nodes) {

@@ -24,7 +24,7 @@ test("a change at run time applies to open connections, stored scores, scripts a
   const body = "return redis.REDIS_VERSION";
   const sha = await client.text("SCRIPT", "LOAD", body);
   await client.text("FUNCTION", "LOAD", `#!lua name=l\nredis.register_function('f', function() ${body} end)`);
-  await client.ask("ZADD", "z", "0.1", "m");
+  await client.must("ZADD", "z", "0.1", "m");
   for (const [value, version, score] of [
     ["8", "8.8.0", "0.1"],
     ["7.0", "7.0.15", "0.10000000000000001"],
@@ -90,7 +90,7 @@ test.each([
     ];
     let expected: string[] = [];
     for (let round = 0; round < repetitions(3, 30); round++) {
-      await master.pipeline(randomRequests(random));
+      void (await master.pipeline(randomRequests(random))); // random requests may fail
       await untilCaughtUp(master, replica);
       expected = await dataOf(master, written, written);
       expect(await dataOf(replica, replayed, written)).toEqual(expected);

@@ -79,10 +79,10 @@ test("a slotmesh replica applies its master's writes even if strings exceed its 
   await replica.ok("CONFIG", "SET", "proto-max-bulk-len", "1mb");
   await replica.ok("REPLICAOF", "127.0.0.1", redis.port);
   await untilLinkUp(replica);
-  await master.ask("SETRANGE", "ranges", 2_000_000, "x");
-  await master.ask("APPEND", "ranges", "y");
-  await master.ask("SETBIT", "bits", 16_000_000, 1);
-  await master.ask("BITFIELD", "bits", "SET", "u8", 17_000_000, 9);
+  await master.must("SETRANGE", "ranges", 2_000_000, "x");
+  await master.must("APPEND", "ranges", "y");
+  await master.must("SETBIT", "bits", 16_000_000, 1);
+  await master.must("BITFIELD", "bits", "SET", "u8", 17_000_000, 9);
   await untilSameOffset(master, replica);
   expect(await replica.ask("STRLEN", "ranges")).toBe(2_000_002);
   expect(await contents(replica)).toEqual(await contents(master));
@@ -147,7 +147,8 @@ async function write(master: Client, random: Random, steps: number): Promise<voi
   for (let i = 0; i < steps; i++) {
     if (random.chance(0.1)) isInTransaction = await toggleTransaction(master, isInTransaction);
     const step = random.pick(STREAMS)(random, "alone");
-    if (!isProbe(step)) await master.reply(...step.args);
+    if (!isProbe(step))
+      void (await master.ask(...step.args)); // random requests may fail
     else if (!isInTransaction) await step.find(master);
   }
   if (isInTransaction) await toggleTransaction(master, isInTransaction);
@@ -155,7 +156,7 @@ async function write(master: Client, random: Random, steps: number): Promise<voi
 
 /** Sends EXEC inside a transaction, and MULTI otherwise. Returns true if a transaction is now open. */
 async function toggleTransaction(master: Client, isInTransaction: boolean): Promise<boolean> {
-  await master.reply(isInTransaction ? "EXEC" : "MULTI");
+  void (await master.ask(isInTransaction ? "EXEC" : "MULTI"));
   return !isInTransaction;
 }
 

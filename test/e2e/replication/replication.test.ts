@@ -49,7 +49,7 @@ async function fill(client: Client, count: number, from = 0): Promise<void> {
       if (i % 3 === 0) requests.push(["SET", key, value as string, "PXAT", expireAtMs + i]);
       else requests.push(["SET", key, value as string]);
     }
-    await client.pipeline(requests);
+    await client.mustAll(requests);
   }
 }
 
@@ -75,10 +75,10 @@ describe.each(
     const [masterServer, replicaServer] = [await start(masterKind), await start(replicaKind)];
     const master = await masterServer.connect();
     await fill(master, KEY_COUNT);
-    await master.ask("SET", "long", "x".repeat(repetitions(300_000, 3_000_000)));
-    await master.ask("SELECT", 3);
-    await master.ask("SET", "elsewhere", "here");
-    await master.ask("SELECT", 0);
+    await master.must("SET", "long", "x".repeat(repetitions(300_000, 3_000_000)));
+    await master.must("SELECT", 3);
+    await master.must("SET", "elsewhere", "here");
+    await master.must("SELECT", 0);
     // The full sync must delete the replica's existing keys.
     const before = await replicaServer.connect();
     await before.ok("SET", "mine", "gone soon");
@@ -89,7 +89,7 @@ describe.each(
     let isLinked = false;
     while (!isLinked) {
       await fill(master, BATCH, (KEY_COUNT * 2) / 3 + written);
-      await master.pipeline([
+      await master.mustAll([
         ["INCR", "counter"],
         ["APPEND", "tail", `${written};`],
         ["DEL", `key:${written}`],
@@ -104,13 +104,13 @@ describe.each(
       await expectSame(master, replica);
     }
     await master.ok("SELECT", 0);
-    await replica.ask("SELECT", 3);
+    await replica.must("SELECT", 3);
     expect(await replica.ask("GET", "elsewhere")).toBe("here");
-    await replica.ask("SELECT", 0);
+    await replica.must("SELECT", 0);
     expect(await replica.ask("SET", "a", "b")).toBe("-READONLY You can't write against a read only replica.");
 
     // Expirations, rewritten commands and writes to other databases are replicated too.
-    await master.pipeline([
+    await master.mustAll([
       ["SET", "brief", "x", "PX", 60],
       ["SETEX", "hour", 3600, "x"],
       ["GETDEL", "counter"],
@@ -123,7 +123,7 @@ describe.each(
       ["SELECT", 0],
     ]);
     await eventually(async () => (await master.ask("GET", "brief")) === null, "the key expires");
-    await master.ask("SET", "after", "expiry");
+    await master.must("SET", "after", "expiry");
     await expectSame(master, replica);
 
     // Break the link. The replica must reconnect with a partial resync and miss no write.
@@ -279,7 +279,7 @@ test("a slotmesh replica handles MULTI/EXEC and PUBLISH from a redis-server mast
   const [masterServer, replicaServer] = [await start("theirs"), await start("ours")];
   const master = await masterServer.connect();
   const replica = await attachReplica(replicaServer, masterServer);
-  await master.pipeline([
+  await master.mustAll([
     ["MULTI"],
     ["SET", "a", "1"],
     ["INCRBY", "b", "5"],
@@ -337,6 +337,6 @@ test("a replica keeps its data if an RDB transfer is truncated or corrupt", asyn
   const offset = 100 + "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n".length;
   expect((await replicationInfo(replica)).get("slave_repl_offset")).toBe(String(offset));
   expect(master.psyncRequests.slice(1).map((line) => line.split(" ")[1] === id)).toEqual([false, false]);
-  await replica.ask("REPLICAOF", "NO", "ONE");
+  await replica.must("REPLICAOF", "NO", "ONE");
   expect((await replicationInfo(replica)).get("master_replid2")).toBe(id);
 }, 120_000);

@@ -235,7 +235,7 @@ describe("a failover during a reshard under load loses no key", () => {
     const wanted = new Map<string, string>();
     for (const tag of moving.tags)
       for (let i = 0; i < KEYS_PER_TAG; i++) wanted.set(`{${tag}}:${i}`, `value ${i} of ${tag}`);
-    await source.client.pipeline([...wanted].map(([key, value]) => ["SET", key, value]));
+    await source.client.mustAll([...wanted].map(([key, value]) => ["SET", key, value]));
     expect(await source.client.ask("WAIT", 1, 5000)).toBe(1);
 
     // redis-cli refuses to reshard until all nodes agree. Wait until heartbeats have informed the replicas of

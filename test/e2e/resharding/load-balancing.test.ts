@@ -188,7 +188,7 @@ for (const peer of PEERS)
   test.skipIf(!hasPeer(peer))(`the slot statistics of ${peer} can be enabled and read`, async () => {
     const { entry } = await connect(await startPeer(scope, peer, { "cluster-enabled": "yes" }));
     scope.defer(() => entry.close());
-    await entry.ask("CLUSTER", "ADDSLOTS", 5);
+    await entry.text("CLUSTER", "ADDSLOTS", 5);
     expect(await readSlotMetric(entry, "cpu-usec")).toBeUndefined();
     expect([await enableLoadStats(entry), await enableLoadStats(entry)]).toEqual(["no", undefined]);
     expect(await readSlotMetric(entry, "cpu-usec")).toEqual(new Map([[5, 0]]));

@@ -130,7 +130,7 @@ longTest(
       RUN_MS,
       "the second source has finished the permission check",
     );
-    await client.ask("PING"); // the reply to the check is sent before this request runs
+    await client.must("PING"); // the reply to the check is sent before this request runs
     c.child.kill("SIGSTOP"); // the slots of `c` cannot migrate while `c` is paused
     a.child.kill("SIGCONT");
     await eventually(
@@ -161,7 +161,7 @@ test(
     const start = (): Promise<Server> => startSlotmesh(scope, secured, { password });
     const [alone, ...others] = (await Promise.all(shareSizes.map(start))) as [Server, ...Server[]];
     const client = await alone.connect();
-    await client.pipeline(Array.from({ length: 300 }, (_, i) => ["SET", `key:${i}`, i]));
+    await client.mustAll(Array.from({ length: 300 }, (_, i) => ["SET", `key:${i}`, i]));
 
     const refused = await begin(alone, "rebalance").exited;
     expect(refused).toMatchObject({ code: 1, output: expect.stringContaining("NOAUTH") });

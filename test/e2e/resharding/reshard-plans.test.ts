@@ -116,7 +116,7 @@ test("the library and its dashboard evict keys only on request", async () => {
   for (const [i, { host, port }] of cluster.nodes.entries())
     await withLink(CommandLink.open({ host, port }, 60_000), async (link) => {
       const [tag] = tagsFor([i * 10_000]);
-      for (let key = 0; key < 600; key++) await link.ask("SET", `{${tag}}${key}`, "v".repeat(10_000));
+      for (let key = 0; key < 600; key++) await link.text("SET", `{${tag}}${key}`, "v".repeat(10_000));
     });
   const move = { slots: [{ start: 0, end: 0 }], to: second! };
   expect(await cluster.reshard(move).catch(String)).toMatch(/would receive.*allowEviction/);
@@ -141,7 +141,7 @@ test("the maxmemory of a replica gives a warning, or a refusal if the replica ap
   );
   await run(a, `add-node ${replica.port} --replica-of ${b.port}`);
   expect(await run(a, "rebalance --by keys --dry-run")).toContain(`Warning: ${demand}`);
-  await ask(replica, "CONFIG", "SET", "replica-ignore-maxmemory", "no");
+  expect(await ask(replica, "CONFIG", "SET", "replica-ignore-maxmemory", "no")).toBe("OK");
   expect(await run(a, "rebalance --by keys", 1)).toContain(demand);
 });
 
@@ -157,7 +157,7 @@ test("the memory ceiling of a new master or replica is checked", async () => {
 
 test("the load is measured without CONFIG if the statistics are on", async () => {
   const servers = await startMasters("slotmesh", { "cluster-slot-stats-enabled": "yes" });
-  for (const server of servers) await ask(server, "ACL", "SETUSER", "default", "-config");
+  for (const server of servers) expect(await ask(server, "ACL", "SETUSER", "default", "-config")).toBe("OK");
   expect(await run(servers[0], "rebalance --by load --window 0.1")).toContain("idle");
 });
 

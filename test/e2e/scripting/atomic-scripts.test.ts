@@ -47,7 +47,7 @@ const SIGNAL = "redis.call('publish', 'progress', 'here')";
 
 async function subscribe(server: Server): Promise<Client> {
   const subscriber = await server.connect();
-  await subscriber.ask("SUBSCRIBE", "progress");
+  await subscriber.must("SUBSCRIBE", "progress");
   return subscriber;
 }
 
@@ -92,7 +92,7 @@ describe("the AOF", () => {
 
   test("gets one transaction when redis.set_repl excludes some writes from replication", async () => {
     const [server, client] = await startWithKeys(DURABLE);
-    await client.ask("EVAL", twoWrites("redis.set_repl(redis.REPL_AOF)"), 2, ...KEYS);
+    await client.must("EVAL", twoWrites("redis.set_repl(redis.REPL_AOF)"), 2, ...KEYS);
     const aof = await Bun.file(`${server.dir}/appendonlydir/appendonly.aof.1.incr.aof`).text();
     const unit = [["MULTI"], ["set", KEYS[0]!, "new"], ["set", KEYS[1]!, "new"], ["EXEC"]];
     expect(aof).toEndWith(Buffer.concat(unit.map(encodeRequest)).toString());
@@ -108,7 +108,7 @@ test("WAIT after a long script covers the script's writes", async () => {
   expect(await client.ask("WAIT", 1, LIMIT_MS)).toBe(1);
   replica.child.kill("SIGSTOP");
   scope.defer(() => replica.child.kill("SIGCONT"));
-  await client.ask("EVAL", twoWrites(spin(100)), 2, ...KEYS);
+  await client.must("EVAL", twoWrites(spin(100)), 2, ...KEYS);
   expect(await client.ask("WAIT", 1, 100)).toBe(0);
 });
 

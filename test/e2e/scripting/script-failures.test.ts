@@ -72,7 +72,7 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
     });
 
     test("fails one command of a transaction", async () => {
-      await client.pipeline([["MULTI"], ["EVAL", code, 0], ["EVALSHA", sha, 0]]);
+      await client.mustAll([["MULTI"], ["EVAL", code, 0], ["EVALSHA", sha, 0]]);
       expect(await client.ask("EXEC")).toEqual([error, "value"]);
     });
   });
@@ -222,7 +222,7 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
     ])("code that cannot be suspended is aborted: %s", async (script) => {
       // Run the script in a transaction, where a script is never suspended. Outside a transaction, a late
       // first time check could suspend the script instead of aborting it.
-      await client.pipeline([["MULTI"], ["EVAL", script, 0]]);
+      await client.mustAll([["MULTI"], ["EVAL", script, 0]]);
       expect(await client.ask("EXEC")).toEqual([expect.stringContaining(TOO_LONG)]);
       await expectIntact();
     });

@@ -56,7 +56,7 @@ test("an unknown CN is logged, and INFO counts each kind of denial", async () =>
   await admin.ok("ACL", "SETUSER", "app", "on", ">right", "+get", "+publish");
   const requests = { "AUTH app wrong": 2, "AUTH app right": 1, PING: 3, "GET k": 4, "PUBLISH c m": 5 };
   for (const [request, count] of Object.entries(requests))
-    for (let i = 0; i < count; i++) await client.ask(...request.split(" "));
+    for (let i = 0; i < count; i++) void (await client.ask(...request.split(" ")));
   const counts = String(await admin.ask("INFO", "stats")).match(/(?<=acl_access_denied_)\S+/g)!;
   expect(counts.join(" ")).toBe("auth:2 cmd:3 key:4 channel:5 tls_cert:1");
 });

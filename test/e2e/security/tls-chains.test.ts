@@ -167,7 +167,15 @@ async function acceptsServer(client: Client, peer: KeyPair): Promise<boolean> {
   );
   await once(server.listen(0, HOST), "listening");
   try {
-    await client.ask("MIGRATE", HOST, (server.address() as AddressInfo).port, "key", 0, 60_000, "COPY");
+    void (await client.ask(
+      "MIGRATE",
+      HOST,
+      (server.address() as AddressInfo).port,
+      "key",
+      0,
+      60_000,
+      "COPY",
+    ));
     return hasRequest;
   } finally {
     server.close();

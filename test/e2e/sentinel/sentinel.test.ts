@@ -82,7 +82,7 @@ describe.each(variants(GROUPS, 2))("sentinels %p monitoring servers %p", (sentin
       const [old] = servers;
       const writer = await old!.connect();
       await writer.ok("SET", "key", "value");
-      await writer.ask("WAIT", serverKinds.length - 1, 5000);
+      await writer.must("WAIT", serverKinds.length - 1, 5000);
       const port = await replaceMaster(sentinels, old!);
       const promoted = servers.find((server) => server.port === port)!;
       await untilTrue(promoted, async (client) => (await client.ask("GET", "key")) === "value");
@@ -106,7 +106,7 @@ test("SENTINEL FAILOVER switches the master, and a later failover completes alth
   const [first, second] = sentinels;
   const operator = await first!.connect();
   const subscriber = await second!.connect();
-  await subscriber.ask("SUBSCRIBE", "+switch-master");
+  await subscriber.must("SUBSCRIBE", "+switch-master");
   await eventually(
     async () => (await operator.ask("SENTINEL", "FAILOVER", MASTER)) === "OK",
     "the sentinel has recent INFO from the replicas and accepts SENTINEL FAILOVER",
@@ -135,7 +135,7 @@ test("SENTINEL FAILOVER switches the master, and a later failover completes alth
   expect(left.length).toBe(2);
   for (const sentinel of left) {
     const client = await sentinel.connect();
-    await client.ask("SENTINEL", "SIMULATE-FAILURE", "help");
+    await client.must("SENTINEL", "SIMULATE-FAILURE", "help");
   }
   await untilSwitched(left, port);
 }, 210_000);

@@ -2,6 +2,7 @@
 import { type Argument, encodeRequest, type Plain, plain, ReplyReader } from "../../support/resp.ts";
 import type { Socket } from "../io/network.ts";
 import type { Simulation } from "../io/simulation.ts";
+import { failOnReply } from "../../support/unexpected.ts";
 
 export const PORT = 6379;
 
@@ -10,6 +11,13 @@ export const NO_REPLY = "-NOREPLY";
 
 export const isError = (reply: Plain | undefined): reply is string =>
   typeof reply === "string" && /^-[A-Z]/.test(reply);
+
+/** @throws if the reply is an error or NO_REPLY, or contains one as the reply to EXEC can */
+export function checked(reply: Plain, request: readonly Argument[]): Plain {
+  if (isError(reply)) failOnReply(reply, request);
+  else if (Array.isArray(reply)) for (const item of reply) checked(item, request);
+  return reply;
+}
 
 export class Connection {
   isClosed = false;
@@ -56,6 +64,16 @@ export class Connection {
   /** Sends one request. An error reply is a string that starts with "-". */
   async call(...args: readonly Argument[]): Promise<Plain> {
     return (await this.pipeline([args]))[0]!;
+  }
+
+  /** Like `call`, but rejects if the reply is an error. */
+  async must(...args: readonly Argument[]): Promise<Plain> {
+    return checked(await this.call(...args), args);
+  }
+
+  /** Like `pipeline`, but rejects if a reply is an error. */
+  async mustAll(requests: readonly (readonly Argument[])[]): Promise<Plain[]> {
+    return (await this.pipeline(requests)).map((reply, i) => checked(reply, requests[i]!));
   }
 
   /** Sends requests in one write. Closes the connection if the replies take longer than `timeoutMs`. */

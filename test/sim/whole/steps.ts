@@ -56,7 +56,7 @@ export function shutDown(sim: Simulation, server: Server): Promise<void> {
 /** Opens a connection and waits until the server has accepted it. */
 export async function connect(server: Server): Promise<Connection> {
   const connection = server.connect();
-  await connection.call("PING");
+  await connection.must("PING");
   return connection;
 }
 
@@ -205,7 +205,7 @@ export async function startLongScript(
   await server.must("DEBUG", "SET-DISABLE-DENY-SCRIPTS", 1);
   await server.must("CONFIG", "SET", "busy-reply-threshold", 20);
   const gate = server.connect();
-  await gate.call("CLIENT", "SETNAME", "gate");
+  await gate.must("CLIENT", "SETNAME", "gate");
   const replies = server.connect().pipeline([...before, ["EVAL", script, keys.length, ...keys]]);
   await sim.until("the script is suspended", () => isBusy(server));
   return {

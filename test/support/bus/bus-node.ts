@@ -6,6 +6,7 @@ import { DEFAULT_OPTIONS, type ClusterOptions } from "../../../src/cluster/optio
 import type { Answer, ClusterRequest } from "../../../src/cluster/requests/request.ts";
 import { ClusterBus } from "../../../src/cluster/bus/bus.ts";
 import { BusPort, busSockets } from "../../../src/server/cluster/sockets.ts";
+import { checkAnswer } from "../unexpected.ts";
 
 export class BusNode {
   readonly machine: ClusterMachine;
@@ -44,6 +45,11 @@ export class BusNode {
     const { answer, effects } = this.machine.ask(request, Date.now());
     this.#bus.perform(effects);
     return answer;
+  }
+
+  /** Like `ask`, but throws if the node refuses the request. */
+  must(request: ClusterRequest): Answer {
+    return checkAnswer(this.ask(request), request);
   }
 
   stop(): void {

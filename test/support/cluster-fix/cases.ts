@@ -529,7 +529,8 @@ export const FIX_CASES: readonly FixCase[] = [
  */
 async function unassign({ cluster, slot }: SlotFixture): Promise<void> {
   const isUnassigned = async (): Promise<boolean> => {
-    for (const { client } of cluster.nodes) await client.ask("CLUSTER", "DELSLOTS", slot);
+    // A node on which the slot is already unassigned replies with an error.
+    for (const { client } of cluster.nodes) void (await client.ask("CLUSTER", "DELSLOTS", slot));
     await cluster.untilHeartbeats(1);
     const views = await Promise.all(cluster.nodes.map(({ port }) => nodesOf(port)));
     return views.every((lines) => ownerIn(lines, slot) === undefined);

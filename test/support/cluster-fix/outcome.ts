@@ -153,7 +153,7 @@ export async function clear(fixture: SlotFixture, owner: string): Promise<void> 
     for (const { client, name } of masters) {
       await client.ok("CLUSTER", "SETSLOT", slot, "STABLE");
       await client.ok("CLUSTER", "SETSLOT", slot, "NODE", cluster.node(owner).id);
-      if (name === owner) await client.ask("CLUSTER", "BUMPEPOCH");
+      if (name === owner) await client.must("CLUSTER", "BUMPEPOCH");
     }
     await cluster.untilHeartbeats();
     return isSettled(await slotViewsOf(fixture));

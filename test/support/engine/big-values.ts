@@ -80,14 +80,16 @@ export class BigValues extends Keyspace {
     for (let from = 0; from < unique.length; from += 5000) {
       const some = unique.slice(from, from + 5000);
       if (kind === "string")
-        this.run("set", key, textOf(random, random.pick([0, 20, 21, 1000, longLength(random)])));
-      else if (kind === "integer") this.run("set", key, String(random.below(2 ** 31)));
-      else if (kind === "list") this.run("rpush", key, ...some);
-      else if (kind === "hash") this.run("hset", key, ...some.flatMap((field) => [field, random.pick(some)]));
-      else if (kind === "set") this.run("sadd", key, ...some);
-      else if (kind === "integers") this.run("sadd", key, ...some.map((_, i) => String((from + i) * 70_000)));
+        this.must("set", key, textOf(random, random.pick([0, 20, 21, 1000, longLength(random)])));
+      else if (kind === "integer") this.must("set", key, String(random.below(2 ** 31)));
+      else if (kind === "list") this.must("rpush", key, ...some);
+      else if (kind === "hash")
+        this.must("hset", key, ...some.flatMap((field) => [field, random.pick(some)]));
+      else if (kind === "set") this.must("sadd", key, ...some);
+      else if (kind === "integers")
+        this.must("sadd", key, ...some.map((_, i) => String((from + i) * 70_000)));
       else if (kind === "stream") this.#addEntries(key, some);
-      else this.run("zadd", key, ...some.flatMap((member) => [String(random.below(50)), member]));
+      else this.must("zadd", key, ...some.flatMap((member) => [String(random.below(50)), member]));
     }
   }
 
@@ -96,9 +98,9 @@ export class BigValues extends Keyspace {
    * pending.
    */
   #addEntries(key: string, texts: readonly string[]): void {
-    for (const text of texts) this.run("xadd", key, "*", "field", text);
-    this.run("xgroupcreate", "CREATE", key, "group", "0");
-    this.run(
+    for (const text of texts) this.must("xadd", key, "*", "field", text);
+    void this.run("xgroupcreate", "CREATE", key, "group", "0"); // the group may exist
+    this.must(
       "xreadgroup",
       "GROUP",
       "group",

@@ -20,6 +20,7 @@ import { ReplyError } from "../../../src/resp/errors.ts";
 import { Reply } from "../../../src/resp/reply.ts";
 import { type Argument, type Reply as Read, ReplyReader } from "../resp.ts";
 import { isFieldExpiry } from "../../../src/engine/events.ts";
+import { checkReply } from "../unexpected.ts";
 
 /** A propagated command. Its arguments are decoded as Latin-1. */
 export type Record = readonly string[];
@@ -83,6 +84,13 @@ export class InProcess {
     this.memory.nowMs = options.nowMs ?? 1_700_000_000_000;
     this.#reply.protocol = options.protocol ?? 2;
     this.memory.setU32(abi.STATE_PROTOCOL, this.#reply.protocol);
+  }
+
+  /** Like `run`, but throws if the reply is an error. */
+  must(...args: readonly Argument[]): RunResult {
+    const result = this.run(...args);
+    checkReply(result.reply.value, args);
+    return result;
   }
 
   run(...args: readonly Argument[]): RunResult {

@@ -7,6 +7,7 @@ import { bindCommand, engine, type EngineName } from "../../../src/engine/export
 import { Keys } from "../../../src/engine/keys.ts";
 import { Memory } from "../../../src/engine/memory.ts";
 import { Random } from "../random.ts";
+import { failOnReply } from "../unexpected.ts";
 
 export const bytesOf = (text: string): Buffer => Buffer.from(text, "latin1");
 
@@ -65,6 +66,13 @@ export class Keyspace {
     const result = status === abi.REPLY_BY_REFERENCE ? this.memory.wasm.replyResult() : status;
     if (result < 0) return result;
     return Buffer.from(this.arena.written()).toString("latin1");
+  }
+
+  /** Like `run`, but throws if the engine rejects the command or replies with an error. */
+  must(name: EngineName, ...args: readonly (string | Uint8Array)[]): string {
+    const result = String(this.run(name, ...args));
+    if (result.startsWith("-")) failOnReply(result, [name, ...args]);
+    return result;
   }
 
   text(slice: { readonly ptr: number; readonly length: number } | undefined): string | undefined {

@@ -281,7 +281,7 @@ export function useValue(executor: InProcess, key: string, random: Random): void
       [1, () => "q".repeat(random.pick([63, 64, 65, 200, 1100, 5000]))],
     ]);
     const use = random.pick(random.chance(0.85) ? uses : GENERAL);
-    executor.run(...use(random, somethingIn(executor, type), text));
+    void executor.run(...use(random, somethingIn(executor, type), text));
     if (random.chance(0.15)) checkValue(executor, key);
   }
   checkValue(executor, key);

@@ -87,7 +87,7 @@ export class RestoreFuzzer implements Fuzzer {
       if (random.chance(0.3)) this.#setLimits(random);
       useValue(this.executor, "k", random);
     }
-    this.executor.run("DEL", "k", "k2", "k3", "key 2");
+    this.executor.must("DEL", "k", "k2", "k3", "key 2");
     this.#checkNeighbours(random);
     return isAccepted;
   }
@@ -129,7 +129,7 @@ export class RestoreFuzzer implements Fuzzer {
 
   /** Fills the request buffer with `byte`, then runs RESTORE. Returns true if the payload is accepted. */
   #restore(key: string, wrong: Uint8Array, byte: number): boolean {
-    this.executor.run("EXISTS", Buffer.alloc(wrong.length + MARGIN, byte));
+    this.executor.must("EXISTS", Buffer.alloc(wrong.length + MARGIN, byte));
     return this.executor.run("RESTORE", key, 0, wrong, "REPLACE").reply.value.kind === "simple";
   }
 

@@ -167,19 +167,19 @@ function ownValue(random: Random, executor: InProcess): Uint8Array {
 function makeExpiringHash(random: Random, executor: InProcess, fields: readonly string[]): void {
   for (const [i, field] of fields.entries()) {
     const expiry = random.chance(0.6) ? ["PXAT", FAR_FUTURE_MS + random.below(100_000)] : [];
-    executor.run("HSETEX", "seed", ...expiry, "FIELDS", 1, field, word(random, i));
+    executor.must("HSETEX", "seed", ...expiry, "FIELDS", 1, field, word(random, i));
   }
 }
 
 /** Creates a stream, usually with consumer groups and sometimes with deleted entries. */
 function makeStream(random: Random, executor: InProcess, elements: readonly string[]): void {
   for (const [i, element] of elements.entries())
-    executor.run("XADD", "seed", `${i + 1}-${i % 2}`, random.pick(["f", "f", "12"]), element);
+    executor.must("XADD", "seed", `${i + 1}-${i % 2}`, random.pick(["f", "f", "12"]), element);
   for (const group of ["g", "h"]) {
     if (random.chance(0.3)) continue;
-    executor.run("XGROUP", "CREATE", "seed", group, 0);
+    executor.must("XGROUP", "CREATE", "seed", group, 0);
     for (const consumer of ["ann", "bob"])
-      executor.run(
+      executor.must(
         "XREADGROUP",
         "GROUP",
         group,
@@ -191,9 +191,9 @@ function makeStream(random: Random, executor: InProcess, elements: readonly stri
         ">",
       );
   }
-  if (random.chance(0.3)) executor.run("XNACK", "seed", "g", "FAIL", "IDS", 2, "3-0", "1-0");
-  if (random.chance(0.5)) executor.run("XDEL", "seed", `${random.between(1, elements.length)}`, "2-1");
-  if (random.chance(0.2)) executor.run("XTRIM", "seed", "MAXLEN", random.below(5));
+  if (random.chance(0.3)) void executor.run("XNACK", "seed", "g", "FAIL", "IDS", 2, "3-0", "1-0"); // the group may not exist
+  if (random.chance(0.5)) executor.must("XDEL", "seed", `${random.between(1, elements.length)}`, "2-1");
+  if (random.chance(0.2)) executor.must("XTRIM", "seed", "MAXLEN", random.below(5));
 }
 
 /**

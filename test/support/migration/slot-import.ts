@@ -37,9 +37,9 @@ export function runAll(peer: Peer, requests: Iterable<Words>): void {
   let chunk: Buffer[] = [];
   for (const request of requests) {
     chunk.push(encodeRequest(request));
-    if (chunk.length === 500) peer.chunk(Buffer.concat(chunk.splice(0)));
+    if (chunk.length === 500) peer.mustChunk(Buffer.concat(chunk.splice(0)));
   }
-  peer.chunk(Buffer.concat(chunk));
+  peer.mustChunk(Buffer.concat(chunk));
 }
 
 /**

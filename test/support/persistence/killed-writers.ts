@@ -57,7 +57,7 @@ class Writer {
       ["INCR", `{${this.id}}count`],
     ]);
     const upTo = this.sent;
-    await client.pipeline(requests.flat());
+    await client.mustAll(requests.flat());
     this.#recordAck(upTo);
   }
 
@@ -140,7 +140,7 @@ async function killWhileWriting(
   await eventually(() => performance.now() >= beganAtMs + minDurationMs);
   if (random.chance(0.5)) {
     const client = await server.connect();
-    await client.reply("BGREWRITEAOF");
+    void (await client.ask("BGREWRITEAOF")); // an automatic rewrite may be running
     if (random.chance(FINISHED_REWRITE_SHARE)) await untilRewritten(client);
   }
   if (random.chance(0.5)) await Bun.sleep(random.below(20));

@@ -42,7 +42,7 @@ try {
     await client.ok("FLUSHALL");
   }
 
-  await client.ask("FUNCTION", "LOAD", LIBRARY);
+  await client.must("FUNCTION", "LOAD", LIBRARY);
   for (const [name, preamble] of [
     ["aof-preamble", "yes"],
     ["aof-commands", "no"],

@@ -22,7 +22,7 @@ test("BITCOUNT and BITPOS match the model for random bit ranges", async () => {
       const bytes = random.chance(0.5) ? random.bytes(length) : Buffer.alloc(length, random.pick([0, 255]));
       bytes[random.below(length)]! ^= 1 << random.below(8);
       const bits = bitsOf(bytes);
-      space.run("set", "k", bytes);
+      space.must("set", "k", bytes);
       for (let i = 0; i < 200; i++) {
         const from = random.below(bits.length);
         const to = random.between(from, bits.length - 1);
@@ -53,8 +53,8 @@ test("BITOP combines strings of different lengths, also when the destination is 
         random.bytes(random.pick([0, 1, 15, 16, 17, 100, 8191, 8192, 8193, 20_000])),
       );
       const names = sources.map((_, i) => `k${i}`);
-      engine.run("DEL", "to", ...names);
-      for (const [i, bytes] of sources.entries()) engine.run("SET", names[i]!, bytes);
+      engine.must("DEL", "to", ...names);
+      for (const [i, bytes] of sources.entries()) engine.must("SET", names[i]!, bytes);
       const name = random.pick(Object.keys(operations) as (keyof typeof operations)[]);
       const longest = Math.max(...sources.map(({ length }) => length));
       const expected = Buffer.alloc(longest);
@@ -72,15 +72,15 @@ test("BITOP combines strings of different lengths, also when the destination is 
 test("BITOP combines a long string with a short one that lies at the end of memory", () => {
   const engine = new InProcess({ limitBytes: 2 ** 23 });
   const long = Buffer.alloc(500_000, 1);
-  for (const key of ["long", "place of the result"]) engine.run("SET", key, long);
+  for (const key of ["long", "place of the result"]) engine.must("SET", key, long);
   const short: string[] = [];
   do short.push(`k${short.length}`);
   while (engine.run("SET", short.at(-1)!, Buffer.alloc(60_000, 2)).reply.value.kind === "simple");
-  engine.run("DEL", "place of the result");
+  engine.must("DEL", "place of the result");
   for (const key of short.slice(0, -1)) {
     expect(plain(engine.run("BITOP", "OR", "to", key, "long").reply.value)).toBe(500_000);
     expect(plain(engine.run("BITCOUNT", "to").reply.value)).toBe(560_000);
-    engine.run("DEL", "to");
+    engine.must("DEL", "to");
   }
 });
 
@@ -88,7 +88,7 @@ test("BITFIELD INCRBY handles every width and overflow mode", async () => {
   await seeded((random) => {
     const engine = new InProcess();
     const bits = Array.from({ length: 400 }, () => random.below(2));
-    engine.run("SET", "k", bytesOf(bits));
+    engine.must("SET", "k", bytesOf(bits));
     for (let i = 0; i < 5000; i++) {
       const isSigned = random.chance(0.5);
       const width = random.between(1, isSigned ? 64 : 63);

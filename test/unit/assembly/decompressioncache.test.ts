@@ -8,7 +8,7 @@ import { plain } from "../../support/resp.ts";
 function longList(elements: readonly string[]): InProcess {
   const engine = new InProcess();
   engine.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, 1);
-  engine.run("RPUSH", "k", ...elements);
+  engine.must("RPUSH", "k", ...elements);
   return engine;
 }
 
@@ -19,7 +19,7 @@ test("an element stays valid while the next node is decompressed, whatever the c
     // Reorder the cache, so that node `first` is the oldest cache entry when SORT reaches it and the next
     // node is not cached.
     const others = [3, 5, 7].map((step) => 1 + ((first + step) % 12));
-    for (const index of [first, ...others]) engine.run("LINDEX", "k", index);
+    for (const index of [first, ...others]) engine.must("LINDEX", "k", index);
     expect(plain(engine.run("SORT", "k", "BY", "nosort").reply.value)).toEqual(elements);
   }
 });
@@ -37,8 +37,8 @@ test("cache entries are freed with their nodes, even as the nodes of successive 
    * the keyspace and returns the bytes in use.
    */
   const usedBytesAfter = (length: number, end: () => void): number => {
-    for (let i = 0; i < 14; i++) engine.run("RPUSH", "k", String(i % 10).repeat(length));
-    for (let index = 4; index < 10; index++) engine.run("LINDEX", "k", index);
+    for (let i = 0; i < 14; i++) engine.must("RPUSH", "k", String(i % 10).repeat(length));
+    for (let index = 4; index < 10; index++) engine.must("LINDEX", "k", index);
     end();
     return flushAndMeasure();
   };
@@ -46,7 +46,7 @@ test("cache entries are freed with their nodes, even as the nodes of successive 
     deleted: () => engine.run("DEL", "k"),
     trimmed: () => engine.run("LTRIM", "k", 0, 2),
     "overwritten with short elements": () => {
-      for (let index = 3; index < 11; index++) engine.run("LSET", "k", index, "v");
+      for (let index = 3; index < 11; index++) engine.must("LSET", "k", index, "v");
     },
   };
   const baseline = usedBytesAfter(100, () => {});

@@ -29,7 +29,7 @@ class Space extends InProcess {
   restore(): Buffer {
     const { value } = this.run("DUMP", "k").reply;
     if (value.kind !== "bulk") throw new Error("DUMP returned no payload");
-    this.run("RESTORE", "restored", 0, value.bytes, "REPLACE");
+    this.must("RESTORE", "restored", 0, value.bytes, "REPLACE");
     return value.bytes;
   }
 }
@@ -49,10 +49,10 @@ describe("a set", () => {
     ["513 integers", "hashtable", integers(513)],
   ])("with %s has the encoding %s", (_, encoding, members) => {
     const space = new Space();
-    for (const member of members) space.run("SADD", "k", member);
+    for (const member of members) space.must("SADD", "k", member);
     space.restore();
-    space.run("SUNIONSTORE", "union", "k");
-    space.run("SINTERSTORE", "intersection", "k");
+    space.must("SUNIONSTORE", "union", "k");
+    space.must("SINTERSTORE", "intersection", "k");
     for (const key of ["k", "restored", "union", "intersection"]) {
       expect([key, space.encoding(key)]).toEqual([key, encoding]);
       expect(space.result("SORT", key, "ALPHA")).toEqual(members.toSorted());
@@ -68,7 +68,7 @@ describe("a set", () => {
     const overheadBytes = 15;
     const space = new Space();
     space.memory.setU32(abi.STATE_SET_MAX_VALUE, 1e6);
-    space.run("SADD", "k", "x".repeat(bytes - overheadBytes));
+    space.must("SADD", "k", "x".repeat(bytes - overheadBytes));
     expect(space.encoding()).toBe(encoding);
   });
 
@@ -79,7 +79,7 @@ describe("a set", () => {
         const members = [key].concat(
           random.shuffle([...integers(size), ...strings(size)]).slice(0, size - 1),
         );
-        space.run("SADD", key, ...members);
+        space.must("SADD", key, ...members);
         return members;
       });
       expect(space.result("SINTER", "a", "b")).toEqual(a!.filter((member) => b!.includes(member)));
@@ -89,22 +89,22 @@ describe("a set", () => {
 
   test("keeps its expiry through both conversions", () => {
     const space = new Space();
-    space.run("SADD", "k", 1);
-    space.run("EXPIRE", "k", 100);
-    space.run("SADD", "k", "a", "x".repeat(65));
+    space.must("SADD", "k", 1);
+    space.must("EXPIRE", "k", 100);
+    space.must("SADD", "k", "a", "x".repeat(65));
     expect(space.result("TTL", "k")).toBe(100);
   });
 
   test("in a listpack is dumped in the format of Redis 7.0", () => {
     const space = new Space();
-    space.run("SADD", "k", "a");
+    space.must("SADD", "k", "a");
     expect([...space.restore().subarray(0, -8)]).toEqual([RDB_TYPE_SET, 1, 1, 97, 10, 0]);
   });
 
   test("in a listpack does not mistake the inside of a member for a member", async () => {
     await seeded((random) => {
       const space = new Space();
-      space.run("SADD", "k", "first");
+      space.must("SADD", "k", "first");
       // The encoded forms of "a", 1 and the empty string, and parts of them.
       const parts = ["\x81a\x02", "\x01\x01", "\x80\x01", "\x01", "\x81", "a", "1", "2"];
       const model = new Set<string>();
@@ -124,12 +124,12 @@ describe("a list", () => {
     const space = new Space();
     space.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, 4);
     for (let count = 1; count <= 5; count++) {
-      space.run("RPUSH", "k", "x".repeat(bytes));
+      space.must("RPUSH", "k", "x".repeat(bytes));
       expect(space.encoding()).toBe(count <= 4 ? "listpack" : "quicklist");
     }
     for (let count = 4; count >= 1; count--) {
-      space.run("RPOP", "k");
-      space.run("COPY", "k", "copy", "REPLACE");
+      space.must("RPOP", "k");
+      space.must("COPY", "k", "copy", "REPLACE");
       space.restore();
       expect(space.encoding()).toBe(count <= 2 ? "listpack" : "quicklist");
       expect(space.encoding("copy")).toBe(space.encoding());
@@ -142,9 +142,9 @@ describe("a list", () => {
   test("stores a large element in a node of its own", () => {
     const space = new Space();
     const large = "x".repeat(9000);
-    space.run("RPUSH", "k", "a", "b", "c", "d");
-    space.run("LSET", "k", 1, large);
-    space.run("LINSERT", "k", "BEFORE", "d", large);
+    space.must("RPUSH", "k", "a", "b", "c", "d");
+    space.must("LSET", "k", 1, large);
+    space.must("LINSERT", "k", "BEFORE", "d", large);
     expect(space.result("LRANGE", "k", 0, -1)).toEqual(["a", large, "c", large, "d"]);
     expect(space.keys.inspection.listNodes(Buffer.from("k"))).toHaveLength(5);
   });
@@ -152,7 +152,7 @@ describe("a list", () => {
 
 test("a set listpack has hashtable statistics only under compat-version 7.0", () => {
   const space = new Space();
-  space.run("SADD", "k", ...strings(20));
+  space.must("SADD", "k", ...strings(20));
   expect(space.keys.inspection.valueShape(Buffer.from("k"))).toBeUndefined();
   space.memory.setU32(abi.STATE_COMPAT_8, 0);
   expect(space.keys.inspection.valueShape(Buffer.from("k"))).toMatchObject({ tables: 1, elements: 20 });
@@ -165,8 +165,8 @@ test.each([
 ])("under compat-version 7.0, a union of overlapping sets is stored as a %s", (encoding, members) => {
   const space = new Space();
   space.memory.setU32(abi.STATE_COMPAT_8, 0);
-  space.run("SADD", "a", ...members.slice(0, 90));
-  space.run("SADD", "b", ...members.slice(10));
+  space.must("SADD", "a", ...members.slice(0, 90));
+  space.must("SADD", "b", ...members.slice(10));
   expect(space.result("SUNIONSTORE", "k", "a", "b")).toBe(members.length);
   space.memory.setU32(abi.STATE_COMPAT_8, 1);
   expect(space.encoding()).toBe(encoding);

@@ -75,10 +75,10 @@ test("DEL removes and counts an expired key that a replica hides", () => {
 test("keyspace hits and misses are counted", () => {
   const space = new Keyspace(4);
   space.put("k", "v");
-  space.run("get", "k");
-  space.run("mget", "k", "none", "k");
-  space.run("exists", "none");
-  space.run("append", "k", "x");
+  space.must("get", "k");
+  space.must("mget", "k", "none", "k");
+  space.must("exists", "none");
+  space.must("append", "k", "x");
   expect(space.memory.getF64(STATE_HITS)).toBe(3);
   expect(space.memory.getF64(STATE_MISSES)).toBe(2);
 });

@@ -15,7 +15,7 @@ test("GEOSEARCH returns all members within the radius, nearest first", async () 
     for (const name of names) {
       const longitude = isClustered ? 13 + random.unit() : random.unit() * 360 - 180;
       const latitude = isClustered ? 38 + random.unit() : random.unit() * 160 - 80;
-      engine.run("GEOADD", "k", longitude, latitude, name);
+      engine.must("GEOADD", "k", longitude, latitude, name);
     }
     for (let i = 0; i < 60; i++) {
       const centre = random.pick(names);
@@ -73,7 +73,7 @@ test("BYPOLYGON finds each member of a rectangle once, also if the rectangle spa
       { length: 500 },
       () => [random.between(-180, 179) + 0.5, random.between(-85, 84) + 0.5] as const,
     );
-    for (const [i, point] of points.entries()) engine.run("GEOADD", "k", ...point, i);
+    for (const [i, point] of points.entries()) engine.must("GEOADD", "k", ...point, i);
     const range = (limit: number): number[] =>
       [-limit, limit]
         .map((edge) => (random.chance(0.3) ? edge : random.between(-limit, limit)))
@@ -95,7 +95,7 @@ const GRID_MEMBERS = 5000;
 /** Returns an engine whose key `k` has members between 0 and 1 degrees on both axes. */
 function withGrid(): InProcess {
   const engine = new InProcess();
-  engine.run(
+  engine.must(
     "GEOADD",
     "k",
     ...Array.from({ length: GRID_MEMBERS }, (_, i) => [(i % 70) / 70, i / GRID_MEMBERS, i]).flat(),
@@ -128,10 +128,10 @@ test("BYPOLYGON accepts a detailed outline, and refuses a zigzag whose edges all
 
 test("GEOSEARCHSTORE BYPOLYGON propagates its result", () => {
   const [master, replica] = [withGrid(), new InProcess()];
-  replica.run("SET", "d", "old");
+  replica.must("SET", "d", "old");
   const { records } = master.run("GEOSEARCHSTORE", "d", "k", "BYPOLYGON", 3, 0, 0, 1, 0, 0, 1, "STOREDIST");
   expect(records.map(([name]) => name)).toEqual(["DEL", "ZADD", "ZADD", "ZADD"]);
-  for (const record of records) replica.run(...record);
+  for (const record of records) replica.must(...record);
   const request = ["ZRANGE", "d", 0, -1, "WITHSCORES"];
   expect(ask(replica, ...request)).toEqual(ask(master, ...request));
 });

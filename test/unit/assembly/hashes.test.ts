@@ -114,7 +114,7 @@ test.each([
     expect(rejected > 0).toBe(bytes !== undefined);
     space.memory.setF64(abi.STATE_MEMORY_LIMIT, MEMORY_CEILING);
     check(space, model);
-    for (const [key, fields] of model) space.run("hdel", key, ...fields.keys());
+    for (const [key, fields] of model) space.must("hdel", key, ...fields.keys());
     expect(space.keys.databases.size()).toBe(0);
   });
 });
@@ -122,17 +122,17 @@ test.each([
 test("deleting the last field of a hash frees all of its memory", () => {
   const space = createKeyspace(1, [128, 64]);
   const measure = (): number => {
-    space.run("hset", "h", "last", "1");
+    space.must("hset", "h", "last", "1");
     space.request("hget", "h", "last");
     space.arena.reset();
     return space.memory.usedBytes;
   };
   const before = measure();
   const names = Array.from({ length: 5000 }, (_, i) => `field:${i}`);
-  for (const name of names) space.run("hset", "h", name, "x".repeat(name.length));
-  for (const name of names) space.run("hset", "h", name, "y".repeat(100));
-  for (const name of names) space.run("hdel", "h", name);
-  space.run("hdel", "h", "last");
+  for (const name of names) space.must("hset", "h", name, "x".repeat(name.length));
+  for (const name of names) space.must("hset", "h", name, "y".repeat(100));
+  for (const name of names) space.must("hdel", "h", name);
+  space.must("hdel", "h", "last");
   expect(measure()).toBe(before);
 });
 
@@ -142,7 +142,7 @@ test.each([
   ["a hashtable, taking most fields", 100, 0],
 ])("HRANDFIELD samples uniformly from %s", (_, size, entries) => {
   const space = createKeyspace(2, [entries, 64]);
-  for (let i = 0; i < size; i++) space.run("hset", "h", `f${i}`, `v${i}`);
+  for (let i = 0; i < size; i++) space.must("hset", "h", `f${i}`, `v${i}`);
   const drawn = new Map<string, number>();
   const rounds = size * 5;
   const taken = 60;
@@ -165,7 +165,7 @@ test.each([
 
 test("HRANDFIELD fails immediately if the count is too large for any reply", () => {
   const space = createKeyspace(3, [128, 64]);
-  space.run("hset", "h", "f", "v");
+  space.must("hset", "h", "f", "v");
   expect(space.run("hrandfield", "h", "-9223372036854775807")).toBe(abi.REFUSED_OUT_OF_MEMORY);
   expect(space.run("hrandfield", "h", "9223372036854775807")).toBe("*1\r\n$1\r\nf\r\n");
 });

@@ -26,15 +26,15 @@ test("estimates are within 3%, and sparse and dense values merge consistently", 
         { length: Math.min(500, count - added.length) },
         (_, i) => `e${added.length + i}`,
       );
-      engine.run("PFADD", "k", ...more);
+      engine.must("PFADD", "k", ...more);
       added.push(...more);
     }
     const estimate = Number(ask(engine, "PFCOUNT", "k"));
     expect(Math.abs(estimate - count)).toBeLessThanOrEqual(count * 0.03);
-    engine.run("COPY", "k", "dense", "REPLACE");
-    engine.run("PFDEBUG", "TODENSE", "dense");
-    engine.run("PFADD", "dense", "one more");
-    engine.run("PFMERGE", "other", "k", "dense");
+    engine.must("COPY", "k", "dense", "REPLACE");
+    engine.must("PFDEBUG", "TODENSE", "dense");
+    engine.must("PFADD", "dense", "one more");
+    engine.must("PFMERGE", "other", "k", "dense");
     expect(ask(engine, "PFCOUNT", "k", "dense")).toBe(Number(ask(engine, "PFCOUNT", "other")));
   }
   expect(ask(engine, "PFDEBUG", "ENCODING", "k")).toBe("dense");
@@ -43,11 +43,11 @@ test("estimates are within 3%, and sparse and dense values merge consistently", 
 
 test("PFADD on a corrupt value fails without changing it", () => {
   const engine = engineWith();
-  engine.run("PFADD", "k", "a");
+  engine.must("PFADD", "k", "a");
   // This sparse HyperLogLog is corrupt: its run-length encoding covers only some of the registers. PFADD
   // detects the corruption when an element maps to a missing register.
   const damaged = Buffer.from("HYLL\x01\0\0\0\0\0\0\0\0\0\0\x80\x5f\xff", "latin1");
-  engine.run("SET", "k", damaged);
+  engine.must("SET", "k", damaged);
   const { reply, records } = engine.run("PFADD", "k", ...Array.from({ length: 50 }, (_, i) => `e${i}`));
   expect(reply.raw.toString()).toBe("-INVALIDOBJ Corrupted HLL object detected\r\n");
   expect(records).toEqual([]);
@@ -57,7 +57,7 @@ test("PFADD on a corrupt value fails without changing it", () => {
 
 test("PFCOUNT is propagated only when it updates the cached cardinality", () => {
   const engine = engineWith();
-  engine.run("PFADD", "k", "a", "b");
+  engine.must("PFADD", "k", "a", "b");
   expect(engine.run("PFCOUNT", "k").records).toEqual([["PFCOUNT", "k"]]);
   expect(engine.run("PFCOUNT", "k").records).toEqual([]);
   expect(engine.run("PFADD", "k", "a").records).toEqual([]);

@@ -27,7 +27,7 @@ test("64-bit integers are formatted correctly in integer and bulk string replies
     for (const n of [positive, -positive, MAX - positive, MIN + positive]) {
       if (n < MIN || n > MAX) continue;
       const text = String(n);
-      space.run("set", "n", "0");
+      space.must("set", "n", "0");
       expect(space.run("incrby", "n", text)).toBe(`:${text}\r\n`);
       expect(space.run("get", "n")).toBe(`$${text.length}\r\n${text}\r\n`);
     }

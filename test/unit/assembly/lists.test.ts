@@ -167,7 +167,7 @@ test.each([[-2], [-1], [-5], [1], [3], [100], [0]])(
         }
         expect(space.run("lrange", "k", "0", "-1")).toBe(array(list));
       }
-      space.run("del", "k");
+      space.must("del", "k");
       while (space.memory.wasm.releaseWaiting(1000)) continue;
       expect(space.run("exists", "k")).toBe(":0\r\n");
       // Allow for the current request and the decompression cache.
@@ -231,11 +231,11 @@ test("LREM on a list near the maximum inline listpack size does not write outsid
       [0, [text, "abcd"]],
       [1, [...Array.from({ length: 45 }, () => "x".repeat(20)), "abcd", text.slice(0, length - 970)]],
     ] as const) {
-      for (const word of words) keyspace.run("rpush", "k", word);
+      for (const word of words) keyspace.must("rpush", "k", word);
       expect(keyspace.run("lrem", "k", String(count), words.at(-1)!)).toBe(":1\r\n");
       const rest = words.slice(0, -1).filter((word) => word !== words.at(-1));
       expect(keyspace.run("lrange", "k", "0", "-1")).toBe(array(rest));
-      keyspace.run("del", "k");
+      keyspace.must("del", "k");
     }
     expect(keyspace.value("neighbour")).toBe("n".repeat(1000));
   }

@@ -166,7 +166,7 @@ class EnginePair {
     }
     this.done++;
     if (nameOf(args) === "spop") {
-      for (const record of records) unlimited.run(...record.map((part) => Buffer.from(part, "latin1")));
+      for (const record of records) unlimited.must(...record.map((part) => Buffer.from(part, "latin1")));
     } else {
       const { reply: expected } = unlimited.run(...args);
       if (!UNORDERED.has(nameOf(args))) expect(sorted(reply.raw)).toEqual(sorted(expected.raw));
@@ -181,7 +181,7 @@ class EnginePair {
       for (let db = 0; db < abi.DATABASE_COUNT; db++) memory.wasm.flushDatabase(db);
       while (memory.wasm.releaseWaiting(1e6) !== 0);
     }
-    for (const engine of [this.limited, this.unlimited]) engine.run("SPOP", "nothing");
+    for (const engine of [this.limited, this.unlimited]) engine.must("SPOP", "nothing");
     return this.limited.memory.usedBytes;
   }
 }
@@ -268,7 +268,7 @@ test("LREM under memory pressure either searches every node or fails", async () 
     memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, 1);
     // Each compressed node (all but those at the ends) needs a block of a different size to decompress.
     const elements = Array.from({ length: 40 }, (_, i) => String.fromCharCode(65 + i).repeat(1000 + i * 750));
-    for (const element of elements) engine.run("RPUSH", "k", element);
+    for (const element of elements) engine.must("RPUSH", "k", element);
     const pressure = new MemoryPressure(memory, random);
     memory.setF64(abi.STATE_MEMORY_LIMIT, memory.bytes.length);
     pressure.fill();

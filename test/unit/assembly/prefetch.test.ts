@@ -37,12 +37,12 @@ test("prefetching existing and missing keys changes nothing", () => {
 test("prefetching members changes nothing, whatever the key's type and encoding", () => {
   const space = new Keyspace(2);
   const all = members(20_000);
-  space.run("sadd", "set", ...all);
-  space.run("hset", "hash", ...all.flatMap((member) => [member, "v"]));
-  space.run("zadd", "zset", ...all.flatMap((member, i) => [String(i), member]));
-  space.run("sadd", "small", "a", "b");
-  space.run("sadd", "integers", "1", "2");
-  space.run("rpush", "list", ...all);
+  space.must("sadd", "set", ...all);
+  space.must("hset", "hash", ...all.flatMap((member) => [member, "v"]));
+  space.must("zadd", "zset", ...all.flatMap((member, i) => [String(i), member]));
+  space.must("sadd", "small", "a", "b");
+  space.must("sadd", "integers", "1", "2");
+  space.must("rpush", "list", ...all);
   space.put("string", "v");
   const keys = ["set", "hash", "zset", "small", "integers", "list", "string", "none"];
   const requests = [[], ["member 7"], ["no member"], ["9", "member 9"], ["9", "member 9", "10", ""]].flatMap(
@@ -65,12 +65,12 @@ test("prefetching members changes nothing, whatever the key's type and encoding"
 
 test("prefetching does not read a large stream as a hashtable", () => {
   const space = new Keyspace(2);
-  space.run("sadd", "set", ...members(20_000));
+  space.must("sadd", "set", ...members(20_000));
   // One entry per listpack, so that the stream has as many listpacks as a large table has members.
   space.memory.setU32(STATE_STREAM_MAX_ENTRIES, 1);
-  for (let i = 1; i <= 17_000; i++) space.run("xadd", "stream", `${i}-1`, "field", "value");
+  for (let i = 1; i <= 17_000; i++) space.must("xadd", "stream", `${i}-1`, "field", "value");
   for (let i = 0; i < 100; i++) {
-    space.run("sismember", "set", "member 7"); // enables member prefetching
+    space.must("sismember", "set", "member 7"); // enables member prefetching
     const request = ["XADD", "stream", `${20_000 + i}-1`, "field", "value"];
     expect(lookAhead(space, request, request)).toBe(1);
   }
@@ -78,7 +78,7 @@ test("prefetching does not read a large stream as a hashtable", () => {
 
 test("prefetching does not read the members of an incomplete request", () => {
   const space = new Keyspace(3);
-  space.run("sadd", "set", ...members(20_000));
+  space.must("sadd", "set", ...members(20_000));
   const { memory } = space;
   const bytes = Buffer.from(
     "*3\r\n$4\r\nSADD\r\n$3\r\nset\r\n$8\r\nmember 1\r\n".repeat(2) +
@@ -88,7 +88,7 @@ test("prefetching does not read the members of an incomplete request", () => {
   const ptr = memory.bytes.length - bytes.length;
   const covered = memory.bytes.slice(ptr);
   memory.bytes.set(bytes, ptr);
-  space.run("sismember", "set", "member 7");
+  space.must("sismember", "set", "member 7");
   memory.bytes.set(bytes, ptr);
   expect(memory.wasm.lookAhead(ptr, ptr + bytes.length) >>> 0).toBe(memory.bytes.length);
   memory.bytes.set(covered, ptr);
@@ -96,11 +96,11 @@ test("prefetching does not read the members of an incomplete request", () => {
 
 test("the look-ahead is skipped while the data is small enough for the CPU caches", () => {
   const space = new Keyspace(4);
-  space.run("sadd", "set", "a");
+  space.must("sadd", "set", "a");
   const broken = ["EVAL", "return 1", "0"]; // a look-ahead would stop at this keyless request
   expect(lookAhead(space, ["GET", "a"], ["GET", "b"], broken)).toBe(1);
-  space.run("sadd", "set", ...members(20_000));
-  space.run("sismember", "set", "a");
+  space.must("sadd", "set", ...members(20_000));
+  space.must("sismember", "set", "a");
   expect(lookAhead(space, ["GET", "a"], ["GET", "b"], broken)).toBeLessThan(1);
 });
 
@@ -110,9 +110,9 @@ test("commands with many members return correct replies for large collections", 
   const asked = members(100).flatMap((member, i) => [member, `no ${i}`]);
   const pairs = asked.flatMap((member, i) => [member, String(i)]);
   const scores = asked.flatMap((member, i) => [String(i), member]);
-  space.run("sadd", "set", ...all);
-  space.run("hset", "hash", ...all.flatMap((member) => [member, member]));
-  space.run("zadd", "zset", ...all.flatMap((member) => ["1", member]));
+  space.must("sadd", "set", ...all);
+  space.must("hset", "hash", ...all.flatMap((member) => [member, member]));
+  space.must("zadd", "zset", ...all.flatMap((member) => ["1", member]));
   expect(space.run("smismember", "set", ...asked)).toBe(`*200\r\n${":1\r\n:0\r\n".repeat(100)}`);
   const found = members(100).map((member) => `$${member.length}\r\n${member}\r\n$-1\r\n`);
   expect(space.run("hmget", "hash", ...asked)).toBe(`*200\r\n${found.join("")}`);

@@ -80,7 +80,7 @@ test.each([
     check(space, "s", model);
     pop(space, "s", model, Math.max(0, model.size - 1));
     check(space, "s", model);
-    space.run("del", "s");
+    space.must("del", "s");
     expect(space.keys.databases.size()).toBe(0);
   });
 });
@@ -208,7 +208,7 @@ test("SSCAN returns every member that exists throughout, while other members are
     const space = new Keyspace(random.seed);
     const maxMembers = random.pick([500, 8000]);
     const stableMembers = Array.from({ length: 200 }, (_, i) => `stay${i}`);
-    space.run("sadd", "s", ...stableMembers);
+    space.must("sadd", "s", ...stableMembers);
     let memberCount = 0;
     let grows = true;
     const seen = new Set<string>();
@@ -218,8 +218,8 @@ test("SSCAN returns every member that exists throughout, while other members are
       cursor = next!;
       for (const member of shown) seen.add(member);
       for (let i = 0; i < 100; i++) {
-        if (grows) space.run("sadd", "s", `m${memberCount++}`);
-        else space.run("srem", "s", `m${--memberCount}`);
+        if (grows) space.must("sadd", "s", `m${memberCount++}`);
+        else space.must("srem", "s", `m${--memberCount}`);
         if (memberCount <= 0 || memberCount >= maxMembers) grows = memberCount <= 0;
       }
     } while (cursor !== "0");
@@ -234,7 +234,7 @@ test("SSCAN pages a listpack, and misses no member when the set shrinks or becom
     for (let round = 0; round < 100; round++) {
       const key = `s${round}`;
       const members = Array.from({ length: 128 }, (_, i) => (i % 2 === 0 ? `${round}:${i}` : `${i}`));
-      space.run("sadd", key, ...members);
+      space.must("sadd", key, ...members);
       const seen = new Set<string>();
       let cursor = "0";
       do {
@@ -242,8 +242,8 @@ test("SSCAN pages a listpack, and misses no member when the set shrinks or becom
         expect(page.length).toBeWithin(next === "0" ? 0 : 5, 100);
         cursor = next!;
         for (const member of page) seen.add(member);
-        space.run("srem", key, "missing", ...members.splice(0, random.below(20)));
-        if (random.chance(0.1)) space.run("sadd", key, "x".repeat(65));
+        space.must("srem", key, "missing", ...members.splice(0, random.below(20)));
+        if (random.chance(0.1)) space.must("sadd", key, "x".repeat(65));
       } while (cursor !== "0");
       expect(members.filter((member) => !seen.has(member))).toEqual([]);
     }
@@ -253,9 +253,9 @@ test("ZINTER and ZDIFF find the members of long set listpacks", () => {
   const space = new Keyspace(1);
   limitListpacks(space, 128, 64);
   const members = Array.from({ length: 150 }, (_, i) => (i % 2 === 0 ? `m${i}` : `${i}`));
-  space.run("zadd", "z", ...members.slice(0, 60).flatMap((member) => ["1", member]));
-  space.run("sadd", "a", ...members.slice(40));
-  space.run("sadd", "b", ...members.slice(30, 100));
+  space.must("zadd", "z", ...members.slice(0, 60).flatMap((member) => ["1", member]));
+  space.must("sadd", "a", ...members.slice(40));
+  space.must("sadd", "b", ...members.slice(30, 100));
   expect(bulks(space.run("zinter", "3", "a", "b", "z"))).toEqual(members.slice(40, 60).toSorted());
   expect(bulks(space.run("zdiff", "4", "z", "missing", "a", "b"))).toEqual(members.slice(0, 30).toSorted());
   expect(space.run("zintercard", "2", "a", "b")).toBe(integer(60));
@@ -264,7 +264,7 @@ test("ZINTER and ZDIFF find the members of long set listpacks", () => {
 test.each([0, 128])("SRANDMEMBER samples uniformly with set-max-listpack-entries %d", (entries) => {
   const space = new Keyspace(9);
   limitListpacks(space, entries, 64);
-  for (let i = 0; i < 100; i++) space.run("sadd", "s", `m${i}`);
+  for (let i = 0; i < 100; i++) space.must("sadd", "s", `m${i}`);
   const drawn = new Map<string, number>();
   for (let i = 0; i < 1000; i++) {
     for (const member of bulks(space.run("srandmember", "s", i % 2 === 0 ? "-100" : "60")))
@@ -281,11 +281,11 @@ test("removing all members of a large set frees all of its memory", () => {
   const space = new Keyspace(7);
   space.put("other", "x");
   // The current request also uses memory, so run a request before measuring the baseline.
-  space.run("srem", "s", `member:${count - 1}`);
+  space.must("srem", "s", `member:${count - 1}`);
   const before = space.memory.usedBytes;
-  for (let i = 0; i < count; i++) space.run("sadd", "s", `member:${i}`);
-  for (let i = 0; i < count - 10; i++) space.run("srem", "s", `member:${i}`);
+  for (let i = 0; i < count; i++) space.must("sadd", "s", `member:${i}`);
+  for (let i = 0; i < count - 10; i++) space.must("srem", "s", `member:${i}`);
   expect(space.memory.usedBytes - before).toBeLessThan(4096);
-  for (let i = count - 10; i < count; i++) space.run("srem", "s", `member:${i}`);
+  for (let i = count - 10; i < count; i++) space.must("srem", "s", `member:${i}`);
   expect(space.memory.usedBytes).toBe(before);
 });

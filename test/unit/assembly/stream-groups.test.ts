@@ -8,6 +8,7 @@ import { repetitions } from "../../support/repetitions.ts";
 import { type Argument, type Plain, plain } from "../../support/resp.ts";
 
 const ask = (engine: InProcess, line: string): Plain => plain(engine.run(...line.split(" ")).reply.value);
+const must = (engine: InProcess, line: string) => engine.must(...line.split(" "));
 
 function dump(engine: InProcess): Buffer {
   const { value } = engine.run("DUMP", "s").reply;
@@ -191,16 +192,16 @@ test(
 /** Returns an engine under `compat-version 7.0` in which the entries 1 to 3 are pending. */
 function withPending(): InProcess {
   const engine = new InProcess();
-  for (const id of [1, 2, 3]) ask(engine, `XADD s ${id} f v`);
-  ask(engine, "XGROUP CREATE s g 0");
-  ask(engine, "XREADGROUP GROUP g a STREAMS s >");
+  for (const id of [1, 2, 3]) must(engine, `XADD s ${id} f v`);
+  must(engine, "XGROUP CREATE s g 0");
+  must(engine, "XREADGROUP GROUP g a STREAMS s >");
   return engine;
 }
 
 test("a stream is saved as the oldest type that contains what clients can see", () => {
   const engine = withPending();
   const formatAfter = (line: string): unknown => {
-    ask(engine, line);
+    must(engine, line);
     return [dump(engine)[0], engine.memory.wasm.rdbVersionForStreams()];
   };
   expect(formatAfter("XGROUP CREATECONSUMER s g idle")).toEqual([19, 10]);
@@ -212,7 +213,7 @@ test("a stream is saved as the oldest type that contains what clients can see", 
 
 test("the delivery count of XNACK FATAL does not overflow", () => {
   const engine = withPending();
-  for (const line of ["XNACK s g FATAL IDS 1 1", "XCLAIM s g a 0 1", "XCLAIM s g b 0 1"]) ask(engine, line);
+  for (const line of ["XNACK s g FATAL IDS 1 1", "XCLAIM s g a 0 1", "XCLAIM s g b 0 1"]) must(engine, line);
   expect(engine.run("XPENDING", "s", "g", 1, 1, 1).reply.raw.toString()).toEndWith(
     ":9223372036854775807\r\n",
   );
@@ -221,14 +222,14 @@ test("the delivery count of XNACK FATAL does not overflow", () => {
 test("CLAIM finds a pending entry that was deleted and added again", () => {
   const engine = withPending();
   const claim = "XREADGROUP GROUP g a CLAIM 0 STREAMS s >";
-  for (const line of ["XDEL s 1 2 3", claim, "XSETID s 1", "XADD s 2 f w"]) ask(engine, line);
+  for (const line of ["XDEL s 1 2 3", claim, "XSETID s 1", "XADD s 2 f w"]) must(engine, line);
   expect(ask(engine, claim)).toEqual([["s", [["2-0", ["f", "w"], 0, 1]]]]);
 });
 
 test("XACK removes a deleted entry that CLAIM has skipped", () => {
   const engine = withPending();
   for (const line of ["XDEL s 1", "XREADGROUP GROUP g a CLAIM 0 STREAMS s >", "XACK s g 1"])
-    ask(engine, line);
+    must(engine, line);
   expect(ask(engine, "XPENDING s g")).toEqual([2, "2-0", "3-0", [["a", "2"]]]);
 });
 
@@ -242,7 +243,7 @@ const PRODUCERS = [1, 1, 2, 1, 0x70, 1, 1, 0x69, 1, 0, 1, 0x71, 0, 1, 0];
 
 test("RESTORE validates the NACKed IDs and the idempotence state", () => {
   const engine = withPending();
-  ask(engine, "XNACK s g FAIL IDS 2 2 1");
+  must(engine, "XNACK s g FAIL IDS 2 2 1");
   const original = dump(engine);
   const head = original.subarray(0, -(nackedIds(2, 1).length + NO_PRODUCERS.length + 10));
   const restore = (...tail: number[]): Plain =>

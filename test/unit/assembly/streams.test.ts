@@ -80,7 +80,7 @@ class Model {
   deleteAndMeasure(): number {
     const { memory } = this.#keyspace;
     this.#entries = [];
-    this.#keyspace.run("del", "k");
+    this.#keyspace.must("del", "k");
     while (memory.wasm.releaseWaiting(1000)) continue;
     // Exclude the engine's reply buffer, which keeps its size after it has grown.
     return memory.usedBytes - memory.getU32(abi.STATE_REPLY_LIMIT) + memory.getU32(abi.STATE_REPLY);

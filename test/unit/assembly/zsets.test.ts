@@ -34,8 +34,8 @@ test("a large sorted set matches a sorted Map model and leaks no memory", () =>
   seeded((random) => {
     const space = keyspace(random, 16);
     space.put("other", "x");
-    space.run("zadd", "z", "1", "m");
-    space.run("zrem", "z", "m");
+    space.must("zadd", "z", "1", "m");
+    space.must("zrem", "z", "m");
     space.request("none");
     const before = settle(space);
     const model = new Map<string, number>();
@@ -58,11 +58,11 @@ test("a large sorted set matches a sorted Map model and leaks no memory", () =>
       expect(space.run("zcount", "z", String(low), `(${low + 500}`)).toBe(integer(within));
       const gone = cells.splice(random.below(cells.length), 40);
       const first = inOrder(model).findIndex(([name]) => name === gone[0]![0]);
-      space.run("zremrangebyrank", "z", String(first), String(first + gone.length - 1));
+      space.must("zremrangebyrank", "z", String(first), String(first + gone.length - 1));
       for (const [name] of gone) model.delete(name);
       expect(space.run("zrange", "z", "0", "-1", "withscores")).toBe(pairs(cells));
     }
-    space.run("del", "z");
+    space.must("del", "z");
     space.request("none");
     expect(settle(space)).toBe(before);
   }));
@@ -71,8 +71,8 @@ test("ZUNION, ZINTER, ZDIFF and ZINTERCARD leak no memory", () =>
   seeded((random) => {
     const space = keyspace(random, random.pick([0, 128]));
     for (let i = 0; i < 3000; i++) {
-      space.run("zadd", `z${random.below(3)}`, String(random.below(50)), `m${random.below(1000)}`);
-      space.run("sadd", "s", `m${random.below(1000)}`);
+      space.must("zadd", `z${random.below(3)}`, String(random.below(50)), `m${random.below(1000)}`);
+      space.must("sadd", "s", `m${random.below(1000)}`);
     }
     const commands = ["zunion", "zinter", "zdiff"] as const;
     for (const name of commands) space.run(name, "4", "z0", "z1", "z2", "s");
@@ -128,11 +128,11 @@ test.each([0, 128])("WITHSCORE, NOSCORES and AGGREGATE COUNT with a listpack lim
   const space = new Keyspace(1);
   space.memory.setU32(abi.STATE_ZSET_MAX_ENTRIES, entries);
   space.memory.setU32(abi.STATE_ZSET_MAX_VALUE, 64);
-  space.run("zadd", "z", "1.5", "a", "7", "b");
-  space.run("sadd", "s", "a");
+  space.must("zadd", "z", "1.5", "a", "7", "b");
+  space.must("sadd", "s", "a");
   expect(space.run("zrevrank", "z", "a", "withscore")).toBe("*2\r\n:1\r\n$3\r\n1.5\r\n");
   expect(space.run("zrank", "z", "c", "withscore")).toBe("*-1\r\n");
   expect(space.run("zscan", "z", "0", "noscores", "match", "b")).toBe("*2\r\n$1\r\n0\r\n*1\r\n$1\r\nb\r\n");
-  space.run("zunionstore", "u", "2", "z", "s", "weights", "2", "3", "aggregate", "count");
+  space.must("zunionstore", "u", "2", "z", "s", "weights", "2", "3", "aggregate", "count");
   expect(space.run("zmscore", "u", "a", "b")).toBe("*2\r\n$1\r\n5\r\n$1\r\n2\r\n");
 });

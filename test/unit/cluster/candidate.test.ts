@@ -117,7 +117,7 @@ test.each([100, 20_000])(
   "a manual failover completes only before its timeout: replica paused for %d ms",
   (sleptMs) => {
     const node = replica(OFFSET);
-    node.ask({ type: "failover", how: "normal" });
+    node.must({ type: "failover", how: "normal" });
     node.receive(B, pong([]), { offset: OFFSET, paused: true });
     expect(takeSentTypes(node).flat()).toContain("authRequest");
     node.nowMs += sleptMs; // after the timeout, the master resumes accepting writes

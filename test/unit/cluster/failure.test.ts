@@ -210,7 +210,7 @@ describe("a vote", () => {
 
   test("that is denied is not awaited: a replica that can no longer win in one epoch retries in the next epoch", () => {
     const node = new ScriptedNode(AS_REPLICA);
-    node.cluster("failover force");
+    node.mustCluster("failover force");
     const asked = (): number[] =>
       node
         .take("send")
@@ -228,7 +228,7 @@ describe("a vote", () => {
 
   test("still counts if the voter later denies a duplicate request", () => {
     const node = new ScriptedNode(AS_REPLICA);
-    node.cluster("failover force");
+    node.mustCluster("failover force");
     node.receive(A, { type: "authAck" }, { currentEpoch: 4 });
     node.receiveExtension(A, "deny", "4");
     node.receiveExtension(C, "deny", "4");
@@ -259,7 +259,7 @@ describe("a vote", () => {
     const E = "e".repeat(40);
     const replicaOfC = `${E} 10.0.0.5:7005@17005 slave ${C} 0 0 3 connected\n`;
     const node = new ScriptedNode(replicaOfC + AS_REPLICA);
-    node.cluster("failover force");
+    node.mustCluster("failover force");
     for (const id of [A, B]) node.receive(id, { type: "authAck" }, { currentEpoch: 4 });
     expect(node.state.myself).toMatchObject({ masterId: null, configEpoch: 4 });
     node.receive(E, REQUEST, { currentEpoch: 4, forceAck: true });
@@ -287,7 +287,7 @@ describe("a vote", () => {
     replica.receive(C, REQUEST, { currentEpoch: 4, flags: FLAG_REPLICA, forceAck: true });
     expect(votes(replica)).toBe(0);
     const slotless = voter();
-    slotless.cluster("delslotsrange 0 5460");
+    slotless.mustCluster("delslotsrange 0 5460");
     slotless.effects = [];
     slotless.receive(D, REQUEST, { currentEpoch: 4 });
     expect(votes(slotless)).toBe(0);

@@ -152,7 +152,7 @@ test.each(Array.from({ length: RUNS }, (_, i) => first + i))("seed %d", (seed) =
   for (let n = 0; n < EVENTS; n++) {
     node.nowMs += random.pick([0, 1, 10, 100, 700, -5000, 50_000]);
     if (random.chance(0.05)) node.keys.set(random.below(16_384), 1);
-    if (random.chance(0.1)) node.ask(request(random));
+    if (random.chance(0.1)) void node.ask(request(random));
     else node.effects.push(...node.machine.step(event(random, [...links]), node.nowMs));
     const [save] = node.effects;
     if (save?.type === "persist" && save.sync && random.chance(0.3))

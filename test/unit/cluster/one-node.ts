@@ -7,6 +7,7 @@ import { DEFAULT_OPTIONS, type ClusterOptions } from "../../../src/cluster/optio
 import { parseRequest, type Answer, type ClusterRequest } from "../../../src/cluster/requests/request.ts";
 import type { ClusterState } from "../../../src/cluster/state.ts";
 import { Random } from "../../support/random.ts";
+import { checkAnswer, failOnReply } from "../../support/unexpected.ts";
 
 export const START_MS = 1_700_000_000_000;
 export const A = "a".repeat(40);
@@ -65,10 +66,21 @@ export class OneNode {
     return formatAnswer("error" in request ? request : this.ask(request));
   }
 
+  /** Like `cluster`, but throws if the reply is an error. */
+  mustCluster(line: string): void {
+    const reply = this.cluster(line);
+    if (reply.startsWith("-")) failOnReply(reply, ["CLUSTER", line]);
+  }
+
   ask(request: ClusterRequest): Answer {
     const { answer, effects } = this.machine.ask(request, this.nowMs);
     this.effects.push(...effects);
     return answer;
+  }
+
+  /** Like `ask`, but throws if the node refuses the request. */
+  must(request: ClusterRequest): Answer {
+    return checkAnswer(this.ask(request), request);
   }
 
   /** Advances time in ticks of 100 ms. */

@@ -46,7 +46,7 @@ test("a stable slot is served only by its owner", () => {
 
 test("an unassigned slot or a cluster that is down gives CLUSTERDOWN", () => {
   const node = new OneNode(THREE_MASTERS);
-  node.cluster("delslots 9");
+  node.mustCluster("delslots 9");
   node.setClusterOk(false);
   expect(ask(node, { slot: 9, crossSlot: true })).toBe("CLUSTERDOWN Hash slot not served");
   expect(ask(node, { slot: 1 })).toBe("CLUSTERDOWN The cluster is down");
@@ -72,7 +72,7 @@ test("a replica serves reads of its master's slots after READONLY", () => {
 describe("during a key-by-key migration", () => {
   test("the source serves present keys, replies ASK for missing keys, and TRYAGAIN for a mix", () => {
     const node = up();
-    node.cluster(`setslot 7 migrating ${B}`);
+    node.mustCluster(`setslot 7 migrating ${B}`);
     expect(ask(node, { slot: 7, ...keys(2, 0) })).toBe("here");
     expect(ask(node, { slot: 7, ...keys(0, 2) })).toBe("ASK 7 10.0.0.2:7002");
     expect(ask(node, { slot: 7, ...keys(1, 1) })).toBe(
@@ -84,7 +84,7 @@ describe("during a key-by-key migration", () => {
 
   test("the target serves requests after ASKING, and multi-key requests only if all keys are present", () => {
     const node = up();
-    node.cluster(`setslot 6000 importing ${B}`);
+    node.mustCluster(`setslot 6000 importing ${B}`);
     expect(ask(node, { slot: 6000, ...keys(1, 0) })).toBe("MOVED 6000 10.0.0.2:7002");
     expect(ask(node, { slot: 6000, ...keys(0, 1), asking: true })).toBe("here");
     expect(ask(node, { slot: 6000, ...keys(1, 1), asking: true })).toBe(

@@ -89,7 +89,7 @@ describe("a request that cannot be saved changes nothing", () => {
     const node = settled(CONFS[role]);
     const before = serializeState(node.state);
     const serves = Buffer.from(node.machine.serveHere).toString("base64");
-    node.cluster(line);
+    node.mustCluster(line);
     expect(serializeState(node.state)).not.toBe(before);
     const effects = fail(node);
     expect(serializeState(node.state)).toBe(before);
@@ -109,7 +109,7 @@ describe("a request that cannot be saved changes nothing", () => {
 
 test("MEET and PUBLISH still work, because they need no save", () => {
   const node = settled(THREE_MASTERS);
-  node.cluster("bumpepoch");
+  node.mustCluster("bumpepoch");
   fail(node);
   expect(node.cluster("meet 10.0.0.9 7000")).toBe("OK");
   const nothing = new Uint8Array(0);

@@ -28,12 +28,12 @@ test.each(Object.entries(RULES))("BITOP %s is propagated as commands of Redis 7.
     for (let round = 0; round < 30; round++) {
       const values = [0, 1, 2, 3].map(() => random.bytes(random.pick([0, 0, 15, 65, 1024, 1025, 8193])));
       for (const [key, value] of values.entries())
-        for (const node of [master, replica]) node.run("SET", key, value);
+        for (const node of [master, replica]) node.must("SET", key, value);
       const destination = random.below(5);
       const sources = Array.from({ length: random.between(2, 4) }, () => random.below(4));
       for (const record of master.run("BITOP", name, destination, ...sources).records) {
         expect(record.join(" ")).toMatch(/^(SET|DEL|BITOP (AND|OR|XOR)) /);
-        replica.run(...record.map((word) => Buffer.from(word, "latin1")));
+        replica.must(...record.map((word) => Buffer.from(word, "latin1")));
       }
       const bytes = combined(
         rule,

@@ -68,7 +68,7 @@ async function countBoth(
 ): Promise<{ theirs: Counted; own: Counted }> {
   const ourCount = (): Count => [ours.memory.getF64(STATE_HITS), ours.memory.getF64(STATE_MISSES)];
   const [theirs, own, changes] = [await redisLookups(), ourCount(), await redisChanges()];
-  await redis.reply(...args);
+  void (await redis.ask(...args));
   const ran = ours.run(...args);
   return {
     theirs: { lookups: delta(theirs, await redisLookups()), changes: (await redisChanges()) - changes },
@@ -128,13 +128,13 @@ test("SCAN with TYPE counts a hit for each key whose type it checks", async () =
   const ours = withDefaultLimits();
   await redis.ok("FLUSHALL");
   for (const args of [["MSET", ...Array.from({ length: 40 }, (_, i) => [`s${i}`, "v"]).flat()], ["RPUSH", "l1", "a"], ["HSET", "h1", "f", "v"]]) {
-    await redis.reply(...args);
-    ours.run(...args);
+    await redis.must(...args);
+    ours.must(...args);
   }
   const counted = async (...args: string[]): Promise<{ theirs: Count; own: Count }> => {
     const [theirs, own] = [await redisLookups(), ours.keys.databases.lookups];
-    await redis.reply(...args);
-    ours.run(...args);
+    await redis.must(...args);
+    ours.must(...args);
     const { hits, misses } = ours.keys.databases.lookups;
     return { theirs: delta(theirs, await redisLookups()), own: delta([own.hits, own.misses], [hits, misses]) };
   };

@@ -151,7 +151,7 @@ for (const name of ["restore", "RESTORE-ASKING"])
 async function compareWithRedis(requests: readonly (readonly string[])[]): Promise<void> {
   const ours = new InProcess({ nowMs: Date.now(), shortcuts: true });
   await redis.ok("FLUSHALL");
-  await redis.pipeline([...requests, END]);
+  void (await redis.pipeline([...requests, END]));
   const theirs = (await replica.round()).slice(1); // drop the propagated FLUSHALL
   // Compare request by request, so that a failure names the request that caused it.
   let at = 0;
@@ -187,7 +187,7 @@ test("RESTORE commands in random order propagate the same as in redis-server", a
 
 test("a command that changes nothing is not propagated", () => {
   const ours = new InProcess();
-  ours.run("SET", "k", "v");
+  ours.must("SET", "k", "v");
   for (const request of [
     ["SET", "k", "w", "NX"], ["SETNX", "k", "w"], ["GETEX", "k"], ["GETEX", "k", "PERSIST"], ["PERSIST", "k"], ["EXPIRE", "k", "100", "XX"],
     ["EXPIRE", "nokey", "100"], ["DEL", "nokey"], ["GETDEL", "nokey"], ["RENAME", "k", "k"], ["RENAMENX", "k", "k"], ["COPY", "nokey", "k"],
@@ -197,14 +197,14 @@ test("a command that changes nothing is not propagated", () => {
 
 test("a replica does not delete a key when its master sets an expiry in the past", () => {
   const ours = new InProcess({ keepsExpired: true });
-  ours.run("SET", "k", "v");
-  ours.run("PEXPIREAT", "k", "1");
+  ours.must("SET", "k", "v");
+  ours.must("PEXPIREAT", "k", "1");
   expect(ours.keys.databases.size()).toBe(1);
 });
 
 test("the DEL of an expired key is propagated before the command that accessed it", () => {
   const ours = new InProcess();
-  ours.run("SET", "k", "v", "PX", 5);
+  ours.must("SET", "k", "v", "PX", 5);
   ours.memory.nowMs += 10;
   expect(ours.run("SET", "k", "w", "EX", 10).records.map(([name]) => name)).toEqual(["DEL", "SET"]);
 });

@@ -163,7 +163,7 @@ test("keys and values that are too long for the compact entry layout work", () =
   ] as const) {
     const key = "k".repeat(keyLength);
     const value = "v".repeat(valueLength);
-    space.run("set", key, value);
+    space.must("set", key, value);
     expect(space.run("get", key)).toBe(bulk(value));
     expect(space.run("append", key, "!")).toBe(`:${valueLength + 1}\r\n`);
     space.keys.setExpire(bytesOf(key), 5_000_000);
@@ -182,7 +182,7 @@ test("a string built by many APPENDs has the correct contents", () => {
   for (let i = 0; i < 3000; i++) {
     const piece = String(i).repeat(1 + (i % 200));
     expected += piece;
-    space.run("append", "k", piece);
+    space.must("append", "k", piece);
   }
   expect(space.value("k") === expected).toBe(true);
 });

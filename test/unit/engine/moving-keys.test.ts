@@ -15,7 +15,7 @@ for (const count of [1, 2, 63, 64, 65, 66, 127, 128, 129, 3000]) {
       const names = distinct.map((name) => (random.chance(0.1) ? random.pick(distinct) : name));
       const existing = new Set(distinct.filter(() => random.chance(0.8)).concat(names[0]!));
       for (const name of existing) space.put(name, "value");
-      space.run("mget", ...names);
+      space.must("mget", ...names);
       const moving = space.keys.moving(1, names.length + 1)!;
       const named = new Set(names.filter((name) => existing.has(name)));
       const has = (name: string): boolean => moving.has(space.keys.copyIn(Buffer.from(name)));

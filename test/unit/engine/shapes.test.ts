@@ -27,8 +27,8 @@ test("hash table statistics report elements, buckets and chain lengths", () => {
 test("only hashtable-encoded values have hash table statistics", () => {
   const space = new Keyspace(1);
   const members = Array.from({ length: 1000 }, (_, i) => `member ${i}`);
-  space.run("sadd", "set", ...members);
-  space.run("rpush", "list", ...members);
+  space.must("sadd", "set", ...members);
+  space.must("rpush", "list", ...members);
   space.put("small", "1");
   expect(space.keys.inspection.valueShape(bytesOf("set"))?.elements).toBe(1000);
   for (const key of ["list", "small", "nosuch"])
@@ -55,7 +55,7 @@ test("listpack statistics report each element of a small hash with its offset an
   space.memory.setU32(abi.STATE_HASH_MAX_ENTRIES, 128);
   space.memory.setU32(abi.STATE_HASH_MAX_VALUE, 64);
   const long = "x".repeat(60);
-  space.run("hset", "hash", "field", "1000", "f", long);
+  space.must("hset", "hash", "field", "1000", "f", long);
   const elements = space.keys.inspection.packedElements(bytesOf("hash"));
   expect(elements.map(({ text }) => Buffer.from(text).toString())).toEqual(["field", "1000", "f", long]);
   // The header takes 6 bytes. Each element is at least one byte longer than its body.
@@ -73,11 +73,11 @@ test("listpack statistics report each element of a small hash with its offset an
 test("quicklist statistics report the nodes, and show that the middle nodes are compressed", () => {
   const space = new Keyspace(1);
   space.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, -2);
-  space.run("rpush", "short", "a", "b");
+  space.must("rpush", "short", "a", "b");
   expect(space.keys.inspection.listNodes(bytesOf("short"))).toEqual([
     { elements: 2, bytes: 13, compressedBytes: 0 },
   ]);
-  for (let i = 0; i < 10_000; i++) space.run("rpush", "long", `element ${i} of a list`);
+  for (let i = 0; i < 10_000; i++) space.must("rpush", "long", `element ${i} of a list`);
   const nodes = space.keys.inspection.listNodes(bytesOf("long"));
   expect(nodes.reduce((sum, { elements }) => sum + elements, 0)).toBe(10_000);
   expect(nodes[0]!.compressedBytes).toBe(0);

@@ -64,12 +64,12 @@ class Fixture extends BigValues {
         memory.endDefrag();
         // Overwrite the memory that defragmentation vacated.
         for (let i = 0; i < FILLER_KEYS; i++)
-          this.run(
+          this.must(
             "set",
             `{t}late${i}`,
             random.pick(["x", "\xff".repeat(8), "\xff".repeat(14), "\xff".repeat(40)]),
           );
-        for (let i = 0; i < FILLER_KEYS; i++) this.run("del", `{t}late${i}`);
+        for (let i = 0; i < FILLER_KEYS; i++) this.must("del", `{t}late${i}`);
       },
       () => {
         const writer = this.rdb.beginSlot(DATABASE, memory.slotOf(this.#key("{t}")));
@@ -79,11 +79,11 @@ class Fixture extends BigValues {
       () => (this.rdb.compression = random.chance(0.5)),
       () => {
         // Add and delete other keys in the same slot, so that its table grows and shrinks.
-        for (let i = 0; i < 60; i++) this.run("set", `{t}n${random.below(900)}`, "v");
-        for (let i = 0; i < 60; i++) this.run("del", `{t}n${random.below(900)}`);
+        for (let i = 0; i < 60; i++) this.must("set", `{t}n${random.below(900)}`, "v");
+        for (let i = 0; i < 60; i++) this.must("del", `{t}n${random.below(900)}`);
       },
       () => {
-        if (!kept.has(key)) this.run("del", key);
+        if (!kept.has(key)) this.must("del", key);
       },
     ])();
   }
@@ -108,7 +108,7 @@ describe("an incremental DUMP", () => {
           fixture.fill(key);
           fixture.fill(`${key} gone`);
         }
-        for (const key of keys) fixture.run("del", `${key} gone`);
+        for (const key of keys) fixture.must("del", `${key} gone`);
         while (fixture.keys.reclaim.release(1000)) continue;
         const run = (key: string) => {
           fixture.rdb.compression = random.chance(0.7);

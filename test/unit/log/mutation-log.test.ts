@@ -84,7 +84,7 @@ test("replaying the records of one slot reproduces that slot", () =>
       const requests = Array.from({ length: random.between(1, 30) }, () => write(random));
       const isUnit = random.chance(0.3);
       const all = isUnit ? [["MULTI"], ...requests, ["EXEC"]] : requests;
-      peer.chunk(Buffer.concat(all.map((words) => encodeRequest(words))));
+      void peer.chunk(Buffer.concat(all.map((words) => encodeRequest(words)))); // RENAME may fail
       expect(reader.units).toBe(0);
     }
     node.layers.writes.frame.run(() => node.layers.writes.changes.flush());
@@ -92,7 +92,7 @@ test("replaying the records of one slot reproduces that slot", () =>
       const slot = node.keys.slotOf(Buffer.from(tag));
       expect(reader.of(slot).length).toBeGreaterThan(10);
       const other = bareNode(scope);
-      new Peer(other).chunk(Buffer.concat(reader.of(slot)));
+      new Peer(other).mustChunk(Buffer.concat(reader.of(slot)));
       expect(digests(other, tag)).toEqual(digests(node, tag));
     }
   }));

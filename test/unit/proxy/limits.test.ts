@@ -33,9 +33,9 @@ test.each([
 ])("client_input_limit covers %s", async (_, requests) => {
   const { proxy, client } = await setUp();
   for (const name of NAMES)
-    await client.pipeline([["MULTI"], ["DEL", name], ["EXEC"], ["SUBSCRIBE", name], ["UNSUBSCRIBE"]]);
+    await client.mustAll([["MULTI"], ["DEL", name], ["EXEC"], ["SUBSCRIBE", name], ["UNSUBSCRIBE"]]);
   const sendAll = async (): Promise<void> => {
-    for (const request of requests) await client.reply(...request);
+    for (const request of requests) await client.must(...request);
   };
   await expect(sendAll()).rejects.toThrow("closed the connection");
   expect(proxy.logText()).toContain("client_input_limit");
@@ -52,7 +52,7 @@ test("the parts of a split reply count while another shard stalls", async () => 
 
 test("messages count while a subscription waits for its confirmation", async () => {
   const { proxy, client } = await setUp();
-  await client.ask("PING");
+  await client.must("PING");
   const [subscriber] = proxy.proxy.pools[0]!.clients;
   subscriber!.isSubscribing = true;
   const message = new Uint8Array(1 << 20);
@@ -62,8 +62,8 @@ test("messages count while a subscription waits for its confirmation", async () 
 
 test("a blocking request that arrives together with its client's close takes no element", async () => {
   const { proxy, client, direct } = await setUp();
-  await direct.ask("RPUSH", "queue", "first", "second");
-  await client.ask("BLPOP", "queue", 0); // opens the dedicated connection
+  await direct.must("RPUSH", "queue", "first", "second");
+  await client.must("BLPOP", "queue", 0); // opens the dedicated connection
   client.write(encodeRequest(["BLPOP", "queue", 0]));
   client.close();
   await eventually(() => proxy.proxy.pools[0]!.clients.size === 0);

@@ -80,7 +80,7 @@ describe.each([...RECORDED_RELEASES])("the data of %s", (release) => {
     const { keys, functions } = recordedPayloads(release);
     for (const [key, hex] of Object.entries(keys)) {
       const expireAtMs = Math.max(0, Number(sample.ask("PEXPIRETIME", key)));
-      peer.ask("HSET", key, "old", 1);
+      peer.must("HSET", key, "old", 1);
       expect(peer.ask("RESTORE", key, expireAtMs, Buffer.from(hex, "hex"), "ABSTTL", "REPLACE")).toBe(OK);
     }
     expect(peer.ask("FUNCTION", "RESTORE", Buffer.from(functions, "hex"))).toBe(OK);
@@ -132,7 +132,7 @@ describe.each([
 
   test("does not replace a value", () => {
     const peer = new Peer(newNode());
-    peer.ask("SET", key, "old");
+    peer.must("SET", key, "old");
     expect(peer.ask(...restore)).toBe(`-ERR cannot restore ${reason}\r\n`);
     expect(peer.ask("GET", key)).toBe("$3\r\nold\r\n");
   });

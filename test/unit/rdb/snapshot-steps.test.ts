@@ -69,24 +69,24 @@ class Fixture extends BigValues {
     return random.pick([
       () => {
         this.prepare(key);
-        this.run("set", key, "changed");
+        this.must("set", key, "changed");
       },
       () => {
         this.prepare(key);
-        this.run("del", key);
+        this.must("del", key);
       },
       () => {
         for (let i = 0; i < 20; i++) {
           const fresh = `{t}new${random.below(5000)}`;
           this.prepare(fresh);
-          this.run("set", fresh, "x".repeat(random.below(100)));
+          this.must("set", fresh, "x".repeat(random.below(100)));
         }
       },
       () => {
         for (let i = 0; i < 200; i++) {
           const gone = random.pick(SMALL);
           this.prepare(gone);
-          this.run("del", gone);
+          this.must("del", gone);
         }
       },
       () => {
@@ -95,7 +95,7 @@ class Fixture extends BigValues {
       },
       () => void this.keys.reclaim.release(50),
       () => {
-        this.run("del", key); // like an expiry, this does not call `prepare`
+        this.must("del", key); // like an expiry, this does not call `prepare`
         return key;
       },
     ])() as string | undefined;
@@ -124,7 +124,7 @@ function load(pieces: readonly Uint8Array[]): (key: string) => string {
 
 function fill(fixture: Fixture, random: Random): void {
   for (const key of BIG) if (random.chance(0.8)) fixture.fill(key);
-  for (const key of SMALL) if (random.chance(0.7)) fixture.run("set", key, `value of ${key}`);
+  for (const key of SMALL) if (random.chance(0.7)) fixture.must("set", key, `value of ${key}`);
 }
 
 test("the file contains the state at the start of the snapshot", () =>
@@ -162,16 +162,16 @@ test("the file contains the state at the start of the snapshot", () =>
 test("aborting a snapshot in the middle of a large value leaks no memory", () =>
   seeded((random) => {
     const fixture = new Fixture(random);
-    fixture.run("set", "{t}small", "1");
+    fixture.must("set", "{t}small", "1");
     const before = fixture.memory.usedBytes;
     for (const key of BIG) fixture.fill(key);
     const snapshot = fixture.begin();
     for (let steps = random.below(40); steps > 0 && !snapshot.isDone; steps--) fixture.step(snapshot);
-    for (const key of BIG) fixture.run("del", key);
+    for (const key of BIG) fixture.must("del", key);
     snapshot.close();
     while (fixture.keys.reclaim.release(1000)) continue;
     // An earlier XREADGROUP may have left a large buffer of commands to propagate. Run another stream
     // command, which replaces that buffer.
-    fixture.run("xadd", "{t}small stream", "*", "field", "value");
+    fixture.must("xadd", "{t}small stream", "*", "field", "value");
     expect(fixture.memory.usedBytes - before).toBeLessThan(1_200_000); // allows for the output buffer
   }));

@@ -46,7 +46,7 @@ test("the engine's SSCAN MATCH agrees with the matcher that KEYS uses", async ()
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const names = ["", ...Array.from({ length: 200 }, () => draw(random, KEY_BYTES, 6).toString("latin1"))];
-    space.run("sadd", "names", ...names);
+    space.must("sadd", "names", ...names);
     for (let i = 0; i < 2000; i++) {
       const pattern = draw(random, PATTERN_BYTES, 9);
       const glob = new Glob(pattern);

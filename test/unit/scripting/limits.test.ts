@@ -20,9 +20,9 @@ test.each([
   const node = bareNode(scope, { "compat-version": version });
   const peer = new Peer(node);
   const [loaded, loadedLater, used, unused] = ["return -1", "return -2", "return -3", "return -4"] as const;
-  peer.ask("SCRIPT", "LOAD", loaded);
-  for (const code of [loaded, loadedLater, used, unused]) peer.ask("EVAL", code, 0);
-  peer.ask("SCRIPT", "LOAD", loadedLater);
+  peer.must("SCRIPT", "LOAD", loaded);
+  for (const code of [loaded, loadedLater, used, unused]) peer.must("EVAL", code, 0);
+  peer.must("SCRIPT", "LOAD", loadedLater);
   for (let n = 0; n < 600; n++) {
     expect(peer.ask("EVAL", `return ${n} -- generated`, 0)).toBe(`:${n}\r\n`);
     expect(peer.ask("EVALSHA", sha(used), 0)).toBe(":-3\r\n");
@@ -65,8 +65,8 @@ test("lua-load-limit refuses further scripts and libraries", () => {
     "latin1",
   );
   expect(peer.ask("FUNCTION", "RESTORE", dump, "FLUSH")).toBe("+OK\r\n");
-  peer.ask("CONFIG", "SET", "lua-load-limit", "10kb");
+  peer.must("CONFIG", "SET", "lua-load-limit", "10kb");
   expect(isRefused("FUNCTION", "RESTORE", dump, "FLUSH")).toBe(true);
-  peer.ask("SCRIPT", "FLUSH");
+  peer.must("SCRIPT", "FLUSH");
   expect(isRefused("SCRIPT", "LOAD", large(2))).toBe(false);
 });

@@ -17,16 +17,16 @@ test("sources that differ in one byte are different scripts", () => {
 
 test("EVAL caches a recent script again after SCRIPT FLUSH", () => {
   const peer = new Peer(bareNode(scope));
-  peer.ask("EVAL", "return 1", 0);
-  peer.ask("SCRIPT", "FLUSH");
-  peer.ask("EVAL", "return 1", 0);
+  peer.must("EVAL", "return 1", 0);
+  peer.must("SCRIPT", "FLUSH");
+  peer.must("EVAL", "return 1", 0);
   expect(peer.ask("EVALSHA", digest("sha1", "return 1"), 0)).toBe(":1\r\n");
 });
 
 test("a recent script is found after the engine's memory has grown", () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
-  for (let i = 0; i < 2; i++) peer.ask("EVAL", "return 1", 0);
+  for (let i = 0; i < 2; i++) peer.must("EVAL", "return 1", 0);
   expect(peer.ask("SETRANGE", "k", node.memory.bytes.length, "x")).toStartWith(":");
   expect(peer.ask("EVAL", "return 1", 0)).toBe(":1\r\n");
 });
@@ -51,16 +51,20 @@ test.each([
 ])("the next script gets clean KEYS and ARGV after %s", (change) => {
   const peer = new Peer(bareNode(scope));
   const script = `for _, t in ipairs({KEYS, ARGV}) do ${change} end`;
-  peer.ask("EVAL", script, 1, "a", "b", "c");
+  void peer.ask("EVAL", script, 1, "a", "b", "c"); // one script fails after its change
   expect(peer.ask("EVAL", DESCRIBE, 1, "d", "e", "f")).toBe("+nil 1=d nil 1=e 2=f\r\n");
   expect(peer.ask("EVAL", DESCRIBE, 0, "g")).toBe("+nil nil 1=g\r\n");
-  peer.ask("EVAL", script, 0);
+  void peer.ask("EVAL", script, 0);
   expect(peer.ask("EVAL", DESCRIBE, 0)).toBe("+nil nil\r\n");
 });
 
 test("an argument that exceeds lua-memory-limit fails only its own call", () => {
   const peer = new Peer(bareNode(scope, { "lua-memory-limit": "16mb" }));
-  peer.ask("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function(_, a) return #a[1] end)");
+  peer.must(
+    "FUNCTION",
+    "LOAD",
+    "#!lua name=l\nredis.register_function('f', function(_, a) return #a[1] end)",
+  );
   for (const call of [
     ["EVAL", "return #ARGV[1]"],
     ["FCALL", "f"],

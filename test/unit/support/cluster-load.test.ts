@@ -122,13 +122,13 @@ describe("on one node", () => {
     ["string", (key: string) => ["SET", key, `999999:${key}:`.padEnd(200, "x")]],
   ])("a %s with data that the load never wrote is reported as wrong", async (kind, sabotage) => {
     const { load, client, name } = await runAndPause();
-    await client.ask(...sabotage(name(kind)));
+    await client.must(...sabotage(name(kind)));
     expect(await load.stop()).toMatchObject({ ...CLEAN, wrong: 1 });
   });
 
   test("an error reply is counted with its text", async () => {
     const { load, client, name } = await runAndPause();
-    await client.ask("DEL", name("hash"));
+    await client.must("DEL", name("hash"));
     await client.ok("SET", name("hash"), "no hash");
     const report = await load.stop();
     expect(report.errors).toBe(1);

@@ -115,7 +115,7 @@ describe("sequences of requests", () => {
     await pair.ours.ok("SET", "alone", "1");
     await pair.theirs.ok("SET", "encoding", "12");
     await pair.ours.ok("SET", "encoding", "1");
-    await pair.ours.ask("APPEND", "encoding", "2");
+    await pair.ours.must("APPEND", "encoding", "2");
     const texts = (await compareState(pair)).map(({ text }) => text.split("\n")[0]).toSorted();
     expect(texts).toEqual([
       'key "alone" at the end: exists only in ours',

@@ -71,7 +71,7 @@ test.each(pickSeeds(repetitions(1, 3)))(
         // A `Peer` has no socket, so the node does not hold back its replies. WAITAOF confirms the fsync
         // instead.
         expect(await machine.ask("WAITAOF", "1", "0", "0")).toBe("*2\r\n:1\r\n:0\r\n");
-        if (random.chance(0.1)) await machine.ask("BGREWRITEAOF");
+        if (random.chance(0.1)) expect(await machine.ask("BGREWRITEAOF")).toMatch(/^\+|already in progress/);
       }
       machine.restartAfter(random.chance(0.75) ? "losePower" : "killProcess");
       expect(await machine.ask("STRLEN", "key")).toBe(`:${length}\r\n`);
@@ -84,7 +84,7 @@ test("appendfsync no loses writes in a power failure, but not when the process i
   const lostCounts = { killProcess: 0, losePower: 0 };
   for (let round = 0; round < 10; round++) {
     const fault = round % 2 === 0 ? "killProcess" : "losePower";
-    await machine.ask("SET", `key${round}`, "x".repeat(1000));
+    expect(await machine.ask("SET", `key${round}`, "x".repeat(1000))).toBe("+OK\r\n");
     machine.restartAfter(fault);
     if ((await machine.ask("EXISTS", `key${round}`)) === ":0\r\n") lostCounts[fault]++;
   }

@@ -104,7 +104,7 @@ export class Operator {
     this.#sim.note(`* atomic migration of slot ${slot} from ${source.name} to ${target.name}: ${reply}`);
     if (reply === "OK") this.counts.atomicMigrations++;
     this.faults.strikeSoon(this.#random.pick([source, target]));
-    if (this.#random.chance(0.1)) await source.call("CLUSTER", "CANCELSLOTMIGRATIONS");
+    if (this.#random.chance(0.1)) void (await source.call("CLUSTER", "CANCELSLOTMIGRATIONS"));
     await this.#sim.poll(async () => (await migrationStates(source))?.every(isFinished) ?? true, 1500);
   }
 
@@ -163,7 +163,7 @@ export class Operator {
       await requireAcks(0);
       // The last SETSLOT fails if the target has already become a replica. The caller checks the result.
       for (const slot of slots) await migrateKeyByKey(cluster, target, successor, slot).catch(() => {});
-      await target.call("CLUSTER", "REPLICATE", successor.id);
+      void (await target.call("CLUSTER", "REPLICATE", successor.id));
       await requireAcks(this.profile.directives["cluster-write-acks"] ?? 0);
     }
   }
@@ -217,6 +217,6 @@ export class Operator {
   /** Nodes that were down or have joined since may still know a removed node, so this must be repeated. */
   async forgetRemovedNodes(): Promise<void> {
     for (const { id } of this.#removed)
-      await Promise.all(this.cluster.servers.map((server) => server.call("CLUSTER", "FORGET", id)));
+      void (await Promise.all(this.cluster.servers.map((server) => server.call("CLUSTER", "FORGET", id))));
   }
 }

@@ -159,7 +159,7 @@ export class Workload {
     const key = history.key(`job${job.id}`);
     if (isError(await router.call(history.slot, "LLEN", key))) return;
     const consumer = new Connection(sim, router.lastConnection!.host);
-    await consumer.pipeline([["PING"]], CLIENT_TIMEOUT_MS);
+    void (await consumer.pipeline([["PING"]], CLIENT_TIMEOUT_MS));
     // The reply to the write can wait at the reply barrier, which keeps the server's socket open.
     void consumer.pipeline([
       ["SET", history.key("probe"), 1],

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { type Simulation, simulate } from "../../io/simulation.ts";
 import { Server } from "../server.ts";
 import { start } from "../steps.ts";
+import { NO_REPLY } from "../connection.ts";
 
 const SEEDS = [1, 2, 3, 4];
 const INCREMENT = "appendonlydir/appendonly.aof.1.incr.aof";
@@ -28,7 +29,7 @@ for (const failedStarts of [0, 1])
       simulate(seed, async (sim) => {
         const server = await started(sim, "always");
         server.volume.failsFsync = server.mayFailOnDisk = true;
-        await server.call("SET", "unacknowledged", LARGE);
+        expect(await server.call("SET", "unacknowledged", LARGE)).toBe(NO_REPLY);
         expect(server.isRunning).toBe(false);
         if (failedStarts > 0) await expectStartToFail(sim, server);
         server.volume.failsFsync = server.mayFailOnDisk = false;

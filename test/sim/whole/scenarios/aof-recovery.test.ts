@@ -34,7 +34,7 @@ scenario("always: a replica catches up soon after a disk failure during its full
   await master.must("SET", "before", 1);
   await failDisk(sim, replica, () => attachReplica(sim, replica, master));
   const client = master.connect();
-  await client.call("SET", "after", 2);
+  await client.must("SET", "after", 2);
   expect(await client.call("WAIT", 1, RECOVERY_MS)).toBe(1);
   await expectDurable(sim, replica);
 });
@@ -53,10 +53,10 @@ scenario("everysec: the rewrite that replaces an unsynced increment is retried",
   const server = await startStandalone(sim, 1, { appendonly: "yes", appendfsync: "everysec" });
   const client = server.connect();
   server.volume.fsyncMs = 50;
-  await client.call("SET", "before", 1);
-  await client.call("BGREWRITEAOF");
+  await client.must("SET", "before", 1);
+  await client.must("BGREWRITEAOF");
   await failDisk(sim, server);
-  await client.call("SET", "after", 2);
+  await client.must("SET", "after", 2);
   expect(await client.call("WAITAOF", 1, 0, RECOVERY_MS)).toEqual([1, 0]);
   await expectDurable(sim, server);
 });

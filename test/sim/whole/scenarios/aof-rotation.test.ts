@@ -18,10 +18,10 @@ test.each([
     simulate(seed, async (sim) => {
       const server = await startStandalone(sim, 1, DIRECTIVES);
       const client = server.connect();
-      for (const element of ELEMENTS.slice(0, 20)) await client.call("RPUSH", "list", element);
+      for (const element of ELEMENTS.slice(0, 20)) await client.must("RPUSH", "list", element);
       server.volume.fsyncMs = fsyncMs;
       expect(await client.call("BGREWRITEAOF")).toContain("rewriting started");
-      for (const element of ELEMENTS.slice(20)) await client.call("RPUSH", "list", element);
+      for (const element of ELEMENTS.slice(20)) await client.must("RPUSH", "list", element);
       await sim.sleep(waitMs);
       server.losePower();
       server.volume.fsyncMs = FSYNC_MS;

@@ -48,7 +48,7 @@ describe("without faults", () => {
     { replicas: [0, 0, 0] },
     async (bed) => {
       const { random, network } = bed.sim;
-      for (const name of MASTERS) await bed.server(name).connect().call("SUBSCRIBE", "channel");
+      for (const name of MASTERS) await bed.server(name).connect().must("SUBSCRIBE", "channel");
       for (let slot = 0; slot < repetitions(8, 70); slot++) {
         const other = 12_000 + slot;
         for (const from of bed.cluster.servers)

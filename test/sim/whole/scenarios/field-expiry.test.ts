@@ -40,7 +40,7 @@ async function fill(server: Server): Promise<void> {
 /** Waits until active expiry has deleted the short-lived fields, and checks the others. */
 async function expectSurvivors(sim: Simulation, ...servers: readonly Server[]): Promise<void> {
   for (const server of servers) {
-    await server.call("READONLY");
+    void (await server.call("READONLY")); // only a cluster node accepts it
     for (const key of [LARGE, SMALL]) {
       await sim.until(
         `${key} has two fields on ${server.name}`,
@@ -89,7 +89,7 @@ scenario("an expired field aborts a transaction and invalidates a tracked key", 
   await server.must("HPEXPIRE", "h", 500, "FIELDS", 1, "a");
   const client = await connect(server);
   for (const line of ["CLIENT TRACKING ON", "HGET h a", "WATCH h", "MULTI"])
-    await client.call(...line.split(" "));
+    await client.must(...line.split(" "));
   expect((await server.info("stats"))["tracking_total_keys"]).toBe("1");
   await untilInfo(sim, server, "stats", "tracking_total_keys", "0");
   expect(await client.call("EXEC")).toBeNull();

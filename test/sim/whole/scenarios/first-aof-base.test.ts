@@ -84,7 +84,7 @@ for (const [setting, commands, appendfsync] of [
       // With a replica attached, the node propagates writes even before the AOF is enabled.
       await attachReplica(sim, await startStandalone(sim, 2), server);
       await server.must("CONFIG", "SET", "rdb-key-save-delay", STALLED["rdb-key-save-delay"]);
-      await server.connect().pipeline(["MULTI", ...commands, "EXEC"].map((command) => command.split(" ")));
+      await server.connect().mustAll(["MULTI", ...commands, "EXEC"].map((command) => command.split(" ")));
       expect(await sizeAfterCrash(sim, server)).toBe(KEY_COUNT + 1);
       expect(await server.call("GET", "n")).toBe("2");
     },
@@ -98,7 +98,7 @@ scenario("writes are rejected while the first base file cannot be written", asyn
   await resumeRewrite(server);
   expect(await server.call("SET", "refused", "write")).toMatch(/^-MISCONF.*Is a directory/);
   sim.disk.rmSync(obstacle, { recursive: true });
-  await server.call("BGREWRITEAOF");
+  await server.must("BGREWRITEAOF");
   await sim.until("a write succeeds", async () => (await server.call("SET", "accepted", "write")) === "OK");
   expect(await sizeAfterCrash(sim, server)).toBe(KEY_COUNT + 1);
 });

@@ -71,7 +71,7 @@ scenario(
 
 scenario("FLUSHDB restarts BGSAVE", async (sim) => {
   const server = await startFilled(sim);
-  await server.connect().pipeline([
+  await server.connect().mustAll([
     ["SELECT", 1],
     ["SET", "here", 1],
   ]);

@@ -7,7 +7,7 @@ const REDIS_8 = { "compat-version": 8 };
 scenario("INFO counts subscribed, watching and active clients", async (sim) => {
   const server = await startStandalone(sim, 1, REDIS_8);
   for (const request of ["SUBSCRIBE c", "WATCH a b", "WATCH b c"])
-    await server.connect().call(...request.split(" "));
+    await server.connect().must(...request.split(" "));
   expect(await server.info("clients")).toMatchObject({
     pubsub_clients: "1",
     watching_clients: "2",
@@ -32,11 +32,12 @@ scenario("INFO counts expiry, slow commands, denials and disconnections", async 
     "HSETEX h PX 10 FIELDS 2 a 1 b 2",
     "SETRANGE big 500000 x",
     "DEBUG SLEEP 0.6",
-    "AUTH unknown wrong",
   ])
-    await server.call(...request.split(" "));
-  await server.connect().call("GET", "big");
-  await server.connect().call("SET", "k", "x".repeat(3 << 20));
+    await server.must(...request.split(" "));
+  expect(await server.call("AUTH", "unknown", "wrong")).toStartWith("-WRONGPASS");
+  // Both clients exceed a buffer limit and are disconnected.
+  void (await server.connect().call("GET", "big"));
+  void (await server.connect().call("SET", "k", "x".repeat(3 << 20)));
   await sim.sleep(2000);
   const counts = {
     expired_keys_active: "1",
@@ -51,7 +52,7 @@ scenario("INFO counts expiry, slow commands, denials and disconnections", async 
   expect(Number(before["slowlog_commands_time_ms_max"])).toBeWithin(599, 700);
   expect(Number(before["eventloop_duration_cmd_sum"])).toBeGreaterThan(599_000);
   await server.must("CONFIG", "RESETSTAT");
-  await (await connect(server)).pipeline([["PING"], ["PING"], ["PING"]]);
+  await (await connect(server)).mustAll([["PING"], ["PING"], ["PING"]]);
   const after = await server.info("stats");
   expect(Object.keys(counts).filter((name) => after[name] !== "0")).toEqual(["acl_access_denied_auth"]); // as in Redis
   expect(after["avg_pipeline_length_sum"]).toBe("5");
@@ -65,7 +66,7 @@ scenario("INFO counts consecutive failed saves", async (sim) => {
     [Infinity, "0"],
   ] as const) {
     server.volume.capacityBytes = capacityBytes;
-    await server.call("BGSAVE");
+    await server.must("BGSAVE");
     await untilInfo(sim, server, "persistence", "rdb_saves_consecutive_failures", failures);
   }
 });

@@ -14,7 +14,7 @@ scenario("a replica with an injected delay acknowledges a write only after its f
   const client = master.connect();
   const timeOfWrite = async () => {
     const startedAtMs = sim.nowMs;
-    await client.call("INCR", "n");
+    await client.must("INCR", "n");
     expect(await client.call("WAIT", 1, 5000)).toBe(1);
     return sim.nowMs - startedAtMs;
   };

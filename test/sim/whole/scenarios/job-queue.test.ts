@@ -33,7 +33,7 @@ scenario("a job queue loses no replicated job when its master is killed", async 
   async function enqueueDelayed(router: Router): Promise<void> {
     for (;;) {
       const next = await router.call(SLOT, "BZPOPMIN", DELAYED, 0.5);
-      if (Array.isArray(next)) await router.call(SLOT, "LPUSH", WAITING, next[1]);
+      if (Array.isArray(next)) void (await router.call(SLOT, "LPUSH", WAITING, next[1]));
       else await sim.sleep(RETRY_MS);
     }
   }

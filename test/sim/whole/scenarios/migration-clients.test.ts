@@ -101,13 +101,13 @@ scenario(
       const [popped, unserved] = ["jobs", "never"].map((name) =>
         source.connect().call("BLPOP", key(name), 0),
       );
-      await changer.pipeline([["MULTI"], ["SET", key("new"), 2], ["INCR", key("old")], ["EXEC"]]);
-      await changer.pipeline([
+      await changer.mustAll([["MULTI"], ["SET", key("new"), 2], ["INCR", key("old")], ["EXEC"]]);
+      await changer.mustAll([
         ["RPUSH", key("jobs"), "a", "b"],
         ["SET", key("expires"), "", "EX", 1000],
       ]);
-      await watcher.pipeline([["WATCH", key("old")], ["MULTI"], ["INCR", key("old")]]);
-      await changer.pipeline([["MULTI"], ["INCR", key("old")]]);
+      await watcher.mustAll([["WATCH", key("old")], ["MULTI"], ["INCR", key("old")]]);
+      await changer.mustAll([["MULTI"], ["INCR", key("old")]]);
       expect(await popped).toEqual([key("jobs"), "a"]);
       return { waited: unserved, reader: await track(source, key("old"), "2") };
     });
@@ -223,7 +223,7 @@ async function contentsOf(server: Server): Promise<Plain[]> {
     ["PEXPIRETIME", name],
   ]);
   const connection = server.connect();
-  await connection.call("READONLY");
+  await connection.must("READONLY");
   return connection.pipeline(requests);
 }
 

@@ -18,7 +18,7 @@ async function receivedCount(server: Server): Promise<number> {
 async function publishWithoutSubscribers(sim: Simulation, server: Server): Promise<void> {
   const connection = server.connect();
   const batch = Array.from({ length: 20 }, () => ["PUBLISH", "unused", "x".repeat(100)]);
-  for (; !connection.isClosed; await sim.sleep(10)) await connection.pipeline(batch);
+  for (; !connection.isClosed; await sim.sleep(10)) void (await connection.pipeline(batch));
 }
 
 function untilFiltered(sim: Simulation, peer: Server): Promise<void> {
@@ -40,7 +40,7 @@ async function startPublishing(sim: Simulation, masters: number): Promise<[Serve
 scenario("a node receives no messages for which it has no subscriber", async (sim) => {
   const [publisher, listening, idle] = await startPublishing(sim, 3);
   const listener = listening.connect();
-  await listener.call("SUBSCRIBE", "subscribed");
+  await listener.must("SUBSCRIBE", "subscribed");
   const before = await receivedCount(idle!);
   const messages = Array.from({ length: 300 }, (_, n) => String(n));
   for (const message of messages) await publisher.must("PUBLISH", "subscribed", message);
@@ -58,8 +58,8 @@ scenario(
     const listener = listening.connect();
     for (let n = 0; n < 100; n++) {
       await (n % 2 === 0
-        ? listener.call("SUBSCRIBE", `new:${n}:`)
-        : listener.call("PSUBSCRIBE", `new:${n}:*`));
+        ? listener.must("SUBSCRIBE", `new:${n}:`)
+        : listener.must("PSUBSCRIBE", `new:${n}:*`));
       await publisher.must("PUBLISH", `new:${n}:`, n);
       await sim.sleep(DELIVERY_MS);
       expect((listener.pushes.pop() as string[] | undefined)?.at(-1)).toBe(String(n));

@@ -20,11 +20,12 @@ async function stopFirstShard(sim: Simulation) {
       async () => (await lineOf(observer, owner))?.ranges.slice(0, 1).join() === firstRange,
     );
   const claim = async (taker: Server, from: number, to: number) => {
-    await taker.connect().pipeline([
+    // DELSLOTSRANGE fails if the slots are unassigned. `untilSees` checks the result.
+    void (await taker.connect().pipeline([
       ["CLUSTER", "DELSLOTSRANGE", from, to],
       ["CLUSTER", "ADDSLOTSRANGE", from, to],
       ["CLUSTER", "BUMPEPOCH"],
-    ]);
+    ]));
     for (const observer of [other, third, successor]) await untilSees(observer, taker, `${from},${to}`);
   };
   const expectRejoin = async () => {

@@ -117,7 +117,7 @@ describe("a replica", () => {
       const script = await startLongScript(sim, replica, readTwice, KEYS);
       await setBoth(master, "new");
       expect(await master.call("WAIT", 1, 200)).toBe(0);
-      await master.connect().pipeline([
+      await master.connect().mustAll([
         ["CLIENT", "KILL", "TYPE", "replica"],
         ["SET", "long", "x".repeat(200_000)],
       ]);
@@ -180,7 +180,7 @@ describe("in a cluster", () => {
       const between = `${UNTIL_DOWN} redis.log(redis.LOG_NOTICE, 'in the minority') ${untilLost} ${check}`;
       const script = await startLongScript(sim, server, twoWrites(between), KEYS);
       await whilePaused(other, () => untilLogged(sim, server, "in the minority"));
-      await other.connect().pipeline([
+      await other.connect().mustAll([
         ["CLUSTER", "SETSLOT", SLOT, "NODE", other.id],
         ["CLUSTER", "BUMPEPOCH"],
       ]);

@@ -124,7 +124,7 @@ bedScenario(
     expect(keys).toEqual([]);
     expect(await bed.call("m0", `CLUSTERSCAN ${cursor}`)).toStartWith("-ASK 5 ");
     const target = bed.server("m1").connect();
-    await target.call("ASKING");
+    await target.must("ASKING");
     expect(await target.call("CLUSTERSCAN", cursor)).toStartWith("-TRYAGAIN");
   },
 );

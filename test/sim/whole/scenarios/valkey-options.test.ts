@@ -16,7 +16,7 @@ scenario("during FAILOVER, a client is redirected only once the target has taken
   const master = await startStandalone(sim, 1);
   const replica = await attachReplica(sim, await startStandalone(sim, 2), master);
   const client = await connect(master);
-  await client.call("CLIENT", "CAPA", "redirect");
+  await client.must("CLIENT", "CAPA", "redirect");
   let reply: unknown;
   await sim.until("the replica is online", async () =>
     String(await master.must("INFO")).includes("state=online"),

@@ -29,7 +29,7 @@ test.each([
 test("one small step finds the only due field in a large hash among many hashes", () => {
   const engine = new Engine();
   for (let i = 0; i < 1000; i++) engine.fill(`h${i}`, "f", i === 500 ? 20_000 : 1, 1000);
-  engine.ask("HPEXPIRE", "h500", 5, "FIELDS", 1, "f777");
+  engine.must("HPEXPIRE", "h500", 5, "FIELDS", 1, "f777");
   engine.memory.nowMs += 5;
   expect(engine.expireAll()).toEqual([]);
   engine.memory.nowMs += 1;
@@ -40,7 +40,7 @@ test("one small step finds the only due field in a large hash among many hashes"
 test("HRANDFIELD finds the live field without deleting all expired ones", () => {
   const engine = new Engine();
   engine.fill("h", "f", 10_000, 1);
-  engine.ask("HSET", "h", "live", 1);
+  engine.must("HSET", "h", "live", 1);
   engine.memory.nowMs += 2;
   expect(engine.ask("HRANDFIELD", "h", -3)).toEqual(["live", "live", "live"]);
   expect(engine.ask("HLEN", "h")).toBeGreaterThan(5000);
@@ -48,7 +48,7 @@ test("HRANDFIELD finds the live field without deleting all expired ones", () => 
 
 test("SORT does not see an expired field", () => {
   const engine = new Engine();
-  engine.ask("RPUSH", "l", 1, 2);
+  engine.must("RPUSH", "l", 1, 2);
   for (const i of [1, 2]) engine.fill(`h${i}`, "f", 1, i * 10);
   engine.memory.nowMs += 11;
   expect(engine.ask("SORT", "l", "GET", "h*->f0")).toEqual([null, "value"]);
@@ -58,10 +58,10 @@ test("the schedule follows MOVE, SWAPDB, overwrites, key expiry and flushes", ()
   const engine = new Engine();
   const counts = (): number[] => [0, 1, 2].map((database) => engine.keys.expiry.expiringHashes(database));
   for (const key of "abcdef") engine.fill(`{t}${key}`, "f", 200, 10);
-  engine.ask("SET", "{t}a", 1);
-  engine.ask("PEXPIRE", "{t}b", 1);
-  engine.ask("MOVE", "{t}c", 1);
-  engine.ask("MOVE", "{t}d", 2);
+  engine.must("SET", "{t}a", 1);
+  engine.must("PEXPIRE", "{t}b", 1);
+  engine.must("MOVE", "{t}c", 1);
+  engine.must("MOVE", "{t}d", 2);
   engine.keys.databases.swap(0, 1);
   expect(counts()).toEqual([1, 3, 1]);
   engine.keys.databases.flush(2);
@@ -166,7 +166,7 @@ test("the deletion of a field is propagated although there is no memory for its 
 test("memory usage includes the expiry times", () => {
   const engine = new Engine();
   engine.fill("timed", "f", 1000, 10);
-  engine.ask("HSET", "plain", ...(engine.ask("HGETALL", "timed") as string[]));
+  engine.must("HSET", "plain", ...(engine.ask("HGETALL", "timed") as string[]));
   const usage = (key: string): number => Number(engine.ask("MEMORY", "USAGE", key, "SAMPLES", 0));
   expect((usage("timed") - usage("plain")) / 1000).toBeWithin(15, 19);
 });

@@ -27,7 +27,7 @@ export class Engine extends InProcess {
         `${prefix}${from + i}`,
         "value",
       ]);
-      this.ask("HSETEX", key, "PX", ttlMs, "FIELDS", pairs.length, ...pairs.flat());
+      this.must("HSETEX", key, "PX", ttlMs, "FIELDS", pairs.length, ...pairs.flat());
     }
   }
 

@@ -68,7 +68,7 @@ describe.each(VALUES)("type %d", (type, bytes) => {
       for (let i = 0; i < repetitions(300, 10_000); i++) {
         if (restore(engine, type, bytes.with(random.below(bytes.length), random.below(256))) !== "OK")
           continue;
-        engine.ask("HPEXPIRE", "h", 500, "FIELDS", 1, "b");
+        engine.must("HPEXPIRE", "h", 500, "FIELDS", 1, "b");
         expect(engine.ask("RESTORE", "copy", 0, engine.dump("h", RDB_VERSION_NEWEST), "REPLACE")).toBe("OK");
         engine.expireAll();
       }
@@ -96,7 +96,7 @@ test.each([RDB_VERSION_NEWEST, RDB_VERSION_VALKEY])(
   (version) => {
     const engine = new Engine();
     const long = "long".repeat(40_000);
-    engine.ask("HSETEX", "h", "PX", 500, "FIELDS", 1, long, long);
+    engine.must("HSETEX", "h", "PX", 500, "FIELDS", 1, long, long);
     expect(engine.ask("RESTORE", "copy", 0, engine.dump("h", version))).toBe("OK");
     expect(engine.ask("HPTTL", "copy", "FIELDS", 1, long)).toEqual([500]);
   },
@@ -107,11 +107,11 @@ test.each([
   [RDB_VERSION_NEWEST, 2 ** 46 - 1],
 ])("version %d stores a time beyond Redis's limit as %d", (version, storedMs) => {
   const engine = new Engine();
-  engine.ask("HSET", "h", "a", 1, "b", 2);
+  engine.must("HSET", "h", "a", 1, "b", 2);
   const request = ["HPEXPIREAT", "h", 2 ** 52, "FIELDS", 1, "a"];
   expect(engine.ask(...request)).toStartWith("-ERR invalid expire time");
   expect(engine.replay(...request)).toEqual([1]);
-  engine.ask("RESTORE", "h", 0, engine.dump("h", version), "REPLACE");
+  engine.must("RESTORE", "h", 0, engine.dump("h", version), "REPLACE");
   expect(timesOf(engine)).toEqual([storedMs, -1]);
 });
 

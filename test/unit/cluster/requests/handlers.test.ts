@@ -60,7 +60,7 @@ describe("a single node rejects, with Redis's error text,", () => {
   });
 
   test("a request with two errors, reporting the one that Redis checks first", () => {
-    node.cluster("addslots 5");
+    node.mustCluster("addslots 5");
     expect(node.cluster("addslots 6 abc 5")).toBe(BAD_SLOT);
     expect(node.cluster("addslotsrange 4 7 a 8")).toBe("-ERR Slot 5 is already busy");
     expect(node.cluster("addslotsrange 9 8 5 5")).toBe(

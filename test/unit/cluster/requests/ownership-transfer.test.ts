@@ -40,7 +40,7 @@ test("frozen slots are released or given away even if nodes.conf cannot be saved
     const node = start();
     freeze(node);
     node.machine.step({ type: "saveFailed", reason: "No space left on device", ofStep: false }, node.nowMs);
-    node.ask(
+    node.must(
       end === "giveSlots"
         ? { type: end, slots: SLOTS, node: B, epoch: 4 }
         : { type: end, slots: SLOTS, isInDoubt: false },
@@ -88,25 +88,25 @@ test("a source stops claiming frozen slots once its own epoch reaches the epoch 
   node.wait(STARTUP_DELAY_MS);
   /** Bumps the epoch, and returns true if the node's next message claims the slots. */
   const claims = (): boolean => {
-    node.ask({ type: "bumpEpoch" });
+    node.must({ type: "bumpEpoch" });
     node.take("send");
-    node.ask({ type: "publish", shard: false, channel: new Uint8Array(1), payload: new Uint8Array(1) });
+    node.must({ type: "publish", shard: false, channel: new Uint8Array(1), payload: new Uint8Array(1) });
     return hasSlot(node.take("send")[0]!.message.header.slots, SLOTS[0]!);
   };
   expect(claims()).toBe(true);
   expect(node.ask({ type: "freezeSlots", slots: SLOTS, node: B, epoch: 5 })).toEqual({ status: "OK" });
   expect(claims()).toBe(false);
   // The source's epoch has caught up, but the slots still go to the target.
-  node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: 5 });
+  node.must({ type: "giveSlots", slots: SLOTS, node: B, epoch: 5 });
   expect(node.state.slots.owner(0)?.id).toBe(B);
 });
 
 test("a promoted replica of the source keeps frozen slots, and gives them up only for a higher epoch", () => {
   const node = start();
-  node.ask({ type: "freezeSlots", slots: SLOTS, node: B });
-  node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: node.state.myself.configEpoch });
+  node.must({ type: "freezeSlots", slots: SLOTS, node: B });
+  node.must({ type: "giveSlots", slots: SLOTS, node: B, epoch: node.state.myself.configEpoch });
   expect(frozenSlots(node)).toEqual(SLOTS.map((slot) => [slot, B]));
-  node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: node.state.myself.configEpoch + 1 });
+  node.must({ type: "giveSlots", slots: SLOTS, node: B, epoch: node.state.myself.configEpoch + 1 });
   expect(node.state.slots.owner(0)?.id).toBe(B);
 });
 
@@ -124,9 +124,9 @@ test("a restarted node remembers the slots that their owner no longer claims", (
 test("keys of transferred slots that are loaded from an old file are deleted, unless the slot was later marked as importing", () => {
   const node = start();
   freeze(node);
-  node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: 4 });
-  node.cluster(`setslot 5 importing ${B}`);
-  node.cluster("setslot 5 stable");
+  node.must({ type: "giveSlots", slots: SLOTS, node: B, epoch: 4 });
+  node.mustCluster(`setslot 5 importing ${B}`);
+  node.mustCluster("setslot 5 stable");
   const text = formatNodesConf(node.state as never);
   expect(text).toContain(" given 0-1\n");
   const restarted = new ScriptedNode(text);

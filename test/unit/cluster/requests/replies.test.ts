@@ -77,7 +77,7 @@ test("SLOTS lists slot ranges with the master first, and replicas only once they
   const replica = withOffset(new OneNode(AS_REPLICA), 14);
   expect(runs(replica)).toEqual([masters[0], [5461, 10_922, [B, D]], masters[2]]);
   const split = new OneNode(THREE_MASTERS);
-  split.cluster("delslots 3 5461");
+  split.mustCluster("delslots 3 5461");
   expect(runs(split)).toEqual([[0, 2, [A]], [4, 5460, [A]], [5462, 10_922, [B]], masters[2]]);
 });
 

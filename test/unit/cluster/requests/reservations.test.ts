@@ -163,10 +163,13 @@ describe("a master that is asked to vote for a reservation", () => {
       return node.take("send").some(({ message }) => message.body.type === "authAck");
     };
     ask(B, 4);
-    node.ask({ type: "reserveEpoch", slots: [11_000], from: C }); // reserves epoch 5
+    // This request reserves epoch 5.
+    expect(node.ask({ type: "reserveEpoch", slots: [11_000], from: C })).toEqual({
+      error: "ERR The masters have not voted yet",
+    });
     expect(votesForReplica(6)).toBe(false);
     node.receiveExtension(B, "cancelReservation", "3");
-    node.ask({ type: "cancelReservations", slots: [11_000], from: C });
+    node.must({ type: "cancelReservations", slots: [11_000], from: C });
     expect(node.takeExtensions("cancelReservation")).toEqual([B, C].map((to) => ({ to, text: "5" })));
     expect(votesForReplica(6)).toBe(false);
     node.receiveExtension(B, "cancelReservation", "4");

@@ -163,15 +163,15 @@ describe("Valkey's commands", () => {
       "-ERR Slot migration can only be used on primary nodes.\r\n",
     );
     const node = new OneNode(THREE_MASTERS);
-    node.cluster(`setslot 100 migrating ${B}`);
+    node.mustCluster(`setslot 100 migrating ${B}`);
     expect(errorReply(node)).toBe("-ERR Slots are being manually migrated\r\n");
-    node.cluster(`setslot 6000 importing ${B}`);
+    node.mustCluster(`setslot 6000 importing ${B}`);
     expect(errorReply(node)).toBe("-ERR Slots are being manually imported\r\n");
   });
 
   test("MIGRATESLOTS rejects unassigned slots and slots that are already being migrated", () => {
     const node = new OneNode(THREE_MASTERS);
-    node.cluster("delslots 3");
+    node.mustCluster("delslots 3");
     expect(ask("migrateslots slotsrange 0 5", { node })).toBe("-ERR Slot 3 has no node served.\r\n");
     const line = `migrateslots slotsrange 9 12 node ${B}`;
     const busy = (job: SlotMigrationJob): string => ask(line, { migrations: new MockMigrations([job]) });
@@ -276,12 +276,12 @@ describe("Redis's commands", () => {
     expect(errorReply(new OneNode(AS_REPLICA))).toBe("-ERR slot migration not allowed on replica.\r\n");
     for (const line of [`setslot 100 migrating ${B}`, `setslot 9000 importing ${B}`]) {
       const node = new OneNode(THREE_MASTERS);
-      node.cluster(line);
+      node.mustCluster(line);
       const text = "all slot states must be STABLE to start a slot migration task.";
       expect(errorReply(node), line).toBe(`-ERR ${text}\r\n`);
     }
     const node = new OneNode(THREE_MASTERS);
-    node.cluster("delslots 7001");
+    node.mustCluster("delslots 7001");
     expect(errorReply(node)).toBe("-ERR slot has no owner: 7001\r\n");
   });
 

@@ -16,6 +16,7 @@ import {
 } from "../../../support/rdb/rdbforms.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 import { type Argument, plain } from "../../../support/resp.ts";
+import { failOnReply } from "../../../support/unexpected.ts";
 
 const NOW = 1_700_000_000_000;
 /** Maximum payload size for the fast path, in bytes. */
@@ -53,6 +54,12 @@ class Both {
       });
     }
     return found!;
+  }
+
+  /** Like `run`, but fails if the reply is an error. */
+  must(...request: readonly Argument[]): void {
+    const found = this.run(...request);
+    if (found.startsWith('{"reply":"-')) failOnReply(found, request);
   }
 
   /** Restores a valid payload and checks that the fast path did not fall back to the handler. */
@@ -117,7 +124,7 @@ function smallPayloads(): Uint8Array[] {
     ["SET", "some value"], ["SET", "12"], ["SET", "-129"], ["SET", "40000"], ["SET", "99999999999"], ["SET", "ab".repeat(30)],
     ["RPUSH", "a", "1", "300"], ["SADD", "1", "2", "70000"], ["SADD", "x", "y"], ["HSET", "f", "v", "g", "7"], ["ZADD", "1", "a", "2.5", "b"],
   ].map(([name, ...rest]) => {
-    made.run("DEL", "k");
+    made.must("DEL", "k");
     made.run(name!, "k", ...rest);
     return dumpOf(made);
   }); // prettier-ignore
@@ -143,13 +150,13 @@ describe("RESTORE's fast path and handler agree", () => {
       texts.push("x".repeat(length), Buffer.from(Array.from({ length }, (_, i) => (i * i * 7) & 255)).toString("latin1")); // prettier-ignore
     const writer = new InProcess();
     for (const text of texts) {
-      writer.run("SET", "k", Buffer.from(text, "latin1"));
+      writer.must("SET", "k", Buffer.from(text, "latin1"));
       for (const value of [dumpOf(writer), stringPayload(text)]) {
         both.restore(value);
         both.restore(value, "5000", "REPLACE");
-        both.run("DEL", "k");
+        both.must("DEL", "k");
         both.restore(value, "5000");
-        both.run("DEL", "k");
+        both.must("DEL", "k");
       }
     }
   });
@@ -175,7 +182,7 @@ describe("RESTORE's fast path and handler agree", () => {
         size & 255,
       ];
       both.restore(payload([0, ...head, ...packed]));
-      both.run("DEL", "k");
+      both.must("DEL", "k");
     }
   });
 
@@ -184,7 +191,7 @@ describe("RESTORE's fast path and handler agree", () => {
     const head = stringPayload("x".repeat(20_000)).length - 20_000;
     for (const size of [MAX_FAST_PATH_BYTES - 1, MAX_FAST_PATH_BYTES]) {
       both.restore(stringPayload("x".repeat(size - head)));
-      both.run("DEL", "k");
+      both.must("DEL", "k");
     }
     expect(
       both.run("RESTORE", "k", "0", stringPayload("x".repeat(MAX_FAST_PATH_BYTES + 1 - head))),
@@ -204,13 +211,13 @@ describe("RESTORE's fast path and handler agree", () => {
       ]) {
         both.restore(payload(form));
         both.restore(payload(form), "77", "replace");
-        both.run("DEL", "k");
+        both.must("DEL", "k");
       }
     }
     for (const count of [1, 511, 512, 513]) {
       for (const form of [...setForms(numbers(count)), ...listForms(numbers(count))]) {
         both.restore(payload(form));
-        both.run("DEL", "k");
+        both.must("DEL", "k");
       }
     }
   });
@@ -223,15 +230,15 @@ describe("RESTORE's fast path and handler agree", () => {
           const wrong = Uint8Array.from(value);
           wrong[at]! ^= bit;
           expect(both.run("RESTORE", "k", "0", wrong)).toContain("checksum are wrong");
-          if (at < value.length - 10) both.run("RESTORE", "k", "0", payload(wrong.subarray(0, -10)));
-          both.run("DEL", "k");
+          if (at < value.length - 10) void both.run("RESTORE", "k", "0", payload(wrong.subarray(0, -10)));
+          both.must("DEL", "k");
         }
       }
       for (let length = 0; length < value.length; length++) {
-        both.run("RESTORE", "k", "0", value.subarray(0, length));
+        void both.run("RESTORE", "k", "0", value.subarray(0, length));
         if (length < value.length - 10)
-          both.run("RESTORE", "k", "0", payload(value.subarray(0, length), length % 14));
-        both.run("DEL", "k");
+          void both.run("RESTORE", "k", "0", payload(value.subarray(0, length), length % 14));
+        both.must("DEL", "k");
       }
     }
   });
@@ -275,7 +282,7 @@ describe("RESTORE's fast path and handler agree", () => {
       const [found, expected, other] = [replica, both.engine, both.handler].map(dumpOf);
       expect(found).toEqual(expected!);
       expect(found).toEqual(other!);
-      both.run("DEL", "k");
+      both.must("DEL", "k");
       const wrong = payload(damaged, 10, (crc, bytes) => rdb.crc64(crc, bytes));
       expect(both.run("RESTORE", "k", "5000", wrong)).toContain("Bad data format");
     });
@@ -323,14 +330,14 @@ describe("RESTORE's fast path and handler agree", () => {
                 memory.setU32(abi.STATE_ACCESS_CLOCK, 1000);
                 memory.nowMs = NOW;
               });
-              both.run("DEL", "k");
-              if (made.length > 0) both.run(...made);
+              both.must("DEL", "k");
+              if (made.length > 0) both.must(...made);
               both.each(({ memory }) => {
                 memory.setU32(abi.STATE_KEEP_EXPIRED, keep);
                 memory.setU32(abi.STATE_ACCESS_CLOCK, 2000);
                 memory.nowMs = NOW + (made.at(-1) === String(NOW + 1) ? 2 : 0);
               });
-              both.run("RESTORE-ASKING", "k", ttl, value, ...more);
+              void both.run("RESTORE-ASKING", "k", ttl, value, ...more);
             }
           }
         }
@@ -350,7 +357,7 @@ describe("RESTORE's fast path and handler agree", () => {
       both.restore(value);
       both.restore(value, "0", "REPLACE");
       both.restore(value, "100", "REPLACE");
-      both.run("DEL", "k");
+      both.must("DEL", "k");
     }
   });
 
@@ -363,9 +370,9 @@ describe("RESTORE's fast path and handler agree", () => {
           const value = random.chance(0.8)
             ? random.pick(good)
             : stringPayload(random.bytes(random.below(random.pick([50, 600, 70_000]))).toString("latin1"));
-          both.run("RESTORE", "k", random.pick(ttls), value, ...random.pick(options));
-          if (random.chance(0.5)) both.run(...(random.pick(before.slice(1)) as string[]));
-          if (random.chance(0.3)) both.run("DEL", "k");
+          void both.run("RESTORE", "k", random.pick(ttls), value, ...random.pick(options));
+          if (random.chance(0.5)) void both.run(...(random.pick(before.slice(1)) as string[]));
+          if (random.chance(0.3)) both.must("DEL", "k");
           both.each(({ memory }) => (memory.nowMs += i % 3));
         }
       }
@@ -392,7 +399,7 @@ describe("RESTORE's fast path and handler agree", () => {
       expect(engine.keys.databases.size()).toBe(keys + (isDone ? 1 : 0));
     }
     expect(refused).toBeGreaterThan(1);
-    for (let i = 0; i < 1000; i++) engine.run("DEL", `60000:${i}`, `1000:${i}`);
+    for (let i = 0; i < 1000; i++) engine.must("DEL", `60000:${i}`, `1000:${i}`);
     for (const [i, value] of values.entries()) expect(restore(`l${i}`, value)).toContain("OK");
   });
 });

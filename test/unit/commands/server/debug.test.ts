@@ -14,8 +14,8 @@ test("POPULATE keeps existing keys and does not affect a snapshot in progress", 
   const node = bareNode(scope, ALLOWED);
   const peer = new Peer(node);
   expect(peer.ask("DEBUG", "POPULATE", "20000")).toBe(OK);
-  peer.ask("SET", "more:3", "mine");
-  peer.ask("BGSAVE");
+  peer.must("SET", "more:3", "mine");
+  peer.must("BGSAVE");
   expect(peer.ask("DEBUG", "POPULATE", "20000", "more", "100")).toBe(OK);
   expect(peer.ask("DBSIZE")).toBe(":40000\r\n");
   expect(peer.chunk("GET key:19999\r\nGET more:3\r\n")).toBe("$11\r\nvalue:19999\r\n$4\r\nmine\r\n");
@@ -30,8 +30,8 @@ test("POPULATE keeps existing keys and does not affect a snapshot in progress", 
 test("POPULATE aborts a transaction that watches a created key", () => {
   const node = bareNode(scope, ALLOWED);
   const [peer, watcher] = [new Peer(node), new Peer(node)];
-  watcher.chunk("WATCH key:1\r\nMULTI\r\nPING\r\n");
-  peer.ask("DEBUG", "POPULATE", "2");
+  watcher.mustChunk("WATCH key:1\r\nMULTI\r\nPING\r\n");
+  peer.must("DEBUG", "POPULATE", "2");
   expect(watcher.ask("EXEC")).toBe("*-1\r\n");
 });
 
@@ -76,14 +76,14 @@ test("PAUSE-CRON suspends background tasks such as the client timeout", () => {
 test("SET-SKIP-CHECKSUM-VALIDATION accepts modified RESTORE payloads and RDB files", () => {
   const node = bareNode(scope, ALLOWED);
   const peer = new Peer(node);
-  peer.ask("SET", "k", "wrong text");
+  peer.must("SET", "k", "wrong text");
   const dumped = peer
     .ask("DUMP", "k")
     .replace(/^\$\d+\r\n/, "")
     .slice(0, -2);
   const changed = Buffer.from(dumped.replace("wrong", "right"), "latin1");
   expect(peer.ask("RESTORE", "l", "0", changed)).toContain("checksum are wrong");
-  peer.ask("SAVE");
+  peer.must("SAVE");
   const file = readFileSync(node.persistence.path, "latin1");
   writeFileSync(node.persistence.path, file.replace("wrong", "other"), "latin1");
   expect(peer.ask("DEBUG", "RELOAD", "NOSAVE")).toStartWith("-ERR");
@@ -91,7 +91,7 @@ test("SET-SKIP-CHECKSUM-VALIDATION accepts modified RESTORE payloads and RDB fil
   expect(peer.ask("DEBUG", "RELOAD", "NOSAVE")).toBe(OK);
   expect(peer.ask("RESTORE", "l", "0", changed)).toBe(OK);
   expect(peer.ask("MGET", "k", "l")).toBe("*2\r\n$10\r\nother text\r\n$10\r\nright text\r\n");
-  peer.ask("DEBUG", "SET-SKIP-CHECKSUM-VALIDATION", "0");
+  peer.must("DEBUG", "SET-SKIP-CHECKSUM-VALIDATION", "0");
   expect(peer.ask("RESTORE", "m", "0", changed)).toContain("checksum are wrong");
 });
 
@@ -118,7 +118,7 @@ test("QUICKLIST-PACKED-THRESHOLD puts each large pushed element in its own node"
 
 test("LISTPACK and QUICKLIST print the internal structure of a value", () => {
   const peer = new Peer(bareNode(scope, ALLOWED));
-  peer.ask("HSET", "hash", "field", "12", "f", '"\x01');
+  peer.must("HSET", "hash", "field", "12", "f", '"\x01');
   expect(peer.ask("DEBUG", "LISTPACK", "hash")).toContain(
     [
       "elements: 4",
@@ -128,7 +128,7 @@ test("LISTPACK and QUICKLIST print the internal structure of a value", () => {
       ' at 18, 4 bytes: "\\"\\x01"',
     ].join("\n"),
   );
-  peer.ask("RPUSH", "list", "a", "b", "c");
+  peer.must("RPUSH", "list", "a", "b", "c");
   expect(peer.ask("DEBUG", "QUICKLIST", "list")).toContain("nodes: 1\n node 0: 3 elements, 16 bytes\n");
   expect(peer.ask("DEBUG", "LISTPACK", "list")).toBe("-ERR Not a listpack encoded object.\r\n");
   expect(peer.ask("DEBUG", "QUICKLIST", "hash")).toBe("-ERR Not a quicklist encoded object.\r\n");

@@ -10,7 +10,7 @@ test("MEMORY DOCTOR reports memory used by clients that do not read their replie
   const [peer, slow] = [new Peer(node), new Peer(node)];
   expect(peer.ask("MEMORY", "DOCTOR")).toMatch(HEALTHY);
   slow.reads = false;
-  slow.ask("ECHO", "x".repeat(2_000_000));
+  slow.must("ECHO", "x".repeat(2_000_000));
   expect(peer.ask("MEMORY", "DOCTOR")).toContain("\n* Clients take 1.9 MB, ");
   slow.drain();
   expect(peer.ask("MEMORY", "DOCTOR")).toMatch(HEALTHY);
@@ -19,13 +19,13 @@ test("MEMORY DOCTOR reports memory used by clients that do not read their replie
 test("MEMORY DOCTOR reports unused engine memory and a high peak", () => {
   const node = bareNode(scope, { "enable-debug-command": "yes" });
   const peer = new Peer(node);
-  for (let i = 0; i < 100; i++) peer.ask("SET", `k${i}`, "x".repeat(1_000_000));
+  for (let i = 0; i < 100; i++) peer.must("SET", `k${i}`, "x".repeat(1_000_000));
   node.layers.writes.cron.run();
   expect(peer.ask("MEMORY", "DOCTOR")).toMatch(HEALTHY);
-  peer.ask("DEBUG", "POPULATE", "100000");
-  peer.ask("FLUSHALL");
+  peer.must("DEBUG", "POPULATE", "100000");
+  peer.must("FLUSHALL");
   while (node.keys.reclaim.release(10_000)) continue;
-  for (let i = 0; i < 10; i++) peer.ask("SET", `k${i}`, "x".repeat(1_000_000));
+  for (let i = 0; i < 10; i++) peer.must("SET", `k${i}`, "x".repeat(1_000_000));
   const findings = peer.ask("MEMORY", "DOCTOR");
   expect(findings).toContain(" of the engine's memory is unused");
   expect(findings).toMatch(/\* At its peak the server used 1\d\d\.\d MB, now 1\d\.\d MB/);

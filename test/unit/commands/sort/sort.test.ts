@@ -56,7 +56,7 @@ function withList(count: number): { readonly space: InProcess; readonly elements
   const space = new InProcess();
   space.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, -2 >>> 0);
   const elements = Array.from({ length: count }, (_, i) => String((i * 7919) % count) + ".5".repeat(i % 2));
-  for (let i = 0; i < count; i += 100) space.run("RPUSH", "l", ...elements.slice(i, i + 100));
+  for (let i = 0; i < count; i += 100) space.must("RPUSH", "l", ...elements.slice(i, i + 100));
   return { space, elements };
 }
 
@@ -84,6 +84,6 @@ test("SORT is propagated only if STORE changes the destination", () => {
 
 test("a replayed SORT accepts the weights of both compat versions", () => {
   const space = new InProcess({ keepsExpired: true });
-  space.run("RPUSH", "l", " 1", "1e-320");
+  space.must("RPUSH", "l", " 1", "1e-320");
   expect(plain(space.run("SORT", "l", "STORE", "d").reply.value)).toBe(2);
 });

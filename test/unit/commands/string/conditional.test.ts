@@ -13,7 +13,7 @@ test("DIGEST equals the runtime's XXH3 for every length up to two blocks, and fo
     const bytes = random.bytes(100_000);
     for (const length of [...Array(2200).keys(), 65_536, 100_000]) {
       const value = bytes.subarray(bytes.length - length);
-      engine.run("SET", "k", value);
+      engine.must("SET", "k", value);
       expect(ask(engine, "DIGEST", "k"), `${length} bytes`).toBe(digestOf(value));
     }
   });
@@ -43,7 +43,7 @@ test.each<[request: string, reply: unknown, records: string]>([
   ["INCREX k PXAT 1", [11, 1], "DEL k"],
 ])("%s, where k is 10 and expires", (request, expected, propagated) => {
   const engine = new InProcess({ nowMs: 1000 });
-  engine.run("SET", "k", 10, "EX", 100);
+  engine.must("SET", "k", 10, "EX", 100);
   const { reply, records } = engine.run(...request.split(" "));
   expect<unknown>(plain(reply.value)).toEqual(expected);
   expect(records.map((record) => record.join(" ")).join("; ")).toBe(propagated);

@@ -132,7 +132,7 @@ async function crashed(
     sync(file);
   }
   const path = join(tempDir(scope), "file");
-  for (const of of [(name: string) => name, journalOf]) copyFileSync(of(file.path), of(path));
+  for (const nameOf of [(name: string) => name, journalOf]) copyFileSync(nameOf(file.path), nameOf(path));
   file.syncNow();
   file.close();
   expect(existsSync(journalOf(file.path))).toBe(false);

@@ -10,6 +10,7 @@ const scope = fileScope();
 const OK = "+OK\r\n";
 const NO_KEY = "-NOPERM this user has no permissions to access one of the keys used as arguments\r\n";
 const run = (peer: Peer, line: string) => peer.ask(...line.split(" "));
+const must = (peer: Peer, line: string) => peer.must(...line.split(" "));
 
 function withUser(rules: string, directives = {}) {
   const node = bareNode(scope, directives);
@@ -27,8 +28,8 @@ test.each([
 ])("%s is checked again when its key is ready", (request, write, change) => {
   const { admin, user } = withUser("~* &* +@all");
   expect(run(user, request)).toBe("");
-  run(admin, `ACL SETUSER u ${change}`);
-  run(admin, write);
+  must(admin, `ACL SETUSER u ${change}`);
+  must(admin, write);
   expect(user.takeOutput()).toBe(NO_KEY);
   expect(run(admin, "EXISTS k")).toBe(":1\r\n");
 });
@@ -36,7 +37,7 @@ test.each([
 test("a blocked client that keeps its permission is served", () => {
   const { admin, user } = withUser("~k +blpop");
   run(user, "BLPOP k 0");
-  run(admin, "RPUSH k v");
+  must(admin, "RPUSH k v");
   expect(user.takeOutput()).toBe("*2\r\n$1\r\nk\r\n$1\r\nv\r\n");
 });
 
@@ -64,7 +65,7 @@ test("-@all also revokes a command that was allowed for one first argument", () 
 test("a function runs with the permissions of its caller", () => {
   const { admin, user } = withUser("~app +fcall +get");
   const body = "redis.register_function('f', function(_, args) return redis.call(unpack(args)) end)";
-  admin.ask("FUNCTION", "LOAD", `#!lua name=lib\n${body}`);
+  admin.must("FUNCTION", "LOAD", `#!lua name=lib\n${body}`);
   expect(run(user, "FCALL f 0 GET app")).toBe("$-1\r\n");
   expect(run(user, "FCALL f 0 GET secret")).toContain("can't access at least one of the keys");
   expect(run(user, "FCALL f 0 DEL app")).toContain("can't run this command");
@@ -80,9 +81,9 @@ test.each(["SUBSCRIBE news:1", "SSUBSCRIBE news:1", "PSUBSCRIBE news:*"])(
   (request) => {
     const { admin, user } = withUser("&* +@all");
     run(user, request);
-    run(admin, "ACL SETUSER u resetchannels (&news:*)");
+    must(admin, "ACL SETUSER u resetchannels (&news:*)");
     expect(user.isClosed).toBe(false);
-    run(admin, "ACL SETUSER u clearselectors &news:2");
+    must(admin, "ACL SETUSER u clearselectors &news:2");
     expect(user.isClosed).toBe(true);
   },
 );
@@ -90,7 +91,7 @@ test.each(["SUBSCRIBE news:1", "SSUBSCRIBE news:1", "PSUBSCRIBE news:*"])(
 test("deleting a user disconnects its clients, the caller after its reply", () => {
   const { node, admin, user } = withUser("~* +@all");
   const blocked = new Peer(node);
-  blocked.chunk("AUTH u pw\r\nBLPOP k 0\r\n");
+  blocked.mustChunk("AUTH u pw\r\nBLPOP k 0\r\n");
   expect(user.chunk("ACL DELUSER u\r\nSET k v\r\n")).toBe(":1\r\n");
   expect([user.isFinished, blocked.isClosed, admin.isClosed]).toEqual([true, true, false]);
   expect(run(admin, "EXISTS k")).toBe(":0\r\n");
@@ -98,7 +99,7 @@ test("deleting a user disconnects its clients, the caller after its reply", () =
 
 test("with the default user off, a new client has the input limits of an unauthenticated client", () => {
   const { node, admin } = withUser("+@all");
-  run(admin, "ACL SETUSER default off");
+  must(admin, "ACL SETUSER default off");
   const client = new Peer(node);
   expect(run(client, "PING")).toStartWith("-NOAUTH");
   expect(client.chunk("*11\r\n")).toContain("unauthenticated multibulk length");
@@ -106,7 +107,7 @@ test("with the default user off, a new client has the input limits of an unauthe
 
 test("a rejected CONFIG SET keeps the default user's passwords", () => {
   const { node, admin } = withUser("+@all");
-  run(admin, "ACL SETUSER default >kept");
+  must(admin, "ACL SETUSER default >kept");
   expect(run(admin, "CONFIG SET requirepass new cluster-write-acks 1")).toStartWith("-ERR");
   expect(run(new Peer(node), "AUTH kept")).toBe(OK);
 });
@@ -124,7 +125,7 @@ test.each([
 test("passwords appear in no log, even if their request is invalid", () => {
   const { node, admin, user } = withUser("~* +@all", { "slowlog-log-slower-than": "0", loglevel: "debug" });
   const monitor = new Peer(node);
-  run(monitor, "MONITOR");
+  must(monitor, "MONITOR");
   for (const request of [
     "AUTH u hunter2",
     "AUTH u hunter2 x",
@@ -137,9 +138,9 @@ test("passwords appear in no log, even if their request is invalid", () => {
     "MIGRATE 127.0.0.1 1 k 0 1 bogus AUTH2 u hunter2",
   ]) {
     run(user, request);
-    user.chunk(`MULTI\r\n${request}\r\nEXEC\r\n`);
+    void user.chunk(`MULTI\r\n${request}\r\nEXEC\r\n`);
   }
-  run(admin, "ACL DELUSER u");
+  must(admin, "ACL DELUSER u");
   const shown = [run(admin, "SLOWLOG GET 100"), monitor.takeOutput()];
   for (const text of shown) expect(text).toContain("(redacted)");
   shown.push(run(admin, "ACL LOG"), readFileSync(join(node.directory, "node.log"), "latin1"));

@@ -51,14 +51,14 @@ test.each([
   (version, isClosed) => {
     const node = nodeWith("+get", version);
     const app = new Peer(node);
-    app.ask("AUTH", "app", "x");
-    new Peer(node).ask("ACL", "LOAD");
+    app.must("AUTH", "app", "x");
+    new Peer(node).must("ACL", "LOAD");
     expect(app.isClosed).toBe(isClosed);
   },
 );
 
 test("PFMERGE without sources needs permission for its destination", () => {
   const peer = new Peer(nodeWith("resetkeys ~mine +pfmerge"));
-  peer.ask("AUTH", "app", "x");
+  peer.must("AUTH", "app", "x");
   expect(peer.ask("PFMERGE", "mine") + peer.ask("PFMERGE", "other")).toStartWith("+OK\r\n-NOPERM");
 });

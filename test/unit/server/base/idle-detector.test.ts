@@ -72,7 +72,7 @@ describe("the cron returns to the full rate", () => {
 
   test("after a Pub/Sub message that did not come from a local client", () => {
     const clocked = new ClockedNode();
-    clocked.peer.ask("SUBSCRIBE", "news");
+    clocked.peer.must("SUBSCRIBE", "news");
     expect(clocked.rate).toBe(1);
     clocked.node.layers.pubsub.pubsub.publish("channel", Buffer.from("news"), Buffer.alloc(1000));
     expect(clocked.advance(2000)).toBe(20);
@@ -80,7 +80,7 @@ describe("the cron returns to the full rate", () => {
 
   test("but not after keepalive traffic", () => {
     const clocked = idleNode();
-    clocked.peer.chunk("PING\r\nREPLCONF ACK 0\r\n");
+    clocked.peer.mustChunk("PING\r\nREPLCONF ACK 0\r\n");
     expect(clocked.advance(2000)).toBe(2);
   });
 });
@@ -96,17 +96,17 @@ describe("a node is never idle", () => {
 
   test("while any database has a key with a TTL", () => {
     const clocked = idleNode();
-    clocked.peer.ask("SELECT", "15");
-    clocked.peer.ask("SET", "k", "v", "EX", "1000");
+    clocked.peer.must("SELECT", "15");
+    clocked.peer.must("SET", "k", "v", "EX", "1000");
     expect(clocked.rate).toBe(10);
-    clocked.peer.ask("PERSIST", "k");
+    clocked.peer.must("PERSIST", "k");
     expect(clocked.rate).toBe(1);
   });
 
   test("while it has free pages to return to the operating system", () => {
     const clocked = idleNode();
-    clocked.peer.ask("SETRANGE", "k", String(200 * 2 ** 20), "x");
-    clocked.peer.ask("DEL", "k");
+    clocked.peer.must("SETRANGE", "k", String(200 * 2 ** 20), "x");
+    clocked.peer.must("DEL", "k");
     expect(clocked.rate).toBe(10);
   });
 
@@ -119,11 +119,11 @@ describe("a node is never idle", () => {
 
 test("instantaneous rates are still sampled every 100 ms on an idle node", () => {
   const clocked = idleNode();
-  clocked.peer.chunk("GET k\r\n".repeat(1600));
+  clocked.peer.mustChunk("GET k\r\n".repeat(1600));
   clocked.advance(100);
   expect(clocked.node.layers.base.stats.rate("commands")).toBe(1000);
   for (let i = 0; i < 50; i++) {
-    clocked.peer.chunk("PING\r\n".repeat(10));
+    clocked.peer.mustChunk("PING\r\n".repeat(10));
     clocked.advance(100);
   }
   expect([clocked.node.layers.base.stats.rate("commands"), clocked.node.layers.writes.cron.isIdle]).toEqual([

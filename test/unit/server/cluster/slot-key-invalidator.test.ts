@@ -12,8 +12,8 @@ function filled() {
   const node = bareNode(scope);
   const peer = new Peer(node);
   const keys = Array.from({ length: MANY }, (_, i) => `{gone}${i}`);
-  peer.chunk(Buffer.concat(keys.map((key) => encodeRequest(["SET", key, "v"]))));
-  peer.ask("SET", "stays", "v");
+  peer.mustChunk(Buffer.concat(keys.map((key) => encodeRequest(["SET", key, "v"]))));
+  peer.must("SET", "stays", "v");
   const slot = node.keys.slotOf(Buffer.from("{gone}"));
   return { node, peer, keys, slot };
 }
@@ -21,7 +21,7 @@ function filled() {
 test("a BCAST tracking client receives an invalidation for each key of the slot, in steps, and no key is deleted", () => {
   const { node, keys, peer, slot } = filled();
   const caching = new Peer(node);
-  caching.ask("HELLO", "3");
+  caching.must("HELLO", "3");
   expect(caching.ask("CLIENT", "TRACKING", "ON", "BCAST")).toBe("+OK\r\n");
   node.layers.cluster.disownedKeys.add([slot]);
   let received = "";
@@ -39,11 +39,11 @@ test("a BCAST tracking client receives an invalidation for each key of the slot,
 test("EXEC fails if a watched key is in the lost slot, and succeeds if it is in another slot", () => {
   const { node, slot } = filled();
   const [here, gone] = [new Peer(node), new Peer(node)];
-  here.ask("WATCH", "stays");
-  gone.ask("WATCH", "{gone}42");
+  here.must("WATCH", "stays");
+  gone.must("WATCH", "{gone}42");
   node.layers.cluster.disownedKeys.add([slot]);
   while (node.layers.writes.frame.run(() => node.layers.cluster.disownedKeys.step()));
-  for (const peer of [here, gone]) peer.ask("MULTI");
+  for (const peer of [here, gone]) peer.must("MULTI");
   expect(here.ask("EXEC")).toBe("*0\r\n");
   expect(gone.ask("EXEC")).toBe("*-1\r\n");
 });

@@ -59,12 +59,12 @@ describe("requests and replies", () => {
   test("are counted for the slot of their key, including inline requests", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
-    peer.ask("SET", "key", "value");
+    peer.must("SET", "key", "value");
     expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [1, 33, 5] });
-    peer.chunk("GET key\r\n");
+    peer.mustChunk("GET key\r\n");
     expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [1, 42, 16] });
-    peer.ask("INFO");
-    peer.ask("PING");
+    peer.must("INFO");
+    peer.must("PING");
     expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [1, 42, 16] });
   });
 
@@ -80,7 +80,7 @@ describe("requests and replies", () => {
       sums[2]! += 5;
     }
     const peer = new Peer(node);
-    for (let at = 0; at < batch.length; at += 7777) peer.chunk(batch.subarray(at, at + 7777));
+    for (let at = 0; at < batch.length; at += 7777) peer.mustChunk(batch.subarray(at, at + 7777));
     expect(metricsBySlot(node)).toEqual(expected);
   });
 
@@ -100,18 +100,18 @@ describe("requests and replies", () => {
       const batch = Buffer.concat(requests.map((words) => encodeRequest(words)));
       const replies = peer.chunk(batch).replace(/\+OK\r\n(\+QUEUED\r\n)+/, "");
       expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [0, batch.length, replies.length] });
-      peer.ask("CONFIG", "RESETSTAT");
+      peer.must("CONFIG", "RESETSTAT");
     }
   });
 
   test("of a transaction are counted including MULTI and EXEC, but without the OK and QUEUED replies", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
-    peer.ask("MULTI");
-    peer.ask("SET", "key", "value");
+    peer.must("MULTI");
+    peer.must("SET", "key", "value");
     expect(metricsBySlot(node)).toEqual({});
-    peer.ask("GET", "key");
-    peer.ask("EXEC");
+    peer.must("GET", "key");
+    peer.must("EXEC");
     expect(metricsBySlot(node)).toEqual({
       [KEY_SLOT]: [1, 33 + 22 + 15 + 14, "*2\r\n+OK\r\n$5\r\nvalue\r\n".length],
     });
@@ -120,18 +120,18 @@ describe("requests and replies", () => {
   test("of a discarded transaction are not counted", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
-    peer.ask("MULTI");
-    peer.ask("SET", "key", "value");
-    peer.ask("DISCARD");
+    peer.must("MULTI");
+    peer.must("SET", "key", "value");
+    peer.must("DISCARD");
     expect(metricsBySlot(node)).toEqual({});
   });
 
   test("of a blocking command are counted when the client is unblocked", () => {
     const node = clusterNode("yes");
     const [waiting, pushing] = [new Peer(node), new Peer(node)];
-    waiting.ask("BLPOP", "key", 0);
+    waiting.must("BLPOP", "key", 0);
     expect(metricsBySlot(node, ["cpu-usec", ...NET])).toEqual({});
-    pushing.ask("LPUSH", "key", "value");
+    pushing.must("LPUSH", "key", "value");
     expect(waiting.takeOutput()).toBe("*2\r\n$3\r\nkey\r\n$5\r\nvalue\r\n");
     expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [0, 31 + 35, 4 + 24] });
   });
@@ -139,18 +139,18 @@ describe("requests and replies", () => {
   test("add no output bytes when CLIENT REPLY is OFF", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
-    peer.ask("CLIENT", "REPLY", "OFF");
-    peer.ask("SET", "key", "value");
+    peer.must("CLIENT", "REPLY", "OFF");
+    peer.must("SET", "key", "value");
     expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [1, 33, 0] });
   });
 
   test("postponed by CLIENT PAUSE are counted once", async () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
-    peer.ask("CLIENT", "PAUSE", 100_000, "WRITE");
+    peer.must("CLIENT", "PAUSE", 100_000, "WRITE");
     const paused = new Peer(node);
-    paused.ask("SET", "key", "value");
-    peer.ask("CLIENT", "UNPAUSE");
+    paused.must("SET", "key", "value");
+    peer.must("CLIENT", "UNPAUSE");
     await eventually(() => paused.takeOutput() === "+OK\r\n", "the reply");
     expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [1, 33, 5] });
   });
@@ -160,15 +160,15 @@ test("sharded Pub/Sub messages are counted per subscriber, and regular messages 
   const node = clusterNode("yes");
   const slot = slotOf(node, "channel");
   const [subscriber, publisher] = [new Peer(node), new Peer(node)];
-  subscriber.ask("SSUBSCRIBE", "channel");
+  subscriber.must("SSUBSCRIBE", "channel");
   expect(metricsBySlot(node)).toEqual({ [slot]: [0, 34, 38] });
-  new Peer(node).ask("SSUBSCRIBE", "channel");
-  publisher.ask("CONFIG", "RESETSTAT");
-  publisher.ask("SPUBLISH", "channel", "hello");
+  new Peer(node).must("SSUBSCRIBE", "channel");
+  publisher.must("CONFIG", "RESETSTAT");
+  publisher.must("SPUBLISH", "channel", "hello");
   expect(metricsBySlot(node)).toEqual({ [slot]: [0, 42, 4 + 2 * 42] });
-  publisher.ask("CONFIG", "RESETSTAT");
-  subscriber.ask("SUBSCRIBE", "other");
-  publisher.ask("PUBLISH", "other", "hello");
+  publisher.must("CONFIG", "RESETSTAT");
+  subscriber.must("SUBSCRIBE", "other");
+  publisher.must("PUBLISH", "other", "hello");
   expect(metricsBySlot(node)).toEqual({});
 });
 
@@ -176,9 +176,9 @@ test("a message delivered to its own publisher is counted once", () => {
   const node = clusterNode("yes");
   const slot = slotOf(node, "channel");
   const peer = new Peer(node);
-  peer.ask("HELLO", 3);
-  peer.ask("SSUBSCRIBE", "channel");
-  peer.ask("CONFIG", "RESETSTAT");
+  peer.must("HELLO", 3);
+  peer.must("SSUBSCRIBE", "channel");
+  peer.must("CONFIG", "RESETSTAT");
   expect(peer.ask("SPUBLISH", "channel", "hello").length).toBe(46);
   expect(metricsBySlot(node)).toEqual({ [slot]: [0, 42, 46] });
 });
@@ -192,10 +192,10 @@ describe("cpu-usec", () => {
       `${i % 50}`,
       "x",
     ]);
-    peer.chunk(Buffer.concat(requests.map((words) => encodeRequest(words))));
-    peer.ask("MULTI");
-    for (let i = 1; i < 10; i++) peer.ask("SCARD", "{1}");
-    peer.ask("EXEC");
+    peer.mustChunk(Buffer.concat(requests.map((words) => encodeRequest(words))));
+    peer.must("MULTI");
+    for (let i = 1; i < 10; i++) peer.must("SCARD", "{1}");
+    peer.must("EXEC");
     const text = peer.ask("INFO", "commandstats");
     const used = [...text.matchAll(/cmdstat_(?:lpush|sadd|scard):calls=\d+,usec=(\d+)/g)].map(([, us]) =>
       Number(us),
@@ -212,11 +212,11 @@ describe("statistics", () => {
   test("are reset by CONFIG RESETSTAT and when the slot changes owner", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
-    for (const key of ["key", "other"]) peer.ask("SET", key, "value");
-    peer.ask("CLUSTER", "DELSLOTS", KEY_SLOT);
-    peer.ask("CLUSTER", "ADDSLOTS", KEY_SLOT);
+    for (const key of ["key", "other"]) peer.must("SET", key, "value");
+    peer.must("CLUSTER", "DELSLOTS", KEY_SLOT);
+    peer.must("CLUSTER", "ADDSLOTS", KEY_SLOT);
     expect(metricsBySlot(node, NET)).toEqual({ [slotOf(node, "other")]: [35, 5] });
-    peer.ask("CONFIG", "RESETSTAT");
+    peer.must("CONFIG", "RESETSTAT");
     expect(metricsBySlot(node, NET)).toEqual({});
   });
 
@@ -228,7 +228,7 @@ describe("statistics", () => {
       return pairs.filter((_, i) => i % 2 === 0);
     };
     expect(names()).toEqual(["key-count"]);
-    peer.ask("SET", "key", "value");
+    peer.must("SET", "key", "value");
     for (const [enabledStats, shown, expected] of [
       ["yes", "yes", ["key-count", "memory-bytes", "cpu-usec", ...NET]],
       ["NET cpu", "cpu net", ["key-count", "cpu-usec", ...NET]],
@@ -274,7 +274,7 @@ describe("memory-bytes", () => {
     const node = clusterNode("mem");
     const peer = new Peer(node);
     const keys = Array.from({ length: 30_000 }, (_, i) => encodeRequest(["SET", `{${i % 3}}${i}`, "value"]));
-    peer.chunk(Buffer.concat(keys));
+    peer.mustChunk(Buffer.concat(keys));
     const request = ["CLUSTER", "SLOT-STATS", "ORDERBY", "memory-bytes", "LIMIT", "3"] as const;
     peer.submit(...request);
     peer.submit("PING");
@@ -289,8 +289,8 @@ describe("memory-bytes", () => {
       ["0", "1", "2"].map((tag) => slotOf(node, tag)).toSorted(),
     );
     for (const [, pairs] of later) expect(pairs[1]).toBe(10_000);
-    peer.ask("MULTI");
-    peer.ask(...request);
+    peer.must("MULTI");
+    peer.must(...request);
     expect(parse(peer.ask("EXEC"))).toEqual([later as unknown as Plain]);
   });
 });
@@ -302,17 +302,17 @@ describe("the METRIC option", () => {
   test("counts pipelined and blocked commands once each", () => {
     const node = clusterNode("cpu");
     const peer = new Peer(node);
-    peer.chunk("GET key\r\nPING\r\n".repeat(2000));
-    new Peer(node).ask("BLPOP", "key", 0);
-    peer.ask("RPUSH", "key", "x");
+    peer.mustChunk("GET key\r\nPING\r\n".repeat(2000));
+    new Peer(node).must("BLPOP", "key", 0);
+    peer.must("RPUSH", "key", "x");
     expect(parse(read(peer, "command-count"))).toEqual([KEY_SLOT, 2002, KEY_SLOT + 1, 0]);
-    peer.ask("CONFIG", "RESETSTAT");
+    peer.must("CONFIG", "RESETSTAT");
     expect(parse(read(peer, "command-count"))).toEqual([KEY_SLOT, 0, KEY_SLOT + 1, 0]);
   });
 
   test("returns keys and memory without any setting, and null for a disabled counter", () => {
     const peer = new Peer(clusterNode("no"));
-    peer.ask("SET", "key", "x".repeat(1000));
+    peer.must("SET", "key", "x".repeat(1000));
     expect(parse(read(peer, "key-count"))).toEqual([KEY_SLOT, 1, KEY_SLOT + 1, 0]);
     expect((parse(read(peer, "memory-bytes")) as number[])[1]).toBeGreaterThan(1000);
     expect(read(peer, "command-count")).toBe("*-1\r\n");
@@ -329,7 +329,7 @@ describe("CLUSTER SLOT-STATS", () => {
     ["c", 2],
     ["d", 2],
   ] as const)
-    for (let i = 0; i < count; i++) peer.ask("SET", `{${tag}}${i}`, "x".repeat(10 * count));
+    for (let i = 0; i < count; i++) peer.must("SET", `{${tag}}${i}`, "x".repeat(10 * count));
   const [a, b, c, d] = ["a", "b", "c", "d"].map((tag) => slotOf(node, tag)) as [
     number,
     number,
@@ -351,7 +351,7 @@ describe("CLUSTER SLOT-STATS", () => {
 
   test("lists slots in ascending order, and only those that the shard owns", () => {
     expect(slotsOf("SLOTSRANGE", 100, 102)).toEqual([100, 101, 102]);
-    peer.ask("CLUSTER", "DELSLOTSRANGE", 100, 101, 200, 16383);
+    peer.must("CLUSTER", "DELSLOTSRANGE", 100, 101, 200, 16383);
     expect(slotsOf("SLOTSRANGE", 99, 102)).toEqual([99, 102]);
     expect(slotsOf("ORDERBY", "key-count").length).toBe(198);
     expect(slotsOf("SLOTSRANGE", 300, 400)).toEqual([]);
@@ -400,7 +400,7 @@ describe("CLUSTER SLOT-STATS", () => {
   test("reports every slot on a solo node (a node without peers or slots)", () => {
     const solo = bareNode(scope, { "cluster-enabled": "yes" });
     solo.cluster!.start(false);
-    new Peer(solo).ask("SET", "key", "value");
+    new Peer(solo).must("SET", "key", "value");
     expect(metricsBySlot(solo, ["key-count"])).toEqual({ [KEY_SLOT]: [1] });
   });
 });
@@ -409,13 +409,13 @@ test("a script that declares no keys counts for the slot that it uses, unless it
   const node = clusterNode("yes");
   const peer = new Peer(node);
   const body = "return redis.call('set', 'key', 1)";
-  peer.ask("FUNCTION", "LOAD", `#!lua name=l\nredis.register_function('f', function() ${body} end)`);
-  peer.ask("EVAL", `#!lua flags=allow-cross-slot-keys\n${body}`, 0);
+  peer.must("FUNCTION", "LOAD", `#!lua name=l\nredis.register_function('f', function() ${body} end)`);
+  peer.must("EVAL", `#!lua flags=allow-cross-slot-keys\n${body}`, 0);
   expect(metricsBySlot(node, NET)).toEqual({});
   const counted = Buffer.concat([
     encodeRequest(["EVAL", `#!lua\n${body}`, 0]),
     encodeRequest(["FCALL", "f", 0]),
   ]);
-  peer.chunk(Buffer.concat([counted, encodeRequest(["EVAL", "#!lua\nreturn 1", 0])]));
+  peer.mustChunk(Buffer.concat([counted, encodeRequest(["EVAL", "#!lua\nreturn 1", 0])]));
   expect(metricsBySlot(node, NET)).toEqual({ [KEY_SLOT]: [counted.length, 10] });
 });

@@ -52,10 +52,10 @@ test("a node that has slots enforces the cluster restrictions, with or without c
 test("a cross-slot transaction queued on a solo node fails if the node gets slots before EXEC", () => {
   const node = soloNode();
   const [crossSlot, sameSlot] = [new Peer(node), new Peer(node)];
-  for (const peer of [crossSlot, sameSlot]) peer.ask("MULTI");
+  for (const peer of [crossSlot, sameSlot]) peer.must("MULTI");
   expect(crossSlot.ask("MSET", "a", "1", "b", "2")).toBe("+QUEUED\r\n");
   expect(sameSlot.ask("MSET", "{a}1", "1", "{a}2", "2")).toBe("+QUEUED\r\n");
-  new Peer(node).ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
+  new Peer(node).must("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
   expect(crossSlot.ask("EXEC")).toBe(CROSSSLOT);
   expect(sameSlot.ask("EXEC")).toBe("*1\r\n+OK\r\n");
   expect(crossSlot.ask("EXISTS", "a")).toBe(":0\r\n");
@@ -74,9 +74,9 @@ test("a client blocked on keys of several slots gets CROSSSLOT when the node get
     return peer;
   });
   const other = new Peer(node);
-  other.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
+  other.must("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
   expect(waits.map((peer) => peer.takeOutput())).toEqual([CROSSSLOT, CROSSSLOT, "", ""]);
-  other.ask("RPUSH", "a", "1", "2");
+  other.must("RPUSH", "a", "1", "2");
   expect(waits.map((peer) => peer.takeOutput())).toEqual([
     "",
     "",

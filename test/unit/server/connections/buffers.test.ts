@@ -20,13 +20,13 @@ test("CLIENT LIST reports the recent peak reply size and the output that the soc
   const [watcher, reader] = [new Peer(node), new Peer(node)];
   const fields = (): string => fieldsOf(watcher, 2, "rbp obl oll omem events");
   expect(fields()).toBe("rbp=0 obl=0 oll=0 omem=0 events=r");
-  reader.ask("ECHO", "x".repeat(1000));
-  reader.ask("PING");
+  reader.must("ECHO", "x".repeat(1000));
+  reader.must("PING");
   expect(fields()).toBe("rbp=1009 obl=0 oll=0 omem=0 events=r");
   node.clients.resetReplyPeaksIfDue(Date.now());
   node.clients.resetReplyPeaksIfDue(Date.now() + 1000);
   reader.reads = false;
-  reader.ask("PING");
+  reader.must("PING");
   expect(fields()).toBe("rbp=7 obl=0 oll=1 omem=7 events=rw");
   node.clients.resetReplyPeaksIfDue(Date.now() + 5000);
   expect(fields()).toStartWith("rbp=0 ");

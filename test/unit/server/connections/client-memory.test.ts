@@ -19,18 +19,18 @@ test.each([
   const node = bareNode(scope, { "maxmemory-clients": "150kb" });
   const [kept, evicted] = [new Peer(node), new Peer(node)];
   const words = request.replace("?", LONG).split(" ");
-  if (words[0] !== "BLPOP") kept.ask(...words);
-  kept.ask("RESET");
-  evicted.ask(...words);
+  if (words[0] !== "BLPOP") kept.must(...words);
+  kept.must("RESET");
+  evicted.must(...words);
   node.clients.eviction.evictIfNeeded(node.clients.all());
   expect([kept.isClosed, evicted.isClosed]).toEqual([false, true]);
 });
 
 test("maxmemory-clients stops a pipeline without waiting for the cron", () => {
   const peer = new Peer(bareNode(scope, { "maxmemory-clients": "1mb" }));
-  peer.ask("SET", "k", LONG);
+  peer.must("SET", "k", LONG);
   peer.reads = false;
-  peer.chunk("GET k\r\n".repeat(50));
+  peer.mustChunk("GET k\r\n".repeat(50));
   expect(peer.isClosed).toBe(true);
   expect(peer.sentBytes).toBeLessThan(1_500_000);
 });
@@ -39,7 +39,7 @@ test("closed clients do not accumulate in the tracking table", () => {
   const node = bareNode(scope);
   const track = (): Peer => {
     const peer = new Peer(node);
-    peer.chunk("HELLO 3\r\nCLIENT TRACKING ON\r\nGET k\r\n");
+    peer.mustChunk("HELLO 3\r\nCLIENT TRACKING ON\r\nGET k\r\n");
     return peer;
   };
   const open = track();

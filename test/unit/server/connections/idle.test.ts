@@ -11,15 +11,15 @@ test("a client that reads its reply slowly or receives a push message is not clo
   const [active, slow, tracking, stuck, silent] = Array.from({ length: 5 }, () => new Peer(node)) as [
     Peer, Peer, Peer, Peer, Peer,
   ]; // prettier-ignore
-  tracking.chunk("HELLO 3\r\nCLIENT TRACKING ON\r\nGET k\r\n");
+  tracking.mustChunk("HELLO 3\r\nCLIENT TRACKING ON\r\nGET k\r\n");
   for (const peer of [slow, stuck]) {
     peer.reads = false;
-    peer.ask("ECHO", "x".repeat(1000));
+    peer.must("ECHO", "x".repeat(1000));
   }
   node.layers.writes.cron.run(); // Records the current amount of unsent output.
   for (const client of node.clients.all()) client.lastActiveAtMs -= LONG_MS;
   slow.queuedBytes -= 100;
-  active.ask("SET", "k", "v");
+  active.must("SET", "k", "v");
   expect(tracking.takeOutput()).toContain("invalidate");
   node.layers.writes.cron.run();
   expect([active, slow, tracking].map(({ isClosed }) => isClosed)).toEqual([false, false, false]);

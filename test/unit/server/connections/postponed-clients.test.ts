@@ -33,8 +33,8 @@ test("fragmented RESP and inline requests run after the pause ends", async () =>
 test("CLIENT PAUSE WRITE postpones a write and the requests behind it, but not the reads of other clients", async () => {
   const node = bareNode(scope);
   const [operator, writer, reader] = [new Peer(node), new Peer(node), new Peer(node)];
-  operator.ask("SET", "n", 1);
-  operator.ask("CLIENT", "PAUSE", 100_000, "WRITE");
+  operator.must("SET", "n", 1);
+  operator.must("CLIENT", "PAUSE", 100_000, "WRITE");
   const batch = Buffer.concat([
     encodeRequest(["GET", "n"]),
     encodeRequest(["INCR", "n"]),
@@ -53,7 +53,7 @@ test("a pause with a timeout of many years does not end early", async () => {
   expect(operator.ask("CLIENT", "PAUSE", 2 ** 40, "WRITE")).toBe("+OK\r\n");
   await new Promise((resolve) => setTimeout(resolve, 20));
   expect(writer.ask("SET", "a", "b")).toBe("");
-  operator.ask("CLIENT", "UNPAUSE");
+  operator.must("CLIENT", "UNPAUSE");
   await waitForResume();
   expect(writer.takeOutput()).toBe("+OK\r\n");
 });
@@ -61,12 +61,12 @@ test("a pause with a timeout of many years does not end early", async () => {
 test("the requests of a paused client are dropped when it disconnects or is killed", async () => {
   const node = bareNode(scope);
   const [operator, leaver, killed] = [new Peer(node), new Peer(node), new Peer(node)];
-  operator.ask("CLIENT", "PAUSE", 100_000, "WRITE");
-  for (const peer of [leaver, killed]) peer.ask("SET", "a", peer.remotePort);
+  operator.must("CLIENT", "PAUSE", 100_000, "WRITE");
+  for (const peer of [leaver, killed]) peer.must("SET", "a", peer.remotePort);
   leaver.close();
   expect(operator.ask("CLIENT", "KILL", "ADDR", `127.0.0.1:${killed.remotePort}`)).toBe(":1\r\n");
   expect(killed.isClosed).toBe(true);
-  operator.ask("CLIENT", "UNPAUSE");
+  operator.must("CLIENT", "UNPAUSE");
   await waitForResume();
   expect(operator.ask("GET", "a")).toBe("$-1\r\n");
 });
@@ -74,7 +74,7 @@ test("the requests of a paused client are dropped when it disconnects or is kill
 test("killing another client in the middle of a pipeline leaves the pipeline intact", () => {
   const node = bareNode(scope);
   const [killer, victim] = [new Peer(node), new Peer(node)];
-  victim.chunk("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$10\r\nhalf");
+  victim.mustChunk("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$10\r\nhalf");
   const batch = [
     ["SET", "a", "1"],
     ["CLIENT", "KILL", "ID", Number(clientIdOf(node, victim))],
@@ -96,8 +96,8 @@ test("WAIT stays blocked when a pause ends", async () => {
   const node = bareNode(scope);
   const [operator, waiter] = [new Peer(node), new Peer(node)];
   expect(waiter.ask("WAIT", 1, 0)).toBe("");
-  operator.ask("CLIENT", "PAUSE", 100_000, "WRITE");
-  operator.ask("CLIENT", "UNPAUSE");
+  operator.must("CLIENT", "PAUSE", 100_000, "WRITE");
+  operator.must("CLIENT", "UNPAUSE");
   await waitForResume();
   expect(waiter.ask("PING")).toBe("");
   const client = node.clients.get(clientIdOf(node, waiter));
@@ -110,11 +110,11 @@ test("WAIT stays blocked when a pause ends", async () => {
 test("postponed requests count towards client-query-buffer-limit", () => {
   const node = bareNode(scope, { "client-query-buffer-limit": "2mb" });
   const [operator, flooder] = [new Peer(node), new Peer(node)];
-  operator.ask("CLIENT", "PAUSE", 100_000, "WRITE");
+  operator.must("CLIENT", "PAUSE", 100_000, "WRITE");
   const set = encodeRequest(["SET", "a", "x".repeat(400_000)]);
-  for (let i = 0; i < 5; i++) flooder.chunk(set);
+  for (let i = 0; i < 5; i++) flooder.mustChunk(set);
   expect(flooder.isClosed).toBe(false);
-  flooder.chunk(set);
+  flooder.mustChunk(set);
   expect(flooder.isClosed).toBe(true);
 });
 
@@ -137,10 +137,10 @@ test("a pipeline of blocking commands does not dispatch all remaining input agai
     receive(client, chunk);
   };
   const count = 200;
-  for (let i = 0; i < count; i++) consumer.chunk(`BLPOP k 0\r\nECHO ${i}\r\n`);
+  for (let i = 0; i < count; i++) consumer.mustChunk(`BLPOP k 0\r\nECHO ${i}\r\n`);
   let received = "";
   for (let i = 0; i < count; i++) {
-    producer.ask("RPUSH", "k", i);
+    producer.must("RPUSH", "k", i);
     await waitForResume();
     received += consumer.takeOutput();
   }

@@ -10,7 +10,7 @@ test("CLIENT SETINFO values appear in CLIENT LIST and survive RESET", () => {
   expect(peer.ask("CLIENT", "INFO")).not.toContain("lib-");
   expect(peer.ask("CLIENT", "SETINFO", "lib-name", "redis-py")).toBe("+OK\r\n");
   expect(peer.ask("CLIENT", "SETINFO", "LIB-VER", "5.0.1")).toBe("+OK\r\n");
-  peer.ask("RESET");
+  peer.must("RESET");
   expect(peer.ask("CLIENT", "LIST")).toContain(" resp=2 lib-name=redis-py lib-ver=5.0.1\n");
   expect(peer.ask("CLIENT", "SETINFO", "lib-name", "")).toBe("+OK\r\n");
   expect(peer.ask("CLIENT", "INFO")).toContain(" lib-name= lib-ver=5.0.1\n");

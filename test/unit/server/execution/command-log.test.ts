@@ -16,11 +16,11 @@ function setUp(directives: Readonly<Record<string, string>>) {
 
 test("a log lists the newest entries first, respects its limit and keeps counting IDs after a reset", () => {
   const { node, peer, logged } = setUp({ "commandlog-execution-slower-than": "0", "slowlog-max-len": "2" });
-  for (const key of ["a", "b", "c"]) peer.ask("GET", key);
+  for (const key of ["a", "b", "c"]) peer.must("GET", key);
   expect(logged("slow")).toEqual(["GET c", "GET b"]);
-  peer.ask("COMMANDLOG", "RESET", "slow");
+  peer.must("COMMANDLOG", "RESET", "slow");
   expect(node.layers.execution.commandLogs.slow.newest(9).map(({ id }) => id)).toEqual([3]);
-  peer.ask("CONFIG", "SET", "slowlog-max-len", 0);
+  peer.must("CONFIG", "SET", "slowlog-max-len", 0);
   expect(logged("slow")).toEqual([]);
 });
 
@@ -30,17 +30,17 @@ test("a threshold is inclusive, and -1 disables the log", () => {
     "commandlog-reply-larger-than": "8",
   });
   for (const value of ["v", "vv"]) {
-    peer.ask("SET", "k", value);
-    peer.ask("GET", "k");
+    peer.must("SET", "k", value);
+    peer.must("GET", "k");
   }
-  peer.ask("CONFIG", "SET", "commandlog-request-larger-than", -1);
+  peer.must("CONFIG", "SET", "commandlog-request-larger-than", -1);
   expect([logged("large-request"), logged("large-reply")]).toEqual([["SET k vv"], ["GET k"]]);
 });
 
 test("a request that arrives in several chunks is measured whole", () => {
   const { node, peer } = setUp({});
   const request = `*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2000000\r\n${"x".repeat(2e6)}\r\n`;
-  for (let at = 0; at < request.length; at += 60_000) peer.chunk(request.slice(at, at + 60_000));
+  for (let at = 0; at < request.length; at += 60_000) peer.mustChunk(request.slice(at, at + 60_000));
   expect(node.layers.execution.commandLogs["large-request"].newest(9)).toMatchObject([
     { value: request.length },
   ]);
@@ -48,9 +48,9 @@ test("a request that arrives in several chunks is measured whole", () => {
 
 test("long requests are truncated, and only secrets are redacted", () => {
   const { peer, logged } = setUp({ "slowlog-log-slower-than": "0" });
-  peer.ask("AUTH", "secret");
-  peer.ask("SET", "y".repeat(128), "z".repeat(200));
-  for (const count of [31, 39]) peer.ask("DEL", ..."x".repeat(count));
+  expect(peer.ask("AUTH", "secret")).toStartWith("-ERR AUTH");
+  peer.must("SET", "y".repeat(128), "z".repeat(200));
+  for (const count of [31, 39]) peer.must("DEL", ..."x".repeat(count));
   expect(logged("slow")).toEqual([
     `DEL${" x".repeat(30)} ... (9 more arguments)`,
     `DEL${" x".repeat(31)}`,

@@ -38,13 +38,13 @@ describe("when a connection is closed in the middle of its pipeline", () => {
   test("by the output buffer limit, the earlier writes are propagated intact", () => {
     const node = bareNode(scope, { "client-output-buffer-limit": "normal 1mb 0 0" });
     const peer = new Peer(node);
-    peer.ask("SET", "big", "x".repeat(300_000));
+    peer.must("SET", "big", "x".repeat(300_000));
     const logged = logOf(node);
     peer.reads = false;
     const gets = Array.from({ length: 10 }, () => encodeRequest(["GET", "big"]));
     const batch = Buffer.concat([set, set, ...gets]);
-    peer.chunk(batch.subarray(0, 10)); // An incomplete request gives the client its own query buffer.
-    peer.chunk(batch.subarray(10));
+    peer.mustChunk(batch.subarray(0, 10)); // An incomplete request gives the client its own query buffer.
+    peer.mustChunk(batch.subarray(10));
     expect(peer.isClosed).toBe(true);
     expect(logged()).toBe(`${encodeRequest(["SELECT", 0])}${set}${set}`);
   });
@@ -54,8 +54,8 @@ describe("when a connection is closed in the middle of its pipeline", () => {
     const peer = new Peer(node);
     const logged = logOf(node);
     const batch = Buffer.concat([set, set, Buffer.from("POST / HTTP/1.1\r\n"), set]);
-    peer.chunk(batch.subarray(0, 10));
-    peer.chunk(batch.subarray(10));
+    peer.mustChunk(batch.subarray(0, 10));
+    peer.mustChunk(batch.subarray(10));
     expect(peer.isClosed).toBe(true);
     expect(logged()).toBe(`${encodeRequest(["SELECT", 0])}${set}${set}`);
   });
@@ -72,7 +72,7 @@ describe("at the engine's memory limit", () => {
   ])("every request of a pipeline gets its reply: %s", (_, request, reply) => {
     const node = bareNode(scope);
     const peer = new Peer(node);
-    peer.ask("SET", "small", "x".repeat(1000));
+    peer.must("SET", "small", "x".repeat(1000));
     fill(node);
     const count = 5000;
     const batch = Buffer.concat(Array.from({ length: count }, () => encodeRequest(request)));
@@ -85,7 +85,7 @@ describe("at the engine's memory limit", () => {
   test("a reply that does not fit gets an OOM error, and later requests are served", () => {
     const node = bareNode(scope);
     const peer = new Peer(node);
-    peer.ask("SET", "big", "x".repeat(1_000_000));
+    peer.must("SET", "big", "x".repeat(1_000_000));
     fill(node);
     expect(peer.ask("GETRANGE", "big", "0", "-1")).toStartWith("-OOM");
     expect(peer.ask("GET", "big")).toStartWith("$1000000\r\nxxx"); // sent in place
@@ -97,10 +97,10 @@ describe("at the engine's memory limit", () => {
   test("EXEC runs nothing if the arguments of a queued request cannot be decoded again", () => {
     const node = bareNode(scope);
     const peer = new Peer(node);
-    peer.ask("SET", "key", 1);
-    peer.ask("MULTI");
-    peer.ask("DEL", "key");
-    peer.chunk(encodeRequest(["DEL", ...Array<string>(70_000).fill("a")]));
+    peer.must("SET", "key", 1);
+    peer.must("MULTI");
+    peer.must("DEL", "key");
+    peer.mustChunk(encodeRequest(["DEL", ...Array<string>(70_000).fill("a")]));
     fill(node);
     expect(peer.ask("EXEC")).toStartWith("-OOM");
     expect(peer.ask("EXISTS", "key")).toBe(":1\r\n");
@@ -109,7 +109,7 @@ describe("at the engine's memory limit", () => {
   test("the longest reply of INCRBYFLOAT fits after the write", () => {
     const node = bareNode(scope);
     const peer = new Peer(node);
-    peer.ask("INCRBYFLOAT", "key", "2e4900");
+    peer.must("INCRBYFLOAT", "key", "2e4900");
     fill(node);
     const requests = [
       ["ECHO", "x".repeat(61_000)],
@@ -125,13 +125,12 @@ describe("at the engine's memory limit", () => {
     async (name) => {
       const node = bareNode(scope);
       const peer = new Peer(node);
-      peer.ask("DEBUG", "SET-ACTIVE-EXPIRE", 0);
       expect(peer.ask("SET", longKey, 1, "PX", 1)).toBe("+OK\r\n");
       const expiredAtMs = node.memory.nowMs + 2;
       await eventually(() => nowMs() > expiredAtMs, "the key has expired");
       const logged = logOf(node);
       fill(node);
-      peer.ask(name, longKey);
+      peer.must(name, longKey);
       expect(logged()).toContain(`${encodeRequest(["DEL", longKey])}`);
     },
   );
@@ -140,8 +139,8 @@ describe("at the engine's memory limit", () => {
     const node = bareNode(scope, { "notify-keyspace-events": "Eg", "cluster-enabled": "no" });
     const [peer, subscriber] = [new Peer(node), new Peer(node)];
     const keys = ["key-a", `key-${longKey}`, "key-b"];
-    for (const key of keys) peer.ask("SET", key, 1);
-    subscriber.ask("SUBSCRIBE", "__keyevent@0__:del");
+    for (const key of keys) peer.must("SET", key, 1);
+    subscriber.must("SUBSCRIBE", "__keyevent@0__:del");
     fill(node);
     expect(peer.ask("DEL", ...keys)).toBe(":3\r\n");
     expect([...subscriber.ask("PING").match(/key-\w+/g)!]).toEqual(keys);

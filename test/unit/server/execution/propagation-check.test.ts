@@ -15,7 +15,7 @@ test.each(["RENAME k other", "INCRBYFLOAT k 1.5", "EXPIRE k 100 NX", "DELEX k IF
   (request) => {
     const node = bareNode(scope);
     const peer = new Peer(node);
-    peer.ask("SET", "k", 1);
+    peer.must("SET", "k", 1);
     for (const report of ["changed", "propagate", "propagateVerbatim", "propagateRewritten"] as const)
       spyOn(node.layers.writes.changes, report).mockImplementation(() => {});
     expect(peer.ask("DEL", "missing")).toBe(":0\r\n");
@@ -25,7 +25,7 @@ test.each(["RENAME k other", "INCRBYFLOAT k 1.5", "EXPIRE k 100 NX", "DELEX k IF
 
 test("expiry and a notification without a change are not modifications", () => {
   const peer = new Peer(bareNode(scope));
-  peer.chunk("RPUSH l a\r\nSET k v EX 100\r\nHSETEX h EX 100 FIELDS 1 f v\r\n");
+  peer.mustChunk("RPUSH l a\r\nSET k v EX 100\r\nHSETEX h EX 100 FIELDS 1 f v\r\n");
   setSystemTime(Date.now() + 200_000);
   try {
     expect(peer.chunk("LTRIM l 0 -1\r\nGETDEL k\r\nHGET h f\r\n")).toBe("+OK\r\n$-1\r\n$-1\r\n");

@@ -63,7 +63,7 @@ test("RESTORE of a list serves a client blocked on that key", () => {
 test("RESTORE works inside a transaction and invalidates WATCH", () => {
   const node = bareNode(scope);
   const [watching, other] = [new Peer(node), new Peer(node)];
-  watching.chunk(batch(["WATCH", "k"], ["MULTI"], ["GET", "k"]));
+  watching.mustChunk(batch(["WATCH", "k"], ["MULTI"], ["GET", "k"]));
   const queued = other.chunk(
     batch(["MULTI"], ["RESTORE", "k", "0", VALUE], ["RESTORE", "k", "0", VALUE], ["GET", "k"], ["EXEC"]),
   );

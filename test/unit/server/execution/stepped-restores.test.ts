@@ -18,9 +18,9 @@ const MEMBERS = 30_000;
 /** Returns the DUMP payload of a hash that takes many steps to restore. */
 function payloadOf(node: Node, peer: Peer): Buffer {
   const fields = Array.from({ length: MEMBERS }, (_, i) => [`field ${i}`, `${i * 7919} value`]).flat();
-  for (let at = 0; at < fields.length; at += 4000) peer.ask("HSET", "big", ...fields.slice(at, at + 4000));
+  for (let at = 0; at < fields.length; at += 4000) peer.must("HSET", "big", ...fields.slice(at, at + 4000));
   const reply = peer.ask("DUMP", "big");
-  peer.ask("DEL", "big");
+  peer.must("DEL", "big");
   const payload = Buffer.from(reply.slice(reply.indexOf("\r\n") + 2, -2), "latin1");
   expect(payload.length).toBeGreaterThan(500_000);
   expect(node.keys.databases.size(0)).toBe(0);
@@ -95,7 +95,7 @@ describe("RESTORE of a large value", () => {
     const all = bench();
     const { sender, other, payload } = all;
     send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
-    other.ask("SET", "big", "other");
+    other.must("SET", "big", "other");
     expect((await waitForReply(all, ""))[0]).toStartWith("-BUSYKEY");
     expect(other.ask("GET", "big")).toBe("$5\r\nother\r\n");
     send(sender, encodeRequest(["RESTORE", "big", 0, payload, "REPLACE"]));
@@ -106,7 +106,7 @@ describe("RESTORE of a large value", () => {
 
   test("is rejected before parsing if the key exists or an argument is invalid", () => {
     const { sender, other, payload } = bench();
-    other.ask("SET", "big", "other");
+    other.must("SET", "big", "other");
     expect(send(sender, encodeRequest(["RESTORE", "big", 0, payload]))).toStartWith("-BUSYKEY");
     expect(send(sender, encodeRequest(["RESTORE", "big", -1, payload, "REPLACE"]))).toStartWith(
       "-ERR Invalid TTL",
@@ -160,7 +160,7 @@ describe("RESTORE of a large value", () => {
 
   test("runs in one step inside a transaction", async () => {
     const { sender, payload } = bench();
-    sender.ask("MULTI");
+    sender.must("MULTI");
     expect(send(sender, encodeRequest(["RESTORE", "big", 0, payload]))).toBe("+QUEUED\r\n");
     expect(sender.ask("EXEC")).toBe("*1\r\n+OK\r\n");
   });
@@ -169,14 +169,14 @@ describe("RESTORE of a large value", () => {
     const all = bench({ "notify-keyspace-events": "KA" });
     const { sender, other, payload } = all;
     const [watcher, listener] = [new Peer(all.node), new Peer(all.node)];
-    listener.ask("SUBSCRIBE", "__keyspace@0__:big");
-    watcher.ask("WATCH", "big");
+    listener.must("SUBSCRIBE", "__keyspace@0__:big");
+    watcher.must("WATCH", "big");
     send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
     expect(listener.takeOutput()).toBe("");
     expect((await waitForReply(all, ""))[0]).toBe(OK);
     expect(listener.takeOutput()).toContain("restore");
-    watcher.ask("MULTI");
-    watcher.ask("PING");
+    watcher.must("MULTI");
+    watcher.must("PING");
     expect(watcher.ask("EXEC")).toBe("*-1\r\n");
     expect(other.ask("EXISTS", "big")).toBe(":1\r\n");
   });
@@ -186,7 +186,7 @@ describe("RESTORE of a large value", () => {
     const { node, sender, other, payload } = all;
     send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
     await nextIteration();
-    other.ask("CLIENT", "PAUSE", 100_000, "WRITE");
+    other.must("CLIENT", "PAUSE", 100_000, "WRITE");
     for (let i = 0; i < 400; i++) await nextIteration();
     expect(sender.takeOutput()).toBe("");
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
@@ -199,9 +199,9 @@ describe("RESTORE of a large value", () => {
     const all = bench();
     send(all.sender, encodeRequest(["RESTORE", "big", 0, all.payload]));
     await nextIteration();
-    all.other.ask("REPLICAOF", "127.0.0.1", 1);
+    all.other.must("REPLICAOF", "127.0.0.1", 1);
     expect((await waitForReply(all, ""))[0]).toStartWith("-READONLY");
-    all.other.ask("REPLICAOF", "NO", "ONE");
+    all.other.must("REPLICAOF", "NO", "ONE");
     expect(all.other.ask("EXISTS", "big")).toBe(":0\r\n");
   });
 
@@ -234,9 +234,9 @@ describe("RESTORE of a large value", () => {
         copied += bytes.length;
         write(bytes);
       };
-      other.ask("SET", "before", 1);
+      other.must("SET", "before", 1);
       await waitForReply(all, send(sender, encodeRequest(["RESTORE", "big", ttl, payload, ...behind])));
-      other.ask("SET", "behind", 1);
+      other.must("SET", "behind", 1);
       const expireAtMs = Number(/\d+/.exec(other.ask("PEXPIRETIME", "big"))?.[0]);
       const options = ttl === 0 ? ["0", payload, ...behind] : [String(expireAtMs), payload, "ABSTTL"];
       const records = [
@@ -262,7 +262,7 @@ describe("RESTORE of a large value", () => {
     const { backlog } = node;
     const reader = backlog.open("test")!;
     const sent = send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
-    other.ask("SET", "big", 1);
+    other.must("SET", "big", 1);
     const [answers] = await waitForReply(all, sent);
     expect(answers).toBe("-BUSYKEY Target key name already exists.\r\n");
     expect(node.layers.writes.changes.copiedArgument).toBeUndefined();

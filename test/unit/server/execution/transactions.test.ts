@@ -15,10 +15,10 @@ const all = (...requests: string[][]): Buffer => Buffer.concat(requests.map(enco
 test("queued commands use about their wire size in memory, which is freed by EXEC or a disconnect", () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
-  peer.ask("SET", "k", "0");
+  peer.must("SET", "k", "0");
   const before = node.memory.usedBytes;
   const batch = all(...Array.from({ length: 1000 }, () => ["INCR", "k"]));
-  peer.ask("MULTI");
+  peer.must("MULTI");
   for (let i = 0; i < 100; i++) expect(peer.chunk(batch)).toBe("+QUEUED\r\n".repeat(1000));
   const [client] = node.clients.all();
   expect(client?.queuedCount).toBe(100_000);
@@ -26,8 +26,8 @@ test("queued commands use about their wire size in memory, which is freed by EXE
   expect(node.memory.usedBytes - before).toBeLessThan(batch.length * 100 * 1.1);
   expect(peer.ask("EXEC")).toStartWith("*100000\r\n:1\r\n:2\r\n");
   expect(node.memory.usedBytes - before).toBeLessThan(600_000); // The engine's reply buffer keeps its capacity.
-  peer.ask("MULTI");
-  peer.chunk(batch);
+  peer.must("MULTI");
+  peer.mustChunk(batch);
   peer.close();
   expect(node.memory.usedBytes - before).toBeLessThan(600_000); // The engine's reply buffer keeps its capacity.
 });
@@ -36,10 +36,10 @@ test("queued commands count towards client-query-buffer-limit", () => {
   const node = bareNode(scope, { "client-query-buffer-limit": "2mb" });
   const peer = new Peer(node);
   const set = all(["SET", "k", "x".repeat(100_000)]);
-  peer.ask("MULTI");
-  for (let i = 0; i < 20; i++) peer.chunk(set);
+  peer.must("MULTI");
+  for (let i = 0; i < 20; i++) peer.mustChunk(set);
   expect(peer.isClosed).toBe(false);
-  peer.chunk(set);
+  peer.mustChunk(set);
   expect(peer.isClosed).toBe(true);
 });
 
@@ -53,13 +53,13 @@ test("a transaction's writes are propagated between MULTI and EXEC, and nothing 
     return bytes;
   };
   const peer = new Peer(node);
-  peer.chunk(all(["MULTI"], ["GET", "a"], ["SET", "a", "1"], ["GETDEL", "a"], ["INCR", "b"], ["EXEC"]));
+  peer.mustChunk(all(["MULTI"], ["GET", "a"], ["SET", "a", "1"], ["GETDEL", "a"], ["INCR", "b"], ["EXEC"]));
   expect(logged()).toBe(
     all(["SELECT", "0"], ["MULTI"], ["SET", "a", "1"], ["DEL", "a"], ["INCR", "b"], ["EXEC"]).toString(),
   );
-  peer.chunk(all(["MULTI"], ["GET", "a"], ["SET", "a", "1", "XX"], ["EXEC"], ["MULTI"], ["INCR", "b"]));
+  peer.mustChunk(all(["MULTI"], ["GET", "a"], ["SET", "a", "1", "XX"], ["EXEC"], ["MULTI"], ["INCR", "b"]));
   expect(logged()).toBe("");
-  peer.chunk(all(["DISCARD"], ["INCR", "b"]));
+  peer.mustChunk(all(["DISCARD"], ["INCR", "b"]));
   expect(logged()).toBe(all(["INCR", "b"]).toString());
 });
 
@@ -69,7 +69,7 @@ test("a blocked client's pop is propagated after the transaction that unblocked 
   const reader = node.backlog.open("test")!;
   const [waiter, peer] = [new Peer(node), new Peer(node)];
   expect(waiter.ask("BLPOP", "l", "0")).toBe("");
-  peer.chunk(all(["MULTI"], ["RPUSH", "l", "1", "2"], ["SET", "a", "1"], ["EXEC"]));
+  peer.mustChunk(all(["MULTI"], ["RPUSH", "l", "1", "2"], ["SET", "a", "1"], ["EXEC"]));
   expect(waiter.takeOutput()).toBe("*2\r\n$1\r\nl\r\n$1\r\n1\r\n");
   expect(Buffer.from(node.backlog.peek(reader)).toString()).toBe(
     all(

@@ -101,12 +101,10 @@ describe("an engine trap crashes the node", () => {
     const { node, report } = await startNode({ replicaof: `127.0.0.1 ${master.node.port}` });
     await eventually(
       () => node.layers.base.role.isReplica && !node.layers.base.conditions.isMasterLinkDown.value,
-      5000,
       "the link to the master is up",
     );
     await eventually(
       () => !node.layers.base.conditions.isLoadingSync.value,
-      5000,
       "the replica has finished loading",
     );
     await master.client.ok("SET", "k", "v");

@@ -15,17 +15,17 @@ test("keyspace hits, misses and expired keys are counted", () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
   const names = ["keyspace_hits", "keyspace_misses", "expired_keys"];
-  peer.ask("MSET", "a", 1, "b", 2);
-  peer.ask("SET", "c", 3, "PXAT", 1);
-  peer.ask("PEXPIREAT", "b", Date.now() + 100_000);
+  peer.must("MSET", "a", 1, "b", 2);
+  peer.must("SET", "c", 3, "PXAT", 1);
+  peer.must("PEXPIREAT", "b", Date.now() + 100_000);
   expect(counters(peer, ...names)).toEqual([0, 0, 0]);
-  peer.ask("EXISTS", "a", "a", "none");
+  peer.must("EXISTS", "a", "a", "none");
   expect(counters(peer, ...names)).toEqual([2, 1, 0]);
   node.memory.nowMs = Date.now() + 200_000;
   node.keys.expiry.expireCycle(1e6);
   node.layers.writes.changes.handleEvents();
   expect(counters(peer, ...names)).toEqual([2, 1, 2]);
-  peer.ask("CONFIG", "RESETSTAT");
+  peer.must("CONFIG", "RESETSTAT");
   expect(counters(peer, ...names)).toEqual([0, 0, 0]);
 });
 
@@ -33,7 +33,7 @@ test("each received chunk counts as one read, and each batch of replies as one w
   const peer = new Peer(bareNode(scope));
   const names = ["total_reads_processed", "total_writes_processed"];
   expect(counters(peer, ...names)).toEqual([1, 0]);
-  peer.chunk("PING\r\nPING\r\n");
+  peer.mustChunk("PING\r\nPING\r\n");
   expect(counters(peer, ...names)).toEqual([3, 2]);
 });
 
@@ -47,7 +47,7 @@ test("total_net_repl_output_bytes counts the RDB transfer and the replication st
   await eventually(() => node.replication.master.replicas[0]?.phase === "online", "the replica is online");
   const before = sent();
   expect(before).toBeGreaterThan(100);
-  peer.ask("SET", "a", "1");
+  peer.must("SET", "a", "1");
   const change = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n";
   expect(replica.takeOutput()).toEndWith(change);
   expect(sent()).toBe(before + change.length);
@@ -59,10 +59,10 @@ test("backlog memory retained by a lagging replica is reported as mem_clients_sl
   const bytesOf = (name: string): number =>
     Number(new RegExp(`${name}:(\\d+)`).exec(peer.ask("INFO", "memory"))?.[1]);
   expect(bytesOf("mem_clients_slaves")).toBe(0);
-  replica.ask("PSYNC", "?", -1);
+  replica.must("PSYNC", "?", -1);
   expect(peer.ask("INFO", "clients")).toContain("connected_clients:1\r\n"); // Replicas are not included.
   replica.reads = false;
-  for (let i = 0; i < 50; i++) peer.ask("SET", "k", "v".repeat(100_000));
+  for (let i = 0; i < 50; i++) peer.must("SET", "k", "v".repeat(100_000));
   expect(bytesOf("mem_clients_slaves")).toBeGreaterThan(3_000_000);
   expect(bytesOf("mem_replication_backlog")).toBe(1_048_576);
 });
@@ -73,14 +73,14 @@ test("a partial request counts once in used_memory, and unsent replies count in 
   const bytesOf = (name: string): number =>
     Number(new RegExp(`${name}:(\\d+)`).exec(peer.ask("INFO", "memory"))?.[1]);
   const before = bytesOf("used_memory");
-  slow.chunk(`*2\r\n$3\r\nGET\r\n$1000000\r\n${"x".repeat(900_000)}`);
+  slow.mustChunk(`*2\r\n$3\r\nGET\r\n$1000000\r\n${"x".repeat(900_000)}`);
   const more = bytesOf("used_memory") - before;
   expect(more).toBeGreaterThanOrEqual(900_000);
   expect(more).toBeLessThan(2 * 900_000 + 100_000); // The query buffer has spare capacity.
   expect(bytesOf("mem_not_counted_for_evict")).toBeLessThan(10_000); // Only the per-connection overhead.
-  slow.chunk("x".repeat(100_000));
+  slow.mustChunk("x".repeat(100_000));
   slow.reads = false;
-  slow.chunk(`\r\n*2\r\n$4\r\nECHO\r\n$100000\r\n${"x".repeat(100_000)}\r\n`);
+  slow.mustChunk(`\r\n*2\r\n$4\r\nECHO\r\n$100000\r\n${"x".repeat(100_000)}\r\n`);
   expect(bytesOf("mem_not_counted_for_evict")).toBeGreaterThanOrEqual(100_000);
 });
 

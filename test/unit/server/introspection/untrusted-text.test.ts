@@ -13,7 +13,7 @@ const scope = fileScope();
 test("REPLCONF accepts only valid ports and addresses", () => {
   const node = bareNode(scope);
   const [peer, replica] = [new Peer(node), new Peer(node)];
-  replica.ask("PSYNC", "?", -1);
+  replica.must("PSYNC", "?", -1);
   for (const port of ["-5", "65536", "99999999999"])
     expect(replica.ask("REPLCONF", "listening-port", port)).toBe(
       "-ERR value is out of range, value must between 0 and 65535\r\n",
@@ -59,14 +59,14 @@ test.each([
   ["\xff binary", "\xff"],
 ])("the error %j is counted as %j", (text, code) => {
   const peer = new Peer(bareNode(scope));
-  peer.ask("EVAL", "return {err=ARGV[1]}", 0, Buffer.from(text, "latin1"));
+  expect(peer.ask("EVAL", "return {err=ARGV[1]}", 0, Buffer.from(text, "latin1"))).toStartWith("-");
   const section = `# Errorstats\r\nerrorstat_${code}:count=1\r\n`;
   expect(peer.ask("INFO", "errorstats")).toBe(`$${section.length}\r\n${section}\r\n`);
 });
 
 test("an error that a script raises cannot add a line to INFO either", () => {
   const peer = new Peer(bareNode(scope));
-  peer.ask("EVAL", "error({err=ARGV[1]})", 0, "x\r\nrole:slave\r\ny no");
+  expect(peer.ask("EVAL", "error({err=ARGV[1]})", 0, "x\r\nrole:slave\r\ny no")).toStartWith("-x");
   expect(peer.ask("INFO", "errorstats")).toEndWith("# Errorstats\r\nerrorstat_x:count=1\r\n\r\n");
 });
 
@@ -80,7 +80,7 @@ test("no field name, value or attribute can add a line or an attribute", () => {
 
 test("INFO returns the bytes of the master's host", () => {
   const peer = new Peer(bareNode(scope));
-  peer.ask("REPLICAOF", Buffer.from("é€"), 1);
+  peer.must("REPLICAOF", Buffer.from("é€"), 1);
   expect(peer.ask("INFO", "replication")).toContain("master_host:\xc3\xa9\xe2\x82\xac\r\n");
 });
 
@@ -105,9 +105,9 @@ test("the log does not double-encode UTF-8, and escapes line separators and text
   const node = bareNode(scope, { "enable-debug-command": "yes" });
   const peer = new Peer(node);
   const text = Buffer.from("é€\u2028\u202e\u009b\n");
-  peer.ask("DEBUG", "LOG", text);
-  new Peer(node).ask("PSYNC", Buffer.from("é€"), 5);
-  peer.ask("EVAL", "redis.log(redis.LOG_WARNING, ARGV[1])", 0, text);
+  peer.must("DEBUG", "LOG", text);
+  new Peer(node).must("PSYNC", Buffer.from("é€"), 5);
+  peer.must("EVAL", "redis.log(redis.LOG_WARNING, ARGV[1])", 0, text);
   const log = readFileSync(join(node.directory, "node.log"), "utf8");
   expect(log).toContain("Replication ID mismatch (the replica asked for é€, this server has");
   expect(log).toContain("# DEBUG LOG: é€\\u2028\\u202e\\u009b\\x0a\n");
@@ -117,7 +117,7 @@ test("the log does not double-encode UTF-8, and escapes line separators and text
 test("the log escapes line breaks and terminal control characters in quoted text", () => {
   const node = bareNode(scope);
   const replica = new Peer(node);
-  replica.ask("PSYNC", `id\r\n1:M forged \x1b[2J`, 5);
+  replica.must("PSYNC", `id\r\n1:M forged \x1b[2J`, 5);
   const log = readFileSync(join(node.directory, "node.log"), "utf8");
   expect(log).toContain("id\\x0d\\x0a1:M forged \\x1b[2J");
   for (const line of log.trimEnd().split("\n"))
@@ -127,11 +127,11 @@ test("the log escapes line breaks and terminal control characters in quoted text
 test("REPLCONF ACK ignores offsets that are invalid or beyond the end of the stream", () => {
   const node = bareNode(scope);
   const [peer, replica] = [new Peer(node), new Peer(node)];
-  replica.ask("PSYNC", "?", -1);
+  replica.must("PSYNC", "?", -1);
   for (const offset of ["-5", "999999999", "9007199254740993", "99999999999999999999", "x"])
     expect(replica.ask("REPLCONF", "ACK", offset)).not.toContain("-ERR");
-  peer.ask("SET", "a", "b");
-  peer.ask("WAIT", 1, 0);
+  peer.must("SET", "a", "b");
+  peer.must("WAIT", 1, 0);
   expect(peer.takeOutput()).toBe("");
   expect(node.replication.master.replicas[0]?.ackOffset).toBe(0);
 });

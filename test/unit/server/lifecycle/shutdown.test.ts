@@ -70,7 +70,7 @@ test("SHUTDOWN ABORT during the save lets the node resume", async () => {
 
 test("a failed save aborts the shutdown with an error, unless FORCE is given", async () => {
   const { node, peer } = withKeys();
-  peer.ask("CONFIG", "SET", "save", "3600 1");
+  peer.must("CONFIG", "SET", "save", "3600 1");
   mkdirSync(`${node.persistence.path}/in its place`, { recursive: true });
   const answers: (string | undefined)[] = [];
   let hasEnded = false;

@@ -15,7 +15,7 @@ const TAGS = ["a", "b", "c", "d"];
 test("a promoted replica deletes only the keys of slots that its master had exported", () => {
   const [master, replica] = [bareNode(scope), bareNode(scope)];
   const reader = master.backlog.open("replica")!;
-  new Peer(master).ask("MSET", ...TAGS.flatMap((tag) => [tag, "1"]));
+  new Peer(master).must("MSET", ...TAGS.flatMap((tag) => [tag, "1"]));
   const slots = TAGS.map((tag) => master.keys.slotOf(Buffer.from(tag)));
   const [a, b, c] = slots as [number, number, number];
   master.layers.migration.exportTracker.markLeaving([a, b, c], TARGET);

@@ -152,7 +152,7 @@ class MigratingSlot {
     else if (this.state === "theirs") this.#begin(random);
     else if (this.state === "arriving") this.#continueImport(random);
     else if (random.chance(0.02)) this.#lose();
-    else this.client.ask(...randomWrite(random, this.tag));
+    else void this.client.ask(...randomWrite(random, this.tag));
   }
 
   /** Takes ownership of the slot without an import. Clients then create its keys. */
@@ -171,14 +171,14 @@ class MigratingSlot {
     const { importStaging } = this.node.layers.migration;
     const source = bareNode(scope);
     const peer = new Peer(source);
-    for (let i = 0; i < KEYS * 2; i++) peer.ask(...randomWrite(random, this.tag));
+    for (let i = 0; i < KEYS * 2; i++) void peer.ask(...randomWrite(random, this.tag)); // RENAME may fail
     this.#rdb = rdbOf(source);
     this.#pendingWrites = [];
     for (let i = 0; i < KEYS; i++) {
       const requests = random.chance(0.2)
         ? [["MULTI"], randomWrite(random, this.tag), randomWrite(random, this.tag), ["EXEC"]]
         : [randomWrite(random, this.tag)];
-      for (const request of requests) peer.ask(...request);
+      for (const request of requests) void peer.ask(...request);
       this.#pendingWrites.push(Buffer.concat(requests.map((words) => encodeRequest(words))));
     }
     this.#source = source;
@@ -227,7 +227,7 @@ class MigratingSlot {
 /** Imports the key's slot from a new source node into the staging database, and returns the slot. */
 function importKey(node: Node, key: string): number {
   const source = bareNode(scope);
-  new Peer(source).ask("SET", key, "theirs");
+  new Peer(source).must("SET", key, "theirs");
   const slot = source.keys.slotOf(Buffer.from(key));
   node.layers.migration.importStaging.clearNow([slot]);
   node.layers.migration.importStaging.open(streamTo(node)).feed(rdbOf(source));
@@ -238,7 +238,7 @@ test("a slot that is lost and reimported during a snapshot appears in the snapsh
   const node = bareNode(scope);
   node.backlog.window = 1;
   const client = new Peer(node);
-  client.ask("SET", "key", "ours");
+  client.must("SET", "key", "ours");
   importKey(node, "other"); // Makes the snapshot include the staging database.
   const fullSync = new SimulatedFullSync(node);
   fullSync.snapshot.writeDatabase(0, () => true);

@@ -55,7 +55,7 @@ test("keys of all types are invisible while staged and identical to the source a
 
 function nodeWithStagedKeys(): { readonly node: Node; readonly peer: Peer } {
   const source = bareNode(scope);
-  new Peer(source).ask("MSET", "there", "1", "other", "2");
+  new Peer(source).must("MSET", "there", "1", "other", "2");
   const node = bareNode(scope);
   const loader = node.layers.migration.importStaging.open(streamTo(node));
   loader.feed(rdbOf(source));
@@ -71,8 +71,8 @@ test.each([
   "ECHO 'slotmesh:arrived 0-16383'",
 ])("a client cannot access the staging database: %s", (request) => {
   const { node, peer } = nodeWithStagedKeys();
-  peer.ask("SET", "here", "1");
-  peer.chunk(`${request}\r\n`);
+  peer.must("SET", "here", "1");
+  void peer.chunk(`${request}\r\n`);
   expect(peer.ask("MGET", "here", "there")).toBe("*2\r\n$1\r\n1\r\n$-1\r\n");
   expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(2);
 });
@@ -80,11 +80,11 @@ test.each([
 test("an import that exceeds maxmemory fails with OOM instead of evicting all existing keys", () => {
   const source = bareNode(scope);
   const sender = new Peer(source);
-  for (let i = 0; i < 6000; i++) sender.ask("SET", `arriving:${i}`, "v".repeat(1000));
+  for (let i = 0; i < 6000; i++) sender.must("SET", `arriving:${i}`, "v".repeat(1000));
   const rdb = rdbOf(source);
   const node = bareNode(scope, { maxmemory: "5mb", "maxmemory-policy": "allkeys-random" });
   const peer = new Peer(node);
-  for (let i = 0; i < 2000; i++) peer.ask("SET", `own:${i}`, "v".repeat(1000));
+  for (let i = 0; i < 2000; i++) peer.must("SET", `own:${i}`, "v".repeat(1000));
   const loader = node.layers.migration.importStaging.open(streamTo(node));
   const feedAll = (): void => {
     for (let at = 0; at < rdb.length; at += 10_000) loader.feed(rdb.subarray(at, at + 10_000));
@@ -97,8 +97,8 @@ test("a very large element is imported regardless of chunk boundaries", () =>
   seeded((random) => {
     const [source, node] = [bareNode(scope), bareNode(scope)];
     const element = "0123456789abcdef".repeat(250_000);
-    new Peer(source).ask("RPUSH", "{h}list", "first", element, "last");
-    new Peer(source).ask("HSET", "{h}hash", "field", element);
+    new Peer(source).must("RPUSH", "{h}list", "first", element, "last");
+    new Peer(source).must("HSET", "{h}hash", "field", element);
     feed(node, rdbOf(source), random);
     node.memory.database = IMPORTING_DATABASE;
     const digests = ({ keys, layers }: Node): Uint8Array[] =>
@@ -108,14 +108,14 @@ test("a very large element is imported regardless of chunk boundaries", () =>
 
 test("staged keys are neither expired nor evicted", () => {
   const source = bareNode(scope);
-  new Peer(source).ask("SET", "short", "1", "PX", "1000000");
+  new Peer(source).must("SET", "short", "1", "PX", "1000000");
   const rdb = rdbOf(source);
   const node = bareNode(scope, { maxmemory: "3mb", "maxmemory-policy": "allkeys-random" });
   node.layers.migration.importStaging.open(streamTo(node)).feed(rdb);
   const peer = new Peer(node);
   node.memory.nowMs += 2_000_000;
   node.keys.expiry.expireCycle(1e6);
-  for (let i = 0; i < 4000; i++) peer.ask("SET", `k${i}`, "v".repeat(1000));
+  for (let i = 0; i < 4000; i++) peer.must("SET", `k${i}`, "v".repeat(1000));
   expect(node.layers.writes.changes.evictedKeys).toBeGreaterThan(100);
   expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(1);
 });
@@ -144,12 +144,12 @@ test("an expired staged key remains until the source deletes it or the import is
 test("writes to staged keys do not reach subscribers, monitors, blocked clients or WATCH", () => {
   const { node, peer } = nodeWithStagedKeys();
   const [listener, waiting, watching] = [new Peer(node), new Peer(node), new Peer(node)];
-  peer.ask("CONFIG", "SET", "notify-keyspace-events", "KEA");
-  listener.ask("PSUBSCRIBE", "*");
+  peer.must("CONFIG", "SET", "notify-keyspace-events", "KEA");
+  listener.must("PSUBSCRIBE", "*");
   waiting.submit("BLPOP", "list", "0");
-  watching.ask("WATCH", "there");
+  watching.must("WATCH", "there");
   const monitor = new Peer(node);
-  monitor.ask("MONITOR");
+  monitor.must("MONITOR");
   const stream = streamTo(node);
   for (const request of [
     ["RPUSH", "list", "a"],
@@ -165,8 +165,8 @@ test("writes to staged keys do not reach subscribers, monitors, blocked clients 
   expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(0);
   expect(monitor.takeOutput()).toBe("");
   expect(listener.takeOutput() + waiting.takeOutput()).toBe("");
-  watching.ask("MULTI");
-  watching.ask("PING");
+  watching.must("MULTI");
+  watching.must("PING");
   expect(watching.ask("EXEC")).toBe("*1\r\n+PONG\r\n");
 });
 
@@ -180,15 +180,15 @@ test.each(["the node itself", "its master"])(
     ]);
     const node = bareNode(scope);
     const expiresAtMs = Date.now() + 2;
-    new Peer(node).ask("SET", "expired", "", "PXAT", expiresAtMs);
+    new Peer(node).must("SET", "expired", "", "PXAT", expiresAtMs);
     while (Date.now() <= expiresAtMs); // Wait without accessing the key, which would delete it.
     const [reader, listener, waiter, ...watchers] = Array.from({ length: 7 }, () => new Peer(node));
-    for (const peer of [reader!, listener!]) peer.ask("HELLO", 3);
-    reader!.ask("CLIENT", "TRACKING", "ON");
-    reader!.ask("MGET", "read", "absent");
-    listener!.ask("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "rea");
+    for (const peer of [reader!, listener!]) peer.must("HELLO", 3);
+    reader!.must("CLIENT", "TRACKING", "ON");
+    reader!.must("MGET", "read", "absent");
+    listener!.must("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "rea");
     waiter!.submit("XREAD", "BLOCK", 0, "STREAMS", "awaited", "$");
-    ["watched", "{watched}", "expired", "absent"].forEach((key, i) => watchers[i]!.ask("WATCH", key));
+    ["watched", "{watched}", "expired", "absent"].forEach((key, i) => watchers[i]!.must("WATCH", key));
     node.layers.migration.importStaging.open(streamTo(node)).feed(rdbOf(source));
     const stream = streamTo(node);
     stream.onControlRecord = (text) => node.layers.migration.importStaging.onControlRecord(stream, text);
@@ -196,7 +196,7 @@ test.each(["the node itself", "its master"])(
     else
       node.layers.execution.dispatcher.receive(stream, encodeRequest(["ECHO", "slotmesh:arrived 0-16383"]));
     expect(waiter!.takeOutput()).toContain("1-1");
-    for (const watcher of watchers) watcher.ask("MULTI");
+    for (const watcher of watchers) watcher.must("MULTI");
     expect(watchers.map((watcher) => watcher.ask("EXEC"))).toEqual(
       ["*-1", "*-1", "*-1", "*0"].map((reply) => `${reply}\r\n`),
     );
@@ -214,11 +214,11 @@ test("invalidation after a commit iterates over the tracked keys, not over all i
   );
   const node = bareNode(scope);
   const [caching, other] = [new Peer(node), new Peer(node)];
-  caching.ask("HELLO", 3);
-  caching.ask("CLIENT", "TRACKING", "ON");
-  caching.ask("MGET", "key:7", "absent", "key:42");
-  other.ask("SET", "own", 1);
-  caching.ask("GET", "own");
+  caching.must("HELLO", 3);
+  caching.must("CLIENT", "TRACKING", "ON");
+  caching.must("MGET", "key:7", "absent", "key:42");
+  other.must("SET", "own", 1);
+  caching.must("GET", "own");
   node.layers.migration.importStaging.open(streamTo(node)).feed(rdbOf(source));
   node.layers.migration.importStaging.commit(
     ALL.filter((slot) => slot !== node.keys.slotOf(Buffer.from("own"))),
@@ -243,9 +243,9 @@ test.each<readonly [type: string, count: number, element: (i: number) => Words]>
     const sender = new Peer(source);
     for (let from = 0; from < repetitions(count, 40_000); from += 1000) {
       const requests = Array.from({ length: 1000 }, (_, i) => element(from + i));
-      sender.ask(...requests[0]!.slice(0, 2), ...requests.flatMap((words) => words.slice(2)));
+      sender.must(...requests[0]!.slice(0, 2), ...requests.flatMap((words) => words.slice(2)));
     }
-    sender.ask("PEXPIREAT", "long", "99999999999999");
+    sender.must("PEXPIREAT", "long", "99999999999999");
     const rdb = rdbOf(source);
     const node = bareNode(scope);
     let propagatedBytes = 0;

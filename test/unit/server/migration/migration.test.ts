@@ -36,7 +36,7 @@ async function createFixture(): Promise<Fixture> {
 async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<Fixture> {
   const fixture = await createFixture();
   const { target, mover, other } = fixture;
-  for (const key of keys) other.ask("SET", key, `old ${key}`);
+  for (const key of keys) other.must("SET", key, `old ${key}`);
   expect(mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, timeoutMs, "KEYS", ...keys)).toBe("");
   await target.untilReceived(1 + keys.length);
   return fixture;
@@ -120,7 +120,7 @@ for (const [about, request, answer] of waiting) {
 
 test("EXEC waits if a queued command writes a key in flight, but queuing does not wait", async () => {
   const { target, other } = await inFlight(["k"]);
-  for (const request of [["MULTI"], ["INCR", "n"], ["SET", "k", "new"]]) other.ask(...request);
+  for (const request of [["MULTI"], ["INCR", "n"], ["SET", "k", "new"]]) other.must(...request);
   expect(other.ask("EXEC")).toBe("");
   target.write("+OK\r\n+OK\r\n");
   expect(await nextReply(other)).toBe("*2\r\n:1\r\n+OK\r\n");
@@ -128,14 +128,14 @@ test("EXEC waits if a queued command writes a key in flight, but queuing does no
 
 test("EXEC that writes other keys does not wait", async () => {
   const { other } = await inFlight(["k"]);
-  for (const request of [["MULTI"], ["INCR", "n"], ["GET", "n"]]) other.ask(...request);
+  for (const request of [["MULTI"], ["INCR", "n"], ["GET", "n"]]) other.must(...request);
   expect(other.ask("EXEC")).toBe("*2\r\n:1\r\n$1\r\n1\r\n");
 });
 
 test("BLMOVE to a key in flight stays blocked until the source has an element and the migration ends", async () => {
   const { target, node, mover, other } = await createFixture();
-  other.ask("RPUSH", "k", "old");
-  mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
+  other.must("RPUSH", "k", "old");
+  mover.must("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
   await target.untilReceived(2);
   const blocked = new Peer(node);
   expect(blocked.ask("BLMOVE", "source", "k", "LEFT", "LEFT", 0)).toBe("");
@@ -149,13 +149,13 @@ test("BLMOVE to a key in flight stays blocked until the source has an element an
 test("a BLMOVE that blocked before the MIGRATE is served once neither of its keys is in flight", async () => {
   const { target, node, mover, other } = await createFixture();
   const [feeder, popper, second] = [new Peer(node), new Peer(node), new Peer(node)];
-  other.ask("RPUSH", "k", "old");
+  other.must("RPUSH", "k", "old");
   expect(feeder.ask("BLMOVE", "source", "k", "LEFT", "LEFT", 0)).toBe("");
   expect(popper.ask("BLPOP", "source", 0)).toBe("");
-  mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
+  mover.must("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
   await target.untilReceived(2);
   expect(other.ask("RPUSH", "source", "a", "b")).toBe(":2\r\n");
-  second.ask("MIGRATE", "127.0.0.1", target.port, "source", 0, LONG_MS);
+  second.must("MIGRATE", "127.0.0.1", target.port, "source", 0, LONG_MS);
   await target.untilReceived(4);
   target.sockets[0]!.write("+OK\r\n+OK\r\n");
   expect(await nextReply(mover)).toBe(OK);
@@ -178,17 +178,17 @@ test("a second MIGRATE of the same key waits and then replies NOKEY", async () =
 
 test("concurrent MIGRATE commands use separate connections, which are cached and reused without SELECT", async () => {
   const { target, node, mover, other } = await inFlight(["k"]);
-  other.ask("SET", "j", 1);
+  other.must("SET", "j", 1);
   const [first] = target.sockets;
-  other.ask("MIGRATE", "127.0.0.1", target.port, "j", 0, LONG_MS);
+  other.must("MIGRATE", "127.0.0.1", target.port, "j", 0, LONG_MS);
   await target.untilReceived(4);
   target.write("+OK\r\n+OK\r\n");
   expect(await nextReply(other)).toBe(OK);
   first!.write("+OK\r\n+OK\r\n");
   expect(await nextReply(mover)).toBe(OK);
   expect(node.layers.migration.migration.cachedLinkCount).toBe(2);
-  other.ask("SET", "i", 1);
-  other.ask("MIGRATE", "127.0.0.1", target.port, "i", 0, LONG_MS);
+  other.must("SET", "i", 1);
+  other.must("MIGRATE", "127.0.0.1", target.port, "i", 0, LONG_MS);
   await target.untilReceived(5);
   expect(target.requests).toEqual(["SELECT 0", "RESTORE k", "SELECT 0", "RESTORE j", "RESTORE i"]);
 });
@@ -233,14 +233,14 @@ test("a connection is not reused if the target sends more replies than expected"
 test("MIGRATE replies IOERR and keeps the key if it cannot connect", async () => {
   const { target, mover, other } = await createFixture();
   const { port } = target;
-  other.ask("SET", "k", "old");
+  other.must("SET", "k", "old");
   for (const [badPort, what] of [
     [0, "writing to target instance"], // Connection refused.
     ["none", "writing to target instance"],
     [65_536, "connecting to the client"],
     ["-1", "connecting to the client"],
   ] as const) {
-    mover.ask("MIGRATE", "127.0.0.1", badPort, "k", 0, LONG_MS);
+    mover.must("MIGRATE", "127.0.0.1", badPort, "k", 0, LONG_MS);
     expect(await nextReply(mover)).toBe(`-IOERR error or timeout ${what}\r\n`);
   }
   expect(port).toBeGreaterThan(0);
@@ -256,14 +256,14 @@ test("a connection is not reused if the target replies before it has received th
   const random = new Random(1);
   // The block is longer than the LZF window, so repeating it does not make the value compressible.
   const block = random.bytes(100_000);
-  other.ask("SET", "long", Buffer.alloc(18_000_000, block));
-  other.ask("SET", "short", "value");
-  mover.ask("MIGRATE", "127.0.0.1", target.port, "long", 0, LONG_MS);
+  other.must("SET", "long", Buffer.alloc(18_000_000, block));
+  other.must("SET", "short", "value");
+  mover.must("MIGRATE", "127.0.0.1", target.port, "long", 0, LONG_MS);
   await target.untilReceived(1);
   target.write("-ERR no\r\n-ERR no\r\n");
   expect(await nextReply(mover)).toBe("-ERR Target instance replied with error: ERR no\r\n");
   expect(node.layers.migration.migration.cachedLinkCount).toBe(0);
-  mover.ask("MIGRATE", "127.0.0.1", target.port, "short", 0, LONG_MS);
+  mover.must("MIGRATE", "127.0.0.1", target.port, "short", 0, LONG_MS);
   await target.untilReceived(3);
   expect(target.requests.slice(1)).toEqual(["SELECT 0", "RESTORE short"]);
 });
@@ -304,15 +304,11 @@ describe.each(SEVERAL_STEPS)("MIGRATE of %s deletes nothing if the target", (_ab
     fill((...words) => void other.ask(...words));
     const size = Number(other.ask("DBSIZE").slice(1));
     const keys = Array.from({ length: size }, (_, i) => `k${i}`);
-    mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, "KEYS", ...keys);
+    mover.must("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, "KEYS", ...keys);
     const answer = await nextReply(mover);
     expect(other.ask("EXISTS", ...keys)).toBe(`:${size}\r\n`);
     expect(node.layers.migration.migration.inFlight.isEmpty).toBe(true);
-    await eventually(
-      () => node.layers.migration.migration.cachedLinkCount === 0,
-      WAIT_MS,
-      "the connection is closed",
-    );
+    await eventually(() => node.layers.migration.migration.cachedLinkCount === 0, "the connection is closed");
     return answer;
   };
 
@@ -345,11 +341,11 @@ describe.each(SEVERAL_STEPS)("MIGRATE of %s deletes nothing if the target", (_ab
 
 test("a timeout above the runtime's maximum timer delay does not overflow", async () => {
   const { target, mover, other } = await createFixture();
-  other.ask("SET", "k", "v");
+  other.must("SET", "k", "v");
   const warnings: Error[] = [];
   const note = (warning: Error): void => void warnings.push(warning);
   process.on("warning", note);
-  mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, "9223372036854775807");
+  mover.must("MIGRATE", "127.0.0.1", target.port, "k", 0, "9223372036854775807");
   await target.untilReceived(2);
   target.write("+OK\r\n+OK\r\n");
   expect(await nextReply(mover)).toBe(OK);
@@ -361,11 +357,7 @@ test("an acknowledged key is deleted even if the client has disconnected", async
   const { target, mover, other, node } = await inFlight(["k"]);
   mover.close();
   target.write("+OK\r\n+OK\r\n");
-  await eventually(
-    () => node.layers.migration.migration.inFlight.isEmpty,
-    WAIT_MS,
-    "the key is no longer in flight",
-  );
+  await eventually(() => node.layers.migration.migration.inFlight.isEmpty, "the key is no longer in flight");
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
 });
 
@@ -387,14 +379,14 @@ test("a postponed write gets READONLY if the node has become a replica", async (
   const { other, node } = await inFlight(["k"]);
   const writer = new Peer(node);
   expect(writer.ask("SET", "k", "new")).toBe("");
-  other.ask("REPLICAOF", "127.0.0.1", 1);
+  other.must("REPLICAOF", "127.0.0.1", 1);
   expect(await nextReply(writer)).toBe("-READONLY You can't write against a read only replica.\r\n");
 });
 
 test("MIGRATE is rejected inside a transaction, which cannot block", async () => {
   const { target, other } = await createFixture();
-  for (const request of [["SET", "k", "old"], ["MULTI"]]) other.ask(...request);
-  other.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
+  for (const request of [["SET", "k", "old"], ["MULTI"]]) other.must(...request);
+  other.must("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
   expect(other.ask("EXEC")).toMatch(/^\*1\r\n-ERR MIGRATE waits for another server/);
   expect(other.ask("EXISTS", "k")).toBe(":1\r\n");
 });
@@ -426,7 +418,7 @@ const big: readonly (readonly [
 function filled(peer: Peer, name: string, element: (n: number) => string[]): void {
   const elements = Array.from({ length: 1000 }, (_, n) => n);
   for (let from = 0; from < 30_000; from += 1000)
-    peer.ask(name, "k", ...elements.flatMap((n) => element(from + n)));
+    peer.must(name, "k", ...elements.flatMap((n) => element(from + n)));
 }
 
 for (const [what, fill, write, left] of big) {
@@ -434,7 +426,7 @@ for (const [what, fill, write, left] of big) {
     const { target, mover, other } = await createFixture();
     fill(other);
     const payload = dumped(other, "k");
-    mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS, "REPLACE");
+    mover.must("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS, "REPLACE");
     expect(other.ask("SET", "another", 1)).toBe(OK);
     expect(other.ask(...write)).toBe("");
     await target.untilReceived(2);
@@ -448,9 +440,9 @@ for (const [what, fill, write, left] of big) {
 test("a large value that expires while it is being encoded is not sent", async () => {
   const { target, mover, other } = await createFixture();
   filled(other, "ZADD", (n) => [`${n}`, `m ${n}`]);
-  other.ask("PEXPIRE", "k", 1);
-  other.ask("SET", "j", 1);
-  mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, "KEYS", "k", "j");
+  other.must("PEXPIRE", "k", 1);
+  other.must("SET", "j", 1);
+  mover.must("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, "KEYS", "k", "j");
   await eventually(() => target.requests.includes("RESTORE j"));
   const sent = target.requests.length;
   target.write("+OK\r\n".repeat(sent));
@@ -462,10 +454,10 @@ for (const replace of [[], ["REPLACE"]]) {
   test(`RESTORE carries the remaining TTL of both large and small values${replace.map((word) => `: ${word}`)}`, async () => {
     const { target, mover, other } = await createFixture();
     filled(other, "RPUSH", (n) => [`element ${n}`]);
-    other.ask("SET", "j", 1);
+    other.must("SET", "j", 1);
     const payloads = ["k", "j"].map((key) => dumped(other, key));
-    for (const key of ["k", "j"]) other.ask("PEXPIRE", key, LONG_MS);
-    mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, ...replace, "KEYS", "k", "j");
+    for (const key of ["k", "j"]) other.must("PEXPIRE", key, LONG_MS);
+    mover.must("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, ...replace, "KEYS", "k", "j");
     await target.untilReceived(3);
     for (const [i, key] of ["k", "j"].entries()) {
       const left = Number(target.words[i + 1]![2]);
@@ -494,10 +486,10 @@ for (const count of COUNTS) {
       // limit.
       const length = random.below(8) === 0 ? random.pick(LENGTHS) : random.below(60);
       const text = Array.from({ length: Math.ceil(length / 5) }, () => random.below(36 ** 5).toString(36));
-      other.ask("SET", key, text.join("").slice(0, length));
+      other.must("SET", key, text.join("").slice(0, length));
       sent.push(["RESTORE", key, "0", dumped(other, key), "REPLACE"]);
     }
-    mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, "REPLACE", "KEYS", "none", ...keys);
+    mover.must("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, "REPLACE", "KEYS", "none", ...keys);
     await target.untilReceived(sent.length);
     expect(target.words).toEqual(sent);
     const isRefused = keys.map(() => random.below(3) === 0);

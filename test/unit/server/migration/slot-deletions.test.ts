@@ -21,9 +21,9 @@ function filled(directives: Readonly<Record<string, string>> = {}) {
   const peer = new Peer(node);
   for (let from = 0; from < MANY; from += 5000) {
     const keys = Array.from({ length: 5000 }, (_, i) => `{gone}${from + i}`);
-    peer.chunk(Buffer.concat(keys.map((key) => encodeRequest(["SET", key, "v"]))));
+    peer.mustChunk(Buffer.concat(keys.map((key) => encodeRequest(["SET", key, "v"]))));
   }
-  peer.ask("SET", "stays", "v");
+  peer.must("SET", "stays", "v");
   const slot = node.keys.slotOf(Buffer.from("{gone}"));
   return { node, peer, slot };
 }
@@ -117,7 +117,7 @@ test("with a replica, the keys are deleted in small steps, and replaying the str
   // The stream also has slotmesh's control records (ECHO commands) about the staging database. A server that
   // ignores them, such as redis-server, deletes the keys from database 0.
   const { node: copy, peer: other } = filled();
-  other.chunk(Buffer.concat(stream));
+  other.mustChunk(Buffer.concat(stream));
   expect(copy.keys.slots.countInSlot(slot, 0)).toBe(0);
   expect(other.ask("EXISTS", "stays")).toBe(":1\r\n");
 });
@@ -203,10 +203,10 @@ test("FLUSHALL also deletes the keys of the lost slot", () => {
 test("keys of the lost slot cause no expiry events", () => {
   const { node, peer, slot } = filled();
   node.backlog.open("test");
-  peer.ask("SET", "{gone}short", "v", "PX", "1000");
-  peer.ask("CONFIG", "SET", "notify-keyspace-events", "KEA");
+  peer.must("SET", "{gone}short", "v", "PX", "1000");
+  peer.must("CONFIG", "SET", "notify-keyspace-events", "KEA");
   const listener = new Peer(node);
-  listener.ask("PSUBSCRIBE", "*");
+  listener.must("PSUBSCRIBE", "*");
   node.layers.migration.exportTracker.onSlotsLost([slot]);
   node.memory.nowMs += 2000;
   node.keys.expiry.expireCycle(1e6);
@@ -220,14 +220,14 @@ test("keys of the lost slot cause no expiry events", () => {
 test("deleting the keys invalidates them for tracking and WATCH clients", () => {
   const { node, slot } = filled();
   const [caching, watching] = [new Peer(node), new Peer(node)];
-  caching.ask("HELLO", "3");
-  caching.ask("CLIENT", "TRACKING", "ON");
-  caching.ask("GET", "{gone}7");
-  watching.ask("WATCH", "{gone}8");
+  caching.must("HELLO", "3");
+  caching.must("CLIENT", "TRACKING", "ON");
+  caching.must("GET", "{gone}7");
+  watching.must("WATCH", "{gone}8");
   node.layers.migration.exportTracker.onSlotsLost([slot]);
   node.layers.writes.frame.run(() => node.layers.migration.slotDeletions.finish());
   expect(caching.takeOutput()).toContain("{gone}7");
-  watching.ask("MULTI");
+  watching.must("MULTI");
   expect(watching.ask("EXEC")).toBe("*-1\r\n");
 });
 
@@ -235,9 +235,9 @@ test("the keys are deleted at once if there is no memory to move them to the sta
   const { node, peer, slot } = filled();
   const reader = node.backlog.open("test")!;
   const caching = new Peer(node);
-  caching.ask("HELLO", "3");
-  caching.ask("CLIENT", "TRACKING", "ON");
-  caching.ask("GET", "{gone}7");
+  caching.must("HELLO", "3");
+  caching.must("CLIENT", "TRACKING", "ON");
+  caching.must("GET", "{gone}7");
   node.keys.slots.moveSlot = () => {
     throw OUT_OF_MEMORY;
   };
@@ -246,17 +246,17 @@ test("the keys are deleted at once if there is no memory to move them to the sta
   expect(node.keys.databases.total()).toBe(1);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
   const { peer: other } = filled();
-  other.chunk(Buffer.concat(node.backlog.peekAll(reader)));
+  other.mustChunk(Buffer.concat(node.backlog.peekAll(reader)));
   expect(other.ask("DBSIZE")).toBe(":1\r\n");
 });
 
 test("keys of the lost slot are freed before any other key is evicted", () => {
   const { node, peer, slot } = filled({ "maxmemory-policy": "allkeys-random" });
   node.backlog.open("test");
-  for (let i = 0; i < 100; i++) peer.ask("SET", `served:${i}`, "v");
+  for (let i = 0; i < 100; i++) peer.must("SET", `served:${i}`, "v");
   node.layers.migration.exportTracker.onSlotsLost([slot]);
-  peer.ask("CONFIG", "SET", "maxmemory", node.memory.usedBytes);
-  for (let i = 0; i < 100; i++) peer.ask("SET", `more:${i}`, "v".repeat(1000));
+  peer.must("CONFIG", "SET", "maxmemory", node.memory.usedBytes);
+  for (let i = 0; i < 100; i++) peer.must("SET", `more:${i}`, "v".repeat(1000));
   expect(peer.ask("DBSIZE")).toBe(":201\r\n");
   expect(node.layers.writes.changes.evictedKeys).toBe(0);
   expect(exportedKeyCount(node)).toBeLessThan(MANY);

@@ -35,7 +35,7 @@ test("keys left by an aborted import are deleted before the node serves their sl
   node.cluster!.start(false);
   node.backlog.open("replica"); // Without a replica, the keys would be deleted in one step.
   const source = bareNode(scope);
-  new Peer(source).ask("SET", "key", "old");
+  new Peer(source).must("SET", "key", "old");
   const slot = source.keys.slotOf(Buffer.from("key"));
   node.layers.migration.importStaging.open(streamTo(node)).feed(rdbOf(source));
   node.layers.migration.importStaging.discard([slot]);
@@ -68,7 +68,7 @@ test("CLUSTER SETSLOT IMPORTING aborts an atomic import of the same slot", async
   expect(from.takeOutput()).toBe("+OK\r\n");
   const source = bareNode(scope);
   const [tag = ""] = tagsFor([0]);
-  new Peer(source).ask("SET", tag, "old");
+  new Peer(source).must("SET", tag, "old");
   (from as unknown as Connection).handler!.received(rdbOf(source)); // The migration has taken over the connection.
   expect(node.keys.databases.size(IMPORTING_DATABASE)).toBe(1);
   expect(peer.ask("CLUSTER", "SETSLOT", 0, "IMPORTING", TARGET)).toBe("+OK\r\n");
@@ -80,7 +80,7 @@ test("a target incrementally deletes leftover keys of the slots before it accept
   node.backlog.open("replica"); // Without a replica, the keys would be deleted in one step.
   const [tag = ""] = tagsFor([0]);
   const source = bareNode(scope);
-  new Peer(source).chunk(
+  new Peer(source).mustChunk(
     Buffer.concat(Array.from({ length: 5000 }, (_, i) => encodeRequest(["SET", `{${tag}}${i}`, i]))),
   );
   const rdb = rdbOf(source);

@@ -8,7 +8,7 @@ const scope = fileScope();
 
 test("SELECT, MOVE, COPY and SWAPDB reject an index beyond the last database", () => {
   const peer = new Peer(bareNode(scope, { databases: "4" }));
-  peer.ask("SET", "a", 1);
+  peer.must("SET", "a", 1);
   const beyond = "-ERR DB index is out of range\r\n";
   expect(peer.ask("SELECT", 4)).toBe(beyond);
   expect(peer.ask("MOVE", "a", 4)).toBe(beyond);

@@ -72,7 +72,7 @@ test("setting the system clock back does not delay a save point", () => {
 test("rdb-key-save-delay slows down a background save", async () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
-  peer.chunk("SET a 1\r\nSET b 1\r\nCONFIG SET rdb-key-save-delay 1000000000\r\nBGSAVE\r\n");
+  peer.mustChunk("SET a 1\r\nSET b 1\r\nCONFIG SET rdb-key-save-delay 1000000000\r\nBGSAVE\r\n");
   for (let turn = 0; turn < 100; turn++) await new Promise(setImmediate);
   expect(peer.ask("INFO", "persistence")).toContain("rdb_bgsave_in_progress:1");
   expect(peer.ask("CONFIG", "SET", "rdb-key-save-delay", "0")).toBe(OK);

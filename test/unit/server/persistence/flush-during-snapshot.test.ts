@@ -14,7 +14,7 @@ const scope = fileScope();
 function fill(peer: Peer, count: number): void {
   for (let from = 0; from < count; from += 5000) {
     const keys = Array.from({ length: Math.min(5000, count - from) }, (_, i) => `key:${from + i}`);
-    peer.chunk(Buffer.concat(keys.map((key) => encodeRequest(["SET", key, "value"]))));
+    peer.mustChunk(Buffer.concat(keys.map((key) => encodeRequest(["SET", key, "value"]))));
   }
 }
 
@@ -37,15 +37,15 @@ test("FLUSHALL of few keys completes the full sync's snapshot first", () => {
   const { node, peer } = filled(500);
   node.layers.persistence.snapshots.flushBudgetUs = 10_000_000; // Large enough even on a busy machine.
   const replica = new Peer(node);
-  replica.chunk("REPLCONF capa eof capa psync2\r\nPSYNC ? -1\r\n");
+  replica.mustChunk("REPLCONF capa eof capa psync2\r\nPSYNC ? -1\r\n");
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
   expect(replica.isClosed).toBe(false);
 });
 
 test("a replica that needs the RDB size in advance gets the whole file after FLUSHALL completes the snapshot", async () => {
   const { node, peer } = filled(5000);
-  for (let i = 0; i < 50; i++) peer.ask("SET", `long:${i}`, "x".repeat(60_000));
-  peer.ask("CONFIG", "SET", "rdbcompression", "no");
+  for (let i = 0; i < 50; i++) peer.must("SET", `long:${i}`, "x".repeat(60_000));
+  peer.must("CONFIG", "SET", "rdbcompression", "no");
   node.layers.persistence.snapshots.flushBudgetUs = 10_000_000;
   const replica = new Peer(node);
   replica.submit("SYNC");
@@ -72,11 +72,11 @@ test.each([
 test("SWAPDB interrupts neither BGSAVE nor a full sync", async () => {
   const count = repetitions(10_000, 50_000);
   const { node, peer } = filled(count);
-  peer.ask("SELECT", 1);
-  peer.ask("SET", "here", "1");
+  peer.must("SELECT", 1);
+  peer.must("SET", "here", "1");
   const replica = new Peer(node);
-  replica.chunk("REPLCONF capa eof capa psync2\r\nPSYNC ? -1\r\n");
-  peer.ask("BGSAVE");
+  replica.mustChunk("REPLCONF capa eof capa psync2\r\nPSYNC ? -1\r\n");
+  peer.must("BGSAVE");
   expect(peer.ask("SWAPDB", 0, 1)).toBe("+OK\r\n");
   expect(node.persistence.isSaving).toBe(true);
   expect(replica.isClosed).toBe(false);

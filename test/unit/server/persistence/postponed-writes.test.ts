@@ -17,10 +17,10 @@ function start() {
   const peer = new Peer(node);
   for (let from = 0; from < FIELDS; from += 5000) {
     const pairs = Array.from({ length: 5000 }, (_, i) => [`field ${from + i}`, `value ${from + i}`]).flat();
-    peer.ask("HSET", "big", ...pairs);
+    peer.must("HSET", "big", ...pairs);
   }
-  peer.ask("SET", "small", "1");
-  peer.ask("RPUSH", "{big}queue", "a");
+  peer.must("SET", "small", "1");
+  peer.must("RPUSH", "{big}queue", "a");
   return { node, peer };
 }
 
@@ -53,7 +53,7 @@ test.each(WRITES)(
     expect(other.ask("HGET", "big", "field 7")).toBe("$7\r\nvalue 7\r\n");
     expect(other.ask("SET", "another", "x")).toBe("+OK\r\n");
     expect(other.ask("INCR", "small")).toBe(":2\r\n");
-    other.ask("DECR", "small");
+    other.must("DECR", "small");
     await eventually(() => peer.peek().endsWith(answer), "the write gets its reply");
     await eventually(() => !node.persistence.isSaving, "the file is written");
     expect(node.persistence.lastSucceeded).toBe(true);
@@ -68,7 +68,7 @@ test("SORT_RO does not free or move a sorted set that a snapshot has partly writ
   const node = bareNode(scope, { "zset-max-listpack-value": "100000", rdbcompression: "no" });
   const peer = new Peer(node);
   const members = Array.from({ length: 20 }, (_, i) => [i, `${i} `.padEnd(50_000, "abcdefghij")]).flat();
-  peer.ask("ZADD", "set", ...members);
+  peer.must("ZADD", "set", ...members);
   const digest = node.layers.base.rdb.digest();
   const pieces: Uint8Array[] = [];
   const writer = new RdbWriter(undefined, (piece) => void pieces.push(piece.slice()));
@@ -79,7 +79,7 @@ test("SORT_RO does not free or move a sorted set that a snapshot has partly writ
   expect(peer.ask("SORT_RO", "set", "ALPHA", "LIMIT", 0, 0)).toBe("*0\r\n");
   // If SORT_RO had freed the sorted set's memory, this allocation would overwrite that memory.
   expect(peer.ask("SETRANGE", "other", 1_000_000, "x")).toBe(":1000001\r\n");
-  peer.ask("DEL", "other");
+  peer.must("DEL", "other");
   snapshot.complete();
   const next = bareNode(scope);
   writeFileSync(next.persistence.path, Buffer.concat(pieces));
@@ -91,10 +91,10 @@ test("a BLMOVE into a large list is served after the snapshot has written the li
   const { node, peer } = start();
   const long = Array.from({ length: 30_000 }, (_, i) => `element ${i}`);
   for (let from = 0; from < long.length; from += 5000)
-    peer.ask("RPUSH", "{big}list", ...long.slice(from, from + 5000));
+    peer.must("RPUSH", "{big}list", ...long.slice(from, from + 5000));
   const waiting = new Peer(node);
   waiting.submit("BLMOVE", "{big}source", "{big}list", "LEFT", "LEFT", 0);
-  peer.ask("BGSAVE");
+  peer.must("BGSAVE");
   expect(peer.ask("RPUSH", "{big}source", "it")).toBe(":1\r\n");
   expect(waiting.peek()).toBe("");
   await eventually(() => waiting.peek() === "$2\r\nit\r\n", "the BLMOVE is served");
@@ -106,7 +106,7 @@ test("a write from the master is not postponed: the snapshot writes the value im
   const stream = new Peer(node);
   for (const client of node.clients.all())
     if (client.address.endsWith(`:${stream.remotePort}`)) client.isMaster = true;
-  peer.ask("BGSAVE");
+  peer.must("BGSAVE");
   expect(stream.ask("HSET", "big", "field 7", "new")).toBe(":0\r\n");
   await eventually(() => !node.persistence.isSaving, "the file is written");
   expect(reloaded(node.persistence.path).ask("HGET", "big", "field 7")).toBe("$7\r\nvalue 7\r\n");

@@ -20,8 +20,8 @@ test("DEBUG RELOAD replaces the dataset, or merges the file into it with MERGE N
   const { peer } = withKey();
   expect(peer.ask("DEBUG", "RELOAD")).toBe(OK);
   expect(peer.ask("GET", "key")).toContain("value");
-  peer.ask("SET", "other", "value");
-  peer.ask("SET", "key", "new");
+  peer.must("SET", "other", "value");
+  peer.must("SET", "key", "new");
   expect(peer.ask("DEBUG", "RELOAD", "NOSAVE", "NOFLUSH")).toBe(FAILED);
   expect(peer.ask("GET", "key")).toContain("new");
   expect(peer.ask("debug", "reload", "merge", "nosave", "noflush")).toBe(OK);

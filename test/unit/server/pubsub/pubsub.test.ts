@@ -17,8 +17,8 @@ test("ten thousand subscribers get a batch of messages in one write each", () =>
   const publisher = new Peer(node);
   const subscribers = Array.from({ length: 10_000 }, () => new Peer(node));
   for (const [i, peer] of subscribers.entries()) {
-    if (i % 2 === 1) peer.ask("HELLO", 3);
-    peer.ask("SUBSCRIBE", "news");
+    if (i % 2 === 1) peer.must("HELLO", 3);
+    peer.must("SUBSCRIBE", "news");
   }
   const batch = Array.from({ length: 20 }, (_, n) => encodeRequest(["PUBLISH", "news", `message ${n}`]));
   expect(publisher.chunk(Buffer.concat(batch))).toBe(":10000\r\n".repeat(20));
@@ -32,8 +32,8 @@ test("ten thousand subscribers get a batch of messages in one write each", () =>
 test("expiry events of one active expiry step are batched into few writes", async () => {
   const node = bareNode(scope, { "notify-keyspace-events": "Ex" });
   const [writer, listener] = [new Peer(node), new Peer(node)];
-  listener.ask("SUBSCRIBE", "__keyevent@0__:expired");
-  for (let n = 0; n < 100; n++) writer.ask("SET", `k${n}`, "v", "PX", 1);
+  listener.must("SUBSCRIBE", "__keyevent@0__:expired");
+  for (let n = 0; n < 100; n++) writer.must("SET", `k${n}`, "v", "PX", 1);
   const before = listener.sendCount;
   await eventually(() => nowMs() > node.memory.nowMs + 2, "the keys' TTL has passed");
   const sweep = (): boolean => {
@@ -48,9 +48,9 @@ test("expiry events of one active expiry step are batched into few writes", asyn
 test("closing a subscriber removes all its subscriptions", () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
-  peer.ask("SUBSCRIBE", "a", "b");
-  peer.ask("PSUBSCRIBE", "p*");
-  peer.ask("SSUBSCRIBE", "s");
+  peer.must("SUBSCRIBE", "a", "b");
+  peer.must("PSUBSCRIBE", "p*");
+  peer.must("SSUBSCRIBE", "s");
   expect(node.layers.pubsub.pubsub).toMatchObject({ channelCount: 2, patternCount: 1, shardChannelCount: 1 });
   peer.close();
   expect(node.layers.pubsub.pubsub).toMatchObject({ channelCount: 0, patternCount: 0, shardChannelCount: 0 });
@@ -62,7 +62,7 @@ describe("a subscriber that does not read", () => {
     const limits = "normal 0 0 0 replica 0 0 0 pubsub 100kb 0 0";
     const node = bareNode(scope, { "client-output-buffer-limit": limits });
     const [publisher, slow, quick] = [new Peer(node), new Peer(node), new Peer(node)];
-    for (const peer of [slow, quick]) peer.ask("SUBSCRIBE", "news");
+    for (const peer of [slow, quick]) peer.must("SUBSCRIBE", "news");
     slow.reads = false;
     const text = "x".repeat(1000);
     let replies = "";
@@ -77,7 +77,7 @@ describe("a subscriber that does not read", () => {
     const limits = "normal 0 0 0 replica 0 0 0 pubsub 100kb 0 0";
     const node = bareNode(scope, { "client-output-buffer-limit": limits });
     const [publisher, slow, quick] = [new Peer(node), new Peer(node), new Peer(node)];
-    for (const peer of [slow, quick]) peer.ask("SUBSCRIBE", "news");
+    for (const peer of [slow, quick]) peer.must("SUBSCRIBE", "news");
     slow.reads = false;
     const batch = Array.from({ length: 300 }, () => encodeRequest(["PUBLISH", "news", "x".repeat(10_000)]));
     expect(publisher.chunk(Buffer.concat(batch))).toMatch(/^(:2\r\n)+(:1\r\n)+$/);
@@ -90,9 +90,9 @@ describe("losing a slot", () => {
   test("unsubscribes clients from the slot's shard channels", () => {
     const node = bareNode(scope, { "cluster-enabled": "yes" });
     const [admin, peer] = [new Peer(node), new Peer(node)];
-    peer.ask("SSUBSCRIBE", "{a}1", "{a}2");
-    peer.ask("SSUBSCRIBE", "{b}1");
-    peer.ask("SUBSCRIBE", "{a}1");
+    peer.must("SSUBSCRIBE", "{a}1", "{a}2");
+    peer.must("SSUBSCRIBE", "{b}1");
+    peer.must("SUBSCRIBE", "{a}1");
     const slot = (key: string): string => /\d+/.exec(admin.ask("CLUSTER", "KEYSLOT", key))![0];
     for (const key of ["a", "b"]) expect(admin.ask("CLUSTER", "ADDSLOTS", slot(key))).toBe("+OK\r\n");
     expect(peer.takeOutput()).toBe("");
@@ -109,8 +109,8 @@ test("messages keep their channel when there are more channels than cached names
   const node = bareNode(scope);
   const [publisher, subscriber] = [new Peer(node), new Peer(node)];
   const channels = ["", "x".repeat(128), "x".repeat(129), ...Array.from({ length: 1500 }, (_, n) => `c${n}`)];
-  subscriber.ask("SUBSCRIBE", ...channels);
+  subscriber.must("SUBSCRIBE", ...channels);
   const twice = [...channels, ...channels];
-  publisher.chunk(Buffer.concat(twice.map((channel) => encodeRequest(["PUBLISH", channel, channel]))));
+  publisher.mustChunk(Buffer.concat(twice.map((channel) => encodeRequest(["PUBLISH", channel, channel]))));
   expect(subscriber.takeOutput()).toBe(twice.map((channel) => message(channel, channel)).join(""));
 });

@@ -104,7 +104,7 @@ function act(random: Random, node: Node, peers: Peer[], writer: Peer): void {
 /** Connects a correct replica and checks its full sync and its replication stream. */
 async function checkFullSync(node: Node): Promise<void> {
   const replica = new Peer(node);
-  for (const name of ["eof", "psync2"]) replica.ask("REPLCONF", "capa", name);
+  for (const name of ["eof", "psync2"]) replica.must("REPLCONF", "capa", name);
   replica.submit("PSYNC", "?", -1);
   let sent = "";
   let mark: string | undefined;
@@ -125,7 +125,7 @@ async function checkFullSync(node: Node): Promise<void> {
   expect(keys).toBe(node.keys.databases.total());
   replica.submit("REPLCONF", "ACK", Number(offset));
   const writer = new Peer(node);
-  writer.ask("SET", "last", "word");
+  writer.must("SET", "last", "word");
   await nextIteration();
   expect(replica.takeOutput()).toEndWith("$3\r\nSET\r\n$4\r\nlast\r\n$4\r\nword\r\n");
   replica.close();
@@ -141,7 +141,7 @@ test("a master survives invalid requests from replicas", async () => {
         ...(random.chance(0.3) ? delays : {}),
       });
       const writer = new Peer(node);
-      for (let i = 0; i < 500; i++) writer.ask("SET", `key:${i}`, "v".repeat(random.below(3000)));
+      for (let i = 0; i < 500; i++) writer.must("SET", `key:${i}`, "v".repeat(random.below(3000)));
       const peers: Peer[] = [];
       for (let i = 0; i < 400; i++) {
         act(random, node, peers, writer);

@@ -13,7 +13,7 @@ test.each([
   "with cluster-enabled %s and '%s' first, the stream begins with a PING: %p",
   (isOn, introduction, isPinged) => {
     const node = bareNode(scope, { "cluster-enabled": isOn });
-    new Peer(node).chunk(`${introduction}PSYNC ? -1\r\n`);
+    new Peer(node).mustChunk(`${introduction}PSYNC ? -1\r\n`);
     expect(node.backlog.end > 0).toBe(isPinged);
   },
 );

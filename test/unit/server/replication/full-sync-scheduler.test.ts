@@ -45,7 +45,7 @@ function instrumentedNode(directives: Readonly<Record<string, string>> = {}): No
 function filled(megabytes: number, directives: Readonly<Record<string, string>> = {}): Node {
   const node = instrumentedNode(directives);
   const peer = new Peer(node);
-  for (let i = 0; i < megabytes * 10; i++) peer.ask("SET", `key:${i}`, value);
+  for (let i = 0; i < megabytes * 10; i++) peer.must("SET", `key:${i}`, value);
   return node;
 }
 
@@ -60,7 +60,7 @@ function replica(
   { reads = true, capabilities = ["eof", "psync2"], request }: ReplicaOptions = {},
 ): Peer {
   const peer = new Peer(node);
-  for (const name of capabilities) peer.ask("REPLCONF", "capa", name);
+  for (const name of capabilities) peer.must("REPLCONF", "capa", name);
   peer.reads = reads;
   peer.submit(...(request ?? ["PSYNC", "?", -1]));
   return peer;
@@ -173,7 +173,7 @@ test("a replica that is too late to join a full sync gets the next one, which in
   await runUntilIdle(node, [first]);
   first.reads = true;
   const late = replica(node); // The buffer window is full.
-  new Peer(node).ask("SET", "meanwhile", "1");
+  new Peer(node).must("SET", "meanwhile", "1");
   await runUntilIdle(node, [first, late]);
   expect(late.sentBytes).toBe(OKS);
   expect(serializedValueCount(node)).toBeLessThan(240);
@@ -203,15 +203,15 @@ test("a full sync does not start inside a transaction, whose writes are not yet 
   const node = filled(24);
   const first = new Peer(node);
   const id = Number(first.ask("CLIENT", "ID").slice(1));
-  first.ask("REPLCONF", "capa", "eof");
+  first.must("REPLCONF", "capa", "eof");
   first.reads = false;
   first.submit("PSYNC", "?", -1);
   await runUntilIdle(node, [first]);
   const late = replica(node); // Waits for the first full sync to end.
   const writer = new Peer(node);
   for (const words of [["MULTI"], ["INCR", "a"], ["CLIENT", "KILL", "ID", id], ["INCR", "b"]])
-    writer.ask(...words);
-  writer.ask("EXEC");
+    writer.must(...words);
+  writer.must("EXEC");
   const { end } = node.backlog;
   await runUntilIdle(node, [late]);
   const { line, keys } = read(node, late.takeOutput());
@@ -224,7 +224,7 @@ test("with a small dataset, new replicas join a full sync as long as one replica
   const stuck = replica(node, { reads: false });
   await runUntilIdle(node, [stuck]);
   const writer = new Peer(node);
-  writer.ask("SET", "meanwhile", "1");
+  writer.must("SET", "meanwhile", "1");
   const others = Array.from({ length: 50 }, () => replica(node, { reads: false }));
   await runUntilIdle(node, others);
   expect(serializedValueCount(node)).toBe(20);
@@ -287,8 +287,8 @@ test("writes during a full sync are not in the snapshot and follow it in the str
   const writer = new Peer(node);
   const one = replica(node, { reads: false });
   await runUntilIdle(node, [one]);
-  for (let i = 0; i < 300; i++) writer.ask("SET", `key:${i}`, "new");
-  writer.ask("SET", "fresh", "x");
+  for (let i = 0; i < 300; i++) writer.must("SET", `key:${i}`, "new");
+  writer.must("SET", "fresh", "x");
   const fast = replica(node);
   one.reads = true;
   for (let i = 0; i < 2000; i++) one.drain();
@@ -335,7 +335,7 @@ test("many replicas in a partial resync from an old offset share the backlog", a
   const { line } = read(node, first.takeOutput());
   const [, id, offset] = line.split(" ") as [string, string, string];
   const writer = new Peer(node);
-  for (let i = 0; i < 200; i++) writer.ask("SET", "key", value);
+  for (let i = 0; i < 200; i++) writer.must("SET", "key", value);
   first.close();
   const request = ["PSYNC", id, Number(offset) + 1];
   const stuck = Array.from({ length: 50 }, () => replica(node, { reads: false, request }));

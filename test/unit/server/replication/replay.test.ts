@@ -93,7 +93,7 @@ function mirror(node: Node): { copy: Node; update: () => void } {
   const update = (): void => {
     node.layers.writes.changes.flush();
     for (let run = node.backlog.peek(reader); run.length > 0; run = node.backlog.peek(reader)) {
-      stream.chunk(Buffer.from(run));
+      stream.mustChunk(Buffer.from(run));
       node.backlog.advance(reader, run.length);
     }
     if (stream.isClosed) throw new Error("the replication stream is not valid RESP");
@@ -116,10 +116,11 @@ test.each([first, first + 1, first + 2])(
       const bytes = batch(random);
       if (random.chance(0.02)) peer.reads = false;
       const cut = random.chance(0.4) ? random.below(bytes.length) : 0;
-      peer.chunk(bytes.subarray(0, cut));
+      void peer.chunk(bytes.subarray(0, cut));
       if (random.chance(0.02)) peer.close();
-      else if (random.chance(0.2)) random.pick(peers.filter((other) => other !== peer)).chunk(batch(random));
-      peer.chunk(bytes.subarray(cut));
+      else if (random.chance(0.2))
+        void random.pick(peers.filter((other) => other !== peer)).chunk(batch(random));
+      void peer.chunk(bytes.subarray(cut));
       if (random.chance(0.3)) await new Promise((resolve) => setImmediate(resolve));
       if (random.chance(0.05)) node.layers.writes.cron.run();
       if (random.chance(0.2)) {

@@ -42,7 +42,7 @@ test.each([
   expect(node.replication.replica.masterSeenAtMs).toBe(0);
   expect(node.replication.replica.electionOffset).toBe(0);
   turns[0]?.();
-  await eventually(() => !node.layers.base.conditions.isLoadingSync.value, 5000, "the full sync is aborted");
+  await eventually(() => !node.layers.base.conditions.isLoadingSync.value, "the full sync is aborted");
   expect(node.replication.replica.masterSeenAtMs).toBe(0);
   expect(node.replication.replica.electionOffset).toBe(0);
 });
@@ -55,7 +55,7 @@ test("a replica with data stores no key of a full sync before the transfer is co
   );
   const node = bareNode(scope);
   const peer = new Peer(node);
-  peer.ask("SET", "own", "x");
+  peer.must("SET", "own", "x");
   node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   const received = (): number | undefined => node.replication.replica.machine.transferProgress?.received;
   await eventually(() => received() === rdb.length - 20, "the first two keys have arrived");
@@ -83,7 +83,7 @@ test("a full sync aborted during loading does not overwrite the previous RDB fil
   const master = await startFakeMaster(scope, (socket) => void socket.write(fullResyncReply(LARGE)));
   const node = bareNode(scope, { save: "3600 1" });
   const peer = new Peer(node);
-  peer.ask("SET", "own", "x");
+  peer.must("SET", "own", "x");
   expect(peer.ask("SAVE")).toBe("+OK\r\n");
   const before = readFileSync(node.persistence.path);
   const { replication } = node;
@@ -96,7 +96,7 @@ test("a full sync aborted during loading does not overwrite the previous RDB fil
   replication.transitions.becomeReplica("127.0.0.1", 1);
   expect(node.keys.databases.total()).toBe(0);
   node.layers.writes.cron.run();
-  await eventually(() => !node.persistence.isSaving, 5000);
+  await eventually(() => !node.persistence.isSaving);
   expect(readFileSync(node.persistence.path).equals(before)).toBe(true);
 });
 
@@ -183,7 +183,7 @@ test.each(["1e9", "-1", "16", "x", "1.5"])(
     node.replication.transitions.becomeReplica("127.0.0.1", master.port);
     node.replication.start();
     const peer = new Peer(node);
-    peer.ask("SELECT", 3);
+    peer.must("SELECT", 3);
     await eventually(() => peer.ask("GET", "new") === "$1\r\nn\r\n", "the stream is applied to database 3");
     expect(turns).toEqual([0, 1]);
   },

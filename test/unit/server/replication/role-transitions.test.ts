@@ -25,7 +25,7 @@ test("each role change emits its events once and in order", async () => {
 
 test("a node that is promoted without having had a master link deletes the keys of exported slots", () => {
   const node = bareNode(scope);
-  new Peer(node).ask("SET", "key", "value");
+  new Peer(node).must("SET", "key", "value");
   node.layers.migration.exportTracker.onLeftRecord([node.keys.slotOf(Buffer.from("key"))]);
   expect(node.keys.databases.size(EXPORTED_DATABASE)).toBe(1);
   node.replication.transitions.becomeMaster();

@@ -52,8 +52,8 @@ test.each(["noeviction", "allkeys-lru"])(
       const { node, peer, fill } = start(policy, { "maxmemory-eviction-tenacity": "0" });
       const limit = limitOf(node.memory.usedBytes);
       fill("k", 1000);
-      peer.ask("FLUSHALL");
-      peer.ask("CONFIG", "SET", "maxmemory", limit);
+      peer.must("FLUSHALL");
+      peer.must("CONFIG", "SET", "maxmemory", limit);
       return peer.ask("SET", "first", VALUE);
     };
     expect(firstWrite(() => 1)).toBe(OOM);
@@ -66,7 +66,7 @@ test("noeviction rejects commands that need memory and allows the others", () =>
   const bench = start("noeviction");
   bench.fill("k", 100);
   bench.limitToCurrentUsage();
-  bench.peer.ask("SET", "one-more", VALUE);
+  bench.peer.must("SET", "one-more", VALUE);
   expect(bench.peer.ask("SET", "x", VALUE)).toBe(OOM);
   expect(bench.peer.ask("GET", "k1")).toContain(VALUE);
   expect(bench.peer.ask("DEL", "k1", "k2", "k3")).toBe(":3\r\n");
@@ -161,11 +161,11 @@ test("random policies evict evenly from a crowded slot and from other slots", ()
 
 test("keys are evicted from all databases", () => {
   const bench = start("allkeys-lru");
-  bench.peer.ask("SELECT", "3");
+  bench.peer.must("SELECT", "3");
   bench.fill("three", 1000);
   bench.node.memory.nowMs += 100_000;
   bench.node.layers.writes.eviction.tick();
-  bench.peer.ask("SELECT", "0");
+  bench.peer.must("SELECT", "0");
   bench.fill("zero", 1000);
   bench.limitToCurrentUsage();
   bench.fill("new", 900);
@@ -196,44 +196,44 @@ test("background tasks evict keys after maxmemory is lowered", async () => {
   const bench = start("allkeys-lru");
   bench.fill("k", KEYS);
   const limitBytes = bench.node.memory.usedBytes - 200_000;
-  bench.peer.ask("CONFIG", "SET", "maxmemory", limitBytes);
+  bench.peer.must("CONFIG", "SET", "maxmemory", limitBytes);
   await eventually(() => bench.node.memory.usedBytes <= limitBytes, "memory usage is below maxmemory");
   expect(bench.node.keys.databases.size()).toBeGreaterThan(KEYS / 4);
 });
 
 test("OBJECT FREQ reports the LFU counter, which saturates and decays, and requires an LFU policy", () => {
   const bench = start("allkeys-lfu", { "lfu-log-factor": "0" });
-  bench.peer.ask("SET", "k", "x");
+  bench.peer.must("SET", "k", "x");
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toBe(":5\r\n");
-  bench.peer.chunk(Buffer.concat(Array.from({ length: 10 }, () => encodeRequest(["GET", "k"]))));
+  bench.peer.mustChunk(Buffer.concat(Array.from({ length: 10 }, () => encodeRequest(["GET", "k"]))));
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toBe(":15\r\n");
   expect(bench.peer.ask("SET", "k", VALUE)).toBe("+OK\r\n");
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toBe(":16\r\n");
   expect(bench.peer.ask("OBJECT", "IDLETIME", "k")).toContain("-ERR An LFU maxmemory policy is selected");
   expect(bench.peer.ask("OBJECT", "FREQ", "none")).toBe("$-1\r\n");
-  for (let i = 0; i < 300; i++) bench.peer.ask("GET", "k");
+  for (let i = 0; i < 300; i++) bench.peer.must("GET", "k");
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toBe(":255\r\n");
   // The counter decreases by one every lfu-decay-time minutes.
   bench.node.memory.nowMs += 180_000;
   bench.node.layers.writes.eviction.tick();
   const frequency = (): number => bench.node.keys.clocks.frequency(bytesOf("k"))!;
   expect(frequency()).toBe(252);
-  bench.peer.ask("CONFIG", "SET", "lfu-decay-time", "3");
+  bench.peer.must("CONFIG", "SET", "lfu-decay-time", "3");
   bench.node.memory.nowMs += 180_000;
   bench.node.layers.writes.eviction.tick();
   expect(frequency()).toBe(254);
-  bench.peer.ask("CONFIG", "SET", "lfu-decay-time", "0");
+  bench.peer.must("CONFIG", "SET", "lfu-decay-time", "0");
   expect(frequency()).toBe(255);
-  bench.peer.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
+  bench.peer.must("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toContain("-ERR An LFU maxmemory policy is not selected");
 });
 
 test("the LFU counter grows logarithmically with the number of accesses", () => {
   const bench = start("allkeys-lfu");
   const counts = Array.from({ length: 40 }, (_, i) => {
-    bench.peer.ask("SET", `k${i}`, "x");
+    bench.peer.must("SET", `k${i}`, "x");
     for (let again = 0; again < 10; again++)
-      bench.peer.chunk(Buffer.concat(Array.from({ length: 100 }, () => encodeRequest(["GET", `k${i}`]))));
+      bench.peer.mustChunk(Buffer.concat(Array.from({ length: 100 }, () => encodeRequest(["GET", `k${i}`]))));
     return bench.node.keys.clocks.frequency(bytesOf(`k${i}`))!;
   });
   // The table in Redis's documentation gives 18 for 1000 accesses at factor 10.

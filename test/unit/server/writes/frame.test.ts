@@ -12,10 +12,10 @@ const scope = fileScope();
 /** Creates a node with one key, a BCAST tracking client and a backlog reader. */
 function watched() {
   const node = bareNode(scope);
-  new Peer(node).ask("SET", "key", "value");
+  new Peer(node).must("SET", "key", "value");
   const caching = new Peer(node);
-  caching.ask("HELLO", "3");
-  caching.ask("CLIENT", "TRACKING", "ON", "BCAST");
+  caching.must("HELLO", "3");
+  caching.must("CLIENT", "TRACKING", "ON", "BCAST");
   const reader = node.backlog.open("test")!;
   return { node, caching, logged: () => Buffer.from(node.backlog.peek(reader)).toString("latin1") };
 }
@@ -69,12 +69,12 @@ test("changes made before an internal error are not notified", () => {
 test("after an event-loop stall, the cluster state is updated before the next request is served", () => {
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   const client = new Peer(node);
-  client.ask("PING");
+  client.must("PING");
   const reportSpy = spyOn(node.cluster!, "reportReplication");
-  client.ask("PING");
+  client.must("PING");
   expect(reportSpy).toHaveBeenCalledTimes(0);
   node.memory.nowMs -= 5000;
-  client.ask("PING");
+  client.must("PING");
   expect(reportSpy).toHaveBeenCalledTimes(1);
 });
 
@@ -82,13 +82,13 @@ test("a write is logged before its reply, even if a push does not fit into the r
   const node = bareNode(scope);
   node.backlog.open("test");
   const monitor = new Peer(node);
-  monitor.ask("MONITOR");
+  monitor.must("MONITOR");
   const offsetsAtSend: number[] = [];
   spyOn(monitor, "send").mockImplementation(() => void offsetsAtSend.push(node.backlog.end));
   spyOn(node.layers.base.replies, "reserve").mockImplementation(() => {
     throw OUT_OF_MEMORY;
   });
-  monitor.ask("SET", "key", "value");
+  monitor.must("SET", "key", "value");
   expect(node.backlog.end).toBeGreaterThan(0);
   expect(offsetsAtSend).toEqual([node.backlog.end, node.backlog.end]); // the reply and the push
 });

@@ -39,6 +39,10 @@ class Subject {
     return reply;
   }
 
+  must(...args: Argument[]) {
+    inChunks(encodeRequest(args), (chunk) => this.peer.mustChunk(chunk));
+  }
+
   field(name: string) {
     return Number(new RegExp(`\n${name}:(\\d+)`).exec(this.ask("INFO"))![1]);
   }
@@ -117,22 +121,22 @@ describe("with an eviction policy", () => {
 
   test("commands that create more data than the reserve make room", () => {
     const subject = new Subject({ "maxmemory-policy": "volatile-random" });
-    for (let index = 0; index < 1000; index++) subject.ask("HSET", "hash", index, bytes(10_000));
+    for (let index = 0; index < 1000; index++) subject.must("HSET", "hash", index, bytes(10_000));
     for (const [request, reply] of [
       [["COPY", "hash", "new"], ":1\r\n"],
       [["SETRANGE", "new", 15e6 - 1, "x"], ":15000000\r\n"],
       [["SET", "new", bytes(15e6)], OK],
     ] as const) {
-      subject.ask("CONFIG", "RESETSTAT");
+      subject.must("CONFIG", "RESETSTAT");
       subject.fill((index) => ["SET", request[0] + index, bytes(20_000), "EX", 1000]);
       expect(subject.ask(...request)).toBe(reply);
-      subject.ask("DEL", "new");
+      subject.must("DEL", "new");
     }
   });
 
   test("a request that can never fit evicts nothing", () => {
     const subject = new Subject(LRU);
-    subject.ask("DEBUG", "POPULATE", 100, "key", 100_000);
+    subject.must("DEBUG", "POPULATE", 100, "key", 100_000);
     expect(subject.ask("SETRANGE", "huge", 100 * MIB, "x")).toStartWith("-OOM");
     expect(subject.ask("SET", "huge", bytes(40 * MIB))).toStartWith("-OOM");
     expect(subject.peer.isFinished).toBe(false);
@@ -146,7 +150,7 @@ describe("a command that is repeated after making room", () => {
   function withLargeHash() {
     const subject = new Subject({ "maxmemory-policy": "volatile-random" });
     const records = subject.recordLog();
-    for (let index = 0; index < 700; index++) subject.ask("HSET", "hash", index, bytes(30_000));
+    for (let index = 0; index < 700; index++) subject.must("HSET", "hash", index, bytes(30_000));
     return { subject, records };
   }
 
@@ -159,7 +163,7 @@ describe("a command that is repeated after making room", () => {
 
   test("is propagated if the room came from an exported slot", () => {
     const { subject, records } = withLargeHash();
-    subject.ask("DEBUG", "POPULATE", 800, "{a}", 30_000);
+    subject.must("DEBUG", "POPULATE", 800, "{a}", 30_000);
     subject.node.keys.slots.moveSlot(slotOf("a"), 0, EXPORTED_DATABASE);
     subject.node.layers.migration.slotDeletions.resume();
     expect(subject.ask("COPY", "hash", "new")).toBe(":1\r\n");
@@ -168,10 +172,10 @@ describe("a command that is repeated after making room", () => {
 
   test("notifies its own client of each eviction, even without a reply", () => {
     const subject = new Subject({ ...LRU, "notify-keyspace-events": "Ee" });
-    subject.ask("DEBUG", "POPULATE", 45, "key", 1e6);
-    subject.ask("HELLO", 3);
-    subject.ask("SUBSCRIBE", "__keyevent@0__:evicted");
-    subject.ask("CLIENT", "REPLY", "OFF");
+    subject.must("DEBUG", "POPULATE", 45, "key", 1e6);
+    subject.must("HELLO", 3);
+    subject.must("SUBSCRIBE", "__keyevent@0__:evicted");
+    subject.must("CLIENT", "REPLY", "OFF");
     const messages = subject.ask("SETRANGE", "new", 15e6, "x").match(/message/g);
     expect(messages).toHaveLength(subject.node.layers.writes.changes.evictedKeys);
   });
@@ -207,7 +211,7 @@ describe("compaction", () => {
   test.each([3000, 250_000])("lets larger values use the memory of deleted values of %d bytes", (size) => {
     const subject = new Subject();
     const count = subject.fillWith(size);
-    for (let index = 0; index < count; index += 2) subject.ask("DEL", `${size}:${index}`);
+    for (let index = 0; index < count; index += 2) subject.must("DEL", `${size}:${index}`);
     expect(subject.fillWith(1_000_000)).toBeGreaterThanOrEqual(24);
     expect(subject.field("memory_headroom")).toBeLessThan(MIB);
   });
@@ -281,10 +285,10 @@ describe("collections that load in a larger encoding", () => {
   test("a replica follows small requests that enlarge its listpacks", () => {
     const [master, replica] = [new Subject(), new Subject()];
     const nearlyHalfAPage = fields.slice(0, 2 * 500);
-    master.ask("HSET", 0, ...nearlyHalfAPage, "long", bytes(100));
-    master.ask("HDEL", 0, "long");
+    master.must("HSET", 0, ...nearlyHalfAPage, "long", bytes(100));
+    master.must("HDEL", 0, "long");
     const count = master.fill((index) => ["COPY", 0, index + 1]) - 40;
-    for (let key = count; key <= count + 40; key++) master.ask("DEL", key);
+    for (let key = count; key <= count + 40; key++) master.must("DEL", key);
     const replay = replica.replayer();
     replay(encodeRequest(["HSET", 0, ...nearlyHalfAPage]));
     replay(Buffer.concat(range(count - 1).map((key) => encodeRequest(["COPY", 0, key + 1]))));
@@ -330,15 +334,15 @@ describe("collections that load in a larger encoding", () => {
 
   test("a sorted set keeps a score of -0, which a listpack cannot store", () => {
     const subject = new Subject();
-    subject.ask("ZADD", "k", 0, bytes(100), "-0", "member");
-    subject.ask("ZREM", "k", bytes(100));
+    subject.must("ZADD", "k", 0, bytes(100), "-0", "member");
+    subject.must("ZREM", "k", bytes(100));
     subject.node.memory.wasm.shrinkEncodings();
     expect(subject.ask("ZSCORE", "k", "member")).toBe("$2\r\n-0\r\n");
   });
 
   test("keep the encodings of Redis in a node that has room", () => {
     const subject = new Subject();
-    for (const request of KINDS[0]![1](0)) subject.ask(...request);
+    for (const request of KINDS[0]![1](0)) subject.must(...request);
     expect(subject.restarted().ask("OBJECT", "ENCODING", 0)).toContain("listpack");
   });
 });
@@ -367,7 +371,7 @@ describe("the reserve", () => {
     subject.fillWith(20_000);
     const next = subject.restarted();
     expect(next.ask("HGET", "slot-15999:{a}", "field").length).toBeGreaterThan(15 * MIB);
-    next.ask("DEL", "slot-15999:{a}");
+    next.must("DEL", "slot-15999:{a}");
     expect(next.field("memory_reserve")).toBe(12 * MIB);
   });
 
@@ -383,15 +387,16 @@ describe("the reserve", () => {
 
   test("admits collection writes until the headroom is used up, with many size classes in use", () => {
     const subject = new Subject({ "memory-ceiling": "16mb" });
-    for (let size = 8; size < 1000; size += 8) subject.ask("SET", size, bytes(size));
+    for (let size = 8; size < 1000; size += 8) subject.must("SET", size, bytes(size));
     subject.fill((index) => ["RPUSH", `list${index}`, bytes(3000), bytes(3000)]);
     expect(subject.field("memory_headroom")).toBeLessThan(7000);
   });
 
   test("refuses a transaction as a whole", () => {
     const subject = new Subject({ "memory-ceiling": "32mb" });
-    subject.ask("MULTI");
-    for (let index = 0; index < 20; index++) subject.ask("SET", index, bytes(1_000_000));
+    subject.must("MULTI");
+    for (let index = 0; index < 20; index++)
+      expect(subject.ask("SET", index, bytes(1_000_000))).toMatch(/^(\+QUEUED|-OOM)/);
     expect(subject.ask("EXEC")).toStartWith("-EXECABORT");
     expect(subject.ask("DBSIZE")).toBe(":0\r\n");
   });
@@ -402,7 +407,7 @@ test("a script whose effects exceed the free memory is replayed and logged again
   const [master, replica] = [new Subject(directives), new Subject(directives)];
   const [records, replayed] = [master.recordLog(), replica.recordLog()];
   const script = "for i = 1, 200 do redis.call('SET', i % 3, ARGV[1]:rep(i)) redis.call('INCR', 'n') end";
-  master.ask("EVAL", script, 0, bytes(1000));
+  master.must("EVAL", script, 0, bytes(1000));
   records.forEach(replica.replayer());
   expect(replica.ask("GET", "n")).toBe("$3\r\n200\r\n");
   expect(Buffer.concat(replayed).equals(Buffer.concat(records))).toBe(true);
@@ -411,7 +416,7 @@ test("a script whose effects exceed the free memory is replayed and logged again
 test("a replayed command that needs a compaction is exempt from proto-max-bulk-len", () => {
   const subject = new Subject({ "proto-max-bulk-len": "1mb" });
   const count = subject.fillWith(250_000);
-  for (let index = 0; index < count; index += 2) subject.ask("DEL", `250000:${index}`);
+  for (let index = 0; index < count; index += 2) subject.must("DEL", `250000:${index}`);
   expect(subject.node.memory.ceiling.hasContiguous(20 * MIB)).toBe(false);
   subject.replayer()(encodeRequest(["SETRANGE", "key", 20 * MIB - 1, "x"]));
   expect(subject.ask("STRLEN", "key")).toBe(`:${20 * MIB}\r\n`);
@@ -419,7 +424,7 @@ test("a replayed command that needs a compaction is exempt from proto-max-bulk-l
 
 test("a file that does not fit names the limit", () => {
   const subject = new Subject();
-  subject.ask("DEBUG", "POPULATE", 200, "key", 100_000);
+  subject.must("DEBUG", "POPULATE", 200, "key", 100_000);
   expect(() => subject.restarted({ "memory-ceiling": "16mb" })).toThrow("the limit is memory-ceiling");
 });
 
@@ -432,7 +437,7 @@ test.each(["4gb", "64gb"])("maxmemory %s starts with a warning", (maxmemory) => 
 
 test("a sorted set needs no more memory after a restart", () => {
   const subject = new Subject();
-  subject.ask("ZADD", "z", ...Array.from({ length: 40_000 }, (_, index) => index >> 1));
+  subject.must("ZADD", "z", ...Array.from({ length: 40_000 }, (_, index) => index >> 1));
   const innerNodes = ({ node }: Subject) =>
     heapShape(node.memory).classes.find((sizeClass) => sizeClass.bytes === 1024)!.blocks;
   const before = innerNodes(subject);

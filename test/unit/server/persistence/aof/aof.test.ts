@@ -176,7 +176,7 @@ test("shutdown fails if the AOF buffer cannot be written, unless FORCE is given"
   symlinkSync("/dev/full", increment);
   load(node);
   new Peer(node).submit("SET", "key", "value");
-  await eventually(() => node.layers.base.conditions.aofError !== undefined, 5000, "the AOF write fails");
+  await eventually(() => node.layers.base.conditions.aofError !== undefined, "the AOF write fails");
   const request = { save: undefined, now: true, force: false };
   expect(node.shutdown.prepare(request)).toBe("Errors trying to SHUTDOWN. Check logs.");
   expect(node.shutdown.prepare({ ...request, force: true })).toBeUndefined();
@@ -279,10 +279,10 @@ test("after CONFIG SET dir, the manifest in the new directory is read before fil
   const node = startedNode({ "enable-protected-configs": "yes" });
   const peer = new Peer(node);
   for (let i = 0; i < 2; i++) {
-    peer.ask("BGREWRITEAOF");
+    peer.must("BGREWRITEAOF");
     await waitForRewrite(node);
   }
-  peer.ask("CONFIG", "SET", "appendonly", "no");
+  peer.must("CONFIG", "SET", "appendonly", "no");
   expect(peer.ask("CONFIG", "SET", "dir", other.directory)).toBe("+OK\r\n");
   expect(peer.ask("CONFIG", "SET", "appendonly", "yes")).toBe("+OK\r\n");
   await waitForRewrite(node);
@@ -295,7 +295,7 @@ test("CONFIG SET dir is rejected while AOF is enabled", () => {
   const peer = new Peer(node);
   expect(peer.ask("CONFIG", "SET", "dir", "/tmp")).toContain("the AOF is in use");
   expect(peer.ask("CONFIG", "GET", "dir")).toContain(node.directory);
-  peer.ask("CONFIG", "SET", "appendonly", "no");
+  peer.must("CONFIG", "SET", "appendonly", "no");
   expect(peer.ask("CONFIG", "SET", "dir", `${node.directory}/appendonlydir`)).toBe("+OK\r\n");
   expect(peer.ask("CONFIG", "SET", "appendonly", "yes")).toBe("+OK\r\n");
   expect(readdirSync(`${node.directory}/appendonlydir`)).toContain("appendonlydir");

@@ -31,7 +31,7 @@ test("creating appendonlydir syncs its parent directory", async () => {
 
 test("a new base file is kept if the manifest that lists it was renamed but could not be synced", async () => {
   const node = start(tempDir(scope));
-  new Peer(node).chunk("SET a 1\r\nBGREWRITEAOF\r\n");
+  new Peer(node).mustChunk("SET a 1\r\nBGREWRITEAOF\r\n");
   const { fsyncSync } = failingDirectorySync("EIO");
   await withFs({ fsyncSync: fsyncSync! }, () => eventually(() => !node.aof.isRewriting).then(() => {}));
   expect(node.aof.rewriter.lastSucceeded).toBe(false);

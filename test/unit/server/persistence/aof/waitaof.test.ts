@@ -56,16 +56,16 @@ test("WAITAOF returns the current counts on timeout and inside a transaction", a
   peer.submit("WAITAOF", 1, 0, 1);
   await eventually(() => peer.peek() !== "", "the timeout expires");
   expect(peer.takeOutput()).toBe(found(0, 0));
-  other.chunk("SET b 1\r\nMULTI\r\nWAITAOF 1 3 0\r\n");
+  other.mustChunk("SET b 1\r\nMULTI\r\nWAITAOF 1 3 0\r\n");
   expect(other.ask("EXEC")).toBe(`*1\r\n${found(0, 0)}`);
 });
 
 test("a client blocked in WAITAOF gets an error when AOF is disabled", () => {
   const node = nodeWithFile();
   const [waiting, other] = [new Peer(node), new Peer(node)];
-  waiting.ask("SET", "a", "1");
+  waiting.must("SET", "a", "1");
   expect(waiting.ask("WAITAOF", 1, 0, 0)).toBe("");
-  other.ask("CONFIG", "SET", "appendonly", "no");
+  other.must("CONFIG", "SET", "appendonly", "no");
   node.replication.master.tick();
   expect(waiting.takeOutput()).toBe(WITHOUT_FILE);
 });
@@ -76,7 +76,7 @@ test("WAITAOF counts a replica by its FACK offset, and ignores offsets beyond th
   replica.submit("PSYNC", "?", "-1");
   await eventually(() => replica.peek().includes("REDIS"), "the RDB transfer starts");
   replica.submit("REPLCONF", "ACK", 0);
-  peer.ask("SET", "a", "1");
+  peer.must("SET", "a", "1");
   const { end } = node.backlog;
   expect(peer.ask("WAITAOF", 0, 1, 0)).toBe("");
   replica.submit("REPLCONF", "ACK", end);
