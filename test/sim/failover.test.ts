@@ -336,7 +336,7 @@ describe("with cluster-fast-fail", () => {
   test("a master whose replica has not synchronized yet can restart and resume service", () => {
     const world = new World({ seed: 1, masters: 3, spares: 1, ...FAST });
     world.node("s0").stuck = true;
-    world.ask("s0", { type: "replicate", node: world.node("m1").id });
+    world.must("s0", { type: "replicate", node: world.node("m1").id });
     world.run(5000);
     world.crash("m1");
     world.run(300);
@@ -532,7 +532,7 @@ describe("CLUSTER FAILOVER", () => {
     for (let seed = 1; seed <= repetitions(2, 20); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 20] });
       world.node("m0").offset = 14; // the size of one replication PING, which a real master would have sent
-      world.ask("r0", { type: "failover", how: "normal" });
+      world.must("r0", { type: "failover", how: "normal" });
       world.runUntil(takesOver(world, "r0"), 1000);
       world.runUntil(() => isReplica(world.node("m0").machine.state.myself), 1000);
       expect(world.ask("m0", { type: "failover", how: "normal" })).toEqual({ status: "OK" });
@@ -544,7 +544,7 @@ describe("CLUSTER FAILOVER", () => {
     const world = new World({ seed: 17, masters: 3, replicas: 3 });
     world.node("m0").offset = 1000;
     world.node("r0").stuck = true;
-    world.ask("r0", { type: "failover", how: "normal" });
+    world.must("r0", { type: "failover", how: "normal" });
     world.run(1000);
     expect(world.node("m0").writesPaused).toBe(true);
     world.run(5000);
@@ -566,12 +566,30 @@ describe("CLUSTER FAILOVER", () => {
     expect(world.node("m0").writesPaused).toBe(false);
   });
 
+  /** Repeats CLUSTER FAILOVER on each replica whose attempt has timed out, until all replicas are masters. */
+  function retryUntilPromoted(world: World, replicas: readonly string[], how: "normal" | "force"): void {
+    const isDone = (name: string): boolean => takesOver(world, name)();
+    world.runUntil(() => {
+      for (const name of replicas) {
+        const { manual } = world.node(name).machine.state;
+        if (!isDone(name) && manual.phase === "idle") world.must(name, { type: "failover", how });
+      }
+      return replicas.every(isDone);
+    }, 30_000);
+  }
+
   test("concurrent failovers in all shards get distinct epochs", () => {
     for (let seed = 1; seed <= repetitions(2, 20); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 60] });
-      for (const name of ["r0", "r1", "r2"])
-        world.later(world.random() * 100, () => world.ask(name, { type: "failover", how: "normal" }));
+      const replicas = ["r0", "r1", "r2"];
+      for (const name of replicas)
+        world.later(world.random() * 100, () => world.must(name, { type: "failover", how: "normal" }));
       world.run(2000);
+      retryUntilPromoted(world, replicas, "normal");
+      const epochs = replicas.map((name) => world.node(name).machine.state.myself.configEpoch);
+      expect(new Set(epochs).size).toBe(3);
+      world.runUntil("agreed", 10_000);
+      expect([0, 8000, 16_383].map((slot) => world.ownerOf(slot))).toEqual(replicas);
     }
   });
 
@@ -580,18 +598,11 @@ describe("CLUSTER FAILOVER", () => {
     const replicas = ["r0", "r1", "r2"];
     for (const name of replicas) {
       for (const master of ["m0", "m1", "m2"]) if (master[1] !== name[1]) world.cut(name, master);
-      world.ask(name, { type: "failover", how: "force" });
+      world.must(name, { type: "failover", how: "force" });
     }
     world.run(100);
     world.heal();
-    const isDone = (name: string): boolean => takesOver(world, name)();
-    world.runUntil(() => {
-      for (const name of replicas) {
-        const { manual } = world.node(name).machine.state;
-        if (!isDone(name) && manual.phase === "idle") world.ask(name, { type: "failover", how: "force" });
-      }
-      return replicas.every(isDone);
-    }, 30_000);
+    retryUntilPromoted(world, replicas, "force");
   });
 
   test("FORCE works without the master, and TAKEOVER works without a majority", () => {
@@ -599,13 +610,13 @@ describe("CLUSTER FAILOVER", () => {
     world.crash("m0");
     world.run(500);
     expect(world.ask("r0", { type: "failover", how: "normal" })).toMatchObject({ error: expect.any(String) });
-    world.ask("r0", { type: "failover", how: "force" });
+    world.must("r0", { type: "failover", how: "force" });
     world.runUntil(takesOver(world, "r0"), 500);
     world.run(3000);
     world.crash("m1");
     world.crash("r0");
     world.run(500);
-    world.ask("r1", { type: "failover", how: "takeover" });
+    world.must("r1", { type: "failover", how: "takeover" });
     expect(isMaster(world.node("r1").machine.state.myself)).toBe(true);
     world.runUntil(() => world.ownerOf(8000) === "r1", 1000);
   });

@@ -84,14 +84,17 @@ describe("when a master crashes", () => {
 test.each(SEEDS)("seed %d: a voter remembers its vote after a crash", (seed) => {
   const world = new World({ seed, masters: 3, replicas: 6 });
   world.crash("m0");
-  world.run(3500);
-  for (const name of ["m1", "m2"]) world.fillDisk(name);
-  world.run(500);
-  for (const name of ["m1", "m2"]) {
+  const voters = ["m1", "m2"];
+  const votes = () => voters.map((name) => world.node(name).machine.state.lastVoteEpoch);
+  world.runUntil(() => votes().every((epoch) => epoch > 0), FAILOVER_MS);
+  const before = votes();
+  for (const name of voters) {
+    world.fillDisk(name);
     world.crash(name);
     world.restart(name);
   }
+  expect(votes()).toEqual(before);
   world.run(3000);
-  for (const name of ["m1", "m2"]) world.freeDisk(name);
+  for (const name of voters) world.freeDisk(name);
   world.runUntil("agreed", 30_000);
 });

@@ -89,12 +89,12 @@ test("every value has the same digest as in redis-server, also after MIGRATE", a
   for (const [name, requests] of values()) {
     for (const client of [redis, ours]) {
       await client.ok("FLUSHALL");
-      for (const request of requests) await client.reply(...request);
+      for (const request of requests) await client.must(...request);
     }
     const expected = await digests(redis, "k");
     expect(await digests(ours, "k"), name).toBe(expected);
     // Migrate in both directions: a restored value may have a different encoding than one built by commands.
-    await ours.reply("DEL", "k");
+    await ours.must("DEL", "k");
     await redis.ok("MIGRATE", "127.0.0.1", ports[1], "k", 0, 5000);
     expect(await digests(ours, "k"), `${name}, migrated from redis-server`).toBe(expected);
     await ours.ok("MIGRATE", "127.0.0.1", ports[0], "k", 0, 5000);
@@ -105,25 +105,34 @@ test("every value has the same digest as in redis-server, also after MIGRATE", a
 test("equal values have equal digests regardless of their encoding", async () => {
   for (const client of [redis, ours]) {
     await client.ok("FLUSHALL");
-    await client.reply("SADD", "s1", 1, 2, 3);
-    await client.reply("SADD", "s2", "x", 1, 2, 3);
-    await client.reply("SREM", "s2", "x");
-    await client.reply("HSET", "h1", "f", "v");
-    await client.reply("HSET", "h2", "f", "x".repeat(100));
-    await client.reply("HSET", "h2", "f", "v");
-    await client.reply("ZADD", "z1", 1, "m", 2, "n");
-    await client.reply("ZADD", "z2", 2, "n", 1, "m", 3, "x".repeat(100));
-    await client.reply("ZREM", "z2", "x".repeat(100));
-    await client.reply("SET", "i", 12_345);
-    await client.reply("APPEND", "t", "12345");
-    await client.reply("SET", "e1", "v");
-    await client.reply("SET", "e2", "v", "PX", 1_000_000);
+    await client.must("SADD", "s1", 1, 2, 3);
+    await client.must("SADD", "s2", "x", 1, 2, 3);
+    await client.must("SREM", "s2", "x");
+    await client.must("HSET", "h1", "f", "v");
+    await client.must("HSET", "h2", "f", "x".repeat(100));
+    await client.must("HSET", "h2", "f", "v");
+    await client.must("ZADD", "z1", 1, "m", 2, "n");
+    await client.must("ZADD", "z2", 2, "n", 1, "m", 3, "x".repeat(100));
+    await client.must("ZREM", "z2", "x".repeat(100));
+    await client.must("SET", "i", 12_345);
+    await client.must("APPEND", "t", "12345");
+    await client.must("SET", "e1", "v");
+    await client.must("SET", "e2", "v", "PX", 1_000_000);
   }
   const pairs = ["s1", "s2", "h1", "h2", "z1", "z2", "i", "t", "e1", "e2"] as const;
   const theirs = await digests(redis, ...pairs);
   expect(await digests(ours, ...pairs)).toBe(theirs);
   const each = JSON.parse(theirs) as readonly string[];
   for (const at of [0, 2, 4, 6]) expect(each[at + 1], pairs[at]!).toBe(each[at]!);
+  // The four values differ from each other and from a missing key.
+  expect(new Set([...each.slice(0, 8), "0".repeat(40)]).size).toBe(5);
+  for (const [a, b] of [
+    ["s1", "s2"],
+    ["h1", "h2"],
+    ["z1", "z2"],
+  ] as const)
+    // prettier-ignore
+    expect(await ours.must("OBJECT", "ENCODING", a)).not.toBe(await ours.must("OBJECT", "ENCODING", b));
 });
 
 test("DEBUG DIGEST-VALUE handles multiple keys, missing keys, expired keys and no keys", async () => {

@@ -25,15 +25,15 @@ function populatedKeyspace(): Keyspace {
   for (const state of [abi.STATE_HASH_MAX_ENTRIES, abi.STATE_ZSET_MAX_ENTRIES]) memory.setU32(state, 8);
   for (const state of [abi.STATE_HASH_MAX_VALUE, abi.STATE_ZSET_MAX_VALUE]) memory.setU32(state, 64);
   memory.setU32(abi.STATE_SET_MAX_INTSET, 512);
-  space.run("set", "string", "text");
-  space.run("rpush", "list", "listed", "b", "c");
-  space.run("rpush", "long list", ...Array.from({ length: 900 }, (_, i) => `element ${i}`));
-  space.run("sadd", "integers", "1000", "2000", "3000");
-  space.run("sadd", "set", "member", "b");
-  space.run("hset", "hash", "field", "b");
-  space.run("hset", "big hash", "field", "x".repeat(100));
-  space.run("zadd", "zset", "1", "marked", "2", "b");
-  space.run("zadd", "big zset", ...Array.from({ length: 100 }, (_, i) => [String(i), `scored${i}`]).flat());
+  space.must("set", "string", "text");
+  space.must("rpush", "list", "listed", "b", "c");
+  space.must("rpush", "long list", ...Array.from({ length: 900 }, (_, i) => `element ${i}`));
+  space.must("sadd", "integers", "1000", "2000", "3000");
+  space.must("sadd", "set", "member", "b");
+  space.must("hset", "hash", "field", "b");
+  space.must("hset", "big hash", "field", "x".repeat(100));
+  space.must("zadd", "zset", "1", "marked", "2", "b");
+  space.must("zadd", "big zset", ...Array.from({ length: 100 }, (_, i) => [String(i), `scored${i}`]).flat());
   return space;
 }
 
@@ -51,8 +51,8 @@ function addressOf(space: Keyspace, text: string | Uint8Array): number {
 
 test("valid values pass the checks", () => {
   const space = populatedKeyspace();
-  for (const key of space.names()) space.run("exists", key);
-  for (let i = 0; i < 5000; i++) space.run("exists", "list");
+  for (const key of space.names()) space.must("exists", key);
+  for (let i = 0; i < 5000; i++) space.must("exists", "list");
 });
 
 function slice({ memory }: Keyspace, bytes: Uint8Array): Slice {
@@ -70,10 +70,10 @@ test.each([
     const rdb = new Rdb(space.memory);
     const bytes = payload(form, 10, (crc, all) => rdb.crc64(crc, all));
     readAll(rdb.beginRestore(slice(space, bytesOf("loaded")), slice(space, bytes), 0)).store(0);
-    space.run("exists", "loaded");
+    expect(space.run("exists", "loaded")).toBe(":1\r\n");
     const other = populatedKeyspace();
-    other.run("restore", "loaded", "0", bytes);
-    other.run("exists", "loaded");
+    other.must("restore", "loaded", "0", bytes);
+    expect(other.run("exists", "loaded")).toBe(":1\r\n");
   }
 });
 
@@ -82,7 +82,7 @@ test("a hash that a handler wrote under a higher hash-max-listpack-value passes 
   space.memory.setU32(abi.STATE_HASH_MAX_VALUE, 200);
   space.keys.values.setField(bytesOf("hash"), slice(space, bytesOf("field")), bytesOf("x".repeat(150)));
   space.memory.setU32(abi.STATE_HASH_MAX_VALUE, 64);
-  space.run("exists", "hash");
+  space.must("exists", "hash");
 });
 
 test("a write into a request or a payload is detected", () => {
