@@ -1,4 +1,5 @@
-// The test runner: installs the Redis tools that the tests need, runs the test groups and prints a summary.
+// The test runner: installs the Redis tools that the tests need, runs the test groups, and prints
+// progress, failures and a summary.
 //
 //   bun run test                   all groups except `long`
 //   bun run test unit sim          the named groups
@@ -20,6 +21,15 @@ import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { precompileMain } from "./support/precompile.ts";
+import { Progress } from "./support/runner/progress.ts";
+import {
+  type Counts,
+  formatCounts,
+  readCounts,
+  readFailures,
+  readSkippedFiles,
+} from "./support/runner/report.ts";
+import { explainSkipped } from "./support/runner/skipped.ts";
 import { sourcesBelow } from "./support/sources.ts";
 import { DEFAULT_RUN_TIMEOUT_MS, LONG_RUN_TIMEOUT_MS } from "./support/timeouts.ts";
 import { provideTools } from "./support/tools.ts";
@@ -77,22 +87,16 @@ const FAST_FILE_MS = 3000;
 /** Matches the source of a test that starts redis-server or runs redis-cli. */
 const NEEDS_REDIS = /\b(startRedis|startPeer|startSubject|redisCli)\b|"redis-/;
 
-/** Matches the line with which `bun test` introduces the results of a file. */
-const FILE_HEADING = /^test\/\S+:$/;
-/** Maximum number of characters shown of a failure message. */
-const FAILURE_LENGTH = 2000;
-
-interface Counts {
-  readonly passed: number;
-  readonly failed: number;
-  readonly skipped: number;
-}
+/** Interval between two progress lines. */
+const PROGRESS_MS = 30_000;
 
 interface Outcome extends Counts {
   readonly group: string;
   readonly seconds: number;
   /** Name and message of each failed test. They are printed again at the end of the run. */
   readonly failures: readonly string[];
+  /** The file of each skipped test. */
+  readonly skippedFiles: readonly string[];
 }
 
 function readTimings(path: string): Record<string, number> {
@@ -125,18 +129,16 @@ function fastFiles(): string[] {
     .map((file) => `./${file}`);
 }
 
-let printedHeading = "";
+const running = new Set<Progress>();
 
-/** Prints a group's output, and repeats the current file's heading after output from the other lane. */
-async function relay(group: string, output: ReadableStream<Uint8Array>): Promise<void> {
-  let heading = `== ${group}`;
-  for await (const text of createInterface({ input: Readable.from(output) })) {
-    if (FILE_HEADING.test(text)) heading = text;
-    else if (text !== "") {
-      if (heading !== printedHeading) console.log(`\n${heading}`);
-      printedHeading = heading;
-      console.log(text);
-    }
+function printProgress(): void {
+  console.log(`${(performance.now() / 1000).toFixed(0).padStart(5)} s  ${[...running].join("; ")}`);
+}
+
+async function follow(progress: Progress, output: ReadableStream<Uint8Array>): Promise<void> {
+  for await (const line of createInterface({ input: Readable.from(output) })) {
+    const failure = progress.take(line);
+    if (failure !== undefined) console.log(failure);
   }
 }
 
@@ -166,16 +168,27 @@ async function runGroup(group: Group, lane: number): Promise<Outcome> {
     ...process.env,
   };
   const child = Bun.spawn(command, { cwd: ROOT, env, stdio: ["ignore", "inherit", "pipe"] });
-  const relayed = relay(name, child.stderr);
+  const progress = new Progress(name);
+  running.add(progress);
+  const followed = follow(progress, child.stderr);
   const code = await child.exited;
-  await Promise.race([relayed, Bun.sleep(1000)]); // a leaked process may keep the pipe open
+  await Promise.race([followed, Bun.sleep(1000)]); // a leaked process may keep the pipe open
+  running.delete(progress);
+  if (code !== 0) console.log(progress.details.join("\n"));
   const text = existsSync(report) ? readFileSync(report, "utf8") : "";
   const counts = readCounts(text);
   const seconds = (performance.now() - startedAtMs) / 1000;
   // A crash or a file that fails to load may be missing from the report, so a nonzero exit code counts as a
   // failure.
   const failed = code !== 0 && counts.failed === 0 ? 1 : counts.failed;
-  return { group: name, ...counts, failed, seconds, failures: readFailures(text) };
+  return {
+    group: name,
+    ...counts,
+    failed,
+    seconds,
+    failures: readFailures(text),
+    skippedFiles: readSkippedFiles(text),
+  };
 }
 
 async function runLane(groups: readonly Group[], lane: number): Promise<Outcome[]> {
@@ -191,39 +204,6 @@ async function runGroups(): Promise<Outcome[]> {
     names.length === 0 ? group !== FAST : names.includes(group.name);
   const lanes = LANES.map((groups, lane) => (lane === 0 ? [FAST, ...groups] : groups).filter(isChosen));
   return (await Promise.all(lanes.map(runLane))).flat();
-}
-
-function readCounts(report: string): Counts {
-  const head = /<testsuites [^>]*>/.exec(report)?.[0];
-  const count = (name: string): number =>
-    Number(new RegExp(`\\b${name}="(\\d+)"`).exec(head ?? "")?.[1] ?? 0);
-  const [failed, skipped] = [count("failures"), count("skipped")];
-  return { passed: count("tests") - failed - skipped, failed, skipped };
-}
-
-function readFailures(report: string): string[] {
-  const failed =
-    /<testcase name="([^"]*)" classname="([^"]*)"[^>]* file="([^"]*)"[^>]*>\s*<failure[^>]*>([^<]*)/g;
-  return Array.from(report.matchAll(failed), ([, name = "", group = "", file = "", message = ""]) => {
-    const title = [file, group, name].filter((part) => part !== "").join(" > ");
-    return unescapeXml(`failed: ${title}\n${message.slice(0, FAILURE_LENGTH)}`);
-  });
-}
-
-function unescapeXml(text: string): string {
-  const entities: Readonly<Record<string, string>> = {
-    lt: "<",
-    gt: ">",
-    quot: '"',
-    apos: "'",
-    amp: "&",
-    "#10": "\n",
-  };
-  return text.replace(/&([a-z]+|#10);/g, (whole, name: string) => entities[name] ?? whole);
-}
-
-function formatCounts({ passed, failed, skipped }: Counts): string {
-  return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`;
 }
 
 const args = process.argv.slice(2).filter((arg) => arg !== "--");
@@ -247,9 +227,14 @@ const scratch = mkdtempSync(join(tmpdir(), "slotmesh-run-"));
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
 chmodSync(scratch, 0o755); // some tests start the precompiled program as another user
 const main = await precompileMain(scratch);
+setInterval(printProgress, PROGRESS_MS);
 const outcomes = await runGroups();
 if (extra.includes("--update-timings")) saveTimings(outcomes.map(({ group }) => group));
 
+const skippedFiles = outcomes.flatMap((outcome) => outcome.skippedFiles);
+// The report also lists the tests that a name filter leaves out.
+const isFiltered = extra.some((arg) => /^(-t|--test-name-pattern)/.test(arg));
+if (skippedFiles.length > 0 && !isFiltered) console.log(`\n${await explainSkipped(skippedFiles)}`);
 for (const { failures } of outcomes) for (const failure of failures) console.log(`\n${failure}`);
 console.log();
 for (const outcome of outcomes)

@@ -7,6 +7,8 @@ import { type Flags, REDIS_FLAGS, ROOT, type Server, start, type StartOptions } 
 
 export const PEERS = ["redis", "valkey"] as const;
 export type PeerName = (typeof PEERS)[number];
+/** `.ci/run` installs the same versions. */
+export const PEER_VERSIONS = { redis: "8.8.0", valkey: "9.1.0" } as const;
 
 /** Contains one installation prefix per peer, named like the peer. */
 const DIRECTORY = process.env["SLOTMESH_PEERS"] ?? join(ROOT, ".peers");

@@ -1,0 +1,51 @@
+// Tests how the test runner and `.ci/run` report results. The input is the output of a real `bun test` command.
+import { expect, test } from "bun:test";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileScope } from "../../support/cleanup.ts";
+import { run } from "../../support/process.ts";
+import { Progress } from "../../support/runner/progress.ts";
+import { readCounts, readFailures, readSkippedFiles } from "../../support/runner/report.ts";
+import { ROOT } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+
+const SAMPLE = `import { expect, test } from "bun:test";
+test("passes", () => {});
+test.skip("is skipped", () => {});
+test("fails", () => expect(1).toBe(2));
+`;
+
+test("failures and skipped files are reported, and passed tests are only counted", async () => {
+  const cwd = tempDir(scope);
+  mkdirSync(join(cwd, "test"));
+  writeFileSync(join(cwd, "test/sample.test.ts"), SAMPLE);
+  const command = [process.execPath, "test", "--reporter=junit", "--reporter-outfile=report.xml"];
+  const { output } = await run(command, { cwd });
+
+  const progress = new Progress("sample");
+  const printed = output.split("\n").flatMap((line) => progress.take(line) ?? []);
+  expect(printed).toEqual([expect.stringContaining("test/sample.test.ts: (fail) fails")]);
+  expect(String(progress)).toBe("sample: 1 passed, 1 failed");
+  expect(progress.details).toContain("Expected: 2");
+  expect(progress.details.join()).not.toContain("(pass)");
+
+  const report = readFileSync(join(cwd, "report.xml"), "utf8");
+  expect(readCounts(report)).toEqual({ passed: 1, failed: 1, skipped: 1 });
+  expect(readFailures(report)).toEqual([expect.stringContaining("failed: test/sample.test.ts > fails")]);
+  expect(readSkippedFiles(report)).toEqual(["test/sample.test.ts"]);
+});
+
+test(".ci/run fails if micromamba cannot install a peer", async () => {
+  const dir = tempDir(scope);
+  const fake = (program: string, code: number) =>
+    writeFileSync(join(dir, program), `#!/bin/sh\nexit ${code}\n`, { mode: 0o755 });
+  for (const program of ["apt-get", "sudo", "npx"]) fake(program, 0);
+  fake("micromamba", 1);
+  const env = { PATH: `${dir}:${process.env["PATH"]}`, SLOTMESH_PEERS: dir };
+  const { code, output } = await run(["bash", `${ROOT}.ci/run`], { env });
+  expect(output).toMatch(/micromamba could not install redis [\d.]+\n/);
+  expect(output).toContain("0 passed, 1 failed");
+  expect(code).toBe(1);
+});
