@@ -27,14 +27,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # Weekly and manual runs add the long run, in parts that each fit the time limit of a hosted job: one
-        # per group, and four shards of test/long.
+        # Weekly and manual runs add the long run, in shards, because a hosted job ends after six hours.
         part: >-
           ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
-          && '["default", "unit", "sim", "conformance", "e2e", "compatibility", "1/4", "2/4", "3/4", "4/4"]'
-          || '["default"]') }}
-    env:
-      PART: ${{ matrix.part }}
+          && '["default", "1/6", "2/6", "3/6", "4/6", "5/6", "6/6"]' || '["default"]') }}
     steps:
       - uses: actions/checkout@v6
         with:
@@ -43,23 +39,12 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      # The long run depends on this step too: it installs the tools and the peers, and builds the engine.
-      - run: .ci/run
-      - name: Long run of one group
-        if: matrix.part != 'default' && !contains(matrix.part, '/')
+      - if: matrix.part == 'default'
+        run: .ci/run
+      - if: matrix.part != 'default'
         env:
-          SLOTMESH_LONG: 1
-          SLOTMESH_STREAMS: 200000
-          SLOTMESH_KEYS: 100000
-          SLOTMESH_USUAL_SEED: ${{ github.run_number }}
-        run: npx -y bun@1.4.5 run test "$PART" --timeout=600000
-      - name: One shard of test/long
-        if: contains(matrix.part, '/')
-        env:
-          SLOTMESH_LONG: 1
-        run: >-
-          npx -y bun@1.4.5 test ./test/long/ --shard="$PART" --timeout=600000
-          --preload=./test/support/debug-engine.ts --preload=./test/support/embedded-ports.ts
+          SHARD: ${{ matrix.part }}
+        run: .ci/run install && npx -y bun@1.4.5 run test long --shard="$SHARD"
 
   pack:
     runs-on: ubuntu-24.04
