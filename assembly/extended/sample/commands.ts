@@ -1,22 +1,24 @@
-// The command of the sample kind. No row of the command table names it, so clients cannot call it.
+// The commands of a log: one write and one read.
 import {
   EVENT_MODIFIED,
   REFUSED_NOT_FLOAT,
+  REFUSED_NOT_INTEGER,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_WRONG_TYPE,
   STATE_DB,
 } from "../../abi";
 import { parseDouble, parsedDouble } from "../../base/double";
+import { parse, parsed } from "../../base/integers";
 import { placeIn } from "../../keyspace/access";
 import { Events } from "../../keyspace/events";
-import { lookupWrite } from "../../keyspace/expiry";
+import { lookupRead, lookupWrite } from "../../keyspace/expiry";
 import { dispose } from "../../keyspace/lazyfree";
 import { recordOf } from "../../kinds/extended";
 import { Args } from "../../wire/args";
-import { MAX_LINE_BYTES, Reply, replyInteger } from "../../wire/reply";
-import { LOG, Log } from "./value";
+import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger, replyNull } from "../../wire/reply";
+import { LINE_HEAD, LOG, Log } from "./value";
 
-/** LOG.APPEND key weight line: replies with the number of lines. */
+/** LOG.APPEND key weight line: replies with the number of lines. Returns the number of changes. */
 export function logAppend(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (!parseDouble(Args.ptr(2), Args.length(2))) return REFUSED_NOT_FLOAT;
@@ -36,4 +38,18 @@ export function logAppend(): i32 {
   Events.changed(EVENT_MODIFIED, Args.ptr(1), Args.length(1));
   replyInteger(log.count);
   return 1;
+}
+
+/** LOG.LINE key index: replies with the line, or with null if there is none. */
+export function logLine(): i32 {
+  if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
+  const index = <u64>parsed;
+  const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
+  if (entry != 0 && !LOG.isKindOf(entry)) return REFUSED_WRONG_TYPE;
+  const line = entry != 0 && index < recordOf<Log>(entry).count ? recordOf<Log>(entry).line(<u32>index) : 0;
+  const length = line == 0 ? 0 : load<u32>(line);
+  if (!Reply.reserve(length + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
+  if (line == 0) replyNull();
+  else replyBulk(line + LINE_HEAD, length);
+  return 0;
 }

@@ -1,5 +1,4 @@
-// A sample kind of the extended type (kinds/extended.ts): a log of byte strings, with a total weight. It is
-// the example for a new data type and the subject of tests. Only the debug engine contains it.
+// A kind of the extended type (kinds/extended.ts): a log of byte strings, with a total weight.
 //
 //   directory  | line u32 | line u32 | … |        one heap block
 //   line       | length u32 | bytes |             one heap block each
@@ -13,7 +12,7 @@ import { DefragBudget, RELOCATED, relocateBlock } from "../../kinds/relocation";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
 import { Field } from "../../rdb/module/field";
 
-const LINE_HEAD: u32 = 4;
+export const LINE_HEAD: u32 = 4;
 
 @unmanaged
 export class Log {

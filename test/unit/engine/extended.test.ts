@@ -15,6 +15,7 @@ import { payload, text } from "../../support/rdb/rdbforms.ts";
 import { type Argument, plain } from "../../support/resp.ts";
 
 const LOG_APPEND = "logAppend" as EngineName;
+const LOG_LINE = "logLine" as EngineName;
 const unsupported = (name: string) => `slotmesh does not support a module's value (type ${name})`;
 
 const call = (engine: InProcess, ...args: Argument[]) => plain(engine.run(...args).reply.value);
@@ -51,6 +52,17 @@ test("a command creates and changes a value, which is saved as a module's value"
   expect(dumpOf(space)).toEqual(payload(logForm(3.5, ["first", ""])));
   space.put("string", "text");
   expect(space.run(LOG_APPEND, "string", "1", "line")).toBe(abi.REFUSED_WRONG_TYPE);
+});
+
+test("a read command replies with a line, with null, or with a refusal", () => {
+  const space = new Keyspace(1);
+  space.must(LOG_APPEND, "k", "1", "first");
+  space.put("string", "text");
+  expect(space.run(LOG_LINE, "k", "0")).toBe("$5\r\nfirst\r\n");
+  for (const index of ["1", "-1", "4294967296"]) expect(space.run(LOG_LINE, "k", index)).toBe("$-1\r\n");
+  expect(space.run(LOG_LINE, "missing", "0")).toBe("$-1\r\n");
+  expect(space.run(LOG_LINE, "k", "x")).toBe(abi.REFUSED_NOT_INTEGER);
+  expect(space.run(LOG_LINE, "string", "0")).toBe(abi.REFUSED_WRONG_TYPE);
 });
 
 test("a command that runs out of memory creates no key", () => {
