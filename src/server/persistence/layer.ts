@@ -72,6 +72,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     snapshotFile,
     status,
   });
+  links.declare(aof.rewriter, "rdbSaves");
   const persistence = new NodePersistence({
     aof,
     changes,
@@ -98,6 +99,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     transactions,
   });
 
+  links.connect(aof.rewriter, "rdbSaves", persistence);
   links.connect(logs, "aof", aof);
   links.connect(blocking, "snapshots", snapshots);
   links.connect(admission, "snapshots", snapshots);

@@ -66,10 +66,9 @@ export class NodePersistence implements Persistence {
   currentHistory!: () => RdbOrigin["replication"];
 
   constructor(private readonly parts: PersistenceParts) {
-    const { aof, dataDirectory } = parts;
+    const { dataDirectory } = parts;
     this.#fileLock = new DataFileLock(dataDirectory, "dbfilename");
     this.#name = new DataFileName(parts, "dbfilename", (name) => exists(absolute(name, this.directory)));
-    aof.rewriter.rdbSaves = this;
     dataDirectory.changed.on(() => {
       // Another node may use the old file now.
       if (this.#running === undefined && this.#fullSyncSave === undefined) this.#fileLock.release();

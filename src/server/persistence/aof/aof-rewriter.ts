@@ -28,11 +28,8 @@ interface Rewrite {
 }
 
 export class AofRewriter {
-  /** NodePersistence registers itself here. */
-  rdbSaves: { readonly isSaving: boolean; readonly filesStarted: number } = {
-    isSaving: false,
-    filesStarted: 0,
-  };
+  /** Upward link to NodePersistence. */
+  rdbSaves!: { readonly isSaving: boolean; readonly filesStarted: number };
   lastSucceeded = true;
   /** -1 before the first rewrite. */
   lastSeconds = -1;
