@@ -29,7 +29,6 @@ import {
   readFailures,
   readSkippedFiles,
 } from "./support/runner/report.ts";
-import { explainSkipped } from "./support/runner/skipped.ts";
 import { sourcesBelow } from "./support/sources.ts";
 import { DEFAULT_RUN_TIMEOUT_MS, LONG_RUN_TIMEOUT_MS } from "./support/timeouts.ts";
 import { provideTools } from "./support/tools.ts";
@@ -136,10 +135,8 @@ function printProgress(): void {
 }
 
 async function follow(progress: Progress, output: ReadableStream<Uint8Array>): Promise<void> {
-  for await (const line of createInterface({ input: Readable.from(output) })) {
-    const failure = progress.take(line);
-    if (failure !== undefined) console.log(failure);
-  }
+  for await (const line of createInterface({ input: Readable.from(output) }))
+    for (const shown of progress.take(line)) console.log(shown);
 }
 
 async function runGroup(group: Group, lane: number): Promise<Outcome> {
@@ -174,7 +171,7 @@ async function runGroup(group: Group, lane: number): Promise<Outcome> {
   const code = await child.exited;
   await Promise.race([followed, Bun.sleep(1000)]); // a leaked process may keep the pipe open
   running.delete(progress);
-  if (code !== 0) console.log(progress.details.join("\n"));
+  if (code !== 0) console.log(progress.takeDetails().join("\n"));
   const text = existsSync(report) ? readFileSync(report, "utf8") : "";
   const counts = readCounts(text);
   const seconds = (performance.now() - startedAtMs) / 1000;
@@ -234,7 +231,11 @@ if (extra.includes("--update-timings")) saveTimings(outcomes.map(({ group }) => 
 const skippedFiles = outcomes.flatMap((outcome) => outcome.skippedFiles);
 // The report also lists the tests that a name filter leaves out.
 const isFiltered = extra.some((arg) => /^(-t|--test-name-pattern)/.test(arg));
-if (skippedFiles.length > 0 && !isFiltered) console.log(`\n${await explainSkipped(skippedFiles)}`);
+if (skippedFiles.length > 0 && !isFiltered) {
+  // Loading this module probes the machine, which takes about a second.
+  const { explainSkipped } = await import("./support/runner/skipped.ts");
+  console.log(`\n${await explainSkipped(skippedFiles)}`);
+}
 for (const { failures } of outcomes) for (const failure of failures) console.log(`\n${failure}`);
 console.log();
 for (const outcome of outcomes)

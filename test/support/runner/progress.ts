@@ -2,29 +2,38 @@
 
 /** Matches the line with which `bun test` introduces the results of a file. */
 const FILE_HEADING = /^test\/\S+:$/;
+/** On GitHub Actions, `bun test` puts these markers around each file. */
+const GROUP_MARKER = /^::(end)?group::/;
 
 export class Progress {
-  /** The output apart from passed and skipped tests: errors, stack traces and what the tests print. */
-  readonly details: string[] = [];
   #passed = 0;
   #failed = 0;
+  /** The output apart from passed and skipped tests: errors, stack traces and what the tests print. */
+  #details: string[] = [];
   #heading = "";
   #headingOfDetails = "";
 
   constructor(private readonly group: string) {}
 
-  /** Takes a line of output. Returns a line to print at once if a test failed. */
-  take(line: string): string | undefined {
+  /** Takes a line of output. Returns the lines to print, which are none until a test fails. */
+  take(text: string): string[] {
+    const line = text.replace(GROUP_MARKER, "");
     if (FILE_HEADING.test(line)) this.#heading = line;
     else if (line.startsWith("(pass) ")) this.#passed++;
     else if (line !== "" && !line.startsWith("(skip) ")) {
-      if (this.#heading !== this.#headingOfDetails) this.details.push("", this.#heading);
+      if (this.#heading !== this.#headingOfDetails) this.#details.push("", this.#heading);
       this.#headingOfDetails = this.#heading;
-      this.details.push(line);
+      this.#details.push(line);
     }
-    if (!line.startsWith("(fail) ")) return undefined;
+    if (!line.startsWith("(fail) ")) return [];
     this.#failed++;
-    return `${this.#heading} ${line}`;
+    return this.takeDetails();
+  }
+
+  /** Returns the details that have not been returned yet. */
+  takeDetails(): string[] {
+    this.#headingOfDetails = "";
+    return this.#details.splice(0);
   }
 
   toString(): string {

@@ -17,25 +17,29 @@ test.skip("is skipped", () => {});
 test("fails", () => expect(1).toBe(2));
 `;
 
-test("failures and skipped files are reported, and passed tests are only counted", async () => {
-  const cwd = tempDir(scope);
-  mkdirSync(join(cwd, "test"));
-  writeFileSync(join(cwd, "test/sample.test.ts"), SAMPLE);
-  const command = [process.execPath, "test", "--reporter=junit", "--reporter-outfile=report.xml"];
-  const { output } = await run(command, { cwd });
+test.each(["false", "true"])(
+  "only failures are printed, and skips are found, with GITHUB_ACTIONS=%s",
+  async (isHosted) => {
+    const cwd = tempDir(scope);
+    mkdirSync(join(cwd, "test"));
+    writeFileSync(join(cwd, "test/sample.test.ts"), SAMPLE);
+    const command = [process.execPath, "test", "--reporter=junit", "--reporter-outfile=report.xml"];
+    const { output } = await run(command, { cwd, env: { GITHUB_ACTIONS: isHosted } });
 
-  const progress = new Progress("sample");
-  const printed = output.split("\n").flatMap((line) => progress.take(line) ?? []);
-  expect(printed).toEqual([expect.stringContaining("test/sample.test.ts: (fail) fails")]);
-  expect(String(progress)).toBe("sample: 1 passed, 1 failed");
-  expect(progress.details).toContain("Expected: 2");
-  expect(progress.details.join()).not.toContain("(pass)");
+    const progress = new Progress("sample");
+    const printed = output.split("\n").flatMap((line) => progress.take(line));
+    expect(printed).toContain("test/sample.test.ts:");
+    expect(printed).toContain("Expected: 2");
+    expect(printed.at(-1)).toStartWith("(fail) fails");
+    expect(printed.join()).not.toContain("(pass)");
+    expect(String(progress)).toBe("sample: 1 passed, 1 failed");
 
-  const report = readFileSync(join(cwd, "report.xml"), "utf8");
-  expect(readCounts(report)).toEqual({ passed: 1, failed: 1, skipped: 1 });
-  expect(readFailures(report)).toEqual([expect.stringContaining("failed: test/sample.test.ts > fails")]);
-  expect(readSkippedFiles(report)).toEqual(["test/sample.test.ts"]);
-});
+    const report = readFileSync(join(cwd, "report.xml"), "utf8");
+    expect(readCounts(report)).toEqual({ passed: 1, failed: 1, skipped: 1 });
+    expect(readFailures(report)).toEqual([expect.stringContaining("failed: test/sample.test.ts > fails")]);
+    expect(readSkippedFiles(report)).toEqual(["test/sample.test.ts"]);
+  },
+);
 
 test(".ci/run fails if micromamba cannot install a peer", async () => {
   const dir = tempDir(scope);
