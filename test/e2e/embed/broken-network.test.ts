@@ -27,7 +27,7 @@ test("a partitioned master is failed over, and becomes a replica after heal()", 
   const cluster = await started();
   const master = cluster.ownerOf("key");
   const replica = cluster.replicaOf("key")!;
-  await must(master, "SET", "key", "before");
+  await eventually(() => must(master, "SET", "key", "before")); // a stall can take the cluster down briefly
   cluster.partition([master]);
   await eventually(
     async () => (await stateOf(master)) === "fail",
