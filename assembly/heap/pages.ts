@@ -11,7 +11,7 @@
 //                 (reserve.ts); the last 8 bytes and `fixed` are used only during compaction (slide.ts)
 //   free run      `free` = length in pages, stored in the first and last page's records;
 //                 `prev` and `next` link runs of similar length
-//   inside a run  only `touched` is valid
+//   inside a run  only `kind` (INSIDE) and `touched` are valid
 //
 // `touched` is set when a page is allocated, because the OS then backs the page with physical memory. A free
 // page that is touched is called idle. `takeIdle` finds idle pages so that the TypeScript host can return

@@ -161,12 +161,12 @@ function wrapCall(before: (...args: number[]) => void, call: Call, after: (...ar
  * in the engine's memory.
  */
 export function failedAssertion(bytes: Uint8Array, message: number, file: number, line: number): Error {
-  return new Error(`engine assertion: ${textAt(bytes, message)} (${textAt(bytes, file)}:${line})`);
+  const text = (ptr: number): string => (ptr === 0 ? "assertion failed" : textAt(bytes, ptr));
+  return new Error(`engine assertion: ${text(message)} (${text(file)}:${line})`);
 }
 
 /** Decodes an AssemblyScript string: UTF-16, preceded by its length in bytes. */
 export function textAt(bytes: Uint8Array, ptr: number): string {
-  if (ptr === 0) return "assertion failed";
   const view = new DataView(bytes.buffer);
   return new TextDecoder("utf-16le").decode(bytes.subarray(ptr, ptr + view.getUint32(ptr - 4, true)));
 }
