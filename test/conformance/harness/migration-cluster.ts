@@ -151,6 +151,17 @@ export class MigrationCluster {
     await this.#untilSame("roles, epochs and slots", (link) => viewOf(link, { slots: true }));
   }
 
+  /** Waits until `to` has received what `from` has sent on its outbound bus link, which also carries PUBLISH. */
+  async untilDelivered(from: NodeName, to: NodeName): Promise<void> {
+    const subscriber = await this.servers.get(to)!.connect();
+    await subscriber.must("SUBSCRIBE", "delivery");
+    await eventually(async () => {
+      await this.link(from).must("PUBLISH", "delivery", "arrived");
+      return subscriber.received.includes("arrived");
+    });
+    subscriber.close();
+  }
+
   /** Waits until each replica has reached its master's replication offset. */
   async untilCaughtUp(): Promise<void> {
     for (const [replica, master] of [

@@ -70,8 +70,10 @@ scenario(
     await runner.play(`
   b: asking | set {b}1 x | asking | get {b}1
   a: cluster setslot 3300 node $B | cluster nodes | get {b}1
-  b: get {b}1 | asking | get {b}1 | cluster nodes
-  b: cluster setslot 3300 node $B | cluster nodes | get {b}1`);
+  b: get {b}1 | asking | get {b}1 | cluster nodes`);
+    // Once redis-server 7.0 has seen that `a` no longer claims the slot, an older heartbeat takes it from `b`.
+    await cluster.untilDelivered("a", "b");
+    await runner.play("b: cluster setslot 3300 node $B | cluster nodes | get {b}1");
     await cluster.untilAgreed();
     await runner.play(`
   a: cluster nodes | cluster info
