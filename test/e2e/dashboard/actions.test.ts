@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { startCluster } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
+import { Client } from "../../support/client.ts";
 import { info } from "../../support/cluster.ts";
 import { DashboardClient, spawnDashboard } from "../../support/dashboard-client.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -110,7 +111,12 @@ test("a migration in progress and a paused node are reported", async () => {
 });
 
 test("a partitioned master is replaced, although the dashboard still reaches it", async () => {
-  await using cluster = await startCluster({ config: { "cluster-node-timeout": 2000 }, tls: true });
+  // On a busy machine, the TLS handshakes of the start can take longer than a short node timeout.
+  await using cluster = await startCluster({ config, tls: true });
+  for (const { port } of cluster.nodes) {
+    const client = await Client.open(port, { tls: cluster.tls });
+    await client.ok("CONFIG", "SET", "cluster-node-timeout", 2000).finally(() => client.close());
+  }
   const page = await openPage(cluster);
   const [master, replica] = [cluster.ownerOf("key"), cluster.replicaOf("key")!];
   await page.call("fault", { kind: "partition", nodeIds: [master.id] });
