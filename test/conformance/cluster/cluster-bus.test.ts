@@ -151,8 +151,8 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
 
   // A slotmesh node replicates a Redis master, which is then killed. Two Redis masters and two slotmesh
   // masters can vote.
-  const dying = await cli(redisPorts[0]!, "cluster", "myid");
-  third!.must({ type: "replicate", node: dying });
+  const oldMasterId = await cli(redisPorts[0]!, "cluster", "myid");
+  third!.must({ type: "replicate", node: oldMasterId });
   await untilAgreed(redisPorts, ours, 6);
   await servers.get(redisPorts[0]!)!.stop("SIGKILL");
   await eventually(() => third!.machine.state.slots.owner(0)?.id === idOf(third));
@@ -163,8 +163,8 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
   // the failure late. On a busy machine, several elections may be needed, so the vote count may exceed 1.
   const votes = await Promise.all(left.map((port) => cli(port, "cluster", "info")));
   expect(votes.join()).toMatch(/auth-ack_sent:[1-9]/);
-  for (const port of left) await cli(port, "cluster", "forget", dying);
-  for (const node of ours) node.must({ type: "forget", node: dying });
+  for (const port of left) await cli(port, "cluster", "forget", oldMasterId);
+  for (const node of ours) node.must({ type: "forget", node: oldMasterId });
 
   // A Redis node replicates a slotmesh master, which is then stopped.
   const fresh = await startRedisNode();

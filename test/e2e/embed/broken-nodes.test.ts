@@ -99,10 +99,10 @@ test("a killed node keeps only its saved data, and a stopped node keeps all writ
   expect([node!.id, node!.slots]).toEqual([id, slots]);
   await eventually(isUp, "the cluster is up");
   expect(await ask(node!, "GET", "key")).toBe("saved");
-  await must(node!, "SET", "key", "told");
+  await must(node!, "SET", "key", "saved on shutdown");
   await node!.restart(); // a restart first shuts the node down cleanly, which saves the data
   await eventually(isUp, "the cluster is up");
-  expect(await ask(node!, "GET", "key")).toBe("told");
+  expect(await ask(node!, "GET", "key")).toBe("saved on shutdown");
 }, 60_000);
 
 test("a killed server with appendonly keeps every acknowledged write", async () => {
