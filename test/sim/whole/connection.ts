@@ -13,7 +13,7 @@ export const isError = (reply: Plain | undefined): reply is string =>
   typeof reply === "string" && /^-[A-Z]/.test(reply);
 
 /** @throws if the reply is an error or NO_REPLY, or contains one as the reply to EXEC can */
-export function checked(reply: Plain, request: readonly Argument[]): Plain {
+function checked(reply: Plain, request: readonly Argument[]): Plain {
   if (isError(reply)) failOnReply(reply, request);
   else if (Array.isArray(reply)) for (const item of reply) checked(item, request);
   return reply;

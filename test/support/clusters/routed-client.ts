@@ -1,7 +1,6 @@
 // A minimal cluster client for tests. It follows MOVED and ASK redirections and returns any other reply.
 import { Client } from "../client.ts";
 import { type Argument, plain, type Plain, type Reply } from "../resp.ts";
-import { checkReply } from "../unexpected.ts";
 
 /** Redirection limit. High enough for a cluster in which slots are moved one after another. */
 const MAX_REDIRECTS = 16;
@@ -34,13 +33,6 @@ export class RoutedClient {
   /** Like `reply`, but returns plain JavaScript values. */
   async ask(...args: Argument[]): Promise<Plain> {
     return plain((await this.reply(args)).value);
-  }
-
-  /** Like `ask`, but throws if the reply is an error or contains one. */
-  async must(...args: Argument[]): Promise<Plain> {
-    const { value } = await this.reply(args);
-    checkReply(value, args);
-    return plain(value);
   }
 
   /** Returns the connection to a node, opening it on first use. */

@@ -19,14 +19,11 @@ const KINDS = Object.keys(READS);
 function grow(space: Keyspace, random: Random, kind: string, key: string, count: number): void {
   const text = (): string => "x".repeat(random.below(60)) + String(random.below(1000));
   const parts = Array.from({ length: count }, text);
-  const run = (...args: readonly [EngineName, ...string[]]): void => {
-    if (typeof space.run(...args) === "number") throw new Error(args.slice(0, 3).join(" "));
-  };
-  if (kind === "string") run("set", key, parts.join("").slice(0, random.below(300)));
-  else if (kind === "list") run("rpush", key, ...parts);
-  else if (kind === "hash") run("hset", key, ...parts.flatMap((part) => [part, text()]));
-  else if (kind === "stream") for (const part of parts) run("xadd", key, "*", "field", part);
-  else run("zadd", key, ...parts.flatMap((part) => [String(random.below(5)), part]));
+  if (kind === "string") space.must("set", key, parts.join("").slice(0, random.below(300)));
+  else if (kind === "list") space.must("rpush", key, ...parts);
+  else if (kind === "hash") space.must("hset", key, ...parts.flatMap((part) => [part, text()]));
+  else if (kind === "stream") for (const part of parts) space.must("xadd", key, "*", "field", part);
+  else space.must("zadd", key, ...parts.flatMap((part) => [String(random.below(5)), part]));
 }
 
 /**

@@ -256,15 +256,20 @@ describe("memory-bytes", () => {
     const node = clusterNode("mem");
     const peer = new Peer(node);
     expect(metricsBySlot(node, ["memory-bytes"])).toEqual({});
-    const ask = (...words: readonly Argument[]): void => expect(peer.ask(...words)).not.toStartWith("-");
-    for (let i = 0; i < 2000; i++) ask("SET", `{key}${i}`, "x".repeat(i % 300));
-    ask("SADD", "{key}set", ...Array.from({ length: 3000 }, (_, i) => `member:${i + 1000}`));
-    ask("HSET", "{key}hash", ...Array.from({ length: 400 }, (_, i) => "x".repeat(i % 97) + i)); // All fields and values are distinct.
-    ask("RPUSH", "{key}list", ...Array.from({ length: 30 }, () => "x".repeat(1000)));
+    for (let i = 0; i < 2000; i++) peer.must("SET", `{key}${i}`, "x".repeat(i % 300));
+    peer.must("SADD", "{key}set", ...Array.from({ length: 3000 }, (_, i) => `member:${i + 1000}`));
+    peer.must("HSET", "{key}hash", ...Array.from({ length: 400 }, (_, i) => "x".repeat(i % 97) + i)); // All fields and values are distinct.
+    peer.must("RPUSH", "{key}list", ...Array.from({ length: 30 }, () => "x".repeat(1000)));
     const reported = bytesOf(node, KEY_SLOT);
     const used = node.memory.usedBytes;
     expect(reported).toBe(Math.trunc(reported));
-    ask("DEL", "{key}set", "{key}hash", "{key}list", ...Array.from({ length: 2000 }, (_, i) => `{key}${i}`));
+    peer.must(
+      "DEL",
+      "{key}set",
+      "{key}hash",
+      "{key}list",
+      ...Array.from({ length: 2000 }, (_, i) => `{key}${i}`),
+    );
     while (node.keys.reclaim.release(1000));
     expect(Math.abs(reported / (used - node.memory.usedBytes) - 1)).toBeLessThan(0.05); // Collection sizes are estimated from five elements.
     expect(bytesOf(node, KEY_SLOT)).toBe(0);
