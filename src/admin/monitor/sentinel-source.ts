@@ -22,8 +22,8 @@ interface SentinelReport extends Report {
 export const sentinelSource: Source<SentinelReport> = {
   async query(link, address) {
     if (!address.isSentinel) return { id: addressText(address), address, groups: [] };
-    const [id, masters] = await Promise.all([link.text("SENTINEL", "MYID"), listInstances(link, "MASTERS")]);
-    return { id, address, groups: await Promise.all(masters.map((master) => groupOf(link, master))) };
+    const [id, groups] = await Promise.all([link.text("SENTINEL", "MYID"), groupsOf(link)]);
+    return { id, address, groups: groups.some(spansFailover) ? await groupsOf(link) : groups };
   },
 
   merge(reports) {
@@ -53,6 +53,15 @@ export const sentinelSource: Source<SentinelReport> = {
     return { members: [...unique.values()], migrations: [], isServing: true };
   },
 };
+
+async function groupsOf(link: CommandLink): Promise<Group[]> {
+  const masters = await listInstances(link, "MASTERS");
+  return await Promise.all(masters.map((master) => groupOf(link, master)));
+}
+
+/** True if a failover ended between the two listings. The group then lacks the promoted replica. */
+const spansFailover = ({ master, replicas }: Group): boolean =>
+  replicas.some((replica) => idOf(replica) === idOf(master));
 
 async function groupOf(link: CommandLink, master: Instance): Promise<Group> {
   const name = String(master.get("name"));
