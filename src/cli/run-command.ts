@@ -27,6 +27,10 @@ const operate =
 
 const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = {
   cluster: async (args) => (await import("./cluster/supervisor.ts")).runCluster(args),
+  host: async (args) => (await import("./host/run.ts")).runHost(args),
+  create: async (args) => (await import("./create/run.ts")).runCreate(args),
+  doctor: async (args) => (await import("./doctor/run.ts")).runDoctor(args),
+  config: async (args) => (await import("./config/run.ts")).runConfig(args),
   proxy: async (args) => (await import("../proxy/run.ts")).runProxy(args.map(toUnicode)),
   rebalance: operate("rebalance"),
   "add-node": operate("add-node"),

@@ -185,6 +185,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
     "a replica that cannot apply its master's stream closes the link and requests a full sync",
 
   "cluster-enabled": "run in cluster mode",
+  "cluster-host-state": "set by `slotmesh host`, which shares its state with the other hosts through it",
   "cluster-solo": "let a node without peers or slots serve all keys, including cross-slot commands",
   "cluster-config-file": "file in which the node saves the cluster state",
   "cluster-node-timeout": "milliseconds that a node may be unreachable before it is considered failing",

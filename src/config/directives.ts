@@ -286,6 +286,7 @@ const replication = {
 
 const cluster = {
   "cluster-enabled": yes(START),
+  "cluster-host-state": emptyString({ hidden: "row" }),
   /** slotmesh only: a node that has never met another node and owns no slot serves every key. */
   "cluster-solo": yes(),
   "cluster-config-file": row(fileName(), "nodes.conf", START),

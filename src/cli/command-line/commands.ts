@@ -142,6 +142,33 @@ export const COMMANDS = {
     takesDirectives: true,
     exits: { 0: "shut down on request", 1: "failed to start, or all nodes have exited" },
   },
+  host: {
+    summary: "run this machine's nodes of a cluster on several machines; the same command on each machine",
+    synopsis: "[redis.conf] --dir path [--bind address] [--port 7000] [--peers a:7000,b:7000,c:7000]",
+    flags: {
+      dir: { value: "path", about: "directory for the files of all nodes of this host; required" },
+      port: { value: "port", about: "first of the nodes' consecutive ports (default: 7000)" },
+      peers: {
+        value: "list",
+        about: "each host's address and first port, separated by commas (default: this host alone)",
+      },
+      nodes: { value: "count", about: "number of nodes on this host (default: by cores and memory)" },
+      replicas: {
+        value: "count",
+        about: "number of replicas per master (default: 1, or 0 on a single host)",
+      },
+      memory: {
+        value: "size",
+        about: "memory for all nodes together, as in 48gb (default: the machine's, or the container's limit)",
+      },
+      "proxy-port": { value: "port", about: "also serve clients without cluster support on this port" },
+      "http-port": { value: "port", about: "serve the probes /ready and /live on this port" },
+      insecure: { about: "allow clients and nodes without authentication beyond loopback" },
+    },
+    takesDirectives: true,
+    commonDirectives: ["bind", "cluster-write-acks", "availability-zone", "cluster-announce-hostname"],
+    exits: { 0: "shut down on request", 1: "failed to start, or a node could not save its data at shutdown" },
+  },
   sentinel: {
     summary: "run a sentinel, which monitors masters and performs automatic failover",
     synopsis: "sentinel.conf [--port 26379] [--directive value ...]",
@@ -182,6 +209,16 @@ export const COMMANDS = {
       [INTERRUPTED]: "interrupted by Ctrl-C",
     },
   },
+  doctor: {
+    summary: "report what would take a running cluster down, with a remedy for each finding",
+    synopsis: "[host:port] [--json]",
+    flags: { ...CONNECTION_FLAGS, json: { about: "print one line of JSON instead of text" } },
+    exits: {
+      0: "no finding is serious",
+      1: "a finding is serious, or the cluster is unreachable",
+      [INTERRUPTED]: "interrupted by Ctrl-C",
+    },
+  },
   hotkeys: {
     summary: "find the keys with the most CPU time, traffic or requests in a running cluster or server",
     synopsis: "[host:port] [--duration 5] [--count 10] [--by cpu|net|requests] [--json]",
@@ -203,12 +240,23 @@ export const COMMANDS = {
       [INTERRUPTED]: "interrupted by Ctrl-C",
     },
   },
+  create: {
+    summary: "form a cluster from running, empty nodes, with each shard's nodes in different failure domains",
+    synopsis: "host:port... [--replicas 1]",
+    flags: {
+      ...CONNECTION_FLAGS,
+      replicas: { value: "count", about: "number of replicas per master (default: 1)" },
+      ...CONFIRMATION_FLAGS,
+    },
+    exits: RESHARD_EXITS,
+  },
   rebalance: {
     summary: "balance the slots of a running cluster across its masters",
-    synopsis: "[--by slots|keys|memory|load] [--weight node=2] [--watch]",
+    synopsis: "[--by slots|keys|memory|load] [--weight node=2] [--watch] [--placement]",
     flags: {
       ...RESHARD_FLAGS,
       watch: { about: "keep balancing by load until Ctrl-C; acts only on an imbalance that lasts" },
+      placement: { about: "spread masters and replicas over the failure domains, instead of moving slots" },
     },
     exits: RESHARD_EXITS,
   },
@@ -225,8 +273,9 @@ export const COMMANDS = {
     exits: RESHARD_EXITS,
   },
   drain: {
-    summary: "move a node's slots and replicas to other masters, then remove the node from the cluster",
-    synopsis: "port|host:port|node-id",
+    summary:
+      "move the slots and replicas of a node or of a whole host elsewhere, then remove it from the cluster",
+    synopsis: "port|host:port|node-id|host",
     flags: RESHARD_FLAGS,
     exits: RESHARD_EXITS,
   },
@@ -247,6 +296,16 @@ export const COMMANDS = {
     exits: {
       ...RESHARD_EXITS,
       1: "the file was rejected, the plan was not confirmed, or a node could not be reached, changed or saved",
+    },
+  },
+  config: {
+    summary: "change a setting on every node of a running cluster, and persist it",
+    synopsis: "set name value [host:port] [--dry-run] [--yes]",
+    words: { set: "run CONFIG SET and CONFIG REWRITE on every node" },
+    flags: { ...CONNECTION_FLAGS, ...CONFIRMATION_FLAGS },
+    exits: {
+      ...RESHARD_EXITS,
+      1: "the value was rejected, the plan was not confirmed, or a node could not be reached, changed or saved",
     },
   },
   chaos: {
@@ -308,8 +367,10 @@ export type Operation = (typeof OPERATIONS)[number];
 /** Subcommands that act on a running cluster. They also accept a prefix: `slotmesh cluster drain`. */
 export const RUNNING_CLUSTER_COMMANDS = [
   "status",
+  "doctor",
   "hotkeys",
   "acl",
+  "config",
   "chaos",
   "dashboard",
   ...OPERATIONS,
