@@ -1,0 +1,57 @@
+// Orders replica moves so that a shard receives a node before it gives one away.
+import { firstBy, type PlacedNode, type Step, Tally } from "./model.ts";
+import type { Move } from "./replicas.ts";
+import type { Roster } from "./roster.ts";
+
+interface ShardState {
+  readonly copies: Set<PlacedNode>;
+  /** The number of copies that the shard should keep throughout. */
+  readonly minCopies: number;
+  /** The number of nodes that it has yet to receive. */
+  arrivals: number;
+}
+
+export function orderMoves(roster: Roster, moves: readonly Move[]): Step[] {
+  const shards = new Map<string | undefined, ShardState>();
+  for (const { master, replicas } of roster.shards) {
+    const copies = new Set([master, ...replicas]);
+    const minCopies = master.hasSlots ? Math.min(copies.size, Math.max(2, roster.wantedCopies)) : 0;
+    shards.set(master.id, { copies, minCopies, arrivals: 0 });
+  }
+  for (const { masterId } of moves) shards.get(masterId)!.arrivals++;
+  const moving = new Set(moves.map(({ node }) => node));
+  const displacedFrom = new Set(roster.displaced.map(({ masterId }) => masterId));
+  const spares = new Set(roster.spares.filter((spare) => !moving.has(spare) && !displacedFrom.has(spare.id)));
+  const steps: Step[] = [];
+  const attach = (node: PlacedNode, master: string): void => {
+    shards.get(node.masterId)?.copies.delete(node);
+    shards.get(master)!.copies.add(node);
+    steps.push({ kind: "replicate", node: node.id, master });
+  };
+  const isShort = ({ copies, minCopies }: ShardState): boolean => copies.size <= minCopies;
+  const rankOf = ({ node }: Move): number[] => {
+    const source = shards.get(node.masterId);
+    // Displaced replicas go first, because their former master may become a replica too.
+    if (source === undefined) return [node.masterId === undefined ? -1 : -2, 0, 0];
+    return [Number(isShort(source)), Math.sign(source.arrivals), -source.copies.size];
+  };
+
+  const pending = new Set(moves);
+  while (pending.size > 0) {
+    const move = firstBy(pending, rankOf)!;
+    const source = shards.get(move.node.masterId);
+    if (source !== undefined && isShort(source)) {
+      // The shards wait for each other in a cycle. A spare breaks it, and remains as an additional replica.
+      const tally = new Tally(source.copies);
+      const spare = firstBy(spares, (node) => tally.rankOf(node));
+      if (spare !== undefined) {
+        spares.delete(spare);
+        attach(spare, move.node.masterId!);
+      }
+    }
+    pending.delete(move);
+    shards.get(move.masterId)!.arrivals--;
+    attach(move.node, move.masterId);
+  }
+  return steps;
+}
