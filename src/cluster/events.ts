@@ -32,6 +32,8 @@ export type ClusterEvent =
    * `disconnect`.
    */
   | { readonly type: "malformed"; readonly link: LinkId; readonly reason: string }
+  /** The result of a `resolve` effect. `ips` is empty if the lookup failed. */
+  | { readonly type: "resolved"; readonly name: string; readonly ips: readonly string[] }
   | { readonly type: "configured"; readonly options: ClusterOptions }
   /**
    * nodes.conf could not be saved. `ofStep` is true if the last step had requested the save with a `persist`
@@ -83,6 +85,8 @@ export type ClusterEffect =
    * sent must still be delivered. Incoming data may be discarded.
    */
   | { readonly type: "disconnect"; readonly link: LinkId; readonly isReplaced?: true }
+  /** Look up a hostname, and send exactly one `resolved` event. */
+  | { readonly type: "resolve"; readonly name: string }
   /** Replicate from this master instead of the previous one. */
   | {
       readonly type: "replicateFrom";

@@ -37,6 +37,8 @@ import { validatePacket } from "./packet-validation.ts";
 import { ageElection, driveElection } from "./failover/election.ts";
 import type { ClusterEffect, ClusterEvent } from "./events.ts";
 import { broadcastPong, sendNews } from "./gossip/heartbeats.ts";
+import { onResolved } from "./gossip/hostnames.ts";
+import { sendProbe } from "./gossip/probes.ts";
 import { Health } from "./health.ts";
 import { endRecovery, mustRecover } from "./failover/write-acks/recovery.ts";
 import { clearSiblingStatuses } from "./failover/write-acks/eligibility.ts";
@@ -222,6 +224,7 @@ class Machine implements ClusterMachine {
         verifyMovedSlots(step);
         return ageShardChange(step);
       case "linked":
+        if (state.links.get(event.link)?.probe !== undefined) return sendProbe(step, event.link);
         return onLinkUp(step, event.link, event.localIp);
       case "accepted":
         return this.#accept(event.link, event.localIp, event.remoteIp);
@@ -237,6 +240,8 @@ class Machine implements ClusterMachine {
         return this.#receive(event.link, event.message);
       case "malformed":
         return this.#refuseLink(event.link, event.reason);
+      case "resolved":
+        return onResolved(step, event.name, event.ips);
       case "configured": {
         const changesMasterPort = event.options.replicatesOverTls !== state.options.replicatesOverTls;
         state.configure(event.options);

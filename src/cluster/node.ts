@@ -139,11 +139,14 @@ export interface PendingTransfer {
   readonly votedAtMs: number;
 }
 
-export interface NodeAddress {
+export interface BusAddress {
   readonly ip: string;
+  readonly busPort: number;
+}
+
+export interface NodeAddress extends BusAddress {
   readonly port: number;
   readonly otherPort: number;
-  readonly busPort: number;
 }
 
 const NO_SLOTS = emptyBitmap();
@@ -211,7 +214,7 @@ export function setAddress(node: ClusterNode, address: NodeAddress): void {
   node.busPort = address.busPort;
 }
 
-export const addressKey = ({ ip, busPort }: NodeAddress): string => `${ip}@${busPort}`;
+export const addressKey = ({ ip, busPort }: BusAddress): string => `${ip}@${busPort}`;
 
 type Flags = Pick<ClusterNode, "flags">;
 

@@ -10,6 +10,7 @@ import { applyClaims, applyHeader, handleUpdate, updateAddress, updateOtherPort 
 import { broadcastPong, recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
 import { applyExtensions, applyGossip } from "./gossip/gossip-section.ts";
+import { answerProbe, handleProbeReply, isProbeRequest } from "./gossip/probes.ts";
 import { isSlotmeshMessage, KINDS, type ModuleMessage } from "./failover/write-acks/messages.ts";
 import {
   handleStatusRequest,
@@ -45,6 +46,8 @@ export function handlePacket(step: StepContext, linkId: LinkId, message: BusMess
   link.receivedCount = (link.receivedCount ?? 0) + 1;
   const { header, body } = message;
   state.received.set(body.type, (state.received.get(body.type) ?? 0) + 1);
+  if (link.probe !== undefined) return handleProbeReply(step, link, link.probe, header);
+  if (isProbeRequest(link, header, body)) return answerProbe(step, link);
   const sender = senderOf(step, link, header);
   if (sender === state.myself) return handleOwnPacket(step, link, body);
   if ("gossip" in body && body.extensions.readsCompact) link.isShareable = true;
@@ -59,10 +62,14 @@ export function handlePacket(step: StepContext, linkId: LinkId, message: BusMess
   dispatch(step, link, sender, header, body);
 }
 
-/** Handles a packet that this node sent to itself, after a CLUSTER MEET with its own address. */
+/**
+ * Handles a packet that this node sent to itself: after a CLUSTER MEET with its own address, or because this
+ * node now has the former address of a peer.
+ */
 function handleOwnPacket(step: StepContext, link: Link, body: Body): void {
   if (body.type === "ping" || body.type === "meet") sendHeartbeat(step, link, "pong", undefined);
   else if (link.node !== undefined && isInHandshake(link.node)) step.removeNode(link.node);
+  else if (link.node?.link === link.id && !link.inbound) dropAddress(step, link.node);
 }
 
 /**
@@ -254,7 +261,6 @@ function identify(
   header: Header,
   type: Heartbeat["type"],
 ): ClusterNode | undefined {
-  const { state } = step;
   const { node } = link;
   if (node === undefined) return known;
   if (isInHandshake(node)) {
@@ -267,11 +273,16 @@ function identify(
     return node;
   }
   if (node.id === header.sender) return node;
+  dropAddress(step, node);
+  return undefined;
+}
+
+/** Called when another node has replied at the address of `node`. */
+function dropAddress(step: StepContext, node: ClusterNode): void {
   if (!hasNoAddress(node))
     step.log("debug", `PONG contains mismatching sender ID at ${node.ip}:${node.port}`);
   step.dropLink(node);
-  state.clearAddress(node);
+  step.state.clearAddress(node);
   step.saveSoon();
   step.markTopologyChanged();
-  return undefined;
 }

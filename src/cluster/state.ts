@@ -47,7 +47,7 @@ import type {
 } from "./state/failover.ts";
 import type { ClusterOptions, Random } from "./options.ts";
 import { SlotTable } from "./slot-table.ts";
-import type { Link } from "./state/link.ts";
+import type { Link, Lookup } from "./state/link.ts";
 
 /** How long a forgotten node stays on the blacklist. Gossip about a blacklisted node is ignored. */
 export const BLACKLIST_MS = 60_000;
@@ -110,6 +110,8 @@ export class PersistedState {
   readonly nodes = new NodeMap();
   readonly slots = new SlotTable();
   readonly links = new Map<LinkId, Link>();
+  /** The hostnames of unreachable peers. */
+  readonly lookups = new Map<string, Lookup>();
   readonly blacklist = new Map<NodeId, number>();
   /**
    * A PING from an unknown node normally starts no handshake. The nodes in this set are exceptions, so that a
@@ -438,13 +440,16 @@ export class ClusterState extends PersistedState {
     this.peersDueAtMs = 0;
   }
 
-  /** Marks a node NOADDR, because a different node replies at its address. */
+  /**
+   * Marks a node NOADDR, because a different node replies at its address. A node with a hostname keeps its bus
+   * port, at which the addresses of that name are probed.
+   */
   clearAddress(node: ClusterNode): void {
     addFlags(node, FLAG_NOADDR);
     node.ip = "";
     node.port = 0;
     node.otherPort = 0;
-    node.busPort = 0;
+    if (node.hostname === "") node.busPort = 0;
   }
 
   endHandshake(node: ClusterNode, id: NodeId, role: number): void {

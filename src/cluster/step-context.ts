@@ -235,7 +235,12 @@ export class StepContext {
   dropEarlierLink(node: ClusterNode): void {
     const { earlierLink: link } = node;
     node.earlierLink = undefined;
-    if (link !== undefined && this.state.links.delete(link)) this.do({ type: "disconnect", link });
+    if (link !== undefined) this.closeLink(link);
+  }
+
+  /** Closes a link that no node refers to. */
+  closeLink(link: LinkId): void {
+    if (this.state.links.delete(link)) this.do({ type: "disconnect", link });
   }
 
   removeNode(node: ClusterNode): void {

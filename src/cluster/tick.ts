@@ -6,6 +6,8 @@ import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
 import { repeatMeet, checkHandshake } from "./gossip/handshake.ts";
 import { hasNews, ping, sendNews } from "./gossip/heartbeats.ts";
+import { resolveHostnames } from "./gossip/hostnames.ts";
+import { expireProbes } from "./gossip/probes.ts";
 import { recover } from "./failover/write-acks/recovery.ts";
 import { pollCandidates } from "./failover/write-acks/fencing.ts";
 import { connectOrWait, openLink } from "./links.ts";
@@ -50,7 +52,9 @@ export function tick(step: StepContext, tickNumber: number): void {
 function checkPeers(step: StepContext, isSecondOver: boolean): void {
   const { state } = step;
   checkLinks(step);
+  resolveHostnames(step);
   if (isSecondOver) {
+    expireProbes(step);
     closeSilent(step);
     pingRandom(step);
   }
@@ -100,8 +104,7 @@ function closeSilent(step: StepContext): void {
   const longestMs = Math.max(SILENCE_MIN_MS, 2 * state.options.nodeTimeoutMs);
   for (const link of state.links.values()) {
     if (!link.inbound || link.node !== undefined || nowMs - link.lastReceivedAtMs <= longestMs) continue;
-    state.links.delete(link.id);
-    step.do({ type: "disconnect", link: link.id });
+    step.closeLink(link.id);
   }
 }
 

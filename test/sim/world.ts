@@ -469,6 +469,8 @@ export class World implements WorldContext {
         return;
       case "deliver":
         return node.subscribers.deliver(effect.channel, effect.payload);
+      case "resolve":
+        return this.feed(node, { type: "resolved", name: effect.name, ips: [] });
       case "disownSlotKeys":
       case "fenceAcks":
       case "epochReserved":

@@ -271,9 +271,9 @@ export class ClusterBus {
   }
 
   #connect(id: LinkId, ip: string, port: number): void {
-    const node = this.machine.state.links.get(id)?.node;
-    if (this.transport.isFull && node !== undefined && isInHandshake(node))
-      return this.feed({ type: "unlinked", link: id }); // no more connections can be opened now; the handshake will be retried
+    // If no more connections can be opened now, a handshake or probe is retried later.
+    if (this.transport.isFull && this.machine.state.links.has(id) && !this.leadsToKnown(id))
+      return this.feed({ type: "unlinked", link: id });
     this.#connecting.add(id);
     this.transport.connect(ip, port, (connection, isRefused) => this.#connected(id, connection, isRefused));
   }

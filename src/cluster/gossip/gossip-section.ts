@@ -21,6 +21,7 @@ import {
 import { connectOrWait, openLink } from "../links.ts";
 import { confirmSuspicion } from "./fail-broadcast.ts";
 import { addNews } from "./heartbeats.ts";
+import { isUnreachable } from "./hostnames.ts";
 import {
   dropFlags,
   hasFailed,
@@ -76,11 +77,15 @@ function updateKnownNode(
     if (pongAtMs <= nowMs + CLOCK_SLACK_MS && pongAtMs > node.pongReceivedAtMs)
       node.pongReceivedAtMs = pongAtMs;
   }
-  // Adopt a gossiped address only if the local node cannot reach `node` and the sender can.
+  // Adopt a gossiped address only if the local node cannot reach `node` and the sender can. The flags alone do
+  // not show that: a master stays FAIL for a while after it has replied at a new address, and a sender with an
+  // outdated address reports no failure until the node timeout.
   const moved = node.ip !== entry.ip || node.port !== entry.port || node.busPort !== entry.busPort;
   if (
     isSuspectedOrFailed(node) &&
+    isUnreachable(step, node) &&
     !reportsFailing &&
+    entry.pingSentAtSec === 0 &&
     (entry.flags & FLAG_NOADDR) === 0 &&
     moved &&
     hasUsableAddress(entry)

@@ -1,7 +1,7 @@
 // The state of one cluster bus connection. ../links.ts opens and replaces links.
 import type { Interest } from "../bus/interest.ts";
 import type { LinkId, NodeId } from "../bus/message.ts";
-import type { ClusterNode } from "../node.ts";
+import type { BusAddress, ClusterNode } from "../node.ts";
 
 /** Publisher's state for one link: the last request and the peer's subscription summary. */
 export interface PeerInterest {
@@ -23,12 +23,31 @@ export interface AdvertisedInterest {
   ackedNumber: number;
 }
 
+/** A candidate address of a known node, which is being verified (see ../gossip/probes.ts). */
+export interface Probe extends BusAddress {
+  readonly nodeId: NodeId;
+  /** True if the address comes from the reply to another probe. */
+  readonly isReported: boolean;
+}
+
+/** The schedule for resolving a hostname (see ../gossip/hostnames.ts). */
+export interface Lookup {
+  /** Delay between the end of the last lookup and the next one. */
+  readonly retryMs: number;
+  /** When the next lookup may start; Infinity while one is running. */
+  readonly dueAtMs: number;
+}
+
 /** A cluster bus connection, outbound or inbound. */
 export interface Link {
   readonly id: LinkId;
   readonly inbound: boolean;
-  /** The node at the other end. Undefined for an inbound link until a known node sends a packet on it. */
+  /**
+   * The node at the other end. Undefined for a probe, and for an inbound link until a known node sends a packet
+   * on it.
+   */
   node: ClusterNode | undefined;
+  readonly probe?: Probe;
   readonly createdAtMs: number;
   /** When the last message arrived. Once `node` is set, any received bytes count. */
   lastReceivedAtMs: number;

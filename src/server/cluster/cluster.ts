@@ -13,6 +13,7 @@ import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
 import type { ClusterApi } from "../../commands/context.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
+import { resolveInBackground } from "../../io/dns.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { runtimeName } from "../../io/runtime.ts";
 import { lockFile, type FileLock } from "../../io/lock.ts";
@@ -101,7 +102,8 @@ export class Cluster implements ClusterApi {
         when === "soon"
           ? void (this.#isSaveDue = true)
           : this.#save(when === "briefly" && !this.#syncsEveryWrite),
-      execute: (effect) => parts.effects.execute(effect, this),
+      execute: (effect) =>
+        effect.type === "resolve" ? this.#resolve(effect.name) : parts.effects.execute(effect, this),
     });
     this.#busPort = new BusPort(this.bus, transport);
     config.watch("cluster-bus-secret", (secrets) => {
@@ -250,6 +252,10 @@ export class Cluster implements ClusterApi {
     const { state } = this.#machine;
     const request = { slot, crossSlot: false, mayRead: false, isTls: false };
     return !state.slots.leaving.has(slot) && routeBlocked(state, request).type === "here";
+  }
+
+  #resolve(name: string): void {
+    resolveInBackground(name, (ips) => this.bus.feed({ type: "resolved", name, ips }));
   }
 
   /** Reads nodes.conf. Releases the lock on failure, so that another attempt can take it. */

@@ -33,7 +33,7 @@ interface EffectParts {
 export class ClusterEffects {
   constructor(private readonly parts: EffectParts) {}
 
-  execute(effect: NodeEffect, cluster: ClusterView): void {
+  execute(effect: Exclude<NodeEffect, { type: "resolve" }>, cluster: ClusterView): void {
     const { cron, databases, frame, log, pauses, pubsub, replication, slotEffects } = this.parts;
     switch (effect.type) {
       case "log":

@@ -50,7 +50,10 @@ interface Listening {
 }
 
 interface Endpoint {
+  /** The machine, which is identified by its first address. */
   readonly host: string;
+  /** The address that the other end sees. */
+  readonly address: string;
   readonly port: number;
 }
 
@@ -86,11 +89,11 @@ export class Socket implements RawSocket<unknown> {
   }
 
   get localAddress(): string {
-    return this.process.host;
+    return this.network.addressOf(this.process.host);
   }
 
   get remoteAddress(): string {
-    return this.remote.host;
+    return this.remote.address;
   }
 
   get remotePort(): number {
@@ -129,7 +132,7 @@ export class Socket implements RawSocket<unknown> {
       this.#postRead();
     } else if (typeof segment !== "string") {
       // A machine that lost power resets its old connections only after it is back.
-      this.network.whenPowered(this.localAddress, () => this.#send("reset"));
+      this.network.whenPowered(this.process.host, () => this.#send("reset"));
     }
   }
 
@@ -227,6 +230,17 @@ export class Network implements Transport {
   readonly sockets = new Set<Socket>();
   /** Called with every segment that arrives. */
   onBytes: (bytes: Uint8Array) => void = () => {};
+  /**
+   * The current address of each machine that has moved. Change it only while the machine runs no process.
+   * Routes and disks still refer to the machine by its first address.
+   */
+  readonly addresses = new Map<string, string>();
+  /** TCP load balancers by address. Each returns the machine for the next connection. */
+  readonly balancers = new Map<string, () => string>();
+  /** If set, every connection appears to come from this address, as between loopback addresses. */
+  sourceAddress: string | undefined;
+  /** The machine of the scenario's clients, which reach every machine at its first address too. */
+  clientHost = "";
   readonly #routes = new Map<string, Route>();
   readonly #listeners = new Map<string, Listening>();
   /** For each machine that has no power: what happens when it is back. */
@@ -245,6 +259,17 @@ export class Network implements Transport {
     return route;
   }
 
+  addressOf(host: string): string {
+    return this.addresses.get(host) ?? host;
+  }
+
+  /** Returns the machine that receives a connection to an address. No machine has an abandoned address. */
+  #machineAt(address: string, from: string): string | undefined {
+    if (from === this.clientHost && this.addresses.has(address)) return address;
+    for (const [host, current] of this.addresses) if (current === address) return host;
+    return this.addresses.has(address) ? undefined : (this.balancers.get(address)?.() ?? address);
+  }
+
   deliveryAtMs(route: Route): number {
     return this.scheduler.nowMs + route.extraDelayMs + 0.05 + this.random.unit() * 0.4;
   }
@@ -259,7 +284,7 @@ export class Network implements Transport {
   /** Makes a machine silent until `powerOn`. */
   powerOff(host: string): void {
     if (!this.#unpowered.has(host)) this.#unpowered.set(host, []);
-    for (const socket of this.sockets) if (socket.localAddress === host) socket.vanish();
+    for (const socket of this.sockets) if (socket.process.host === host) socket.vanish();
   }
 
   powerOn(host: string): void {
@@ -284,8 +309,12 @@ export class Network implements Transport {
     return Promise.resolve({ port, stop });
   }
 
-  connect<T>(host: string, port: number, data: T, events: SocketEvents<T>): Attempt {
+  connect<T>(address: string, port: number, data: T, events: SocketEvents<T>): Attempt {
     const process = this.scheduler.current!;
+    const target = this.#machineAt(address, process.host);
+    const source = this.balancers.has(address)
+      ? address
+      : (this.sourceAddress ?? this.addressOf(process.host));
     const own = events as SocketEvents<unknown>;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const localPort = 30_000 + (++this.#lastPort % 30_000);
@@ -295,21 +324,25 @@ export class Network implements Transport {
       this.scheduler.at(this.deliveryAtMs(route), () => route.whenOpen(() => this.whenPowered(to, then)));
     };
     // The handshake needs both directions. The listener sees the connection only after it has completed.
-    const complete = (): void => {
+    const complete = (host: string): void => {
       if (isAbandoned || !process.isAlive) return;
+      if (!this.balancers.has(address) && this.#machineAt(address, process.host) !== host) return; // it has moved
       const listener = this.#listeners.get(`${host}:${port}`);
       if (listener === undefined) return process.post(() => reject(systemError("ECONNREFUSED", host)));
-      const near = new Socket(this, process, localPort, { host, port }, data, own);
-      const remote = { host: process.host, port: localPort };
+      const near = new Socket(this, process, localPort, { host, address, port }, data, own);
+      const remote = { host: process.host, address: source, port: localPort };
       const far = new Socket(this, listener.process, port, remote, listener.data, listener.events);
       [near.peer, far.peer] = [far, near];
       listener.process.post(() => listener.events.open(far));
       process.post(() => resolve(own.open(near)));
     };
-    travel(process.host, host, () => travel(host, process.host, () => this.whenPowered(host, complete)));
+    if (target !== undefined)
+      travel(process.host, target, () =>
+        travel(target, process.host, () => this.whenPowered(target, () => complete(target))),
+      );
     const abandon = (): void => {
       isAbandoned = true;
-      reject(systemError("ECANCELED", host));
+      reject(systemError("ECANCELED", address));
     };
     return { ended: promise, abandon };
   }

@@ -1,6 +1,7 @@
 // Runs a scenario with the simulated implementations of src/io in place of the real ones. Everything derives
 // from the seed, so the same seed gives the same run.
 import { monotonicMs, nowMs } from "../../../src/io/clock.ts";
+import { replaceResolver } from "../../../src/io/dns.ts";
 import { replaceRandomSource } from "../../../src/io/random.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { openSockets, replaceTransport } from "../../../src/io/sockets.ts";
@@ -8,6 +9,7 @@ import { replaceTime } from "../../../src/io/time/real-time.ts";
 import { replaceWriteBatch, writeBatch } from "../../../src/io/output/write-batch.ts";
 import { Random } from "../../support/random.ts";
 import { SimulatedDisk } from "./disk.ts";
+import { Dns } from "./dns.ts";
 import { Network } from "./network.ts";
 import { Process, Scheduler } from "./scheduler.ts";
 
@@ -35,6 +37,7 @@ export class Simulation {
   readonly scheduler = new Scheduler();
   readonly random: Random;
   readonly network: Network;
+  readonly dns = new Dns(this.scheduler);
   readonly disk: SimulatedDisk;
   /** The process in which the scenario and its clients run. */
   readonly driver: Process;
@@ -59,6 +62,7 @@ export class Simulation {
     this.random = new Random(seed);
     this.driver = new Process(scheduler, "127.0.1.250");
     this.network = new Network(scheduler, this.random);
+    this.network.clientHost = this.driver.host;
     this.network.onBytes = (bytes) => this.#hash(bytes);
     this.disk = new SimulatedDisk({
       random: () => this.random.unit(),
@@ -157,7 +161,7 @@ export class Simulation {
     return new Error(`${reason}\nrepeat with SLOTMESH_SEED=${this.seed}; the log ends:\n${tail}`, { cause });
   }
 
-  /** Replaces src/io's time, sockets, disk, randomness and log output. Returns a function that undoes this. */
+  /** Replaces src/io's time, sockets, DNS, disk, randomness and log output. Returns a function that undoes this. */
   #install(): () => void {
     const { scheduler } = this;
     const realTime = replaceTime({ wallMs: () => 0, elapsedMs: () => 0 });
@@ -177,6 +181,7 @@ export class Simulation {
     const entropy = new Random(~this.seed);
     const realRandom = replaceRandomSource((bytes) => bytes.set(entropy.bytes(bytes.length)));
     const realTransport = replaceTransport(this.network);
+    const realResolver = replaceResolver((name) => this.dns.resolve(name));
     // The connection attempts of a process that has exited never end, so they would stay in the count.
     const socketCount = openSockets.count;
     const restoreDisk = this.disk.install();
@@ -194,6 +199,7 @@ export class Simulation {
       replaceWriteBatch(realBatch);
       restoreDisk();
       replaceTransport(realTransport);
+      replaceResolver(realResolver);
       openSockets.count = socketCount;
       replaceRandomSource(realRandom);
       replaceTime(realTime);

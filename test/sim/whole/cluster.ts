@@ -142,7 +142,10 @@ export class Cluster {
       return `${master.name} has ${own["connected_slaves"]} of ${replicas.length} replicas`;
     for (const replica of replicas) {
       const info = await replica.info("replication");
-      if (info["master_host"] !== master.host || info["master_link_status"] !== "up")
+      if (
+        info["master_host"] !== this.sim.network.addressOf(master.host) ||
+        info["master_link_status"] !== "up"
+      )
         return `${replica.name} is not connected to ${master.name}`;
       const isBehind = Number(info["slave_repl_offset"]) < Number(own["master_repl_offset"]);
       if (isBehind || info["master_replid"] !== own["master_replid"])
