@@ -4,6 +4,7 @@ import { reasonOf } from "../io/reason.ts";
 import { infoFields } from "../resp/info-fields.ts";
 import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
 import type { LiveCluster, LiveNode } from "./live-cluster.ts";
+import { type DifferingUsers, UserComparison } from "./monitor/user-comparison.ts";
 
 /** Statistics that a node reports about itself. */
 export interface NodeStats {
@@ -26,13 +27,12 @@ export interface ClusterStatus {
   /** Statistics by node ID, or an error message for a node that does not respond. */
   readonly stats: ReadonlyMap<string, NodeStats | string>;
   /** By node ID, the users that differ from those of most nodes. Omits nodes that reject ACL LIST. */
-  readonly differingUsers: ReadonlyMap<string, readonly string[]>;
+  readonly differingUsers: DifferingUsers;
 }
 
 export class StatusCollector {
   #view: NodeView;
-  /** The latest comparison of users, and the ACL LIST replies that it is valid for. */
-  #comparison: { readonly key: string; readonly result: ClusterStatus["differingUsers"] } | undefined;
+  readonly #users = new UserComparison();
   /** Connections on which ACL LIST failed. Each further attempt would be recorded in the node's ACL LOG. */
   readonly #withoutAcl = new WeakSet<LiveNode>();
 
@@ -57,7 +57,7 @@ export class StatusCollector {
     );
     const unreachable = nodes.filter(({ slots }, i) => slots.length > 0 && typeof stats[i]![1] === "string");
     const responding = stats.filter(([, own]) => typeof own !== "string").map(([id]) => id);
-    const differingUsers = await this.#compareUsers(responding.toSorted().map((id) => this.cluster.node(id)));
+    const differingUsers = await this.#compareUsers(responding.map((id) => this.cluster.node(id)));
     return {
       isOk: isOk && unreachable.length === 0,
       unreachable,
@@ -67,18 +67,12 @@ export class StatusCollector {
     };
   }
 
-  async #compareUsers(nodes: readonly LiveNode[]): Promise<ClusterStatus["differingUsers"]> {
-    const readable = (): LiveNode[] => nodes.filter((node) => !this.#withoutAcl.has(node));
+  async #compareUsers(nodes: readonly LiveNode[]): Promise<DifferingUsers> {
+    const readable = nodes.filter((node) => !this.#withoutAcl.has(node));
     const lists = await Promise.all(
-      readable().map((node) => node.text("ACL", "LIST").catch(() => void this.#withoutAcl.add(node))),
+      readable.map((node) => node.text("ACL", "LIST").catch(() => void this.#withoutAcl.add(node))),
     );
-    if (new Set(lists.filter(Boolean)).size <= 1) return new Map();
-    const key = JSON.stringify([readable().map(({ id }) => id), lists]);
-    if (this.#comparison?.key !== key) {
-      const { findDifferingUsers } = await import("./users/drift.ts"); // loads the whole command table
-      this.#comparison = { key, result: await findDifferingUsers(readable()) };
-    }
-    return this.#comparison.result;
+    return await this.#users.compare(readable.flatMap((node, i) => (lists[i] ? [[node, lists[i]]] : [])));
   }
 
   /**

@@ -31,9 +31,12 @@ export async function sampleInfo(link: CommandLink): Promise<InfoSample> {
   return { atMs: processMs(), fields, ...totals };
 }
 
-/** Returns the product and version. slotmesh and Valkey also report a `redis_version`. */
 export async function serverOf(link: CommandLink): Promise<string> {
-  const fields = infoFields(await link.text("INFO", "server"));
+  return serverIn(infoFields(await link.text("INFO", "server")));
+}
+
+/** Returns the product and version in an INFO reply. slotmesh and Valkey also report a `redis_version`. */
+export function serverIn(fields: ReadonlyMap<string, string>): string {
   const versionOf = (product: string): string | undefined => fields.get(`${product.toLowerCase()}_version`);
   const product = ["slotmesh", "Valkey", "Redis"].find(versionOf);
   return product === undefined ? "unknown" : `${product} ${versionOf(product)}`;

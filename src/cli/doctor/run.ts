@@ -1,7 +1,41 @@
-// The entry point of `slotmesh doctor`.
-import { exitAtEnd, printError } from "../../io/process.ts";
+// Implements `slotmesh doctor`: reports what would take a running cluster down.
+import { diagnose } from "../../admin/doctor/diagnosis.ts";
+import type { Survey } from "../../admin/doctor/facts.ts";
+import { errorReplyOf, TIMEOUT_MS } from "../../admin/doctor/node-reader.ts";
+import { ClusterSurveyor, surveyServer } from "../../admin/doctor/survey.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
+import { onOutputClosed } from "../../io/terminal.ts";
+import { connectCluster, readEntry } from "../command-line/connection.ts";
+import { Flags, usageError } from "../command-line/flags.ts";
+import { reportText } from "./texts.ts";
 
-export function runDoctor(_args: readonly string[]): void {
-  printError("slotmesh doctor: this command is not supported yet\n");
-  exitAtEnd(1);
+/** The replies of a standalone server and of a sentinel to CLUSTER NODES. */
+const NO_CLUSTER = /cluster support disabled|unknown command/i;
+
+/** @param args the arguments after `doctor`, as byte strings (one character per byte) */
+export async function runDoctor(args: readonly string[]): Promise<void> {
+  try {
+    const flags = new Flags("doctor", args);
+    const [address, ...more] = flags.words;
+    if (more.length > 0) throw usageError("doctor", "expected at most one address");
+    const report = diagnose(await survey(readEntry(flags, address)));
+    const status = report.ok ? 0 : 1;
+    onOutputClosed(() => exit(status));
+    print(flags.has("json") ? `${JSON.stringify(report)}\n` : reportText(report));
+    exitAtEnd(status);
+  } catch (error) {
+    if (!(error instanceof OperatorError)) throw error;
+    printError(`slotmesh doctor: ${error.message}\n`);
+    exitAtEnd(1);
+  }
+}
+
+async function survey(entry: Target): Promise<Survey> {
+  const cluster = await connectCluster(entry, TIMEOUT_MS).catch((error: unknown) => {
+    if (!NO_CLUSTER.test(errorReplyOf(error) ?? "")) throw error;
+  });
+  if (cluster === undefined) return await surveyServer(entry);
+  return await new ClusterSurveyor().survey(cluster).finally(() => cluster.close());
 }

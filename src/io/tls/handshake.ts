@@ -1,6 +1,12 @@
 // Turns an open TCP socket into a TLS `Connection`, and decides whether the peer is trusted. The decision is
 // made here and not by the runtime, so that every runtime applies the same rules and gives the same reasons.
-import { Connection, events, openSockets, type SocketReceiver } from "../transport/connection.ts";
+import {
+  Connection,
+  events,
+  openSockets,
+  type SocketReceiver,
+  type TlsSession,
+} from "../transport/connection.ts";
 import type { FaultDomain, Resource } from "../fault-domain.ts";
 import { builtin, runtimeName } from "../runtime.ts";
 import { startBunTls } from "../transport/bun-tls.ts";
@@ -44,8 +50,9 @@ export class Handshake implements Resource, SocketReceiver {
   /** Socket events are not deferred: the runtime continues a handshake even while the owner is paused. */
   readonly domain = undefined;
   #phase: Phase = { kind: "idle" };
-  readonly #session: { peerCommonName: string | undefined; closeReason: string | undefined } = {
+  readonly #session: { -readonly [Field in keyof TlsSession]: TlsSession[Field] } = {
     peerCommonName: undefined,
+    peerExpiresAtMs: undefined,
     closeReason: undefined,
   };
 
@@ -169,6 +176,7 @@ export class Handshake implements Resource, SocketReceiver {
       if (error !== undefined) return this.#fail(error);
       const name: unknown = peer.certificate?.subject?.CN;
       if (typeof name === "string") this.#session.peerCommonName = name;
+      if (peer.certificate?.valid_to) this.#session.peerExpiresAtMs = Date.parse(peer.certificate.valid_to);
     }
     // The address is missing if the peer has already reset the connection.
     if (!socket.remoteAddress) return this.close();

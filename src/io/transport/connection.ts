@@ -110,6 +110,8 @@ export interface ConnectionHandler {
 export interface TlsSession {
   /** The CN of the peer's verified certificate. Undefined without a certificate, or unless it has one CN. */
   readonly peerCommonName: string | undefined;
+  /** When the peer's verified certificate expires, in Unix milliseconds. Undefined without a certificate. */
+  readonly peerExpiresAtMs: number | undefined;
   /**
    * The reason why the connection failed, if TLS explains it. Read it in the `closed` callback. In TLS 1.3, a
    * server rejects a client certificate only after `connect` has resolved.

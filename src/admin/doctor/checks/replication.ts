@@ -1,0 +1,131 @@
+// Checks whether each shard has enough working replicas.
+import { count } from "../../counts.ts";
+import { groupBy } from "../../placement/model.ts";
+import { sizeText } from "../../reshard/texts.ts";
+import {
+  isRunning,
+  isWorking,
+  MAX_LAG_MS,
+  type NodeFacts,
+  numberIn,
+  servingShards,
+  type ShardFacts,
+  type Survey,
+} from "../facts.ts";
+import { ADD_REPLICA, type Draft, subject } from "./draft.ts";
+
+/** The directives with which a master refuses writes while it has too few replicas. */
+const QUORUM_SETTINGS = ["cluster-write-acks", "min-replicas-to-write"] as const;
+const RESTORE = `Start or reconnect the missing replicas, or add one in another domain: ${ADD_REPLICA}`;
+
+const mastersOf = (shards: readonly ShardFacts[]): NodeFacts[] => shards.map(({ master }) => master);
+
+export function* checkReplication(survey: Survey): Iterable<Draft> {
+  const shards = servingShards(survey);
+  yield* survey.isCluster ? checkReplicaCounts(shards) : checkStandalone(survey.nodes);
+  const hasDomains = new Set(survey.nodes.map(({ domain }) => domain)).size > 1;
+  for (const setting of QUORUM_SETTINGS) yield* checkQuorum(shards, setting, hasDomains);
+  yield* checkLinks(survey.nodes);
+}
+
+function* checkReplicaCounts(shards: readonly ShardFacts[]): Iterable<Draft> {
+  const bare = shards.filter(({ replicas }) => replicas.length === 0);
+  yield {
+    id: "no-replica",
+    severity: "serious",
+    message: `${subject(bare, "master", "has", "have")} no working replica, so a failure takes slots down.`,
+    remedy: RESTORE,
+    nodes: mastersOf(bare),
+  };
+  const replicated = shards.filter(({ replicas }) => replicas.length > 0);
+  const barred = replicated.filter(({ replicas }) => replicas.every(({ flags }) => flags.has("nofailover")));
+  yield {
+    id: "no-replica",
+    severity: "serious",
+    message: `${subject(barred, "master", "has", "have")} only replicas with cluster-replica-no-failover, so a failure takes slots down.`,
+    remedy: "Run: slotmesh config set cluster-replica-no-failover no",
+    nodes: mastersOf(barred),
+  };
+  const counts = shards.map(({ replicas }) => replicas.length).toSorted((a, b) => a - b);
+  const usual = counts[(counts.length - 1) >> 1] ?? 0;
+  const short = replicated.filter(({ replicas }) => replicas.length < usual);
+  yield {
+    id: "fewer-replicas",
+    severity: "warning",
+    message: `${subject(short, "master", "has", "have")} fewer working replicas than the usual ${usual}.`,
+    remedy: RESTORE,
+    nodes: mastersOf(short),
+  };
+}
+
+function* checkStandalone(nodes: readonly NodeFacts[]): Iterable<Draft> {
+  yield {
+    id: "no-replica",
+    severity: "serious",
+    message: "The server has no replica, so its failure takes all data offline.",
+    remedy: "Start an empty server on another host with replicaof, and monitor both with slotmesh sentinel.",
+    nodes: nodes.filter(({ info }) => info?.get("role") === "master" && !numberIn(info, "connected_slaves")),
+  };
+}
+
+function* checkQuorum(
+  shards: readonly ShardFacts[],
+  setting: (typeof QUORUM_SETTINGS)[number],
+  hasDomains: boolean,
+): Iterable<Draft> {
+  // Only slotmesh replicas acknowledge writes for cluster-write-acks.
+  const counts = ({ info }: NodeFacts): boolean =>
+    setting !== "cluster-write-acks" || info === undefined || info.has("slotmesh_version");
+  const largestLoss = (members: readonly NodeFacts[]): number =>
+    hasDomains
+      ? Math.max(...Array.from(groupBy(members, ({ domain }) => domain).values(), ({ length }) => length))
+      : 1;
+  for (const [needed, group] of groupBy(shards, ({ master }) => numberIn(master.settings, setting))) {
+    if (needed === 0) continue;
+    const refusing: NodeFacts[] = [];
+    const atRisk: NodeFacts[] = [];
+    for (const shard of group) {
+      const replicas = shard.replicas.filter(counts);
+      if (replicas.length < needed) refusing.push(shard.master);
+      else if (replicas.length - largestLoss([shard.master, ...replicas]) < needed) atRisk.push(shard.master);
+    }
+    yield {
+      id: "writes-refused",
+      severity: "serious",
+      message: `${subject(refusing, "master", "refuses", "refuse")} writes, because ${setting} requires ${count(needed, "working replica")}.`,
+      remedy: RESTORE,
+      nodes: refusing,
+    };
+    yield {
+      id: "writes-at-risk",
+      severity: "serious",
+      message: `${count(atRisk.length, "shard")} would refuse writes after the loss of one ${hasDomains ? "failure domain" : "node"}, because ${setting} requires ${count(needed, "working replica")}.`,
+      remedy: `Give each shard ${needed + 1} replicas, each in its own domain: ${ADD_REPLICA}`,
+      nodes: atRisk,
+    };
+  }
+}
+
+function* checkLinks(nodes: readonly NodeFacts[]): Iterable<Draft> {
+  const disconnected = nodes.filter((node) => isRunning(node) && !isWorking(node));
+  const isSyncing = ({ info }: NodeFacts): boolean => numberIn(info, "master_sync_in_progress") === 1;
+  for (const [syncs, group] of groupBy(disconnected, isSyncing))
+    yield {
+      id: "replica-disconnected",
+      severity: "warning",
+      message: `${subject(group, "replica", "is", "are")} ${syncs ? "in a full sync" : "not connected to the master"}.`,
+      remedy: syncs
+        ? "Wait for the sync to finish. If it keeps restarting, the replica's log has the cause."
+        : "The replica's log has the cause. Check its masterauth, masteruser and tls-replication.",
+      nodes: group,
+    };
+  const lagging = nodes.filter(({ lagBytes = 0 }) => lagBytes > 0);
+  const worstBytes = Math.max(0, ...lagging.map(({ lagBytes = 0 }) => lagBytes));
+  yield {
+    id: "replica-lagging",
+    severity: "warning",
+    message: `${subject(lagging, "replica", "is", "are")} more than ${MAX_LAG_MS / 1000} s behind the master, by up to ${sizeText(worstBytes)}. A failover may lose those writes.`,
+    remedy: "Check the replica's CPU, disk and network, or spread the writes: slotmesh rebalance --by load",
+    nodes: lagging,
+  };
+}

@@ -1,0 +1,107 @@
+// Checks certificates, and the authentication of clients, replicas and the cluster bus.
+import { count } from "../../counts.ts";
+import { groupBy } from "../../placement/model.ts";
+import type { NodeFacts, Survey } from "../facts.ts";
+import { type Draft, listOf, subject } from "./draft.ts";
+
+/** A certificate is reported when fewer whole days than these are left. */
+const WARNING_DAYS = 30;
+const SERIOUS_DAYS = 7;
+
+const CERTIFICATES = [
+  ["server", "server certificate", "tls-cert-file"],
+  ["client", "client certificate", "tls-client-cert-file"],
+  ["ca", "CA certificate", "tls-ca-cert-file"],
+] as const;
+
+const isLoopback = (address: string): boolean => /^-?(127\.[\d.]+|::1|localhost)$/.test(address);
+
+/** Without the settings, the node's address is the only evidence. */
+const listensBeyondLoopback = ({ settings, host }: NodeFacts): boolean =>
+  !(settings?.get("bind") ?? host).split(" ").every(isLoopback);
+
+/** True if the node has no plaintext port, and its TLS port admits only clients with a certificate. */
+const requiresCertificate = ({ settings }: NodeFacts): boolean =>
+  settings?.get("port") === "0" && settings.get("tls-auth-clients") === "yes";
+
+export function* checkSecurity(survey: Survey): Iterable<Draft> {
+  yield* checkCertificates(survey.nodes);
+  yield* checkClients(survey);
+  if (survey.isCluster) yield* checkPeers(survey.nodes);
+}
+
+function* checkCertificates(nodes: readonly NodeFacts[]): Iterable<Draft> {
+  for (const [role, name, directive] of CERTIFICATES) {
+    const daysOf = ({ certificateDays }: NodeFacts): number => certificateDays?.get(role) ?? Infinity;
+    const expiring = nodes.filter((node) => daysOf(node) < WARNING_DAYS);
+    for (const [isUrgent, group] of groupBy(expiring, (node) => daysOf(node) < SERIOUS_DAYS)) {
+      const days = Math.min(...group.map(daysOf));
+      const when =
+        days < 0 ? "has expired" : `expires in ${days === 0 ? "less than a day" : count(days, "day")}`;
+      yield {
+        id: "certificate-expiring",
+        severity: isUrgent ? "serious" : "warning",
+        message: `The ${name} of ${count(group.length, "node")} ${when}${group.some((node) => daysOf(node) > days) ? " at the earliest" : ""}. New TLS connections fail with an expired certificate.`,
+        remedy: `Renew the certificate in ${directive}. slotmesh reloads the file by itself; Redis and Valkey reload it on CONFIG SET ${directive}.`,
+        nodes: group,
+      };
+    }
+  }
+}
+
+function* checkClients({ nodes, isAnonymous, isCluster }: Survey): Iterable<Draft> {
+  // Without ACL LIST, the survey's own connection shows whether the default user is open.
+  const openUsersOf = ({ openUsers, failure }: NodeFacts): readonly string[] =>
+    openUsers ?? (isAnonymous && failure === undefined ? ["default"] : []);
+  const exposureOf = (node: NodeFacts): "local" | "default" | "named" => {
+    const isDefaultOpen = openUsersOf(node).includes("default");
+    const isProtected = isDefaultOpen && node.settings?.get("protected-mode") === "yes";
+    if (isProtected || !listensBeyondLoopback(node)) return "local";
+    return isDefaultOpen ? "default" : "named";
+  };
+  const open = nodes.filter((node) => openUsersOf(node).length > 0 && !requiresCertificate(node));
+  for (const [exposure, group] of groupBy(open, exposureOf))
+    yield {
+      id: "no-authentication",
+      severity: ({ local: "note", named: "warning", default: "serious" } as const)[exposure],
+      message: `${subject(group, "node", "accepts", "accept")} ${exposure === "local" ? "local" : "remote"} clients without a password, as user ${listOf(group.flatMap(openUsersOf))}.`,
+      remedy: isCluster
+        ? "Give the clients and the nodes (masteruser, masterauth) credentials first. Then require them: slotmesh acl apply users.acl"
+        : "Give the clients and the replicas credentials first. Then require them with requirepass or ACL SETUSER.",
+      nodes: group,
+    };
+}
+
+function* checkPeers(nodes: readonly NodeFacts[]): Iterable<Draft> {
+  const configured = nodes.filter(({ settings }) => settings !== undefined);
+  const exposed = configured.filter(
+    (node) =>
+      listensBeyondLoopback(node) &&
+      node.settings!.get("tls-cluster") !== "yes" &&
+      !node.settings!.get("cluster-bus-secret"),
+  );
+  const canSign = nodes.every(({ settings }) => settings?.has("cluster-bus-secret") ?? true);
+  yield {
+    id: "bus-unprotected",
+    severity: "warning",
+    message: `${subject(exposed, "node", "accepts", "accept")} any peer on the cluster bus. Such a peer can take over slots.`,
+    remedy: `Open the bus port only to the nodes, and ${canSign ? "run: slotmesh config set cluster-bus-secret SECRET" : "enable tls-cluster."}`,
+    nodes: exposed,
+  };
+  const logsInByCertificate = ({ settings }: NodeFacts): boolean =>
+    settings?.get("tls-replication") === "yes" && (settings.get("tls-auth-clients-user") ?? "off") !== "off";
+  const hasReplicas = nodes.some(({ masterId }) => masterId !== undefined);
+  const lockedOut = configured.filter(
+    (node) =>
+      node.settings!.get("masterauth") === "" &&
+      node.openUsers?.includes("default") === false &&
+      !logsInByCertificate(node),
+  );
+  yield {
+    id: "no-masterauth",
+    severity: "warning",
+    message: `${subject(lockedOut, "node", "requires", "require")} a password but cannot present one. A master without masterauth cannot replicate after a failover.`,
+    remedy: "Run slotmesh config set masterauth PASSWORD, and set masteruser if the default user is off.",
+    nodes: hasReplicas ? lockedOut : [],
+  };
+}

@@ -1,0 +1,99 @@
+// Checks whether the cluster serves all slots now, and whether its nodes agree.
+import { rangesOf } from "../../../cluster/bus/slot-bitmap.ts";
+import { count } from "../../counts.ts";
+import { ownersOf } from "../../monitor/slot-owners.ts";
+import { countSlots } from "../../node-view.ts";
+import { groupBy } from "../../placement/model.ts";
+import { rangesText } from "../../reshard/texts.ts";
+import type { NodeFacts, Survey } from "../facts.ts";
+import { type Draft, listOf, subject } from "./draft.ts";
+
+export function* checkTopology(survey: Survey): Iterable<Draft> {
+  if (!survey.isCluster) return;
+  const { nodes } = survey;
+  const down = nodes.filter(({ clusterInfo }) => clusterInfo?.get("cluster_state") === "fail");
+  yield {
+    id: "cluster-down",
+    severity: "serious",
+    message: `${subject(down, "node", "reports", "report")} cluster_state:fail, so clients get CLUSTERDOWN.`,
+    remedy: "Start the missing masters, or restore the network between the nodes. The cluster then recovers.",
+    nodes: down,
+  };
+  yield* checkReachability(nodes);
+  yield* checkSlots(survey);
+  yield* checkViews(nodes);
+}
+
+function* checkReachability(nodes: readonly NodeFacts[]): Iterable<Draft> {
+  const unreachable = nodes.filter(({ failure }) => failure?.kind === "unreachable");
+  for (const [hasSlots, group] of groupBy(unreachable, (node) => node.hasSlots)) {
+    const slots = countSlots(group.flatMap((node) => node.slots));
+    const what = hasSlots
+      ? `${count(group.length, "master")} with ${count(slots, "slot")}`
+      : `${count(group.length, "node")} without slots`;
+    const reasons = listOf(
+      group.map(({ failure }) => failure!.reason),
+      "; ",
+    );
+    yield {
+      id: "node-unreachable",
+      severity: hasSlots ? "serious" : "warning",
+      message: `${what} cannot be queried: ${reasons}.`,
+      remedy: hasSlots
+        ? "Start the node with its files, or wait for a replica to take over."
+        : "Start the node. If it is gone for good, remove it with: slotmesh drain HOST:PORT",
+      nodes: group,
+    };
+  }
+  const suspects = new Set(nodes.flatMap(({ view }) => view?.suspects ?? []));
+  const suspected = nodes.filter(({ id, failure }) => failure === undefined && suspects.has(id));
+  yield {
+    id: "node-suspected",
+    severity: "warning",
+    message: `${subject(suspected, "node", "answers", "answer")} clients, but other nodes report PFAIL or FAIL.`,
+    remedy: "Unless the node has just returned, check its bus port, cluster-bus-secret and certificate.",
+    nodes: suspected,
+  };
+}
+
+function* checkSlots({ nodes, redisCli }: Survey): Iterable<Draft> {
+  const answering = nodes.filter(({ view }) => view !== undefined);
+  const address = answering[0]?.address ?? "HOST:PORT";
+  const uncovered = ownersOf(nodes).flatMap((owner, slot) => (owner === undefined ? slot : []));
+  if (uncovered.length > 0)
+    yield {
+      id: "slots-uncovered",
+      severity: "serious",
+      message: `${subject(uncovered, "slot", "has", "have")} no master: ${rangesText(rangesOf(uncovered))}.`,
+      remedy: nodes.some(({ hasSlots }) => hasSlots)
+        ? `Start all nodes first, because one may have the keys. Then run: ${redisCli} --cluster fix ${address}`
+        : "Form the cluster with: slotmesh create HOST:PORT...",
+      nodes: answering,
+    };
+  const migrating = answering.filter(({ view }) => view!.myself.openSlots.length > 0);
+  const open = [...new Set(migrating.flatMap(({ view }) => view!.myself.openSlots))];
+  yield {
+    id: "slots-open",
+    severity: "warning",
+    message: `${subject(open, "slot", "is", "are")} migrating or importing: ${rangesText(rangesOf(open))}. A failover now would hide the keys that have moved.`,
+    remedy: `Wait if a migration is running. Otherwise finish it with: ${redisCli} --cluster fix ${address}`,
+    nodes: migrating,
+  };
+}
+
+function* checkViews(nodes: readonly NodeFacts[]): Iterable<Draft> {
+  const answering = nodes.filter(({ view }) => view !== undefined);
+  const groups = [...groupBy(answering, ({ view }) => view!.signature).values()];
+  const minority = groups
+    .toSorted((a, b) => b.length - a.length)
+    .slice(1)
+    .flat();
+  yield {
+    id: "views-differ",
+    severity: "warning",
+    message: `${subject(minority, "node", "disagrees", "disagree")} with the others about the members, their roles or their slots.`,
+    remedy:
+      "Views converge within seconds of a change. If they do not, compare CLUSTER NODES and check the bus.",
+    nodes: minority,
+  };
+}

@@ -1,0 +1,62 @@
+// Runs all checks on a survey. The checks are pure functions.
+import { printableLine } from "../../resp/printable.ts";
+import { groupBy } from "../placement/model.ts";
+import { byNumber } from "../reshard/texts.ts";
+import { checkCapacity } from "./checks/capacity.ts";
+import { checkCoverage } from "./checks/coverage.ts";
+import { checkDrift } from "./checks/drift.ts";
+import { checkPersistence } from "./checks/persistence.ts";
+import { checkPlacement } from "./checks/placement.ts";
+import { checkReplication } from "./checks/replication.ts";
+import { checkSecurity } from "./checks/security.ts";
+import { checkTopology } from "./checks/topology.ts";
+import type { Survey } from "./facts.ts";
+import { type Domain, type Finding, FINDING_IDS, type Report, SEVERITIES } from "./model.ts";
+
+const CHECKS = [
+  checkTopology,
+  checkPlacement,
+  checkReplication,
+  checkCapacity,
+  checkPersistence,
+  checkSecurity,
+  checkDrift,
+  checkCoverage,
+];
+
+/** All text in the report is safe to print. */
+export function diagnose(survey: Survey): Report {
+  const sorted = {
+    ...survey,
+    nodes: survey.nodes.toSorted((a, b) => byNumber.compare(a.address, b.address)),
+  };
+  const findings = CHECKS.flatMap((check) => Array.from(check(sorted)))
+    .filter(({ nodes }) => nodes.length > 0)
+    .map(({ id, severity, message, remedy, nodes }): Finding => ({
+      id,
+      severity,
+      message: printableLine(message),
+      remedy: printableLine(remedy),
+      nodes: [...new Set(nodes.map(({ address }) => printableLine(address)))],
+    }))
+    .toSorted((a, b) => rankOf(a) - rankOf(b));
+  return {
+    ok: findings.every(({ severity }) => severity !== "serious"),
+    findings,
+    domains: domainsOf(sorted),
+  };
+}
+
+const rankOf = ({ id, severity }: Finding): number =>
+  SEVERITIES.indexOf(severity) * FINDING_IDS.length + FINDING_IDS.indexOf(id);
+
+function domainsOf({ nodes }: Survey): Domain[] {
+  return Array.from(groupBy(nodes, ({ domain }) => domain).values(), (members): Domain => ({
+    name: printableLine(members[0]!.domainName),
+    nodes: members.map(({ id, address, masterId }) => ({
+      id: printableLine(id),
+      address: printableLine(address),
+      role: masterId === undefined ? "master" : "replica",
+    })),
+  })).toSorted((a, b) => byNumber.compare(a.name, b.name));
+}

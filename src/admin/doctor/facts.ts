@@ -1,0 +1,76 @@
+// The input of the checks: what a survey has read from the nodes. It contains no password and no password hash.
+import type { NodeLine } from "../node-view.ts";
+import type { PlacedNode } from "../placement/model.ts";
+
+export type Fields = ReadonlyMap<string, string>;
+
+/** The requests that a node may deny to the user, or may not know because the command is renamed. */
+export type OptionalRequest = "INFO" | "CLUSTER INFO" | "CLUSTER SHARDS" | "CONFIG GET" | "ACL LIST";
+
+/** What a node reports about itself. A field is undefined if the node rejected the request. */
+export interface Readings {
+  readonly info?: Fields | undefined;
+  readonly clusterInfo?: Fields | undefined;
+  /** By directive, without aliases. A secret is replaced by a placeholder, unless it is empty. */
+  readonly settings?: Fields | undefined;
+  /** The enabled users that need no password and may run more than the commands of a health check. */
+  readonly openUsers?: readonly string[] | undefined;
+  /** The whole days until each certificate expires, by role: `server`, `client` or `ca`. */
+  readonly certificateDays?: ReadonlyMap<string, number> | undefined;
+  readonly rejected: readonly OptionalRequest[];
+}
+
+export interface NodeFacts extends PlacedNode, Readings {
+  /** `host:port`, with the announced hostname if there is one. */
+  readonly address: string;
+  readonly domainName: string;
+  readonly slots: NodeLine["slots"];
+  /** The node's flags in the entry node's view. */
+  readonly flags: NodeLine["flags"];
+  /** Why the node has no readings. A node that rejects the login is running, so it is not `unreachable`. */
+  readonly failure?: { readonly kind: "unreachable" | "denied"; readonly reason: string } | undefined;
+  /** The node's own view: its line, a signature of its topology, and the IDs that it flags PFAIL or FAIL. */
+  readonly view?:
+    | { readonly myself: NodeLine; readonly signature: string; readonly suspects: readonly string[] }
+    | undefined;
+  /** The bytes that a replica still lacked of what its master had `MAX_LAG_MS` earlier. */
+  readonly lagBytes?: number | undefined;
+  /** The users that differ from those of most nodes. */
+  readonly differingUsers?: readonly string[] | undefined;
+}
+
+export interface Survey {
+  /** False for a standalone server, which is the only node. */
+  readonly isCluster: boolean;
+  readonly nodes: readonly NodeFacts[];
+  /** True if the survey connected without a password and without a client certificate. */
+  readonly isAnonymous: boolean;
+  /** `redis-cli` with the survey's connection flags, for remedies. */
+  readonly redisCli: string;
+}
+
+export const MAX_LAG_MS = 1000;
+
+/** Returns 0 if the field is missing. */
+export const numberIn = (fields: Fields | undefined, name: string): number => Number(fields?.get(name)) || 0;
+
+export const isRunning = ({ isAlive, failure }: NodeFacts): boolean =>
+  isAlive && failure?.kind !== "unreachable";
+
+/** False if the node is down, or is a replica without a link to its master. */
+export const isWorking = (node: NodeFacts): boolean =>
+  isRunning(node) && node.info?.get("master_link_status") !== "down";
+
+export interface ShardFacts {
+  readonly master: NodeFacts;
+  /** The replicas that are running and connected to the master. */
+  readonly replicas: readonly NodeFacts[];
+}
+
+/** Returns the shards that own slots and whose master is running. Other checks report the remaining ones. */
+export function servingShards({ nodes }: Survey): ShardFacts[] {
+  const working = nodes.filter(isWorking);
+  return working
+    .filter(({ hasSlots }) => hasSlots)
+    .map((master) => ({ master, replicas: working.filter(({ masterId }) => masterId === master.id) }));
+}

@@ -1,0 +1,113 @@
+// Reads the facts of one node. No request changes anything.
+import { connectTo } from "../../client/address.ts";
+import type { CommandLink } from "../../client/command-link.ts";
+import { isSecretDirective } from "../../config/config.ts";
+import { findDirective } from "../../config/directives.ts";
+import { daysUntil } from "../../io/tls/expiry.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { infoFields } from "../../resp/info-fields.ts";
+import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
+import { NodeReplyError } from "../live-cluster.ts";
+import type { Fields, OptionalRequest, Readings } from "./facts.ts";
+
+/** The timeout of a connection attempt and of each request. A node that takes longer is unreachable. */
+export const TIMEOUT_MS = 5000;
+
+/** slotmesh returns these directives only if CONFIG GET names them. */
+const HIDDEN_DIRECTIVES = ["memory-ceiling", "cluster-manual-failover-timeout", "set-max-listpack-entries"];
+/** ACL rules that give no access to data. */
+const HEALTH_CHECK_RULES = new Set(["+ping", "+auth", "+hello"]);
+
+export type Link = Pick<CommandLink, "ask" | "target">;
+
+/** Returns the text of an error reply, or undefined for any other error. */
+export function errorReplyOf(error: unknown): string | undefined {
+  if (error instanceof NodeReplyError) return error.reply;
+  return error instanceof ReplyError ? error.message : undefined;
+}
+
+export class NodeReader {
+  readonly #rejected: OptionalRequest[] = [];
+  /** The reply to ACL LIST. It contains password hashes, so it is not part of the readings. */
+  userList: string | undefined;
+
+  /** @param denied the requests that the node has denied. They are not sent again, because ACL LOG records each. */
+  constructor(
+    private readonly link: Link,
+    private readonly denied: Set<OptionalRequest>,
+  ) {}
+
+  /** Rejects if the connection fails, or if the node cannot serve requests, as while it loads its data. */
+  async read(isCluster: boolean): Promise<Readings> {
+    const [info, clusterInfo, config, users] = await Promise.all([
+      this.info(),
+      isCluster ? this.ask("CLUSTER INFO").then(fieldsIn) : undefined,
+      this.ask("CONFIG GET", "*", ...HIDDEN_DIRECTIVES),
+      this.ask("ACL LIST"),
+    ]);
+    const userLines = Array.isArray(users) ? users.map(String) : undefined;
+    this.userList = userLines?.join("\n");
+    return {
+      info,
+      clusterInfo,
+      settings: config === undefined ? undefined : settingsIn(config),
+      openUsers: userLines && openUsersIn(userLines),
+      certificateDays: await this.#certificateDays(info),
+      rejected: this.#rejected,
+    };
+  }
+
+  async info(...section: readonly string[]): Promise<Fields | undefined> {
+    return fieldsIn(await this.ask("INFO", ...section));
+  }
+
+  /** Returns undefined if the node denies the request or does not know it. */
+  async ask(request: OptionalRequest, ...args: readonly string[]): Promise<ReplyValue | undefined> {
+    try {
+      if (!this.denied.has(request)) return await this.link.ask(...request.split(" "), ...args);
+    } catch (error) {
+      const reply = errorReplyOf(error) ?? "";
+      if (!/^(NOPERM|ERR) /.test(reply)) throw error;
+      if (reply.startsWith("NOPERM")) this.denied.add(request);
+    }
+    this.#rejected.push(request);
+    return undefined;
+  }
+
+  /** Only slotmesh reports its certificates in INFO. A TLS handshake shows another server's own certificate. */
+  async #certificateDays(info: Fields | undefined): Promise<Map<string, number>> {
+    const days = new Map<string, number>();
+    for (const role of ["server", "client", "ca"]) {
+      const value = info?.get(`tls_${role}_cert_expires_in_days`);
+      if (value !== undefined) days.set(role, Number(value));
+    }
+    if (days.has("server") || this.link.target.tls === undefined) return days;
+    const connection = await connectTo(this.link.target, TIMEOUT_MS).catch(() => undefined);
+    connection?.close();
+    const expiresAtMs = connection?.tls?.peerExpiresAtMs;
+    return expiresAtMs === undefined ? days : days.set("server", daysUntil(expiresAtMs));
+  }
+}
+
+const fieldsIn = (reply: ReplyValue | undefined): Fields | undefined =>
+  reply === undefined ? undefined : infoFields(String(reply));
+
+/** Drops the directives that slotmesh does not know, because any of them may be a secret. */
+export function settingsIn(reply: ReplyValue): Fields {
+  const settings = new Map<string, string>();
+  for (const [name, value] of fieldsOf(reply)) {
+    if (findDirective(name) !== name) continue;
+    const text = String(value ?? "");
+    settings.set(name, isSecretDirective(name) && text !== "" ? "(secret)" : text);
+  }
+  return settings;
+}
+
+/** @param lines the reply to ACL LIST */
+export function openUsersIn(lines: readonly string[]): string[] {
+  return lines.flatMap((line) => {
+    const [, name = "", ...rules] = line.split(" ").map((word) => word.replaceAll(/^\(|\)$/g, ""));
+    const hasAccess = rules.some((rule) => rule.startsWith("+") && !HEALTH_CHECK_RULES.has(rule));
+    return hasAccess && rules.includes("on") && rules.includes("nopass") ? [name] : [];
+  });
+}

@@ -1,0 +1,164 @@
+// Collects the input of the checks from a running cluster or a standalone server.
+import { addressText } from "../../client/address.ts";
+import { CommandLink, withLink } from "../../client/command-link.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { pause, processMs } from "../../io/clock.ts";
+import { reasonOf } from "../../io/reason.ts";
+import { isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
+import { UserComparison } from "../monitor/user-comparison.ts";
+import { ALL_SLOTS, type NodeLine, type NodeView, signatureOf } from "../node-view.ts";
+import { OperatorError } from "../operator-error.ts";
+import type { PlacedNode } from "../placement/model.ts";
+import { domainNamesOf, placeNodes, zonesIn } from "../placement/survey.ts";
+import { redisCliFor } from "../redis-cli.ts";
+import { MAX_LAG_MS, type NodeFacts, numberIn, type OptionalRequest, type Survey } from "./facts.ts";
+import { errorReplyOf, NodeReader, TIMEOUT_MS } from "./node-reader.ts";
+
+const LAG_POLL_MS = 100;
+
+/** The result of querying one node. `node` and `reader` are undefined if the query failed. */
+interface Visit {
+  readonly line: NodeLine;
+  readonly facts: Omit<NodeFacts, keyof Position>;
+  readonly node?: LiveNode;
+  readonly reader?: NodeReader;
+}
+
+type Position = PlacedNode & Pick<NodeFacts, "address" | "domainName" | "slots" | "flags">;
+
+/** Surveys a cluster repeatedly without repeating denied requests or an unchanged comparison of users. */
+export class ClusterSurveyor {
+  /** By node ID. */
+  readonly #denied = new Map<string, Set<OptionalRequest>>();
+  readonly #users = new UserComparison();
+
+  /** @param cluster newly connected, because the survey uses the view that each connection starts with */
+  async survey(cluster: LiveCluster): Promise<Survey> {
+    const { target, initialView } = cluster.entry;
+    const members = initialView.nodes.filter(({ flags }) => !flags.has("handshake"));
+    const visits = await Promise.all(members.map((line) => this.#visit(cluster, line)));
+    const byId = new Map(visits.map((visit) => [visit.line.id, visit]));
+    const [lags, zones, differingUsers] = await Promise.all([
+      Promise.all(visits.map((visit) => measureLag(visit, byId.get(visit.line.masterId ?? "")))),
+      readZones(visits, byId.get(cluster.entry.id)?.reader),
+      this.#users.compare(
+        visits.flatMap(({ node, reader }) => (node && reader?.userList ? [[node, reader.userList]] : [])),
+      ),
+    ]);
+    const isSolo = cluster.isAlone && visits[0]?.facts.clusterInfo?.get("cluster_state") !== "fail";
+    const lines = isSolo ? [{ ...initialView.myself, slots: [ALL_SLOTS] }] : members;
+    const nameOf = domainNamesOf(lines);
+    const nodes = Array.from(placeNodes(lines, zones, target.host), (placed, i): NodeFacts => {
+      const { id, hostname, port, slots, flags } = lines[i]!;
+      const host = hostname ?? placed.host;
+      return {
+        ...placed,
+        ...visits[i]!.facts,
+        address: host === "" ? id : addressText({ host, port }),
+        domainName: nameOf(placed.domain) || "unknown",
+        slots,
+        flags,
+        lagBytes: lags[i],
+        differingUsers: differingUsers.get(id),
+      };
+    });
+    return { isCluster: true, nodes, ...accessOf(target) };
+  }
+
+  async #visit(cluster: LiveCluster, line: NodeLine): Promise<Visit> {
+    const failed = (kind: "unreachable" | "denied", reason: string): Visit => ({
+      line,
+      facts: { failure: { kind, reason }, rejected: [] },
+    });
+    if (line.flags.has("noaddr")) return failed("unreachable", "its address is unknown");
+    if (!this.#denied.has(line.id)) this.#denied.set(line.id, new Set());
+    try {
+      const node = await cluster.connectTo(line);
+      const reader = new NodeReader(node, this.#denied.get(line.id)!);
+      return {
+        line,
+        node,
+        reader,
+        facts: { ...(await reader.read(true)), view: summaryOf(node.initialView) },
+      };
+    } catch (error) {
+      if (!(error instanceof OperatorError)) throw error;
+      const reply = errorReplyOf(error);
+      const isDenied = isAlive(line) && /^(NOAUTH|WRONGPASS|NOPERM|DENIED|ERR AUTH)\b/.test(reply ?? "");
+      return failed(isDenied ? "denied" : "unreachable", reply ?? error.message);
+    }
+  }
+}
+
+/** Rejects with an OperatorError if the server cannot be read, or is a sentinel. */
+export async function surveyServer(target: Target): Promise<Survey> {
+  const address = addressText(target);
+  const readings = await withLink(CommandLink.open(target, TIMEOUT_MS, TIMEOUT_MS), (link) =>
+    new NodeReader(link, new Set()).read(false),
+  ).catch((error: unknown) => Promise.reject(new OperatorError(`${address}: ${reasonOf(error)}`)));
+  const { info } = readings;
+  if ((info?.get("redis_mode") ?? info?.get("server_mode")) === "sentinel")
+    throw new OperatorError(`${address} is a sentinel: give the address of a master or a replica`);
+  const domain = info?.get("availability_zone") || target.host;
+  const node: NodeFacts = {
+    ...readings,
+    id: info?.get("run_id") ?? address,
+    address,
+    host: target.host,
+    domain,
+    domainName: domain,
+    masterId: info?.get("master_host"),
+    hasSlots: false,
+    isAlive: true,
+    slots: [],
+    flags: new Set(),
+  };
+  return { isCluster: false, nodes: [node], ...accessOf(target) };
+}
+
+const accessOf = (target: Target): Pick<Survey, "isAnonymous" | "redisCli"> => ({
+  isAnonymous: target.password === undefined && !target.tls?.settings.certFile,
+  redisCli: redisCliFor(target),
+});
+
+function summaryOf({ myself, nodes }: NodeView): NodeFacts["view"] {
+  const members = nodes.filter(({ flags }) => !flags.has("handshake"));
+  const suspects = members.filter(({ flags }) => flags.has("fail") || flags.has("fail?"));
+  return {
+    myself,
+    signature: signatureOf({ myself, nodes: members }),
+    suspects: suspects.map(({ id }) => id),
+  };
+}
+
+/** Only CLUSTER SHARDS has the zone of a node whose INFO is unavailable. */
+async function readZones(
+  visits: readonly Visit[],
+  entry: NodeReader | undefined,
+): Promise<Map<string, string>> {
+  const isComplete = visits.every(({ facts }) => facts.info !== undefined);
+  const zones = zonesIn(isComplete ? undefined : await entry?.ask("CLUSTER SHARDS").catch(() => undefined));
+  for (const { line, facts } of visits) {
+    const zone = facts.info?.get("availability_zone");
+    if (zone) zones.set(line.id, zone);
+  }
+  return zones;
+}
+
+/**
+ * Waits for a replica to reach the offset that its master had, and returns the bytes that are still missing
+ * after `MAX_LAG_MS`. A single comparison of the offsets would mistake a busy shard for a lagging one.
+ */
+async function measureLag({ facts, reader }: Visit, master: Visit | undefined): Promise<number | undefined> {
+  const goal = master?.facts.info;
+  const deadlineMs = processMs() + MAX_LAG_MS;
+  for (let { info } = facts, isLast = false; ;) {
+    if (info?.get("master_link_status") !== "up") return undefined;
+    if (info.get("master_replid") !== goal?.get("master_replid")) return undefined;
+    const missing = numberIn(goal, "master_repl_offset") - numberIn(info, "master_repl_offset");
+    if (missing <= 0 || isLast) return Math.max(0, missing);
+    await pause(LAG_POLL_MS);
+    isLast = processMs() >= deadlineMs;
+    info = await reader?.info("replication").catch(() => undefined);
+  }
+}

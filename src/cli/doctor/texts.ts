@@ -1,0 +1,28 @@
+// Formats the report of `slotmesh doctor` for a terminal.
+import { count } from "../../admin/counts.ts";
+import type { Finding, Report, Severity } from "../../admin/doctor/model.ts";
+import { inColour } from "../../io/terminal.ts";
+
+const COLOURS = { serious: "red", warning: "yellow", note: "cyan" } as const;
+/** `--json` has all nodes. */
+const MAX_NODES_SHOWN = 8;
+
+export function reportText({ ok, findings, domains }: Report): string {
+  const total = (wanted: Severity): number => findings.filter(({ severity }) => severity === wanted).length;
+  const verdict = ok ? "nothing serious" : count(total("serious"), "serious finding");
+  const nodeCount = domains.flatMap(({ nodes }) => nodes).length;
+  const scope = `${count(nodeCount, "node")} in ${count(domains.length, "failure domain")}`;
+  const others = `${count(total("warning"), "warning")}, ${count(total("note"), "note")}`;
+  const summary = `${scope}: ${inColour(verdict, ok ? "green" : "red")}, ${others}\n`;
+  return [...findings.map(findingText), summary].join("\n");
+}
+
+function findingText({ id, severity, message, remedy, nodes }: Finding): string {
+  const more = nodes.length > MAX_NODES_SHOWN ? ` and ${nodes.length - MAX_NODES_SHOWN} more` : "";
+  return [
+    `${inColour(severity, COLOURS[severity])} ${inColour(id, "bold")}`,
+    `  ${message}`,
+    `  nodes:  ${nodes.slice(0, MAX_NODES_SHOWN).join(", ")}${more}`,
+    `  remedy: ${remedy}\n`,
+  ].join("\n");
+}
