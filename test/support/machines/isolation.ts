@@ -4,7 +4,6 @@
 import { test } from "bun:test";
 import { chmodSync } from "node:fs";
 import { Scope } from "../cleanup.ts";
-import { run } from "../process.ts";
 import { ROOT } from "../servers.ts";
 import { tempDir } from "../temp.ts";
 import { Network } from "./network.ts";
@@ -16,10 +15,8 @@ const DEFAULT_TIMEOUT_MS = 600_000;
 /** Time for the second process to report its own timeout. */
 const REPORT_MS = 30_000;
 
-export const IS_ROOT = process.getuid?.() === 0;
-
 const ISOLATE = [
-  ...(IS_ROOT ? [] : ["unshare", "--map-root-user"]),
+  ...(process.getuid?.() === 0 ? [] : ["unshare", "--map-root-user"]),
   ..."setpriv --pdeathsig KILL unshare --net --mount --pid --fork --kill-child --mount-proc".split(" "),
   // The shell is process 1 and reaps orphans.
   "sh",
@@ -28,22 +25,27 @@ const ISOLATE = [
   "init",
 ];
 
-/** Returns the reason why machines cannot be simulated here, or undefined if they can. */
-async function findObstacle(): Promise<string | undefined> {
-  const missing = PROGRAMS.filter((program) => Bun.which(program) === null);
-  if (missing.length > 0) return `needs ${missing.join(", ")}`;
-  const { code } = await run([...ISOLATE, "ip", "link", "add", "probe", "type", "bridge"]);
-  return code === 0 ? undefined : "needs root or user namespaces";
+export interface IsolationOptions {
+  /** Default: 600 000. */
+  readonly timeoutMs?: number;
+  /** Further programs without which the test is skipped. */
+  readonly programs?: readonly string[];
 }
 
-const chosen = process.env[CHOSEN_TEST];
-const obstacle = chosen === undefined ? await findObstacle() : undefined;
+/** Returns the reason why a test cannot run here, or undefined if it can. */
+function findObstacle(programs: readonly string[]): string | undefined {
+  const missing = [...PROGRAMS, ...programs].filter((program) => Bun.which(program) === null);
+  if (missing.length > 0) return `needs ${missing.join(", ")}`;
+  const { success } = Bun.spawnSync([...ISOLATE, "ip", "link", "add", "probe", "type", "bridge"]);
+  return success ? undefined : "needs root or user namespaces";
+}
 
 async function runIsolated(file: string, name: string, timeoutMs: number, scope: Scope): Promise<void> {
   const directory = tempDir(scope);
   chmodSync(directory, 0o755); // some tests start processes as another user
   const inherited = Object.entries(process.env).filter(([variable]) => !/_proxy$/i.test(variable));
-  const child = Bun.spawn([...ISOLATE, process.execPath, "test", file], {
+  const filter = `--test-name-pattern=${name.replaceAll(/[^\w ]/g, ".")}$`;
+  const child = Bun.spawn([...ISOLATE, process.execPath, "test", file, filter], {
     cwd: ROOT,
     env: { ...Object.fromEntries(inherited), [CHOSEN_TEST]: name, TMPDIR: directory },
     stdio: ["ignore", "inherit", "pipe"],
@@ -63,8 +65,10 @@ export function testOnMachines(
   file: string,
   name: string,
   body: (network: Network, scope: Scope) => Promise<void>,
-  timeoutMs = DEFAULT_TIMEOUT_MS,
+  { timeoutMs = DEFAULT_TIMEOUT_MS, programs = [] }: IsolationOptions = {},
 ): void {
+  const chosen = process.env[CHOSEN_TEST];
+  const obstacle = chosen === undefined ? findObstacle(programs) : undefined;
   const inScope = (use: (scope: Scope) => Promise<void>) => async (): Promise<void> => {
     const scope = new Scope();
     await use(scope).finally(() => scope.close());
