@@ -128,6 +128,12 @@ export function versionOf(path: string): string {
   }
 }
 
+/** Like `versionOf`, but a change of owner or mode keeps the token. Throws DiskError. */
+export function contentVersionOf(path: string): string {
+  const { ino, size, mtimeMs } = attempt(path, () => fs.statSync(path));
+  return [ino, size, Math.floor(mtimeMs)].join();
+}
+
 /** Reads a file as UTF-8. Throws DiskError. */
 export const readText = (path: string): string => attempt(path, () => fs.readFileSync(path, "utf8"));
 

@@ -53,6 +53,8 @@ export class MutationLog {
   loggedBytes = 0;
   /** Memory of the records that unfinished units have not appended yet. */
   pendingBytes = 0;
+  /** True once a propagation target has been excluded, so that the AOF and the replicas may differ. */
+  hasExcludedRecords = false;
   #all: readonly RecordReader[] = [];
   /** The readers that are not currently excluded. */
   #readers: readonly RecordReader[] = [];
@@ -84,6 +86,7 @@ export class MutationLog {
   exclude(audiences: readonly PropagationTarget[]): void {
     if (audiences === this.#excluded) return;
     this.#excluded = audiences;
+    if (audiences.length > 0) this.hasExcludedRecords = true;
     this.#updateReaders();
   }
 

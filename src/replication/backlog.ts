@@ -3,6 +3,7 @@
 // the replication stream (PING, REPLCONF GETACK). On a replica, the backlog is a byte-for-byte copy of the
 // master's stream, so offsets match on both nodes.
 import { RecordStream } from "../log/record-stream.ts";
+import { joinBytes } from "../resp/copies.ts";
 
 export class Backlog extends RecordStream {
   readonly audience = "replicas";
@@ -17,5 +18,10 @@ export class Backlog extends RecordStream {
   /** Appends bytes received from the master, unchanged. */
   appendStream(bytes: Uint8Array): void {
     this.write(bytes);
+  }
+
+  /** Returns the last retained bytes, at most `maxBytes`. */
+  tail(maxBytes: number): Uint8Array {
+    return joinBytes(this.peekAll({ name: "tail", position: Math.max(this.start, this.end - maxBytes) }));
   }
 }

@@ -20,34 +20,57 @@ export function isReplId(text: string): boolean {
   return /^[0-9a-f]{40}$/i.test(text);
 }
 
+/**
+ * Number of previous IDs that are kept. Redis keeps one, but every failover and every restart of a master adds
+ * an ID, and a replica can be down for several of them.
+ */
+const MAX_PREVIOUS_IDS = 8;
+
+export interface PreviousId {
+  readonly replId: string;
+  /** Highest PSYNC offset that is accepted for this ID. */
+  readonly lastOffset: number;
+}
+
 export class History {
   replId: string;
-  /** The previous replication ID, valid up to `secondOffset`. */
-  replId2 = NO_ID;
-  /** Highest PSYNC offset that is accepted for `replId2`; -1 if there is no previous ID. */
-  secondOffset = -1;
+  /** Newest first. */
+  previousIds: readonly PreviousId[] = [];
 
   /** @param replId 40 hexadecimal digits */
   constructor(replId: string) {
     this.replId = replId;
   }
 
-  /** Starts a new history that is shared with no other server, and clears the previous ID. */
-  renew(replId: string): void {
+  /** The newest previous ID, as INFO reports it. */
+  get replId2(): string {
+    return this.previousIds[0]?.replId ?? NO_ID;
+  }
+
+  /** Highest PSYNC offset that is accepted for `replId2`; -1 if there is no previous ID. */
+  get secondOffset(): number {
+    return this.previousIds[0]?.lastOffset ?? -1;
+  }
+
+  /** Replaces the whole history. */
+  renew(replId: string, previousIds: readonly PreviousId[] = []): void {
     this.replId = replId;
-    this.replId2 = NO_ID;
-    this.secondOffset = -1;
+    this.previousIds = previousIds;
   }
 
   /**
-   * Switches to a new ID and keeps the current one as `replId2`. Called when this server or its master is
+   * Switches to a new ID and keeps the current one as a previous ID. Called when this server or its master is
    * promoted.
    * @param offset replication offset that this server reached under the old ID
    */
   shift(replId: string, offset: number): void {
-    this.replId2 = this.replId;
     // +1: a replica requests the first byte that it lacks, and PSYNC offsets start at 1.
-    this.secondOffset = offset + 1;
-    this.replId = replId;
+    const previous = { replId: this.replId, lastOffset: offset + 1 };
+    this.renew(replId, [previous, ...this.previousIds].slice(0, MAX_PREVIOUS_IDS));
+  }
+
+  /** Reverts the last `shift`. The offset must not have changed since then. */
+  unshift(): void {
+    this.renew(this.replId2, this.previousIds.slice(1));
   }
 }

@@ -18,8 +18,8 @@ export type PsyncAnswer =
 
 /**
  * Decides how to answer a PSYNC. A partial resync requires both:
- * 1. The requested ID is the current replication ID, or it is the previous ID and the requested offset does
- *    not exceed `history.secondOffset`, where that ID ended.
+ * 1. The requested ID is the current replication ID, or it is a previous ID and the requested offset does
+ *    not exceed the offset at which that ID ended.
  * 2. The backlog still contains every byte from the requested offset on.
  * @param kept first and last backlog offset at which a replica can start; undefined if there is no backlog
  */
@@ -29,17 +29,17 @@ export function answerPsync(
   kept: { readonly start: number; readonly end: number } | undefined,
 ): PsyncAnswer {
   const id = request.replId.toLowerCase();
-  const isCurrentId = id === history.replId;
-  const isPreviousId = id === history.replId2 && request.offset <= history.secondOffset;
-  if (!isCurrentId && !isPreviousId) {
+  if (id !== history.replId) {
     if (id === "?") return full("the replica has no replication ID to resume from");
-    if (id !== history.replId2)
+    const previous = history.previousIds.find(({ replId }) => replId === id);
+    if (previous === undefined)
       return full(
         `Replication ID mismatch (the replica asked for ${toUnicode(request.replId)}, this server has ${history.replId} and ${history.replId2})`,
       );
-    return full(
-      `requested offset ${request.offset} is past ${history.secondOffset}, the last offset of the previous replication ID`,
-    );
+    if (request.offset > previous.lastOffset)
+      return full(
+        `requested offset ${request.offset} is past ${previous.lastOffset}, the last offset of the previous replication ID`,
+      );
   }
   if (kept === undefined) return full("lack of backlog (this server has no replication backlog)");
   const position = request.offset - 1;

@@ -150,6 +150,7 @@ function stopAll(lower: LowerLayers, metrics: MetricsPort, shutdown: Shutdown): 
   const { migration, slotMigrations } = lower.migration;
   const { cluster } = lower.cluster;
 
+  const isCleanShutdown = shutdown.isPrepared && !lower.base.status.isStopped;
   lower.base.status.isStopped = true;
   cron.stop();
   shutdown.stop();
@@ -161,8 +162,10 @@ function stopAll(lower: LowerLayers, metrics: MetricsPort, shutdown: Shutdown): 
   metrics.stop();
   migration.stop();
   slotMigrations.stop();
+  // A replica applies its master's stream until it stops, so its position is not final any earlier.
+  const position = isCleanShutdown ? replication.position.forAof() : undefined;
   replication.stop();
-  aof.stop();
+  aof.stop(position);
   clients.closeAll();
   persistence.stop();
   cluster?.stop();

@@ -25,10 +25,11 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
   const { cluster, config, persistence, replication } = parts;
   const isMaster = cluster?.isMaster ?? config.value("replicaof") === undefined;
   if (!persistence.isLoading)
-    persistence.beginLoading(isMaster, (history) => replication.resume(history, isMaster));
+    persistence.beginLoading(isMaster, (history) => replication.position.restoreFromRdb(history, isMaster));
   if (!persistence.continueLoading(budgetUs)) return false;
   if (config.flag("appendonly")) {
-    parts.aof.begin();
+    const position = parts.aof.begin();
+    if (position !== undefined) replication.position.restoreFromAof(position, isMaster);
     // Replayed commands do not count, except those that failed.
     const { replayErrors } = parts.stats.totals;
     parts.admin.resetStatistics();

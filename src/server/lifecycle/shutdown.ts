@@ -65,6 +65,8 @@ interface ShutdownParts extends FailoverParts {
 export class Shutdown {
   /** Emitted when the data is saved and the node should be stopped. */
   readonly finished = new Emitter();
+  /** True once `prepare` has succeeded, which makes the following stop a clean shutdown. */
+  isPrepared = false;
   #wait: Wait | undefined;
 
   constructor(private readonly parts: ShutdownParts) {}
@@ -202,6 +204,7 @@ export class Shutdown {
     const isSaved = parts.scripting.hasPartialWrites ? this.#saveDuringScript(request) : this.#save(request);
     if (!isSaved && !request.force) return SHUTDOWN_ERROR;
     parts.pauses.begin("shutdown", "all", nowMs() + FINAL_PAUSE_MS);
+    this.isPrepared = true;
     parts.log.warn("slotmesh is now ready to exit, bye bye...");
     return undefined;
   }

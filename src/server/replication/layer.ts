@@ -8,12 +8,14 @@ import type { PersistenceLayer } from "../persistence/layer.ts";
 import { AckWaiters } from "./ack-waiters.ts";
 import { CoordinatedFailover } from "./coordinated-failover.ts";
 import { FullSyncScheduler } from "./full-sync-scheduler.ts";
+import { LocalWrites } from "./local-writes.ts";
 import { MasterStream } from "./master-stream.ts";
 import { ReplicationMaster } from "./master.ts";
 import { Redirects } from "./redirects.ts";
 import { ReplicationReplica } from "./replica.ts";
 import { NodeReplication } from "./replication.ts";
 import { RoleTransitions } from "./role-transitions.ts";
+import { SavedPosition } from "./saved-position.ts";
 import { ReplicationState } from "./state.ts";
 
 interface LowerLayers {
@@ -68,6 +70,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, config, master });
 
   const stream = new MasterStream({ backlog, clients, dispatcher, log, memory, role, state });
+  changes.log.add(new LocalWrites({ role, state, stream }));
   const replica = new ReplicationReplica(
     { aof, backlog, conditions, config, log, master, persistence, role, state, stats, stream, tls },
     {
@@ -115,6 +118,18 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     transitions,
     waiters,
   });
+  const position = new SavedPosition({
+    backlog,
+    config,
+    keyspace,
+    log,
+    master,
+    mutations: changes.log,
+    role,
+    scripting,
+    state,
+    stats,
+  });
   const replication = new NodeReplication(
     { aof, backlog, conditions, config, cron, role },
     state,
@@ -123,6 +138,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     waiters,
     transitions,
     failover,
+    position,
   );
 
   links.connect(conditions, "countGoodReplicas", () => master.goodCount);
@@ -133,7 +149,8 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     replica.onAofSynced();
     waiters.check();
   });
-  links.connect(persistence, "currentHistory", () => replication.currentHistory());
+  links.connect(persistence, "currentHistory", () => position.forRdb());
+  links.connect(pauses, "mayBeReplaced", () => position.mayBeReplaced);
   links.declare(state, "exports", "cluster");
   return { replication };
 }

@@ -27,6 +27,8 @@ interface MasterStreamParts {
 export class MasterStream {
   /** The client that runs the stream. It is created when the first bytes arrive. */
   client: ClientConnection | undefined;
+  /** True while commands of the stream are running. */
+  isApplying = false;
   /** Received bytes of an incomplete command or transaction. */
   #unapplied: Uint8Array[] = [];
   #unappliedBytes = 0;
@@ -43,7 +45,9 @@ export class MasterStream {
     // The commands must see the keys that the master saw, even those that have expired since.
     memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
     client.traffic.inputBytes += bytes.length;
+    this.isApplying = true;
     dispatcher.receive(client, bytes);
+    this.isApplying = false;
     memory.setU32(STATE_KEEP_EXPIRED, role.isReplica ? EXPIRED_HIDDEN : EXPIRED_DELETED);
     const reason = this.#error;
     this.#error = undefined;

@@ -142,6 +142,7 @@ export class ReplicationMaster {
     const refusal = answer?.type === "partial" ? undefined : this.parts.fullSyncs.formats.refuse(link);
     if (refusal !== undefined) throw new ReplyError(refusal);
     this.#closeEarlierLinks(link);
+    this.parts.state.restored = undefined;
     client.isReplica = true;
     client.connection.hasPriority = true; // a write is on its way to the replica before its reply leaves
     client.onDrained = () => this.#pump(link);
@@ -151,6 +152,7 @@ export class ReplicationMaster {
         stats.totals.partialSyncs++;
         reply.simple(link.supportsPsync2 ? `CONTINUE ${history.replId}` : "CONTINUE");
         link.reader = backlog.open("replica", answer.position);
+        link.resyncedAtOffset = backlog.end;
         link.phase = "online";
         log.notice(
           `Partial resynchronization request from ${link.ip}:${link.port} accepted. Continuing from offset ${request.offset}.`,

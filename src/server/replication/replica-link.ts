@@ -42,6 +42,8 @@ export class ReplicaLink implements ConnectedReplica {
   rdbOnly = false;
   withoutKeys = false;
   reader: LogReader | undefined;
+  /** The end of the backlog at a partial resync. Earlier bytes take no memory beyond `repl-backlog-size`. */
+  resyncedAtOffset = 0;
   ackOffset = 0;
   /** The replication offset that the replica has fsynced to its AOF. */
   syncedOffset = 0;
@@ -72,7 +74,8 @@ export class ReplicaLink implements ConnectedReplica {
 
   /** Bytes of the RDB, the backlog and the socket's queue that the replica has not read yet. */
   lagBytes(backlog: Backlog): number {
-    const unread = this.reader === undefined ? 0 : backlog.end - this.reader.position;
+    const unread =
+      this.reader === undefined ? 0 : backlog.end - Math.max(this.reader.position, this.resyncedAtOffset);
     return unread + (this.#fullSync?.lagBytes ?? 0) + this.client.connection.queuedBytes;
   }
 

@@ -90,7 +90,7 @@ export class ReplicaLoader {
     const { aof, functions, keyspace, persistence, state, stats } = parts;
     this.#hadData = keyspace.keys.databases.total() > 0 || state.isInSync;
     this.#senderId = state.masterId;
-    if (!this.#hadData) state.hasHistory = false;
+    if (!this.#hadData) state.historyStatus = "lost";
     this.#pacer = new StepPacer(stats, WORK_US);
     this.#aofBase = aof.receiveBase();
     const codec = codecOf(keyspace.rdb);
@@ -219,7 +219,9 @@ export class ReplicaLoader {
     state.streamDatabase = this.#streamDatabase;
     state.inSyncReplicas = this.#inSyncReplicas;
     changes.sinceSave += keyspace.keys.databases.total(); // the keys are only in memory, so they count for `save`
-    state.hasHistory = replId !== undefined;
+    state.historyStatus = replId === undefined ? "lost" : "valid";
+    state.restored = undefined;
+    state.hasUnreplicatedWrites = changes.log.hasExcludedRecords = false;
     state.history.renew(replId ?? randomHex(20));
     // The sender was replaced during the load by a replica that was not in sync (see cluster/roles.ts).
     const { masterId } = state;
@@ -258,7 +260,7 @@ export class ReplicaLoader {
     const { conditions, databases, frame, state } = this.parts;
     conditions.isLoadingSync.value = false;
     if (this.#replacedAtMs !== undefined) {
-      state.hasHistory = false;
+      state.historyStatus = "lost";
       frame.run(() => databases.discard(false));
     }
     this.onEnded({ type, reason });

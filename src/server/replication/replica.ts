@@ -80,7 +80,7 @@ export class ReplicationReplica {
     const bytesIfSet = (value: string): Uint8Array | undefined => (value === "" ? undefined : bytesOf(value));
     this.machine = new ReplicaMachine({
       get replId() {
-        return state.hasHistory ? state.history.replId : undefined;
+        return state.historyStatus === "lost" ? undefined : state.history.replId;
       },
       get offset() {
         return backlog.end;
@@ -275,6 +275,8 @@ export class ReplicationReplica {
 
   #onPartialResync(replId: string | undefined): void {
     const { backlog, master, state } = this.parts;
+    if (state.historyStatus === "unconfirmed") state.historyStatus = "valid";
+    state.restored = undefined;
     if (replId === undefined || replId === state.history.replId) return;
     state.history.shift(replId, backlog.end);
     master.dropReplicas("the master's replication ID changed");
@@ -285,7 +287,7 @@ export class ReplicationReplica {
     if (this.#connection === undefined) return;
     const failure = stream.apply(this.#connection, bytes);
     if (failure !== undefined) {
-      state.hasHistory = false; // the data now differs from the master's, and only a full sync fixes that
+      state.historyStatus = "lost"; // the data now differs from the master's, and only a full sync fixes that
       return this.feed(failure);
     }
     master.flush();

@@ -1,8 +1,6 @@
 // The entry point to replication: start-up, the timer, and the queries that involve both sides.
 import type { Client, Replication, Role } from "../../commands/context.ts";
 import { every, type Timer } from "../../io/clock.ts";
-import { randomHex } from "../../io/random.ts";
-import type { RdbOrigin } from "../../rdb/writer.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import type { Field } from "../../resp/info-fields.ts";
 import type { AckWaiters } from "./ack-waiters.ts";
@@ -17,6 +15,7 @@ import type { NodeRole } from "../base/role.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { ReplicationMaster } from "./master.ts";
 import type { ReplicationReplica } from "./replica.ts";
+import type { SavedPosition } from "./saved-position.ts";
 import type { ReplicationState } from "./state.ts";
 
 const TICK_MS = 100;
@@ -34,8 +33,6 @@ interface ReplicationParts {
 
 export class NodeReplication implements Replication {
   #timer: Timer | undefined;
-  /** True from loading a replica's data until `start` knows whether the node is still a replica. */
-  #hasRestoredReplicaState = false;
 
   constructor(
     private readonly parts: ReplicationParts,
@@ -45,6 +42,7 @@ export class NodeReplication implements Replication {
     readonly waiters: AckWaiters,
     readonly transitions: RoleTransitions,
     readonly failover: CoordinatedFailover,
+    readonly position: SavedPosition,
   ) {
     const { backlog, config } = parts;
     config.onChange("repl-backlog-size", (size) => {
@@ -52,41 +50,11 @@ export class NodeReplication implements Replication {
     });
   }
 
-  /** Returns the position of the data in its history, for an RDB file; undefined if there is no backlog. */
-  currentHistory(): RdbOrigin["replication"] {
-    const { backlog, role } = this.parts;
-    const { hasHistory, history, streamDatabase } = this.state;
-    if (backlog.window === 0 || !hasHistory) return undefined;
-    // A node that continues from the file does not know the selected database, so a master selects it again.
-    if (!role.isReplica) backlog.forgetDatabase();
-    return { database: role.isReplica ? streamDatabase : 0, replId: history.replId, offset: backlog.end };
-  }
-
-  /**
-   * Restores the history of a loaded file. A master switches to a new ID, because it may have sent further
-   * writes under the old one. Replicas at exactly the file's offset can still resync partially.
-   */
-  resume({ replId, offset, database }: NonNullable<RdbOrigin["replication"]>, isMaster: boolean): void {
-    const { backlog, config } = this.parts;
-    this.state.history.renew(replId);
-    backlog.restart(offset);
-    backlog.window = config.number("repl-backlog-size");
-    this.master.restartBacklogTtl();
-    if (isMaster) {
-      this.master.acks.onPromoted();
-      return this.state.history.shift(randomHex(20), offset);
-    }
-    this.state.streamDatabase = database;
-    this.#hasRestoredReplicaState = true;
-  }
-
   start(): void {
     const { conditions, config, cron, role } = this.parts;
     const configured = config.value("replicaof");
     if (configured !== undefined) this.transitions.becomeReplica(toUnicode(configured.host), configured.port);
-    if (this.#hasRestoredReplicaState && !role.isReplica)
-      this.state.history.shift(randomHex(20), this.offset);
-    this.#hasRestoredReplicaState = false;
+    this.position.confirmRole();
     this.state.changed.emit();
     let ticks = 0;
     this.#timer = every(TICK_MS, () => {
@@ -99,12 +67,14 @@ export class NodeReplication implements Replication {
 
   /** Called when the data has been loaded from disk. A replica then connects to its master immediately. */
   loaded(): void {
+    this.position.confirmRole();
     if (this.parts.role.isReplica) this.replica.feed({ type: "tick" });
     this.state.changed.emit();
   }
 
   stop(): void {
     this.#timer?.stop();
+    this.master.acks.stop();
     this.replica.feed({ type: "stop" });
   }
 

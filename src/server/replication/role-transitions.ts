@@ -54,11 +54,17 @@ export class RoleTransitions {
     // The writes of a suspended script are in memory, but will never be in the backlog.
     const hasDiverged = !role.isReplica && this.parts.scripting.hasPartialWrites;
     changes.endUnit(); // inside a transaction, log its earlier writes first
+    const { history, restored } = state;
+    const isAsRestored = restored?.offset === backlog.end && state.historyStatus !== "lost" && !hasDiverged;
+    // No other node knows the ID that a restarted master has chosen, but its successor knows the previous one.
+    if (isAsRestored && history.replId2 === restored.replId) history.unshift();
     backlog.isReplicating = true;
     backlog.window = config.number("repl-backlog-size");
     memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_HIDDEN);
     replica.feed({ type: "replicate", host, port, sharesHistory: sharesHistory === true });
     if (sharesHistory === false || hasDiverged) state.forgetHistory(role.isReplica);
+    // A node that was down during a failover may not know that the new master is from its shard.
+    if (sharesHistory === false && isAsRestored) state.historyStatus = "unconfirmed";
     config.recordMaster({ host, port });
     master.dropReplicas("this node now replicates a different master");
     master.acks.onDemoted();
@@ -74,14 +80,17 @@ export class RoleTransitions {
   becomeMaster(): void {
     const { backlog, config, databases, master, memory, replica, role, state } = this.parts;
     if (role.isReplica) {
+      const wasOnline = replica.machine.isOnline;
       replica.feed({ type: "stop" });
       backlog.isReplicating = false;
       memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_DELETED);
       if (state.hasHistory) state.history.shift(randomHex(20), backlog.end);
       else state.renewHistory();
-      state.hasHistory = true;
+      state.historyStatus = "valid";
+      state.restored = undefined;
       backlog.forgetDatabase();
       databases.finishLoad();
+      if (wasOnline) master.acks.awaitReplicas();
       master.acks.onPromoted(state.inSyncReplicas);
       state.inSyncReplicas = undefined;
       master.restartBacklogTtl();

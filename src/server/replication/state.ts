@@ -21,6 +21,7 @@ export interface ClusterMembership {
 /** The slots that are being exported. A full sync transfers this list with the data. */
 export interface SlotExports {
   readonly controlRecords: readonly string[];
+  readonly staleSlots: ReadonlySet<number>;
   onStaleRecord(slots: readonly number[]): void;
   markLeaving(slots: readonly number[], target: NodeId): void;
   reset(): void;
@@ -37,8 +38,15 @@ export class ReplicationState {
   readonly controlRecordReceived = new Emitter<[client: Client, text: string]>();
 
   readonly history = new History(randomHex(20));
-  /** False if `history` does not describe this replica's data, for example after a failed full sync. */
-  hasHistory = true;
+  /**
+   * Whether `history` describes this replica's data. It is lost after a failed full sync, for example. An
+   * unconfirmed history may belong to another shard: it is good for a PSYNC, but not for an election.
+   */
+  historyStatus: "valid" | "unconfirmed" | "lost" = "valid";
+  /** True if this node has changed its data as a replica since the last full sync. */
+  hasUnreplicatedWrites = false;
+  /** The position that the AOF has restored, until this node's first sync as a master or a replica. */
+  restored: { readonly replId: string; readonly offset: number } | undefined;
   /** On a replica, the database that is selected in the master's stream. */
   streamDatabase = 0;
   /** On a replica, the set that the master announced last; undefined if it requires no acknowledgements. */
@@ -53,6 +61,10 @@ export class ReplicationState {
   readonly session = randomHex(4);
   /** The state of the FAILOVER command, as INFO prints it. */
   failover: "no-failover" | "waiting-for-sync" | "failover-in-progress" = "no-failover";
+
+  get hasHistory(): boolean {
+    return this.historyStatus === "valid";
+  }
 
   /** The node ID of this replica's master, in cluster mode. */
   get masterId(): NodeId | undefined {
@@ -73,7 +85,7 @@ export class ReplicationState {
   /** Records that the data no longer matches its history. */
   forgetHistory(isReplica: boolean): void {
     this.inSyncReplicas = undefined;
-    if (isReplica) this.hasHistory = false;
+    if (isReplica) this.historyStatus = "lost";
     else this.renewHistory();
   }
 }

@@ -2,7 +2,7 @@
 // that it may reveal. It applies to a client from its first key access on, so monitoring clients never wait.
 // src/replication/in-sync-replicas.ts decides which replicas count, and
 // src/cluster/failover/write-acks/eligibility.ts decides which of them may be promoted.
-import { nowMs, soon } from "../../io/clock.ts";
+import { every, monotonicMs, nowMs, soon, type Timer } from "../../io/clock.ts";
 import {
   formatInSyncReplicas,
   type CommitTracker,
@@ -24,6 +24,9 @@ import type { ReplicaLink } from "./replica-link.ts";
 
 /** The interval at which an idle replica sends ACKs. */
 const ACK_EVERY_MS = 1000;
+/** How long writes wait for replicas after a planned failover, before they are rejected. */
+const ATTACH_TIMEOUT_MS = 500;
+const ATTACH_POLL_MS = 5;
 
 export interface WriteAcksParts {
   readonly backlog: Backlog;
@@ -42,6 +45,9 @@ export class WriteAcks implements ReplyCondition {
   readonly #writes: CommitTracker;
   readonly #replies: ReplyQueue;
   #isScheduled = false;
+  #isStopped = false;
+  /** Set while a promoted replica waits for its first replicas. */
+  #attachWait: { readonly untilMs: number; readonly timer: Timer } | undefined;
   /** The end of the backlog when `loggedWrites` first had this count. */
   #lastWrite = { count: 0, logEnd: 0 };
 
@@ -139,8 +145,12 @@ export class WriteAcks implements ReplyCondition {
     const { backlog, changes, pauses, state } = this.parts;
     const isOff =
       this.#requiredAcks === 0 && this.#writes.inSyncReplicas === undefined && !this.#hasTooFewReplicas;
-    if (isOff || this.parts.role.isReplica) return;
-    const replicas = this.master.eligibleReplicas;
+    const replicas = isOff ? [] : this.master.eligibleReplicas;
+    if (this.#attachWait !== undefined) {
+      if (replicas.length < this.#requiredAcks && monotonicMs() < this.#attachWait.untilMs) return;
+      this.#endAttachWait();
+    }
+    if (isOff || this.#isStopped || this.parts.role.isReplica) return;
     const inSyncReplicas = this.#writes.nextSet(this.#requiredAcks, replicas);
     const mayAnnounce = replicas.length > 0 && !pauses.areWritesPaused && !changes.isInsideUnit;
     // Announce the in-sync replicas only after nodes.conf is fsynced: a restarted master asks the replicas
@@ -180,7 +190,32 @@ export class WriteAcks implements ReplyCondition {
     for (const client of [...this.parts.clients.all()].filter(isWaiting)) client.close(reason);
   }
 
+  /**
+   * Call at a promotion while the former master is alive. That node and its other replicas attach within a few
+   * round trips, so writes are postponed until then instead of rejected. The wait polls, because a replica
+   * counts only once the cluster bus has confirmed its role.
+   */
+  awaitReplicas(): void {
+    if (this.#requiredAcks === 0) return;
+    const timer = every(ATTACH_POLL_MS, () => this.refresh());
+    this.#attachWait = { untilMs: monotonicMs() + ATTACH_TIMEOUT_MS, timer };
+    this.parts.pauses.begin("promotion", "write", Infinity);
+  }
+
+  #endAttachWait(): void {
+    this.#attachWait?.timer.stop();
+    this.#attachWait = undefined;
+    this.parts.pauses.end("promotion");
+  }
+
+  /** Announces nothing more: a replica must not get past the position that the node saves. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#endAttachWait();
+  }
+
   onDemoted(): void {
+    this.#endAttachWait();
     this.parts.conditions.lacksAcksSinceMs.value = undefined;
     this.parts.conditions.areKeysUnavailable.value = false;
     this.#abandon("this node now replicates a master that may lack the data that this client wrote or read");

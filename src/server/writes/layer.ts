@@ -66,6 +66,7 @@ export function createWrites(lower: LowerLayers): WritesLayer {
   links.connect(clients, "frame", frame);
   links.declare(changes, "listener");
   links.declare(frame, "pushes", "tracking", "blocking", "scripting", "replicas");
+  links.declare(pauses, "mayBeReplaced");
   links.declare(eviction, "reclaimers");
   return { changes, frame, cron, feed, pauses, eviction, memoryCeiling, expiry, defrag, idleMemory };
 }

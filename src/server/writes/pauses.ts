@@ -8,7 +8,7 @@ import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
 import { NEEDS_UNPAUSED, NEEDS_WRITES_UNPAUSED, type Gates } from "../base/gates.ts";
 
-type PausePurpose = "operator" | "failover" | "script" | "shutdown" | "aof";
+type PausePurpose = "operator" | "failover" | "promotion" | "script" | "shutdown" | "aof";
 type PauseMode = "all" | "write";
 
 interface Pause {
@@ -26,6 +26,8 @@ interface PausesParts {
 }
 
 export class Pauses {
+  /** Upward link. True while a restarted master does not know whether it has been replaced. */
+  mayBeReplaced!: () => boolean;
   readonly #active = new Map<PausePurpose, Pause>();
 
   constructor(private readonly parts: PausesParts) {}
@@ -36,10 +38,12 @@ export class Pauses {
 
   /**
    * True if the node may delete keys that have expired or whose slot it has lost. A replica leaves that to
-   * its master, nothing may be logged during a pause, and loading must finish first.
+   * its master, nothing may be logged during a pause, and loading must finish first. A deletion would also
+   * cost a replaced master its partial resynchronization.
    */
   get allowsLocalDeletions(): boolean {
-    return !this.areWritesPaused && !this.parts.conditions.isLoading && !this.parts.role.isReplica;
+    const { conditions, role } = this.parts;
+    return !this.areWritesPaused && !conditions.isLoading && !role.isReplica && !this.mayBeReplaced();
   }
 
   /** Never shortens or weakens an active pause of the same purpose. */

@@ -115,6 +115,19 @@ export class Server {
     this.#exit();
   }
 
+  /** Shuts the node down cleanly at this instant, like SHUTDOWN NOW FORCE. */
+  shutDownNow(): void {
+    const { node, process } = this;
+    if (node === undefined) return;
+    this.sim.note(`* shut down ${this.name}`);
+    const stop = (): void => {
+      node.shutdown.prepare({ save: undefined, now: true, force: true });
+      node.stop();
+    };
+    process!.within(() => node.domain.run(stop, undefined, undefined));
+    this.#exit();
+  }
+
   /** Crashes the machine. Its disk loses unsynced writes, and its peers are not notified. */
   losePower(): void {
     this.sim.note(`* power loss on ${this.name}`);

@@ -51,4 +51,13 @@ describe("a master's reply to PSYNC", () => {
     history.renew(A);
     expect(answerPsync({ replId: B, offset: 200 }, history, kept).type).toBe("full");
   });
+
+  test("accepts the last eight IDs, each up to its own end", () => {
+    const idOf = (n: number) => String(n).repeat(40);
+    const history = new History(A);
+    for (let n = 1; n <= 9; n++) history.shift(idOf(n), 200 + n);
+    expect(answerPsync({ replId: idOf(1), offset: 203 }, history, kept).type).toBe("partial");
+    expect(answerPsync({ replId: idOf(1), offset: 204 }, history, kept).type).toBe("full");
+    expect(answerPsync({ replId: A, offset: 200 }, history, kept).type).toBe("full");
+  });
 });

@@ -37,8 +37,8 @@ import { DataFileName, type DataFileParts } from "../data-file-name.ts";
 import { DataFileLock } from "../data-file-lock.ts";
 import { cannotLoad } from "../load-errors.ts";
 
-/** The suffix after `appendfilename` of an incomplete base file. */
-const TEMPORARY_BASE = /^\.(?:\d+|received)\.base\.(?:aof|rdb)\.tmp-\d+$/;
+/** The suffix after `appendfilename` of an incomplete base file or position file. */
+const TEMPORARY_FILE = /^\.(?:(?:\d+|received)\.base\.(?:aof|rdb)|position)\.tmp-\d+$/;
 
 export class AofFiles {
   #manifest = NO_FILES;
@@ -163,11 +163,11 @@ export class AofFiles {
     }
   }
 
-  /** Deletes the incomplete base files that a killed process left. Throws DiskError. */
+  /** Deletes the incomplete files that a killed process left. Throws DiskError. */
   removeTemporaryFiles(): void {
     const prefix = toUnicode(this.name);
     for (const file of listDirectory(this.directory))
-      if (file.startsWith(prefix) && TEMPORARY_BASE.test(file.slice(prefix.length)))
+      if (file.startsWith(prefix) && TEMPORARY_FILE.test(file.slice(prefix.length)))
         problemOf(() => remove(absolute(file, this.directory)));
   }
 

@@ -165,9 +165,10 @@ export class AofWriter {
     this.host.synced();
   }
 
-  /** Syncs the log if possible, and stops logging. */
-  stop(): void {
+  /** Syncs the log if possible, and stops logging. Returns true if the whole log is durable. */
+  stop(): boolean {
     this.finish();
+    const isDurable = this.host.writeError.value === undefined && this.syncedTo >= this.stream.end;
     this.#file?.close();
     this.#file = undefined;
     this.#previousFiles.clear();
@@ -176,6 +177,7 @@ export class AofWriter {
     this.#registerCondition();
     this.host.writeError.value = undefined;
     this.#isSyncError = false;
+    return isDurable;
   }
 
   /** Blocks until the whole log is durable, then releases the buffered replies, unless the disk failed. */

@@ -29,6 +29,7 @@ import type { AofReplayParts } from "./aof-replay.ts";
 import { AofRewriter } from "./aof-rewriter.ts";
 import { AofRotation, type AofState } from "./aof-rotation.ts";
 import { AofWriter } from "./aof-writer.ts";
+import { PositionFile, type ReplicationPosition } from "./position-file.ts";
 import { ReceivedBase } from "./received-base.ts";
 import { WriteBarrier } from "./write-barrier.ts";
 
@@ -60,6 +61,7 @@ export class NodeAof implements AppendOnly {
   readonly rewriter: AofRewriter;
   readonly #stream: AofStream;
   readonly #barrier: WriteBarrier;
+  readonly #positionFile: PositionFile;
   /** The files are older than the RDB file that was loaded. */
   #isStale = false;
 
@@ -71,6 +73,7 @@ export class NodeAof implements AppendOnly {
     const hasPeers = (): boolean => (this.bus?.connectionCount ?? 0) > 0;
     this.#stream = new AofStream(() => memory.nowMs);
     this.#barrier = new WriteBarrier(parts);
+    this.#positionFile = new PositionFile(files, log);
     this.writer = new AofWriter(this.#stream, {
       mutations: parts.changes.log,
       nowMs: monotonicMs,
@@ -182,15 +185,20 @@ export class NodeAof implements AppendOnly {
     return new AofLoad(this.files, this.parts.replay);
   }
 
-  /** After loading, appends to the existing files or writes a first base. Throws StartError. */
-  begin(): void {
+  /**
+   * After loading, appends to the existing files or writes a first base. Throws StartError.
+   * @returns the replication position of the loaded files, if a clean shutdown has saved it
+   */
+  begin(): ReplicationPosition | undefined {
     const { files, rotation } = this;
     try {
       files.loadManifest();
       files.removeTemporaryFiles();
       const isNew = this.#isStale || partsOf(files.manifest).length === 0;
+      const position = this.#positionFile.take();
       rotation.openIncrement(isNew ? rotation.writeBase() : files.manifest);
       this.#isStale = false;
+      return isNew ? undefined : position;
     } catch (error) {
       const path = error instanceof DiskError ? error.path : files.directory;
       throw new StartError(`Can't open the append-only file for writing: ${path}: ${dataErrorText(error)}`);
@@ -221,9 +229,11 @@ export class NodeAof implements AppendOnly {
     if (isOn) this.begin();
   }
 
-  stop(): void {
+  /** @param position the dataset's replication position. It is saved if the files contain that dataset. */
+  stop(position?: ReplicationPosition): void {
     this.rewriter.abandon();
-    this.writer.stop();
+    const isComplete = this.writer.stop() && this.state === "on";
+    if (isComplete && position !== undefined) this.#positionFile.save(position);
     this.files.release();
   }
 

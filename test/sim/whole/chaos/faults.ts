@@ -62,6 +62,7 @@ export class Faults {
       await this.#sim.sleep(this.#someTimeUpTo(300));
       await this.#random.weighted([
         [3, () => this.#crash(server)],
+        [2, () => this.#restartCleanly(server)],
         [this.profile.hasBlackouts ? 2 : 0, () => this.#blackout(this.cluster.shardOf(server))],
         [1, () => this.#resetConnections(server)],
       ]);
@@ -83,22 +84,25 @@ export class Faults {
       [2, () => this.#slowDown(any())],
       [1, () => this.#slowFsync(any())],
     ];
-    if (profile.crashes === "none") return mild;
+    if (profile.crashes === "none") return [...mild, [3, () => this.#restartCleanly(any())]];
     const group = (): Server[] => (this.#random.chance(0.6) ? cluster.shardOf(any()) : cluster.servers);
     if (profile.crashes === "wholeShards")
       return [
         [2, () => this.#blackout(group())],
+        [1, () => this.#blackout(group(), true)],
         [2, () => this.#delay(any(), SHORT_DELAY_MS)],
         [1, () => this.#resetConnections(any())],
       ];
     return [
       [4, () => this.#crash(any())],
+      [3, () => this.#restartCleanly(any())],
       ...mild,
       [3, () => this.#partition()],
       [1, () => this.#pause(any())],
       [1, () => this.#jumpClock(any())],
       [1, () => this.#breakDisk(any())],
       [profile.hasBlackouts ? 1 : 0, () => this.#blackout(group())],
+      [profile.hasBlackouts ? 1 : 0, () => this.#blackout(group(), true)],
     ];
   }
 
@@ -218,13 +222,36 @@ export class Faults {
     await this.#restartLater(server);
   }
 
-  async #blackout(servers: readonly Server[]): Promise<void> {
+  /** Where no node may crash, only a replica with an AOF is restarted. */
+  async #restartCleanly(server: Server): Promise<void> {
+    const { crashes, directives } = this.profile;
+    const mayStop =
+      crashes === "none" ? !server.isMaster && "appendonly" in directives : this.#mayLose(server);
+    if (!server.isRunning || !mayStop) return;
+    // An orderly shutdown takes time, in which a shard can lose its ability to afford the loss.
+    if (crashes === "any" && this.#random.chance(0.5)) await this.#requestShutdown(server);
+    else server.shutDownNow();
+    await this.#restartLater(server);
+  }
+
+  /** Kills the node if the shutdown is refused or slow, as a service manager does. */
+  async #requestShutdown(server: Server): Promise<void> {
+    const process = server.process!;
+    this.#sim.note(`* SHUTDOWN on ${server.name}`);
+    void server.connect().call("SHUTDOWN");
+    if (!(await this.#sim.poll(() => !process.isAlive, 1500))) server.kill();
+  }
+
+  /** @param isClean true if the nodes shut down instead of losing power */
+  async #blackout(servers: readonly Server[], isClean = false): Promise<void> {
     // With asynchronous replication, a promotion that the old master has not learned of can lose writes.
     const isSettled = (server: Server): boolean =>
       server.isRunning && this.cluster.shardOf(server).filter(({ isMaster }) => isMaster).length === 1;
     if (this.profile.crashes === "wholeShards" && !servers.every(isSettled)) return;
     const late = new Set(servers.filter(({ isMaster }) => this.#random.chance(isMaster ? 0.4 : 0.1)));
-    for (const server of servers) server.losePower();
+    for (const server of servers)
+      if (isClean) server.shutDownNow();
+      else server.losePower();
     await Promise.all(
       servers.map((server) =>
         late.has(server) ? this.#restartSecondsLater(server) : this.#restartLater(server),

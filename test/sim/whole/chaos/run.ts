@@ -85,6 +85,10 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
     add(wasInterrupted ? "interruptedSlots" : "checkedSlots", 1);
   }
   for (const { starts } of cluster.servers) add("restarts", starts - 1);
+  add(
+    "resumedFromAof",
+    sim.lines.filter((line) => line.includes("Restored the replication position")).length,
+  );
 }
 
 /** Returns a hash tag for each of the three initial shards. The operator does not move these tags' slots. */

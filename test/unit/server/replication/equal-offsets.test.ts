@@ -31,7 +31,7 @@ test("a replica that lost its data in an interrupted full sync rejects PSYNC FAI
     if (turn === 0) socket.write(`+FULLRESYNC ${replId} 100\r\n$14\r\nREDIS0010\x01\x02\x03\x04\x05`);
   });
   const node = bareNode(scope);
-  node.replication.resume({ replId, offset: 50, database: 0 }, false);
+  node.replication.position.restoreFromRdb({ replId, offset: 50, database: 0 }, false);
   const peer = new Peer(node);
   expect(peer.ask("REPLICAOF", "127.0.0.1", master.port)).toBe("+OK\r\n");
   const { replica, state } = node.replication;

@@ -21,7 +21,7 @@ test.each([
 test("a master that restarted from a file sends no PING when a replica resumes", () => {
   const node = bareNode(scope, { "repl-ping-replica-period": "3600" });
   const replId = "a".repeat(40);
-  node.replication.resume({ replId, offset: 100, database: 0 }, true);
+  node.replication.position.restoreFromRdb({ replId, offset: 100, database: 0 }, true);
   expect(new Peer(node).ask("PSYNC", replId, 101)).toStartWith("+CONTINUE");
   node.replication.master.tick();
   expect(node.backlog.end).toBe(100);

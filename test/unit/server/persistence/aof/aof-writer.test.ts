@@ -116,7 +116,7 @@ class FakeHost implements AofWriterHost {
   constructor(policy: SyncPolicy) {
     this.writer.policy = policy;
     this.writer.switchTo(this.file);
-    scope.defer(() => this.writer.stop());
+    scope.defer(() => void this.writer.stop());
   }
 
   nowMs(): number {

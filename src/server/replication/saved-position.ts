@@ -1,0 +1,132 @@
+// Carries a node's place in the replication history across a restart: decides whether the data on disk has
+// such a place, and restores it after loading.
+import type { Config } from "../../config/config.ts";
+import { randomHex } from "../../io/random.ts";
+import type { Log } from "../../io/serving/log.ts";
+import type { MutationLog } from "../../log/mutation-log.ts";
+import { isDatabase, type KeyspaceParts } from "../../rdb/keyspace-sink.ts";
+import { stagingName } from "../../rdb/staging-databases.ts";
+import type { RdbOrigin } from "../../rdb/writer.ts";
+import type { Backlog } from "../../replication/backlog.ts";
+import type { NodeRole } from "../base/role.ts";
+import type { Stats } from "../base/stats.ts";
+import { MAX_SAVED_BACKLOG_BYTES, type ReplicationPosition } from "../persistence/aof/position-file.ts";
+import type { ReplicationMaster } from "./master.ts";
+import type { ReplicationState } from "./state.ts";
+
+type RdbPosition = NonNullable<RdbOrigin["replication"]>;
+
+interface SavedPositionParts {
+  readonly backlog: Backlog;
+  readonly config: Config;
+  readonly keyspace: KeyspaceParts;
+  readonly log: Log;
+  readonly master: ReplicationMaster;
+  readonly mutations: MutationLog;
+  readonly role: NodeRole;
+  readonly scripting: { readonly busy: unknown };
+  readonly state: ReplicationState;
+  readonly stats: Stats;
+}
+
+export class SavedPosition {
+  /** True from loading a replica's data until `confirmRole`. */
+  #isRestoredAsReplica = false;
+
+  constructor(private readonly parts: SavedPositionParts) {}
+
+  /** Returns the position for an RDB file; undefined if there is no backlog. */
+  forRdb(): RdbPosition | undefined {
+    const { backlog, role } = this.parts;
+    const { hasHistory, history, streamDatabase } = this.parts.state;
+    if (backlog.window === 0 || !hasHistory) return undefined;
+    // A node that continues from the file does not know the selected database, so a master selects it again.
+    if (!role.isReplica) backlog.forgetDatabase();
+    return { database: role.isReplica ? streamDatabase : 0, replId: history.replId, offset: backlog.end };
+  }
+
+  /** Returns the position for the AOF of a node that is stopping; undefined if it has none or is in doubt. */
+  forAof(): ReplicationPosition | undefined {
+    const { backlog, config, keyspace, log, state } = this.parts;
+    const position = config.flag("appendonly") ? this.forRdb() : undefined;
+    if (position === undefined) return undefined;
+    const doubt = this.#doubt();
+    if (doubt !== undefined) return void log.notice(`Not saving the replication position: ${doubt}`);
+    return {
+      ...position,
+      previousIds: state.history.previousIds,
+      keyCount: keyspace.keys.databases.total(),
+      backlog: backlog.tail(MAX_SAVED_BACKLOG_BYTES),
+    };
+  }
+
+  /** Returns why a replay of the AOF may not give the state that the stream has at the current offset. */
+  #doubt(): string | undefined {
+    const { scripting, state, mutations } = this.parts;
+    if (scripting.busy !== undefined) return "a script is still running";
+    if (state.hasUnreplicatedWrites) return "this node has changed its data while it was a replica";
+    if (mutations.hasExcludedRecords) return "a script has excluded writes with redis.set_repl";
+    // A rewrite drops the control records from the AOF, and only a full sync sends them again.
+    if (state.exports.controlRecords.length > 0 || state.exports.staleSlots.size > 0)
+      return "a slot migration is unfinished";
+    return undefined;
+  }
+
+  /** Call before the first key of an RDB file is loaded. */
+  restoreFromRdb(position: RdbPosition, isMaster: boolean): void {
+    this.parts.state.history.renew(position.replId);
+    this.#restore(position, new Uint8Array(0), isMaster);
+  }
+
+  /** Call after the AOF has been loaded, and before anything is logged. */
+  restoreFromAof(position: ReplicationPosition, isMaster: boolean): void {
+    const { keyspace, log, state, stats } = this.parts;
+    const { database, keyCount, offset, previousIds, replId } = position;
+    const isReproduced =
+      keyspace.keys.databases.total() === keyCount &&
+      stats.totals.replayErrors === 0 &&
+      (isDatabase(keyspace, database) || stagingName(database) !== undefined);
+    if (!isReproduced)
+      return log.notice("Ignoring the saved replication position: the AOF did not reproduce the dataset");
+    log.notice(`Restored the replication position ${replId}:${offset} of the AOF.`);
+    state.history.renew(replId, previousIds);
+    state.exports.reset(); // no export was unfinished, but not every end of an export is logged
+    this.#restore(position, position.backlog, isMaster);
+    state.restored = { replId, offset };
+    // The cluster has assigned another master during the load.
+    if (!state.hasHistory) state.historyStatus = "unconfirmed";
+  }
+
+  /**
+   * A master switches to a new ID, because it may have sent further writes under the old one. Its replicas can
+   * still resync partially up to the file's offset.
+   */
+  #restore({ offset, database }: RdbPosition, stream: Uint8Array, isMaster: boolean): void {
+    const { backlog, config, master, state } = this.parts;
+    backlog.restart(offset - stream.length);
+    backlog.window = config.number("repl-backlog-size");
+    backlog.appendStream(stream);
+    master.restartBacklogTtl();
+    state.streamDatabase = database;
+    this.#isRestoredAsReplica = !isMaster;
+    if (!isMaster) return;
+    master.acks.onPromoted();
+    state.history.shift(randomHex(20), offset);
+  }
+
+  /** Call once the role is set. A cluster replica that lacks its master's address acts as a master. */
+  confirmRole(): void {
+    const { backlog, role, state } = this.parts;
+    if (this.#isRestoredAsReplica && !role.isReplica) state.history.shift(randomHex(20), backlog.end);
+    this.#isRestoredAsReplica = false;
+  }
+
+  /**
+   * True while a restarted master does not know whether it has been replaced. If it logs nothing until then,
+   * it can continue as a replica of its successor.
+   */
+  get mayBeReplaced(): boolean {
+    const { backlog, state } = this.parts;
+    return state.restored?.offset === backlog.end && state.cluster?.state.isCurrent === false;
+  }
+}
