@@ -17,7 +17,7 @@ export function planHandover(
     .filter(({ master }) => master.isAlive && leaving.has(master.id))
     .map(({ master, replicas }) => ({
       master,
-      candidates: replicas.filter(({ id }) => !leaving.has(id) && !excluded.has(id)),
+      candidates: replicas.filter(({ id, isBarred }) => !isBarred && !leaving.has(id) && !excluded.has(id)),
     }));
   const plan = new Map<string, string[]>();
   // Shards with fewer candidates choose first.

@@ -34,9 +34,11 @@ export function chooseMasters(roster: Roster): MasterChoice {
 function solve(roster: Roster, maySync: boolean): MasterChoice {
   const { fixedMasters, spares, displaced, leaving, wantedDomains } = roster;
   const shards = roster.shards.filter(({ master }) => master.hasSlots);
-  const copiesOf = ({ master, replicas }: Shard): readonly PlacedNode[] =>
-    leaving.has(master.id) ? replicas : [master, ...replicas];
-  const unassigned = [...spares, ...displaced];
+  const copiesOf = ({ master, replicas }: Shard): readonly PlacedNode[] => [
+    ...(leaving.has(master.id) ? [] : [master]),
+    ...replicas.filter(({ isBarred }) => !isBarred),
+  ];
+  const unassigned = [...spares, ...displaced].filter(({ isBarred }) => !isBarred);
   const [fixed, free] = [new Tally(fixedMasters), new Tally(unassigned)];
   const limit = maxMastersPerDomain(shards.length + fixedMasters.length);
   const network = new FlowNetwork();

@@ -14,6 +14,8 @@ export interface PlacedNode extends Location {
   readonly masterId: string | undefined;
   readonly hasSlots: boolean;
   readonly isAlive: boolean;
+  /** True for a node with `cluster-replica-no-failover`, which is never promoted. Default: false. */
+  readonly isBarred?: boolean;
 }
 
 /** A `failover` promotes the replica `node` in place of `master`. A `replicate` costs a full sync. */

@@ -45,7 +45,7 @@ function masterSteps(roster: Roster): Step[] {
     ...shards.flatMap(({ master, replicas }) => (master.hasSlots ? replicas : [])),
   ]);
   const moves = imported.flatMap(({ shard, hostKey }): Move[] => {
-    const onHost = [...candidates].filter((node) => hostKeyOf(node) === hostKey);
+    const onHost = [...candidates].filter((node) => !node.isBarred && hostKeyOf(node) === hostKey);
     const node = firstBy(onHost, ({ masterId }) =>
       sizes.has(masterId) ? [1, -sizes.get(masterId)!] : [0, 0],
     );

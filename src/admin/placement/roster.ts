@@ -66,7 +66,7 @@ export function rosterOf(nodes: readonly PlacedNode[], options: PlacementOptions
 }
 
 /** The lower median, which the few shards that are exchanging a replica do not affect. */
-export function typicalReplicaCount(shards: readonly Shard[]): number {
+function typicalReplicaCount(shards: readonly Shard[]): number {
   const counts = shards.map(({ replicas }) => replicas.length).toSorted((a, b) => a - b);
   return counts[(counts.length - 1) >> 1] ?? 0;
 }

@@ -2,13 +2,13 @@
 import { type Location, maxMastersPerDomain, Tally } from "./model.ts";
 
 /** With fewer masters, the loss of one leaves no majority. */
-const MIN_SAFE_SHARDS = 3;
+export const MIN_SAFE_SHARDS = 3;
 
 const sumUpTo = (counts: readonly number[], limit: number): number =>
   counts.reduce((sum, count) => sum + Math.min(count, limit), 0);
 
 /** Returns true if domains with these node counts can have so many masters, and none has half of them. */
-export const canSpreadMasters = (counts: readonly number[], masters: number): boolean =>
+const canSpreadMasters = (counts: readonly number[], masters: number): boolean =>
   sumUpTo(counts, maxMastersPerDomain(masters)) >= masters;
 
 /**

@@ -41,10 +41,18 @@ export function placeNodes(
   return nodes
     .filter(({ flags }) => !flags.has("handshake"))
     .map((line) => {
-      const { id, ip, masterId, slots } = line;
+      const { id, ip, masterId, slots, flags } = line;
       const host = ip === "" && isAlive(line) ? defaultHost : ip;
       const domain = zones.get(id) ?? host;
-      return { id, host, domain, masterId, hasSlots: slots.length > 0, isAlive: isAlive(line) };
+      return {
+        id,
+        host,
+        domain,
+        masterId,
+        hasSlots: slots.length > 0,
+        isAlive: isAlive(line),
+        isBarred: flags.has("nofailover"),
+      };
     });
 }
 

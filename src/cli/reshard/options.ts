@@ -10,12 +10,15 @@ import { type Confirmation, readConfirmation } from "../dialogue.ts";
 
 const MIN_WINDOW_SECONDS = 0.1;
 const MAX_WINDOW_SECONDS = 3600;
+const SLOT_FLAGS = ["by", "weight", "window", "watch"] as const;
 
 export interface CommandOptions extends Options, Confirmation {
   /** The node to connect to first. Any node of the cluster will do. */
   readonly entry: Target;
   /** True with `--watch`. */
   readonly isWatching: boolean;
+  /** True with `--placement`. */
+  readonly isPlacement: boolean;
 }
 
 /**
@@ -32,12 +35,17 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
       wantsNode ? "expected exactly one node" : `unexpected argument ${toUnicode(flags.words[0]!)}`,
     );
   const isWatching = flags.has("watch");
+  const isPlacement = flags.has("placement");
+  const slotFlag = SLOT_FLAGS.find((name) => flags.has(name));
+  if (isPlacement && slotFlag !== undefined)
+    throw usageError(operation, `--placement moves no slots, so it cannot be combined with --${slotFlag}`);
   const options: CommandOptions = {
     entry: readEntry(flags),
     node: toUnicode(node),
     by: MEASURES.find((known) => known === flags.value("by")) ?? (isWatching ? "load" : "slots"),
     windowMs: readWindowMs(flags.text("window")),
     isWatching,
+    isPlacement,
     allowEviction: flags.has("allow-eviction"),
     weights: new Map(flags.all("weight").map(readWeight)),
     replicaOf: flags.text("replica-of"),

@@ -2,14 +2,15 @@
 import { exit, printError } from "../../io/process.ts";
 import { onOutputClosed } from "../../io/terminal.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
-import { addNode } from "../../admin/reshard/add-node.ts";
+import { addNode } from "../../admin/membership/add-node.ts";
 import { TerminalDialogue } from "../dialogue.ts";
-import { drain } from "../../admin/reshard/drain.ts";
+import { drain } from "../../admin/membership/drain.ts";
 import { failover } from "../../admin/failover.ts";
 import { connectCluster } from "../command-line/connection.ts";
 import type { Operation } from "../command-line/commands.ts";
 import { readOptions } from "./options.ts";
 import { rebalance } from "../../admin/reshard/rebalance.ts";
+import { rebalancePlacement } from "../../admin/placement/repair.ts";
 import { watchLoad } from "../../admin/reshard/watch.ts";
 
 const RUN = { rebalance, "add-node": addNode, drain, failover } as const satisfies Record<Operation, unknown>;
@@ -21,8 +22,9 @@ export async function runOperation(operation: Operation, args: readonly string[]
     const dialogue = new TerminalDialogue(options);
     if (options.isWatching) onOutputClosed(() => dialogue.interrupt());
     const cluster = await connectCluster(options.entry);
-    const run = options.isWatching ? watchLoad : RUN[operation];
-    await run(cluster, options, dialogue);
+    if (options.isWatching) await watchLoad(cluster, options, dialogue);
+    else if (options.isPlacement) await rebalancePlacement(cluster, options, dialogue);
+    else await RUN[operation](cluster, options, dialogue);
     exit(0); // standard input may still be open
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;

@@ -7,7 +7,7 @@ import { LiveCluster } from "../../admin/live-cluster.ts";
 import type { Snapshot } from "../../admin/monitor/model.ts";
 import type { ConnectableNode } from "../../admin/monitor/monitor.ts";
 import { isHealthy } from "../../admin/monitor/snapshot.ts";
-import { drain } from "../../admin/reshard/drain.ts";
+import { drain } from "../../admin/membership/drain.ts";
 import type { Options } from "../../admin/reshard/operation.ts";
 import { rebalance } from "../../admin/reshard/rebalance.ts";
 import { enableLoadStats, SLOT_STATS_DIRECTIVE } from "../../admin/slot-stats.ts";

@@ -1,7 +1,8 @@
 // Tests how the resharding commands identify nodes and choose a master for a replica.
 import { expect, test } from "bun:test";
 import { findNode, namesOf, parseAddress } from "../../../src/admin/live-cluster.ts";
-import { placeReplicas } from "../../../src/admin/reshard/replicas.ts";
+import { placeReplicas } from "../../../src/admin/placement/fewest.ts";
+import { placeNodes } from "../../../src/admin/placement/survey.ts";
 import { type NodeLine, parseView } from "../../../src/admin/node-view.ts";
 
 const id = (letter: string): string => letter.repeat(40);
@@ -54,9 +55,10 @@ test("parseAddress accepts a port or an IPv6 address, and rejects invalid text",
 test("a replica is assigned to the master with the fewest replicas, on another host if possible", () => {
   const [a, b, c] = [id("a"), id("b"), id("c")];
   const placed = (lines: readonly NodeLine[], ...names: string[]): string[] => {
+    const all = placeNodes(lines, new Map());
     const found = placeReplicas(
-      lines,
-      lines.filter((line) => names.includes(line.id[0]!)),
+      all,
+      all.filter((node) => names.includes(node.id[0]!)),
     );
     return names.map((name) => found.get(id(name)) ?? "nobody");
   };
@@ -70,7 +72,9 @@ test("a replica is assigned to the master with the fewest replicas, on another h
     "e h3:2 a",
     "f h1:2 b",
   );
-  expect(placed(crowded, "e")).toEqual([c]);
+  // The shard of c has the fewest replicas, but would be wholly on h3.
+  expect(placed(crowded, "e")).toEqual([a]);
+  expect(placed(crowded, "f")).toEqual([b]);
   expect(placed(crowded, "d", "e", "f")).toEqual([a, b, c].toSorted());
   expect(placed(nodes("a h1:1 master"), "a")).toEqual(["nobody"]);
 });

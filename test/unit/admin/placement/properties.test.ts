@@ -39,6 +39,7 @@ function troubledCluster(random: Random): { nodes: PlacedNode[]; options: Placem
       ...node,
       hasSlots: node.hasSlots && random.chance(0.9),
       isAlive: !random.chance(deathRate),
+      isBarred: random.chance(0.05),
     })),
     options: {
       replicas: random.chance(0.5) ? replicas : undefined,
@@ -55,7 +56,8 @@ function expectLegal(nodes: readonly PlacedNode[], step: Step, { leaving }: Plac
   const [node, master] = [find(step.node)!, find(step.master)!];
   expect([node.isAlive, node.hasSlots, leaving?.has(node.id) ?? false]).toEqual([true, false, false]);
   expect([master.isAlive, master.masterId]).toEqual([true, undefined]);
-  if (step.kind === "failover") return expect([node.masterId, master.hasSlots]).toEqual([master.id, true]);
+  if (step.kind === "failover")
+    return expect([node.masterId, master.hasSlots, node.isBarred]).toEqual([master.id, true, false]);
   expect([node.id, node.masterId]).not.toContain(master.id);
   const former = find(node.masterId);
   expect(former !== undefined && former.hasSlots && !former.isAlive).toBe(false);

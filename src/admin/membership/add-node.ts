@@ -16,13 +16,16 @@ import {
   parseAddress,
 } from "../live-cluster.ts";
 import type { Dialogue } from "../dialogue.ts";
-import type { Options } from "./operation.ts";
-import { Capacity } from "./memory/capacity.ts";
-import { makePlan } from "./planning.ts";
-import { mastersOf } from "./rebalance.ts";
-import { placeReplicas } from "./replicas.ts";
-import { SlotMoves } from "./slot-moves.ts";
-import { type Survey, surveyCluster } from "./survey.ts";
+import type { Options } from "../reshard/operation.ts";
+import { Capacity } from "../reshard/memory/capacity.ts";
+import { makePlan } from "../reshard/planning.ts";
+import { mastersOf } from "../reshard/rebalance.ts";
+import { placeReplicas } from "../placement/fewest.ts";
+import type { PlacedNode } from "../placement/model.ts";
+import { readPlacement } from "../placement/survey.ts";
+import { placementWarnings } from "../placement/texts.ts";
+import { SlotMoves } from "../reshard/slot-moves.ts";
+import { type Survey, surveyCluster } from "../reshard/survey.ts";
 import { NO_COPY, openNewNode, planUserCopy } from "../users/copy.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
@@ -40,6 +43,13 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   cluster.add(node);
   const survey = isNew ? await surveyWithNode(before, node) : before;
   const line = survey.nodes.find(({ id }) => id === node.id)!;
+  const placed = await readPlacement(cluster, survey.nodes);
+  const warningsFor = (role: Partial<PlacedNode>): string[] =>
+    placementWarnings(
+      placed,
+      Array.from(placed, (each) => (each.id === node.id ? { ...each, ...role } : each)),
+      survey,
+    );
 
   if (replicaOf !== undefined) {
     if (line.slots.length > 0) {
@@ -48,10 +58,13 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
         `${node.address} owns slots: move them away first with slotmesh rebalance --weight ${name}=0`,
       );
     }
-    const master = await masterFor(survey, line, replicaOf);
+    const master = await masterFor(survey, placed, line, replicaOf);
     const plan = `${node.address} becomes a replica of ${survey.nameOf(master)}.`;
     const capacity = await Capacity.read(cluster, survey, options.allowEviction);
-    const warnings = await capacity.checkReplica(node, survey.nameOf(node.id), master);
+    const warnings = [
+      ...(await capacity.checkReplica(node, survey.nameOf(node.id), master)),
+      ...warningsFor({ masterId: master }),
+    ];
     if (!(await dialogue.confirm([...users.plan, plan, ...warnings].join("\n"), "Add it?"))) return;
     await users.run(dialogue);
     if (isNew) await meet(cluster, before, node, dialogue);
@@ -65,12 +78,12 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   const masters = await mastersOf(survey, options, (id) => (id === node.id ? "take" : "give"));
   const slotPlan = await makePlan(cluster, survey, masters, options, dialogue);
   const moves = new SlotMoves(cluster, survey, masters, dialogue, slotPlan);
-  const join = isNew ? [`add-node ${node.address} ${cluster.entry.address}`] : [];
-  await moves.check((commands) => [...join, ...commands]);
+  await moves.check();
   const question = isNew ? `Add ${node.address} and give it ${moves.size}?` : `Give it ${moves.size}?`;
   if (!isNew && moves.isEmpty)
     return dialogue.printLine(`${moves.text}\n${node.address} already has its share of the slots.`);
-  if (!(await dialogue.confirm([...users.plan, moves.text].join("\n"), question))) return;
+  const plan = [...users.plan, moves.text, ...warningsFor({ hasSlots: true })];
+  if (!(await dialogue.confirm(plan.join("\n"), question))) return;
   await users.run(dialogue);
   if (isNew) {
     await copyFunctions(cluster.entry, node, (why) => dialogue.printLine(why));
@@ -105,9 +118,17 @@ async function surveyWithNode(survey: Survey, node: LiveNode): Promise<Survey> {
   return { ...survey, nodes, masters: [...survey.masters, line], nameOf: namesOf(nodes) };
 }
 
-async function masterFor({ nodes, nameOf }: Survey, line: NodeLine, masterName: string): Promise<string> {
+async function masterFor(
+  { nodes, nameOf }: Survey,
+  placed: readonly PlacedNode[],
+  line: NodeLine,
+  masterName: string,
+): Promise<string> {
   if (masterName === "fewest") {
-    const master = placeReplicas(nodes, [line]).get(line.id);
+    const master = placeReplicas(
+      placed,
+      placed.filter(({ id }) => id === line.id),
+    ).get(line.id);
     if (master === undefined) throw new OperatorError("there is no other master");
     return master;
   }

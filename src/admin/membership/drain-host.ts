@@ -1,0 +1,99 @@
+// Implements `slotmesh drain HOST`: empties the shards that the remaining nodes cannot sustain, replaces the host's
+// masters and replicas, and removes its nodes. Each phase is planned from the cluster's state, so a second run
+// finishes an interrupted one.
+import { printableLine } from "../../resp/printable.ts";
+import { count } from "../counts.ts";
+import type { Dialogue } from "../dialogue.ts";
+import { isAlive, type LiveCluster, namesOf } from "../live-cluster.ts";
+import { countSlots, type NodeLine } from "../node-view.ts";
+import { OperatorError } from "../operator-error.ts";
+import { forgetNodes } from "../placement/forget.ts";
+import { Repair, type RepairOptions } from "../placement/repair.ts";
+import { withoutReplicaMigration } from "../placement/replica-migration.ts";
+import { planShrinkage } from "../placement/shrink.ts";
+import { readPlacement } from "../placement/survey.ts";
+import { untilInSync } from "../placement/sync.ts";
+import { remainingProblems } from "../placement/texts.ts";
+import type { Options } from "../reshard/operation.ts";
+import { requireCommand } from "../reshard/permissions.ts";
+import { type Survey, surveyCluster } from "../reshard/survey.ts";
+import { areEmptied, planEmptying, requireAllAlive } from "./emptying.ts";
+
+/**
+ * Returns the nodes that have `text` as their IP address or announced hostname, or undefined if `text` has the form
+ * of a single node's name. Throws an OperatorError if there is no such host.
+ */
+export function findHost(nodes: readonly NodeLine[], text: string): readonly NodeLine[] | undefined {
+  if (/^(\d+|[0-9a-f]{8,40}|)$/.test(text)) return undefined;
+  const name = text.replace(/^\[(.*)\]$/, "$1").toLowerCase();
+  const found = nodes.filter(({ ip, hostname }) => ip === name || hostname?.toLowerCase() === name);
+  if (found.length > 0) return found;
+  if (/[:@]/.test(text)) return undefined;
+  throw new OperatorError(
+    `there is no host ${printableLine(text)} in this cluster: use an IP address or a hostname that CLUSTER NODES shows`,
+  );
+}
+
+export async function drainHost(
+  cluster: LiveCluster,
+  survey: Survey,
+  lines: readonly NodeLine[],
+  options: Options,
+  dialogue: Dialogue,
+): Promise<void> {
+  const { node: host, allowEviction } = options;
+  const leaving = new Set(lines.map(({ id }) => id));
+  const staying = survey.nodes.filter(({ id }) => !leaving.has(id));
+  if (!staying.some(isAlive)) throw new OperatorError(`no running node would be left without ${host}`);
+  if (lines.some(isAlive)) requireAllAlive(staying, survey, host);
+
+  const nodes = await readPlacement(cluster, survey.nodes);
+  const slotCounts = new Map(survey.nodes.map(({ id, slots }) => [id, countSlots(slots)]));
+  const { replicas, dissolved } = planShrinkage(nodes, leaving, (id) => slotCounts.get(id)!);
+  const serving = { ...survey, masters: survey.masters.filter(({ slots }) => slots.length > 0) };
+  const { moves, slotMoves } = await planEmptying(cluster, serving, dissolved, options, dialogue);
+  const repairOptions: RepairOptions = { replicas, leaving, removeEmptyShards: true, allowEviction };
+  const emptied = Array.from(nodes, (node) =>
+    dissolved.includes(node.id) ? { ...node, hasSlots: false } : node,
+  );
+  const preview = new Repair(cluster, survey, emptied, repairOptions);
+  const result = preview.result.filter(({ id }) => !leaving.has(id));
+  const plan = [
+    ...(moves.isEmpty ? [] : [moves.text]),
+    ...(await preview.describe(slotMoves)),
+    ...lines.map(({ id }) => `${survey.nameOf(id)} is removed from the cluster`),
+    ...remainingProblems(result, survey),
+  ];
+  const removal = `the ${count(lines.length, "node")} of ${host}`;
+  const question = moves.isEmpty ? `Remove ${removal}?` : `Move ${moves.size} and remove ${removal}?`;
+  if (!(await dialogue.confirm(plan.join("\n"), question))) return;
+
+  for (const line of staying.filter(isAlive))
+    await requireCommand(await cluster.connectTo(line), "FORGET", "none");
+  const inDissolved = survey.nodes.filter(
+    (line) => isAlive(line) && dissolved.includes(line.masterId ?? line.id),
+  );
+  await withoutReplicaMigration(cluster, inDissolved, dialogue, async () => {
+    await moves.run();
+    await cluster.untilAgreed({ isSatisfied: (view) => areEmptied(view, dissolved) });
+    const now = await surveyCluster(cluster, dialogue);
+    await new Repair(cluster, now, await readPlacement(cluster, now.nodes), repairOptions).run(dialogue);
+  });
+  await untilStayingInSync(cluster, leaving);
+  dialogue.interruptMessage = undefined; // if only some nodes ran FORGET, gossip would soon add the host back
+  await forgetNodes(cluster, leaving);
+  dialogue.printLine(`${host} has no slots and was removed from the cluster: it can be stopped.`);
+}
+
+/** An interrupted run may have left full syncs under way. The leaving replicas must outlast them. */
+async function untilStayingInSync(cluster: LiveCluster, leaving: ReadonlySet<string>): Promise<void> {
+  const { nodes } = await cluster.untilAgreed();
+  const staying = nodes.filter((line) => isAlive(line) && !leaving.has(line.id));
+  const masters = staying.filter(({ slots }) => slots.length > 0);
+  await Promise.all(
+    masters.map((master) => {
+      const replicas = staying.filter(({ masterId }) => masterId === master.id);
+      return untilInSync(cluster, master, replicas, namesOf(nodes));
+    }),
+  );
+}

@@ -1,0 +1,43 @@
+// The parts that draining a node and draining a host have in common.
+import type { Dialogue } from "../dialogue.ts";
+import { isAlive, type LiveCluster } from "../live-cluster.ts";
+import type { NodeLine, NodeView } from "../node-view.ts";
+import { OperatorError } from "../operator-error.ts";
+import type { Options } from "../reshard/operation.ts";
+import { makePlan } from "../reshard/planning.ts";
+import { mastersOf } from "../reshard/rebalance.ts";
+import { SlotMoves } from "../reshard/slot-moves.ts";
+import type { SlotMove } from "../reshard/slot-plan.ts";
+import type { Survey } from "../reshard/survey.ts";
+
+/** Plans to move all slots of these nodes to the other masters of the survey. */
+export async function planEmptying(
+  cluster: LiveCluster,
+  survey: Survey,
+  ids: readonly string[],
+  options: Options,
+  dialogue: Dialogue,
+): Promise<{ readonly moves: SlotMoves; readonly slotMoves: readonly SlotMove[] }> {
+  const weights = new Map([...options.weights, ...ids.map((id) => [id, 0] as const)]);
+  const masters = await mastersOf(survey, { ...options, weights }, (id) =>
+    ids.includes(id) ? "give" : "take",
+  );
+  const plan = areEmptied(survey, ids)
+    ? { moves: [], notes: [] }
+    : await makePlan(cluster, survey, masters, options, dialogue);
+  const moves = new SlotMoves(cluster, survey, masters, dialogue, plan);
+  await moves.check();
+  return { moves, slotMoves: plan.moves };
+}
+
+export const areEmptied = ({ nodes }: Pick<NodeView, "nodes">, ids: readonly string[]): boolean =>
+  nodes.every(({ id, slots }) => !ids.includes(id) || slots.length === 0);
+
+/** Throws if another node is down: it would miss CLUSTER FORGET, and later gossip the drained nodes back. */
+export function requireAllAlive(others: readonly NodeLine[], { nameOf }: Survey, name: string): void {
+  const absent = others.find((each) => !isAlive(each));
+  if (absent === undefined) return;
+  throw new OperatorError(
+    `${nameOf(absent.id)} is down and would add ${name} back when it restarts: start it, or drain it first`,
+  );
+}

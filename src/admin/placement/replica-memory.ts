@@ -1,0 +1,36 @@
+// Checks that nodes have the memory for the data of their new masters.
+import type { LiveCluster } from "../live-cluster.ts";
+import { Capacity } from "../reshard/memory/capacity.ts";
+import { receivedBy, type SlotMove } from "../reshard/slot-plan.ts";
+import { measureBytes, type Survey } from "../reshard/survey.ts";
+import { isLoadingError } from "./sync.ts";
+
+/**
+ * Rejects with a CapacityError if the data does not fit. Returns warnings for the plan.
+ * @param newMasters the ID of a current master, by the ID of the node that will replicate its shard
+ * @param moves the slots that the masters receive first
+ */
+export async function checkReplicaMemory(
+  cluster: LiveCluster,
+  survey: Survey,
+  newMasters: ReadonlyMap<string, string>,
+  moves: readonly SlotMove[],
+  allowEviction: boolean | undefined,
+): Promise<string[]> {
+  if (newMasters.size === 0) return [];
+  const { bytes, masters, nodes, nameOf } = survey;
+  const capacity = await Capacity.read(cluster, survey, allowEviction);
+  const sources = masters.filter(({ id }) => moves.some(({ source }) => source === id));
+  if (bytes.every((size) => size === 0)) await measureBytes(cluster, { ...survey, masters: sources });
+  const checks = Array.from(newMasters, async ([id, master]) => {
+    try {
+      const node = await cluster.connectTo(nodes.find((line) => line.id === id)!);
+      return await capacity.checkReplica(node, nameOf(id), master, receivedBy(master, moves, bytes));
+    } catch (error) {
+      if (isLoadingError(error))
+        return [`Warning: the memory of ${nameOf(id)} was not checked, because it is loading.`];
+      throw error;
+    }
+  });
+  return (await Promise.all(checks)).flat();
+}

@@ -1,0 +1,35 @@
+// Suspends automatic replica migration while an operation moves replicas itself.
+import { fieldsOf } from "../../resp/reply-reader.ts";
+import type { Dialogue } from "../dialogue.ts";
+import type { LiveCluster } from "../live-cluster.ts";
+import type { NodeLine } from "../node-view.ts";
+
+const DIRECTIVE = "cluster-allow-replica-migration";
+
+/**
+ * Disables `cluster-allow-replica-migration` on the nodes during `work`. Otherwise a master that loses its last
+ * slot would follow the slot together with its replicas, and a shard that briefly has no replica would attract
+ * one. Errors are ignored, because they only cost a needless full sync.
+ */
+export async function withoutReplicaMigration(
+  cluster: LiveCluster,
+  nodes: readonly NodeLine[],
+  dialogue: Dialogue,
+  work: () => Promise<void>,
+): Promise<void> {
+  const ask = (line: NodeLine, ...words: readonly string[]): ReturnType<LiveCluster["askOnce"]> =>
+    cluster.askOnce(line, "CONFIG", ...words).catch(() => null);
+  const replies = await Promise.all(nodes.map((line) => ask(line, "GET", DIRECTIVE)));
+  const changed = nodes.filter((_, i) => fieldsOf(replies[i]).get(DIRECTIVE) === "yes");
+  const set = async (value: string): Promise<void> =>
+    void (await Promise.all(changed.map((line) => ask(line, "SET", DIRECTIVE, value))));
+  const { cleanUp } = dialogue;
+  dialogue.cleanUp = () => set("yes").then(cleanUp);
+  try {
+    await set("no");
+    await work();
+  } finally {
+    await set("yes");
+    dialogue.cleanUp = cleanUp;
+  }
+}
