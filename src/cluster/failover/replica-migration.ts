@@ -9,35 +9,50 @@ import type { StepContext } from "../step-context.ts";
 /** How long a master must be orphaned before a replica migrates to it. */
 const ORPHAN_DELAY_MS = 5000;
 
+/** The working replicas of each master that has any. */
+type Shards = ReadonlyMap<ClusterNode, readonly ClusterNode[]>;
+
+/** Returns a node's failure domain: its availability-zone, or else its IP address. */
+const domainOf = ({ clientAttributes, ip }: ClusterNode): string => clientAttributes?.availabilityZone ?? ip;
+
 /**
  * Migrates this replica to an orphaned master if all of these conditions hold:
  * 1. The cluster state is ok and cluster-allow-replica-migration is enabled.
- * 2. No master has more working replicas than this replica's master, and their number exceeds
- *    cluster-migration-barrier.
- * 3. This replica has the smallest id among the working replicas of the masters with that many replicas, so
- *    that only one replica moves.
- * 4. cluster-write-acks is 0. Otherwise the current master relies on this replica's data.
- * 5. The orphaned master has had no working replica for at least ORPHAN_DELAY_MS.
+ * 2. cluster-write-acks is 0. Otherwise the current master relies on this replica's data.
+ * 3. The orphaned master has had no working replica for at least ORPHAN_DELAY_MS.
+ * 4. This replica is the best spare replica. All nodes choose the same one, so only one replica moves.
  */
 export function moveToOrphan(step: StepContext): void {
   const { state, nowMs } = step;
   const { myself, options } = state;
   if (!hasSibling(state)) return state.orphanedAtMs.clear();
-  const counts = countWorkingReplicas(state);
-  const orphan = noteOrphans(step, counts);
+  const shards = workingReplicas(state);
+  const orphan = noteOrphans(step, shards);
   if (orphan === undefined || !state.ok || !options.allowReplicaMigration || options.writeAcks > 0) return;
-  const most = Math.max(...counts.values());
-  const master = state.masterOf(myself);
-  const own = master === undefined ? 0 : (counts.get(master) ?? 0);
-  if (own < 2 || own < most || own <= options.migrationBarrier) return;
   if (nowMs - state.orphanedAtMs.get(orphan.id)! < ORPHAN_DELAY_MS) return;
-  for (const node of state.peers()) {
-    if (!isReplica(node) || isSuspectedOrFailed(node) || node.id > myself.id) continue;
-    const other = state.masterOf(node);
-    if (other !== undefined && counts.get(other) === most) return;
-  }
+  if (bestSpare(shards, orphan, options.migrationBarrier) !== myself) return;
   step.log("notice", `Migrating to orphaned master ${orphan.id}`);
   becomeReplicaOf(step, orphan);
+}
+
+/**
+ * Chooses the replica to migrate. A replica is spare if its master has other working replicas, at least `barrier`
+ * of them, and the shard does not shrink to a single failure domain without it. The order of preference is: outside
+ * the orphan's domain, from the master with the most replicas, the smallest id.
+ */
+function bestSpare(shards: Shards, orphan: ClusterNode, barrier: number): ClusterNode | undefined {
+  const spares = [...shards].flatMap(([master, replicas]) => {
+    if (replicas.length <= Math.max(1, barrier)) return [];
+    const isSpread = (others: readonly ClusterNode[]): boolean =>
+      others.some((node) => domainOf(node) !== domainOf(master));
+    return replicas
+      .filter((node) => !isSpread([node]) || isSpread(replicas.filter((other) => other !== node)))
+      .map((node) => ({ node, isNear: domainOf(node) === domainOf(orphan), count: replicas.length }));
+  });
+  const [best] = spares.toSorted(
+    (a, b) => Number(a.isNear) - Number(b.isNear) || b.count - a.count || (a.node.id < b.node.id ? -1 : 1),
+  );
+  return best?.node;
 }
 
 /**
@@ -47,31 +62,29 @@ export function moveToOrphan(step: StepContext): void {
 const hasSibling = (state: ClusterState): boolean =>
   isReplica(state.myself) && state.peers().some((node) => state.isReplicaInShard(node));
 
-/** Returns the number of working replicas of each master. */
-function countWorkingReplicas(state: ClusterState): Map<ClusterNode, number> {
-  const counts = new Map<ClusterNode, number>();
+function workingReplicas(state: ClusterState): Shards {
+  const shards = new Map<ClusterNode, readonly ClusterNode[]>();
   for (const node of [state.myself, ...state.peers()]) {
     const master = isReplica(node) && !isSuspectedOrFailed(node) ? state.masterOf(node) : undefined;
-    if (master !== undefined) counts.set(master, (counts.get(master) ?? 0) + 1);
+    if (master !== undefined) shards.set(master, [...(shards.get(master) ?? []), node]);
   }
-  return counts;
+  return shards;
 }
 
 /**
  * Updates `orphanedAtMs`.
- * @returns the first working master with slots that once had replicas and now has none
+ * @returns a working master with slots that once had replicas and now has none. All nodes return one in the same
+ * failure domain, because the choice of the replica depends on that domain.
  */
-function noteOrphans(
-  { state, nowMs }: StepContext,
-  counts: Map<ClusterNode, number>,
-): ClusterNode | undefined {
+function noteOrphans({ state, nowMs }: StepContext, shards: Shards): ClusterNode | undefined {
   const isOrphan = (node: ClusterNode): boolean =>
     isMaster(node) &&
     node.slotCount > 0 &&
     !hasFailed(node) &&
     (node.flags & FLAG_MIGRATE_TO) !== 0 &&
-    !counts.has(node);
+    !shards.has(node);
   const orphans = state.peers().filter(isOrphan);
   state.orphanedAtMs = new Map(orphans.map(({ id }) => [id, state.orphanedAtMs.get(id) ?? nowMs]));
-  return orphans[0];
+  const [domain] = orphans.map(domainOf).toSorted();
+  return orphans.find((node) => domainOf(node) === domain);
 }
