@@ -414,6 +414,11 @@ class Machine implements ClusterMachine {
       this.#isAnnouncementDelayed = true;
       this.#repeatAtTick = this.#ticks + REPEAT_TICKS;
     }
+    // A failover cannot wait: the voters must know the candidate's role, and clients wait for its promotion.
+    if (this.#isAnnouncementDelayed && (isMaster(this.state.myself) || this.state.manual.phase !== "idle")) {
+      this.#isAnnouncementDelayed = false;
+      pending.announce = true;
+    }
     if (pending.announce && !this.#isAnnouncementDelayed) {
       pending.announce = false;
       this.#repeatAtTick = this.#ticks + REPEAT_TICKS;

@@ -4,6 +4,7 @@ import { forEachSlot, slotRanges, slotsIn } from "./bus/slot-bitmap.ts";
 import { withdraw } from "./failover/write-acks/eligibility.ts";
 import { releaseFenceForWinner } from "./failover/write-acks/fencing.ts";
 import { endManual } from "./failover/manual-failover.ts";
+import { broadcastPong } from "./gossip/heartbeats.ts";
 import { type ClusterNode, isMaster } from "./node.ts";
 import { markDeparted, markMovedSlotsUnverified } from "./stale-keys.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
@@ -52,6 +53,8 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   step.saveNow();
   step.markTopologyChanged();
   step.pending.announceLater = true;
+  // With cluster-write-acks, the new master rejects writes until it knows one of its replicas.
+  if (isPromotedReplica && state.options.writeAcks > 0) broadcastPong(step, [master]);
 }
 
 /**

@@ -14,7 +14,7 @@ import { forEachSlot } from "../bus/slot-bitmap.ts";
 import { settleAfterPromotion } from "../stale-keys.ts";
 import { type ClusterState, isRedisServer } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
-import { isVoter, votesNeeded, votersOf, canStillWin, backoffMs } from "./majority.ts";
+import { isVoter, votesNeeded, votersOf, canStillWin, backoffMs, distinctEpoch } from "./majority.ts";
 import { electionDelayMs, mastersAhead, retryDelayMs } from "./election-delay.ts";
 
 /**
@@ -55,12 +55,17 @@ export function driveElection(step: StepContext): void {
       return requestVotesWhenDue(step, master, isNext ? step.nowMs : election.sinceMs, manual);
     }
     case "voting":
-      // Retry in a new epoch in either of two cases:
+      // Retry in a new epoch in any of three cases:
       // - The master has imported slots meanwhile, and its configEpoch has reached the election's epoch. A
       //   claim in this epoch would no longer beat the master's claim.
       // - The vote was split, and the retry that `handleElectionDenied` scheduled is due.
-      if (master.configEpoch >= election.epoch || step.nowMs >= election.retryAtMs) {
-        if (hasEveryWrite(step)) requestVotes(step, master, manual);
+      // - A planned failover of another shard has replaced a voter, and the new voter has not been asked.
+      if (
+        master.configEpoch >= election.epoch ||
+        step.nowMs >= election.retryAtMs ||
+        (isPlanned(step, master) && hasNewVoter(step, election.voters))
+      ) {
+        if (hasEveryWrite(step)) requestVotes(step, master);
       } else if (step.nowMs > election.endAtMs) {
         step.log("notice", `Failover attempt expired for epoch ${election.epoch}.`);
         state.election = { phase: "backoff", untilMs: election.endAtMs + retryDelayMs(step, master) };
@@ -68,14 +73,18 @@ export function driveElection(step: StepContext): void {
       // Retry in a new epoch if another node has won this epoch, or if a later epoch has started. The masters
       // cannot vote in this epoch any more, but they can vote in a new one.
       else if (isTaken(state, election.epoch) || isPast(step, election.epoch)) {
-        if (hasEveryWrite(step)) requestVotes(step, master, manual);
+        if (hasEveryWrite(step)) requestVotes(step, master);
       } else if (
         state.currentEpoch === election.epoch &&
         election.retryAtMs === Infinity && // this epoch can still be won
         step.nowMs < election.endAtMs - ASK_EVERY_MS // do not ask just before the deadline: a late vote does not count, but the voter would still deny this replica's siblings afterwards
       ) {
         state.election = { ...election, askedAtMs: step.nowMs };
-        askVoters(step, master, manual, election.votes);
+        askVoters(
+          step,
+          master,
+          votersOf(step).filter(({ id }) => !election.votes.has(id)),
+        );
       }
       return;
     default:
@@ -96,6 +105,16 @@ const isPast = (step: StepContext, epoch: number): boolean =>
  */
 const hasRedisVoter = (step: StepContext): boolean =>
   votersOf(step).some((node) => isRedisServer(step.state, node));
+
+/**
+ * Returns true during a manual failover of a healthy master, if all voters are slotmesh nodes. The master's
+ * clients are paused, and other shards may be doing the same, so such an election retries without a delay.
+ */
+const isPlanned = (step: StepContext, master: ClusterNode): boolean =>
+  mayElectManually(step.state) && !hasFailed(master) && !hasRedisVoter(step);
+
+const hasNewVoter = (step: StepContext, known: ReadonlySet<NodeId>): boolean =>
+  votersOf(step).some(({ id }) => !known.has(id));
 
 /** Returns true if a known node has this epoch as its configEpoch. */
 function isTaken({ nodes }: ClusterState, epoch: number): boolean {
@@ -153,41 +172,60 @@ function startDelay({ state, nowMs }: StepContext, master: ClusterNode): void {
 function requestVotesWhenDue(step: StepContext, master: ClusterNode, sinceMs: number, manual: boolean): void {
   if (votersOf(step).length < votesNeeded(step)) return; // too few reachable voters to win
   if (!hasEveryWrite(step)) return; // with cluster-write-acks, wait for the siblings to report their offsets
-  if (manual || step.nowMs - sinceMs >= electionDelayMs(step, master)) requestVotes(step, master, manual);
+  if (manual || step.nowMs - sinceMs >= electionDelayMs(step, master)) requestVotes(step, master);
 }
 
-function requestVotes(step: StepContext, master: ClusterNode, manual: boolean): void {
+function requestVotes(step: StepContext, master: ClusterNode): void {
   const { state, nowMs } = step;
   step.beginDurableChange();
-  state.currentEpoch++;
-  const votes = new Set<NodeId>();
+  const isRetry = state.election.phase === "voting";
+  state.currentEpoch = isRetry && isPlanned(step, master) ? distinctEpoch(step) : state.currentEpoch + 1;
   const endAtMs = nowMs + electionMs(state.options);
   state.election = {
     phase: "voting",
     epoch: state.currentEpoch,
-    votes,
+    voters: new Set(
+      state
+        .peers()
+        .filter(isVoter)
+        .map(({ id }) => id),
+    ),
+    votes: new Set(),
     denials: new Set(),
     endAtMs,
     askedAtMs: nowMs,
     retryAtMs: Infinity,
   };
   step.log("notice", `Starting a failover election for epoch ${state.currentEpoch}.`);
-  askVoters(step, master, manual, votes);
+  const isMasterLast = isPlanned(step, master) && votesNeeded(step) > 1;
+  askVoters(
+    step,
+    master,
+    votersOf(step).filter((voter) => voter !== master || !isMasterLast),
+  );
 }
 
-function askVoters(
-  step: StepContext,
-  master: ClusterNode,
-  manual: boolean,
-  votes: ReadonlySet<NodeId>,
-): void {
-  for (const voter of votersOf(step)) {
-    const { id, link } = voter;
-    if (link === undefined || votes.has(id)) continue;
+/**
+ * Requests the master's vote in a planned failover, once that vote completes the majority. A master that has voted
+ * for its own replica denies all other candidates (voting.ts). If it voted earlier, simultaneous failovers of most
+ * shards could leave every candidate without a majority.
+ */
+function askMasterLast(step: StepContext, epoch: number): void {
+  const master = step.state.masterOf(step.state.myself);
+  if (master === undefined || !isPlanned(step, master)) return;
+  // A request carries the current epoch, so it is too late to request a vote in an earlier one.
+  if (step.state.currentEpoch === epoch) askVoters(step, master, [master]);
+  else handleElectionDenied(step, master, epoch);
+}
+
+function askVoters(step: StepContext, master: ClusterNode, voters: readonly ClusterNode[]): void {
+  for (const voter of voters) {
+    const { link } = voter;
+    if (link === undefined) continue;
     // Send FAIL first on the same link, so that the voter knows of the failure before it sees the request.
     if (hasFailed(master)) step.send(link, { type: "fail", node: master.id });
     if (step.state.options.writeAcks > 0) sendToPeer(step, voter, "inSync");
-    step.send(link, { type: "authRequest" }, { forceAck: manual });
+    step.send(link, { type: "authRequest" }, { forceAck: mayElectManually(step.state) });
   }
 }
 
@@ -211,6 +249,7 @@ export function handleAuthAck(step: StepContext, sender: ClusterNode, header: He
   if (election.phase !== "voting" || step.nowMs > election.endAtMs) return;
   if (!isVoter(sender) || header.currentEpoch < election.epoch) return;
   election.votes.add(sender.id);
+  if (election.votes.size === votesNeeded(step) - 1) askMasterLast(step, election.epoch);
   if (election.votes.size < votesNeeded(step) || step.state.saveError !== undefined) return;
   step.beginDurableChange();
   step.log("notice", `Failover election won: I'm the new master.`);
@@ -235,8 +274,10 @@ export function handleElectionDenied(step: StepContext, sender: ClusterNode, epo
   if (master === undefined || canStillWin(step, election.denials)) return;
   // If the master has failed, wait for the election delay again, so that the siblings retry in rank order. If
   // they retried together, each voter would vote for the same sibling as before, and the vote would stay
-  // split. In a manual failover of a healthy master, a random delay is enough.
-  const waitMs = hasFailed(master) ? electionDelayMs(step, master) : backoffMs(step);
+  // split. In a manual failover of a healthy master, a distinct epoch or a random delay is enough.
+  let waitMs = 0;
+  if (hasFailed(master)) waitMs = electionDelayMs(step, master);
+  else if (!isPlanned(step, master)) waitMs = backoffMs(step);
   state.election = { ...election, retryAtMs: step.nowMs + waitMs };
 }
 

@@ -45,5 +45,17 @@ export const canStillWin = (step: StepContext, denials: ReadonlySet<NodeId>): bo
   votersOf(step).filter(({ id }) => !denials.has(id)).length + (isVoter(step.state.myself) ? 1 : 0) >=
   votesNeeded(step);
 
+/**
+ * Returns a new epoch that no candidate of another shard chooses. If several candidates ask at once, the voters
+ * then cannot split: the candidate with the greatest epoch gets all their votes.
+ */
+export function distinctEpoch({ state }: StepContext): number {
+  const own = state.shardIdOf(state.myself);
+  const shards = state.nodes.all.filter(isVoter).map((node) => state.shardIdOf(node));
+  const rank = shards.filter((id) => id < own).length;
+  const epoch = (Math.floor(state.currentEpoch / shards.length) + 1) * shards.length + rank;
+  return Number.isSafeInteger(epoch) ? epoch : state.currentEpoch + 1;
+}
+
 /** Returns a random delay, so that two candidates that split the vote do not retry at the same time. */
 export const backoffMs = ({ state }: StepContext): number => state.random() * MAX_BACKOFF_MS;

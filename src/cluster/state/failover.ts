@@ -16,6 +16,8 @@ export type Election =
   | {
       readonly phase: "voting";
       readonly epoch: number;
+      /** The other voters that were known when the election started. */
+      readonly voters: ReadonlySet<NodeId>;
       readonly votes: Set<NodeId>;
       /** Voters that have already voted for another node in this epoch. */
       readonly denials: Set<NodeId>;
