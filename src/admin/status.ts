@@ -5,6 +5,8 @@ import { infoFields } from "../resp/info-fields.ts";
 import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
 import type { LiveCluster, LiveNode } from "./live-cluster.ts";
 import { type DifferingUsers, UserComparison } from "./monitor/user-comparison.ts";
+import { placeNodes } from "./placement/survey.ts";
+import { findViolations } from "./placement/violations.ts";
 
 /** Statistics that a node reports about itself. */
 export interface NodeStats {
@@ -16,6 +18,8 @@ export interface NodeStats {
   readonly links: number;
   /** True if a replica's link to its master is up. Undefined for a master. */
   readonly isReplicating: boolean | undefined;
+  /** Empty if `availability-zone` is not set. */
+  readonly zone: string;
 }
 
 export interface ClusterStatus {
@@ -28,6 +32,8 @@ export interface ClusterStatus {
   readonly stats: ReadonlyMap<string, NodeStats | string>;
   /** By node ID, the users that differ from those of most nodes. Omits nodes that reject ACL LIST. */
   readonly differingUsers: DifferingUsers;
+  /** True if the nodes span several failure domains, and one domain has a whole shard or half of the masters. */
+  readonly isPlacementUnsafe: boolean;
 }
 
 export class StatusCollector {
@@ -64,6 +70,7 @@ export class StatusCollector {
       nodes,
       stats: new Map(stats),
       differingUsers,
+      isPlacementUnsafe: isPlacementUnsafe(nodes, new Map(stats)),
     };
   }
 
@@ -106,6 +113,19 @@ export class StatusCollector {
       clients: number("connected_clients"),
       links: nodes.filter((other) => !other.flags.has("myself") && !isUnreachable(other)).length,
       isReplicating: line.masterId === undefined ? undefined : fields.get("master_link_status") === "up",
+      zone: fields.get("availability_zone") ?? "",
     };
   }
+}
+
+function isPlacementUnsafe(lines: readonly NodeLine[], stats: ClusterStatus["stats"]): boolean {
+  const responding = [...stats].flatMap(([id, own]) =>
+    typeof own === "string" ? [] : [[id, own.zone] as const],
+  );
+  const ids = new Set(responding.map(([id]) => id));
+  const zones = new Map(responding.filter(([, zone]) => zone !== ""));
+  // The zone of a node that does not respond is unknown, so such a node counts only if it owns slots.
+  const nodes = placeNodes(lines, zones).filter(({ id, hasSlots }) => ids.has(id) || hasSlots);
+  const domains = new Set(nodes.filter(({ id }) => ids.has(id)).map(({ domain }) => domain));
+  return domains.size > 1 && findViolations(nodes).some(({ kind }) => kind !== "shared-domain");
 }

@@ -17,12 +17,15 @@ const TEXT_COLUMNS = 3;
 /** The statistics cells of a node that does not respond. */
 const EMPTY_CELLS: readonly string[] = ["", "", "", "", ""];
 
+const UNSAFE_PLACEMENT = "placement is unsafe: one failure domain can take slots down (see slotmesh doctor)";
+
 const roleOf = ({ masterId }: NodeLine): "master" | "replica" =>
   masterId === undefined ? "master" : "replica";
 
 const slotsOf = (nodes: readonly NodeLine[]): number => countSlots(nodes.flatMap(({ slots }) => slots));
 
-export function statusTable({ isOk, unreachable, nodes, stats, differingUsers }: ClusterStatus): string {
+export function statusTable(status: ClusterStatus): string {
+  const { isOk, unreachable, nodes, stats, differingUsers, isPlacementUnsafe } = status;
   const nameOf = namesOf(nodes);
   const inOrder = nodes.toSorted((a, b) => a.ip.localeCompare(b.ip) || a.port - b.port);
   const rows = inOrder.map((line) => {
@@ -51,6 +54,7 @@ export function statusTable({ isOk, unreachable, nodes, stats, differingUsers }:
     ...Array.from(differingUsers, ([id, names]) =>
       inColour(`users differ on ${nameOf(id)}: ${names.join(", ")} (see slotmesh acl --help)`, "yellow"),
     ),
+    ...(isPlacementUnsafe ? [inColour(UNSAFE_PLACEMENT, "yellow")] : []),
     "",
   ].join("\n");
 }
