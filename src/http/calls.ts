@@ -1,4 +1,5 @@
 // Executes the page's calls. protocol.ts describes them.
+import { ReportCache } from "../admin/doctor/report-cache.ts";
 import { findBigKeys } from "../admin/keys/big-keys.ts";
 import { describeClusterKey, describeStandaloneKey } from "../admin/keys/details.ts";
 import { readHotKeys, trackHotKeys } from "../admin/keys/hot-keys.ts";
@@ -15,7 +16,15 @@ import { parseRequest, type RequestOf } from "./requests.ts";
 
 /** Each call may open a connection to every node. */
 const MAX_CONCURRENT_CALLS = 16;
-const READ_ONLY_CALLS = new Set<keyof Api>(["slots", "key", "scan", "bigKeys", "hotKeys", "slowLog"]);
+const READ_ONLY_CALLS = new Set<keyof Api>([
+  "slots",
+  "key",
+  "scan",
+  "bigKeys",
+  "hotKeys",
+  "slowLog",
+  "doctor",
+]);
 
 /** Applies a fault to nodes that this process launched, and returns a one-line result. */
 export type FaultInjector = (kind: FaultRequest["kind"], ports: readonly number[]) => Promise<string>;
@@ -31,6 +40,7 @@ type Handlers = {
 
 export class Calls {
   readonly #slotValues: SlotValueReader;
+  readonly #reports: ReportCache;
   readonly #stopping = new AbortController();
   #running = 0;
 
@@ -40,6 +50,7 @@ export class Calls {
     private readonly options: CallOptions,
   ) {
     this.#slotValues = new SlotValueReader(monitor);
+    this.#reports = new ReportCache(monitor);
   }
 
   async execute<Name extends keyof Api>(name: Name, body: unknown): Promise<unknown> {
@@ -56,6 +67,7 @@ export class Calls {
   /** Ends the calls that wait. */
   stop(): void {
     this.#stopping.abort();
+    this.#reports.stop();
   }
 
   readonly #handlers: Handlers = {
@@ -70,6 +82,10 @@ export class Calls {
     bigKeys: async ({ cursor }) => findBigKeys(await this.#masters(), cursor),
     hotKeys: async (query) => readHotKeys(await this.#servers(), query),
     slowLog: async () => readSlowLog(await this.#servers()),
+    doctor: async () => {
+      if (this.monitor.kind !== "cluster") throw new HttpError(400, "a Sentinel set has no findings");
+      return await this.#reports.read();
+    },
     trackHotKeys: async (query) =>
       trackHotKeys(await this.#servers(), { ...query, signal: this.#stopping.signal }),
     plan: async (request) => ({ id: await this.actions.plan(request) }),

@@ -1,5 +1,6 @@
 // The messages between the dashboard's server and its page. Paths are relative to the page's URL, which contains
 // the access token. The page ships with its server, so this is not a public interface.
+import type { Report } from "../admin/doctor/model.ts";
 import type {
   BigKeys,
   HotKeyQuery,
@@ -41,6 +42,8 @@ export interface Api {
   /** Returns what the nodes tracked last. */
   hotKeys(request: HotKeyQuery): HotKeyResults;
   slowLog(request: object): Merged<SlowCommand>;
+  /** Returns the latest findings about a cluster. */
+  doctor(request: object): Report;
 
   // The remaining calls need `canChange`.
   /** Tracks hot keys for 1 to 60 seconds. */

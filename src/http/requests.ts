@@ -17,6 +17,7 @@ const SCHEMAS: { readonly [Name in keyof Api]: v.GenericSchema<unknown, RequestO
   bigKeys: v.object({ cursor }),
   hotKeys: v.object({ withRequests }),
   slowLog: v.object({}),
+  doctor: v.object({}),
   trackHotKeys: v.object({
     seconds: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(60)),
     withRequests,

@@ -7,7 +7,7 @@ import type { NodeMetrics } from "./model.ts";
 /** One request per section, because Redis 6 accepts only one section name. */
 const SECTIONS = ["clients", "memory", "replication", "keyspace", "commandstats"] as const;
 /** Commands that monitors and replicas send. They would distort the figures of the application. */
-const BACKGROUND_COMMANDS = /^cmdstat_(info|cluster|ping|replconf|memory|config|slowlog|hotkeys)\b/;
+const BACKGROUND_COMMANDS = /^cmdstat_(info|cluster|ping|replconf|memory|config|acl|slowlog|hotkeys)\b/;
 
 export interface InfoSample {
   readonly atMs: number;

@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { Actions } from "./actions/actions.tsx";
 import { Hideable } from "./components/hideable.tsx";
 import { Status } from "./components/status.tsx";
+import { Doctor } from "./doctor/doctor.tsx";
 import { DashboardContext, type MapMode } from "./hooks/dashboard.ts";
 import { useHash } from "./hooks/hash.ts";
 import { useLiveState } from "./hooks/stream.ts";
@@ -15,6 +16,7 @@ import { Timeline } from "./timeline/timeline.tsx";
 
 const VIEWS = [
   { hash: "#overview", title: "Overview", Content: Overview },
+  { hash: "#doctor", title: "Doctor", Content: Doctor },
   { hash: "#timeline", title: "Timeline", Content: Timeline },
   { hash: "#keys", title: "Keys", Content: Keys },
   { hash: "#actions", title: "Actions", Content: Actions },
@@ -25,8 +27,9 @@ export function App(): VNode {
   const hash = useHash();
   const [theme, toggleTheme] = useTheme();
   const [mapMode, setMapMode] = useState<MapMode>("owner");
-  const view = VIEWS.find((each) => each.hash === hash) ?? VIEWS[0];
   const { snapshot, isStale } = live;
+  const views = VIEWS.filter(({ Content }) => Content !== Doctor || snapshot?.kind !== "sentinel");
+  const view = views.find((each) => each.hash === hash) ?? VIEWS[0];
   const condition = overallCondition(live);
   useEffect(() => {
     document.title = `${condition.text} · ${view.title} · slotmesh`;
@@ -39,7 +42,7 @@ export function App(): VNode {
           slotmesh
         </h1>
         <nav aria-label="Views">
-          {VIEWS.map((each) => (
+          {views.map((each) => (
             <a key={each.hash} href={each.hash} aria-current={each === view && "page"}>
               {each.title}
             </a>

@@ -110,6 +110,15 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     await pressUntil(page.getByRole("slider"), "End", page.getByText(`Slot 16383 · owner ${second!.port}`));
   });
 
+  test("the doctor's findings are counted on the overview, and listed with the failure domains", async () => {
+    const { ports } = await openCluster({ masters: 1, replicas: 1, config: { "availability-zone": "east" } });
+    await see(/^\d serious findings$/, region("Doctor"));
+    await openView("Doctor");
+    await see(/^single-domain All nodes are in the failure domain east\./, region("Findings"));
+    const domain = region("Failure domains").getByRole("table", { name: "Nodes in east" });
+    for (const port of ports) await see(String(port), domain);
+  });
+
   test("markup in a key, a value and a client name is shown as text", async () => {
     const { ports } = await openCluster({
       masters: 1,
@@ -186,6 +195,7 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     const server = await openRunning(set.sentinels[0]!.port);
     for (const { port } of set.sentinels) await see(String(port), region("Sentinels"));
     expect(await region("Slot map").count()).toBe(0);
+    expect(await page.getByText("Doctor").count()).toBe(0);
 
     await region("Sentinels").getByRole("group").click();
     server.kill("SIGSTOP");

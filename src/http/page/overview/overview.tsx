@@ -1,4 +1,5 @@
 import type { VNode } from "preact";
+import { DoctorSummary } from "../doctor/summary.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { SlotMap } from "../map/slot-map.tsx";
 import { LatestEntry } from "../timeline/latest-entry.tsx";
@@ -13,6 +14,7 @@ export function Overview(): VNode {
     <>
       <Totals />
       {kind === "cluster" && <SlotMap />}
+      {kind === "cluster" && <DoctorSummary />}
       <LatestEntry />
       <Charts />
       <Shards />
