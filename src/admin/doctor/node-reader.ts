@@ -27,6 +27,7 @@ export function errorReplyOf(error: unknown): string | undefined {
 }
 
 export class NodeReader {
+  /** The readings share this list, so they also include the requests that are rejected after `read`. */
   readonly #rejected: OptionalRequest[] = [];
   /** The reply to ACL LIST. It contains password hashes, so it is not part of the readings. */
   userList: string | undefined;

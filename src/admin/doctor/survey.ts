@@ -90,15 +90,17 @@ export class ClusterSurveyor {
   }
 }
 
-/** Rejects with an OperatorError if the server cannot be read, or is a sentinel. */
+/** Rejects with an OperatorError if the server cannot be read, or is a sentinel or a proxy. */
 export async function surveyServer(target: Target): Promise<Survey> {
   const address = addressText(target);
   const readings = await withLink(CommandLink.open(target, TIMEOUT_MS, TIMEOUT_MS), (link) =>
     new NodeReader(link, new Set()).read(false),
   ).catch((error: unknown) => Promise.reject(new OperatorError(`${address}: ${reasonOf(error)}`)));
   const { info } = readings;
-  if ((info?.get("redis_mode") ?? info?.get("server_mode")) === "sentinel")
-    throw new OperatorError(`${address} is a sentinel: give the address of a master or a replica`);
+  // The proxy calls itself standalone, but lists its shards.
+  const mode = info?.has("shard0") ? "proxy" : (info?.get("redis_mode") ?? info?.get("server_mode"));
+  if (mode === "sentinel" || mode === "proxy")
+    throw new OperatorError(`${address} is a ${mode}: give the address of a master or a replica`);
   const domain = info?.get("availability_zone") || target.host;
   const node: NodeFacts = {
     ...readings,

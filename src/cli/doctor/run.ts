@@ -3,6 +3,7 @@ import { diagnose } from "../../admin/doctor/diagnosis.ts";
 import type { Survey } from "../../admin/doctor/facts.ts";
 import { errorReplyOf, TIMEOUT_MS } from "../../admin/doctor/node-reader.ts";
 import { ClusterSurveyor, surveyServer } from "../../admin/doctor/survey.ts";
+import type { LiveCluster } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
@@ -10,9 +11,6 @@ import { onOutputClosed } from "../../io/terminal.ts";
 import { connectCluster, readEntry } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { reportText } from "./texts.ts";
-
-/** The replies of a standalone server and of a sentinel to CLUSTER NODES. */
-const NO_CLUSTER = /cluster support disabled|unknown command/i;
 
 /** @param args the arguments after `doctor`, as byte strings (one character per byte) */
 export async function runDoctor(args: readonly string[]): Promise<void> {
@@ -33,9 +31,18 @@ export async function runDoctor(args: readonly string[]): Promise<void> {
 }
 
 async function survey(entry: Target): Promise<Survey> {
-  const cluster = await connectCluster(entry, TIMEOUT_MS).catch((error: unknown) => {
-    if (!NO_CLUSTER.test(errorReplyOf(error) ?? "")) throw error;
-  });
-  if (cluster === undefined) return await surveyServer(entry);
+  let cluster: LiveCluster;
+  try {
+    cluster = await connectCluster(entry, TIMEOUT_MS);
+  } catch (error) {
+    // A standalone server rejects CLUSTER NODES, with an error that depends on the user's permissions.
+    const reply = errorReplyOf(error) ?? "";
+    if (!/^(ERR|NOPERM) /.test(reply)) throw error;
+    const server = await surveyServer(entry);
+    const isStandalone =
+      reply.includes("cluster support disabled") || server.nodes[0]!.info?.get("cluster_enabled") === "0";
+    if (!isStandalone) throw error;
+    return server;
+  }
   return await new ClusterSurveyor().survey(cluster).finally(() => cluster.close());
 }

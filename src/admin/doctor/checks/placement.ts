@@ -1,7 +1,7 @@
 // Checks whether the cluster survives the loss of any one failure domain.
 import { count } from "../../counts.ts";
 import { findViolations } from "../../placement/violations.ts";
-import { isRunning, type NodeFacts, type Survey } from "../facts.ts";
+import { isRunning, isWorking, type NodeFacts, type Survey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 
 /** A majority must remain after the loss of one master, or of one domain. */
@@ -32,7 +32,7 @@ export function* checkPlacement({ isCluster, nodes }: Survey): Iterable<Draft> {
 }
 
 function* checkDomains(nodes: readonly NodeFacts[], masterCount: number): Iterable<Draft> {
-  const violations = findViolations(nodes.map((node) => ({ ...node, isAlive: isRunning(node) })));
+  const violations = findViolations(nodes.map((node) => ({ ...node, isAlive: isWorking(node) })));
   const withIds = (ids: readonly string[]): NodeFacts[] => {
     const wanted = new Set(ids);
     return nodes.filter(({ id }) => wanted.has(id));
@@ -53,15 +53,17 @@ function* checkDomains(nodes: readonly NodeFacts[], masterCount: number): Iterab
   yield {
     id: "shard-in-one-domain",
     severity: "serious",
-    message: `${subject(confined, "shard", "has", "have")} all running nodes in one failure domain (${domainsOf(confinedNodes)}). The loss of the domain loses the shard.`,
-    remedy: remedyFor(2),
+    message: `${subject(confined, "shard", "has", "have")} all working nodes in one failure domain (${domainsOf(confinedNodes)}). The loss of the domain loses the shard.`,
+    remedy: nodes.some((node) => confined.includes(node.masterId ?? node.id) && !isWorking(node))
+      ? `Start or reconnect the shard's other nodes. If they are gone for good, run: ${REPAIR}`
+      : remedyFor(2),
     nodes: confinedNodes,
   };
   const [crowded, crowdedNodes] = shardsWith("shared-domain");
   yield {
     id: "shard-shares-domain",
     severity: "warning",
-    message: `${subject(crowded, "shard", "has", "have")} several nodes in one failure domain (${domainsOf(crowdedNodes)}), and none in another.`,
+    message: `${subject(crowded, "shard", "has", "have")} several nodes in one failure domain (${domainsOf(crowdedNodes)}), although another domain has none.`,
     remedy: remedyFor(2),
     nodes: crowdedNodes,
   };

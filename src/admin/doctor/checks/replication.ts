@@ -116,7 +116,7 @@ function* checkLinks(nodes: readonly NodeFacts[]): Iterable<Draft> {
       message: `${subject(group, "replica", "is", "are")} ${syncs ? "in a full sync" : "not connected to the master"}.`,
       remedy: syncs
         ? "Wait for the sync to finish. If it keeps restarting, the replica's log has the cause."
-        : "The replica's log has the cause. Check its masterauth, masteruser and tls-replication.",
+        : "The replica's log has the cause. Check masterauth, masteruser, tls-replication and protected-mode.",
       nodes: group,
     };
   const lagging = nodes.filter(({ lagBytes = 0 }) => lagBytes > 0);

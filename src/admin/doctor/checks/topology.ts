@@ -16,7 +16,8 @@ export function* checkTopology(survey: Survey): Iterable<Draft> {
     id: "cluster-down",
     severity: "serious",
     message: `${subject(down, "node", "reports", "report")} cluster_state:fail, so clients get CLUSTERDOWN.`,
-    remedy: "Start the missing masters, or restore the network between the nodes. The cluster then recovers.",
+    remedy:
+      "Restore the network, or start the missing masters with their data. If a master has lost its data, leave it stopped and run CLUSTER FAILOVER TAKEOVER on its replica.",
     nodes: down,
   };
   yield* checkReachability(nodes);
@@ -40,7 +41,7 @@ function* checkReachability(nodes: readonly NodeFacts[]): Iterable<Draft> {
       severity: hasSlots ? "serious" : "warning",
       message: `${what} cannot be queried: ${reasons}.`,
       remedy: hasSlots
-        ? "Start the node with its files, or wait for a replica to take over."
+        ? "Wait for a replica to take over, or start the node with its data. A master that starts empty can empty its replicas."
         : "Start the node. If it is gone for good, remove it with: slotmesh drain HOST:PORT",
       nodes: group,
     };

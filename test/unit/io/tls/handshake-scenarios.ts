@@ -25,6 +25,13 @@ export const handshakeScenarios: Scenarios = {
     }
   },
 
+  async "a connection reports when the peer's certificate expires"(f) {
+    await f.listen();
+    const validity = validDays(-1, 3);
+    const [, { connection }] = await f.pair(f.ca.issue("client", validity).files);
+    assert.equal(connection.tls?.peerExpiresAtMs, validity.validToMs);
+  },
+
   async "only a subject with exactly one CN names the peer"(f) {
     await f.listen();
     const subjects = {

@@ -1,0 +1,436 @@
+// Tests every finding of `slotmesh doctor` from both sides of its threshold, on surveys that are built by hand.
+import { describe, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { diagnose } from "../../../../src/admin/doctor/diagnosis.ts";
+import type { NodeFacts, Survey } from "../../../../src/admin/doctor/facts.ts";
+import { FINDING_IDS, type FindingId, type Severity } from "../../../../src/admin/doctor/model.ts";
+import { openUsersIn, settingsIn } from "../../../../src/admin/doctor/node-reader.ts";
+import { type NodeLine, splitSlots } from "../../../../src/admin/node-view.ts";
+import { COMMANDS } from "../../../../src/cli/command-line/commands.ts";
+import { reportText } from "../../../../src/cli/doctor/texts.ts";
+import { ROOT } from "../../../support/servers.ts";
+
+type Values = Record<string, string | number | undefined>;
+type Change = Omit<Partial<NodeFacts>, "info" | "settings"> & { info?: Values; settings?: Values };
+/** By node name. `all` applies to every node. */
+type Changes = Record<string, Change>;
+
+/** A word is a shard, and a letter is a node's host. The first node of a shard is its master. */
+const SAFE = "ab bc ca";
+const INFO = { slotmesh_version: "1.0.0", aof_enabled: 1, used_memory: 100, maxclients: 100 };
+const SETTINGS = { bind: "10.0.0.1", masterauth: "(secret)", "cluster-bus-secret": "(secret)", save: "" };
+
+const fields = (...layers: (Values | undefined)[]): Map<string, string> =>
+  new Map(
+    Object.entries<Values[string]>(Object.assign({}, ...layers)).flatMap(([name, value]) =>
+      value === undefined ? [] : [[name, String(value)] as const],
+    ),
+  );
+
+const view = ({ signature = "agreed", suspects = [] as string[], openSlots = [] as number[] }): Change => ({
+  view: { signature, suspects, myself: { openSlots } as unknown as NodeLine },
+});
+
+/** The node `a:2` is the node of the second shard on host `a`. A second one on that host is `a:2x`. */
+function cluster(layout: string, changes: Changes = {}): Survey {
+  const shards = layout.split(" ");
+  const ranges = splitSlots(shards.length);
+  const nodes = shards.flatMap((shard, i) =>
+    Array.from(shard, (host, position): NodeFacts => {
+      const id = `${host}:${i + 1}${shard.indexOf(host) < position ? "x" : ""}`;
+      const isMaster = position === 0;
+      const { all, [id]: own } = changes;
+      const facts = {
+        id,
+        address: id,
+        host,
+        domain: host,
+        domainName: host,
+        isAlive: true,
+        flags: new Set<string>(),
+        masterId: isMaster ? undefined : `${shard[0]}:${i + 1}`,
+        hasSlots: isMaster,
+        slots: isMaster ? [ranges[i]!] : [],
+        rejected: [],
+        openUsers: [],
+        ...view({}),
+        ...all,
+        ...own,
+        info: fields(INFO, { master_link_status: isMaster ? undefined : "up" }, all?.info, own?.info),
+        settings: fields(SETTINGS, all?.settings, own?.settings),
+      };
+      const unread = { info: undefined, settings: undefined, view: undefined, openUsers: undefined };
+      return facts.failure === undefined ? facts : Object.assign(facts, unread);
+    }),
+  );
+  return { isCluster: true, nodes, isAnonymous: false, redisCli: "redis-cli" };
+}
+
+const safe = (changes: Changes): Survey => cluster(SAFE, changes);
+const info = (name: string, values: Values): Survey => safe({ [name]: { info: values } });
+const setting = (name: string, values: Values): Survey => safe({ [name]: { settings: values } });
+const standalone = (values: Values): Survey => ({
+  ...cluster("a", { all: { hasSlots: false, slots: [], info: { role: "master", ...values } } }),
+  isCluster: false,
+});
+const acks = (layout: string, needed: number, changes: Changes = {}): Survey =>
+  cluster(layout, { all: { settings: { "cluster-write-acks": needed } }, ...changes });
+const certificate = (role: string, days: number): Survey =>
+  safe({ "a:1": { certificateDays: new Map([[role, days]]) } });
+const open = (user: string, settings: Values = {}): Survey =>
+  safe({ "a:1": { openUsers: [user], settings } });
+const sized = (usedBytes: number, replica: Values): Survey =>
+  safe({ "a:1": { info: { used_memory: usedBytes, maxmemory: 10_000 } }, "b:1": { info: replica } });
+const resident = (bytes: number, secondProcess = 2): Survey =>
+  safe({
+    all: { info: { total_system_memory: 1000, used_memory_rss: 400, process_id: 1 } },
+    "a:3": { info: { used_memory_rss: bytes - 400, process_id: secondProcess } },
+  });
+
+const DOWN: Change = { failure: { kind: "unreachable", reason: "no answer" } };
+const DENIED: Change = { failure: { kind: "denied", reason: "WRONGPASS" } };
+const UNLINKED: Change = { info: { master_link_status: "down" } };
+const NO_FAILOVER: Change = { flags: new Set(["nofailover"]) };
+const ALL = "a:1 a:3 b:1 b:2 c:2 c:3";
+const FULL = { maxmemory: 100 };
+
+/** A survey, and the finding's severity and nodes. Without them, the survey must not have the finding. */
+type Case = readonly [name: string, survey: Survey, severity?: Severity, nodes?: string];
+
+const CASES: Record<FindingId, readonly Case[]> = {
+  "cluster-down": [
+    ["state fail", safe({ "b:2": { clusterInfo: fields({ cluster_state: "fail" }) } }), "serious", "b:2"],
+    ["state ok", safe({ all: { clusterInfo: fields({ cluster_state: "ok" }) } })],
+  ],
+  "slots-uncovered": [
+    ["one slot", safe({ "a:1": { slots: [{ start: 1, end: 5460 }] } }), "serious", ALL],
+    ["the owner is down", safe({ "a:1": DOWN })],
+  ],
+  "node-unreachable": [
+    ["a master", safe({ "a:1": DOWN }), "serious", "a:1"],
+    ["a replica", safe({ "b:1": DOWN }), "warning", "b:1"],
+    ["a node that rejects the login", safe({ "a:1": DENIED })],
+  ],
+  "node-suspected": [
+    ["a node that answers", safe({ "a:1": view({ suspects: ["b:2"] }) }), "warning", "b:2"],
+    ["a node that is down", safe({ "a:1": view({ suspects: ["b:2"] }), "b:2": DOWN })],
+  ],
+  "views-differ": [
+    ["the minority is named", safe({ "a:1": view({ signature: "other" }) }), "warning", "a:1"],
+    ["a node without a view", safe({ "a:1": DOWN })],
+  ],
+  "slots-open": [
+    ["one slot", safe({ "a:1": view({ openSlots: [7] }) }), "warning", "a:1"],
+    ["none", safe({})],
+  ],
+  "single-domain": [
+    ["one host", cluster("aa aa aa"), "serious", "a:1 a:1x a:2 a:2x a:3 a:3x"],
+    ["three hosts in one zone", safe({ all: { domain: "zone" } }), "serious", ALL],
+    ["two hosts", cluster("ab aa aa")],
+  ],
+  "shard-in-one-domain": [
+    ["both nodes", cluster("aa bc cb"), "serious", "a:1 a:1x"],
+    ["the third node is down", cluster("aab bc cb", { "b:1": DOWN }), "serious", "a:1 a:1x"],
+    ["the third node is disconnected", cluster("aab bc cb", { "b:1": UNLINKED }), "serious", "a:1 a:1x"],
+    ["the third node works", cluster("aab bc cb")],
+    ["a single domain is reported once", cluster("aa aa aa")],
+  ],
+  "majority-in-one-domain": [
+    ["2 of 3", cluster("ab ac bc"), "serious", "a:1 a:2"],
+    ["2 of 4", cluster("ab ac bc ca"), "serious", "a:1 a:2"],
+    ["2 of 5", cluster("ab ac bc ba ca")],
+  ],
+  "shard-shares-domain": [
+    ["a third domain is unused", cluster("aab bca cab"), "warning", "a:1 a:1x"],
+    ["all domains are used", cluster("aabc bca cab")],
+  ],
+  "too-few-masters": [
+    ["two", cluster("ab ba"), "serious", "a:1 b:2"],
+    ["three", safe({})],
+  ],
+  "no-replica": [
+    ["none", cluster("a bc ca"), "serious", "a:1"],
+    ["it is down", safe({ "b:1": DOWN }), "serious", "a:1"],
+    ["it is flagged FAIL", safe({ "b:1": { isAlive: false } }), "serious", "a:1"],
+    ["it is disconnected", safe({ "b:1": UNLINKED }), "serious", "a:1"],
+    ["it may not be elected", safe({ "b:1": NO_FAILOVER }), "serious", "a:1"],
+    ["a standalone master", standalone({ connected_slaves: 0 }), "serious", "a:1"],
+    ["a standalone master with a replica", standalone({ connected_slaves: 1 })],
+    ["another one may be elected", cluster("abc bc ca", { "b:1": NO_FAILOVER })],
+    ["it rejects the login", safe({ "b:1": DENIED })],
+    ["a spare master", cluster("abc bc ca", { "c:1": { masterId: undefined } })],
+  ],
+  "writes-refused": [
+    ["1 of 2 replicas", acks("ab bca cab", 2), "serious", "a:1"],
+    [
+      "a Redis replica",
+      acks(SAFE, 1, { "b:1": { info: { slotmesh_version: undefined } } }),
+      "serious",
+      "a:1",
+    ],
+    ["min-replicas-to-write", setting("a:1", { "min-replicas-to-write": 2 }), "serious", "a:1"],
+    ["2 of 2 replicas", acks("abc bca cab", 2)],
+  ],
+  "writes-at-risk": [
+    ["as many replicas as acks", acks("ab bca cab", 1), "serious", "a:1"],
+    ["two of three nodes on a host", acks("abb bca cab", 1), "serious", "a:1"],
+    ["one replica more", acks("abc bca cab", 1)],
+    ["no acks", acks(SAFE, 0)],
+  ],
+  "fewer-replicas": [
+    ["1 where most have 2", cluster("ab bca cab"), "warning", "a:1"],
+    ["2 where most have 1", cluster("abc bc ca")],
+  ],
+  "replica-disconnected": [
+    ["link down", safe({ "b:1": UNLINKED }), "warning", "b:1"],
+    ["full sync", info("b:1", { master_link_status: "down", master_sync_in_progress: 1 }), "warning", "b:1"],
+    ["link up", safe({})],
+  ],
+  "replica-lagging": [
+    ["one byte", safe({ "b:1": { lagBytes: 1 } }), "warning", "b:1"],
+    ["no byte", safe({ "b:1": { lagBytes: 0 } })],
+  ],
+  "memory-low": [
+    ["79%", info("a:1", { ...FULL, used_memory: 79 })],
+    ["80%", info("a:1", { ...FULL, used_memory: 80 }), "warning", "a:1"],
+    ["89%", info("a:1", { ...FULL, used_memory: 89 }), "warning", "a:1"],
+    ["90%", info("a:1", { ...FULL, used_memory: 90 }), "serious", "a:1"],
+    ["buffers do not count", info("a:1", { ...FULL, mem_not_counted_for_evict: 21 })],
+    ["the ceiling is lower", info("a:1", { maxmemory: 1000, memory_headroom: 0 }), "serious", "a:1"],
+    ["a cache", info("a:1", { ...FULL, maxmemory_policy: "allkeys-lru" }), "note", "a:1"],
+    [
+      "expiring keys can be evicted",
+      info("a:1", { ...FULL, maxmemory_policy: "volatile-lru", db0: "keys=9,expires=1,avg_ttl=0" }),
+      "warning",
+      "a:1",
+    ],
+    [
+      "no key can be evicted",
+      info("a:1", { ...FULL, maxmemory_policy: "volatile-lru", db0: "keys=9,expires=0,avg_ttl=0" }),
+      "serious",
+      "a:1",
+    ],
+    ["a replica ignores maxmemory", info("b:1", FULL)],
+  ],
+  "replica-too-small": [
+    ["79%", sized(790, { maxmemory: 1000 })],
+    ["80%", sized(800, { maxmemory: 1000 }), "warning", "b:1"],
+    ["90%", sized(900, { maxmemory: 1000 }), "serious", "b:1"],
+    ["a cache", sized(900, { maxmemory: 1000, maxmemory_policy: "allkeys-lru" }), "warning", "b:1"],
+    [
+      "a cache with a low ceiling",
+      sized(900, { memory_ceiling: 1100, memory_headroom: 900, maxmemory_policy: "allkeys-lru" }),
+      "serious",
+      "b:1",
+    ],
+    ["equal limits", sized(9999, { maxmemory: 10_000 })],
+  ],
+  "host-memory-low": [
+    ["79%", resident(799)],
+    ["80%", resident(800), "warning", "a:1 a:3"],
+    ["90%", resident(900), "serious", "a:1 a:3"],
+    ["nodes in one process", resident(900, 1)],
+  ],
+  "clients-near-limit": [
+    ["89%", info("a:1", { connected_clients: 89 })],
+    ["90%", info("a:1", { connected_clients: 90 }), "warning", "a:1"],
+  ],
+  "persistence-failing": [
+    "aof_last_write",
+    "aof_last_bgrewrite",
+    "rdb_last_bgsave",
+    "cluster_config_last_write",
+  ].flatMap((name): Case[] => [
+    [`${name} err`, info("b:1", { [`${name}_status`]: "err" }), "serious", "b:1"],
+    [`${name} ok`, info("b:1", { [`${name}_status`]: "ok" })],
+  ]),
+  "no-persistence": [
+    ["neither", info("a:1", { aof_enabled: 0 }), "warning", "a:1"],
+    ["only save points", safe({ all: { info: { aof_enabled: 0 }, settings: { save: "60 1" } } })],
+    ["only the AOF", safe({})],
+  ],
+  "snapshots-only": [
+    ["no AOF", safe({ "a:1": { info: { aof_enabled: 0 }, settings: { save: "60 1" } } }), "note", "a:1"],
+    ["both", setting("all", { save: "60 1" })],
+  ],
+  "certificate-expiring": [
+    ["30 days", certificate("server", 30)],
+    ["29 days", certificate("server", 29), "warning", "a:1"],
+    ["7 days", certificate("client", 7), "warning", "a:1"],
+    ["6 days", certificate("ca", 6), "serious", "a:1"],
+    ["expired", certificate("server", -1), "serious", "a:1"],
+  ],
+  "no-authentication": [
+    ["the default user", open("default"), "serious", "a:1"],
+    ["another user", open("app", { "protected-mode": "yes" }), "warning", "a:1"],
+    ["protected mode", open("default", { "protected-mode": "yes" }), "note", "a:1"],
+    ["loopback", open("default", { bind: "127.0.0.11 -::1" }), "note", "a:1"],
+    ["loopback and more", open("default", { bind: "127.0.0.1 *" }), "serious", "a:1"],
+    ["a plaintext port", open("default", { port: 7000, "tls-auth-clients": "yes" }), "serious", "a:1"],
+    ["only client certificates", open("default", { port: 0, "tls-auth-clients": "yes" })],
+    [
+      "no ACL LIST, no login",
+      { ...safe({ "a:1": { openUsers: undefined } }), isAnonymous: true },
+      "serious",
+      "a:1",
+    ],
+    ["no ACL LIST, but a login", safe({ "a:1": { openUsers: undefined } })],
+  ],
+  "bus-unprotected": [
+    ["no secret", setting("a:1", { "cluster-bus-secret": "" }), "warning", "a:1"],
+    ["TLS", setting("all", { "cluster-bus-secret": "", "tls-cluster": "yes" })],
+    ["loopback", setting("all", { "cluster-bus-secret": "", bind: "127.0.0.11" })],
+  ],
+  "no-masterauth": [
+    ["a master", setting("a:1", { masterauth: "" }), "warning", "a:1"],
+    ["no password is needed", open("default", { masterauth: "" })],
+    ["no replicas", cluster("a b c", { all: { settings: { masterauth: "" } } })],
+    [
+      "certificates",
+      setting("all", { masterauth: "", "tls-replication": "yes", "tls-auth-clients-user": "CN" }),
+    ],
+  ],
+  "settings-differ": [
+    ...(
+      [
+        ["cluster-write-acks", "serious"],
+        ["cluster-node-timeout", "warning"],
+        ["appendonly", "warning"],
+        ["maxmemory-policy", "warning"],
+        ["timeout", "note"],
+        ...["port", "tls-port", "dir", "bind", "logfile", "tls-cert-file", "cluster-announce-hostname"].map(
+          (name) => [name],
+        ),
+        ...["availability-zone", "cluster-host-state", "replicaof", "maxmemory", "memory-ceiling"].map(
+          (name) => [name],
+        ),
+        ["requirepass"],
+      ] as [string, Severity?][]
+    ).map(([name, severity]): Case => {
+      const survey = safe({ all: { settings: { [name]: 0 } }, "b:1": { settings: { [name]: 1 } } });
+      return severity === undefined ? [name, survey] : [name, survey, severity, "b:1"];
+    }),
+    ["a directive that only one node has", setting("a:1", { "cluster-write-acks": 0 })],
+    [
+      "a minor setting of another version",
+      safe({
+        all: { settings: { hz: 10 } },
+        "a:1": { settings: { hz: 20 }, info: { slotmesh_version: "2.0.0" } },
+      }),
+    ],
+  ],
+  "users-differ": [
+    ["one node", safe({ "c:2": { differingUsers: ["app"] } }), "warning", "c:2"],
+    ["none", safe({})],
+  ],
+  "versions-differ": [
+    ["one node", info("c:2", { slotmesh_version: "1.0.1" }), "warning", "c:2"],
+    ["an unknown version", safe({ "c:2": DOWN })],
+  ],
+  "not-checked": [
+    ["a denied request", safe({ "a:1": { rejected: ["CONFIG GET"] } }), "warning", "a:1"],
+    ["a denied login", safe({ "a:1": DENIED }), "warning", "a:1"],
+    ["an unseen certificate", setting("a:1", { "tls-port": 7000 }), "warning", "a:1"],
+    [
+      "a seen one",
+      safe({ all: { settings: { "tls-port": 7000 }, certificateDays: new Map([["server", 99]]) } }),
+    ],
+  ],
+  standalone: [
+    ["cluster mode is off", standalone({}), "note", "a:1"],
+    ["a cluster of one node", cluster("a")],
+  ],
+};
+
+describe.each([...FINDING_IDS])("%s", (id) => {
+  for (const [name, survey, severity, nodes] of CASES[id])
+    test(`${name}: ${severity ?? "no finding"}`, () => {
+      const found = diagnose(survey).findings.filter((finding) => finding.id === id);
+      expect(found.map((finding) => [finding.severity, finding.nodes.join(" ")])).toEqual(
+        severity === undefined ? [] : [[severity, nodes!]],
+      );
+    });
+});
+
+test("every finding has cases on both sides, and a row in the docs with its severities", () => {
+  const docs = readFileSync(`${ROOT}docs/operators/doctor.md`, "utf8");
+  const rows = Array.from(docs.matchAll(/^\| `([a-z-]+)` +\| ([a-z, ]+?) +\|/gm), ([, id, severities]) => [
+    id,
+    new Set([undefined, ...severities!.split(", ")]),
+  ]);
+  expect(rows).toEqual(FINDING_IDS.map((id) => [id, new Set(CASES[id].map(([, , severity]) => severity))]));
+});
+
+test("remedies name only commands and flags that exist", () => {
+  const findings = Object.values(CASES).flatMap((cases) =>
+    cases.flatMap(([, each]) => diagnose(each).findings),
+  );
+  const commands = findings.flatMap(({ remedy }) =>
+    Array.from(remedy.matchAll(/slotmesh (?!reloads)([a-z-]+)(?: [A-Z_:]+)?(?: --([a-z-]+))?/g)),
+  );
+  expect(commands.length).toBeGreaterThan(50);
+  for (const [, name, flag] of commands)
+    expect(COMMANDS).toHaveProperty(flag === undefined ? [name!] : [name!, "flags", flag]);
+});
+
+test("a safe cluster has no finding, and only a serious finding clears ok", () => {
+  expect(diagnose(safe({}))).toMatchObject({ ok: true, findings: [], domains: { length: 3 } });
+  expect(diagnose(certificate("server", 7)).ok).toBe(true);
+  const { ok, findings } = diagnose(
+    safe({ "b:1": DOWN, "a:1": { openUsers: ["default"], settings: { bind: "::1" } } }),
+  );
+  expect([ok, findings.map(({ severity }) => severity)]).toEqual([false, ["serious", "warning", "note"]]);
+});
+
+test("the findings of 120 nodes are grouped into one screen", () => {
+  const all = { openUsers: ["default"], info: { aof_enabled: 0, maxmemory: 100 } };
+  const report = diagnose(cluster(Array(20).fill("aa bb cc").join(" "), { all }));
+  const text = reportText(report);
+  expect(text).toContain("60 shards have all working nodes in one failure domain (a, b, c)");
+  expect(text).toContain(" and 112 more\n");
+  expect(text.split("\n").length).toBeLessThan(25);
+});
+
+test("text from nodes is escaped and shortened", () => {
+  const hostile = `\u001b[2J\nserious forged${"x".repeat(5000)}`;
+  const report = diagnose(
+    safe({
+      all: { settings: { "ignore-warnings": "" } },
+      "a:1": {
+        settings: { "ignore-warnings": hostile },
+        differingUsers: [hostile],
+        domainName: "\u202ezone",
+      },
+      "b:1": { failure: { kind: "unreachable", reason: hostile }, address: "\u0007:1" },
+    }),
+  );
+  const text = reportText(report);
+  expect(text.split("\\x1b[2J\\x0aserious forged")).toHaveLength(4);
+  expect(text.length).toBeLessThan(3000);
+  expect(`${text.replaceAll("\n", "")}${report.domains.map(({ name }) => name)}`).toMatch(/^[ -~]+$/);
+});
+
+test("the settings keep no secret, no alias and no unknown directive", () => {
+  const reply = "requirepass a primaryauth b masterauth b cluster-bus-secret c module.token d hz 10".split(
+    " ",
+  );
+  expect(Object.fromEntries(settingsIn([...reply, "tls-key-file-pass", ""]))).toEqual({
+    requirepass: "(secret)",
+    masterauth: "(secret)",
+    "cluster-bus-secret": "(secret)",
+    hz: "10",
+    "tls-key-file-pass": "",
+  });
+});
+
+test("a user is open if it is enabled, needs no password and may do more than a health check", () => {
+  expect(
+    openUsersIn([
+      "user default on nopass ~* &* +@all",
+      "user disabled off nopass ~* +@all",
+      "user nopass on #abc ~* +@all",
+      "user probe on nopass -@all +ping +hello",
+      "user selector on nopass -@all (~a* -@all +get)",
+    ]),
+  ).toEqual(["default", "selector"]);
+});
