@@ -1,4 +1,4 @@
-// Chooses the credentials with which `slotmesh cluster` and its sentinels connect to the nodes.
+// Chooses the credentials with which a supervisor and its sentinels connect to the nodes.
 import {
   canRun,
   configuredPeerLogin,
@@ -18,6 +18,7 @@ import { configuredUsers } from "../../config/users.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 
 const SUPERVISOR_COMMANDS = ["cluster", "info", "ping"];
+const HOST_COMMANDS = [...SUPERVISOR_COMMANDS, "config|get", "config|set"];
 const SENTINEL_COMMANDS = [
   "info",
   "ping",
@@ -40,7 +41,8 @@ const certifiedName = (config: Config): string | undefined =>
  */
 export function supervisorLogin(config: Config): Login {
   const users = configuredUsers(config, commandTable);
-  const commands = config.flag("cluster-enabled") ? SUPERVISOR_COMMANDS : SENTINEL_COMMANDS;
+  const clusterCommands = config.isDefault("cluster-host-state") ? SUPERVISOR_COMMANDS : HOST_COMMANDS;
+  const commands = config.flag("cluster-enabled") ? clusterCommands : SENTINEL_COMMANDS;
   const commonName = certifiedName(config);
   const logins = [defaultLogin(config), configuredPeerLogin(config), peerLogin("", "")].map((each) =>
     withCertificate(each, commonName),

@@ -1,12 +1,12 @@
 // Defines how `slotmesh cluster` starts and checks its nodes in cluster mode, where masters divide the slots
 // among themselves and may have replicas. Implements the `Formation` interface (see formation.ts).
-import { BUS_OFFSET } from "../../cluster/options.ts";
 import { rangeText } from "../../cluster/bus/slot-bitmap.ts";
 import { nowMs } from "../../io/clock.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
 import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
+import { withBusPorts } from "./ports.ts";
 import { join, untilHealthy } from "../../admin/join.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../admin/node-directories.ts";
 import { isUnreachable, type NodeLine, type NodeView } from "../../admin/node-view.ts";
@@ -19,13 +19,7 @@ export class ClusterFormation implements Formation {
   constructor(private readonly plan: ClusterPlan) {}
 
   get ports(): Formation["ports"] {
-    const { ports } = this.plan;
-    const own = ports.map((port) => ({ port, what: `port ${port}` }));
-    const bus = ports.map((port) => ({
-      port: port + BUS_OFFSET,
-      what: `port ${port + BUS_OFFSET}, the bus port of node ${port},`,
-    }));
-    return [...own, ...bus];
+    return withBusPorts(this.plan.ports);
   }
 
   prepare(dir: string, factory: MemberFactory): readonly Member[] {

@@ -5,6 +5,7 @@
 import type { Login } from "../../admin/users/login.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
+import type { RequiredPort } from "./ports.ts";
 
 export interface Member {
   readonly port: number;
@@ -44,8 +45,7 @@ export interface Ready {
 }
 
 export interface Formation {
-  /** The ports that must be free, each with a description for error messages. */
-  readonly ports: readonly { readonly port: number; readonly what: string }[];
+  readonly ports: readonly RequiredPort[];
   /**
    * Creates missing directories and files. Returns the processes to start. Throws a StartError or DiskError.
    */

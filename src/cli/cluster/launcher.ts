@@ -1,4 +1,4 @@
-// Builds the command lines of the processes of `slotmesh cluster`, and the supervisor's connection settings.
+// Builds the command lines of a supervisor's processes, and the supervisor's connection settings.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { certificateDirectives, listenerDirectives, type LocalCertificates } from "../../admin/local-tls.ts";
 import type { CliAccess } from "../../admin/redis-cli.ts";
@@ -19,6 +19,8 @@ import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Member } from "./formation.ts";
 import { flagsOf, isSecretFlag } from "./node-flags.ts";
 
+type LaunchPlan = Pick<ClusterPlan, "ports" | "host" | "replicas" | "directives" | "tls" | "hasMasterAuth">;
+
 export class Launcher {
   readonly #certificateFlags: readonly string[];
   readonly #secretFiles = new Set<string>();
@@ -32,7 +34,7 @@ export class Launcher {
    * @param certificates the throwaway certificates, if the configuration has none
    */
   constructor(
-    private readonly plan: ClusterPlan,
+    private readonly plan: LaunchPlan,
     certificates: LocalCertificates | undefined,
   ) {
     this.#certificateFlags = certificates === undefined ? [] : flagsOf(certificateDirectives(certificates));
@@ -54,12 +56,18 @@ export class Launcher {
   /**
    * Returns a master or a replica. Throws a StartError if its users lock out the supervisor or the replicas.
    * @param file the node's own configuration file
+   * @param ownDirectives returns further directives for each start of this node
    */
-  server(port: number, dir: string, file: string): Member {
+  server(
+    port: number,
+    dir: string,
+    file: string,
+    ownDirectives: () => Readonly<Record<string, string>> = () => ({}),
+  ): Member {
     // The files are read again for each use, because `slotmesh acl apply` and CONFIG REWRITE change them.
     const load = (flags: readonly string[]): Config => configure([fromUnicode(file), ...flags]);
     const currentFlags = (): string[] => {
-      const flags = [...this.#flags(this.plan.directives, port), ...flagsOf({ dir })];
+      const flags = [...this.#flags(this.plan.directives, port), ...flagsOf({ ...ownDirectives(), dir })];
       return [...flags, ...this.#impliedMasterAuth(load(flags))];
     };
     const flags = withLastValid(currentFlags);

@@ -29,8 +29,8 @@ import {
   SAME_SIGNAL_MS,
   setProcessTitle,
 } from "../../io/process.ts";
-import { codeOf, reasonOf } from "../../io/reason.ts";
-import { listen, type Listener } from "../../io/sockets.ts";
+import { reasonOf } from "../../io/reason.ts";
+import type { Listener } from "../../io/sockets.ts";
 import { jsonOf, tableOf } from "./announcement.ts";
 import { ClusterFormation } from "./cluster-formation.ts";
 import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
@@ -42,6 +42,7 @@ import { describeExit } from "../describe-exit.ts";
 import { provideEngine } from "../engine-build.ts";
 import { Faults, type Supervised } from "../chaos/faults.ts";
 import type { Formation, Ready } from "./formation.ts";
+import { requireFreePorts } from "./ports.ts";
 import { RestartLimiter } from "./restarts.ts";
 import type { RunningNode } from "../running-node.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
@@ -121,7 +122,7 @@ class Supervisor implements Supervised {
     ignoreSignals("SIGALRM");
     const startedAtMs = nowMs();
     try {
-      await this.#checkPorts();
+      await requireFreePorts(this.plan.host, this.#formation.ports);
       provideEngine(this.plan.engine);
       await this.#startNodes();
       const ready = await this.#untilReady();
@@ -170,19 +171,6 @@ class Supervisor implements Supervised {
   #forceStop(): void {
     if (nowMs() - this.#stopRequestedAtMs < SAME_SIGNAL_MS) return;
     for (const { child } of this.nodes) child.signal("SIGKILL");
-  }
-
-  /** Rejects with a StartError if a required port is in use. Runs before any node is started. */
-  async #checkPorts(): Promise<void> {
-    const { host } = this.plan;
-    for (const { port, what } of this.#formation.ports) {
-      try {
-        (await listen(host, port)).stop();
-      } catch (error) {
-        if (codeOf(error) === "EADDRINUSE") throw new StartError(`${what} is in use`);
-        throw new StartError(`cannot listen on ${host}, ${what}: ${reasonOf(error)}`);
-      }
-    }
   }
 
   async #startNodes(): Promise<void> {

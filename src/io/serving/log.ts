@@ -7,7 +7,7 @@ import { printableLine } from "../../resp/printable.ts";
 
 const LEVELS = ["debug", "verbose", "notice", "warning", "nothing"] as const;
 const MARKS: Readonly<Record<LogLevel, string>> = { debug: ".", verbose: "-", notice: "*", warning: "#" };
-const ROLES = { M: "master", S: "replica", X: "sentinel" } as const;
+const ROLES = { M: "master", S: "replica", X: "sentinel", H: "host" } as const;
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
 export type LogFormat = "legacy" | "logfmt" | "json";
