@@ -1,0 +1,51 @@
+// Reads the state of the nodes that are about to form a cluster, and sends them the planned requests.
+import { type Address, addressText } from "../../client/address.ts";
+import type { Ask } from "../../client/link-pool.ts";
+import { reasonOf } from "../../io/reason.ts";
+import type { Part } from "../../resp/encode.ts";
+import { infoFields } from "../../resp/info-fields.ts";
+import { type NodeView, parseView } from "../node-view.ts";
+import { OperatorError } from "../operator-error.ts";
+import type { Candidate, Request } from "./plan.ts";
+
+/** Returns the reply as text. Rejects with an OperatorError that names the node. */
+export async function askText(ask: Ask, address: Address, ...request: readonly Part[]): Promise<string> {
+  try {
+    return String(await ask(address, ...request));
+  } catch (error) {
+    throw new OperatorError(`${addressText(address)}: ${reasonOf(error)}`, { cause: error });
+  }
+}
+
+export const viewAt = async (ask: Ask, address: Address): Promise<NodeView> =>
+  parseView(await askText(ask, address, "CLUSTER", "NODES"));
+
+/** Rejects with an OperatorError if a node does not answer, or if two addresses lead to the same node. */
+export async function readCandidates(ask: Ask, addresses: readonly Address[]): Promise<Candidate[]> {
+  const candidates = await Promise.all(addresses.map((address) => readCandidate(ask, address)));
+  const byId = new Map<string, Address>();
+  for (const { view, address } of candidates) {
+    const other = byId.get(view.myself.id);
+    if (other !== undefined)
+      throw new OperatorError(`${addressText(other)} and ${addressText(address)} have the same node ID`);
+    byId.set(view.myself.id, address);
+  }
+  return candidates;
+}
+
+async function readCandidate(ask: Ask, address: Address): Promise<Candidate> {
+  const [view, info] = await Promise.all([viewAt(ask, address), askText(ask, address, "INFO")]);
+  const fields = infoFields(info);
+  return {
+    address,
+    view,
+    domain: fields.get("availability_zone") || address.host,
+    hasKeys: /^db\d+:/m.test(info),
+    isLinked: fields.get("master_link_status") === "up",
+  };
+}
+
+/** Sends the requests in order. Rejects with an OperatorError at the first failure. */
+export async function sendAll(ask: Ask, requests: readonly Request[]): Promise<void> {
+  for (const { address, words } of requests) await askText(ask, address, ...words);
+}

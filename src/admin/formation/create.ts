@@ -1,0 +1,129 @@
+// Implements `slotmesh create`: forms a cluster from running, empty nodes of slotmesh, Redis or Valkey.
+import { rangeText } from "../../cluster/bus/slot-bitmap.ts";
+import { type Address, addressText } from "../../client/address.ts";
+import type { Ask } from "../../client/link-pool.ts";
+import { monotonicMs, pause } from "../../io/clock.ts";
+import { resolveHost } from "../../io/dns.ts";
+import { infoFields } from "../../resp/info-fields.ts";
+import { printableLine } from "../../resp/printable.ts";
+import { count } from "../counts.ts";
+import type { Dialogue } from "../dialogue.ts";
+import { OperatorError } from "../operator-error.ts";
+import type { PlacedNode } from "../placement/model.ts";
+import { findViolations } from "../placement/violations.ts";
+import { askText, readCandidates, sendAll } from "./candidates.ts";
+import { type Candidate, nextStage, type PlannedShard, planShards } from "./plan.ts";
+
+/** The time allowed for the nodes to meet and agree. */
+const TIMEOUT_MS = 60_000;
+const POLL_INTERVAL_MS = 50;
+const RESUME = "Run the same command again to resume.";
+
+export interface CreateOptions {
+  /** The addresses as the user typed them. */
+  readonly nodes: readonly Address[];
+  /** Number of replicas per master. */
+  readonly replicas: number;
+}
+
+export async function createCluster(ask: Ask, options: CreateOptions, dialogue: Dialogue): Promise<void> {
+  const addresses = await Promise.all(options.nodes.map(resolved));
+  const candidates = await readCandidates(ask, addresses);
+  const shards = planShards(candidates, options.replicas);
+  if (shards.length === 0)
+    throw new OperatorError(
+      `a master with ${count(options.replicas, "replica")} needs ${options.replicas + 1} nodes: name more nodes, or lower --replicas`,
+    );
+  const first = nextStage(candidates, shards);
+  if (first.kind === "done") return dialogue.printLine("The nodes already form this cluster.");
+  if (first.kind === "conflict")
+    throw new OperatorError(`${first.reason}: check the address, or start a new node in an empty directory`);
+  if (!(await dialogue.confirm(planText(candidates, shards), "Create this cluster?"))) return;
+  dialogue.interruptMessage = () => `Interrupted. ${RESUME}`;
+  const deadlineMs = monotonicMs() + TIMEOUT_MS;
+  for (let reason = await advance(ask, addresses, options.replicas); reason !== undefined;) {
+    if (monotonicMs() > deadlineMs) throw new OperatorError(`${reason}. ${RESUME}`);
+    await pause(POLL_INTERVAL_MS);
+    reason = await advance(ask, addresses, options.replicas);
+  }
+  dialogue.printLine(`The cluster serves all slots with ${count(shards.length, "master")}.`);
+}
+
+async function resolved({ host, port }: Address): Promise<Address> {
+  const ip = await resolveHost(host);
+  if (ip === undefined) throw new OperatorError(`cannot resolve ${printableLine(host)}`);
+  return { host: ip, port };
+}
+
+/** Performs the next stage. Returns the reason why the cluster is not ready, or undefined if it is. */
+async function advance(
+  ask: Ask,
+  addresses: readonly Address[],
+  replicas: number,
+): Promise<string | undefined> {
+  let candidates: Candidate[];
+  try {
+    candidates = await readCandidates(ask, addresses);
+  } catch (error) {
+    if (error instanceof OperatorError) return error.message; // a replica replies LOADING during its sync
+    throw error;
+  }
+  const stage = nextStage(candidates, planShards(candidates, replicas));
+  switch (stage.kind) {
+    case "send":
+      await sendAll(ask, stage.requests);
+      return "the nodes cannot reach each other's bus ports";
+    case "wait":
+      return stage.reason;
+    case "conflict":
+      throw new OperatorError(`${stage.reason}: another tool has changed the nodes`);
+    case "done":
+      return await findFailing(ask, addresses);
+    default:
+      return stage satisfies never;
+  }
+}
+
+async function findFailing(ask: Ask, addresses: readonly Address[]): Promise<string | undefined> {
+  const infos = await Promise.all(addresses.map((address) => askText(ask, address, "CLUSTER", "INFO")));
+  const failing = addresses.find((_, i) => infoFields(infos[i]!).get("cluster_state") !== "ok");
+  return failing && `${addressText(failing)} reports cluster_state:fail`;
+}
+
+function planText(candidates: readonly Candidate[], shards: readonly PlannedShard[]): string {
+  const nameOf = ({ address, domain }: Candidate): string =>
+    addressText(address) + (domain === address.host ? "" : ` (${printableLine(domain)})`);
+  const used = new Set(shards.flatMap(({ master, replicas }) => [master, ...replicas]));
+  return [
+    ...shards.map(({ master, replicas, slots }) =>
+      [
+        `slots ${rangeText(slots)}: master ${nameOf(master)}`,
+        ...replicas.map((r) => `replica ${nameOf(r)}`),
+      ].join(", "),
+    ),
+    ...candidates.filter((each) => !used.has(each)).map((each) => `${nameOf(each)} joins as a spare`),
+    ...Array.from(warningsFor(shards), (text) => `Warning: ${text}`),
+  ].join("\n");
+}
+
+function warningsFor(shards: readonly PlannedShard[]): Set<string> {
+  const placed = ({ view, address, domain }: Candidate, master?: Candidate): PlacedNode => ({
+    id: view.myself.id,
+    host: address.host,
+    domain,
+    masterId: master?.view.myself.id,
+    hasSlots: master === undefined,
+    isAlive: true,
+  });
+  const nodes = shards.flatMap(({ master, replicas }) => [
+    placed(master),
+    ...replicas.map((replica) => placed(replica, master)),
+  ]);
+  return new Set(
+    findViolations(nodes).map(({ kind, domain }) =>
+      kind === "majority"
+        ? `${printableLine(domain)} has half of the masters or more, so its loss stops the cluster.`
+        : `${printableLine(domain)} has several nodes of one shard.`,
+    ),
+  );
+}

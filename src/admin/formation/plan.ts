@@ -1,0 +1,166 @@
+// Plans the formation of a new cluster from the state of its nodes. The plan has stages, and each call returns
+// only the requests of the first unfinished stage, so planning again resumes an interrupted formation:
+//
+// 1. Each node gets a distinct configEpoch, which avoids epoch collisions.
+// 2. The nodes meet.
+// 3. The replicas attach to their masters, and sync.
+// 4. The masters get their slots. This comes last, so that no slot accepts a write without its replicas.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
+import { type Address, addressText } from "../../client/address.ts";
+import { countSlots, isBlank, type NodeLine, type NodeView, splitSlots } from "../node-view.ts";
+import { layoutCluster } from "../placement/layout.ts";
+
+export interface Candidate {
+  /** The IP address and the port at which the other nodes reach the node. */
+  readonly address: Address;
+  readonly domain: string;
+  readonly view: NodeView;
+  readonly hasKeys: boolean;
+  /** True if the node is a replica whose link to its master is up. */
+  readonly isLinked: boolean;
+}
+
+export interface PlannedShard {
+  readonly master: Candidate;
+  readonly replicas: readonly Candidate[];
+  readonly slots: SlotRange;
+}
+
+export interface Request {
+  readonly address: Address;
+  readonly words: readonly (string | number)[];
+}
+
+export type FormationStage =
+  | { readonly kind: "send"; readonly requests: readonly Request[] }
+  | { readonly kind: "wait"; readonly reason: string }
+  /** The nodes have a state that this formation would not have given them. */
+  | { readonly kind: "conflict"; readonly reason: string }
+  | { readonly kind: "done" };
+
+const nameOf = ({ address }: Candidate): string => addressText(address);
+const idOf = ({ view }: Candidate): string => view.myself.id;
+
+/** The result depends only on the addresses and the domains. It is empty if there are too few nodes. */
+export function planShards(candidates: readonly Candidate[], replicas: number): PlannedShard[] {
+  const byName = new Map(candidates.map((each) => [nameOf(each), each]));
+  const locations = candidates.map((each) => ({
+    id: nameOf(each),
+    host: each.address.host,
+    domain: each.domain,
+  }));
+  const layout = layoutCluster(locations, replicas);
+  const ranges = splitSlots(layout.length);
+  return layout.map((shard, i) => ({
+    master: byName.get(shard.master)!,
+    replicas: shard.replicas.map((name) => byName.get(name)!),
+    slots: ranges[i]!,
+  }));
+}
+
+export function nextStage(candidates: readonly Candidate[], shards: readonly PlannedShard[]): FormationStage {
+  const reason = findConflict(candidates, shards);
+  if (reason !== undefined) return { kind: "conflict", reason };
+  const ordered = candidates.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+  return setEpochs(ordered) ?? meet(ordered) ?? attach(ordered, shards) ?? assign(ordered, shards);
+}
+
+function findConflict(candidates: readonly Candidate[], shards: readonly PlannedShard[]): string | undefined {
+  const byId = new Map(candidates.map((each) => [idOf(each), each]));
+  const ranges = new Map(shards.map(({ master, slots }) => [idOf(master), slots]));
+  const masters = new Map(
+    shards.flatMap(({ master, replicas }) => replicas.map((r) => [idOf(r), idOf(master)])),
+  );
+  for (const candidate of candidates) {
+    const { myself } = candidate.view;
+    if (candidate.hasKeys && myself.slots.length === 0 && myself.masterId === undefined)
+      return `${nameOf(candidate)} contains keys`;
+    for (const { id, slots, masterId } of knownTo(candidate)) {
+      const node = byId.get(id);
+      const range = ranges.get(id);
+      if (node === undefined) return `${nameOf(candidate)} belongs to a cluster with other nodes`;
+      if (slots.length > 0 && (range === undefined || !isSameRange(slots, range)))
+        return `${nameOf(node)} already owns other slots`;
+      if (masterId !== undefined && masterId !== masters.get(id))
+        return `${nameOf(node)} is already a replica of another master`;
+    }
+  }
+  return undefined;
+}
+
+const isSameRange = ([first, ...others]: readonly SlotRange[], { start, end }: SlotRange): boolean =>
+  first?.start === start && first.end === end && others.length === 0;
+
+/** A node in handshake has a temporary ID. */
+const knownTo = ({ view }: Candidate): NodeLine[] =>
+  view.nodes.filter(({ flags }) => !flags.has("handshake"));
+
+const requestFor = ({ address }: Candidate, ...words: Request["words"]): Request => ({
+  address,
+  words: ["CLUSTER", ...words],
+});
+
+const send = (requests: readonly Request[]): FormationStage | undefined =>
+  requests.length === 0 ? undefined : { kind: "send", requests };
+
+const waitFor = (candidate: Candidate | undefined, reason: string): FormationStage | undefined =>
+  candidate && { kind: "wait", reason: `${nameOf(candidate)} ${reason}` };
+
+const setEpochs = (candidates: readonly Candidate[]): FormationStage | undefined =>
+  send(
+    candidates.flatMap((each, i) => (isBlank(each.view) ? requestFor(each, "SET-CONFIG-EPOCH", i + 1) : [])),
+  );
+
+/** The first node meets all others, and gossip introduces those to each other. */
+function meet(candidates: readonly Candidate[]): FormationStage | undefined {
+  const [first, ...others] = candidates as readonly [Candidate, ...Candidate[]];
+  const lineIn = (viewer: Candidate, node: Candidate): NodeLine | undefined =>
+    viewer.view.nodes.find(({ id }) => id === idOf(node));
+  const hasAddress = (viewer: Candidate, node: Candidate): boolean =>
+    lineIn(viewer, node)?.connected === true;
+  const meeting = (from: Candidate, { address, view }: Candidate): Request =>
+    requestFor(from, "MEET", address.host, address.port, view.myself.busPort);
+  const requests = others.flatMap((node) => {
+    if (!hasAddress(first, node)) return meeting(first, node);
+    return hasAddress(node, first) ? [] : meeting(node, first);
+  });
+  const behind = candidates.find((each) => knownTo(each).length < candidates.length);
+  return send(requests) ?? waitFor(behind, "does not know all other nodes yet");
+}
+
+function attach(
+  candidates: readonly Candidate[],
+  shards: readonly PlannedShard[],
+): FormationStage | undefined {
+  const requests = shards.flatMap(({ master, replicas }) =>
+    replicas
+      .filter(({ view }) => view.myself.masterId === undefined)
+      .map((replica) => requestFor(replica, "REPLICATE", idOf(master))),
+  );
+  const replicas = shards.flatMap((shard) => shard.replicas);
+  const countReplicas = ({ view }: Candidate): number =>
+    view.nodes.filter(({ masterId }) => masterId !== undefined).length;
+  return (
+    send(requests) ??
+    waitFor(
+      replicas.find(({ isLinked }) => !isLinked),
+      "has not synchronized with its master yet",
+    ) ??
+    waitFor(
+      candidates.find((each) => countReplicas(each) < replicas.length),
+      "does not know all replicas yet",
+    )
+  );
+}
+
+function assign(candidates: readonly Candidate[], shards: readonly PlannedShard[]): FormationStage {
+  const requests = shards
+    .filter(({ master }) => master.view.myself.slots.length === 0)
+    .map(({ master, slots }) => requestFor(master, "ADDSLOTSRANGE", slots.start, slots.end));
+  const behind = candidates.find(({ view }) => !coversAllSlots(view));
+  return send(requests) ?? waitFor(behind, "does not know all slot owners yet") ?? { kind: "done" };
+}
+
+export const coversAllSlots = ({ nodes }: NodeView): boolean =>
+  countSlots(nodes.flatMap(({ slots }) => slots)) === SLOT_COUNT;
