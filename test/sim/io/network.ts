@@ -264,9 +264,11 @@ export class Network implements Transport {
   }
 
   /** Returns the machine that receives a connection to an address. No machine has an abandoned address. */
-  #machineAt(address: string, from: string): string | undefined {
+  #machineAt(address: string, port: number, from: string): string | undefined {
     if (from === this.clientHost && this.addresses.has(address)) return address;
-    for (const [host, current] of this.addresses) if (current === address) return host;
+    // The nodes of a simulated host share an address, and differ by port.
+    const there = [...this.addresses.keys()].filter((host) => this.addresses.get(host) === address);
+    if (there.length > 0) return there.find((host) => this.#listeners.has(`${host}:${port}`)) ?? there[0];
     return this.addresses.has(address) ? undefined : (this.balancers.get(address)?.() ?? address);
   }
 
@@ -311,7 +313,7 @@ export class Network implements Transport {
 
   connect<T>(address: string, port: number, data: T, events: SocketEvents<T>): Attempt {
     const process = this.scheduler.current!;
-    const target = this.#machineAt(address, process.host);
+    const target = this.#machineAt(address, port, process.host);
     const source = this.balancers.has(address)
       ? address
       : (this.sourceAddress ?? this.addressOf(process.host));
@@ -326,7 +328,7 @@ export class Network implements Transport {
     // The handshake needs both directions. The listener sees the connection only after it has completed.
     const complete = (host: string): void => {
       if (isAbandoned || !process.isAlive) return;
-      if (!this.balancers.has(address) && this.#machineAt(address, process.host) !== host) return; // it has moved
+      if (!this.balancers.has(address) && this.#machineAt(address, port, process.host) !== host) return; // it has moved
       const listener = this.#listeners.get(`${host}:${port}`);
       if (listener === undefined) return process.post(() => reject(systemError("ECONNREFUSED", host)));
       const near = new Socket(this, process, localPort, { host, address, port }, data, own);

@@ -1,0 +1,145 @@
+// The background tasks of a host: it keeps its nodes in the cluster, repairs the placement, and tracks whether the
+// host is ready. The sync check has a loop of its own, because a repair or a silent peer can take long.
+import type { Address } from "../../client/address.ts";
+import type { LinkPool } from "../../client/link-pool.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { monotonicMs, pause } from "../../io/clock.ts";
+import { pathAndReasonOf } from "../../io/disk.ts";
+import { addressesOf, type HostLog, type HostSettings, type RecordStore } from "./host.ts";
+import { Membership } from "./membership.ts";
+import { HostRepair } from "./repair.ts";
+import { RepairSchedule } from "./repair-schedule.ts";
+import type { SharedState } from "./shared-state.ts";
+import { idOf, type Network, type NodeReport } from "./survey.ts";
+import { SyncCheck } from "./sync.ts";
+
+const IDLE_INTERVAL_MS = 1000;
+/** The interval while something is about to change. It grows to the idle interval if nothing does. */
+const BUSY_INTERVAL_MS = 100;
+/** Each further this many nodes in the cluster add an idle interval, because every view lists them all. */
+const NODES_PER_INTERVAL = 100;
+/** A starting host delays its readiness for at most this long while another host repairs or stops. */
+const MAX_REPAIR_WAIT_MS = 30_000;
+const STARTING = "the nodes are starting";
+
+export interface AgentParts {
+  readonly settings: HostSettings;
+  readonly pool: LinkPool;
+  readonly resolve: Network["resolve"];
+  readonly targetOf: (address: Address) => Target;
+  readonly record: RecordStore;
+  readonly state: SharedState;
+  readonly log: HostLog;
+  /** Called when `problem` may have changed. */
+  readonly onChange: () => void;
+}
+
+export class HostAgent {
+  readonly #membership: Membership;
+  readonly #repair: HostRepair;
+  readonly #schedule = new RepairSchedule();
+  readonly #sync: SyncCheck;
+  #membershipProblem: string | undefined = STARTING;
+  #syncProblem: string | undefined = STARTING;
+  /** The first repair precedes the readiness, so that a rolling restart stops the next host only after it. */
+  #awaitsFirstRepair = true;
+  #firstAttemptAtMs: number | undefined;
+  #repairError: string | undefined;
+  #clusterSize = 0;
+  #isStopped = false;
+
+  constructor(private readonly parts: AgentParts) {
+    const { ask } = parts.pool;
+    this.#membership = new Membership({ ...parts, network: { ask, resolve: parts.resolve } });
+    this.#repair = new HostRepair({ ...parts, ask });
+    this.#sync = new SyncCheck(ask);
+  }
+
+  /** The reason why the host is not ready, or undefined if it is. */
+  get problem(): string | undefined {
+    const repairing = this.#awaitsFirstRepair ? "repairing the placement" : undefined;
+    return this.#membershipProblem ?? this.#syncProblem ?? repairing;
+  }
+
+  start(): void {
+    void this.#repeat(() => this.#checkSync());
+    void this.#repeat(
+      () => this.#step().catch((error: unknown) => void (this.#membershipProblem = pathAndReasonOf(error))),
+      () => Math.ceil(this.#clusterSize / NODES_PER_INTERVAL) || 1,
+    );
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#repair.abort();
+  }
+
+  /** The node may return before the cluster has flagged it as failed. */
+  onNodeRestart(): void {
+    this.#schedule.isDue = true;
+  }
+
+  async #repeat(task: () => Promise<void>, idleFactor = (): number => 1): Promise<void> {
+    for (let intervalMs = BUSY_INTERVAL_MS; !this.#isStopped; await pause(intervalMs)) {
+      const before = this.problem;
+      await task();
+      this.parts.onChange();
+      if (this.problem === undefined) intervalMs = IDLE_INTERVAL_MS * idleFactor();
+      else
+        intervalMs =
+          this.problem === before ? Math.min(1.1 * intervalMs, IDLE_INTERVAL_MS) : BUSY_INTERVAL_MS;
+    }
+  }
+
+  async #checkSync(): Promise<void> {
+    const { removedPorts } = this.#membership;
+    const nodes = addressesOf(this.parts.settings).filter(({ port }) => !removedPorts.has(port));
+    this.#syncProblem = await this.#sync.findProblem(nodes);
+  }
+
+  async #step(): Promise<void> {
+    await this.parts.state.publish();
+    const status = await this.#membership.step();
+    if (status.kind === "waiting") return void (this.#membershipProblem = status.reason);
+    const entry = status.nodes[0]!;
+    this.#clusterSize = entry.view.nodes.length;
+    this.#schedule.observe(entry.view, monotonicMs());
+    if (status.kind === "joining") return await this.#finishJoining(status.nodes);
+    this.#membershipProblem = undefined;
+    if (!this.#schedule.isDue || this.#syncProblem !== undefined) return;
+    this.#firstAttemptAtMs ??= monotonicMs();
+    const isCalm = this.#schedule.findObstacle(entry.view, monotonicMs(), false) === undefined;
+    const isOver = !isCalm || (await this.#tryRepair(entry, false)) !== "busy";
+    if (isOver || monotonicMs() - this.#firstAttemptAtMs > MAX_REPAIR_WAIT_MS)
+      this.#awaitsFirstRepair = false;
+  }
+
+  async #finishJoining(nodes: readonly NodeReport[]): Promise<void> {
+    const { record } = this.parts;
+    const entry = nodes[0]!;
+    const obstacle = this.#schedule.findObstacle(entry.view, monotonicMs(), true) ?? this.#syncProblem;
+    this.#membershipProblem = obstacle ?? this.#repairError ?? "taking over replicas and slots";
+    if (obstacle !== undefined) return;
+    this.parts.onChange();
+    if ((await this.#tryRepair(entry, true)) !== "done") return;
+    const joinedIds = [...new Set([...record.current.joinedIds, ...nodes.map(idOf)])];
+    record.update({ joinedIds, newMasterIds: undefined });
+    this.#awaitsFirstRepair = false;
+  }
+
+  async #tryRepair(entry: NodeReport, isJoining: boolean): Promise<"done" | "busy" | "failed"> {
+    if (this.#isStopped || !this.#schedule.mayRetry(monotonicMs())) return "failed";
+    try {
+      if (!(await this.#repair.run(entry, isJoining))) return "busy";
+      this.#schedule.onSuccess();
+      this.#repairError = undefined;
+      await this.#checkSync(); // the repair may have changed the roles of this host's nodes
+      return "done";
+    } catch (error) {
+      this.#schedule.onFailure(monotonicMs());
+      this.#repairError = `the placement is not repaired: ${pathAndReasonOf(error)}`;
+      if (!this.#isStopped) this.parts.log.warn(`Will retry, because ${this.#repairError}`);
+      return "failed";
+    }
+  }
+}

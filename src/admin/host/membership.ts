@@ -1,0 +1,173 @@
+// Makes a host's nodes members of the cluster. Each step surveys the nodes and sends the requests that are still
+// missing, so a host can crash at any point. A host never assigns slots once it has seen a cluster: slots whose
+// data is lost stay down until an operator decides.
+import { isIpAddress } from "../../cluster/ip-address.ts";
+import { type Address, addressText } from "../../client/address.ts";
+import { sendAll } from "../formation/candidates.ts";
+import { coversAllSlots } from "../formation/plan.ts";
+import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
+import { meetingOf, planAddressRepair } from "./addresses.ts";
+import { advanceFounding, initialReplicas } from "./founding.ts";
+import type { HostLog, HostSettings, RecordStore } from "./host.ts";
+import { findReplacedNodes } from "./replacement.ts";
+import type { SharedState } from "./shared-state.ts";
+import { idOf, knows, type Network, type NodeReport, seesSlots, survey, type Survey } from "./survey.ts";
+
+/** A member queries this many peers in a step, in rotation. */
+const PEERS_PER_STEP = 5;
+
+export type MembershipStatus =
+  | { readonly kind: "waiting"; readonly reason: string }
+  /** `joining`: the cluster knows the nodes, but the new ones among them have no roles yet. */
+  | { readonly kind: "joining" | "member"; readonly nodes: readonly NodeReport[] };
+
+interface MembershipParts {
+  readonly settings: HostSettings;
+  readonly network: Network;
+  readonly record: RecordStore;
+  readonly state: SharedState;
+  readonly log: HostLog;
+}
+
+const waiting = (reason: string): MembershipStatus => ({ kind: "waiting", reason });
+const STARTING = waiting("waiting for the nodes of this host to start");
+
+export class Membership {
+  /** The ports of the nodes that the cluster has forgotten. */
+  removedPorts: ReadonlySet<number> = new Set();
+  #nextPeer = 0;
+
+  constructor(private readonly parts: MembershipParts) {}
+
+  /** Rejects with an OperatorError if a request fails, or with a DiskError. */
+  async step(): Promise<MembershipStatus> {
+    const { settings, network, record, state } = this.parts;
+    const listed = this.#peersToQuery();
+    const found = await survey(network, settings, listed);
+    const isComplete = found.own.length === settings.ports.length && listed === settings.peers;
+    const isJoining = found.own.some((node) => !this.#hasJoined(node));
+    if (found.own.length === 0 || (!isComplete && record.current.joinedIds.length === 0)) return STARTING;
+    await this.#announceOwnName(found);
+    if (!record.current.hasSeenCluster) {
+      if (!hasCluster(found))
+        return waiting(await advanceFounding({ ...this.parts, ask: network.ask }, found, state.current));
+      record.update({ hasSeenCluster: true, replicas: replicasOfCluster(settings, found) });
+    }
+    this.#findRemoved(found);
+    const nodes = found.own.filter(({ address }) => !this.removedPorts.has(address.port));
+    const phase = nodes.length === 0 ? "removed" : isJoining ? "joining" : "member";
+    await state.change({ phase, replicas: settings.replicas ?? record.current.replicas });
+    if (phase === "removed")
+      return waiting("the cluster has removed this host: stop it, or empty its directory to join again");
+    await sendAll(network.ask, planAddressRepair(nodes, found.peers));
+    if (phase === "member") return { kind: "member", nodes };
+    if (!isComplete) return STARTING;
+    const reason = await this.#join(found, nodes);
+    return reason === undefined ? { kind: "joining", nodes } : waiting(reason);
+  }
+
+  #hasJoined(node: NodeReport): boolean {
+    return this.parts.record.current.joinedIds.includes(idOf(node));
+  }
+
+  #peersToQuery(): readonly Address[] {
+    const { peers } = this.parts.settings;
+    if (this.parts.state.current.phase !== "member" || peers.length <= PEERS_PER_STEP) return peers;
+    return Array.from({ length: PEERS_PER_STEP }, () => peers[this.#nextPeer++ % peers.length]!);
+  }
+
+  /** A host that is listed by name announces that name, so that the nodes can follow it to a new address. */
+  async #announceOwnName({ self, own }: Survey): Promise<void> {
+    const hostname = self?.listed.host;
+    if (hostname === undefined || isIpAddress(hostname) || !/^[a-z\d.-]+$/i.test(hostname)) return;
+    const unnamed = own.filter(({ view }) => view.myself.hostname === undefined);
+    if (unnamed.length === 0) return;
+    this.parts.record.update({ hostname });
+    const words = ["CONFIG", "SET", "cluster-announce-hostname", hostname];
+    await sendAll(
+      this.parts.network.ask,
+      unnamed.map(({ address }) => ({ address, words })),
+    );
+  }
+
+  /** A removed node keeps its old view, so only other nodes can show that it was removed. */
+  #findRemoved({ own, peers }: Survey): void {
+    const members = peers.filter((peer) => seesSlots(peer) && (peer.state?.phase ?? "member") === "member");
+    const owners = own.filter(({ view }) => view.myself.slots.length > 0);
+    const witnesses = this.parts.settings.peers.length > 1 ? members : [...members, ...owners];
+    const isRemoved = (node: NodeReport): boolean => {
+      const known = witnesses.filter((witness) => knows(node, witness));
+      if (known.length === 0) return !seesSlots(node) || this.removedPorts.has(node.address.port);
+      return 2 * known.filter((witness) => knows(witness, node)).length < known.length;
+    };
+    const removed = own.filter((node) => this.#hasJoined(node) && isRemoved(node));
+    this.removedPorts = new Set(removed.map(({ address }) => address.port));
+  }
+
+  /** Introduces the new nodes and removes the nodes that they replace. Returns what the host waits for. */
+  async #join(found: Survey, nodes: readonly NodeReport[]): Promise<string | undefined> {
+    const { settings, network } = this.parts;
+    const seed = chooseSeed(found, nodes);
+    if (typeof seed === "string") return seed;
+    const outside = nodes.filter(
+      (node) => !this.#hasJoined(node) && !(knows(node, seed) && knows(seed, node)),
+    );
+    await sendAll(
+      network.ask,
+      outside.map((node) => meetingOf(node, seed)),
+    );
+    if (outside.length > 0) return `joining the cluster of ${addressText(seed.address)}`;
+    const replaced = findReplacedNodes(seed.view, settings, found);
+    if (replaced.length === 0) return undefined;
+    const owner = replaced.find(({ slots }) => slots.length > 0);
+    if (owner !== undefined) return describeLostMaster(owner, seed.view);
+    await this.#forget(replaced, seed);
+    return "replacing a lost host";
+  }
+
+  /** The seed forgets the nodes last, because its view decides whether this step is repeated. */
+  async #forget(replaced: readonly NodeLine[], seed: NodeReport): Promise<void> {
+    const { network, log } = this.parts;
+    const others = seed.view.nodes.filter((line) => line.id !== idOf(seed) && !isUnreachable(line));
+    for (const { id } of replaced) {
+      await Promise.allSettled(
+        others.map(({ ip, port }) => network.ask({ host: ip, port }, "CLUSTER", "FORGET", id)),
+      );
+      await sendAll(network.ask, [{ address: seed.address, words: ["CLUSTER", "FORGET", id] }]);
+      log.notice(`Removed the lost node ${id} from the cluster.`);
+    }
+  }
+}
+
+function hasCluster({ own, peers }: Survey): boolean {
+  const hasSeen = peers.some((peer) =>
+    peer.state === undefined ? seesSlots(peer) : peer.state.phase !== "new",
+  );
+  return hasSeen || [...own, ...peers].some(({ view }) => coversAllSlots(view));
+}
+
+/** Returns undefined if no host knows the number, as in a cluster that other tools have formed. */
+function replicasOfCluster(settings: HostSettings, { own, peers }: Survey): number | undefined {
+  const known = peers.find(({ state }) => state?.phase !== "new" && state?.replicas !== undefined);
+  const isFounder = own.some(seesSlots) && peers.every(({ state }) => state?.phase === "new");
+  return settings.replicas ?? known?.state?.replicas ?? (isFounder ? initialReplicas(settings) : undefined);
+}
+
+/** Returns the node through which the new nodes join, or the reason why there is none. */
+function chooseSeed({ peers }: Survey, own: readonly NodeReport[]): NodeReport | string {
+  const usable = peers.filter(({ state }) => state?.phase !== "removed");
+  const members = usable.filter(({ state }) => state?.phase === "member");
+  const candidates = [...members, ...usable, ...own].filter(seesSlots);
+  const [seed] = candidates;
+  if (seed === undefined) return "waiting for a peer that belongs to the cluster";
+  const ids = new Set(seed.view.nodes.map(({ id }) => id));
+  const foreign = candidates.find(({ view }) => !view.nodes.some(({ id }) => ids.has(id)));
+  if (foreign === undefined) return seed;
+  return `${addressText(seed.address)} and ${addressText(foreign.address)} belong to different clusters: check --peers and --dir`;
+}
+
+function describeLostMaster({ id }: NodeLine, { nodes }: NodeView): string {
+  return nodes.some((line) => line.masterId === id && !isUnreachable(line))
+    ? `waiting for a replica to replace the lost master ${id}, which needs a majority of the masters`
+    : `the lost master ${id} has no running replica, and an empty node does not take its slots`;
+}

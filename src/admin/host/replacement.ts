@@ -1,0 +1,49 @@
+// Decides which nodes an empty host replaces.
+import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
+import type { HostSettings } from "./host.ts";
+import { idOf, type Survey } from "./survey.ts";
+
+/**
+ * Returns the unreachable nodes of the host that had this host's hostname or address. If there are none, and this
+ * host is listed, returns the nodes of the only failed host that is no longer listed.
+ * @param view the view of a cluster member
+ */
+export function findReplacedNodes(view: NodeView, settings: HostSettings, survey: Survey): NodeLine[] {
+  const ownIds = new Set(survey.own.map(idOf));
+  const others = view.nodes.filter(({ id, flags }) => !ownIds.has(id) && !flags.has("handshake"));
+  const isOnThisHost = locatorOf(settings, survey, others);
+  const predecessors = others.filter((line) => isUnreachable(line) && isOnThisHost(line));
+  if (predecessors.length > 0 || survey.self === undefined) return predecessors;
+
+  const listed = new Set(
+    [...survey.peers, ...survey.silentPeers].flatMap((peer) => [peer.listed.host, peer.address?.host]),
+  );
+  const unlisted = others.filter(({ ip, hostname }) => !listed.has(ip) && !listed.has(hostname ?? ip));
+  const isLost = ({ ip }: NodeLine): boolean =>
+    others.every((line) => line.ip !== ip || line.flags.has("fail"));
+  const lost = unlisted.filter(isLost);
+  return new Set(lost.map(({ ip }) => ip)).size === 1 ? lost : [];
+}
+
+function locatorOf(
+  { ip, ports }: HostSettings,
+  { own, peers, silentPeers }: Survey,
+  others: readonly NodeLine[],
+): (line: NodeLine) => boolean {
+  const firstPort = ports[0]!;
+  // Several hosts can share a machine. The ports of this host then end where those of the next one begin.
+  const neighbours = [...peers, ...silentPeers].filter(({ address }) => address?.host === ip);
+  const endPort = Math.min(...neighbours.map(({ listed }) => listed.port).filter((port) => port > firstPort));
+  const { hostname } = own[0]!.view.myself;
+  // A name that all hosts announce, such as that of a load balancer, identifies no host.
+  const hasOwnName =
+    hostname !== undefined &&
+    !others.some((line) => line.hostname === hostname && line.ip !== ip && !isUnreachable(line));
+  return (line) => {
+    // A node loses its address, and gets the flag `noaddr`, when another node answers there.
+    const isDisplaced = line.flags.has("noaddr");
+    if (!isDisplaced && (line.port < firstPort || line.port >= endPort)) return false;
+    if (hasOwnName && line.hostname !== undefined) return line.hostname === hostname;
+    return isDisplaced || line.ip === ip;
+  };
+}

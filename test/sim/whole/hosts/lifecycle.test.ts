@@ -1,0 +1,129 @@
+// A formed cluster of hosts keeps its acknowledged writes, and becomes safe again, after each kind of change.
+import { expect } from "bun:test";
+import type { Simulation } from "../../io/simulation.ts";
+import { fieldsOf } from "../server.ts";
+import { cut, scenario } from "../steps.ts";
+import { type HostsOptions, type SimHost, SimHosts } from "./hosts.ts";
+import { Writes } from "./writes.ts";
+
+const OPTIONS: HostsOptions = { hosts: 3, nodes: 3, replicas: 2, directives: { "cluster-write-acks": 1 } };
+
+type Change = (group: SimHosts, writes: Writes, sim: Simulation) => Promise<void>;
+
+function underLoad(name: string, change: Change, options: Partial<HostsOptions> = {}): void {
+  scenario(name, async (sim) => {
+    const group = await SimHosts.start(sim, { ...OPTIONS, ...options });
+    const writes = new Writes(group);
+    await writes.untilProgress();
+    await change(group, writes, sim);
+    await group.untilSafe();
+    await writes.verify();
+  });
+}
+
+async function countFullSyncs(hosts: readonly SimHost[]): Promise<number> {
+  const infos = await Promise.all(
+    hosts.flatMap((host) => host.servers.map((_, i) => host.call(i, "INFO", "stats"))),
+  );
+  return infos.reduce<number>((sum, info) => sum + Number(fieldsOf(info)["sync_full"]), 0);
+}
+
+underLoad("each host loses power and returns", async (group, _, sim) => {
+  for (const host of group.hosts) {
+    host.kill(true);
+    await sim.sleep(sim.random.pick([100, 3000]));
+    host.start();
+    await group.untilSafe();
+  }
+});
+
+underLoad("a host returns from a partition", async (group, _, sim) => {
+  const [lost, ...others] = group.hosts.map(({ servers }) => servers);
+  const heals = [cut(sim, lost!, others.flat()), cut(sim, others.flat(), lost!)];
+  await sim.until(
+    "its master is replaced",
+    () => others.flat().filter(({ isMaster }) => isMaster).length === 3,
+  );
+  await sim.sleep(2000);
+  for (const heal of heals) heal();
+});
+
+underLoad("a rolling restart needs no full sync, and each host stops without masters", async (group) => {
+  for (const host of group.hosts) {
+    const others = group.hosts.filter((each) => each !== host);
+    const before = await countFullSyncs(others);
+    await host.stop();
+    expect(others.flatMap(({ servers }) => servers).filter(({ isMaster }) => isMaster)).toHaveLength(3);
+    await host.start().untilReady();
+    expect(await countFullSyncs(group.hosts)).toBe(before);
+  }
+});
+
+for (const [where, hasNames, moves] of [
+  ["at its address", false, false],
+  ["under its name", true, true],
+  ["in the list of peers", false, true],
+] as const)
+  underLoad(
+    `an empty host replaces a lost host ${where}`,
+    async (group, _, sim) => {
+      const host = sim.random.pick(group.hosts);
+      host.kill(true);
+      host.wipe();
+      if (moves) host.move();
+      await sim.sleep(sim.random.pick([0, 3000]));
+      host.start();
+    },
+    { hasNames },
+  );
+
+underLoad(
+  "a fourth host gets a shard and its slots, although it crashes meanwhile",
+  async (group, _, sim) => {
+    const host = group.addHost().start();
+    await sim.sleep(sim.random.between(50, 1500));
+    host.kill();
+    host.start();
+  },
+);
+
+for (const hasNames of [true, false])
+  underLoad(
+    `hosts that are listed by ${hasNames ? "name" : "address"} restart at each other's addresses`,
+    async ({ hosts }) => {
+      const ips = hosts.map(({ ip }) => ip);
+      await Promise.all(hosts.map((host) => host.stop()));
+      for (const [i, host] of hosts.entries()) host.move(ips[(i + 1) % ips.length]);
+      for (const host of hosts) host.start();
+    },
+    { hasNames },
+  );
+
+underLoad("hosts that are listed by address lose power and return at new addresses", async ({ hosts }) => {
+  for (const host of hosts) host.kill(true);
+  for (const host of hosts) host.move();
+  for (const host of hosts) host.start();
+});
+
+scenario("a host does not undo a manual failover", async (sim) => {
+  const { hosts } = await SimHosts.start(sim, OPTIONS);
+  const index = hosts[0]!.servers.findIndex(({ isMaster }) => !isMaster);
+  expect(await hosts[0]!.call(index, "CLUSTER", "FAILOVER")).toBe("OK");
+  await sim.sleep(10_000);
+  expect(hosts[0]!.servers.filter(({ isMaster }) => isMaster)).toHaveLength(2);
+});
+
+scenario("a host that the cluster has forgotten does not join again", async (sim) => {
+  const group = await SimHosts.start(sim, OPTIONS);
+  const [first, , removed] = group.hosts as [SimHost, SimHost, SimHost];
+  const ids = await Promise.all(removed.servers.map((_, i) => removed.call(i, "CLUSTER", "MYID")));
+  await removed.stop();
+  for (const host of group.running)
+    for (const i of host.servers.keys())
+      for (const id of ids) expect(await host.call(i, "CLUSTER", "FORGET", String(id))).toBe("OK");
+  await sim.sleep(70_000); // the ban of CLUSTER FORGET ends after a minute
+  removed.start();
+  await sim.sleep(5000);
+  expect(removed.problem).toStartWith("the cluster has removed this host");
+  expect(await first.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:6\r");
+});
