@@ -1,7 +1,83 @@
 // The entry point of `slotmesh host`.
-import { exitAtEnd, printError } from "../../io/process.ts";
+import { count } from "../../admin/counts.ts";
+import { FatalConfigError } from "../../config/lines.ts";
+import { VERSION } from "../../config/version.ts";
+import { monotonicMs, nowMs, pause } from "../../io/clock.ts";
+import { absolute, attempt, DiskError, makeDirectory, pathAndReasonOf } from "../../io/disk.ts";
+import { lockFile } from "../../io/lock.ts";
+import {
+  canSetProcessTitle,
+  exit,
+  ignoreSignals,
+  onSignal,
+  printError,
+  setProcessTitle,
+} from "../../io/process.ts";
+import { usableResources } from "../../io/resources.ts";
+import { runtime } from "../../io/runtime.ts";
+import { Log } from "../../io/serving/log.ts";
+import { PortInUseError, StartError } from "../../io/serving/start-error.ts";
+import { isSecretFlag } from "../cluster/node-flags.ts";
+import { requireFreePorts } from "../cluster/ports.ts";
+import { provideEngine } from "../engine-build.ts";
+import { type HostPlan, planHost, portsOf } from "./host-plan.ts";
+import { findOwnAddress } from "./own-address.ts";
+import { HostSupervisor } from "./supervisor.ts";
 
-export function runHost(_args: readonly string[]): void {
-  printError("slotmesh host: this command is not supported yet\n");
-  exitAtEnd(1);
+/** The nodes of a killed supervisor keep their ports until they have saved their data. */
+const PORT_WAIT_MS = 3000;
+const PORT_POLL_MS = 100;
+
+/** @param args the arguments after `host`, as byte strings (one character per byte) */
+export async function runHost(args: readonly string[]): Promise<never> {
+  let supervisor: HostSupervisor | undefined;
+  for (const signal of ["SIGTERM", "SIGINT"] as const)
+    onSignal(signal, () => (supervisor === undefined ? exit(0) : supervisor.stop()));
+  ignoreSignals("SIGHUP", "SIGALRM"); // like a server: closing the terminal must not stop the host
+  try {
+    const plan = planHost(args, usableResources());
+    if (canSetProcessTitle && args.some((arg) => isSecretFlag(arg.replace("=", " "))))
+      setProcessTitle(`slotmesh host --port ${plan.ports[0]}`); // hides the passwords from ps
+    const address = await findOwnAddress(plan.config, plan.peers);
+    lockDirectory(plan.dir);
+    await untilPortsAreFree(address.listenIp, plan);
+    provideEngine(plan.engine);
+    const log = logOf(plan);
+    supervisor = new HostSupervisor(plan, address, log);
+    const share = `${Math.floor(plan.shareBytes / 2 ** 20)} MiB`;
+    log.notice(`slotmesh ${VERSION}, ${runtime}, host with ${count(plan.ports.length, "node")} of ${share}`);
+    for (const warning of plan.config.lineWarnings) log.warn(warning);
+    return exit((await supervisor.run()) ? 0 : 1);
+  } catch (error) {
+    if (!(error instanceof StartError || error instanceof DiskError || error instanceof FatalConfigError))
+      throw error;
+    printError(`slotmesh host: ${pathAndReasonOf(error)}\n`);
+    return exit(1);
+  }
+}
+
+/** The lock lasts until the process exits. */
+function lockDirectory(dir: string): void {
+  const path = absolute("host.lock", dir);
+  makeDirectory(dir);
+  if (attempt(path, () => lockFile(path)) === undefined)
+    throw new StartError(`another slotmesh host is using ${dir}`);
+}
+
+async function untilPortsAreFree(ip: string, plan: HostPlan): Promise<void> {
+  for (const deadlineMs = monotonicMs() + PORT_WAIT_MS; ; await pause(PORT_POLL_MS)) {
+    try {
+      return await requireFreePorts(ip, portsOf(plan));
+    } catch (error) {
+      if (!(error instanceof PortInUseError) || monotonicMs() > deadlineMs) throw error;
+    }
+  }
+}
+
+function logOf({ config }: HostPlan): Log {
+  const log = new Log(undefined, nowMs);
+  log.format = config.value("log-format");
+  log.timestampFormat = config.value("log-timestamp-format");
+  log.role = "H";
+  return log;
 }

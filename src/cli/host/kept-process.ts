@@ -1,0 +1,90 @@
+// Keeps one child process of a host running: restarts it whenever it exits, with a growing delay.
+import type { HostLog } from "../../admin/host/host.ts";
+import { type Child, type ExitStatus, startChild } from "../../io/children.ts";
+import { monotonicMs, pause } from "../../io/clock.ts";
+import { pathAndReasonOf } from "../../io/disk.ts";
+import { ownCommand } from "../../io/process.ts";
+import { describeExit } from "../describe-exit.ts";
+
+const FIRST_DELAY_MS = 100;
+/** A process that has run for this long is restarted after the first delay again. */
+const MAX_DELAY_MS = 30_000;
+const HOLD_POLL_MS = 200;
+
+export interface ProcessOptions {
+  /** Such as `node 7000`. */
+  readonly name: string;
+  /** Returns the arguments after the program name. */
+  args(): readonly string[];
+  /** Returns the reason why the process must not start yet, or undefined. A rejection counts as a reason. */
+  prepare(waitedMs: number): Promise<string | undefined>;
+  /** Called when `problem` may have changed. */
+  onChange(): void;
+  onRestart?(): void;
+}
+
+export class KeptProcess {
+  /** The reason why the process is not running, or undefined if it is. */
+  problem: string | undefined;
+  #child: Child | undefined;
+  #isStopping = false;
+
+  constructor(
+    private readonly options: ProcessOptions,
+    private readonly log: HostLog,
+  ) {
+    this.problem = `${options.name} is starting`;
+  }
+
+  async run(): Promise<void> {
+    const { name } = this.options;
+    for (let delayMs = FIRST_DELAY_MS; ; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
+      const args = await this.#untilPrepared();
+      if (args === undefined || this.#isStopping) return;
+      const startedAtMs = monotonicMs();
+      this.#child = startChild([...ownCommand(), ...args]);
+      this.log.notice(`Started ${name} as process ${this.#child.pid}.`);
+      this.#report(undefined);
+      const ending = await this.#child.ended;
+      if (this.#isStopping) return;
+      this.#child = undefined;
+      if (monotonicMs() - startedAtMs > MAX_DELAY_MS) delayMs = FIRST_DELAY_MS;
+      this.log.warn(`Restarting ${name} in ${delayMs / 1000} s, because it ${describeExit(ending)}.`);
+      this.#report(`${name} ${describeExit(ending)}`);
+      this.options.onRestart?.();
+      await pause(delayMs);
+    }
+  }
+
+  /** Prevents further starts. */
+  freeze(): void {
+    this.#isStopping = true;
+  }
+
+  /** Resolves when the process has exited. Returns undefined if it was not running. */
+  async stop(signal: "SIGTERM" | "SIGKILL"): Promise<ExitStatus | undefined> {
+    this.freeze();
+    this.#child?.signal(signal);
+    return await this.#child?.ended;
+  }
+
+  /** Returns the arguments, or undefined if the host stops first. */
+  async #untilPrepared(): Promise<readonly string[] | undefined> {
+    const { options } = this;
+    for (const sinceMs = monotonicMs(); !this.#isStopping; await pause(HOLD_POLL_MS)) {
+      try {
+        const reason = await options.prepare(monotonicMs() - sinceMs);
+        if (reason === undefined) return options.args();
+        this.#report(`${options.name} does not start yet: ${reason}`);
+      } catch (error) {
+        this.#report(`${options.name} does not start yet: ${pathAndReasonOf(error)}`);
+      }
+    }
+    return undefined;
+  }
+
+  #report(problem: string | undefined): void {
+    this.problem = problem;
+    this.options.onChange();
+  }
+}

@@ -1,0 +1,74 @@
+// Prepares the nodes of a host: their files, their command lines and the supervisor's credentials.
+import type { HostRecord } from "../../admin/host/host.ts";
+import { initialReplicas } from "../../admin/host/founding.ts";
+import { STATE_DIRECTIVE } from "../../admin/host/shared-state.ts";
+import { userOf } from "../../admin/users/login.ts";
+import { commandTable } from "../../commands/families.ts";
+import type { Config } from "../../config/config.ts";
+import { configure } from "../../config/start.ts";
+import { configuredUsers } from "../../config/users.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+import type { Member } from "../cluster/formation.ts";
+import { Launcher } from "../cluster/launcher.ts";
+import { requireAuthentication } from "./exposure.ts";
+import { type HostPlan, metricsPortOf } from "./host-plan.ts";
+import { nodeDirectory, writeNodeFiles } from "./node-files.ts";
+import type { OwnAddress } from "./own-address.ts";
+
+/** The parts of a node's command line that change while the host runs. */
+export interface Changing {
+  readonly record: HostRecord;
+  readonly stateText: string;
+}
+
+/** Returns the configuration with which the node would start now. Throws a FatalConfigError or a DiskError. */
+export function configOf(member: Member): Config {
+  const [, file, ...flags] = member.args();
+  return configure([fromUnicode(file!), ...flags]);
+}
+
+/** Throws a StartError if the configuration is unsafe or locks the supervisor out, or a DiskError. */
+export function prepareMembers(
+  plan: HostPlan,
+  address: OwnAddress,
+  changing: () => Changing,
+): { launcher: Launcher; members: Member[] } {
+  const { config, ports, tls, engine } = plan;
+  const launcher = new Launcher(
+    {
+      ports,
+      host: address.ip,
+      replicas: initialReplicas(plan),
+      directives: [`--bind ${address.bind.join(" ")}`, `--engine ${engine}`, ...(tls?.directives ?? [])],
+      tls,
+      hasMasterAuth: config.text("masterauth") !== "",
+    },
+    undefined,
+  );
+  const members = writeNodeFiles(plan).map((file, i) =>
+    launcher.server(ports[i]!, nodeDirectory(plan.dir, i), file, () => {
+      const { record, stateText } = changing();
+      const listedName = plan.peers.find(({ host }) => host === record.hostname)?.host;
+      return {
+        // A node connects from any address of the machine, so the others cannot infer the right one.
+        "cluster-announce-ip": address.ip,
+        "replica-announce-ip": config.text("replica-announce-ip") || address.ip,
+        "cluster-announce-hostname":
+          config.text("cluster-announce-hostname") || (address.hostname ?? listedName ?? ""),
+        "metrics-port": String(metricsPortOf(plan, i)),
+        [STATE_DIRECTIVE]: stateText,
+      };
+    }),
+  );
+  if (!address.isLoopbackOnly && !plan.isInsecure) members.map(configOf).forEach(requireAuthentication);
+  if (plan.proxyPort !== undefined) requireUnrestricted(members[0]!);
+  return { launcher, members };
+}
+
+/** The proxy checks the clients' permissions itself, and forwards all requests as the supervisor's user. */
+function requireUnrestricted(member: Member): void {
+  const users = configuredUsers(configOf(member), commandTable);
+  if (users.get(userOf(users, member.login()))!.isRestricted)
+    throw new StartError("--proxy-port needs a masteruser with the rules '~* &* +@all'");
+}

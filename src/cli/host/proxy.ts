@@ -1,0 +1,75 @@
+// Runs the proxy of `slotmesh host --proxy-port`, and keeps its users equal to those of the nodes.
+import type { HostLog } from "../../admin/host/host.ts";
+import type { Address } from "../../client/address.ts";
+import type { LinkPool } from "../../client/link-pool.ts";
+import { pause } from "../../io/clock.ts";
+import type { Member } from "../cluster/formation.ts";
+import { KeptProcess } from "./kept-process.ts";
+import { configOf } from "./members.ts";
+import { proxyFileIn, writeProxyFiles } from "./proxy-files.ts";
+
+const UPDATE_INTERVAL_MS = 1000;
+const PROBE_INTERVAL_MS = 50;
+
+interface ProxyParts {
+  readonly dir: string;
+  readonly listen: Address;
+  readonly nodes: readonly Address[];
+  /** The node whose configuration and credentials the proxy uses. */
+  readonly member: Member;
+  readonly pool: LinkPool;
+  readonly log: HostLog;
+  readonly onChange: () => void;
+}
+
+export class HostProxy {
+  readonly #process: KeptProcess;
+  #isListening = false;
+  #isStopped = false;
+
+  constructor(private readonly parts: ProxyParts) {
+    const options = {
+      name: "the proxy",
+      args: () => ["proxy", proxyFileIn(parts.dir)],
+      prepare: async () => void (await this.#writeFiles()),
+      onChange: parts.onChange,
+      onRestart: () => (this.#isListening = false),
+    };
+    this.#process = new KeptProcess(options, parts.log);
+  }
+
+  get problem(): string | undefined {
+    return this.#process.problem ?? (this.#isListening ? undefined : "the proxy is starting");
+  }
+
+  start(): void {
+    void this.#process.run();
+    void this.#watch();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#process.stop("SIGTERM");
+  }
+
+  async #watch(): Promise<void> {
+    for (; !this.#isStopped; await pause(this.#isListening ? UPDATE_INTERVAL_MS : PROBE_INTERVAL_MS)) {
+      if (this.#process.problem !== undefined) continue;
+      // If the update fails, the proxy keeps its last files.
+      await (this.#isListening ? this.#writeFiles() : this.#probe()).catch(() => {});
+    }
+  }
+
+  async #probe(): Promise<void> {
+    const { listen, pool, onChange } = this.parts;
+    const host = { "0.0.0.0": "127.0.0.1", "::": "::1" }[listen.host] ?? listen.host;
+    (await pool.linkTo({ host, port: listen.port })).close();
+    this.#isListening = true;
+    onChange();
+  }
+
+  async #writeFiles(): Promise<void> {
+    const { dir, listen, nodes, member, pool } = this.parts;
+    await writeProxyFiles(dir, pool.ask, { listen, nodes, config: configOf(member), login: member.login() });
+  }
+}

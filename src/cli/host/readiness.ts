@@ -1,0 +1,75 @@
+// Reports whether a host is ready: in the log, to systemd, and over HTTP.
+import type { HostLog } from "../../admin/host/host.ts";
+import { after, type Timer } from "../../io/clock.ts";
+import { canNotifySystemd, notifySystemd, serviceManager } from "../../io/service-manager.ts";
+import { ConnectionLimit } from "../../io/serving/connection-limit.ts";
+import { answerOneRequest, formatHttpResponse, type HttpRequest } from "../../io/serving/http-response.ts";
+import { listenOnAll } from "../../io/serving/listen.ts";
+import { printableLine } from "../../resp/printable.ts";
+
+/** A reason is logged only if it lasts this long, because most change several times a second during a start. */
+const LOG_DELAY_MS = 1000;
+
+export class Readiness {
+  #problem: string | undefined = "the host is starting";
+  #logged: string | undefined = this.#problem;
+  #logTimer: Timer | undefined;
+  readonly #hasSystemd = serviceManager("systemd") !== undefined;
+
+  /** @param readyText the log line for a host that has become ready */
+  constructor(
+    private readonly log: HostLog,
+    private readonly readyText: string,
+  ) {
+    if (this.#hasSystemd && !canNotifySystemd)
+      log.warn("This runtime cannot notify systemd: use Type=exec, and poll /ready on --http-port.");
+  }
+
+  /** Serves `/ready` and `/live`. Rejects with a StartError. */
+  async serve(hosts: readonly string[], port: number): Promise<void> {
+    const connections = new ConnectionLimit();
+    for (const listener of await listenOnAll(hosts, port))
+      listener.serve((connection) => {
+        connections.add(connection);
+        return answerOneRequest(connection, async (request) => this.#respond(request));
+      });
+  }
+
+  /** @param problem the reason why the host is not ready, or undefined if it is */
+  report(problem: string | undefined): void {
+    if (problem === this.#problem) return;
+    this.#problem = problem;
+    this.#logTimer?.stop();
+    if (problem === undefined) this.#writeLog();
+    else this.#logTimer = after(LOG_DELAY_MS, () => this.#writeLog());
+    this.#notify(problem === undefined ? "READY=1\nSTATUS=Ready" : `STATUS=${printableLine(problem)}`);
+  }
+
+  reportStopping(): void {
+    this.#logged = "the host is stopping";
+    this.report(this.#logged);
+    this.#notify("STOPPING=1");
+  }
+
+  #writeLog(): void {
+    if (this.#problem === this.#logged) return;
+    this.#logged = this.#problem;
+    this.log.notice(this.#problem === undefined ? this.readyText : `Not ready: ${this.#problem}`);
+  }
+
+  #notify(lines: string): void {
+    const failure = this.#hasSystemd && canNotifySystemd ? notifySystemd(lines) : undefined;
+    if (failure !== undefined) this.log.warn(`Could not notify systemd: ${failure}`);
+  }
+
+  #respond(request: HttpRequest): string {
+    const reply = (status: string, body: string): string =>
+      formatHttpResponse(request, status, `${printableLine(body)}\n`, "text/plain; charset=utf-8");
+    if (!["GET", "HEAD"].includes(request.method) || !["/live", "/ready"].includes(request.path))
+      return reply("404 Not Found", "GET /ready or /live");
+    if (request.path === "/live") return reply("200 OK", "live");
+    return this.#problem === undefined
+      ? reply("200 OK", "ready")
+      : reply("503 Service Unavailable", this.#problem);
+  }
+}
