@@ -18,6 +18,8 @@ const PACKETS = 800;
 const packets = recordedPackets();
 /** Maximum growth of the node's RSS, including uncollected garbage. */
 const GROWTH_BYTES = 150e6;
+/** The packets announce hostnames, which the node resolves. With this option, glibc sends no DNS query. */
+const env = { RES_OPTIONS: "attempts:0" };
 
 /**
  * Starts a node whose nodes.conf lists the senders of the recorded packets as peers. These peers do not
@@ -30,7 +32,11 @@ async function startWithKnownPeers(): Promise<Server> {
   const others = ids.map((id, i) => `${id} 127.0.0.1:${i + 3}@${i + 3} master - 0 0 ${i + 2} connected\n`);
   const vars = `vars currentEpoch ${ids.length + 1} lastVoteEpoch 0\n`;
   writeFileSync(`${dir}/nodes.conf`, self + others.join("") + vars);
-  return startSlotmesh(scope, { "cluster-enabled": "yes", "cluster-require-full-coverage": "no" }, { dir });
+  return startSlotmesh(
+    scope,
+    { "cluster-enabled": "yes", "cluster-require-full-coverage": "no" },
+    { dir, env },
+  );
 }
 
 function open(server: Server): Promise<Socket> {
@@ -53,7 +59,7 @@ async function expectLoads(server: Server): Promise<void> {
   const nodeId = await client.text("CLUSTER", "MYID");
   expect(parseNodesConf(readFileSync(`${server.dir}/nodes.conf`, "utf8")).nodes.length).toBeGreaterThan(0);
   await server.stop("SIGKILL");
-  const restarted = await startSlotmesh(scope, { "cluster-enabled": "yes" }, { dir: server.dir });
+  const restarted = await startSlotmesh(scope, { "cluster-enabled": "yes" }, { dir: server.dir, env });
   expect(await (await restarted.connect()).text("CLUSTER", "MYID")).toBe(nodeId);
   await restarted.stop();
 }
