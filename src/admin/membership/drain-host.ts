@@ -57,6 +57,11 @@ export async function drainHost(
     dissolved.includes(node.id) ? { ...node, hasSlots: false } : node,
   );
   const preview = new Repair(cluster, survey, emptied, repairOptions);
+  const stuck = preview.result.find(({ id, hasSlots }) => hasSlots && leaving.has(id));
+  if (stuck !== undefined)
+    throw new OperatorError(
+      `no other node may replace ${survey.nameOf(stuck.id)}: check cluster-replica-no-failover, or drain that node first`,
+    );
   const result = preview.result.filter(({ id }) => !leaving.has(id));
   const plan = [
     ...(moves.isEmpty ? [] : [moves.text]),

@@ -1,6 +1,7 @@
 // Implements `slotmesh drain`: moves a node's slots and replicas to other masters, then removes the node with
 // CLUSTER FORGET, so that the node can be stopped. The drained node keeps its own view of the cluster. As
-// long as it runs, it can therefore still redirect clients that have outdated slot maps.
+// long as it runs, it can therefore still redirect clients that have outdated slot maps. drain-host.ts handles
+// a whole host.
 import type { Dialogue } from "../dialogue.ts";
 import { findNode, isAlive, type LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";

@@ -1,6 +1,10 @@
 // Removes nodes from a cluster with CLUSTER FORGET.
 import { isAlive, type LiveCluster, type LiveNode, namesOf, NodeReplyError } from "../live-cluster.ts";
+import { type NodeLine, viewOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
+import { isLoadingError } from "./sync.ts";
+
+const POLL_INTERVAL_MS = 100;
 
 /**
  * Makes all other live nodes forget these nodes, which may be alive or dead. Rejects with an OperatorError, before
@@ -8,7 +12,7 @@ import { OperatorError } from "../operator-error.ts";
  * knows them when it returns.
  */
 export async function forgetNodes(cluster: LiveCluster, ids: ReadonlySet<string>): Promise<void> {
-  const { nodes } = await cluster.untilAgreed({ includeLoading: true }); // a loading node rejects CLUSTER FORGET
+  const { nodes } = await cluster.untilAgreed();
   const nameOf = namesOf(nodes);
   const staying = nodes.filter((line) => isAlive(line) && !ids.has(line.id));
   const leaving = nodes.filter(({ id }) => ids.has(id));
@@ -17,10 +21,26 @@ export async function forgetNodes(cluster: LiveCluster, ids: ReadonlySet<string>
     if (staying.some(({ masterId }) => masterId === id))
       throw new OperatorError(`${nameOf(id)} cannot be removed, because it has a replica`);
   }
-  await Promise.all(staying.flatMap((line) => Array.from(ids, (id) => forget(cluster.node(line.id), id))));
+  const connections = await Promise.all(staying.map((line) => untilLoaded(cluster, line)));
+  await Promise.all(connections.flatMap((node) => Array.from(ids, (id) => forget(node, id))));
   // The removed nodes keep their views, which must no longer count.
-  for (const { id } of leaving.filter(isAlive)) cluster.node(id).close();
+  await Promise.allSettled(
+    leaving.filter(isAlive).map(async (line) => (await cluster.connectTo(line)).close()),
+  );
   await cluster.untilAgreed({ isSatisfied: (view) => view.nodes.every(({ id }) => !ids.has(id)) });
+}
+
+/** A node that is loading data rejects CLUSTER FORGET, like most CLUSTER requests. */
+async function untilLoaded(cluster: LiveCluster, line: NodeLine): Promise<LiveNode> {
+  for (; ; await cluster.pause(POLL_INTERVAL_MS)) {
+    try {
+      const node = await cluster.connectTo(line);
+      await viewOf(node);
+      return node;
+    } catch (error) {
+      if (!isLoadingError(error)) throw error;
+    }
+  }
 }
 
 export async function forget(node: LiveNode, id: string): Promise<void> {

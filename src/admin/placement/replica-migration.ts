@@ -1,7 +1,7 @@
 // Suspends automatic replica migration while an operation moves replicas itself.
-import { fieldsOf } from "../../resp/reply-reader.ts";
+import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import type { Dialogue } from "../dialogue.ts";
-import type { LiveCluster } from "../live-cluster.ts";
+import { type LiveCluster, NodeReplyError } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 
 const DIRECTIVE = "cluster-allow-replica-migration";
@@ -17,8 +17,15 @@ export async function withoutReplicaMigration(
   dialogue: Dialogue,
   work: () => Promise<void>,
 ): Promise<void> {
-  const ask = (line: NodeLine, ...words: readonly string[]): ReturnType<LiveCluster["askOnce"]> =>
-    cluster.askOnce(line, "CONFIG", ...words).catch(() => null);
+  // A connection of its own restores the directive even after the cluster's connections were closed.
+  const ask = (line: NodeLine, ...words: readonly string[]): Promise<ReplyValue> =>
+    cluster
+      .connectTo(line)
+      .then((node) => node.ask("CONFIG", ...words))
+      .catch((error: unknown) =>
+        error instanceof NodeReplyError ? null : cluster.askOnce(line, "CONFIG", ...words),
+      )
+      .catch(() => null);
   const replies = await Promise.all(nodes.map((line) => ask(line, "GET", DIRECTIVE)));
   const changed = nodes.filter((_, i) => fieldsOf(replies[i]).get(DIRECTIVE) === "yes");
   const set = async (value: string): Promise<void> =>

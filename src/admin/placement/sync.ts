@@ -6,7 +6,7 @@ import { type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster
 import type { NodeLine } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 
-const POLL_INTERVAL_MS = 25;
+const POLL_INTERVAL_MS = 50;
 /** The total time that a replica may spend neither receiving a full sync nor advancing its offset. */
 const MAX_IDLE_MS = 60_000;
 
