@@ -93,8 +93,6 @@ export class SavedPosition {
     state.exports.reset(); // no export was unfinished, but not every end of an export is logged
     this.#restore(position, position.backlog, isMaster);
     state.restored = { replId, offset };
-    // The cluster has assigned another master during the load.
-    if (!state.hasHistory) state.historyStatus = "unconfirmed";
   }
 
   /**

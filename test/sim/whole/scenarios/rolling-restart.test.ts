@@ -1,8 +1,9 @@
 // Cluster nodes with an AOF restart without a full sync, and a planned failover pauses writes only briefly.
 import { expect } from "bun:test";
+import { READING_MS } from "../../io/scheduler.ts";
 import { isError } from "../connection.ts";
 import { Router } from "../router.ts";
-import { migrateSlot, shutDown } from "../steps.ts";
+import { migrateSlot, shutDown, untilInfo } from "../steps.ts";
 import { SetWriter } from "./support/set-writer.ts";
 import { bedScenario, keyIn, type Layout, type Testbed } from "./support/testbed.ts";
 
@@ -134,6 +135,19 @@ for (const acks of [0, 1]) {
         }),
     );
 }
+
+bedScenario("a replica and a master resume after a load of many steps", layout(1), (bed) =>
+  expectNoFullSync(bed, async () => {
+    for (let i = 0; i < 30; i++) await bed.server("m0").must("SET", keyIn(0, i), "x".repeat(30_000));
+    for (const server of [bed.server("r0a"), bed.server("m0")]) {
+      await bed.cluster.untilHealthy();
+      await shutDown(bed.sim, server);
+      server.start().process!.readingMs = 2;
+      await untilInfo(bed.sim, server, "persistence", "loading", "1");
+      server.process!.readingMs = READING_MS;
+    }
+  }),
+);
 
 bedScenario("nodes resume after their shard has exported and imported a slot", layout(0), async (bed) => {
   await bed.fill("m0", 1, 10);
