@@ -247,19 +247,13 @@ pairScenario("an AOF that was turned off has no position until it is turned on a
 
 pairScenario("a shutdown during a full sync does not adopt the master's new position", async (pair) => {
   const { master, replica, sim } = pair;
-  for (let i = 0; i < 20; i++) await master.must("SET", i, i);
-  await master.must("CONFIG", "SET", "rdb-key-save-delay", 1_000_000);
+  Object.assign(sim.network.route(master.host, replica.host), { bufferBytes: 64, extraDelayMs: 20 });
+  await master.must("SADD", "set", ...Array.from({ length: 500 }, (_, i) => i));
   await master.must("DEBUG", "CHANGE-REPL-ID");
   await master.must("CLIENT", "KILL", "TYPE", "replica");
   await master.must("RPUSH", "list", "missed");
-  await sim.until(
-    "the transfer runs",
-    () => replica.node!.replication.replica.machine.state === "sync",
-    5000,
-    0.1,
-  );
+  await untilInfo(sim, replica, "replication", "master_sync_in_progress", "1");
   replica.shutDownNow();
-  await master.must("CONFIG", "SET", "rdb-key-save-delay", 0);
   await master.must("CONFIG", "RESETSTAT");
   await pair.expectSync("full");
 });
