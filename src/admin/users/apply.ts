@@ -1,9 +1,9 @@
 // Implements `slotmesh acl apply`: gives every node of a cluster the users of an ACL file.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import type { LiveCluster } from "../live-cluster.ts";
-import { OperatorError } from "../operator-error.ts";
 import type { Dialogue } from "../dialogue.ts";
 import { count, countOf } from "../counts.ts";
+import { describeChanges, membersOf, Rollout } from "../settings/rollout.ts";
 import type { Definitions } from "./definitions.ts";
 import { changesBetween, type UserChange } from "./differences.ts";
 import { NodeUsers, unsavedWarning } from "./node-users.ts";
@@ -21,11 +21,9 @@ export async function applyUsers(
   dialogue: Dialogue,
   alwaysSaves: boolean,
 ): Promise<void> {
-  const lines = cluster.entry.initialView.nodes
-    .filter(({ flags }) => !flags.has("handshake"))
-    .toSorted((a, b) => a.ip.localeCompare(b.ip) || a.port - b.port);
-  const failures: string[] = [];
-  const nodes = await tryEach(lines, failures, "skipped", async (line) =>
+  const lines = membersOf(cluster);
+  const rollout = new Rollout(lines.length);
+  const nodes = await rollout.tryEach(lines, "skipped", async (line) =>
     NodeUsers.read(await cluster.connectTo(line)),
   );
   const plan: Plan = new Map(nodes.map((each) => [each, changesBetween(each.users, wanted, each.hasName)]));
@@ -36,67 +34,37 @@ export async function applyUsers(
     if (!wanted.has(DEFAULT_USER)) notes.push("The default user is not in the file, and stays as it is.");
     if (
       await dialogue.confirm(
-        [...describePlan(plan), ...failures, ...notes].join("\n"),
+        [...describePlan(plan), ...rollout.failures, ...notes].join("\n"),
         "Apply these changes?",
       )
     )
-      await execute(plan, failures, dialogue);
+      await execute(plan, rollout, dialogue);
   } else if (nodes.length > 0) {
     dialogue.printLine(`The users already match the file on ${countOf(nodes.length, lines.length, "node")}.`);
-    if (alwaysSaves) await save(nodes, failures, dialogue);
+    if (alwaysSaves) await save(nodes, rollout, dialogue);
   }
-  if (failures.length > 0)
-    throw new OperatorError(
-      [
-        `failed on ${countOf(failures.length, lines.length, "node")}:`,
-        ...failures,
-        "Fix the cause, then run the same command again with --yes.",
-      ].join("\n"),
-    );
+  rollout.finish();
 }
 
-/** Lists each distinct change once, with its nodes unless it applies to all of them. */
-function describePlan(plan: Plan): string[] {
-  const addressesByText = new Map<string, string[]>();
-  for (const [{ node }, changes] of plan)
-    for (const { text } of changes)
-      addressesByText.set(text, [...(addressesByText.get(text) ?? []), node.address]);
-  return Array.from(addressesByText, ([text, addresses]) =>
-    addresses.length === plan.size ? `  ${text}` : `  ${text} (on ${addresses.join(", ")})`,
+const describePlan = (plan: Plan): string[] =>
+  describeChanges(
+    new Map(Array.from(plan, ([{ node }, changes]) => [node.address, changes.map(({ text }) => text)])),
   );
-}
 
-async function execute(plan: Plan, failures: string[], dialogue: Dialogue): Promise<void> {
+async function execute(plan: Plan, rollout: Rollout, dialogue: Dialogue): Promise<void> {
   dialogue.interruptMessage = () =>
     "Interrupted: some nodes may have the new users. Run the same command again with --yes.";
-  const updated = await tryEach([...plan], failures, "incomplete", async ([node, changes]) => {
+  const updated = await rollout.tryEach([...plan], "incomplete", async ([node, changes]) => {
     for (const change of changes) await node.apply(change);
     return node;
   });
   dialogue.printLine(`The users now match the file on ${count(updated.length, "node")}.`);
-  await save(updated, failures, dialogue);
+  await save(updated, rollout, dialogue);
 }
 
-async function save(nodes: readonly NodeUsers[], failures: string[], dialogue: Dialogue): Promise<void> {
-  const unsaved = await tryEach(nodes, failures, "not saved", async (each) =>
+async function save(nodes: readonly NodeUsers[], rollout: Rollout, dialogue: Dialogue): Promise<void> {
+  const unsaved = await rollout.tryEach(nodes, "not saved", async (each) =>
     (await each.save()) ? undefined : each.node.address,
   );
   if (unsaved.length > 0) dialogue.printLine(unsavedWarning(unsaved));
-}
-
-/** Runs `work` on all items concurrently and returns the results. Adds each OperatorError to `failures`. */
-async function tryEach<Item, Result>(
-  items: readonly Item[],
-  failures: string[],
-  label: string,
-  work: (item: Item) => Promise<Result | undefined>,
-): Promise<Result[]> {
-  const results: Result[] = [];
-  for (const outcome of await Promise.allSettled(items.map(work))) {
-    if (outcome.status === "rejected") {
-      if (!(outcome.reason instanceof OperatorError)) throw outcome.reason;
-      failures.push(`  ${label}: ${outcome.reason.message}`);
-    } else if (outcome.value !== undefined) results.push(outcome.value);
-  }
-  return results;
 }

@@ -1,8 +1,9 @@
 // Reads, changes and saves the users of one running node.
 import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
-import { ignoreErrorReply, type LiveNode, NodeReplyError } from "../live-cluster.ts";
+import { ignoreErrorReply, type LiveNode } from "../live-cluster.ts";
 import { OperatorError } from "../operator-error.ts";
+import { rewriteConfiguration, trySave } from "../settings/node-settings.ts";
 import {
   type Definitions,
   displayed,
@@ -42,19 +43,9 @@ export class NodeUsers {
   /** Saves to the ACL file, or else to the configuration file. Returns false if the node has neither. */
   async save(): Promise<boolean> {
     return (
-      (await this.#trySave(["ACL", "SAVE"], "not configured to use an ACL file")) ||
-      (await this.#trySave(["CONFIG", "REWRITE"], "without a config file"))
+      (await trySave(this.node, ["ACL", "SAVE"], "not configured to use an ACL file")) ||
+      (await rewriteConfiguration(this.node))
     );
-  }
-
-  async #trySave(request: readonly string[], noFileError: string): Promise<boolean> {
-    try {
-      await this.node.ask(...request);
-      return true;
-    } catch (error) {
-      if (error instanceof NodeReplyError && error.reply.includes(noFileError)) return false;
-      throw error;
-    }
   }
 }
 

@@ -1,6 +1,7 @@
 // The entry point of `slotmesh acl apply`.
 import { LiveCluster } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
+import { ROLLOUT_TIMEOUT_MS } from "../../admin/settings/rollout.ts";
 import { applyUsers } from "../../admin/users/apply.ts";
 import { parseUsersFile } from "../../admin/users/definitions.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
@@ -10,9 +11,6 @@ import { toUnicode } from "../../resp/byte-text.ts";
 import { readEntry } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { readConfirmation, TerminalDialogue } from "../dialogue.ts";
-
-/** Request timeout. A node that takes longer is reported as failed. */
-const REPLY_TIMEOUT_MS = 10_000;
 
 /** @param args the arguments after `acl`, as byte strings (one character per byte) */
 export async function runAcl(args: readonly string[]): Promise<void> {
@@ -28,7 +26,7 @@ export async function runAcl(args: readonly string[]): Promise<void> {
     );
     const options = readConfirmation(flags);
     const dialogue = new TerminalDialogue(options);
-    const cluster = await LiveCluster.connect(entry, REPLY_TIMEOUT_MS);
+    const cluster = await LiveCluster.connect(entry, ROLLOUT_TIMEOUT_MS);
     await applyUsers(cluster, users, dialogue, options.skipsConfirmation && !options.isDryRun);
     exit(0); // standard input may still be open
   } catch (error) {

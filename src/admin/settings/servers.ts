@@ -1,0 +1,81 @@
+// Connects `slotmesh config set` to every node of a cluster, or to one standalone server.
+import { CommandLink } from "../../client/command-link.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { reasonOf } from "../../io/reason.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { LiveCluster, LiveNode, NodeReplyError } from "../live-cluster.ts";
+import { OperatorError } from "../operator-error.ts";
+import type { Server } from "./node-settings.ts";
+import { membersOf, Rollout, ROLLOUT_TIMEOUT_MS } from "./rollout.ts";
+
+export type Credentials = Pick<Target, "username" | "password">;
+
+export interface Servers {
+  /** The reachable servers, with the replicas first. */
+  readonly servers: readonly Server[];
+  readonly isCluster: boolean;
+  /** Lists the unreachable nodes as failures. */
+  readonly rollout: Rollout;
+  close(): void;
+}
+
+export const isLoginFailure = (error: unknown): boolean =>
+  error instanceof NodeReplyError && /^(WRONGPASS|NOAUTH|ERR AUTH)/.test(error.reply);
+
+/** @param fallback credentials for the nodes that reject those of `entry` */
+export async function openServers(entry: Target, fallback: Credentials | undefined): Promise<Servers> {
+  try {
+    return await openWith(entry, fallback);
+  } catch (error) {
+    if (fallback === undefined || !isLoginFailure(error)) throw error;
+    const { username, password } = entry;
+    return await openWith({ ...entry, ...fallback }, { username, password }).catch(() =>
+      Promise.reject(error),
+    );
+  }
+}
+
+async function openWith(entry: Target, fallback: Credentials | undefined): Promise<Servers> {
+  let cluster: LiveCluster;
+  try {
+    cluster = await LiveCluster.connect(entry, ROLLOUT_TIMEOUT_MS);
+  } catch (error) {
+    if (!(error instanceof NodeReplyError && error.reply.includes("cluster support disabled"))) throw error;
+    const server = await openServer(entry);
+    return { servers: [server], isCluster: false, rollout: new Rollout(1), close: server.close };
+  }
+  const lines = membersOf(cluster).toSorted((a, b) => Number(!a.masterId) - Number(!b.masterId));
+  const rollout = new Rollout(lines.length);
+  const servers = await rollout.tryEach(lines, "skipped", async (line) => {
+    try {
+      return await cluster.connectTo(line);
+    } catch (error) {
+      if (fallback === undefined || !isLoginFailure(error)) throw error;
+      const target = { ...entry, ...fallback, host: line.ip, port: line.port };
+      const node = await LiveNode.open(target, ROLLOUT_TIMEOUT_MS);
+      cluster.add(node);
+      if (node.id !== line.id) throw error;
+      return node;
+    }
+  });
+  return { servers, isCluster: true, rollout, close: () => cluster.close() };
+}
+
+/** Unlike `LiveNode.open`, sends no CLUSTER command. Requests reject with the same errors. */
+export async function openServer(target: Target): Promise<Server & { readonly close: () => void }> {
+  const address = `${target.host}:${target.port}`;
+  const explained = <T>(request: readonly unknown[], result: Promise<T>): Promise<T> =>
+    result.catch((error: unknown) => {
+      if (error instanceof ReplyError)
+        throw new NodeReplyError(address, request.slice(0, 2).join(" "), error.message);
+      throw new OperatorError(`${address}: ${reasonOf(error)}`, { cause: error });
+    });
+  const link = await explained(["AUTH"], CommandLink.open(target, ROLLOUT_TIMEOUT_MS, ROLLOUT_TIMEOUT_MS));
+  return {
+    address,
+    target,
+    ask: (...request) => explained(request, link.ask(...request)),
+    askBytes: (...request) => explained(request, link.askBytes(...request)),
+    close: () => link.close(),
+  };
+}

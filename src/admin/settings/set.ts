@@ -1,0 +1,236 @@
+// Implements `slotmesh config set`: changes one setting on every node of a cluster, and saves it. Every node
+// validates the value before any node applies it, and every node applies it before any node saves it.
+import type { Target } from "../../client/resp-client.ts";
+import { count, countOf } from "../counts.ts";
+import type { Dialogue } from "../dialogue.ts";
+import { NodeReplyError } from "../live-cluster.ts";
+import { OperatorError } from "../operator-error.ts";
+import {
+  credentialsFor,
+  LOGIN_DIRECTIVES,
+  logsInAsDefault,
+  peerLoginProblem,
+  SHARED_CREDENTIALS,
+} from "./credentials.ts";
+import { displayedValue, normalizedValue, sharedDirective } from "./directive.ts";
+import {
+  readSettings,
+  rewriteConfiguration,
+  type Server,
+  type Settings,
+  validateSettings,
+  writeSettings,
+} from "./node-settings.ts";
+import { describeChanges, Rollout } from "./rollout.ts";
+import { openServers, type Servers } from "./servers.ts";
+
+export interface SettingRequest {
+  /** A byte string, like `value`. */
+  readonly name: string;
+  readonly value: string;
+  /** Also set and save a value that all nodes have, which completes a run that could not save. */
+  readonly alwaysSaves: boolean;
+}
+
+interface NodeChange {
+  readonly server: Server;
+  readonly current: Settings;
+  readonly wanted: Settings;
+}
+
+/** Distinguishes an invalid name or value from a node that is busy or denies CONFIG. */
+const isRejection = (error: unknown): error is NodeReplyError =>
+  error instanceof NodeReplyError && /^ERR (CONFIG SET failed|Unknown option)/.test(error.reply);
+
+/** Continues with the other nodes if a node is unreachable, and then rejects with an OperatorError that names it. */
+export async function setEverywhere(
+  entry: Target,
+  request: SettingRequest,
+  dialogue: Dialogue,
+): Promise<void> {
+  const name = sharedDirective(request.name);
+  // After an earlier run, nodes accept only the new password.
+  const fallback = name === "requirepass" ? credentialsFor(request.value) : undefined;
+  const servers = await openServers(entry, fallback);
+  await new SettingChange(servers, { ...request, name }, dialogue).run().finally(servers.close);
+}
+
+class SettingChange {
+  readonly #rollout: Rollout;
+  /** True if the change must reach all nodes or none. */
+  readonly #needsAllNodes: boolean;
+
+  constructor(
+    private readonly servers: Servers,
+    private readonly request: SettingRequest,
+    private readonly dialogue: Dialogue,
+  ) {
+    this.#rollout = servers.rollout;
+    this.#needsAllNodes = servers.isCluster && SHARED_CREDENTIALS.has(request.name);
+  }
+
+  async run(): Promise<void> {
+    const { dialogue, request } = this;
+    const { failures, nodeCount } = this.#rollout;
+    const changes = await this.#plan();
+    const lines = describeChanges(new Map(changes.map((each) => [each.server.address, describe(each)])));
+    if (lines.length > 0) {
+      const warnings = await this.#checkPeerLogins(changes);
+      const plan = [...lines, ...failures, ...this.#notes(changes), ...warnings].join("\n");
+      if (await dialogue.confirm(plan, `Change ${count(changes.length, "node")}?`))
+        await this.#execute(changes);
+    } else if (changes.length > 0) {
+      dialogue.printLine(
+        `${request.name} already has this value on ${countOf(changes.length, nodeCount, "node")}.`,
+      );
+      if (request.alwaysSaves) await this.#execute(changes);
+    }
+    this.#rollout.finish();
+  }
+
+  /** Rejects with an OperatorError if a node rejects the value, or if the change would lock nodes out. */
+  async #plan(): Promise<NodeChange[]> {
+    const { name } = this.request;
+    const { servers } = this.servers;
+    const rejections: string[] = [];
+    const changes = await this.#rollout.tryEach(servers, "skipped", async (server) => {
+      const current = await readSettings(
+        server,
+        name,
+        ...(SHARED_CREDENTIALS.has(name) ? LOGIN_DIRECTIVES : []),
+      );
+      const wanted = this.#wantedFor(current);
+      await validateSettings(server, wanted).catch((error: unknown) => {
+        if (!isRejection(error)) throw error;
+        rejections.push(`  ${error.message}`);
+      });
+      return { server, current, wanted };
+    });
+    if (rejections.length > 0)
+      throw refusal(
+        `rejected by ${countOf(rejections.length, this.#rollout.nodeCount, "node")}:`,
+        rejections.toSorted(),
+      );
+    if (this.#needsAllNodes && this.#rollout.failures.length > 0)
+      throw refusal(`a node that misses a change of ${name} would be locked out:`, this.#rollout.failures);
+    const withAclFile = changes.find(({ current }) => current.get("aclfile"));
+    if (name === "requirepass" && withAclFile !== undefined)
+      throw refusal(
+        `${withAclFile.server.address} loads its users from an aclfile at a restart: change the default user with slotmesh acl apply.`,
+      );
+    return changes;
+  }
+
+  /**
+   * Rejects with an OperatorError if the change breaks the login of replicas. Returns a warning if that login
+   * already fails, because a repair may need two changes.
+   */
+  async #checkPeerLogins(changes: readonly NodeChange[]): Promise<string[]> {
+    const { servers } = this.servers;
+    if (servers.length === 1 || !["masterauth", "masteruser"].includes(this.request.name)) return [];
+    const before = changes.map(({ current }) => current);
+    const after = changes.map(({ current, wanted }) => new Map([...current, ...wanted]));
+    const problem = await peerLoginProblem(servers, after);
+    if (problem === undefined) return [];
+    if ((await peerLoginProblem(servers, before)) !== undefined)
+      return [`Warning: even with the new value, ${problem}`];
+    throw refusal(`with the new value, ${problem}`, [
+      "First give the user this password with slotmesh acl apply. To change the default user's password, set requirepass, which sets masterauth too.",
+    ]);
+  }
+
+  #wantedFor(current: Settings): Settings {
+    const { name, value } = this.request;
+    const wanted = new Map([[name, value]]);
+    if (name === "requirepass" && this.servers.isCluster && logsInAsDefault(current)) {
+      wanted.set("masterauth", value);
+      // A masteruser is unused without masterauth, and would take effect now.
+      if (current.get("masteruser") && !current.get("masterauth")) wanted.set("masteruser", "");
+    }
+    return wanted;
+  }
+
+  #notes(changes: readonly NodeChange[]): string[] {
+    const { name } = this.request;
+    const notes = [
+      !this.servers.isCluster && "The server is not in cluster mode: its master and replicas do not change.",
+      name === "requirepass" && "Connected clients stay logged in. New connections need the new password.",
+      name === "requirepass" &&
+        changes.some(({ wanted }) => wanted.has("masterauth")) &&
+        "masterauth changes too, because the nodes log in to each other as the default user.",
+      name === "cluster-bus-secret" && "The bus reconnects, which can drop Pub/Sub messages in flight.",
+    ];
+    return notes.filter((note) => note !== false);
+  }
+
+  async #execute(changes: readonly NodeChange[]): Promise<void> {
+    const { dialogue } = this;
+    const { name } = this.request;
+    dialogue.interruptMessage = undefined; // ignore Ctrl-C: the few remaining requests have a timeout
+    const changed = await this.#apply(changes);
+    dialogue.printLine(`${name} is set on ${count(changed.length, "node")}.`);
+    const unsaved: string[] = [];
+    const saved = await this.#rollout.tryEach(changed, "not saved", async ({ server }) => {
+      if (await rewriteConfiguration(server)) return server;
+      return void unsaved.push(server.address);
+    });
+    if (saved.length > 0)
+      dialogue.printLine(
+        `Saved on ${count(saved.length, "node")}. If the command that starts a node has --${name}, that flag wins at a restart.`,
+      );
+    if (unsaved.length > 0)
+      dialogue.printLine(
+        `Warning: a restart loses the value on ${unsaved.toSorted().join(", ")}: there is no configuration file to save it in.`,
+      );
+  }
+
+  /**
+   * A valid value can still fail to take effect, for example if it names a missing file. One node therefore
+   * goes first, and a rejection restores the old value on the nodes that have changed.
+   */
+  async #apply(changes: readonly NodeChange[]): Promise<NodeChange[]> {
+    const changed: NodeChange[] = [];
+    let mustRestore = false;
+    for (const wave of [changes.slice(0, 1), changes.slice(1)]) {
+      await this.#rollout.tryEach(wave, "failed", async (change) => {
+        await writeSettings(change.server, change.wanted).catch((error: unknown) => {
+          mustRestore ||= this.#needsAllNodes || isRejection(error);
+          throw error;
+        });
+        changed.push(change);
+      });
+      if (mustRestore) throw await this.#restore(changed);
+    }
+    return changed;
+  }
+
+  async #restore(changed: readonly NodeChange[]): Promise<OperatorError> {
+    const undo = new Rollout(changed.length);
+    await undo.tryEach(changed, "still has the new value", ({ server, current, wanted }) =>
+      writeSettings(server, new Map(Array.from(wanted.keys(), (name) => [name, current.get(name) ?? ""]))),
+    );
+    const restored = changed.length - undo.failures.length;
+    return new OperatorError(
+      [
+        `${this.request.name} could not be set on all nodes:`,
+        ...this.#rollout.failures,
+        ...undo.failures,
+        restored > 0
+          ? `The old value was restored on ${count(restored, "node")}. Nothing was saved.`
+          : "Nothing was saved.",
+      ].join("\n"),
+    );
+  }
+}
+
+const refusal = (reason: string, lines: readonly string[] = []): OperatorError =>
+  new OperatorError([reason, ...lines, "Nothing was changed."].join("\n"));
+
+/** Returns one line for each directive whose value changes. */
+function describe({ current, wanted }: NodeChange): string[] {
+  return [...wanted].flatMap(([name, value]) => {
+    const old = current.get(name) ?? "";
+    if (old === value || old === normalizedValue(name, value)) return [];
+    return `${name}: ${displayedValue(name, old)} -> ${displayedValue(name, value)}`;
+  });
+}

@@ -1,0 +1,167 @@
+// Tests `slotmesh config set`. The first tests share a cluster of a slotmesh master and a redis-server replica,
+// and run in order.
+import { beforeAll, describe, expect, test } from "bun:test";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { fileScope } from "../../support/cleanup.ts";
+import { Client } from "../../support/client.ts";
+import { untilAgreed } from "../../support/cluster.ts";
+import { eventually } from "../../support/eventually.ts";
+import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
+import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
+import { freePortRun } from "../../support/ports.ts";
+import { type Child, run, spawn } from "../../support/process.ts";
+import { ownAllSlots, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+const CLI = slotmesh(TESTED_RUNTIME);
+
+async function configSet(port: number, ...args: string[]): Promise<string> {
+  const { output, code } = await run([...CLI, "config", "set", ...args, "--port", String(port)]);
+  expect(output).not.toContain("hunter");
+  return `${output}exit ${code}`;
+}
+
+const valueOf = async (client: Client, name: string): Promise<unknown> =>
+  ((await client.ask("CONFIG", "GET", name)) as string[])[1];
+const fileOf = ({ dir }: Server): string => readFileSync(`${dir}/server.conf`, "latin1");
+
+describe("in a cluster", () => {
+  let master: Server, replica: Server;
+  let clients: [Client, Client];
+  const set = (...args: string[]): Promise<string> => configSet(master.port, ...args);
+  const valuesOf = (name: string): Promise<unknown[]> =>
+    Promise.all(clients.map((each) => valueOf(each, name)));
+
+  beforeAll(async () => {
+    const config = ["cluster-enabled yes", "cluster-node-timeout 60000"];
+    [master, replica] = await Promise.all([
+      startSlotmesh(scope, {}, { config }),
+      startRedis(scope, {}, { config }),
+    ]);
+    clients = await Promise.all([master.connect(), replica.connect()]);
+    await ownAllSlots(master);
+    await clients[1].ok("CLUSTER", "MEET", "127.0.0.1", master.port);
+    await untilAgreed([master.port, replica.port]);
+    await clients[1].ok("CLUSTER", "REPLICATE", await clients[0].text("CLUSTER", "MYID"));
+    await untilAgreed([master.port, replica.port]);
+  });
+
+  test("a dry run, an unconfirmed plan and a rejected value change nothing", async () => {
+    await clients[1].ok("CONFIG", "SET", "maxmemory", 1 << 30);
+    expect(await set("maxmemory", "1gb", "--dry-run")).toBe(
+      `  maxmemory: "0" -> "1gb" (on ${master.address})\nexit 0`,
+    );
+    expect(await set("maxmemory", "2gb")).toMatch(/not confirmed.*exit 1/s);
+    expect(await set("maxmemory", "much", "--yes")).toMatch(
+      /rejected by 2 of 2 nodes.*memory value.*exit 1/s,
+    );
+    expect(await set("cluster-fast-fail", "yes", "--yes")).toMatch(/rejected by 1 of 2 nodes.*exit 1/s);
+    expect(await valuesOf("maxmemory")).toEqual(["0", String(1 << 30)]);
+    expect(await valueOf(clients[0], "cluster-fast-fail")).toBe("no");
+  });
+
+  test("a setting of a single node, a pattern and an unquoted value are refused", async () => {
+    for (const name of ["PORT", "slave-announce-ip", "cluster-host-state"])
+      expect(await set(name, "1", "--yes")).toMatch(/differs from node to node.*\nexit 1/);
+    expect(await set("max*", "1", "--yes")).toMatch(/not the name of a setting\nexit 1/);
+    expect(await set("requirepass", "hunter", "hunter", "--yes")).toMatch(/quote a value.*\nexit 1/);
+  });
+
+  test("negative, empty and multi-word values are set and saved", async () => {
+    for (const [name, value] of [
+      ["slowlog-log-slower-than", "-1"],
+      ["save", "900 1"],
+      ["save", ""],
+    ] as const) {
+      expect(await set(name, value, "--yes")).toMatch(/is set on 2 nodes.\nSaved on 2 nodes.*\nexit 0/);
+      expect(await valuesOf(name)).toEqual([value, value]);
+      for (const server of [master, replica]) expect(fileOf(server)).toContain(`${name} ${value || '""'}\n`);
+    }
+  });
+
+  test("a value that fails to take effect on one node is restored on the other", async () => {
+    // The replica goes first. The master cannot create its AOF directory in place of a file.
+    await Bun.write(`${master.dir}/appendonlydir`, "");
+    expect(await set("appendonly", "yes", "--yes")).toMatch(/failed: .*restored on 1 node.*\nexit 1/s);
+    expect(await valuesOf("appendonly")).toEqual(["no", "no"]);
+  });
+
+  test("a node that cannot save is named, and a second run saves", async () => {
+    const file = `${replica.dir}/server.conf`;
+    rmSync(file);
+    mkdirSync(file);
+    expect(await set("timeout", "900", "--yes")).toMatch(
+      new RegExp(`not saved: ${replica.address}.*exit 1`, "s"),
+    );
+    rmSync(file, { recursive: true });
+    expect(await set("timeout", "900", "--yes")).toMatch(/already has this value on 2 of 2.*exit 0/s);
+    expect(fileOf(replica)).toContain("timeout 900");
+  });
+
+  test("requirepass changes masterauth too, and the same command can run again", async () => {
+    expect(await set("requirepass", "hunter 2", "--yes")).toMatch(/masterauth: "" -> \(hidden\).*exit 0/s);
+    expect(await set("requirepass", "hunter 2", "--yes")).toMatch(/already has this value.*exit 0/s);
+    for (const client of clients) await client.ok("AUTH", "hunter 2");
+    await clients[0].must("CLIENT", "KILL", "TYPE", "replica");
+    await clients[0].ok("SET", "key", 1);
+    await eventually(async () => (await clients[1].ask("DBSIZE")) === 1, "the replica has reconnected");
+    expect(await set("masterauth", "hunter3", "--pass", "hunter 2", "--yes")).toMatch(
+      /cannot log in.*Nothing was changed.*exit 1/s,
+    );
+    expect(await set("requirepass", "", "--pass", "hunter 2", "--yes")).toEndWith("exit 0");
+    expect(await valuesOf("masterauth")).toEqual(["", ""]);
+  });
+
+  test("an unreachable node is skipped, unless the change would lock it out", async () => {
+    await replica.stop("SIGKILL");
+    expect(await set("requirepass", "hunter2", "--yes")).toMatch(/locked out.*Nothing was changed.\nexit 1/s);
+    expect(await set("hz", "20", "--yes")).toMatch(
+      new RegExp(`set on 1 node.*skipped: ${replica.address}.*exit 1`, "s"),
+    );
+    expect([await valueOf(clients[0], "hz"), await valueOf(clients[0], "requirepass")]).toEqual(["20", ""]);
+  });
+});
+
+for (const peer of PEERS)
+  test.skipIf(!hasPeer(peer))(`a standalone ${peer} server takes a value that is not UTF-8`, async () => {
+    const server = await startPeer(scope, peer);
+    const client = await server.connect();
+    expect(await configSet(server.port, "hz", "20", "--dry-run")).toEndWith("exit 0");
+    expect(await valueOf(client, "hz")).toBe("10");
+    const script = `exec "$@" "$(printf 'a\\377b')" ${server.address} --yes`;
+    const { code, output } = await run(["sh", "-c", script, "sh", ...CLI, "config", "set", "masterauth"]);
+    expect(output).toContain(`a restart loses the value on ${server.address}`);
+    expect(code).toBe(0);
+    expect((await client.reply("CONFIG", "GET", "masterauth")).raw.toString("latin1")).toContain("a\xffb");
+  });
+
+test("a password and a bus secret survive a restart of slotmesh cluster", async () => {
+  const port = await freePortRun(2);
+  const args = [
+    "cluster",
+    "--masters",
+    "1",
+    "--replicas",
+    "1",
+    "--port",
+    String(port),
+    "--dir",
+    tempDir(scope),
+  ];
+  const start = async (): Promise<Child> => {
+    const child = spawn(scope, [...CLI, ...args, "--json"], { group: true });
+    await child.waitForOutput(/^\{.*\}$/m);
+    return child;
+  };
+  const first = await start();
+  expect(await configSet(port, "cluster-bus-secret", "hunter1", "--yes")).toEndWith("exit 0");
+  expect(await configSet(port, "requirepass", "hunter2", "--yes")).toEndWith("exit 0");
+  await first.stop();
+  await start();
+  for (const each of [port, port + 1]) {
+    const client = await Client.open(each, { password: "hunter2" });
+    scope.defer(() => client.close());
+    expect(await valueOf(client, "cluster-bus-secret")).toBe("hunter1");
+  }
+});
