@@ -8,7 +8,7 @@ import { isConclusive, MIN_REQUESTS_PER_MASTER, totalOf } from "./load/sample.ts
 import { LoadSampler } from "./load/sampler.ts";
 import { DEFAULT_WINDOW_MS, type Measure, type Options } from "./operation.ts";
 import type { Plan } from "./slot-moves.ts";
-import type { Master } from "./slot-plan.ts";
+import { applyMoves, type Master } from "./slot-plan.ts";
 import { Capacity } from "./memory/capacity.ts";
 import { fitMoves } from "./memory/fitting.ts";
 import { ONE_PER_SLOT, planMoves } from "./size/planner.ts";
@@ -21,10 +21,11 @@ export class IdleClusterError extends OperatorError {}
 export async function makePlan(
   cluster: LiveCluster,
   survey: Survey,
-  masters: readonly Master[],
+  current: readonly Master[],
   { by, windowMs = DEFAULT_WINDOW_MS, allowEviction }: Options,
   dialogue: Dialogue,
 ): Promise<Plan> {
+  const masters = applyMoves(current, survey.unfinished);
   if (by !== "load") return await planBySize(cluster, survey, masters, by, allowEviction);
   dialogue.printLine(`Measuring the load for ${windowMs / 1000} s.`);
   const sample = await LoadSampler.use(cluster, dialogue, (sampler) => sampler.sample(survey, windowMs));

@@ -1,29 +1,38 @@
-// Executes a resharding plan with atomic slot migration (CLUSTER MIGRATESLOTS), one batch of slots at a time.
-// The masters transfer the data; this code only starts each batch and polls its status. The command can
-// therefore be interrupted at any time: the current batch finishes by itself, and the next run plans from the
-// resulting state.
-import { rangesOf, rangeWords } from "../../cluster/bus/slot-bitmap.ts";
-import { nowMs, pause } from "../../io/clock.ts";
+// Executes a resharding plan, one batch of slots at a time, with the method that each pair of masters supports
+// (transfer/). The command can be interrupted at any time. An atomic batch finishes by itself, a key-by-key batch
+// is finished before the command ends, and the next run plans from the resulting state.
+import { rangesOf } from "../../cluster/bus/slot-bitmap.ts";
+import { nowMs, waitAtMost } from "../../io/clock.ts";
 import { OperatorError } from "../operator-error.ts";
 import { copyFunctions } from "../functions.ts";
-import type { Dialogue } from "../dialogue.ts";
-import { type Job, jobsIn } from "./jobs.ts";
+import { CLEANUP_TIMEOUT_MS, type Dialogue } from "../dialogue.ts";
 import type { Capacity } from "./memory/capacity.ts";
-import { requireCommand, requirePeerAccess } from "./permissions.ts";
-import { ignoreErrorReply, type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster.ts";
-import { splitIntoBatches, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
-import { exportsOf, type Survey } from "./survey.ts";
+import { requireMoveAccess } from "./permissions.ts";
+import { type LiveCluster, NodeReplyError } from "../live-cluster.ts";
+import { ONE_PER_SLOT } from "./size/planner.ts";
+import { applyMoves, splitIntoBatches, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
+import type { Survey } from "./survey.ts";
 import { count, countOf } from "../counts.ts";
-import { duration, moveText, planText, progressOf, rangesText } from "./texts.ts";
-import { redisCliFor } from "../redis-cli.ts";
+import { duration, moveText, planTable, progressOf, rangesText } from "./texts.ts";
+import { exportSlots, importSlots, IncompleteMigration, type OnProgress } from "./transfer/atomic.ts";
+import {
+  type Dialect,
+  dialectOf,
+  type Method,
+  methodOf,
+  type MoveEnd,
+  type Pair,
+} from "./transfer/dialect.ts";
+import { KeyByKeyMigration, MAX_GROUP } from "./transfer/key-by-key.ts";
+import { findObstacle } from "./transfer/obstacles.ts";
 
-/** A batch of this size takes a few seconds, which bounds the work that is repeated after a failure. */
+/** An atomic batch of this size takes a few seconds, which bounds the work that is repeated after a failure. */
 export const MAX_KEYS_PER_BATCH = 100_000;
-const FIRST_POLL_MS = 5;
-const MAX_POLL_MS = 200;
+/** The time for which an interruption waits for open slots. The caller's own cleanup needs the rest. */
+const FINISH_TIMEOUT_MS = CLEANUP_TIMEOUT_MS - 1000;
 const RESUME = "Run the same command again to resume.";
-
-type CommandWrapper = (commands: readonly string[]) => readonly string[];
+const KEY_BY_KEY_NOTE =
+  "While a slot moves key by key, clients get ASK redirections, and multi-key commands may get TRYAGAIN.";
 
 export interface Plan {
   readonly moves: readonly SlotMove[];
@@ -41,13 +50,19 @@ export interface Plan {
 }
 
 export class SlotMoves {
+  /** The interrupted moves, followed by `#planned`. */
   readonly #moves: readonly SlotMove[];
+  readonly #planned: readonly SlotMove[];
   readonly #slots: number;
   readonly #keys: number;
+  /** The dialects by node ID, which `check` reads. */
+  readonly #dialects = new Map<string, Dialect>();
   #movedSlots = 0;
   #movedKeys = 0;
   /** The batch that is being migrated. */
-  #batch: SlotMove | undefined;
+  #current:
+    { readonly batch: SlotMove; readonly method: Method; readonly ended: Promise<unknown> } | undefined;
+  #isInterrupted = false;
 
   constructor(
     private readonly cluster: LiveCluster,
@@ -56,7 +71,8 @@ export class SlotMoves {
     private readonly dialogue: Dialogue,
     private readonly plan: Plan,
   ) {
-    this.#moves = plan.moves;
+    this.#planned = [...plan.moves, ...returnMoves(survey.unfinished, masters, plan.moves)];
+    this.#moves = [...survey.unfinished, ...this.#planned];
     this.#slots = this.#moves.reduce((sum, { slots }) => sum + slots.length, 0);
     this.#keys = this.#moves.reduce((sum, move) => sum + this.#keysOf(move), 0);
   }
@@ -65,16 +81,28 @@ export class SlotMoves {
     return this.#moves.length === 0;
   }
 
+  /** After `check`, the text marks the moves that are key by key. */
   get text(): string {
     const { load, notes, capacity } = this.plan;
-    const { keys, bytes, nameOf } = this.survey;
-    const table = planText(this.masters, this.#moves, keys, nameOf, {
+    const { keys, bytes, nameOf, unfinished } = this.survey;
+    const table = planTable(applyMoves(this.masters, unfinished), this.#planned, keys, nameOf, {
       bytes: capacity && bytes,
       loads: load?.fractions,
     });
-    const verdict =
-      this.isEmpty && load?.isUneven ? ["The load is uneven, but no available move would improve it."] : [];
-    return [table, ...notes, ...verdict].join("\n");
+    const isKeyByKey = (move: SlotMove): boolean =>
+      this.#dialects.size > 0 && this.#methodOf(move) === "key by key";
+    return [
+      ...unfinished.map((move) => `Finish the interrupted migration of ${moveText(move, keys, nameOf)}`),
+      ...table,
+      ...this.#planned.map(
+        (move) => moveText(move, keys, nameOf) + (isKeyByKey(move) ? " (key by key)" : ""),
+      ),
+      ...(this.#planned.some(isKeyByKey) ? [KEY_BY_KEY_NOTE] : []),
+      ...notes,
+      ...(this.isEmpty && load?.isUneven
+        ? ["The load is uneven, but no available move would improve it."]
+        : []),
+    ].join("\n");
   }
 
   get size(): string {
@@ -82,86 +110,96 @@ export class SlotMoves {
   }
 
   /**
-   * Rejects with an OperatorError if a master in the plan does not support atomic slot migration, for example
-   * because it is a redis-server, or if a move is between slotmesh and Valkey. The error lists equivalent
-   * `redis-cli --cluster` commands.
-   * @param wrapCommands adds the redis-cli commands that must run before or after the `reshard` commands
+   * Chooses the method of each move. Rejects with an OperatorError if a key-by-key move is known to fail, for
+   * example because the target cannot read the source's values.
    */
-  async check(wrapCommands: CommandWrapper = (commands) => commands): Promise<void> {
-    const ids = new Set(this.#moves.flatMap(({ source, target }) => [source, target]));
-    const valkeyIds = new Set<string>();
-    for (const id of ids) {
-      const node = this.cluster.node(id);
-      if ((await exportsOf(node)) === undefined)
-        throw this.#unsupportedError(
-          node,
-          "does not support CLUSTER MIGRATESLOTS; it may be a redis-server",
-          wrapCommands,
-        );
-      if (await isValkey(node)) valkeyIds.add(id);
+  async check(): Promise<void> {
+    for (const id of new Set(this.#moves.flatMap(({ source, target }) => [source, target])))
+      this.#dialects.set(id, await dialectOf(this.cluster.node(id)));
+    for (const move of this.#moves) {
+      if (this.#methodOf(move) !== "key by key") continue;
+      const obstacle = await findObstacle(this.#pairOf(move), move.slots, this.survey.keys);
+      if (obstacle !== undefined) throw new OperatorError(`${obstacle} Nothing was changed.`);
     }
-    const mixed = this.#moves.find(({ source, target }) => valkeyIds.has(source) !== valkeyIds.has(target));
-    if (mixed === undefined) return;
-    const node = this.cluster.node(valkeyIds.has(mixed.source) ? mixed.source : mixed.target);
-    throw this.#unsupportedError(
-      node,
-      "runs Valkey, which migrates slots atomically only to and from Valkey",
-      wrapCommands,
-    );
-  }
-
-  #unsupportedError(node: LiveNode, reason: string, wrapCommands: CommandWrapper): OperatorError {
-    const refusal = `${node.address} ${reason}. Nothing was changed.`;
-    // redis-cli chooses the slots itself, so it cannot carry out a plan by load.
-    if (this.plan.load !== undefined) return new OperatorError(refusal);
-    const commands = this.#moves.map(
-      ({ source, target, slots }) =>
-        `reshard ${node.address} --cluster-from ${source} --cluster-to ${target} --cluster-slots ${slots.length} --cluster-yes`,
-    );
-    const redisCli = redisCliFor(this.cluster.entry.target);
-    const lines = wrapCommands(commands).map((command) => `\n  ${redisCli} --cluster ${command}`);
-    return new OperatorError(`${refusal} Use redis-cli to move the slots key by key:${lines.join("")}`);
   }
 
   /** @param beforeBatch can delay the next batch, or end the run by rejecting */
   async run(beforeBatch?: () => Promise<unknown>): Promise<void> {
     if (this.isEmpty) return;
+    const { dialogue } = this;
     const startedAtMs = nowMs();
-    this.dialogue.interruptMessage = () => this.#interruptMessage();
-    await this.#checkPermissions();
-    await this.#provideFunctions();
-    for (const move of this.#moves) {
-      for (const batch of this.#batchesOf(move)) {
-        await beforeBatch?.();
-        await this.#moveBatch(batch, startedAtMs).catch((error: unknown) => {
-          if (!(error instanceof OperatorError)) throw error;
-          throw new OperatorError(`${error.message}\n${this.#progressSummary(adviceFor(error.message))}`, {
-            cause: error,
-          });
-        });
-        this.#batch = undefined;
-        this.#movedSlots += batch.slots.length;
-        this.#movedKeys += this.#keysOf(batch);
-        this.#showProgress(0, startedAtMs);
-      }
+    dialogue.interruptMessage = () => this.#interruptMessage();
+    const { cleanUp } = dialogue;
+    dialogue.cleanUp = () => this.#interrupt().then(cleanUp);
+    try {
+      if (this.#dialects.size === 0) await this.check();
+      await this.#checkPermissions();
+      await this.#provideFunctions();
+      for (const move of this.#moves) await this.#runMove(move, startedAtMs, beforeBatch);
+      await this.#stopIfInterrupted();
+    } finally {
+      dialogue.cleanUp = cleanUp;
     }
-    this.dialogue.printLine(`Moved ${this.size} in ${duration((nowMs() - startedAtMs) / 1000)}.`);
+    dialogue.printLine(`Moved ${this.size} in ${duration((nowMs() - startedAtMs) / 1000)}.`);
   }
 
-  #batchesOf(move: SlotMove): SlotMove[] {
+  #pairOf({ source, target }: SlotMove): Pair {
+    const endOf = (id: string): MoveEnd => ({
+      node: this.cluster.node(id),
+      dialect: this.#dialects.get(id)!,
+    });
+    return { source: endOf(source), target: endOf(target) };
+  }
+
+  #methodOf(move: SlotMove): Method {
+    return this.survey.unfinished.includes(move) ? "key by key" : methodOf(this.#pairOf(move));
+  }
+
+  async #runMove(move: SlotMove, startedAtMs: number, beforeBatch?: () => Promise<unknown>): Promise<void> {
+    const method = this.#methodOf(move);
+    const onProgress: OnProgress = (keysSent) => this.#showProgress(keysSent, startedAtMs);
+    for (const batch of this.#batchesOf(move, method)) {
+      await beforeBatch?.();
+      await this.#stopIfInterrupted();
+      const moving = this.#moveBatch(batch, method, onProgress);
+      this.#current = { batch, method, ended: Promise.allSettled([moving]) };
+      try {
+        await moving.finally(() => (this.#current = undefined));
+      } catch (error) {
+        throw error instanceof OperatorError ? this.#failureError(batch, error) : error;
+      }
+      onProgress(0);
+    }
+    // These methods end before the other nodes know the new owner, which the next move may depend on.
+    if (method !== "MIGRATESLOTS") await this.cluster.untilAgreed();
+  }
+
+  #batchesOf(move: SlotMove, method: Method): SlotMove[] {
     const { keys, bytes } = this.survey;
+    const isAtomic = method !== "key by key";
     const maxBytes = this.plan.capacity?.maxBatchBytes(move.target) ?? Infinity;
-    return splitIntoBatches(move, keys, MAX_KEYS_PER_BATCH).flatMap((batch) =>
-      splitIntoBatches(batch, bytes, maxBytes),
-    );
+    return splitIntoBatches(move, keys, isAtomic ? MAX_KEYS_PER_BATCH : MAX_GROUP.keys)
+      .flatMap((batch) => splitIntoBatches(batch, bytes, maxBytes))
+      .flatMap((batch) => (isAtomic ? batch : splitIntoBatches(batch, ONE_PER_SLOT, MAX_GROUP.slots)));
   }
 
-  /** The first move needs no check, because it fails before anything has moved. */
+  async #moveBatch(batch: SlotMove, method: Method, onProgress: OnProgress): Promise<void> {
+    const pair = this.#pairOf(batch);
+    const onMoved = (slots: readonly number[]): void => {
+      this.#movedSlots += slots.length;
+      this.#movedKeys += sumOf(slots, this.survey.keys);
+    };
+    if (method === "key by key")
+      return await new KeyByKeyMigration(pair, onMoved).move(batch.slots, onProgress);
+    await (method === "MIGRATESLOTS" ? exportSlots : importSlots)(pair, batch.slots, onProgress);
+    onMoved(batch.slots);
+  }
+
   async #checkPermissions(): Promise<void> {
-    for (const { source, target } of this.#moves.slice(1)) {
-      const node = this.cluster.node(source);
-      await requireCommand(node, "MIGRATESLOTS", "SLOTSRANGE", "none", "none", "NODE", "none");
-      if (!(await isValkey(node))) await requirePeerAccess(node, this.cluster.node(target));
+    for (const [i, move] of this.#moves.entries()) {
+      const method = this.#methodOf(move);
+      // An atomic first move needs no check, because it fails before anything has moved.
+      if (i > 0 || method === "key by key") await requireMoveAccess(this.#pairOf(move), method);
     }
   }
 
@@ -191,38 +229,13 @@ export class SlotMoves {
     }
   }
 
-  async #moveBatch(batch: SlotMove, startedAtMs: number): Promise<void> {
-    const source = this.cluster.node(batch.source);
-    const before = new Set((await exportsOf(source))?.map(({ name }) => name));
-    const ranges = rangesOf(batch.slots);
-    const words = rangeWords(ranges);
-    await source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...words, "NODE", batch.target);
-    this.#batch = batch;
-    for (let waitMs = FIRST_POLL_MS; ; waitMs = Math.min(waitMs * 1.5, MAX_POLL_MS)) {
-      await pause(waitMs);
-      const job = (await exportsOf(source))?.find(
-        ({ name, target }) => !before.has(name) && target === batch.target,
-      );
-      if (job?.state === "success") return;
-      if (job?.state !== "active") throw await this.#failureError(batch, job);
-      this.#showProgress(job.keysSent ?? 0, startedAtMs);
-    }
-  }
-
-  async #failureError(batch: SlotMove, job: Job | undefined): Promise<OperatorError> {
+  #failureError(batch: SlotMove, error: OperatorError): OperatorError {
     const { nameOf } = this.survey;
-    const reason =
-      job === undefined ? "the source no longer lists the migration" : `${job.state}: ${job.message}`;
-    // Valkey and older releases close the connection without sending their error to the source.
-    const imports = await this.cluster
-      .node(batch.target)
-      .ask("CLUSTER", "GETSLOTMIGRATIONS")
-      .catch(() => null);
-    const cause = jobsIn(imports, "IMPORT").find(({ name }) => name === job?.name)?.message ?? "";
-    const detail = job?.state !== "failed" || reason.includes(cause) ? "" : `; the target reports: ${cause}`;
-    return new OperatorError(
-      `the migration of slots ${rangesText(rangesOf(batch.slots))} from ${nameOf(batch.source)} to ${nameOf(batch.target)} did not complete: ${reason}${detail}`,
-    );
+    const failure =
+      error instanceof IncompleteMigration
+        ? `the migration of slots ${rangesText(rangesOf(batch.slots))} from ${nameOf(batch.source)} to ${nameOf(batch.target)} did not complete: ${error.message}`
+        : error.message;
+    return new OperatorError(`${failure}\n${this.#progressSummary(adviceFor(failure))}`, { cause: error });
   }
 
   #showProgress(keysSent: number, startedAtMs: number): void {
@@ -234,10 +247,27 @@ export class SlotMoves {
     this.dialogue.showProgress(progress);
   }
 
+  /** Prevents further batches, and waits for the open slots of a key-by-key batch. */
+  async #interrupt(): Promise<void> {
+    this.#isInterrupted = true;
+    if (this.#current?.method !== "key by key") return;
+    await waitAtMost(FINISH_TIMEOUT_MS, this.#current.ended);
+    if (this.#current !== undefined)
+      this.dialogue.printLine("These slots are still open. The next run finishes their migration.");
+  }
+
+  /** After an interruption, waits for the dialogue to end the operation, which would otherwise report a failure. */
+  async #stopIfInterrupted(): Promise<void> {
+    if (!this.#isInterrupted) return;
+    await this.cluster.pause(2 * CLEANUP_TIMEOUT_MS);
+    throw new OperatorError(this.#interruptMessage());
+  }
+
   #interruptMessage(): string {
     const { keys, nameOf } = this.survey;
-    const inProgress =
-      this.#batch && `Still migrating in the background: ${moveText(this.#batch, keys, nameOf)}`;
+    const current = this.#current;
+    const label = current?.method === "key by key" ? "Finishing" : "Still migrating in the background";
+    const inProgress = current && `${label}: ${moveText(current.batch, keys, nameOf)}`;
     return ["Interrupted.", inProgress, this.#progressSummary()].filter(Boolean).join("\n");
   }
 
@@ -253,16 +283,32 @@ export class SlotMoves {
   }
 }
 
-/** Repeating the command does not help if memory or a permission is missing. */
+/** Returns the moves that take the slots of interrupted migrations back from a master that must end up empty. */
+function returnMoves(
+  unfinished: readonly SlotMove[],
+  masters: readonly Master[],
+  planned: readonly SlotMove[],
+): SlotMove[] {
+  const plannedSlots = new Set(unfinished.length === 0 ? [] : planned.flatMap(({ slots }) => slots));
+  return unfinished
+    .filter(({ target }) => masters.some(({ id, weight }) => id === target && weight === 0))
+    .map(({ source, target, slots }) => ({
+      source: target,
+      target: source,
+      slots: slots.filter((slot) => !plannedSlots.has(slot)),
+    }))
+    .filter(({ slots }) => slots.length > 0);
+}
+
+/** Repeating the command does not help if memory, a permission or a replica is missing. */
 function adviceFor(failure: string): string {
   if (/\bOOM\b|fits in/.test(failure))
     return "The target needs more free memory before the remaining slots can move.";
   if (/AUTH\b|NOPERM|WRONGPASS/.test(failure))
     return "The remaining slots can move once your user, and the masteruser and masterauth of the source, have access.";
+  if (failure.includes("NOREPLICAS"))
+    return "The remaining slots can move once both masters have enough replicas to accept writes.";
+  if (/payload version|Bad data format|Protocol error|[Uu]nsupported/.test(failure))
+    return "The target cannot store this value. Change or delete the key, then run the same command again.";
   return RESUME;
-}
-
-async function isValkey(node: LiveNode): Promise<boolean> {
-  const info = await node.text("INFO", "server").catch(ignoreErrorReply);
-  return info?.includes("\nvalkey_version:") === true;
 }

@@ -39,16 +39,14 @@ interface OptionalColumns {
   readonly loads?: Float64Array | undefined;
 }
 
-/**
- * Formats a plan: a table of each master's slots and keys before and after, followed by the moves.
- */
-export function planText(
+/** Formats the lines of a table with each master's slots and keys before and after the moves. */
+export function planTable(
   masters: readonly Master[],
   moves: readonly SlotMove[],
   keys: Float64Array,
   nameOf: NameOf,
   { bytes, loads }: OptionalColumns = {},
-): string {
+): string[] {
   const inOrder = masters.toSorted((a, b) => byNumber.compare(nameOf(a.id), nameOf(b.id)));
   const rows = inOrder.map((master) => {
     const states = [slotsIn(master.slots), slotsAfter(master, moves)];
@@ -68,8 +66,7 @@ export function planText(
     ...(bytes ? ["memory", "after"] : []),
     ...(loads ? ["load", "after"] : []),
   ];
-  const table = columns([header, ...rows], 1);
-  return [...table, ...moves.map((move) => moveText(move, keys, nameOf))].join("\n");
+  return columns([header, ...rows], 1);
 }
 
 /**

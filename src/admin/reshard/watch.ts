@@ -13,7 +13,7 @@ import { DEFAULT_WINDOW_MS, type Options } from "./operation.ts";
 import { resolveWeights } from "./rebalance.ts";
 import { type Plan, SlotMoves } from "./slot-moves.ts";
 import type { Master } from "./slot-plan.ts";
-import { type Survey, surveyCluster } from "./survey.ts";
+import { requireNoOpenSlots, type Survey, surveyCluster } from "./survey.ts";
 
 const RETRY_MS = 1000;
 
@@ -79,6 +79,8 @@ class Watcher {
   async #watchWindow(): Promise<void> {
     const survey = await this.#surveyIfHealthy();
     const masters = this.#mastersOf(survey);
+    if (this.settings.isDryRun) requireNoOpenSlots(survey);
+    if (survey.unfinished.length > 0) return await this.#execute(survey, masters, { moves: [], notes: [] });
     const sample = await this.sampler.sample(survey, this.settings.windowMs);
     const decision = this.#policy.onSample(masters, sample, monotonicMs());
     if (decision.kind !== "collecting") this.#report(STATUS_TEXTS[decision.kind]);
@@ -92,8 +94,8 @@ class Watcher {
 
   async #execute(survey: Survey, masters: readonly Master[], plan: Plan): Promise<void> {
     const moves = new SlotMoves(this.cluster, survey, masters, this.dialogue, plan);
-    this.dialogue.printLine(moves.text);
     await moves.check();
+    this.dialogue.printLine(moves.text);
     if (this.settings.isDryRun) return;
     this.#policy.onMovesStarted(
       plan.moves.map(({ slots, target }) => ({ slots, targetShard: shardOf(survey.nodes, target) })),

@@ -309,13 +309,13 @@ for (const peer of PEERS)
       await expectIntact();
     });
 
-    test("status reports the cluster, and rebalance prints the key-by-key commands", async () => {
+    test("status reports the cluster, and rebalance plans key-by-key moves", async () => {
       const status = await tool("status");
       expect(status.code, status.output).toBe(0);
       for (const { port } of members()) expect(status.output).toContain(String(port));
-      const { code, output } = await tool("rebalance", "--weight", `${c.master.port}=0`, "--yes");
-      expect(code).toBe(1);
-      expect(output).toMatch(/Nothing was changed.*\n.*--cluster reshard/);
+      const { code, output } = await tool("rebalance", "--weight", `${c.master.port}=0`, "--dry-run");
+      expect(code, output).toBe(0);
+      expect(output).toMatch(new RegExp(`from ${c.master.port} to ${a.master.port}: .* \\(key by key\\)`));
     });
 
     test("a manual failover to slotmesh loses no write", () => underLoad(() => failOver(a)));

@@ -6,7 +6,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { FakeCluster } from "../../support/clusters/fake-cluster.ts";
 import { type Child, type ExitResult, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
-import { MAIN, startRedis } from "../../support/servers.ts";
+import { MAIN } from "../../support/servers.ts";
 
 const scope = fileScope();
 
@@ -89,17 +89,6 @@ describe("add-node", () => {
     const refused = await run(cluster, "add-node", second, "--replica-of", first, "--yes");
     expect(refused).toMatchObject({ code: 1, output: expect.stringContaining(`--weight ${second}=0`) });
     expect(cluster.requestsOf("REPLICATE")).toEqual([]);
-  });
-
-  test("refuses a redis-server and prints the equivalent redis-cli commands", async () => {
-    const cluster = await FakeCluster.start(scope, 3);
-    const redis = await startRedis(scope, { "cluster-enabled": "yes" });
-    const { code, output } = await run(cluster, "add-node", redis.port, "--yes");
-    expect(code).toBe(1);
-    expect(output).toContain(`${redis.address} does not support CLUSTER MIGRATESLOTS`);
-    expect(output).toContain(`redis-cli --cluster add-node ${redis.address} 127.0.0.1:${cluster.ports[0]}`);
-    expect(output).toMatch(/redis-cli --cluster reshard .* --cluster-slots 1365 --cluster-yes/);
-    expect(cluster.jobs).toEqual([]);
   });
 });
 

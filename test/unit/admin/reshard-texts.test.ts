@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { Master } from "../../../src/admin/reshard/slot-plan.ts";
-import { duration, planText, progressOf, rangesText } from "../../../src/admin/reshard/texts.ts";
+import { duration, moveText, planTable, progressOf, rangesText } from "../../../src/admin/reshard/texts.ts";
 import { progressLine } from "../../../src/cli/dialogue.ts";
 
 test("a plan shows each master's slots and keys before and after", () => {
@@ -14,14 +14,13 @@ test("a plan shows each master's slots and keys before and after", () => {
   });
   const keys = new Float64Array(SLOT_COUNT).fill(2);
   const moves = [{ source: "a", target: "b", slots: [7, 8, 9] }];
-  expect(planText([master("b", 10, 1019), master("a", 0, 9)], moves, keys, (id) => `node ${id}`)).toBe(
-    [
-      "  master  slots  after   keys  after",
-      "  node a     10      7     20     14",
-      "  node b  1,010  1,013  2,020  2,026",
-      "3 slots with 6 keys from node a to node b: 7-9",
-    ].join("\n"),
-  );
+  const nameOf = (id: string): string => `node ${id}`;
+  expect(planTable([master("b", 10, 1019), master("a", 0, 9)], moves, keys, nameOf)).toEqual([
+    "  master  slots  after   keys  after",
+    "  node a     10      7     20     14",
+    "  node b  1,010  1,013  2,020  2,026",
+  ]);
+  expect(moveText(moves[0]!, keys, nameOf)).toBe("3 slots with 6 keys from node a to node b: 7-9");
 });
 
 test("the progress line shows the percentage, the rate and the remaining time", () => {

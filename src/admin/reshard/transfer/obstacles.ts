@@ -1,0 +1,133 @@
+// Finds, before any slot is opened, the reasons why a key-by-key migration would stop halfway. A check that the
+// operator has no permission for is skipped.
+import {
+  RDB_PAYLOAD_FOOTER,
+  RDB_VERSION_FIELD_EXPIRY,
+  RDB_VERSION_SHARED,
+  RDB_VERSION_VALKEY,
+} from "../../../../assembly/rdb/format.ts";
+import { payloadVersion } from "../../../rdb/payload.ts";
+import { bytesOf } from "../../../resp/byte-text.ts";
+import type { Part } from "../../../resp/encode.ts";
+import { infoFields } from "../../../resp/info-fields.ts";
+import { count } from "../../counts.ts";
+import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
+import { readSettings } from "../../settings/node-settings.ts";
+import { groupBySize } from "../slot-plan.ts";
+import type { MoveEnd, Pair } from "./dialect.ts";
+import { keysInSlot, keyText } from "./key-sender.ts";
+
+/** Limits the time that the search for unsupported values takes for one move. */
+const MAX_KEYS_EXAMINED = 100_000;
+const KEYS_PER_ROUND = 1000;
+/** A larger hash is not serialized to look for expiring fields. */
+const MAX_FIELDS_EXAMINED = 1000;
+/** `none` is the type of a key that was deleted meanwhile. */
+const COMMON_TYPES = new Set(["none", "string", "list", "set", "zset", "hash", "stream"]);
+
+/**
+ * Returns a sentence that explains why the slots cannot move, or undefined if no obstacle is known.
+ * @param keys the key count by slot
+ */
+export async function findObstacle(
+  pair: Pair,
+  slots: readonly number[],
+  keys: Float64Array,
+): Promise<string | undefined> {
+  const [source, target] = [pair.source.node, pair.target.node];
+  const keyspace = (await source.text("INFO", "keyspace").catch(ignoreErrorReply)) ?? "";
+  const database = /^db([1-9]\d*):/m.exec(keyspace)?.[1];
+  if (database !== undefined)
+    return `${source.address} has keys in database ${database}, and only database 0 moves key by key.`;
+  const used = slots.filter((slot) => keys[slot]! > 0);
+  if (used.length === 0) return undefined;
+  const obstacle = (await missingReplicas(target)) ?? (await missingReplicas(source));
+  if (obstacle !== undefined) return obstacle;
+  const [written, readable] = await Promise.all([rdbVersionOf(pair.source), rdbVersionOf(pair.target)]);
+  if (written !== undefined && readable !== undefined && !(await canRead(target, readable, written)))
+    return (
+      `${target.address} cannot read the values of ${source.address}, which have RDB version ${written}. ` +
+      "Move the slots to a slotmesh node first: slotmesh writes the version that its target reads."
+    );
+  const search = (problemOf: ProblemOf): Promise<string | undefined> =>
+    findKey(source, used, keys, problemOf).catch(ignoreErrorReply);
+  if (pair.source.dialect !== "slotmesh")
+    return pair.target.dialect === "slotmesh" ? await search(unsupportedType(source, target)) : undefined;
+  const lacksFieldExpiry = readable !== undefined && readable < RDB_VERSION_FIELD_EXPIRY;
+  return lacksFieldExpiry && !/\bsubexpiry=0\b/.test(keyspace)
+    ? await search(expiringFields(source, target))
+    : undefined;
+}
+
+/** MIGRATE is a write on both nodes. */
+async function missingReplicas(node: LiveNode): Promise<string | undefined> {
+  const names = ["cluster-write-acks", "min-replicas-to-write"];
+  const settings = await readSettings(node, ...names).catch(ignoreErrorReply);
+  const info = infoFields((await node.text("INFO", "replication").catch(ignoreErrorReply)) ?? "");
+  const connected = Number(info.get("connected_slaves") ?? Infinity);
+  const name = names.find((each) => Number(settings?.get(each)) > connected);
+  return (
+    name &&
+    `${node.address} refuses writes: it has ${count(connected, "replica")} and ${name} ${settings?.get(name)}. ` +
+      "Add replicas to it, or lower the setting during the move."
+  );
+}
+
+const versionIn = (payload: unknown): number | undefined =>
+  typeof payload === "string" ? payloadVersion(bytesOf(payload.slice(-RDB_PAYLOAD_FOOTER))) : undefined;
+
+/** Returns the version of all payloads of a Redis or Valkey node. slotmesh reads and writes several versions. */
+async function rdbVersionOf({ node, dialect }: MoveEnd): Promise<number | undefined> {
+  if (dialect === "slotmesh") return undefined;
+  return versionIn(await node.askBytes("FUNCTION", "DUMP").catch(ignoreErrorReply));
+}
+
+/** Redis and Valkey number their versions independently after the last shared one. */
+async function canRead(target: LiveNode, own: number, version: number): Promise<boolean> {
+  const isSameSeries = version >= RDB_VERSION_VALKEY === own >= RDB_VERSION_VALKEY;
+  if (version <= own && (version <= RDB_VERSION_SHARED || isSameSeries)) return true;
+  const settings = await readSettings(target, "rdb-version-check").catch(ignoreErrorReply);
+  return settings?.get("rdb-version-check") === "relaxed";
+}
+
+/** Returns the end of a sentence about a key that the target would reject. */
+type ProblemOf = (key: Part) => Promise<string | undefined>;
+
+const unsupportedType =
+  (source: LiveNode, target: LiveNode): ProblemOf =>
+  async (key) => {
+    const type = await source.text("TYPE", key);
+    return COMMON_TYPES.has(type)
+      ? undefined
+      : `has the type ${keyText(type)}, which ${target.address} does not support`;
+  };
+
+const expiringFields =
+  (source: LiveNode, target: LiveNode): ProblemOf =>
+  async (key) => {
+    if ((await source.text("TYPE", key)) !== "hash") return undefined;
+    if (Number(await source.ask("HLEN", key)) > MAX_FIELDS_EXAMINED) return undefined;
+    const version = versionIn(await source.askBytes("DUMP", key)) ?? 0;
+    return version < RDB_VERSION_FIELD_EXPIRY
+      ? undefined
+      : `has expiring fields, which ${target.address} does not support`;
+  };
+
+async function findKey(
+  source: LiveNode,
+  slots: readonly number[],
+  counts: Float64Array,
+  problemOf: ProblemOf,
+): Promise<string | undefined> {
+  let examined = 0;
+  for (const group of groupBySize(slots, counts, KEYS_PER_ROUND)) {
+    const keys = (await Promise.all(group.map((slot) => keysInSlot(source, slot, KEYS_PER_ROUND)))).flat();
+    // A key of an open slot may have moved, and is then answered with ASK.
+    const problems = await Promise.all(keys.map((key) => problemOf(bytesOf(key)).catch(ignoreErrorReply)));
+    const index = problems.findIndex((problem) => problem !== undefined);
+    if (index >= 0) return `the key ${keyText(keys[index]!)} on ${source.address} ${problems[index]}.`;
+    examined += keys.length;
+    if (examined >= MAX_KEYS_EXAMINED) break;
+  }
+  return undefined;
+}
