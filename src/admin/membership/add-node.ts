@@ -113,8 +113,10 @@ async function requireEmpty(node: LiveNode): Promise<void> {
 /** Returns the survey as it will be once the new node has joined. */
 async function surveyWithNode(survey: Survey, node: LiveNode): Promise<Survey> {
   const { host } = node.target;
-  const line: NodeLine = { ...node.initialView.myself, ip: (await resolveHost(host)) ?? host };
-  const nodes = [...survey.nodes, line];
+  const ip = (await resolveHost(host)) ?? host;
+  const line: NodeLine = { ...node.initialView.myself, ip };
+  // The only node of a cluster is listed under the name that the user typed, which may be the new node's too.
+  const nodes = [...Array.from(survey.nodes, (each) => (each.ip === host ? { ...each, ip } : each)), line];
   return { ...survey, nodes, masters: [...survey.masters, line], nameOf: namesOf(nodes) };
 }
 

@@ -8,7 +8,7 @@ interface ShardState {
   /** The number of copies that the shard should keep throughout. */
   readonly minCopies: number;
   /** The number of nodes that it has yet to receive. */
-  arrivals: number;
+  incoming: number;
 }
 
 export function orderMoves(roster: Roster, moves: readonly Move[]): Step[] {
@@ -16,9 +16,9 @@ export function orderMoves(roster: Roster, moves: readonly Move[]): Step[] {
   for (const { master, replicas } of roster.shards) {
     const copies = new Set([master, ...replicas]);
     const minCopies = master.hasSlots ? Math.min(copies.size, Math.max(2, roster.wantedCopies)) : 0;
-    shards.set(master.id, { copies, minCopies, arrivals: 0 });
+    shards.set(master.id, { copies, minCopies, incoming: 0 });
   }
-  for (const { masterId } of moves) shards.get(masterId)!.arrivals++;
+  for (const { masterId } of moves) shards.get(masterId)!.incoming++;
   const moving = new Set(moves.map(({ node }) => node));
   const displacedFrom = new Set(roster.displaced.map(({ masterId }) => masterId));
   const spares = new Set(roster.spares.filter((spare) => !moving.has(spare) && !displacedFrom.has(spare.id)));
@@ -33,7 +33,7 @@ export function orderMoves(roster: Roster, moves: readonly Move[]): Step[] {
     const source = shards.get(node.masterId);
     // Displaced replicas go first, because their former master may become a replica too.
     if (source === undefined) return [node.masterId === undefined ? -1 : -2, 0, 0];
-    return [Number(isShort(source)), Math.sign(source.arrivals), -source.copies.size];
+    return [Number(isShort(source)), Math.sign(source.incoming), -source.copies.size];
   };
 
   const pending = new Set(moves);
@@ -50,7 +50,7 @@ export function orderMoves(roster: Roster, moves: readonly Move[]): Step[] {
       }
     }
     pending.delete(move);
-    shards.get(move.masterId)!.arrivals--;
+    shards.get(move.masterId)!.incoming--;
     attach(move.node, move.masterId);
   }
   return steps;

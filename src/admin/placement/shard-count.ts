@@ -7,7 +7,7 @@ export const MIN_SAFE_SHARDS = 3;
 const sumUpTo = (counts: readonly number[], limit: number): number =>
   counts.reduce((sum, count) => sum + Math.min(count, limit), 0);
 
-/** Returns true if domains with these node counts can have so many masters, and none has half of them. */
+/** Returns true if domains with these node counts can share the masters so that none has half of them. */
 const canSpreadMasters = (counts: readonly number[], masters: number): boolean =>
   sumUpTo(counts, maxMastersPerDomain(masters)) >= masters;
 

@@ -65,6 +65,20 @@ test("a fourth host becomes a new shard", () => {
   expect(findNewMasters(placed("A B C -D"), { addShards: true })).toEqual(["D1"]);
 });
 
+test.each([
+  ["ABC BCA CAB -D -D -D", 2],
+  ["AB BC CA -D -D", 1],
+  ["AB BC CA AC BA CB -D -D -D -D", 1],
+])("%s grows safely if it is planned again after every step", (text, replicas) => {
+  const options = { replicas, addShards: true };
+  let nodes = placed(text);
+  for (let plan; (plan = planPlacement(nodes, options)).length > 0;)
+    nodes = applySteps(nodes, plan.slice(0, 1));
+  const grown = Array.from(nodes, (node) => ({ ...node, hasSlots: node.masterId === undefined }));
+  expect(new Set(copiesOf(grown).map(({ length }) => length))).toEqual(new Set([1 + replicas]));
+  expect(findViolations(grown)).toEqual([]);
+});
+
 test("no shard is added that would give a host half of the masters", () => {
   expect(findNewMasters(placed("ABC BCA CAB -A -B -C"), { addShards: true })).toEqual([]);
 });
