@@ -16,7 +16,7 @@ import { untilInSync } from "../placement/sync.ts";
 import { remainingProblems } from "../placement/texts.ts";
 import type { Options } from "../reshard/operation.ts";
 import { requireCommand } from "../reshard/permissions.ts";
-import { type Survey, surveyCluster } from "../reshard/survey.ts";
+import { requireNoOpenSlots, type Survey, surveyCluster } from "../reshard/survey.ts";
 import { areEmptied, planEmptying, requireAllAlive } from "./emptying.ts";
 
 /**
@@ -51,6 +51,8 @@ export async function drainHost(
   const slotCounts = new Map(survey.nodes.map(({ id, slots }) => [id, countSlots(slots)]));
   const { replicas, dissolved } = planShrinkage(nodes, leaving, (id) => slotCounts.get(id)!);
   const serving = { ...survey, masters: survey.masters.filter(({ slots }) => slots.length > 0) };
+  // An interrupted migration is finished first, unless it would add a shard that the plan does not count.
+  if (survey.unfinished.some(({ target }) => slotCounts.get(target) === 0)) requireNoOpenSlots(survey);
   const { moves, slotMoves } = await planEmptying(cluster, serving, dissolved, options, dialogue);
   const repairOptions: RepairOptions = { replicas, leaving, removeEmptyShards: true, allowEviction };
   const emptied = Array.from(nodes, (node) =>

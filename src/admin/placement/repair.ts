@@ -4,7 +4,7 @@ import { count } from "../counts.ts";
 import type { Dialogue } from "../dialogue.ts";
 import { isAlive, type LiveCluster } from "../live-cluster.ts";
 import type { SlotMove } from "../reshard/slot-plan.ts";
-import { type Survey, surveyCluster } from "../reshard/survey.ts";
+import { requireNoOpenSlots, type Survey, surveyCluster } from "../reshard/survey.ts";
 import { applySteps, type PlacedNode, type Step } from "./model.ts";
 import { findNewMasters, planPlacement } from "./planner.ts";
 import { checkReplicaMemory } from "./replica-memory.ts";
@@ -77,8 +77,8 @@ export class Repair {
 }
 
 /**
- * Asks for confirmation only if there is a step to take. Rejects with an OperatorError if a slot has no live
- * master, or if a node that a step needs fails meanwhile.
+ * Asks for confirmation only if there is a step to take. Rejects with an OperatorError if a slot is open or has
+ * no live master, or if a node that a step needs fails meanwhile.
  * @returns the IDs of the empty masters that wait for slots; none after a dry run
  */
 export async function repairPlacement(
@@ -87,6 +87,7 @@ export async function repairPlacement(
   dialogue: Dialogue,
 ): Promise<string[]> {
   const survey = await surveyCluster(cluster, dialogue);
+  requireNoOpenSlots(survey);
   const nodes = await readPlacement(cluster, survey.nodes);
   const repair = new Repair(cluster, survey, nodes, options);
   if (repair.steps.length > 0 && !(await confirmAndRun(repair, [], dialogue))) return [];
@@ -100,6 +101,7 @@ export async function rebalancePlacement(
   dialogue: Dialogue,
 ): Promise<void> {
   const survey = await surveyCluster(cluster, dialogue);
+  requireNoOpenSlots(survey);
   const repair = new Repair(cluster, survey, await readPlacement(cluster, survey.nodes), { allowEviction });
   const problems = remainingProblems(repair.result, survey);
   if (repair.steps.length === 0)

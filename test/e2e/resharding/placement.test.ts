@@ -119,6 +119,15 @@ test("a Redis cluster is repaired, and a node that dies meanwhile ends the repai
     start: startRedis,
     flags: { "cluster-node-timeout": 10_000 }, // Redis announces a new role only in its heartbeats
   });
+  const [source, target] = [cluster.at("A1"), cluster.at("A3")];
+  await target.client.ok("CLUSTER", "SETSLOT", 0, "IMPORTING", source.id);
+  await source.client.ok("CLUSTER", "SETSLOT", 0, "MIGRATING", target.id);
+  expect(await cluster.run(["rebalance", "--placement", "--yes"])).toMatchObject({
+    code: 1,
+    output: expect.stringContaining("unfinished key-by-key migration"),
+  });
+  for (const { client } of [source, target]) await client.ok("CLUSTER", "SETSLOT", 0, "STABLE");
+
   expect(await succeed(cluster, "rebalance --placement --yes")).toContain("The placement is safe.");
   expect((await cluster.placement()).masters).toBe("ABC");
 
