@@ -13,7 +13,7 @@ import { DEFAULT_WINDOW_MS, type Options } from "./operation.ts";
 import { resolveWeights } from "./rebalance.ts";
 import { type Plan, SlotMoves } from "./slot-moves.ts";
 import type { Master } from "./slot-plan.ts";
-import { requireNoOpenSlots, type Survey, surveyCluster } from "./survey.ts";
+import { measureKeys, requireNoOpenSlots, type Survey, surveyCluster } from "./survey.ts";
 
 const RETRY_MS = 1000;
 
@@ -80,7 +80,10 @@ class Watcher {
     const survey = await this.#surveyIfHealthy();
     const masters = this.#mastersOf(survey);
     if (this.settings.isDryRun) requireNoOpenSlots(survey);
-    if (survey.unfinished.length > 0) return await this.#execute(survey, masters, { moves: [], notes: [] });
+    if (survey.unfinished.length > 0) {
+      await measureKeys(this.cluster, survey);
+      return await this.#execute(survey, masters, { moves: [], notes: [] });
+    }
     const sample = await this.sampler.sample(survey, this.settings.windowMs);
     const decision = this.#policy.onSample(masters, sample, monotonicMs());
     if (decision.kind !== "collecting") this.#report(STATUS_TEXTS[decision.kind]);
