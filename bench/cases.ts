@@ -22,6 +22,7 @@ import { run as pauses } from "./pauses.ts";
 import { run as peers } from "./peers/index.ts";
 import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
 import { run as persistence } from "./persistence.ts";
+import { run as rolling } from "./cluster/rolling-restart.ts";
 import { run as placement } from "./cluster/placement.ts";
 import { run as proxy } from "./proxy.ts";
 import { run as refill } from "./refill.ts";
@@ -152,6 +153,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     topic: "resharding with redis-cli",
     needs: ["redis-server", "redis-cli"],
   },
+  rolling: { run: rolling, seconds: 90, topic: "a rolling restart of three hosts", needs: [] },
   placement: { run: placement, seconds: 10, topic: "planning the placement of 1000 nodes", needs: [] },
   dashboard: {
     run: dashboard,

@@ -42,14 +42,7 @@ async function liveThroughFaults(scope: Scope, newSite: SiteFactory): Promise<vo
   await fourth.stop();
   await check("the fourth host drained");
 
-  for (const host of hosts) {
-    const others = hosts.filter((each) => each !== host);
-    const countFullSyncs = () => Promise.all(others.map((each) => group.total(each, "sync_full")));
-    const before = await countFullSyncs();
-    await host.stop();
-    await host.start().untilReady();
-    expect([...(await countFullSyncs()), await group.total(host, "sync_full")]).toEqual([...before, 0]);
-  }
+  for (const host of hosts) expect(await group.countFullSyncsOfRestart(host)).toBe(0);
   await check("a rolling restart");
 
   await Promise.all(hosts.map((host) => host.stop()));

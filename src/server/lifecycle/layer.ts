@@ -154,7 +154,6 @@ function stopAll(lower: LowerLayers, metrics: MetricsPort, shutdown: Shutdown): 
   lower.base.status.isStopped = true;
   cron.stop();
   shutdown.stop();
-  pauses.stop();
   faults.stop();
   hotKeys.stop();
   ports.stop();
@@ -167,6 +166,7 @@ function stopAll(lower: LowerLayers, metrics: MetricsPort, shutdown: Shutdown): 
   replication.stop();
   aof.stop(position);
   clients.closeAll();
+  pauses.stop(); // not earlier: an unpaused master would log the loss of each replica that it closes
   persistence.stop();
   cluster?.stop();
   lower.sentinel?.stop();

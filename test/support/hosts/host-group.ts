@@ -192,6 +192,17 @@ export class HostGroup {
     });
   }
 
+  /** Stops a host, starts it again and waits until it is ready. Returns the number of full syncs meanwhile. */
+  async countFullSyncsOfRestart(host: Host, whileStopped = async (): Promise<void> => {}): Promise<number> {
+    const count = async (hosts: readonly Host[]): Promise<number> =>
+      (await Promise.all(hosts.map((each) => this.total(each, "sync_full")))).reduce((a, b) => a + b, 0);
+    const before = await count(this.running.filter((each) => each !== host));
+    await host.stop();
+    await whileStopped();
+    await host.start().untilReady();
+    return (await count(this.running)) - before;
+  }
+
   /** Returns the sum of a field of INFO over a host's nodes. */
   async total(host: Host, field: string): Promise<number> {
     const own = (await this.nodes(host)).filter((node) => node.host === host.site.address);

@@ -1,22 +1,10 @@
 // `metrics-port`: the HTTP endpoint that Prometheus scrapes.
-import { after } from "../../../io/clock.ts";
-import { contained } from "../../../io/fault-domain.ts";
 import { reasonOf } from "../../../io/reason.ts";
 import { ConnectionLimit } from "../../../io/serving/connection-limit.ts";
 import type { Connection, ConnectionHandler } from "../../../io/sockets.ts";
-import { byteText } from "../../../resp/byte-text.ts";
-import {
-  sendAndClose,
-  formatHttpResponse,
-  type HttpRequest,
-  parseRequestLine,
-} from "../../../io/serving/http-response.ts";
+import { answerOneRequest, formatHttpResponse, type HttpRequest } from "../../../io/serving/http-response.ts";
 import { Ports, type PortsParts } from "../../connections/ports.ts";
 import { expose, type Sample } from "./exposition.ts";
-
-/** A connection that sends no request within this time is closed. */
-const REQUEST_TIMEOUT_MS = 5000;
-const MAX_REQUEST_LINE_BYTES = 8192;
 
 export class MetricsPort {
   readonly #ports: Ports;
@@ -41,25 +29,7 @@ export class MetricsPort {
 
   #accept(connection: Connection): ConnectionHandler {
     this.#connections.add(connection);
-    const timeout = after(REQUEST_TIMEOUT_MS, () => connection.close());
-    let input = "";
-    let isAnswered = false;
-    const answer = (): void => {
-      if (isAnswered) return;
-      isAnswered = true;
-      timeout.stop();
-      if (input === "") return connection.finish();
-      void this.#respond(parseRequestLine(input)).then(contained((text) => sendAndClose(connection, text)));
-    };
-    return {
-      received: (chunk) => {
-        if (isAnswered) return;
-        input += byteText(chunk);
-        if (input.includes("\n") || input.length >= MAX_REQUEST_LINE_BYTES) answer();
-      },
-      ended: answer, // a half-closed client still reads
-      closed: () => timeout.stop(),
-    };
+    return answerOneRequest(connection, (request) => this.#respond(request));
   }
 
   /** Never rejects. Collecting changes nothing, so an exception fails only the scrape. */
