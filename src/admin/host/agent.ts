@@ -109,7 +109,7 @@ export class HostAgent {
     if (!this.#schedule.isDue || this.#syncProblem !== undefined) return;
     this.#firstAttemptAtMs ??= monotonicMs();
     const isCalm = this.#schedule.findObstacle(entry.view, monotonicMs(), false) === undefined;
-    const isOver = !isCalm || (await this.#tryRepair(entry, false)) !== "busy";
+    const isOver = isCalm ? (await this.#tryRepair(entry, false)) !== "busy" : this.#schedule.hasFailedNodes;
     if (isOver || monotonicMs() - this.#firstAttemptAtMs > MAX_REPAIR_WAIT_MS)
       this.#awaitsFirstRepair = false;
   }

@@ -27,20 +27,38 @@ const addressOf = ({ ip, port }: NodeLine): Address => ({ host: ip, port });
 /** Logs each master that it cannot hand over. */
 export async function handOver(pool: LinkPool, settings: HostSettings, log: HostLog): Promise<void> {
   const deadlineMs = monotonicMs() + HANDOVER_TIMEOUT_MS;
+  const tried = new Set<string>();
+  // A failover that was under way can make a further node a master.
+  for (let count = -1; count < tried.size;) {
+    count = tried.size;
+    await handOverUntried(pool, settings, { tried, deadlineMs, log });
+  }
+}
+
+interface Round {
+  /** The IDs of the masters of the earlier rounds. The round adds its own. */
+  readonly tried: Set<string>;
+  readonly deadlineMs: number;
+  readonly log: HostLog;
+}
+
+async function handOverUntried(pool: LinkPool, settings: HostSettings, round: Round): Promise<void> {
+  const { tried, log } = round;
   const reports = await Promise.all(addressesOf(settings).map((address) => tryReport(pool.ask, address)));
   const own = reports.filter((report) => report !== undefined);
-  const masters = own.filter(({ view }) => view.myself.slots.length > 0);
+  const masters = own.filter((node) => node.view.myself.slots.length > 0 && !tried.has(idOf(node)));
   if (masters.length === 0) return;
   const { view, address } = masters[0]!;
   const zones = zonesIn(await pool.ask(address, "CLUSTER", "SHARDS").catch(() => undefined));
   const unreachable = new Set(view.nodes.filter(isUnreachable).map(({ id }) => id));
   const plan = planHandover(placeNodes(view.nodes, zones), new Set(own.map(idOf)), unreachable);
   const demoted: Address[] = [];
-  // One failover at a time, because simultaneous elections can split the votes.
+  // One failover at a time, because simultaneous elections wait for the same disks and pause longer.
   for (const master of masters) {
+    tried.add(idOf(master));
     const ids = plan.get(idOf(master)) ?? [];
     const candidates = ids.map((id) => addressOf(view.nodes.find((line) => line.id === id)!));
-    const promoted = await promoteFirst(pool, master, candidates, deadlineMs, log);
+    const promoted = await promoteFirst(pool, master, candidates, round);
     if (promoted !== undefined) {
       demoted.push(master.address);
       log.notice(`Node ${master.address.port} has handed its slots over to ${addressText(promoted)}.`);
@@ -55,8 +73,7 @@ async function promoteFirst(
   pool: LinkPool,
   master: NodeReport,
   candidates: readonly Address[],
-  deadlineMs: number,
-  log: HostLog,
+  { deadlineMs, log }: Round,
 ): Promise<Address | undefined> {
   for (const replica of candidates) {
     if (monotonicMs() > deadlineMs) break;

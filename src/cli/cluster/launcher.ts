@@ -8,11 +8,11 @@ import { FatalConfigError } from "../../config/lines.ts";
 import { configure } from "../../config/start.ts";
 import { loadTlsContext } from "../../config/tls.ts";
 import { problemOf, remove } from "../../io/disk.ts";
-import { writePrivateFile } from "../../io/files/private-file.ts";
+import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { TlsContext } from "../../io/tls/context.ts";
 import { TlsSettingError } from "../../io/tls/settings.ts";
-import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
 import { quoteIfNeeded } from "../../resp/words.ts";
 import { requireReplicationAccess, supervisorLogin } from "./access.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
@@ -117,8 +117,9 @@ export class Launcher {
     const lines = flags.filter(isSecretFlag).map((flag) => `${flag.slice("--".length)}\n`);
     if (lines.length === 0) return flags;
     const path = `${dir}/.secrets.conf`;
+    if (!this.#secretFiles.has(path)) remove(path); // a file of an earlier run may have other permissions
     this.#secretFiles.add(path);
-    writePrivateFile(path, bytesOf(lines.join("")));
+    updatePrivateFile(path, lines.join(""));
     const include = path.replaceAll(/[*?[]/g, "[$&]"); // `include` expands patterns
     return [...flags.filter((flag) => !isSecretFlag(flag)), ...flagsOf({ include })];
   }

@@ -15,7 +15,7 @@ import { findDirective } from "../../config/directives.ts";
 import { fileLines, isComment } from "../../config/file-text.ts";
 import { configure } from "../../config/start.ts";
 import { absolute, exists, listDirectory, makeDirectory, readByteText, replaceFile } from "../../io/disk.ts";
-import { writePrivateFile } from "../../io/files/private-file.ts";
+import { updatePrivateFile, writePrivateFile } from "../../io/files/private-file.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
 import { sharedPathFlags } from "../cluster/node-flags.ts";
@@ -45,8 +45,7 @@ export function writeNodeFiles(plan: HostPlan): string[] {
     return makeNodeConfiguration(dir, common);
   });
   // Last, so that an interrupted start finds the same changes again.
-  if (!exists(common)) writePrivateFile(common, "");
-  replaceFile(common, bytesOf(`${[HEADER, ...lines].join("\n")}\n`));
+  updatePrivateFile(common, `${[HEADER, ...lines].join("\n")}\n`);
   return files;
 }
 

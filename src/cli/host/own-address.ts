@@ -30,11 +30,28 @@ const isLoopback = (ip: string): boolean => isLocal({ path: undefined, remoteAdd
 const withoutDash = (word: string): string => word.replace(/^-/, "");
 const isName = (word: string): boolean => !Object.hasOwn(WILDCARDS, word) && !isIpAddress(word);
 
+/** Debian and Ubuntu map the machine's own name to a loopback address in /etc/hosts. */
+const isMachineName = (name: string, ip: string): boolean =>
+  isName(name) && name !== "localhost" && isLoopback(ip);
+
 /** Rejects with a StartError if the address is unknown or ambiguous. */
 export async function findOwnAddress(config: Config, peers: readonly Address[]): Promise<OwnAddress> {
   const words = config.text("bind").split(" ");
+  const peerIps = await Promise.all(peers.map(({ host }) => resolveHost(host)));
+  const remotePeer = peers.find((_, i) => peerIps[i] !== undefined && !isLoopback(peerIps[i]));
+  const resolveWord = async (word: string): Promise<string> => {
+    const name = withoutDash(word);
+    const ip = isName(name) ? await resolveHost(name) : name;
+    if (ip === undefined) throw new StartError(`cannot resolve the bind address ${name}`);
+    const isMisleading = remotePeer !== undefined && isMachineName(name, ip);
+    return word.replace(name, isMisleading ? await findInterface(config, peers) : ip);
+  };
   const bind = await Promise.all(words.map(resolveWord));
   const addresses = bind.map(withoutDash);
+  if (remotePeer !== undefined && addresses.every(isLoopback))
+    throw new StartError(
+      `the peer ${remotePeer.host} cannot reach a host on loopback: pass this machine's address in --bind`,
+    );
   const index = Math.max(
     0,
     addresses.findIndex((address) => !isLoopback(address)),
@@ -51,12 +68,10 @@ export async function findOwnAddress(config: Config, peers: readonly Address[]):
   };
 }
 
-async function resolveWord(word: string): Promise<string> {
-  const name = withoutDash(word);
-  if (!isName(name)) return word;
+/** Resolves the name of a peer or a node. The machine's own name gives the address that the host announces. */
+export async function resolvePeer({ ip: ownIp }: OwnAddress, name: string): Promise<string | undefined> {
   const ip = await resolveHost(name);
-  if (ip === undefined) throw new StartError(`cannot resolve the bind address ${name}`);
-  return word.replace(name, ip);
+  return ip !== undefined && isMachineName(name, ip) && !isLoopback(ownIp) ? ownIp : ip;
 }
 
 /** Returns the machine's address that is listed among the peers, or else its only IPv4 address. */

@@ -2,14 +2,14 @@
 // and reloads its files when they change.
 import type { Login } from "../../admin/users/login.ts";
 import { type Address, addressText } from "../../client/address.ts";
-import type { Ask } from "../../client/link-pool.ts";
+import type { LinkPool } from "../../client/link-pool.ts";
 import type { Config } from "../../config/config.ts";
 import { tlsSettingsOf } from "../../config/tls.ts";
-import { absolute, exists, readText, replaceFile } from "../../io/disk.ts";
-import { writePrivateFile } from "../../io/files/private-file.ts";
+import { absolute } from "../../io/disk.ts";
+import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { TLS_KEYS, type TlsGroup, tlsSettingName } from "../../proxy/config/tls-names.ts";
 import type { TlsSettings } from "../../io/tls/settings.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
+import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 
 export interface ProxySource {
   readonly listen: Address;
@@ -22,10 +22,10 @@ export interface ProxySource {
 export const proxyFileIn = (dir: string): string => absolute("proxy.yml", dir);
 
 /** Rejects if no node lists its users. Writes a file only if it has changed. */
-export async function writeProxyFiles(dir: string, ask: Ask, source: ProxySource): Promise<void> {
+export async function writeProxyFiles(dir: string, pool: LinkPool, source: ProxySource): Promise<void> {
   const { listen, nodes, config, login } = source;
   const aclFile = absolute("proxy.acl", dir);
-  const pool = {
+  const fields = {
     listen: addressText(listen),
     cluster: nodes.map(addressText),
     fan_out: true,
@@ -37,16 +37,17 @@ export async function writeProxyFiles(dir: string, ask: Ask, source: ProxySource
     }),
     ...(config.flag("tls-cluster") && tlsFieldsOf(config)),
   };
-  writeIfChanged(aclFile, await listUsers(ask, nodes));
-  writeIfChanged(proxyFileIn(dir), JSON.stringify({ host: pool }, undefined, 2)); // JSON is valid YAML
+  updatePrivateFile(aclFile, `${await listUsers(pool, nodes)}\n`);
+  updatePrivateFile(proxyFileIn(dir), fromUnicode(`${JSON.stringify({ host: fields }, undefined, 2)}\n`)); // JSON is valid YAML
 }
 
-async function listUsers(ask: Ask, [node, ...others]: readonly Address[]): Promise<string> {
+async function listUsers(pool: LinkPool, [node, ...others]: readonly Address[]): Promise<string> {
   try {
-    return ((await ask(node!, "ACL", "LIST")) as readonly string[]).join("\n");
+    const link = await pool.linkTo(node!);
+    return ((await link.askBytes("ACL", "LIST")) as readonly string[]).join("\n");
   } catch (error) {
     if (others.length === 0) throw error;
-    return await listUsers(ask, others);
+    return await listUsers(pool, others);
   }
 }
 
@@ -70,9 +71,4 @@ function tlsFieldsOf(config: Config): Record<string, string | boolean> {
     ["tls_auth_clients_user", usesName ? "CN" : "off"],
     ["tls_prefer_server_ciphers", config.flag("tls-prefer-server-ciphers")],
   ]);
-}
-
-function writeIfChanged(path: string, text: string): void {
-  if (!exists(path)) writePrivateFile(path, "");
-  if (readText(path) !== `${text}\n`) replaceFile(path, `${text}\n`);
 }

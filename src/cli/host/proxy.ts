@@ -3,10 +3,11 @@ import type { HostLog } from "../../admin/host/host.ts";
 import type { Address } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
 import { pause } from "../../io/clock.ts";
+import { absolute, versionOf } from "../../io/disk.ts";
 import type { Member } from "../cluster/formation.ts";
 import { KeptProcess } from "./kept-process.ts";
 import { configOf } from "./members.ts";
-import { proxyFileIn, writeProxyFiles } from "./proxy-files.ts";
+import { proxyFileIn, type ProxySource, writeProxyFiles } from "./proxy-files.ts";
 
 const UPDATE_INTERVAL_MS = 1000;
 const PROBE_INTERVAL_MS = 50;
@@ -24,6 +25,8 @@ interface ProxyParts {
 
 export class HostProxy {
   readonly #process: KeptProcess;
+  /** The node's settings, as of one version of its file. */
+  #node: (Pick<ProxySource, "config" | "login"> & { readonly version: string }) | undefined;
   #isListening = false;
   #isStopped = false;
 
@@ -70,6 +73,9 @@ export class HostProxy {
 
   async #writeFiles(): Promise<void> {
     const { dir, listen, nodes, member, pool } = this.parts;
-    await writeProxyFiles(dir, pool.ask, { listen, nodes, config: configOf(member), login: member.login() });
+    const version = versionOf(absolute("redis.conf", member.dir));
+    if (this.#node?.version !== version)
+      this.#node = { version, config: configOf(member), login: member.login() };
+    await writeProxyFiles(dir, pool, { listen, nodes, ...this.#node });
   }
 }

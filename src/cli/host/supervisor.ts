@@ -10,7 +10,6 @@ import { type Address, addressText } from "../../client/address.ts";
 import { LinkPool } from "../../client/link-pool.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { after, monotonicMs } from "../../io/clock.ts";
-import { resolveHost } from "../../io/dns.ts";
 import { SAME_SIGNAL_MS } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -21,7 +20,7 @@ import type { HostPlan } from "./host-plan.ts";
 import { KeptProcess } from "./kept-process.ts";
 import { configOf, prepareMembers } from "./members.ts";
 import { readStoppedNode } from "./node-files.ts";
-import type { OwnAddress } from "./own-address.ts";
+import { type OwnAddress, resolvePeer } from "./own-address.ts";
 import { HostProxy } from "./proxy.ts";
 import { Readiness } from "./readiness.ts";
 import { RecordFile } from "./record-file.ts";
@@ -41,6 +40,7 @@ export class HostSupervisor {
   readonly #proxy: HostProxy | undefined;
   #stopRequestedAtMs: number | undefined;
   #requestStop: () => void = () => {};
+  readonly #resolve = (name: string): Promise<string | undefined> => resolvePeer(this.address, name);
 
   /** Throws a StartError or a DiskError. Starts no process. */
   constructor(
@@ -62,7 +62,7 @@ export class HostSupervisor {
     this.#agent = new HostAgent({
       settings,
       pool,
-      resolve: resolveHost,
+      resolve: this.#resolve,
       targetOf,
       record,
       state,
@@ -106,7 +106,7 @@ export class HostSupervisor {
   }
 
   #keep(member: Member): KeptProcess {
-    const network = { ask: this.#pool.ask, resolve: resolveHost };
+    const network = { ask: this.#pool.ask, resolve: this.#resolve };
     const options = {
       name: `node ${member.port}`,
       args: member.args,

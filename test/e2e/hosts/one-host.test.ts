@@ -43,6 +43,12 @@ test.each([
   expect(code).toBe(1);
 });
 
+test("a host on loopback refuses peers on other machines", async () => {
+  const { code, output } = await run([...HOST, "--dir", tempDir(scope), "--peers", "192.0.2.1,192.0.2.2"]);
+  expect(output).toContain("the peer 192.0.2.1 cannot reach a host on loopback");
+  expect(code).toBe(1);
+});
+
 test("a host keeps its keys and its rewritten settings, obeys an edited file, and grows by --nodes", async () => {
   const dir = tempDir(scope);
   const port = await freePortRun(2);
