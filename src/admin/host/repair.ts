@@ -76,6 +76,7 @@ export class HostRepair {
     if (newMasterIds.length === 0) return;
     record.update({ newMasterIds });
     await giveShareOfSlots(cluster, newMasterIds, dialogue, beforeStep);
+    await repairPlacement(cluster, { replicas, beforeStep }, dialogue); // only a master with slots can fail over
   }
 
   #isOwn({ host }: Address, { ip, port }: { ip: string; port: number }): boolean {

@@ -41,9 +41,9 @@ export async function prepareStart(
   waitedMs: number,
 ): Promise<string | undefined> {
   const { id, slots } = view.myself;
-  const saved = view.nodes.filter(({ masterId }) => masterId === id);
-  if (files === "aof" || slots.length === 0 || saved.length === 0) return undefined;
+  if (files === "aof" || slots.length === 0) return undefined;
 
+  // The running nodes are asked too, because nodes.conf may not have a replica that attached just before a crash.
   const { own, peers } = await survey(network, settings, settings.peers);
   const views = [view, ...[...own, ...peers].map((report) => report.view)];
   const lines = views.flatMap(({ nodes }) => nodes);

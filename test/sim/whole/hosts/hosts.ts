@@ -45,6 +45,7 @@ export class SimHost {
   constructor(
     private readonly group: SimHosts,
     readonly name: string,
+    private readonly nodes: number,
   ) {
     this.move();
     this.wipe();
@@ -61,9 +62,9 @@ export class SimHost {
 
   /** Gives the stopped host an empty disk. */
   wipe(): void {
-    const { sim, options } = this.group;
+    const { sim } = this.group;
     for (const { host } of this.servers) sim.network.addresses.set(host, "abandoned");
-    this.servers = Array.from({ length: options.nodes }, () => new Server(sim, this.group.nextNumber()));
+    this.servers = Array.from({ length: this.nodes }, () => new Server(sim, this.group.nextNumber()));
     this.record = NEW_RECORD;
     this.move(this.ip);
   }
@@ -219,8 +220,8 @@ export class SimHosts {
     return ++this.#lastNumber;
   }
 
-  addHost(): SimHost {
-    this.hosts.push(new SimHost(this, `host${this.hosts.length + 1}.test`));
+  addHost(nodes = this.options.nodes): SimHost {
+    this.hosts.push(new SimHost(this, `host${this.hosts.length + 1}.test`, nodes));
     return this.hosts.at(-1)!;
   }
 

@@ -127,3 +127,17 @@ scenario("a host that the cluster has forgotten does not join again", async (sim
   expect(removed.problem).toStartWith("the cluster has removed this host");
   expect(await first.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:6\r");
 });
+
+scenario("a host with many nodes joins, and gets less than half of the masters", async (sim) => {
+  const group = await SimHosts.start(sim, { hosts: 3, nodes: 2, replicas: 1 });
+  const large = group.addHost(6);
+  await large.start().untilReady();
+  const countMasters = async (host: SimHost): Promise<number> => {
+    const views = await Promise.all(host.servers.map((_, i) => host.call(i, "CLUSTER", "NODES")));
+    return views.filter((view) => /myself,master .* connected \d/.test(String(view))).length;
+  };
+  const counts = await Promise.all(group.hosts.map(countMasters));
+  const total = counts.reduce((sum, count) => sum + count);
+  expect(total).toBeGreaterThan(3);
+  expect(2 * Math.max(...counts)).toBeLessThan(total);
+});
