@@ -141,8 +141,16 @@ function attach(
   const replicas = shards.flatMap((shard) => shard.replicas);
   const countReplicas = ({ view }: Candidate): number =>
     view.nodes.filter(({ masterId }) => masterId !== undefined).length;
+  // A node without `cluster-announce-ip` is known by the source address of its connections.
+  const misplaced = shards.find(({ master, replicas: own }) =>
+    own.some(
+      ({ isLinked, view }) =>
+        !isLinked && view.nodes.some(({ id, ip }) => id === idOf(master) && ip !== master.address.host),
+    ),
+  );
   return (
     send(requests) ??
+    waitFor(misplaced?.master, "is known to its replica by another address: set its cluster-announce-ip") ??
     waitFor(
       replicas.find(({ isLinked }) => !isLinked),
       "has not synchronized with its master yet",

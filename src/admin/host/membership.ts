@@ -3,6 +3,8 @@
 // data is lost stay down until an operator decides.
 import { isIpAddress } from "../../cluster/ip-address.ts";
 import { type Address, addressText } from "../../client/address.ts";
+import type { Ask } from "../../client/link-pool.ts";
+import { fieldsOf } from "../../resp/reply-reader.ts";
 import { sendAll } from "../formation/candidates.ts";
 import { coversAllSlots } from "../formation/plan.ts";
 import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
@@ -112,6 +114,8 @@ export class Membership {
     const outside = nodes.filter(
       (node) => !this.#hasJoined(node) && !(knows(node, seed) && knows(seed, node)),
     );
+    const mismatch = outside[0] && (await findWeakerAcks(network.ask, outside[0], seed));
+    if (mismatch !== undefined) return mismatch;
     await sendAll(
       network.ask,
       outside.map((node) => meetingOf(node, seed)),
@@ -164,6 +168,17 @@ function chooseSeed({ peers }: Survey, own: readonly NodeReport[]): NodeReport |
   const foreign = candidates.find(({ view }) => !view.nodes.some(({ id }) => ids.has(id)));
   if (foreign === undefined) return seed;
   return `${addressText(seed.address)} and ${addressText(foreign.address)} belong to different clusters: check --peers and --dir`;
+}
+
+/** The cluster may have got its value from `slotmesh config set`, which leaves the operator's file unchanged. */
+async function findWeakerAcks(ask: Ask, node: NodeReport, seed: NodeReport): Promise<string | undefined> {
+  const name = "cluster-write-acks";
+  const read = async ({ address }: NodeReport): Promise<number> =>
+    Number(fieldsOf(await ask(address, "CONFIG", "GET", name)).get(name) ?? 0);
+  const [own, wanted] = await Promise.all([read(node), read(seed)]);
+  return own < wanted
+    ? `the cluster has ${name} ${wanted}, but this host has ${own}: set it in the file`
+    : undefined;
 }
 
 function describeLostMaster({ id }: NodeLine, { nodes }: NodeView): string {

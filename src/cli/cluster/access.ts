@@ -18,7 +18,7 @@ import { configuredUsers } from "../../config/users.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 
 const SUPERVISOR_COMMANDS = ["cluster", "info", "ping"];
-const HOST_COMMANDS = [...SUPERVISOR_COMMANDS, "config|get", "config|set"];
+const HOST_COMMANDS = [...SUPERVISOR_COMMANDS, "config|get", "config|set", "function|list", "function|load"];
 const SENTINEL_COMMANDS = [
   "info",
   "ping",

@@ -141,3 +141,13 @@ scenario("a host with many nodes joins, and gets less than half of the masters",
   expect(total).toBeGreaterThan(3);
   expect(2 * Math.max(...counts)).toBeLessThan(total);
 });
+
+scenario("a host does not join with fewer write acknowledgements than the cluster requires", async (sim) => {
+  const group = await SimHosts.start(sim, { hosts: 2, nodes: 1, replicas: 1 });
+  for (const host of group.hosts)
+    expect(await host.call(0, "CONFIG", "SET", "cluster-write-acks", 1)).toBe("OK");
+  const late = group.addHost().start();
+  await sim.sleep(3000);
+  expect(late.problem).toStartWith("the cluster has cluster-write-acks 1, but this host has 0");
+  expect(await late.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:1\r");
+});
