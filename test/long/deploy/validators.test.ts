@@ -21,7 +21,7 @@ testWith("promtool")("promtool accepts the alert rules, and each alert fires whe
   for (const { alert } of alertRules()) expect(readFileSync(cases, "utf8")).toContain(`alertname="${alert}"`);
 });
 
-testWith("systemd-analyze")("systemd-analyze has no remark on the unit", async () => {
+testWith("systemd-analyze")("systemd-analyze accepts the unit without a warning", async () => {
   // The validator requires that the program exists.
   const unit = readFileSync(`${DEPLOY_DIRECTORY}slotmesh.service`, "utf8");
   const file = join(tempDir(scope), "slotmesh.service");

@@ -1,0 +1,74 @@
+// Checks the command lines and configuration files in docs/deploy/ with the parser of `slotmesh host`.
+import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { requireAuthentication } from "../../../src/cli/host/exposure.ts";
+import { planHost, portsOf } from "../../../src/cli/host/host-plan.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import {
+  composeServices,
+  type ContainerSpec,
+  POD_CONTAINER,
+  podContainer,
+  podPort,
+  STATEFUL_SET,
+  unitArguments,
+} from "../../support/deploy/files.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+const SECRETS = "requirepass password\nmasterauth password\ncluster-bus-secret secret\n";
+
+/** Plans a host whose files and volume are in temporary directories. Throws unless it needs authentication. */
+function plan(spec: Pick<ContainerSpec, "args" | "files" | "volumePath" | "memoryLimitBytes">) {
+  const [directory, volume] = [tempDir(scope), tempDir(scope)];
+  const moved = (text: string): string =>
+    text.replaceAll("/etc/slotmesh", directory).replaceAll(spec.volumePath, volume);
+  for (const [path, text] of Object.entries(spec.files))
+    writeFileSync(join(directory, basename(path)), moved(text));
+  const [command, ...args] = spec.args.map(moved);
+  expect(command).toBe("host");
+  const result = planHost(args, { cores: 2, memoryBytes: spec.memoryLimitBytes });
+  expect(result.dir).toBe(volume);
+  requireAuthentication(result.config);
+  return result;
+}
+
+test("the systemd unit passes its environment to a host", () => {
+  const { config, peers } = plan({
+    args: unitArguments({ BIND: "10.0.0.11", PEERS: "10.0.0.11:7000,10.0.0.12:7000,10.0.0.13:7000" }),
+    files: { "/etc/slotmesh/slotmesh.conf": SECRETS },
+    volumePath: "/var/lib/slotmesh",
+    memoryLimitBytes: 2 ** 33,
+  });
+  expect(config.text("bind")).toBe("10.0.0.11");
+  expect(peers).toHaveLength(3);
+});
+
+test("each Compose service binds its own name, lists all services and publishes its proxy", () => {
+  const services = composeServices({ SLOTMESH_PASSWORD: "password", SLOTMESH_BUS_SECRET: "secret" });
+  expect(services).toHaveLength(3);
+  for (const service of services) {
+    const { config, peers, ports, proxyPort, httpPort } = plan(service);
+    expect([config.text("bind"), service.hostname]).toEqual([service.name, service.name]);
+    expect(peers).toEqual(services.map(({ name }) => ({ host: name, port: ports[0]! })));
+    expect(proxyPort).toBe(service.publishedPort);
+    expect(service.healthCheck.at(-1)).toEndWith(`:${httpPort}/ready`);
+  }
+});
+
+test("a pod is among its peers, and declares exactly the ports that its host uses", () => {
+  const fields = { "metadata.name": "slotmesh-1", "metadata.namespace": "shop", "status.podIP": "10.0.0.11" };
+  const host = plan(podContainer(fields, { slotmesh: { "secrets.conf": SECRETS } }));
+  expect(host.peers).toHaveLength(STATEFUL_SET.replicas);
+  expect(host.peers[1]).toEqual({
+    host: host.config.text("cluster-announce-hostname"),
+    port: podPort("node-1"),
+  });
+  expect(new Set(portsOf(host).map(({ port }) => port))).toEqual(
+    new Set(POD_CONTAINER.ports.map(({ containerPort }) => containerPort)),
+  );
+  expect(host.proxyPort).toBe(podPort("proxy"));
+  for (const probe of ["startupProbe", "livenessProbe", "readinessProbe"] as const)
+    expect(host.httpPort).toBe(podPort(POD_CONTAINER[probe].httpGet.port));
+});
