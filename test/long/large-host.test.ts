@@ -10,9 +10,9 @@ import { MAIN } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const GIB = 2 ** 30;
-const VALUE_BYTES = 16_384;
-const KEYS = (10 * GIB) / VALUE_BYTES;
+const VALUE_BYTES = 16_000;
 const BATCH = 256;
+const KEYS = Math.ceil((10 * GIB) / VALUE_BYTES / BATCH) * BATCH;
 const TIMEOUT_MS = 1_800_000;
 
 const scope = fileScope();
