@@ -7,7 +7,7 @@ import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
 import { repeatMeet, checkHandshake } from "./gossip/handshake.ts";
 import { hasNews, ping, sendNews } from "./gossip/heartbeats.ts";
 import { resolveHostnames } from "./gossip/hostnames.ts";
-import { expireProbes } from "./gossip/probes.ts";
+import { settleProbes } from "./gossip/probes.ts";
 import { recover } from "./failover/write-acks/recovery.ts";
 import { pollCandidates } from "./failover/write-acks/fencing.ts";
 import { connectOrWait, openLink } from "./links.ts";
@@ -53,8 +53,8 @@ function checkPeers(step: StepContext, isSecondOver: boolean): void {
   const { state } = step;
   checkLinks(step);
   resolveHostnames(step);
+  settleProbes(step);
   if (isSecondOver) {
-    expireProbes(step);
     closeSilent(step);
     pingRandom(step);
   }

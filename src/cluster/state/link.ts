@@ -1,6 +1,6 @@
 // The state of one cluster bus connection. ../links.ts opens and replaces links.
 import type { Interest } from "../bus/interest.ts";
-import type { LinkId, NodeId } from "../bus/message.ts";
+import type { Header, LinkId, NodeId } from "../bus/message.ts";
 import type { BusAddress, ClusterNode } from "../node.ts";
 
 /** Publisher's state for one link: the last request and the peer's subscription summary. */
@@ -48,6 +48,8 @@ export interface Link {
    */
   node: ClusterNode | undefined;
   readonly probe?: Probe;
+  /** The reply that has verified the probe's address. */
+  probeReply?: { readonly header: Header; readonly atMs: number };
   readonly createdAtMs: number;
   /** When the last message arrived. Once `node` is set, any received bytes count. */
   lastReceivedAtMs: number;

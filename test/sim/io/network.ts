@@ -58,6 +58,8 @@ interface Endpoint {
 }
 
 export class Socket implements RawSocket<unknown> {
+  /** Set if the connection was accepted at the machine's second address. */
+  secondAddress: string | undefined;
   peer: Socket = this;
   isClosed = false;
   /** When the process read the end of the stream or lost the socket. */
@@ -89,7 +91,7 @@ export class Socket implements RawSocket<unknown> {
   }
 
   get localAddress(): string {
-    return this.network.addressOf(this.process.host);
+    return this.secondAddress ?? this.network.addressOf(this.process.host);
   }
 
   get remoteAddress(): string {
@@ -235,6 +237,8 @@ export class Network implements Transport {
    * Routes and disks still refer to the machine by its first address.
    */
   readonly addresses = new Map<string, string>();
+  /** The machine of each address that belongs to a second network interface. */
+  readonly secondAddresses = new Map<string, string>();
   /** TCP load balancers by address. Each returns the machine for the next connection. */
   readonly balancers = new Map<string, () => string>();
   /** If set, every connection appears to come from this address, as between loopback addresses. */
@@ -266,6 +270,7 @@ export class Network implements Transport {
   /** Returns the machine that receives a connection to an address. No machine has an abandoned address. */
   #machineAt(address: string, port: number, from: string): string | undefined {
     if (from === this.clientHost && this.addresses.has(address)) return address;
+    if (this.secondAddresses.has(address)) return this.secondAddresses.get(address);
     // The nodes of a simulated host share an address, and differ by port.
     const there = [...this.addresses.keys()].filter((host) => this.addresses.get(host) === address);
     if (there.length > 0) return there.find((host) => this.#listeners.has(`${host}:${port}`)) ?? there[0];
@@ -334,6 +339,7 @@ export class Network implements Transport {
       const near = new Socket(this, process, localPort, { host, address, port }, data, own);
       const remote = { host: process.host, address: source, port: localPort };
       const far = new Socket(this, listener.process, port, remote, listener.data, listener.events);
+      if (this.secondAddresses.has(address)) far.secondAddress = address;
       [near.peer, far.peer] = [far, near];
       listener.process.post(() => listener.events.open(far));
       process.post(() => resolve(own.open(near)));

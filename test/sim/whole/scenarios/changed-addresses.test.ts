@@ -4,7 +4,7 @@ import { expect } from "bun:test";
 import { rootOf } from "../../io/simulation.ts";
 import { PORT } from "../connection.ts";
 import type { Directives } from "../server.ts";
-import { CONFIG_SAVED_MS, scenario } from "../steps.ts";
+import { CONFIG_SAVED_MS, scenario, whilePaused } from "../steps.ts";
 import { SetWriter } from "./support/set-writer.ts";
 import { DURABLE, NODE_TIMEOUT_MS, Testbed } from "./support/testbed.ts";
 
@@ -206,6 +206,26 @@ movingScenario(
     machines.moveAll((name) => machines.freshAddress(name));
     await machines.untilRecovered(60_000);
     expect(bed.sim.lines.filter((line) => line.includes(BALANCER))).toEqual([]);
+  },
+);
+
+movingScenario(
+  "a stalled node keeps its address if its name leads to another interface",
+  {},
+  async (machines) => {
+    const { bed } = machines;
+    const { network, dns } = bed.sim;
+    for (const name of bed.names) {
+      network.secondAddresses.set(machines.freshAddress(name), bed.server(name).host);
+      dns.records.set(machines.hostnameOf(name), [machines.freshAddress(name)]);
+    }
+    for (const name of bed.names) {
+      await whilePaused(bed.server(name), () => bed.sim.sleep(2 * NODE_TIMEOUT_MS));
+      await bed.cluster.untilHealthy();
+    }
+    await machines.untilRecovered(0);
+    expect(dns.lookups.length).toBeGreaterThan(0);
+    expect(bed.sim.lines.filter((line) => line.includes("Address updated"))).toEqual([]);
   },
 );
 
