@@ -80,6 +80,15 @@ test("without zones, the only replica on another IP address than its master stay
   expect(migrationsAfterCrash(world, "r1")).toEqual(["r3>m1"]);
 });
 
+test("domains are ignored if a replica is a redis-server, which chooses by ID alone", () => {
+  const world = new World({ seed: 19, masters: 3, replicas: 4, compact: false });
+  world.crash("r3");
+  world.move("r3", world.node("m0").ip, world.node("r3").port);
+  world.restart("r3");
+  world.runUntil("agreed", 10_000);
+  expect(migrationsAfterCrash(world, "r1")).toEqual(["r0>m1"]);
+});
+
 test("two orphans in different zones do not take both replicas of a shard", () => {
   const world = new World({ seed: 19, masters: 3, replicas: 4, compact: true });
   setZones(world, { a: "m0 r1 r2", b: "m2 r0", c: "m1 r3" });

@@ -3,7 +3,7 @@
 import { FLAG_MIGRATE_TO } from "../bus/message.ts";
 import { hasFailed, isMaster, isReplica, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import { becomeReplicaOf } from "../roles.ts";
-import type { ClusterState } from "../state.ts";
+import { type ClusterState, isRedisServer } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 
 /** How long a master must be orphaned before a replica migrates to it. */
@@ -12,8 +12,17 @@ const ORPHAN_DELAY_MS = 5000;
 /** The working replicas of each master that has any. */
 type Shards = ReadonlyMap<ClusterNode, readonly ClusterNode[]>;
 
-/** Returns a node's failure domain: its availability-zone, or else its IP address. */
-const domainOf = ({ clientAttributes, ip }: ClusterNode): string => clientAttributes?.availabilityZone ?? ip;
+type DomainOf = (node: ClusterNode) => string;
+
+/**
+ * Returns the function that gives a node's failure domain: its availability-zone, or else its IP address. A
+ * redis-server ignores domains, and all replicas must agree on the one that moves. So if any working replica is a
+ * redis-server, all nodes count as one domain.
+ */
+function domainRule(state: ClusterState, shards: Shards): DomainOf {
+  if ([...shards.values()].flat().some((node) => isRedisServer(state, node))) return () => "";
+  return ({ clientAttributes, ip }) => clientAttributes?.availabilityZone ?? ip;
+}
 
 /**
  * Migrates this replica to an orphaned master if all of these conditions hold:
@@ -27,10 +36,11 @@ export function moveToOrphan(step: StepContext): void {
   const { myself, options } = state;
   if (!hasSibling(state)) return state.orphanedAtMs.clear();
   const shards = workingReplicas(state);
-  const orphan = noteOrphans(step, shards);
+  const domainOf = domainRule(state, shards);
+  const orphan = noteOrphans(step, shards, domainOf);
   if (orphan === undefined || !state.ok || !options.allowReplicaMigration || options.writeAcks > 0) return;
   if (nowMs - state.orphanedAtMs.get(orphan.id)! < ORPHAN_DELAY_MS) return;
-  if (bestSpare(shards, orphan, options.migrationBarrier) !== myself) return;
+  if (bestSpare(shards, orphan, options.migrationBarrier, domainOf) !== myself) return;
   step.log("notice", `Migrating to orphaned master ${orphan.id}`);
   becomeReplicaOf(step, orphan);
 }
@@ -40,7 +50,12 @@ export function moveToOrphan(step: StepContext): void {
  * of them, and the shard does not shrink to a single failure domain without it. The order of preference is: outside
  * the orphan's domain, from the master with the most replicas, the smallest id.
  */
-function bestSpare(shards: Shards, orphan: ClusterNode, barrier: number): ClusterNode | undefined {
+function bestSpare(
+  shards: Shards,
+  orphan: ClusterNode,
+  barrier: number,
+  domainOf: DomainOf,
+): ClusterNode | undefined {
   const spares = [...shards].flatMap(([master, replicas]) => {
     if (replicas.length <= Math.max(1, barrier)) return [];
     const isSpread = (others: readonly ClusterNode[]): boolean =>
@@ -76,7 +91,11 @@ function workingReplicas(state: ClusterState): Shards {
  * @returns a working master with slots that once had replicas and now has none. All nodes return one in the same
  * failure domain, because the choice of the replica depends on that domain.
  */
-function noteOrphans({ state, nowMs }: StepContext, shards: Shards): ClusterNode | undefined {
+function noteOrphans(
+  { state, nowMs }: StepContext,
+  shards: Shards,
+  domainOf: DomainOf,
+): ClusterNode | undefined {
   const isOrphan = (node: ClusterNode): boolean =>
     isMaster(node) &&
     node.slotCount > 0 &&
