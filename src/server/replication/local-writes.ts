@@ -18,11 +18,11 @@ export class LocalWrites implements RecordReader {
 
   get wantsRecords(): boolean {
     const { role, state, stream } = this.parts;
-    return role.isReplica && !stream.isApplying && !state.hasUnreplicatedWrites;
+    return role.isReplica && !stream.isApplying && !state.mayDifferFromStream;
   }
 
   append(): void {
-    this.parts.state.hasUnreplicatedWrites = true;
+    this.parts.state.mayDifferFromStream = true;
   }
 
   beginUnit(): void {}

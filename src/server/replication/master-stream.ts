@@ -86,10 +86,12 @@ export class MasterStream {
   #createClient(connection: Connection): ClientConnection {
     const { clients, log, state } = this.parts;
     const client = createStreamClient(clients, connection, {
-      failed: (text, command) =>
+      failed: (text, command) => {
+        state.mayDifferFromStream = true;
         log.warn(
           `== CRITICAL == A command from the master failed on this replica, so their data may differ: ${text} (command '${command}')`,
-        ),
+        );
+      },
       stopped: (what) => (this.#error ??= `the replication stream contains ${what}`),
     });
     client.database = state.streamDatabase;

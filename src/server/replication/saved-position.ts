@@ -64,7 +64,8 @@ export class SavedPosition {
   #doubt(): string | undefined {
     const { scripting, state, mutations } = this.parts;
     if (scripting.busy !== undefined) return "a script is still running";
-    if (state.hasUnreplicatedWrites) return "this node has changed its data while it was a replica";
+    if (state.mayDifferFromStream)
+      return "as a replica, this node has made its own write or skipped a command of its master";
     if (mutations.hasExcludedRecords) return "a script has excluded writes with redis.set_repl";
     // A rewrite drops the control records from the AOF, and only a full sync sends them again.
     if (state.exports.controlRecords.length > 0 || state.exports.staleSlots.size > 0)
@@ -125,6 +126,7 @@ export class SavedPosition {
    */
   get mayBeReplaced(): boolean {
     const { backlog, state } = this.parts;
-    return state.restored?.offset === backlog.end && state.cluster?.state.isCurrent === false;
+    const view = state.cluster?.state;
+    return state.restored?.offset === backlog.end && view?.isCurrent === false && view.nodes.size > 1;
   }
 }

@@ -43,8 +43,8 @@ export class ReplicationState {
    * unconfirmed history may belong to another shard: it is good for a PSYNC, but not for an election.
    */
   historyStatus: "valid" | "unconfirmed" | "lost" = "valid";
-  /** True if this node has changed its data as a replica since the last full sync. */
-  hasUnreplicatedWrites = false;
+  /** True if this node, as a replica, has made its own write or skipped a command since the last full sync. */
+  mayDifferFromStream = false;
   /** The position that the AOF has restored, until this node's first sync as a master or a replica. */
   restored: { readonly replId: string; readonly offset: number } | undefined;
   /** On a replica, the database that is selected in the master's stream. */
