@@ -1,7 +1,9 @@
 // Keeps a change of the credentials that nodes present to each other from breaking replication or the bus.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
+import { fieldsOf } from "../../resp/reply-reader.ts";
 import { ignoreErrorReply, NodeReplyError } from "../live-cluster.ts";
+import { OperatorError } from "../operator-error.ts";
 import type { Server, Settings } from "./node-settings.ts";
 import { type Credentials, isLoginFailure, openServer } from "./servers.ts";
 
@@ -11,7 +13,11 @@ export const SHARED_CREDENTIALS: ReadonlySet<string> = new Set([
   "masterauth",
   "masteruser",
   "cluster-bus-secret",
+  "tls-cluster",
 ]);
+
+/** The directives that can make a node refuse new connections. */
+export const ADMISSION_DIRECTIVE = /^(requirepass|protected-mode|maxclients|tls-.*)$/;
 
 /** The directives that the functions below need from each node. */
 export const LOGIN_DIRECTIVES = ["masteruser", "masterauth", "aclfile", "tls-auth-clients-user"] as const;
@@ -53,10 +59,45 @@ export async function peerLoginProblem(
   return undefined;
 }
 
+/** Returns the password hashes of the default user. `requirepass` does not show a password set by an ACL rule. */
+export async function defaultPasswordsOf(server: Server): Promise<string[]> {
+  const user = await server.ask("ACL", "GETUSER", DEFAULT_USER).catch(ignoreErrorReply);
+  const hashes = fieldsOf(user).get("passwords");
+  return Array.isArray(hashes) ? hashes.map(String) : [];
+}
+
+/**
+ * Rejects with an OperatorError unless the server admits a new connection of the operator.
+ * @param newPassword the default user's password, if it has just changed
+ */
+export async function requireAdmission(server: Server, newPassword: string | undefined): Promise<void> {
+  const logins = newPassword === undefined ? [{}] : [credentialsFor(newPassword), {}];
+  const reasons: string[] = [];
+  for (const login of logins) {
+    try {
+      return await ping(server, login);
+    } catch (error) {
+      if (!(error instanceof OperatorError)) throw error;
+      if (
+        error instanceof NodeReplyError &&
+        !isLoginFailure(error) &&
+        !/^DENIED|max number/.test(error.reply)
+      )
+        return;
+      reasons.push(error.message);
+    }
+  }
+  throw new OperatorError(`the new value would lock you out: ${reasons[0]}`);
+}
+
+async function ping(server: Server, login: Credentials): Promise<void> {
+  const peer = await openServer({ ...server.target, ...login });
+  await peer.ask("PING").finally(peer.close);
+}
+
 async function loginProblem(server: Server, login: Credentials): Promise<string | undefined> {
   try {
-    const peer = await openServer({ ...server.target, ...login });
-    await peer.ask("PING").finally(peer.close);
+    await ping(server, login);
   } catch (error) {
     if (!(error instanceof NodeReplyError)) throw error;
     if (isLoginFailure(error)) return error.reply;

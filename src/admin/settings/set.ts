@@ -1,15 +1,19 @@
 // Implements `slotmesh config set`: changes one setting on every node of a cluster, and saves it. Every node
 // validates the value before any node applies it, and every node applies it before any node saves it.
+import { DEFAULT_USER } from "../../acl/users.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { count, countOf } from "../counts.ts";
 import type { Dialogue } from "../dialogue.ts";
 import { NodeReplyError } from "../live-cluster.ts";
 import { OperatorError } from "../operator-error.ts";
 import {
+  ADMISSION_DIRECTIVE,
   credentialsFor,
+  defaultPasswordsOf,
   LOGIN_DIRECTIVES,
   logsInAsDefault,
   peerLoginProblem,
+  requireAdmission,
   SHARED_CREDENTIALS,
 } from "./credentials.ts";
 import { displayedValue, normalizedValue, sharedDirective } from "./directive.ts";
@@ -36,6 +40,8 @@ interface NodeChange {
   readonly server: Server;
   readonly current: Settings;
   readonly wanted: Settings;
+  /** The default user's password hashes, which a change of `requirepass` replaces. */
+  readonly passwords: readonly string[];
 }
 
 /** Distinguishes an invalid name or value from a node that is busy or denies CONFIG. */
@@ -104,7 +110,8 @@ class SettingChange {
         if (!isRejection(error)) throw error;
         rejections.push(`  ${error.message}`);
       });
-      return { server, current, wanted };
+      const passwords = name === "requirepass" ? await defaultPasswordsOf(server) : [];
+      return { server, current, wanted, passwords };
     });
     if (rejections.length > 0)
       throw refusal(
@@ -185,8 +192,8 @@ class SettingChange {
   }
 
   /**
-   * A valid value can still fail to take effect, for example if it names a missing file. One node therefore
-   * goes first, and a rejection restores the old value on the nodes that have changed.
+   * A valid value can still fail to take effect, for example if it names a missing file, or it can lock the
+   * operator out. One node therefore goes first, and either failure restores the old value on the changed nodes.
    */
   async #apply(changes: readonly NodeChange[]): Promise<NodeChange[]> {
     const changed: NodeChange[] = [];
@@ -198,6 +205,11 @@ class SettingChange {
           throw error;
         });
         changed.push(change);
+        if (!ADMISSION_DIRECTIVE.test(this.request.name)) return;
+        await requireAdmission(change.server, change.wanted.get("requirepass")).catch((error: unknown) => {
+          mustRestore = true;
+          throw error;
+        });
       });
       if (mustRestore) throw await this.#restore(changed);
     }
@@ -206,9 +218,7 @@ class SettingChange {
 
   async #restore(changed: readonly NodeChange[]): Promise<OperatorError> {
     const undo = new Rollout(changed.length);
-    await undo.tryEach(changed, "still has the new value", ({ server, current, wanted }) =>
-      writeSettings(server, new Map(Array.from(wanted.keys(), (name) => [name, current.get(name) ?? ""]))),
-    );
+    await undo.tryEach(changed, "still has the new value", revert);
     const restored = changed.length - undo.failures.length;
     return new OperatorError(
       [
@@ -221,6 +231,16 @@ class SettingChange {
       ].join("\n"),
     );
   }
+}
+
+/** The requests are pipelined, because an empty `requirepass` leaves the default user without a password. */
+async function revert({ server, current, wanted, passwords }: NodeChange): Promise<void> {
+  const old = new Map(Array.from(wanted.keys(), (name) => [name, current.get(name) ?? ""]));
+  const rules = passwords.map((hash) => `#${hash}`);
+  await Promise.all([
+    writeSettings(server, old),
+    rules.length > 0 && server.ask("ACL", "SETUSER", DEFAULT_USER, "resetpass", ...rules),
+  ]);
 }
 
 const refusal = (reason: string, lines: readonly string[] = []): OperatorError =>

@@ -123,6 +123,23 @@ describe("in a cluster", () => {
   });
 });
 
+test("a change that locks the operator out is undone, and a password from an ACL rule returns", async () => {
+  const config = ["user default on >hunter1 ~* &* +@all"];
+  const server = await startRedis(scope, {}, { config, username: "default", password: "hunter1" });
+  const client = await server.connect();
+  const before = await client.ask("ACL", "LIST");
+  expect(await valueOf(client, "requirepass")).toBe("");
+  const args = ["config", "set", "requirepass", "hunter2", server.address, "--pass", "hunter1"];
+  const child = spawn(scope, [...CLI, ...args], { stdin: "open" });
+  await child.waitForOutput("(yes/no)");
+  await client.ok("CONFIG", "SET", "maxclients", 1);
+  child.writeInput("yes\n");
+  const { code, output } = await child.exited;
+  expect(output).toMatch(/would lock you out.*restored on 1 node/s);
+  expect(code).toBe(1);
+  expect(await client.ask("ACL", "LIST")).toEqual(before);
+});
+
 for (const peer of PEERS)
   test.skipIf(!hasPeer(peer))(`a standalone ${peer} server takes a value that is not UTF-8`, async () => {
     const server = await startPeer(scope, peer);
