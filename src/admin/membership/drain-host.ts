@@ -17,6 +17,7 @@ import { remainingProblems } from "../placement/texts.ts";
 import type { Options } from "../reshard/operation.ts";
 import { requireCommand } from "../reshard/permissions.ts";
 import { requireNoOpenSlots, type Survey, surveyCluster } from "../reshard/survey.ts";
+import { missingReplicas } from "../reshard/transfer/obstacles.ts";
 import { areEmptied, planEmptying, requireAllAlive } from "./emptying.ts";
 
 /**
@@ -25,6 +26,8 @@ import { areEmptied, planEmptying, requireAllAlive } from "./emptying.ts";
  */
 export function findHost(nodes: readonly NodeLine[], text: string): readonly NodeLine[] | undefined {
   if (/^(\d+|[0-9a-f]{8,40}|)$/.test(text)) return undefined;
+  // An IPv6 address with a port and without brackets can also be the address of another host.
+  if (nodes.some(({ ip, port }) => text === `${ip}:${port}`)) return undefined;
   const name = text.replace(/^\[(.*)\]$/, "$1").toLowerCase();
   const found = nodes.filter(({ ip, hostname }) => ip === name || hostname?.toLowerCase() === name);
   if (found.length > 0) return found;
@@ -53,7 +56,8 @@ export async function drainHost(
   const serving = { ...survey, masters: survey.masters.filter(({ slots }) => slots.length > 0) };
   // An interrupted migration is finished first, unless it would add a shard that the plan does not count.
   if (survey.unfinished.some(({ target }) => slotCounts.get(target) === 0)) requireNoOpenSlots(survey);
-  const { moves, slotMoves } = await planEmptying(cluster, serving, dissolved, options, dialogue);
+  const excluded = dissolved.length === 0 ? [] : await findRefusingMasters(cluster, serving, dissolved);
+  const { moves, slotMoves } = await planEmptying(cluster, serving, dissolved, options, dialogue, excluded);
   const repairOptions: RepairOptions = { replicas, leaving, removeEmptyShards: true, allowEviction };
   const emptied = Array.from(nodes, (node) =>
     dissolved.includes(node.id) ? { ...node, hasSlots: false } : node,
@@ -67,6 +71,9 @@ export async function drainHost(
   const result = preview.result.filter(({ id }) => !leaving.has(id));
   const plan = [
     ...(moves.isEmpty ? [] : [moves.text]),
+    ...excluded.map(
+      (id) => `${survey.nameOf(id)} lacks replicas and takes no slots: run slotmesh rebalance afterwards`,
+    ),
     ...(await preview.describe(slotMoves)),
     ...lines.map(({ id }) => `${survey.nameOf(id)} is removed from the cluster`),
     ...remainingProblems(result, survey),
@@ -90,6 +97,21 @@ export async function drainHost(
   dialogue.interruptMessage = undefined; // if only some nodes ran FORGET, gossip would soon add the host back
   await forgetNodes(cluster, leaving);
   dialogue.printLine(`${host} has no slots and was removed from the cluster: it can be stopped.`);
+}
+
+/**
+ * Returns the remaining masters that cannot import slots, because they have lost the replicas that their writes
+ * need. They get new replicas only from the emptied shards. Rejects if no other master remains.
+ */
+async function findRefusingMasters(
+  cluster: LiveCluster,
+  { masters }: Survey,
+  dissolved: readonly string[],
+): Promise<string[]> {
+  const ids = masters.map(({ id }) => id).filter((id) => !dissolved.includes(id));
+  const reasons = await Promise.all(ids.map((id) => missingReplicas(cluster.node(id))));
+  if (!reasons.includes(undefined)) throw new OperatorError(`${reasons[0]} Nothing was changed.`);
+  return ids.filter((_, i) => reasons[i] !== undefined);
 }
 
 /** An interrupted run may have left full syncs under way. The leaving replicas must outlast them. */

@@ -10,17 +10,21 @@ import { SlotMoves } from "../reshard/slot-moves.ts";
 import type { SlotMove } from "../reshard/slot-plan.ts";
 import type { Survey } from "../reshard/survey.ts";
 
-/** Plans to move all slots of these nodes to the other masters of the survey. */
+/**
+ * Plans to move all slots of these nodes to the other masters of the survey.
+ * @param excluded masters that take no slots
+ */
 export async function planEmptying(
   cluster: LiveCluster,
   survey: Survey,
   ids: readonly string[],
   options: Options,
   dialogue: Dialogue,
+  excluded: readonly string[] = [],
 ): Promise<{ readonly moves: SlotMoves; readonly slotMoves: readonly SlotMove[] }> {
   const weights = new Map([...options.weights, ...ids.map((id) => [id, 0] as const)]);
   const masters = await mastersOf(survey, { ...options, weights }, (id) =>
-    ids.includes(id) ? "give" : "take",
+    ids.includes(id) || excluded.includes(id) ? "give" : "take",
   );
   const plan = areEmptied(survey, ids)
     ? { moves: [], notes: [] }

@@ -36,6 +36,7 @@ export function planShrinkage(
   const rankOf = ({ master, replicas: own }: Shard): number[] => [
     Number([master, ...own].some(({ id }) => !leaving.has(id))),
     Number(!leaving.has(master.id)),
+    own.length, // a shard that has lost replicas may be unable to take slots
     slotCountOf(master.id),
   ];
   const ranked = serving.toSorted((a, b) => compareRanks(rankOf(a), rankOf(b)));

@@ -61,7 +61,7 @@ longTest("a fourth host is added and drained under load, and no acknowledged wri
   expect(report.writes).toBeGreaterThan(0);
 });
 
-test("an interrupted exchange of the only replicas is finished by the next run", async () => {
+longTest("an interrupted exchange of the only replicas is finished by the next run", async () => {
   const cluster = await PlacedCluster.start(scope, "AA BC CB", { flags: ACKS });
   const load = await startLoad(cluster);
   expect(await succeed(cluster, "rebalance --placement --dry-run")).toContain("has no replica for a time");
@@ -89,18 +89,20 @@ test("an interrupted exchange of the only replicas is finished by the next run",
   });
 });
 
-test("a dead host is drained over TLS by a user with few permissions", async () => {
+test("a dead host is drained with cluster-write-acks, over TLS by a user with few permissions", async () => {
   const hosts = ["127.0.0.1", ...["A", "B", "C"].map(addressOf)];
   const tls = new TestCa(tempDir(scope)).issue("node", { hosts });
   const cluster = await PlacedCluster.start(scope, "AB BC AC", {
-    flags: { "tls-cluster": "yes", "tls-replication": "yes", masterauth: "admin" },
+    flags: { ...ACKS, "tls-cluster": "yes", "tls-replication": "yes", masterauth: "admin" },
     options: { tls, password: "admin" },
     cliArgs: [...tls.cliArgs, "--user", "operator", "--pass", "secret"],
   });
   const survivors = ["A1", "A2", "B1", "B2"].map((name) => cluster.at(name).client);
-  for (const client of survivors)
-    await client.ok("ACL", "SETUSER", "operator", "on", ">secret", "~*", "+cluster", "+info", "+ping");
-  await cluster.at("B2").client.ok("SET", "c", "kept");
+  const rules = ["~*", "+cluster", "+info", "+ping", "+config|get"];
+  for (const client of survivors) await client.ok("ACL", "SETUSER", "operator", "on", ">secret", ...rules);
+  const keys = { A2: "a", B2: "c" };
+  for (const [name, key] of Object.entries(keys))
+    await eventually(async () => (await cluster.at(name).client.ask("SET", key, "kept")) === "OK");
   for (const name of ["C1", "C2"]) await cluster.at(name).server.stop("SIGKILL");
   for (const client of survivors) await client.ok("CONFIG", "SET", "cluster-node-timeout", 3000);
   const countFailed = async () => (await cluster.view()).filter(({ flags }) => flags.includes("fail")).length;
@@ -110,8 +112,9 @@ test("a dead host is drained over TLS by a user with few permissions", async () 
   const output = await succeed(cluster, `drain ${addressOf("C")} --yes`);
   expect(output).toContain("A safe majority needs nodes in three domains.");
   expect(await cluster.placement()).toEqual({ shards: "AB AB", masters: "AB" });
-  const values = await Promise.all(survivors.map((client) => client.ask("GET", "c")));
-  expect(values).toContain("kept");
+  expect(output).toContain("lacks replicas and takes no slots");
+  for (const key of Object.values(keys))
+    expect(await Promise.all(survivors.map((client) => client.ask("GET", key)))).toContain("kept");
 });
 
 test("a Redis cluster is repaired, and a node that dies meanwhile ends the repair", async () => {

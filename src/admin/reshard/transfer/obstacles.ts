@@ -41,6 +41,7 @@ export async function findObstacle(
     return `${source.address} has keys in database ${database}, and only database 0 moves key by key.`;
   const used = slots.filter((slot) => keys[slot]! > 0);
   if (used.length === 0) return undefined;
+  // MIGRATE is a write on both nodes.
   const obstacle = (await missingReplicas(target)) ?? (await missingReplicas(source));
   if (obstacle !== undefined) return obstacle;
   const [written, readable] = await Promise.all([rdbVersionOf(pair.source), rdbVersionOf(pair.target)]);
@@ -59,8 +60,8 @@ export async function findObstacle(
     : undefined;
 }
 
-/** MIGRATE is a write on both nodes. */
-async function missingReplicas(node: LiveNode): Promise<string | undefined> {
+/** Returns a sentence if the master refuses writes for lack of replicas. */
+export async function missingReplicas(node: LiveNode): Promise<string | undefined> {
   const names = ["cluster-write-acks", "min-replicas-to-write"];
   const settings = await readSettings(node, ...names).catch(ignoreErrorReply);
   const info = infoFields((await node.text("INFO", "replication").catch(ignoreErrorReply)) ?? "");

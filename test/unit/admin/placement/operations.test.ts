@@ -61,6 +61,12 @@ test("a shard that an interrupted drain has partly emptied is chosen again", () 
   expect(planShrinkage(nodes, leaving, (id) => (id === "B2" ? 100 : 5000)).dissolved).toEqual(["B2"]);
 });
 
+test("a shard that has lost its replica is emptied before a complete one", () => {
+  const nodes = placed("AB Bd Ad");
+  const { dissolved } = planShrinkage(nodes, new Set(["D1", "D2"]), (id) => (id === "A1" ? 5460 : 5462));
+  expect(dissolved).toEqual([expect.stringMatching(/^[AB]2$/)]);
+});
+
 test("a new replica avoids a shard that would be wholly in its domain", () => {
   const choose = (text: string) => [...placeReplicas(placed(text), placed(text).slice(-1)).values()];
   expect(choose("AB BA C -C")).toEqual(["A1"]);
@@ -127,6 +133,12 @@ test("drain distinguishes a host from a node", () => {
   );
   expect(sizes).toEqual([2, 2, 1, 1, undefined, undefined, undefined]);
   expect(() => findHost(LINES, "db2")).toThrow("there is no host db2");
+  const similar = [
+    { ...LINES[0]!, ip: "fd00::2", port: 7000 },
+    { ...LINES[1]!, ip: "fd00::2:7000" },
+  ];
+  expect(findHost(similar, "fd00::2:7000")).toBeUndefined();
+  expect(findHost(similar, "[fd00::2:7000]")).toHaveLength(1);
 });
 
 test("--placement rejects the flags that concern slots", () => {
