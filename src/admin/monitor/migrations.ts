@@ -1,15 +1,12 @@
 // Finds the slot migrations of which a node is the source. Each migration protocol has its own status command.
 import type { CommandLink } from "../../client/command-link.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import { fieldsOf } from "../../resp/reply-reader.ts";
 import { type NodeLine, parseRange } from "../node-view.ts";
-import { exportsIn } from "../reshard/jobs.ts";
+import { exportsIn, tasksIn } from "../reshard/jobs.ts";
 import type { Migration } from "./model.ts";
 
 /** The target's node ID, and slot ranges as text. */
 type Export = readonly [targetId: string, slots: string];
-
-const ENDED_STATES = new Set<unknown>(["completed", "failed", "canceled"]);
 
 /** @param clusterInfo the fields of the node's CLUSTER INFO */
 export async function migrationsFrom(
@@ -19,7 +16,7 @@ export async function migrationsFrom(
   server: string,
 ): Promise<Migration[]> {
   if (myself.slots.length === 0) return [];
-  const atomic = await atomicExports(link, clusterInfo, server).catch((error: unknown) => {
+  const atomic = await atomicExports(link, myself.id, clusterInfo, server).catch((error: unknown) => {
     if (error instanceof ReplyError) return []; // the user may lack the permission
     throw error;
   });
@@ -33,6 +30,7 @@ export async function migrationsFrom(
 
 async function atomicExports(
   link: CommandLink,
+  ownId: string,
   clusterInfo: ReadonlyMap<string, string>,
   server: string,
 ): Promise<Export[]> {
@@ -42,9 +40,7 @@ async function atomicExports(
   }
   // The status includes up to 1000 finished tasks, so request it only when a task is active.
   if ((clusterInfo.get("cluster_slot_migration_active_tasks") ?? "0") === "0") return [];
-  const reply = await link.ask("CLUSTER", "MIGRATION", "STATUS", "ALL");
-  return (Array.isArray(reply) ? reply : [])
-    .map(fieldsOf)
-    .filter((task) => task.get("operation") === "migrate" && !ENDED_STATES.has(task.get("state")))
-    .map((task) => [String(task.get("dest")), String(task.get("slots"))]);
+  return tasksIn(await link.ask("CLUSTER", "MIGRATION", "STATUS", "ALL"))
+    .filter(({ source, state }) => source === ownId && state === "active")
+    .map(({ target, slots }) => [target, slots]);
 }
