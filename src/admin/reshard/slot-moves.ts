@@ -23,7 +23,7 @@ import {
   type MoveEnd,
   type Pair,
 } from "./transfer/dialect.ts";
-import { KeyByKeyMigration, MAX_GROUP } from "./transfer/key-by-key.ts";
+import { KeyByKeyMigration, MAX_GROUP, MAY_BE_OPEN } from "./transfer/key-by-key.ts";
 import { findObstacle } from "./transfer/obstacles.ts";
 
 /** An atomic batch of this size takes a few seconds, which bounds the work that is repeated after a failure. */
@@ -310,5 +310,7 @@ function adviceFor(failure: string): string {
     return "The remaining slots can move once both masters have enough replicas to accept writes.";
   if (/payload version|Bad data format|Protocol error|[Uu]nsupported/.test(failure))
     return "The target cannot store this value. Change or delete the key, then run the same command again.";
+  if (failure.includes(MAY_BE_OPEN))
+    return "Run the same command again: it resumes, or names a slot that needs repair first.";
   return RESUME;
 }

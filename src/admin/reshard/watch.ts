@@ -12,7 +12,7 @@ import { LASTING_WINDOWS, WatchPolicy } from "./load/watch-policy.ts";
 import { DEFAULT_WINDOW_MS, type Options } from "./operation.ts";
 import { resolveWeights } from "./rebalance.ts";
 import { type Plan, SlotMoves } from "./slot-moves.ts";
-import type { Master } from "./slot-plan.ts";
+import type { Master, SlotMove } from "./slot-plan.ts";
 import { measureKeys, requireNoOpenSlots, type Survey, surveyCluster } from "./survey.ts";
 
 const RETRY_MS = 1000;
@@ -57,6 +57,8 @@ class Watcher {
   readonly #policy = new WatchPolicy();
   /** The last known members, through which the cluster is found again after a failure. */
   #members: readonly NodeLine[];
+  /** The moves of the last plan that ran. Any other open slot belongs to an operator. */
+  #ownMoves: readonly SlotMove[] = [];
   #failures = 0;
   #status = "";
 
@@ -79,7 +81,7 @@ class Watcher {
   async #watchWindow(): Promise<void> {
     const survey = await this.#surveyIfHealthy();
     const masters = this.#mastersOf(survey);
-    if (this.settings.isDryRun) requireNoOpenSlots(survey);
+    requireNoOpenSlots({ ...survey, unfinished: survey.unfinished.filter((move) => !this.#isOwn(move)) });
     if (survey.unfinished.length > 0) {
       await measureKeys(this.cluster, survey);
       return await this.#execute(survey, masters, { moves: [], notes: [] });
@@ -95,11 +97,17 @@ class Watcher {
     await this.#execute(survey, masters, plan);
   }
 
+  #isOwn({ source, target, slots }: SlotMove): boolean {
+    const own = this.#ownMoves.filter((move) => move.source === source && move.target === target);
+    return slots.every((slot) => own.some((move) => move.slots.includes(slot)));
+  }
+
   async #execute(survey: Survey, masters: readonly Master[], plan: Plan): Promise<void> {
     const moves = new SlotMoves(this.cluster, survey, masters, this.dialogue, plan);
     await moves.check();
     this.dialogue.printLine(moves.text);
     if (this.settings.isDryRun) return;
+    if (plan.moves.length > 0) this.#ownMoves = plan.moves;
     this.#policy.onMovesStarted(
       plan.moves.map(({ slots, target }) => ({ slots, targetShard: shardOf(survey.nodes, target) })),
     );

@@ -8,6 +8,7 @@ import { type Master, MASTER_FLAGS, MixedMasters } from "../../support/clusters/
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
 import { freePort } from "../../support/ports.ts";
+import { longTest } from "../../support/repetitions.ts";
 import { startRedis, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
@@ -69,6 +70,12 @@ describe("between slotmesh and redis-server", () => {
     await redis.client.ok("CONFIG", "SET", "maxmemory", 0);
   });
 
+  test("the watcher leaves a slot alone that it has not opened", async () => {
+    const child = cluster.begin("rebalance", "--watch", "--yes");
+    await child.waitForOutput(/Waiting: slot 1 of .* has an unfinished key-by-key migration/);
+    await child.stop("SIGKILL");
+  });
+
   test("the next run finishes the open slot, and Ctrl-C leaves no slot open", async () => {
     expect(await cluster.run("rebalance", "--dry-run")).toContain(
       "Finish the interrupted migration of 1 slot",
@@ -90,7 +97,7 @@ describe("between slotmesh and redis-server", () => {
     expect(code).toBe(130);
     // On a stalled machine, the command stops waiting and reports the slot.
     if (!output.includes("still open")) expect(await cluster.slots()).toEqual(["2-299", "0-1"]);
-    await cluster.expectData();
+    await eventually(() => cluster.expectData().then(() => true), "no key is in flight");
   });
 
   test("all slots move in both directions under load, and an emptied master may become a replica", async () => {
@@ -110,31 +117,34 @@ describe("between slotmesh and redis-server", () => {
   });
 });
 
-test("add-node and drain work with TLS and a narrow user, and name a missing permission first", async () => {
-  const tls = new TestCa(tempDir(scope)).issue();
-  const rules =
-    "~* +cluster +info +ping +migrate +select +asking +@read +@write -restore-asking +acl +function";
-  const config = ["user default off", `user ops on >secret ${rules}`];
-  const flags = { ...MASTER_FLAGS, "tls-cluster": "yes" };
-  const options = { tls, config, username: "ops", password: "secret" };
-  const access = [...tls.cliArgs, "--user", "ops", "--pass", "secret"];
-  const added = await startSlotmesh(scope, flags, options);
-  const cluster = await MixedMasters.start(
-    scope,
-    [startRedis(scope, flags, options), startRedis(scope, flags, options)],
-    access,
-  );
-  await cluster.addData(SLOTS);
-  const owner = cluster.masters[0]!;
-  const add = ["add-node", added.port, "--yes", ...cluster.weightsFor(owner.port, added.port)];
-  const refused = await cluster.run(...add);
-  expect(refused).toMatch(/denies RESTORE-ASKING, so no slots were moved.*\nexit 1/);
-  for (const client of [await added.connect(), owner.client])
-    await client.ok("ACL", "SETUSER", "ops", "+restore-asking");
-  expect(await cluster.run(...add)).toMatch(/Moved 150 slots.*\nexit 0/);
-  expect(await (await added.connect()).ask("DBSIZE")).toBeGreaterThan(0);
-  expect(await cluster.run("drain", added.port, "--yes", ...cluster.weightsFor(owner.port))).toMatch(
-    /was removed.*\nexit 0/,
-  );
-  await cluster.expectData();
-});
+longTest(
+  "add-node and drain work with TLS and a narrow user, and name a missing permission first",
+  async () => {
+    const tls = new TestCa(tempDir(scope)).issue();
+    const rules =
+      "~* +cluster +info +ping +migrate +select +asking +@read +@write -restore-asking +acl +function";
+    const config = ["user default off", `user ops on >secret ${rules}`];
+    const flags = { ...MASTER_FLAGS, "tls-cluster": "yes" };
+    const options = { tls, config, username: "ops", password: "secret" };
+    const access = [...tls.cliArgs, "--user", "ops", "--pass", "secret"];
+    const added = await startSlotmesh(scope, flags, options);
+    const cluster = await MixedMasters.start(
+      scope,
+      [startRedis(scope, flags, options), startRedis(scope, flags, options)],
+      access,
+    );
+    await cluster.addData(SLOTS);
+    const owner = cluster.masters[0]!;
+    const add = ["add-node", added.port, "--yes", ...cluster.weightsFor(owner.port, added.port)];
+    const refused = await cluster.run(...add);
+    expect(refused).toMatch(/denies RESTORE-ASKING, so no slots were moved.*\nexit 1/);
+    for (const client of [await added.connect(), owner.client])
+      await client.ok("ACL", "SETUSER", "ops", "+restore-asking");
+    expect(await cluster.run(...add)).toMatch(/Moved 150 slots.*\nexit 0/);
+    expect(await (await added.connect()).ask("DBSIZE")).toBeGreaterThan(0);
+    expect(await cluster.run("drain", added.port, "--yes", ...cluster.weightsFor(owner.port))).toMatch(
+      /was removed.*\nexit 0/,
+    );
+    await cluster.expectData();
+  },
+);

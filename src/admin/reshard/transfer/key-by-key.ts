@@ -23,6 +23,7 @@ import { isOpenBetween, isTakenBy, readSlotStates, type SlotStates } from "./ope
  * time for which a slotmesh node saves nodes.conf, as it does for each SETSLOT.
  */
 export const MAX_GROUP = { slots: 32, keys: 1000 } as const;
+export const MAY_BE_OPEN = "Some of these slots may still be open, with keys that clients cannot reach.";
 const EPOCH_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 20;
 
@@ -163,7 +164,7 @@ export class KeyByKeyMigration {
     } catch (error) {
       if (!(error instanceof OperatorError)) throw error;
     }
-    return "Some of these slots may still be open.";
+    return MAY_BE_OPEN;
   }
 
   /**

@@ -26,9 +26,13 @@ export async function readSlotStates(node: LiveNode): Promise<SlotStates> {
   };
 }
 
-/** True if the source owns the slot, and each end names the other. */
+/**
+ * True if the source owns the slot, and each end names the other. A Valkey target keeps its open slots when a
+ * failover makes it a replica, so its role counts too.
+ */
 export const isOpenBetween = (source: SlotStates, target: SlotStates, slot: number): boolean =>
   source.owned.has(slot) &&
+  target.view.myself.masterId === undefined &&
   source.migrating.get(slot) === target.view.myself.id &&
   target.importing.get(slot) === source.view.myself.id;
 

@@ -2,7 +2,7 @@
 // interrupted.
 import { monotonicMs } from "../../../io/clock.ts";
 import type { Dialogue } from "../../dialogue.ts";
-import { isAlive, type LiveCluster, type LiveNode, namesOf } from "../../live-cluster.ts";
+import { ignoreErrorReply, isAlive, type LiveCluster, type LiveNode, namesOf } from "../../live-cluster.ts";
 import type { NodeView } from "../../node-view.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { redisCliFor } from "../../redis-cli.ts";
@@ -12,7 +12,7 @@ import { askIfSupported } from "./dialect.ts";
 import { isOpenBetween, isTakenBy, readSlotStates, type SlotStates } from "./open-slots.ts";
 
 const POLL_INTERVAL_MS = 100;
-/** A key-by-key migration counts as interrupted once its open slots have not changed for this long. */
+/** A key-by-key migration counts as interrupted once neither a slot nor a key has moved for this long. */
 const INTERRUPTED_AFTER_MS = 1000;
 
 type NameOf = (id: string) => string;
@@ -41,7 +41,7 @@ export async function untilNoMigrations(
         ({ slots, source, target }) =>
           `waiting for the migration of slots ${slots} from ${nameOf(source)} to ${nameOf(target)}`,
       );
-    const signature = openSlotsSignature(states);
+    const signature = await progressSignature(cluster, states);
     if (signature !== open.signature) {
       if (signature !== "" && open.signature !== "") waits.push("waiting for a key-by-key migration");
       open = { signature, sinceMs: monotonicMs() };
@@ -57,11 +57,15 @@ export async function untilNoMigrations(
   }
 }
 
-const openSlotsSignature = (states: readonly SlotStates[]): string =>
-  states
-    .flatMap(({ view: { myself } }) => myself.openSlots.map((slot) => `${myself.id} ${slot}`))
-    .toSorted()
-    .join();
+/** Returns "" if no slot is open. Includes the number of MIGRATE calls, because a large slot stays open for long. */
+async function progressSignature(cluster: LiveCluster, states: readonly SlotStates[]): Promise<string> {
+  const open = states.map(({ view }) => view.myself).filter(({ openSlots }) => openSlots.length > 0);
+  const parts = open.map(async ({ id, openSlots }) => {
+    const stats = await cluster.node(id).text("INFO", "commandstats").catch(ignoreErrorReply);
+    return [id, ...openSlots, /^cmdstat_migrate:calls=\d+/m.exec(stats ?? "")?.[0]].join(" ");
+  });
+  return (await Promise.all(parts)).toSorted().join();
+}
 
 /** Returns the node's running imports and exports. Rejects if Redis keeps retrying an import. */
 async function runningJobsOf(node: LiveNode, nameOf: NameOf): Promise<Omit<Job, "keysSent">[]> {

@@ -1,0 +1,40 @@
+import { expect, test } from "bun:test";
+import type { LiveCluster, LiveNode } from "../../../src/admin/live-cluster.ts";
+import { parseView } from "../../../src/admin/node-view.ts";
+import { isOpenBetween, readSlotStates } from "../../../src/admin/reshard/transfer/open-slots.ts";
+import { untilNoMigrations } from "../../../src/admin/reshard/transfer/running.ts";
+import { agreeingDialogue } from "../../support/clusters/placed-cluster.ts";
+
+const VIEWS = {
+  a: "a 10.0.0.1:1@2 myself,master - 0 0 1 connected 0-16383 [7->-b]\nb 10.0.0.1:3@4 master - 0 0 2 connected",
+  b: "a 10.0.0.1:1@2 master - 0 0 1 connected 0-16383\nb 10.0.0.1:3@4 myself,master - 0 0 2 connected [7-<-a]",
+};
+
+test("an open slot counts as interrupted only after another tool has stopped sending its keys", async () => {
+  let migrateCalls = 0;
+  const node = (id: "a" | "b") => ({
+    id,
+    ask: async () => [],
+    async text(command: string) {
+      if (command === "CLUSTER") return VIEWS[id];
+      if (id === "b") return "";
+      migrateCalls = Math.min(migrateCalls + 1, 15);
+      return `cmdstat_migrate:calls=${migrateCalls},usec=1\r\n`;
+    },
+  });
+  const cluster = { node, untilAgreed: async () => parseView(VIEWS.a), pause: Bun.sleep };
+  const printed: string[] = [];
+  const dialogue = { ...agreeingDialogue(), printLine: (line: string) => void printed.push(line) };
+  const { unfinished } = await untilNoMigrations(cluster as unknown as LiveCluster, dialogue);
+  expect(printed).toEqual(["waiting for a key-by-key migration"]);
+  expect(migrateCalls).toBe(15);
+  expect(unfinished).toEqual([{ source: "a", target: "b", slots: [7] }]);
+});
+
+test("a slot is no longer open between two nodes once the target is a replica", async () => {
+  const statesOf = (view: string) => readSlotStates({ text: async () => view } as unknown as LiveNode);
+  const source = await statesOf(VIEWS.a);
+  expect(isOpenBetween(source, await statesOf(VIEWS.b), 7)).toBe(true);
+  const demoted = await statesOf(VIEWS.b.replace("myself,master -", "myself,slave c"));
+  expect(isOpenBetween(source, demoted, 7)).toBe(false);
+});
