@@ -74,8 +74,9 @@ export class HostAgent {
     this.#repair.abort();
   }
 
-  /** The node may return before the cluster has flagged it as failed. */
+  /** The node may return before the next sync check, and before the cluster has flagged it as failed. */
   onNodeRestart(): void {
+    this.#syncProblem = STARTING;
     this.#schedule.isDue = true;
   }
 

@@ -21,6 +21,8 @@ export interface HostRecord {
   readonly hasSeenCluster: boolean;
   /** The nodes that have finished joining. If the cluster forgets one of them, it does not join again. */
   readonly joinedIds: readonly string[];
+  /** True if the host has found lost nodes with its own name or address. */
+  readonly hasPredecessor?: boolean | undefined;
   /** Number of replicas per master in the cluster that the host has formed or joined. */
   readonly replicas?: number | undefined;
   /** The name under which this host found itself among its peers. */

@@ -11,7 +11,7 @@ import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
 import { meetingOf, planAddressRepair } from "./addresses.ts";
 import { advanceFounding, initialReplicas } from "./founding.ts";
 import type { HostLog, HostSettings, RecordStore } from "./host.ts";
-import { findReplacedNodes } from "./replacement.ts";
+import { findPredecessors, findUnlistedLostHost } from "./replacement.ts";
 import type { SharedState } from "./shared-state.ts";
 import { idOf, knows, type Network, type NodeReport, seesSlots, survey, type Survey } from "./survey.ts";
 
@@ -108,7 +108,7 @@ export class Membership {
 
   /** Introduces the new nodes and removes the nodes that they replace. Returns what the host waits for. */
   async #join(found: Survey, nodes: readonly NodeReport[]): Promise<string | undefined> {
-    const { settings, network } = this.parts;
+    const { network } = this.parts;
     const seed = chooseSeed(found, nodes);
     if (typeof seed === "string") return seed;
     const outside = nodes.filter(
@@ -121,12 +121,21 @@ export class Membership {
       outside.map((node) => meetingOf(node, seed)),
     );
     if (outside.length > 0) return `joining the cluster of ${addressText(seed.address)}`;
-    const replaced = findReplacedNodes(seed.view, settings, found);
+    const replaced = this.#findReplaced(seed.view, found);
     if (replaced.length === 0) return undefined;
     const owner = replaced.find(({ slots }) => slots.length > 0);
     if (owner !== undefined) return describeLostMaster(owner, seed.view);
     await this.#forget(replaced, seed);
     return "replacing a lost host";
+  }
+
+  /** A host that has a place in the cluster, its own or a predecessor's, does not take that of an unlisted host too. */
+  #findReplaced(view: NodeView, found: Survey): NodeLine[] {
+    const { settings, record } = this.parts;
+    const predecessors = findPredecessors(view, settings, found);
+    if (predecessors.length > 0 && !record.current.hasPredecessor) record.update({ hasPredecessor: true });
+    const hasPlace = record.current.hasPredecessor === true || record.current.joinedIds.length > 0;
+    return hasPlace ? predecessors : findUnlistedLostHost(view, found);
   }
 
   /** The seed forgets the nodes last, because its view decides whether this step is repeated. */
@@ -183,6 +192,6 @@ async function findWeakerAcks(ask: Ask, node: NodeReport, seed: NodeReport): Pro
 
 function describeLostMaster({ id }: NodeLine, { nodes }: NodeView): string {
   return nodes.some((line) => line.masterId === id && !isUnreachable(line))
-    ? `waiting for a replica to replace the lost master ${id}, which needs a majority of the masters`
+    ? `waiting for a replica to replace the lost master ${id}, which needs a majority of the masters and, with cluster-write-acks, enough in-sync replicas`
     : `the lost master ${id} has no running replica, and an empty node does not take its slots`;
 }

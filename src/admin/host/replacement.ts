@@ -4,17 +4,19 @@ import type { HostSettings } from "./host.ts";
 import { idOf, type Survey } from "./survey.ts";
 
 /**
- * Returns the unreachable nodes of the host that had this host's hostname or address. If there are none, and this
- * host is listed, returns the nodes of the only failed host that is no longer listed.
+ * Returns the unreachable nodes that had this host's hostname or address.
  * @param view the view of a cluster member
  */
-export function findReplacedNodes(view: NodeView, settings: HostSettings, survey: Survey): NodeLine[] {
-  const ownIds = new Set(survey.own.map(idOf));
-  const others = view.nodes.filter(({ id, flags }) => !ownIds.has(id) && !flags.has("handshake"));
+export function findPredecessors(view: NodeView, settings: HostSettings, survey: Survey): NodeLine[] {
+  const others = otherNodes(view, survey);
   const isOnThisHost = locatorOf(settings, survey, others);
-  const predecessors = others.filter((line) => isUnreachable(line) && isOnThisHost(line));
-  if (predecessors.length > 0 || survey.self === undefined) return predecessors;
+  return others.filter((line) => isUnreachable(line) && isOnThisHost(line));
+}
 
+/** If this host is listed, returns the nodes of the only failed host that is not. */
+export function findUnlistedLostHost(view: NodeView, survey: Survey): NodeLine[] {
+  if (survey.self === undefined) return [];
+  const others = otherNodes(view, survey);
   const listed = new Set(
     [...survey.peers, ...survey.silentPeers].flatMap((peer) => [peer.listed.host, peer.address?.host]),
   );
@@ -23,6 +25,11 @@ export function findReplacedNodes(view: NodeView, settings: HostSettings, survey
     others.every((line) => line.ip !== ip || line.flags.has("fail"));
   const lost = unlisted.filter(isLost);
   return new Set(lost.map(({ ip }) => ip)).size === 1 ? lost : [];
+}
+
+function otherNodes({ nodes }: NodeView, { own }: Survey): NodeLine[] {
+  const ownIds = new Set(own.map(idOf));
+  return nodes.filter(({ id, flags }) => !ownIds.has(id) && !flags.has("handshake"));
 }
 
 function locatorOf(

@@ -1,6 +1,7 @@
 // A formed cluster of hosts keeps its acknowledged writes, and becomes safe again, after each kind of change.
 import { expect } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
+import { NODE_TIMEOUT_MS } from "../cluster.ts";
 import { fieldsOf } from "../server.ts";
 import { cut, scenario } from "../steps.ts";
 import { type HostsOptions, type SimHost, SimHosts } from "./hosts.ts";
@@ -126,6 +127,20 @@ scenario("a host that the cluster has forgotten does not join again", async (sim
   await sim.sleep(5000);
   expect(removed.problem).toStartWith("the cluster has removed this host");
   expect(await first.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:6\r");
+});
+
+scenario("a host that replaces its predecessor does not remove an unlisted host that is down", async (sim) => {
+  const group = await SimHosts.start(sim, { hosts: 3, nodes: 2, replicas: 1 });
+  const unlisted = group.addHost(1);
+  await unlisted.start().untilReady();
+  await unlisted.stop();
+  const replaced = group.hosts[0]!;
+  await replaced.stop();
+  await sim.sleep(3 * NODE_TIMEOUT_MS);
+  replaced.wipe();
+  await replaced.start().untilReady();
+  await unlisted.start().untilReady();
+  expect(await group.hosts[1]!.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:7\r");
 });
 
 scenario("a host with many nodes joins, and gets less than half of the masters", async (sim) => {
