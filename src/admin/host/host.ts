@@ -23,6 +23,8 @@ export interface HostRecord {
   readonly joinedIds: readonly string[];
   /** True if the host has found lost nodes with its own name or address. */
   readonly hasPredecessor?: boolean | undefined;
+  /** The lost nodes that the host has removed from the cluster. */
+  readonly replacedIds?: readonly string[] | undefined;
   /** Number of replicas per master in the cluster that the host has formed or joined. */
   readonly replicas?: number | undefined;
   /** The name under which this host found itself among its peers. */

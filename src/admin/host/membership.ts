@@ -62,6 +62,7 @@ export class Membership {
     if (phase === "removed")
       return waiting("the cluster has removed this host: stop it, or empty its directory to join again");
     await sendAll(network.ask, planAddressRepair(nodes, found.peers));
+    await this.#forgetAgain([...nodes, ...found.peers]);
     if (phase === "member") return { kind: "member", nodes };
     if (!isComplete) return STARTING;
     const reason = await this.#join(found, nodes);
@@ -108,7 +109,7 @@ export class Membership {
 
   /** Introduces the new nodes and removes the nodes that they replace. Returns what the host waits for. */
   async #join(found: Survey, nodes: readonly NodeReport[]): Promise<string | undefined> {
-    const { network } = this.parts;
+    const { network, record } = this.parts;
     const seed = chooseSeed(found, nodes);
     if (typeof seed === "string") return seed;
     const outside = nodes.filter(
@@ -125,6 +126,10 @@ export class Membership {
     if (replaced.length === 0) return undefined;
     const owner = replaced.find(({ slots }) => slots.length > 0);
     if (owner !== undefined) return describeLostMaster(owner, seed.view);
+    const replacedIds = [
+      ...new Set([...(record.current.replacedIds ?? []), ...replaced.map(({ id }) => id)]),
+    ];
+    record.update({ replacedIds });
     await this.#forget(replaced, seed);
     return "replacing a lost host";
   }
@@ -136,6 +141,18 @@ export class Membership {
     if (predecessors.length > 0 && !record.current.hasPredecessor) record.update({ hasPredecessor: true });
     const hasPlace = record.current.hasPredecessor === true || record.current.joinedIds.length > 0;
     return hasPlace ? predecessors : findUnlistedLostHost(view, found);
+  }
+
+  /** A node that was down during a replacement still knows the lost nodes, and its gossip brings them back. */
+  async #forgetAgain(reports: readonly NodeReport[]): Promise<void> {
+    const { replacedIds = [] } = this.parts.record.current;
+    for (const report of reports) {
+      const lost = report.view.nodes.filter(
+        (line) => replacedIds.includes(line.id) && isUnreachable(line) && line.slots.length === 0,
+      );
+      // A replica refuses to forget its master. The next step tries again.
+      if (lost.length > 0) return await this.#forget(lost, report).catch(() => {});
+    }
   }
 
   /** The seed forgets the nodes last, because its view decides whether this step is repeated. */

@@ -129,19 +129,25 @@ scenario("a host that the cluster has forgotten does not join again", async (sim
   expect(await first.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:6\r");
 });
 
-scenario("a host that replaces its predecessor does not remove an unlisted host that is down", async (sim) => {
-  const group = await SimHosts.start(sim, { hosts: 3, nodes: 2, replicas: 1 });
-  const unlisted = group.addHost(1);
-  await unlisted.start().untilReady();
-  await unlisted.stop();
-  const replaced = group.hosts[0]!;
-  await replaced.stop();
-  await sim.sleep(3 * NODE_TIMEOUT_MS);
-  replaced.wipe();
-  await replaced.start().untilReady();
-  await unlisted.start().untilReady();
-  expect(await group.hosts[1]!.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:7\r");
-});
+scenario(
+  "an unlisted host that is down during a replacement stays, and brings no lost node back",
+  async (sim) => {
+    const group = await SimHosts.start(sim, { hosts: 3, nodes: 2, replicas: 1 });
+    const unlisted = group.addHost(1);
+    await unlisted.start().untilReady();
+    await unlisted.stop();
+    const replaced = group.hosts[0]!;
+    await replaced.stop();
+    await sim.sleep(3 * NODE_TIMEOUT_MS);
+    replaced.wipe();
+    await replaced.start().untilReady();
+    await sim.sleep(65_000); // the ban of CLUSTER FORGET ends after a minute
+    await unlisted.start().untilReady();
+    await sim.sleep(3000);
+    for (const host of group.hosts)
+      expect(await host.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:7\r");
+  },
+);
 
 scenario("a host with many nodes joins, and gets less than half of the masters", async (sim) => {
   const group = await SimHosts.start(sim, { hosts: 3, nodes: 2, replicas: 1 });
