@@ -1,4 +1,4 @@
-// One host with 10 GiB behind its proxy port. The test needs 16 GiB of memory and 25 GiB of disk.
+// One host with 10 GiB behind its proxy port. The test needs a machine with 20 GiB of memory and 25 GiB of disk.
 import { expect, test } from "bun:test";
 import { totalmem } from "node:os";
 import { fileScope } from "../support/cleanup.ts";

@@ -138,7 +138,7 @@ export class HostAgent {
       return "done";
     } catch (error) {
       this.#schedule.onFailure(monotonicMs());
-      this.#repairError = `the placement is not repaired: ${pathAndReasonOf(error)}`;
+      this.#repairError = `the placement is not repaired: ${pathAndReasonOf(error).split("\n")[0]}`; // further lines advise a CLI user
       if (!this.#isStopped) this.parts.log.warn(`Will retry, because ${this.#repairError}`);
       return "failed";
     }

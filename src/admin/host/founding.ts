@@ -18,6 +18,8 @@ interface FoundingParts {
   readonly log: HostLog;
 }
 
+export const MEETING = "the nodes must meet, which needs open bus ports and the same cluster-bus-secret";
+
 /** Returns the number of replicas per master of a new cluster. */
 export const initialReplicas = ({ replicas, peers }: Pick<HostSettings, "replicas" | "peers">): number =>
   replicas ?? (peers.length > 1 ? 1 : 0);
@@ -29,12 +31,14 @@ export async function advanceFounding(parts: FoundingParts, survey: Survey, own:
   if (obstacle !== undefined) return obstacle;
   const [leader] = settings.peers.map(addressText).toSorted();
   if (survey.self !== undefined && addressText(survey.self.listed) !== leader)
-    return `waiting for ${leader} to form the cluster`;
+    return `waiting for ${leader} to form the cluster; its log has the progress`;
   const candidates = await readCandidates(ask, [...addressesOf(settings), ...survey.peers.flatMap(nodesOf)]);
   const stage = nextStage(candidates, planShards(candidates, initialReplicas(settings)));
   if (stage.kind === "conflict") return await startOver(parts, candidates, stage.reason);
   if (stage.kind === "send") await sendAll(ask, stage.requests);
-  return stage.kind === "wait" ? `forming the cluster: ${stage.reason}` : "forming the cluster";
+  if (stage.kind === "wait") return `forming the cluster: ${stage.reason}`;
+  const isMeeting = stage.kind === "send" && stage.requests[0]!.words.includes("MEET");
+  return isMeeting ? `forming the cluster: ${MEETING}` : "forming the cluster";
 }
 
 function findObstacle(

@@ -9,7 +9,7 @@ import { sendAll } from "../formation/candidates.ts";
 import { coversAllSlots } from "../formation/plan.ts";
 import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
 import { meetingOf, planAddressRepair } from "./addresses.ts";
-import { advanceFounding, initialReplicas } from "./founding.ts";
+import { advanceFounding, initialReplicas, MEETING } from "./founding.ts";
 import type { HostLog, HostSettings, RecordStore } from "./host.ts";
 import { findPredecessors, findUnlistedLostHost } from "./replacement.ts";
 import type { SharedState } from "./shared-state.ts";
@@ -121,7 +121,7 @@ export class Membership {
       network.ask,
       outside.map((node) => meetingOf(node, seed)),
     );
-    if (outside.length > 0) return `joining the cluster of ${addressText(seed.address)}`;
+    if (outside.length > 0) return `joining the cluster of ${addressText(seed.address)}: ${MEETING}`;
     const replaced = this.#findReplaced(seed.view, found);
     if (replaced.length === 0) return undefined;
     const owner = replaced.find(({ slots }) => slots.length > 0);
@@ -176,11 +176,11 @@ function hasCluster({ own, peers }: Survey): boolean {
   return hasSeen || [...own, ...peers].some(({ view }) => coversAllSlots(view));
 }
 
-/** Returns undefined if no host knows the number, as in a cluster that other tools have formed. */
-function replicasOfCluster(settings: HostSettings, { own, peers }: Survey): number | undefined {
+/** Returns undefined if no host has chosen a number, as on a single host or in a cluster that other tools have formed. */
+function replicasOfCluster(settings: HostSettings, { peers }: Survey): number | undefined {
   const known = peers.find(({ state }) => state?.phase !== "new" && state?.replicas !== undefined);
-  const isFounder = own.some(seesSlots) && peers.every(({ state }) => state?.phase === "new");
-  return settings.replicas ?? known?.state?.replicas ?? (isFounder ? initialReplicas(settings) : undefined);
+  const hasDefault = settings.peers.length > 1 && peers.every(({ state }) => state !== undefined);
+  return settings.replicas ?? known?.state?.replicas ?? (hasDefault ? initialReplicas(settings) : undefined);
 }
 
 /** Returns the node through which the new nodes join, or the reason why there is none. */

@@ -50,7 +50,9 @@ export class SyncCheck {
     if (replication.get("role") === "master") return undefined;
     if (replication.get("master_link_status") !== "up") {
       const error = replication.get("master_sync_error");
-      return error === undefined ? "is not in sync with its master" : `cannot sync with its master: ${error}`;
+      return error === undefined
+        ? "is not in sync with its master; see its log"
+        : `cannot sync with its master: ${error}`;
     }
     if (!this.#caughtUpPorts.has(node.port) && !(await hasCaughtUp(ask, node).catch(() => false)))
       return "is catching up with its master";

@@ -14,8 +14,17 @@ import type { Config } from "../../config/config.ts";
 import { findDirective } from "../../config/directives.ts";
 import { fileLines, isComment } from "../../config/file-text.ts";
 import { configure } from "../../config/start.ts";
-import { absolute, exists, listDirectory, makeDirectory, readByteText, replaceFile } from "../../io/disk.ts";
+import {
+  absolute,
+  changedAtMs,
+  exists,
+  listDirectory,
+  makeDirectory,
+  readByteText,
+  replaceFile,
+} from "../../io/disk.ts";
 import { updatePrivateFile, writePrivateFile } from "../../io/files/private-file.ts";
+import { StartError } from "../../io/serving/start-error.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
 import { sharedPathFlags } from "../cluster/node-flags.ts";
@@ -34,6 +43,9 @@ export function writeNodeFiles(plan: HostPlan): string[] {
   const common = absolute("common.conf", plan.dir);
   const lines = commonLines(plan);
   const changed = changedSettings(exists(common) ? fileLines(readByteText(common)) : lines, lines);
+  const aofLine = lines.findLast((line) => settingOn(line) === "appendonly")!;
+  if (changed.has("appendonly") && /no$/i.test(aofLine))
+    for (const i of plan.ports.keys()) requireCurrentSnapshot(plan.config, nodeDirectory(plan.dir, i));
   const files = plan.ports.map((_, i) => {
     const dir = nodeDirectory(plan.dir, i);
     const path = absolute("redis.conf", dir);
@@ -47,6 +59,19 @@ export function writeNodeFiles(plan: HostPlan): string[] {
   // Last, so that an interrupted start finds the same changes again.
   updatePrivateFile(common, `${[HEADER, ...lines].join("\n")}\n`);
   return files;
+}
+
+/** A node without an AOF loads only its snapshot, and a host with an AOF writes none by default. */
+function requireCurrentSnapshot(config: Config, dir: string): void {
+  const aofDir = absolute(config.path("appenddirname"), dir);
+  const snapshot = absolute(config.path("dbfilename"), dir);
+  const savedAtMs = exists(snapshot) ? changedAtMs(snapshot) : 0;
+  const isNewer = (name: string): boolean =>
+    name.endsWith(".aof") && changedAtMs(absolute(name, aofDir)) > savedAtMs;
+  if (listDirectory(aofDir).some(isNewer))
+    throw new StartError(
+      `appendonly no would drop the keys in ${aofDir}: start with the AOF, run slotmesh config set appendonly no, and then SAVE on each node`,
+    );
 }
 
 function commonLines({ nodeArgs, config, shareBytes, isInsecure }: HostPlan): string[] {

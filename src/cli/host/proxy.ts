@@ -50,9 +50,9 @@ export class HostProxy {
     void this.#watch();
   }
 
-  async stop(): Promise<void> {
+  async stop(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     this.#isStopped = true;
-    await this.#process.stop("SIGTERM");
+    await this.#process.stop(signal);
   }
 
   async #watch(): Promise<void> {

@@ -101,8 +101,8 @@ export class HostSupervisor {
   stop(): void {
     this.#stopRequestedAtMs ??= monotonicMs();
     this.#requestStop();
-    if (monotonicMs() - this.#stopRequestedAtMs > SAME_SIGNAL_MS)
-      for (const node of this.#nodes) void node.stop("SIGKILL");
+    if (monotonicMs() - this.#stopRequestedAtMs <= SAME_SIGNAL_MS) return;
+    for (const child of [...this.#nodes, this.#proxy]) void child?.stop("SIGKILL");
   }
 
   #keep(member: Member): KeptProcess {
@@ -136,7 +136,7 @@ export class HostSupervisor {
     await handOver(this.#pool, this.#settings, log).catch((error: unknown) =>
       log.warn(`Cannot hand the masters over: ${reasonOf(error)}`),
     );
-    await this.#proxy?.stop();
+    await this.#proxy?.stop("SIGTERM");
     const timer = after(SLOW_STOP_MS, () =>
       log.warn("A node is still saving its data, or cannot save it. A second signal kills it."),
     );

@@ -73,6 +73,9 @@ test("a host keeps its keys and its rewritten settings, obeys an edited file, an
   expect(settings.flat()).toEqual(["hz", "30", "timeout", "200", "maxmemory", String(123 << 20)]);
   expect(await must({ port }, "DBSIZE")).toBe(2);
   await again.stop();
+  expect((await run([...HOST, ...args, "--appendonly", "no"])).output).toContain(
+    "appendonly no would drop the keys",
+  );
 
   await start([...args, "--nodes", "2"]);
   const shards = (await must({ port }, "CLUSTER", "SLOTS")) as [number, number][];

@@ -331,9 +331,10 @@ export class Network implements Transport {
       this.scheduler.at(this.deliveryAtMs(route), () => route.whenOpen(() => this.whenPowered(to, then)));
     };
     // The handshake needs both directions. The listener sees the connection only after it has completed.
-    const complete = (host: string): void => {
+    const complete = (first: string): void => {
       if (isAbandoned || !process.isAlive) return;
-      if (!this.balancers.has(address) && this.#machineAt(address, port, process.host) !== host) return; // it has moved
+      const host = this.balancers.has(address) ? first : this.#machineAt(address, port, process.host);
+      if (host === undefined || this.addressOf(host) !== this.addressOf(first)) return; // it has moved
       const listener = this.#listeners.get(`${host}:${port}`);
       if (listener === undefined) return process.post(() => reject(systemError("ECONNREFUSED", host)));
       const near = new Socket(this, process, localPort, { host, address, port }, data, own);

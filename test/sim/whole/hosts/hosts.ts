@@ -40,6 +40,8 @@ export class SimHost {
   record: HostRecord = NEW_RECORD;
   /** Replaces the group's list of peers. */
   peers: readonly SimHost[] | undefined;
+  /** False to start without `--replicas`. */
+  hasReplicasFlag = true;
   #run: Run | undefined;
 
   constructor(
@@ -86,7 +88,7 @@ export class SimHost {
       ip,
       peers,
       ports: this.servers.map((_, i) => FIRST_PORT + i),
-      replicas: options.replicas,
+      replicas: this.hasReplicasFlag ? options.replicas : undefined,
     };
     const process = new Process(sim.scheduler, this.servers[0]!.host);
     const pool = new LinkPool(() => ({}), REPLY_TIMEOUT_MS);

@@ -172,3 +172,20 @@ scenario("a host does not join with fewer write acknowledgements than the cluste
   expect(late.problem).toStartWith("the cluster has cluster-write-acks 1, but this host has 0");
   expect(await late.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:1\r");
 });
+
+scenario("a host that has formed a cluster alone gets replicas when two others join", async (sim) => {
+  const group = new SimHosts(sim, { hosts: 3, nodes: 2, replicas: 1 });
+  const [first, ...others] = group.hosts;
+  for (const host of group.hosts) host.hasReplicasFlag = false;
+  first!.peers = [];
+  await first!.start().untilReady();
+  const writes = new Writes(group);
+  for (const host of others) host.start();
+  await group.untilSafe();
+  await writes.verify();
+});
+
+underLoad("all hosts stop at the same time, and start again", async ({ hosts }) => {
+  await Promise.all(hosts.map((host) => host.stop()));
+  for (const host of hosts) host.start();
+});
