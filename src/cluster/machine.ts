@@ -415,7 +415,10 @@ class Machine implements ClusterMachine {
       this.#repeatAtTick = this.#ticks + REPEAT_TICKS;
     }
     // A failover cannot wait: the voters must know the candidate's role, and clients wait for its promotion.
-    if (this.#isAnnouncementDelayed && (isMaster(this.state.myself) || this.state.manual.phase !== "idle")) {
+    // A node is also a master again after a change of role that could not be saved, which must send nothing.
+    const { myself, manual, saveError } = this.state;
+    const isFailingOver = saveError === undefined && (isMaster(myself) || manual.phase !== "idle");
+    if (this.#isAnnouncementDelayed && isFailingOver) {
       this.#isAnnouncementDelayed = false;
       pending.announce = true;
     }

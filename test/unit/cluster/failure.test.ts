@@ -217,7 +217,7 @@ describe("a vote", () => {
         .flatMap(({ message: { header, body } }) =>
           body.type === "authRequest" ? [header.currentEpoch] : [],
         );
-    expect(asked()).toEqual([4, 4, 4]);
+    expect(asked()).toEqual([4, 4]); // the healthy master is asked last
     node.receiveExtension(A, "deny", "4");
     node.runWithPongs(300, []);
     expect(asked()).toEqual([]); // the two remaining masters can still form a majority
