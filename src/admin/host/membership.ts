@@ -11,9 +11,18 @@ import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
 import { meetingOf, planAddressRepair } from "./addresses.ts";
 import { advanceFounding, initialReplicas, MEETING } from "./founding.ts";
 import type { HostLog, HostSettings, RecordStore } from "./host.ts";
-import { findPredecessors, findUnlistedLostHost } from "./replacement.ts";
+import { findPredecessors, findUnlistedLostHost, planForgetting } from "./replacement.ts";
 import type { SharedState } from "./shared-state.ts";
-import { idOf, knows, type Network, type NodeReport, seesSlots, survey, type Survey } from "./survey.ts";
+import {
+  idOf,
+  knows,
+  type Network,
+  type NodeReport,
+  type PeerReport,
+  seesSlots,
+  survey,
+  type Survey,
+} from "./survey.ts";
 
 /** A member queries this many peers in a step, in rotation. */
 const PEERS_PER_STEP = 5;
@@ -63,6 +72,7 @@ export class Membership {
       return waiting("the cluster has removed this host: stop it, or empty its directory to join again");
     await sendAll(network.ask, planAddressRepair(nodes, found.peers));
     await this.#forgetAgain([...nodes, ...found.peers]);
+    await sendAll(network.ask, planForgetting(nodes, found.peers.filter(isMember)));
     if (phase === "member") return { kind: "member", nodes };
     if (!isComplete) return STARTING;
     const reason = await this.#join(found, nodes);
@@ -95,7 +105,7 @@ export class Membership {
 
   /** A removed node keeps its old view, so only other nodes can show that it was removed. */
   #findRemoved({ own, peers }: Survey): void {
-    const members = peers.filter((peer) => seesSlots(peer) && (peer.state?.phase ?? "member") === "member");
+    const members = peers.filter(isMember);
     const owners = own.filter(({ view }) => view.myself.slots.length > 0);
     const witnesses = this.parts.settings.peers.length > 1 ? members : [...members, ...owners];
     const isRemoved = (node: NodeReport): boolean => {
@@ -168,6 +178,9 @@ export class Membership {
     }
   }
 }
+
+const isMember = (peer: PeerReport): boolean =>
+  seesSlots(peer) && (peer.state?.phase ?? "member") === "member";
 
 function hasCluster({ own, peers }: Survey): boolean {
   const hasSeen = peers.some((peer) =>

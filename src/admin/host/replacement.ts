@@ -1,7 +1,8 @@
 // Decides which nodes an empty host replaces.
+import type { Request } from "../formation/plan.ts";
 import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
 import type { HostSettings } from "./host.ts";
-import { idOf, type Survey } from "./survey.ts";
+import { idOf, knows, type NodeReport, type Survey } from "./survey.ts";
 
 /**
  * Returns the unreachable nodes that had this host's hostname or address.
@@ -25,6 +26,25 @@ export function findUnlistedLostHost(view: NodeView, survey: Survey): NodeLine[]
     others.every((line) => line.ip !== ip || line.flags.has("fail"));
   const lost = unlisted.filter(isLost);
   return new Set(lost.map(({ ip }) => ip)).size === 1 ? lost : [];
+}
+
+/**
+ * Returns the CLUSTER FORGET requests for nodes that were replaced while this host was down. Only this host knows
+ * them then, so they would never be flagged as failed.
+ */
+export function planForgetting(own: readonly NodeReport[], members: readonly NodeReport[]): Request[] {
+  return own.flatMap((node) => {
+    const { myself, nodes } = node.view;
+    const displaced = nodes.filter(
+      ({ id, flags, slots }) => flags.has("noaddr") && slots.length === 0 && id !== myself.masterId,
+    );
+    const witnesses = members.filter((member) => knows(member, node));
+    const isKnown = (id: string): boolean =>
+      witnesses.some(({ view }) => view.nodes.some((line) => line.id === id));
+    return displaced
+      .filter(({ id }) => witnesses.length > 0 && !isKnown(id))
+      .map(({ id }) => ({ address: node.address, words: ["CLUSTER", "FORGET", id] }));
+  });
 }
 
 function otherNodes({ nodes }: NodeView, { own }: Survey): NodeLine[] {

@@ -9,6 +9,7 @@ import { ROOT } from "../../support/servers.ts";
 const EXEMPT = new Set([
   "replica-lazy-flush", // Has no effect: large values are always freed incrementally.
   "repl-diskless-sync-delay",
+  "cluster-host-state", // A node only stores it. Hosts read it with CONFIG GET.
 ]);
 
 const CHECKED_NAMES =
