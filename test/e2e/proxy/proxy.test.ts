@@ -332,7 +332,12 @@ test("cluster backend: requests pending on a hung master fail as soon as its rep
   for (const reply of await Promise.all([written, waiting]))
     expect(JSON.stringify(reply.value)).toContain("this node is no longer the master; the command may have");
   expect(performance.now() - replacedAtMs).toBeLessThan(5000);
-  expect(await writer.ask("GET", `${slow}count`)).toBe("1"); // the proxy did not retry INCR
+  // The promoted node reports the cluster as down until it has heard from a majority within the short timeout.
+  const readCount = async () => {
+    const reply = await writer.ask("GET", `${slow}count`);
+    return !String(reply).startsWith("-CLUSTERDOWN") && [reply];
+  };
+  expect(await eventually(readCount, "the new master serves")).toEqual(["1"]); // the proxy did not retry INCR
   process.kill(pid, "SIGCONT");
 }, 120_000);
 
