@@ -14,6 +14,7 @@ import {
   type SlotBitmap,
 } from "./bus/message.ts";
 import { hasNextEpoch } from "./packet-validation.ts";
+import { postponeDemotion, resumeDemotions } from "./gossip/demotions.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
 import { noteLost, noteReplaced } from "./lost-slots.ts";
 import { hasFailed, addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
@@ -43,9 +44,6 @@ import type { ClusterState } from "./state.ts";
 import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
 
-/** For this long after a promotion, an older heartbeat may still arrive on the peer's other link. */
-const REORDER_WINDOW_MS = 1000;
-
 /** Applies the currentEpoch and replication offset from any packet of a known node. */
 export function applyHeader(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
@@ -62,7 +60,7 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   const { state } = step;
   dropFlags(sender, FLAG_NOFAILOVER);
   addFlags(sender, header.flags & FLAG_NOFAILOVER);
-  if (state.isLoading || predatesPromotion(step, sender, header)) return;
+  if (state.isLoading || postponeDemotion(step, sender, header)) return;
   // Update the sender's configEpoch here, together with its slots, and not in `applyHeader`. Otherwise the
   // sender could appear to own slots that it has given away, under its new epoch, and the new owner's claim
   // would lose. A replica's header carries its master's configEpoch, so the value is recorded only if the
@@ -84,6 +82,7 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   if (!isMaster(sender)) return;
   checkClaims(step, sender, header);
   resolveEpochCollision(step, sender, header.configEpoch);
+  resumeDemotions(step, sender, applyClaims);
 }
 
 /**
@@ -98,21 +97,10 @@ function hasSlots(node: ClusterNode, claimed: SlotBitmap): boolean {
   return true;
 }
 
-/**
- * Returns true if a newly promoted master describes itself as a replica of a node without slots, under an older
- * epoch. Applying that heartbeat would leave the master's slots unassigned.
- */
-function predatesPromotion({ state, nowMs }: StepContext, sender: ClusterNode, header: Header): boolean {
-  if (header.master === null || sender.slotCount === 0 || header.configEpoch >= sender.configEpoch)
-    return false;
-  return nowMs - sender.promotedAtMs < REORDER_WINDOW_MS && state.nodes.get(header.master)?.slotCount === 0;
-}
-
 function applyRole(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
   if (header.master === null) {
     if (!state.setMasterRole(sender)) return;
-    sender.promotedAtMs = step.nowMs;
   } else {
     if (isReplica(sender) && sender.masterId === header.master) return;
     if (state.nodes.get(header.master)?.masterId === sender.id)
@@ -365,6 +353,7 @@ export function handleUpdate(step: StepContext, body: Extract<BusMessage["body"]
   step.saveSoon();
   applyClaim(step, node, body.configEpoch, body.slots, isPromotedReplica);
   replicateSuccessor(step);
+  resumeDemotions(step, node, applyClaims);
 }
 
 /**

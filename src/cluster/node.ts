@@ -84,8 +84,6 @@ export interface ClusterNode {
   candidateAskedAtMs: number;
   /** When the local node last voted for a replica of this master. */
   votedAtMs: number;
-  /** When a heartbeat last changed this node into a master. */
-  promotedAtMs: number;
   /**
    * When the local node last denied a vote to a replica of this master while the local node's own replica was
    * taking over (see `shouldDeferOwnReplica` in failover/voting.ts).
@@ -191,7 +189,6 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     recoveredAtMs: 0,
     candidateAskedAtMs: 0,
     votedAtMs: 0,
-    promotedAtMs: 0,
     candidateDeferredAtMs: 0,
     votedFor: undefined,
     pendingTransfers: NO_TRANSFERS,

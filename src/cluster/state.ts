@@ -22,6 +22,7 @@ import {
   type BodyType,
   type Forgotten,
   type LinkId,
+  type Header,
   type NodeId,
 } from "./bus/message.ts";
 import {
@@ -153,6 +154,8 @@ export class PersistedState {
    * node.
    */
   readonly replacedBy = new Map<NodeId, NodeId>();
+  /** Heartbeats that wait for another master's claim, by sender. See gossip/demotions.ts. */
+  readonly postponedDemotions = new Map<NodeId, { sender: ClusterNode; header: Header; sinceMs: number }>();
   /**
    * Slots lost to another node that still contain keys, with the number of ticks until the keys are deleted
    * (see lost-slots.ts).
@@ -269,6 +272,7 @@ export class ClusterState extends PersistedState {
     this.slots.unregister(node);
     this.nodes.delete(node.id);
     this.replacedBy.delete(node.id);
+    this.postponedDemotions.delete(node.id);
     this.replacedTargets.delete(node.id);
     this.expectedPeers.delete(node.id);
     this.expectedPeers.delete(addressKey(node));
