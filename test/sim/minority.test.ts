@@ -17,7 +17,8 @@ function afterMissedFailovers(): World {
     world.must(promoted, { type: "failover", how: "normal" });
     world.run(1500);
   }
-  expect(world.node("r2").machine.state.size).toBe(3);
+  // r2 postpones each demotion for a while, because it expects the new master's claim.
+  world.runUntil(() => world.node("r2").machine.state.size === 3, 2000);
   return world;
 }
 
