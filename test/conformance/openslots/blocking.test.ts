@@ -92,15 +92,24 @@ scenario(
   },
 );
 
-scenario("a blocked client gets an error when DELSLOTS removes its slot", async (runner: ScriptRunner) => {
-  await runner.play(`
+// redis-server may unblock the clients in separate cron runs, so the slot returns only after both errors.
+scenario(
+  "a blocked client gets an error when DELSLOTS removes its slot",
+  `
   a1! blpop {b}l 0
   a2! blpop {c}l {c}m 0
   a: cluster delslots 3300
   a1? 1
-  a- cluster addslots 3300`);
-  await runner.untilBlockedCount("a", 0).catch(() => runner.record("a client is still blocked"));
-});
+  a2? 1
+  a- cluster addslots 3300`,
+  [
+    {
+      reason:
+        "redis-server's text for the removed slot depends on whether its cron runs before it updates its state",
+      ignored: /(?<=^a1<.*CLUSTERDOWN ).*/g,
+    },
+  ],
+);
 
 scenario("a client blocked on the source times out while the slot is open", async (runner: ScriptRunner) => {
   await runner.play(`
