@@ -31,7 +31,7 @@ export class ClusterShards implements ShardSet, Redirects {
   readonly redirects = this;
   readonly slots: SlotHistory<Shard> = {
     masterOf: (slot) => {
-      const master = this.shardAt(slot);
+      const master = this.#owners[slot]![0]!;
       return master === this.#unassigned ? undefined : master;
     },
     movedAtMs: new Float64Array(SLOT_COUNT),
@@ -47,6 +47,8 @@ export class ClusterShards implements ShardSet, Redirects {
   #refreshedAtMs = -Infinity;
   #isRefreshing = false;
   #hasStopped = false;
+  /** True once a node has answered CLUSTER SLOTS, even with an empty map. */
+  #isCluster = false;
   #next = 0;
   /** Number of consecutive CLUSTER SLOTS replies in which a node listed only itself. */
   #isolatedReplyCount = 0;
@@ -80,7 +82,12 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   shardAt(partition: number): Shard {
-    return this.#owners[partition]![0]!;
+    return this.#routeTo(this.#owners[partition]![0]!);
+  }
+
+  /** The slot map may be outdated, so any node gets the requests for an unassigned slot and redirects them. */
+  #routeTo(node: Shard): Shard {
+    return node === this.#unassigned && this.#isCluster ? this.shards[0]! : node;
   }
 
   linksOf(profile: ConnectionProfile, n: number): Links {
@@ -88,13 +95,15 @@ export class ClusterShards implements ShardSet, Redirects {
     const key = `${profile.protocol} ${profile.database} ${connectionIndex} ${this.settings.readFrom === "any" ? n % 3 : 0}`;
     const known = this.#links.get(key);
     if (known !== undefined) return known;
-    const linkTo = (node: Shard): Link => node.link(profile, connectionIndex);
+    const linkTo = (node: Shard): Link => this.#routeTo(node).link(profile, connectionIndex);
     const readProfile = { ...profile, readsReplicas: true } as const;
     const writes = this.#owners.map(([master]) => linkTo(master!));
     const reads =
       this.settings.readFrom === "master"
         ? writes
-        : this.#owners.map((nodes) => this.#chooseReadNode(nodes, n).link(readProfile, connectionIndex));
+        : this.#owners.map((nodes) =>
+            this.#routeTo(this.#chooseReadNode(nodes, n)).link(readProfile, connectionIndex),
+          );
     const links = { writes, reads, all: this.shards.map(linkTo) };
     this.#links.set(key, links);
     return links;
@@ -192,6 +201,8 @@ export class ClusterShards implements ShardSet, Redirects {
    * only if no other node contradicts it.
    */
   #handleSlots(ranges: readonly SlotOwners[], sender: Shard): void {
+    if (!this.#isCluster) this.#links.clear();
+    this.#isCluster = true;
     const listsOtherNodes = ranges.some(({ nodes }) =>
       nodes.some((address) => addressText(address) !== sender.name),
     );

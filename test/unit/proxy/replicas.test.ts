@@ -7,26 +7,9 @@ import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { freePorts } from "../../support/ports.ts";
 import { tempDir } from "../../support/temp.ts";
+import { encodeAddress, startFakeNode } from "./fake-node.ts";
 
 const scope = fileScope();
-
-/** Starts a fake node. `answer` maps a command name to its reply, or to undefined to close the connection. */
-function startNode(port: number, answer: (name: string) => string | undefined): void {
-  const server = Bun.listen({
-    hostname: "127.0.0.1",
-    port,
-    socket: {
-      data(socket, chunk) {
-        for (const [, name = ""] of chunk.toString().matchAll(/\*\d+\r\n\$\d+\r\n(\w+)/g)) {
-          const reply = answer(name);
-          if (reply === undefined) return void socket.end();
-          socket.write(reply);
-        }
-      },
-    },
-  });
-  scope.defer(() => server.stop(true));
-}
 
 test.each([
   ["answers", "+replica\r\n", "replica"],
@@ -36,15 +19,14 @@ test.each([
   ["closes the connection", "", "master"],
 ])("a read succeeds with a replica that %s", async (_, replicaReply, expected) => {
   const [port = 0, master = 0, replica = 0] = await freePorts(3);
-  const encodeAddress = (node: number): string => `*2\r\n$9\r\n127.0.0.1\r\n:${node}\r\n`;
   const slots = `*1\r\n*4\r\n:0\r\n:16383\r\n${encodeAddress(master)}${encodeAddress(replica)}`;
   const writes: string[] = [];
-  startNode(master, (name) => {
+  startFakeNode(scope, master, (name) => {
     if (name === "SET") writes.push(name);
     return name === "SET" ? undefined : name === "CLUSTER" ? slots : "+master\r\n";
   });
   if (replicaReply !== undefined)
-    startNode(replica, (name) =>
+    startFakeNode(scope, replica, (name) =>
       name === "GET" ? replicaReply || undefined : name === "CLUSTER" ? slots : "+OK\r\n",
     );
   const proxy = new Proxy(new Log(`${tempDir(scope)}/log`, Date.now));

@@ -1,0 +1,48 @@
+// Tests requests for slots that had no owner when the proxy last read the slot map, as while a cluster forms.
+import { expect, test } from "bun:test";
+import { Log } from "../../../src/io/serving/log.ts";
+import { readSettings } from "../../../src/proxy/config/settings.ts";
+import { Proxy } from "../../../src/proxy/proxy.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { Client } from "../../support/client.ts";
+import { freePorts } from "../../support/ports.ts";
+import { tempDir } from "../../support/temp.ts";
+import { encodeAddress, startFakeNode } from "./fake-node.ts";
+
+const scope = fileScope();
+
+/** The seed's slot map never changes, and never includes the slot of "key". */
+async function connect(map: "empty" | "partial", readFrom: string, seedReply: (owner: number) => string) {
+  const [port = 0, seed = 0, owner = 0] = await freePorts(3);
+  const slots = map === "empty" ? "*0\r\n" : `*1\r\n*3\r\n:0\r\n:100\r\n${encodeAddress(seed)}`;
+  const answerWith = (reply: string) => (name: string) =>
+    name === "CLUSTER" ? slots : name === "READONLY" ? "+OK\r\n" : reply;
+  startFakeNode(scope, seed, answerWith(seedReply(owner)));
+  startFakeNode(scope, owner, answerWith("+owner\r\n"));
+  const proxy = new Proxy(new Log(`${tempDir(scope)}/log`, Date.now));
+  scope.defer(() => proxy.stop());
+  const settings = `a:\n  listen: 127.0.0.1:${port}\n  read_from: ${readFrom}\n  cluster: [127.0.0.1:${seed}]\n`;
+  await proxy.apply(readSettings(settings, "proxy.yml"));
+  const client = await Client.open(port);
+  scope.defer(() => client.close());
+  return client;
+}
+
+test.each([
+  ["empty", "master"],
+  ["partial", "master"],
+  ["partial", "replica"],
+] as const)(
+  "a request reaches the new owner if the map is %s and reads go to the %s",
+  async (map, readFrom) => {
+    const client = await connect(map, readFrom, (owner) => `-MOVED 12539 127.0.0.1:${owner}\r\n`);
+    expect(await client.ask("GET", "key")).toBe("owner");
+    expect(await client.ask("SET", "key", 1)).toBe("owner");
+    expect(await client.ask("BLPOP", "key", 0)).toBe("owner");
+  },
+);
+
+test("a slot that still has no owner gets the cluster's error", async () => {
+  const client = await connect("partial", "master", () => "-CLUSTERDOWN Hash slot not served\r\n");
+  expect(await client.ask("GET", "key")).toBe("-CLUSTERDOWN Hash slot not served");
+});
