@@ -21,9 +21,11 @@ import {
   listDirectory,
   makeDirectory,
   readByteText,
+  readText,
   replaceFile,
 } from "../../io/disk.ts";
 import { updatePrivateFile, writePrivateFile } from "../../io/files/private-file.ts";
+import { readJournal } from "../../io/journal.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
@@ -125,8 +127,10 @@ export function readStoppedNode(config: Config): StoppedNode | undefined {
     exists(pathOf(config.path("appendfilename")));
   const hasSnapshot = exists(pathOf(config.path("dbfilename")));
   const withoutAof = hasSnapshot ? "snapshot" : "none";
+  const text = readText(path);
   try {
-    const view = parseView(readByteText(path).replace(/^vars .*$/m, ""));
+    // After a crash, only the journal may have the latest slots.
+    const view = parseView((readJournal(path, text) ?? text).replace(/^vars .*$/m, ""));
     return { view, files: config.flag("appendonly") ? (hasAof ? "aof" : "lost") : withoutAof };
   } catch (error) {
     if (error instanceof OperatorError) return undefined;
