@@ -16,6 +16,8 @@ import { hasCaughtUp } from "./sync.ts";
 
 /** No further failover starts after this time. */
 const HANDOVER_TIMEOUT_MS = 20_000;
+/** The nodes abort a manual failover after five seconds, which a stalled voter or a slow disk can exceed. */
+const FAILOVER_ATTEMPTS = 2;
 /** The time allowed for a replica to catch up, before a failover and after it. */
 const CATCH_UP_TIMEOUT_MS = 2000;
 /** The former masters redirect clients for this long, so that the clients learn the new masters. */
@@ -27,27 +29,26 @@ const addressOf = ({ ip, port }: NodeLine): Address => ({ host: ip, port });
 /** Logs each master that it cannot hand over. */
 export async function handOver(pool: LinkPool, settings: HostSettings, log: HostLog): Promise<void> {
   const deadlineMs = monotonicMs() + HANDOVER_TIMEOUT_MS;
-  const tried = new Set<string>();
-  // A failover that was under way can make a further node a master.
-  for (let count = -1; count < tried.size;) {
-    count = tried.size;
-    await handOverUntried(pool, settings, { tried, deadlineMs, log });
-  }
+  const attemptsLeft = new Map<string, number>();
+  // A failover can fail, and one that was under way can make a further node a master.
+  while (await runRound(pool, settings, { attemptsLeft, deadlineMs, log }));
 }
 
 interface Round {
-  /** The IDs of the masters of the earlier rounds. The round adds its own. */
-  readonly tried: Set<string>;
+  /** By the ID of each master of the earlier rounds. The round updates it. */
+  readonly attemptsLeft: Map<string, number>;
   readonly deadlineMs: number;
   readonly log: HostLog;
 }
 
-async function handOverUntried(pool: LinkPool, settings: HostSettings, round: Round): Promise<void> {
-  const { tried, log } = round;
+/** Makes one attempt for each master. Returns false if no master has an attempt left. */
+async function runRound(pool: LinkPool, settings: HostSettings, round: Round): Promise<boolean> {
+  const { attemptsLeft, log } = round;
+  const attemptsOf = (node: NodeReport): number => attemptsLeft.get(idOf(node)) ?? FAILOVER_ATTEMPTS;
   const reports = await Promise.all(addressesOf(settings).map((address) => tryReport(pool.ask, address)));
   const own = reports.filter((report) => report !== undefined);
-  const masters = own.filter((node) => node.view.myself.slots.length > 0 && !tried.has(idOf(node)));
-  if (masters.length === 0) return;
+  const masters = own.filter((node) => node.view.myself.slots.length > 0 && attemptsOf(node) > 0);
+  if (masters.length === 0) return false;
   const { view, address } = masters[0]!;
   const zones = zonesIn(await pool.ask(address, "CLUSTER", "SHARDS").catch(() => undefined));
   const unreachable = new Set(view.nodes.filter(isUnreachable).map(({ id }) => id));
@@ -55,18 +56,19 @@ async function handOverUntried(pool: LinkPool, settings: HostSettings, round: Ro
   const demoted: Address[] = [];
   // One failover at a time, because simultaneous elections wait for the same disks and pause longer.
   for (const master of masters) {
-    tried.add(idOf(master));
     const ids = plan.get(idOf(master)) ?? [];
     const candidates = ids.map((id) => addressOf(view.nodes.find((line) => line.id === id)!));
     const promoted = await promoteFirst(pool, master, candidates, round);
+    attemptsLeft.set(idOf(master), promoted === undefined ? attemptsOf(master) - 1 : 0);
     if (promoted !== undefined) {
       demoted.push(master.address);
       log.notice(`Node ${master.address.port} has handed its slots over to ${addressText(promoted)}.`);
-    } else if (candidates.length > 0)
+    } else if (candidates.length > 0 && attemptsOf(master) === 0)
       log.warn(`Node ${master.address.port} stops as a master: no replica on a running host was promoted.`);
   }
   if (demoted.length > 0)
     await Promise.all([pause(REDIRECT_MS), ...demoted.map((node) => untilCaughtUp(pool, node))]);
+  return true;
 }
 
 async function promoteFirst(

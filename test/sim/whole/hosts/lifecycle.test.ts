@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
 import { NODE_TIMEOUT_MS } from "../cluster.ts";
 import { fieldsOf } from "../server.ts";
-import { cut, scenario } from "../steps.ts";
+import { cut, scenario, whilePaused } from "../steps.ts";
 import { type HostsOptions, type SimHost, SimHosts } from "./hosts.ts";
 import { Writes } from "./writes.ts";
 
@@ -104,6 +104,17 @@ underLoad("hosts that are listed by address lose power and return at new address
   for (const host of hosts) host.kill(true);
   for (const host of hosts) host.move();
   for (const host of hosts) host.start();
+});
+
+scenario("a stopping host repeats a handover whose election has timed out", async (sim) => {
+  const directives = { "cluster-node-timeout": 60_000 };
+  const { hosts } = await SimHosts.start(sim, { hosts: 3, nodes: 2, replicas: 1, directives });
+  const [stopping, ...others] = hosts;
+  const masters = () => others.flatMap(({ servers }) => servers).filter(({ isMaster }) => isMaster);
+  const [first, second] = masters();
+  const stall = whilePaused(first!, () => whilePaused(second!, () => sim.sleep(5500)));
+  await Promise.all([stall, stopping!.stop()]);
+  expect(masters()).toHaveLength(3);
 });
 
 scenario("a host does not undo a manual failover", async (sim) => {
