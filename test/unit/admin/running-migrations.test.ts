@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
-import type { LiveCluster, LiveNode } from "../../../src/admin/live-cluster.ts";
+import { type LiveCluster, type LiveNode, NodeReplyError } from "../../../src/admin/live-cluster.ts";
 import { parseView } from "../../../src/admin/node-view.ts";
+import { exportSlots } from "../../../src/admin/reshard/transfer/atomic.ts";
+import type { Pair } from "../../../src/admin/reshard/transfer/dialect.ts";
 import { isOpenBetween, readSlotStates } from "../../../src/admin/reshard/transfer/open-slots.ts";
 import { untilNoMigrations } from "../../../src/admin/reshard/transfer/running.ts";
 import { agreeingDialogue } from "../../support/clusters/placed-cluster.ts";
@@ -37,4 +39,20 @@ test("a slot is no longer open between two nodes once the target is a replica", 
   expect(isOpenBetween(source, await statesOf(VIEWS.b), 7)).toBe(true);
   const demoted = await statesOf(VIEWS.b.replace("myself,master -", "myself,slave c"));
   expect(isOpenBetween(source, demoted, 7)).toBe(false);
+});
+
+test("an export waits while its source loads a full sync, and fails on any other error reply", async () => {
+  const exportDespite = (error: string): Promise<void> => {
+    const job = ["name", "job", "operation", "EXPORT", "target_node", "b", "state", "success"];
+    const replies = [[], "OK", new NodeReplyError("a", "CLUSTER GETSLOTMIGRATIONS", error), [job]];
+    const ask = async () => {
+      const reply = replies.shift();
+      if (reply instanceof Error) throw reply;
+      return reply;
+    };
+    const pair = { source: { node: { ask } }, target: { node: { id: "b" } } };
+    return exportSlots(pair as unknown as Pair, [7], () => {});
+  };
+  await exportDespite("LOADING Redis is loading the dataset in memory");
+  await expect(exportDespite("NOPERM no permissions")).rejects.toThrow("NOPERM");
 });

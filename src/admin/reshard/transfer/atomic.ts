@@ -4,6 +4,7 @@ import { rangesOf, rangeWords } from "../../../cluster/bus/slot-bitmap.ts";
 import { pause } from "../../../io/clock.ts";
 import type { LiveNode } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
+import { isLoadingError } from "../../placement/sync.ts";
 import { activeTasksOf, exportsIn, type Job, jobsIn, MAX_IMPORT_RETRIES, tasksIn } from "../jobs.ts";
 import type { Pair } from "./dialect.ts";
 
@@ -36,7 +37,12 @@ export async function exportSlots(
   const words = rangeWords(rangesOf(slots));
   await source.node.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...words, "NODE", targetId);
   await pollUntil(async () => {
-    const job = (await readExports()).find((each) => !before.has(each.name) && each.target === targetId);
+    // A master that loses its last slot may become a replica, and lists no jobs while it loads the full sync.
+    const jobs = await readExports().catch((error: unknown) => {
+      if (!isLoadingError(error)) throw error;
+    });
+    if (jobs === undefined) return false;
+    const job = jobs.find((each) => !before.has(each.name) && each.target === targetId);
     if (job?.state === "success") return true;
     if (job?.state !== "active") throw new IncompleteMigration(await exportFailure(job, target.node));
     onProgress(job.keysSent ?? 0);
