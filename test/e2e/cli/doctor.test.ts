@@ -54,6 +54,8 @@ async function form(servers: readonly Server[], masterCount: number): Promise<Cl
       const isAgreed =
         !view.includes("handshake") &&
         ids.every((id) => view.includes(`${id} 127.0.0.1`)) &&
+        // After a handshake with a replica, Redis learns the replica's master only from the next heartbeat.
+        !view.includes("slave - ") &&
         view.match(/[ ,]master /g)?.length === masterCount;
       return isAgreed && (await client.text("CLUSTER", "INFO")).includes("cluster_state:ok");
     });
