@@ -97,7 +97,8 @@ test("a dead host is drained with cluster-write-acks, over TLS by a user with fe
     options: { tls, password: "admin" },
     cliArgs: [...tls.cliArgs, "--user", "operator", "--pass", "secret"],
   });
-  const survivors = ["A1", "A2", "B1", "B2"].map((name) => cluster.at(name).client);
+  const survivorNames = ["A1", "A2", "B1", "B2"];
+  const survivors = survivorNames.map((name) => cluster.at(name).client);
   const rules = ["~*", "+cluster", "+info", "+ping", "+config|get"];
   for (const client of survivors) await client.ok("ACL", "SETUSER", "operator", "on", ">secret", ...rules);
   const keys = { A2: "a", B2: "c" };
@@ -105,8 +106,13 @@ test("a dead host is drained with cluster-write-acks, over TLS by a user with fe
     await eventually(async () => (await cluster.at(name).client.ask("SET", key, "kept")) === "OK");
   for (const name of ["C1", "C2"]) await cluster.at(name).server.stop("SIGKILL");
   for (const client of survivors) await client.ok("CONFIG", "SET", "cluster-node-timeout", 3000);
-  const countFailed = async () => (await cluster.view()).filter(({ flags }) => flags.includes("fail")).length;
-  await eventually(async () => (await countFailed()) === 2, "the nodes of C have failed");
+  // A node that missed the FAIL messages would need the long timeout to detect the failures itself.
+  const knowsFailures = async (name: string): Promise<boolean> => {
+    const failed = (await cluster.view(name)).filter(({ flags }) => flags.includes("fail"));
+    return ["C1", "C2"].every((dead) => failed.some(({ id }) => id === cluster.at(dead).id));
+  };
+  for (const name of survivorNames)
+    await eventually(() => knowsFailures(name), `${name} knows that the nodes of C have failed`);
   for (const client of survivors) await client.ok("CONFIG", "SET", "cluster-node-timeout", NODE_TIMEOUT_MS);
 
   const output = await succeed(cluster, `drain ${addressOf("C")} --yes`);
