@@ -2,7 +2,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileScope } from "../../support/cleanup.ts";
+import { fileScope, Scope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { CheckedWrites } from "../../support/hosts/checked-writes.ts";
@@ -84,10 +84,13 @@ test("SIGTERM hands the masters over, and the host resumes without a full sync a
   await eventually(async () => !(await masters()).includes(second.site.address));
   await writes.untilProgress();
 
-  const systemd = new NotifySocket(scope, join(tempDir(scope), "notify"));
+  const listening = new Scope();
+  scope.defer(() => listening.close());
+  const systemd = new NotifySocket(listening, join(tempDir(scope), "notify"));
   const messages: string[] = [];
   second.start([], { env: { NOTIFY_SOCKET: systemd.name } });
   while (!messages.at(-1)?.startsWith("READY=1")) messages.push(await systemd.next());
+  await listening.close(); // ten unread messages would block the host
   expect(messages[0]).toStartWith("STATUS=");
   await group.untilSafe(2);
   expect([...(await countFullSyncs()), await group.total(second, "sync_full")]).toEqual([...before, 0]);
