@@ -31,7 +31,7 @@ export class ClusterShards implements ShardSet, Redirects {
   readonly redirects = this;
   readonly slots: SlotHistory<Shard> = {
     masterOf: (slot) => {
-      const master = this.#owners[slot]![0]!;
+      const master = this.shardAt(slot);
       return master === this.#unassigned ? undefined : master;
     },
     movedAtMs: new Float64Array(SLOT_COUNT),
@@ -40,15 +40,16 @@ export class ClusterShards implements ShardSet, Redirects {
   readonly #nodes = new Map<string, Shard>();
   /** By slot: the master, then its replicas. */
   #owners: readonly (readonly Shard[])[];
-  /** A placeholder for the master of unassigned slots. */
+  /**
+   * A placeholder for the master of unassigned slots. It connects to a node that has supplied a slot map, which
+   * redirects the requests if the slots have an owner by now.
+   */
   readonly #unassigned: Shard;
   readonly #links = new Map<string, Links>();
   readonly #clock = new ShardClock(() => this.#tick());
   #refreshedAtMs = -Infinity;
   #isRefreshing = false;
   #hasStopped = false;
-  /** True once a node has answered CLUSTER SLOTS, even with an empty map. */
-  #isCluster = false;
   #next = 0;
   /** Number of consecutive CLUSTER SLOTS replies in which a node listed only itself. */
   #isolatedReplyCount = 0;
@@ -69,8 +70,12 @@ export class ClusterShards implements ShardSet, Redirects {
     return [...this.#nodes.values()];
   }
 
+  get #destinations(): readonly Shard[] {
+    return [...this.nodes, this.#unassigned];
+  }
+
   get refusedCount(): number {
-    return [...this.nodes, this.#unassigned].reduce((sum, { counts }) => sum + counts.refused, 0);
+    return this.#destinations.reduce((sum, { counts }) => sum + counts.refused, 0);
   }
 
   get isLocated(): boolean {
@@ -82,12 +87,7 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   shardAt(partition: number): Shard {
-    return this.#routeTo(this.#owners[partition]![0]!);
-  }
-
-  /** The slot map may be outdated, so any node gets the requests for an unassigned slot and redirects them. */
-  #routeTo(node: Shard): Shard {
-    return node === this.#unassigned && this.#isCluster ? this.shards[0]! : node;
+    return this.#owners[partition]![0]!;
   }
 
   linksOf(profile: ConnectionProfile, n: number): Links {
@@ -95,15 +95,13 @@ export class ClusterShards implements ShardSet, Redirects {
     const key = `${profile.protocol} ${profile.database} ${connectionIndex} ${this.settings.readFrom === "any" ? n % 3 : 0}`;
     const known = this.#links.get(key);
     if (known !== undefined) return known;
-    const linkTo = (node: Shard): Link => this.#routeTo(node).link(profile, connectionIndex);
+    const linkTo = (node: Shard): Link => node.link(profile, connectionIndex);
     const readProfile = { ...profile, readsReplicas: true } as const;
     const writes = this.#owners.map(([master]) => linkTo(master!));
     const reads =
       this.settings.readFrom === "master"
         ? writes
-        : this.#owners.map((nodes) =>
-            this.#routeTo(this.#chooseReadNode(nodes, n)).link(readProfile, connectionIndex),
-          );
+        : this.#owners.map((nodes) => this.#chooseReadNode(nodes, n).link(readProfile, connectionIndex));
     const links = { writes, reads, all: this.shards.map(linkTo) };
     this.#links.set(key, links);
     return links;
@@ -119,18 +117,18 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   retire(): void {
-    for (const node of this.#nodes.values()) node.retire();
+    for (const node of this.#destinations) node.retire();
     after(RETIRED_MS, () => this.stop());
   }
 
   stop(): void {
     this.#hasStopped = true;
     this.#clock.stop();
-    for (const node of this.#nodes.values()) node.close();
+    for (const node of this.#destinations) node.close();
   }
 
   #tick(): void {
-    const nodes = [...this.#nodes.values()];
+    const nodes = this.#destinations;
     for (const node of nodes) node.checkTimeout();
     const isAnyUnresponsive = nodes.some((node) => node.isUnresponsive(REPLY_TIMEOUT_MS));
     if (
@@ -201,8 +199,6 @@ export class ClusterShards implements ShardSet, Redirects {
    * only if no other node contradicts it.
    */
   #handleSlots(ranges: readonly SlotOwners[], sender: Shard): void {
-    if (!this.#isCluster) this.#links.clear();
-    this.#isCluster = true;
     const listsOtherNodes = ranges.some(({ nodes }) =>
       nodes.some((address) => addressText(address) !== sender.name),
     );
@@ -210,6 +206,7 @@ export class ClusterShards implements ShardSet, Redirects {
     this.#isolatedReplyCount = isSuspect ? this.#isolatedReplyCount + 1 : 0;
     if (this.#isolatedReplyCount > this.#nodes.size) this.#isolatedReplyCount = 0;
     if (this.#isolatedReplyCount > 0) return this.refreshTopology();
+    this.#unassigned.address = sender.address;
     this.#applySlots(ranges);
     this.#removeUnusedNodes();
   }

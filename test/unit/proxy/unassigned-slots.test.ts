@@ -11,17 +11,20 @@ import { encodeAddress, startFakeNode } from "./fake-node.ts";
 
 const scope = fileScope();
 
-/** The seed's slot map never changes, and never includes the slot of "key". */
+/** The seed's slot map never includes the slot of "key". A standalone server is listed before the seed. */
 async function connect(map: "empty" | "partial", readFrom: string, seedReply: (owner: number) => string) {
-  const [port = 0, seed = 0, owner = 0] = await freePorts(3);
+  const [port = 0, standalone = 0, seed = 0, owner = 0] = await freePorts(4);
   const slots = map === "empty" ? "*0\r\n" : `*1\r\n*3\r\n:0\r\n:100\r\n${encodeAddress(seed)}`;
   const answerWith = (reply: string) => (name: string) =>
     name === "CLUSTER" ? slots : name === "READONLY" ? "+OK\r\n" : reply;
+  startFakeNode(scope, standalone, (name) =>
+    name === "CLUSTER" ? "-ERR no cluster\r\n" : "+standalone\r\n",
+  );
   startFakeNode(scope, seed, answerWith(seedReply(owner)));
   startFakeNode(scope, owner, answerWith("+owner\r\n"));
   const proxy = new Proxy(new Log(`${tempDir(scope)}/log`, Date.now));
   scope.defer(() => proxy.stop());
-  const settings = `a:\n  listen: 127.0.0.1:${port}\n  read_from: ${readFrom}\n  cluster: [127.0.0.1:${seed}]\n`;
+  const settings = `a:\n  listen: 127.0.0.1:${port}\n  read_from: ${readFrom}\n  cluster: [127.0.0.1:${standalone}, 127.0.0.1:${seed}]\n`;
   await proxy.apply(readSettings(settings, "proxy.yml"));
   const client = await Client.open(port);
   scope.defer(() => client.close());
