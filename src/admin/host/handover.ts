@@ -59,11 +59,13 @@ async function runRound(pool: LinkPool, settings: HostSettings, round: Round): P
     const ids = plan.get(idOf(master)) ?? [];
     const candidates = ids.map((id) => addressOf(view.nodes.find((line) => line.id === id)!));
     const promoted = await promoteFirst(pool, master, candidates, round);
-    attemptsLeft.set(idOf(master), promoted === undefined ? attemptsOf(master) - 1 : 0);
+    const isRetry = attemptsLeft.has(idOf(master));
+    const mayRetry = promoted === undefined && candidates.length > 0;
+    attemptsLeft.set(idOf(master), mayRetry ? attemptsOf(master) - 1 : 0);
     if (promoted !== undefined) {
       demoted.push(master.address);
       log.notice(`Node ${master.address.port} has handed its slots over to ${addressText(promoted)}.`);
-    } else if (candidates.length > 0 && attemptsOf(master) === 0)
+    } else if (isRetry && attemptsOf(master) === 0)
       log.warn(`Node ${master.address.port} stops as a master: no replica on a running host was promoted.`);
   }
   if (demoted.length > 0)
