@@ -24,7 +24,7 @@ export function postponeDemotion(
     header.master !== null &&
     sender.slotCount > 0 &&
     // A node that is still collecting a majority must not count the sender as a voter.
-    state.isCurrent &&
+    state.ok &&
     nowMs - sinceMs < state.options.nodeTimeoutMs / 2 &&
     firstShared(header.slots, slotRanges(sender.slots)) !== undefined;
   if (mustWait) postponedDemotions.set(sender.id, { sender, header, sinceMs });

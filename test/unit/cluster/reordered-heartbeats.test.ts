@@ -18,7 +18,7 @@ const ownerOf = (node: ScriptedNode, slot: number) => node.state.slots.owner(slo
 function servingNode(conf: string): ScriptedNode {
   const node = new ScriptedNode(conf);
   node.runWithPongs(100, []);
-  expect(node.state.isCurrent).toBe(true);
+  expect(node.state.ok).toBe(true);
   return node;
 }
 
@@ -103,10 +103,21 @@ describe("a demotion that arrives before the new owner's claim", () => {
     expect(node.state.nodes.get(B)!.masterId).toBeNull();
   });
 
+  test("waits on a replica that has just rejoined the majority", () => {
+    const node = servingNode(asReplicaOf(A));
+    node.runWithPongs(2000, [B, C]);
+    expect(node.state.ok).toBe(false);
+    node.linkAll();
+    node.runWithPongs(100, []);
+    expect(node.state).toMatchObject({ ok: true, isCurrent: false });
+    node.receive(B, pong([]), asReplica(D, 4));
+    expect(ownerOf(node, 6000)).toBe(B);
+  });
+
   test("is applied at once by a node that must confirm its majority", () => {
     const node = servingNode(THREE_MASTERS);
     node.receiveExtension(C, "voteNotice", `${D} 1000`);
-    expect(node.state.isCurrent).toBe(false);
+    expect(node.state.ok).toBe(false);
     node.receive(B, pong([]), asReplica(D, 4));
     expect(node.state.nodes.get(B)!.masterId).toBe(D);
   });
