@@ -32,6 +32,9 @@ export class NodeReplyError extends OperatorError {
   }
 }
 
+export const isLoadingError = (error: unknown): boolean =>
+  error instanceof NodeReplyError && error.reply.startsWith("LOADING ");
+
 /** A rejection handler for an optional request, which a node may not know or may deny to the user. */
 export function ignoreErrorReply(error: unknown): undefined {
   if (error instanceof NodeReplyError) return undefined;
@@ -225,23 +228,25 @@ export class LiveCluster {
     const results = await Promise.allSettled(asked.map((node) => viewOf(node)));
     const lines = results.flatMap((each) => (each.status === "fulfilled" ? each.value.nodes : []));
     // Take the union of all views, because a node that has just joined may know only itself.
-    const alive = new Map(lines.filter(isAlive).map((line) => [line.id, line]));
+    const alive = new Map<string, NodeLine>();
+    for (const line of lines.filter(isAlive))
+      if (hasAddress(line) || !alive.has(line.id)) alive.set(line.id, line);
     if (without !== undefined) alive.delete(without);
     const views = await Promise.all(
       Array.from(alive.values(), async (line) => {
         try {
           return await viewOf(await this.connectTo(line));
         } catch (error) {
-          const isLoading = error instanceof NodeReplyError && error.reply.startsWith("LOADING ");
-          if (!isLoading || includeLoading) throw error;
+          if (!isLoadingError(error) || includeLoading) throw error;
           return undefined;
         }
       }),
     );
-    const [first, ...others] = views.filter((view) => view !== undefined);
-    const isAgreed = others.every((view) => liveSignatureOf(view) === liveSignatureOf(first!));
-    if (first === undefined) return "no node responds";
-    if (isAgreed && [first, ...others].every(isSatisfied)) return first;
+    const all = views.filter((view) => view !== undefined);
+    const best = all.find(({ nodes }) => nodes.every(hasAddress)) ?? all[0];
+    if (best === undefined) return "no node responds";
+    const signature = liveSignatureOf(best);
+    if (all.every((view) => liveSignatureOf(view) === signature) && all.every(isSatisfied)) return best;
     return `the nodes do not agree about the cluster: see ${redisCliFor(this.entry.target)} --cluster check ${this.entry.address}`;
   }
 
@@ -295,6 +300,8 @@ export class LiveCluster {
     throw failures[0];
   }
 }
+
+const hasAddress = ({ ip }: NodeLine): boolean => ip !== "";
 
 const liveSignatureOf = ({ myself, nodes }: NodeView): string =>
   signatureOf({ myself, nodes: nodes.filter(isAlive) });

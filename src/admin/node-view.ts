@@ -11,6 +11,7 @@ export const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
 /** One line of CLUSTER NODES. */
 export interface NodeLine {
   readonly id: string;
+  /** Empty if the reporting node does not know the address. */
   readonly ip: string;
   readonly port: number;
   readonly busPort: number;
@@ -34,9 +35,15 @@ export interface NodeView {
   readonly nodes: readonly NodeLine[];
 }
 
+/**
+ * Valkey takes the internal secret of a Redis 8 node for that node's address. It prints the 40 digits, and then
+ * arbitrary bytes of the packet. The secret must reach neither a terminal nor a DNS server.
+ */
+const SECRET_AS_ADDRESS = /(?<=^[0-9a-f]{40} )[0-9a-f]{40}.*?(?=:\d+@\d+)/gms;
+
 /** Parses the reply to CLUSTER NODES. Throws an OperatorError that quotes a malformed line. */
 export function parseView(text: string): NodeView {
-  const nodes = text.split("\n").filter(Boolean).map(parseLine);
+  const nodes = text.replace(SECRET_AS_ADDRESS, "").split("\n").filter(Boolean).map(parseLine);
   const myself = nodes.find((node) => node.flags.has("myself"));
   if (myself === undefined) throw new OperatorError("CLUSTER NODES names no node as myself");
   return { myself, nodes };

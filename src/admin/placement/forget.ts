@@ -1,8 +1,14 @@
 // Removes nodes from a cluster with CLUSTER FORGET.
-import { isAlive, type LiveCluster, type LiveNode, namesOf, NodeReplyError } from "../live-cluster.ts";
+import {
+  isAlive,
+  isLoadingError,
+  type LiveCluster,
+  type LiveNode,
+  namesOf,
+  NodeReplyError,
+} from "../live-cluster.ts";
 import { type NodeLine, viewOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
-import { isLoadingError } from "./sync.ts";
 
 const POLL_INTERVAL_MS = 100;
 

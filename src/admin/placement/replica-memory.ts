@@ -1,9 +1,8 @@
 // Checks that nodes have the memory for the data of their new masters.
-import type { LiveCluster } from "../live-cluster.ts";
+import { isLoadingError, type LiveCluster } from "../live-cluster.ts";
 import { Capacity } from "../reshard/memory/capacity.ts";
 import { receivedBy, type SlotMove } from "../reshard/slot-plan.ts";
 import { measureBytes, type Survey } from "../reshard/survey.ts";
-import { isLoadingError } from "./sync.ts";
 
 /**
  * Rejects with a CapacityError if the data does not fit. Returns warnings for the plan.

@@ -3,11 +3,11 @@ import { monotonicMs } from "../../io/clock.ts";
 import { countOf } from "../counts.ts";
 import type { Dialogue } from "../dialogue.ts";
 import { promote } from "../failover.ts";
-import { isAlive, type LiveCluster, namesOf, NodeReplyError } from "../live-cluster.ts";
+import { isAlive, isLoadingError, type LiveCluster, namesOf, NodeReplyError } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 import { applySteps, type PlacedNode, type Step } from "./model.ts";
-import { isLoadingError, untilInSync } from "./sync.ts";
+import { untilInSync } from "./sync.ts";
 
 /** Limits the network and memory load of simultaneous full syncs. */
 const MAX_PARALLEL_SYNCS = 8;

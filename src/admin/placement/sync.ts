@@ -2,7 +2,7 @@
 import { monotonicMs } from "../../io/clock.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
-import { type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster.ts";
+import { isLoadingError, type LiveCluster, type LiveNode } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 
@@ -11,9 +11,6 @@ const POLL_INTERVAL_MS = 50;
 const MAX_IDLE_MS = 60_000;
 
 type Fields = ReadonlyMap<string, string>;
-
-export const isLoadingError = (error: unknown): boolean =>
-  error instanceof NodeReplyError && error.reply.startsWith("LOADING ");
 
 const replicationOf = async (node: LiveNode): Promise<Fields> =>
   infoFields(await node.text("INFO", "replication"));

@@ -1,8 +1,10 @@
 // Tests `rebalance` and `drain` in a cluster of two Redis 8 masters, a Valkey master and a slotmesh master. The
 // tests share the cluster and run in order.
 import { beforeAll, describe, expect, test } from "bun:test";
+import { LiveCluster } from "../../../src/admin/live-cluster.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { type Master, MASTER_FLAGS, MixedMasters } from "../../support/clusters/mixed-masters.ts";
+import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { startRedis, startSlotmesh } from "../../support/servers.ts";
@@ -30,6 +32,17 @@ describe.skipIf(!PEERS.every(hasPeer))("Redis 8, Valkey and slotmesh", () => {
 
   const failImports = (channel: string, state: string): Promise<void> =>
     otherRedis.client.ok("DEBUG", "ASM-FAILPOINT", channel, state);
+
+  test("the nodes are found through Valkey, which takes Redis's internal secret for an address", async () => {
+    const secretAsAddress = new RegExp(`${redis.id} [0-9a-f]{40}`);
+    await eventually(
+      async () => secretAsAddress.test(await valkey.client.text("CLUSTER", "NODES")),
+      "Valkey has received the secret",
+    );
+    const live = await LiveCluster.connect({ host: "127.0.0.1", port: valkey.port, password });
+    const { nodes } = await live.untilAgreed().finally(() => live.close());
+    expect(nodes.map(({ ip }) => ip)).toEqual(Array(5).fill("127.0.0.1"));
+  });
 
   test("values that the target cannot read are refused before anything moves", async () => {
     expect(await cluster.run(...cluster.allTo(valkey))).toMatch(/cannot read .* RDB version 14.*\nexit 1/);

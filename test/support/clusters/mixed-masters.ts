@@ -27,6 +27,7 @@ export interface Master {
 }
 
 interface Entry {
+  readonly slot: number;
   readonly key: Buffer;
   /** Commands without their key. */
   readonly write: readonly Argument[];
@@ -94,9 +95,11 @@ export class MixedMasters {
 
   /** Writes binary keys of every type to slots of the first master. */
   async addData(slots: readonly number[]): Promise<void> {
-    for (const tag of tagsFor(slots, "data:"))
-      for (const [i, [write, read]] of FORMS.entries())
-        this.#entries.push({ key: Buffer.concat([Buffer.from(`{${tag}}${i}`), BINARY]), write, read });
+    for (const [at, tag] of tagsFor(slots, "data:").entries())
+      for (const [i, [write, read]] of FORMS.entries()) {
+        const key = Buffer.concat([Buffer.from(`{${tag}}${i}`), BINARY]);
+        this.#entries.push({ slot: slots[at]!, key, write, read });
+      }
     await this.masters[0]!.client.mustAll(this.#entries.map(({ key, write }) => withKey(key, write)));
     this.#contents = await this.#read();
     expect(this.#contents).toHaveLength(this.#entries.length);
@@ -109,8 +112,10 @@ export class MixedMasters {
 
   async #read(): Promise<string[]> {
     const found: string[] = [];
-    for (const { key, read } of this.#entries)
+    for (const { slot, key, read } of this.#entries)
       for (const { client } of this.masters) {
+        // Avoids a redirect, in which Valkey names a Redis 8 node with arbitrary bytes.
+        if ((await client.must("CLUSTER", "COUNTKEYSINSLOT", slot)) === 0) continue;
         const [, ttl, , value] = await client.pipeline([
           ["ASKING"],
           ["TTL", key],

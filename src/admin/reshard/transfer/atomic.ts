@@ -2,9 +2,8 @@
 // its status, so an interrupted command leaves nothing to repair.
 import { rangesOf, rangeWords } from "../../../cluster/bus/slot-bitmap.ts";
 import { pause } from "../../../io/clock.ts";
-import type { LiveNode } from "../../live-cluster.ts";
+import { isLoadingError, type LiveNode } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
-import { isLoadingError } from "../../placement/sync.ts";
 import { activeTasksOf, exportsIn, type Job, jobsIn, MAX_IMPORT_RETRIES, tasksIn } from "../jobs.ts";
 import type { Pair } from "./dialect.ts";
 

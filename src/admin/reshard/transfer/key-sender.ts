@@ -93,12 +93,13 @@ export class KeySender {
 async function addressOf(source: LiveNode, target: LiveNode): Promise<[host: string, port: number]> {
   const line = (await viewOf(source)).nodes.find(({ id }) => id === target.id);
   if (line === undefined) throw new OperatorError(`${source.address} does not know ${target.address}`);
+  const host = line.ip || target.target.host;
   const tlsCluster = (await readSettings(source, "tls-cluster").catch(ignoreErrorReply))?.get("tls-cluster");
   const usesTls = tlsCluster === "yes";
-  if (tlsCluster === undefined || usesTls === (source.target.tls !== undefined)) return [line.ip, line.port];
+  if (tlsCluster === undefined || usesTls === (source.target.tls !== undefined)) return [host, line.port];
   const name = usesTls ? "tls-port" : "port";
   const ports = await readSettings(target, name, `cluster-announce-${name}`);
-  return [line.ip, Number(ports.get(`cluster-announce-${name}`)) || Number(ports.get(name)) || line.port];
+  return [host, Number(ports.get(`cluster-announce-${name}`)) || Number(ports.get(name)) || line.port];
 }
 
 /**
