@@ -132,6 +132,11 @@ export interface Command {
    * problem.
    */
   readonly failsOnDiskError?: true;
+  /**
+   * The command waits like a write while a manual failover pauses the master. The replica may have been
+   * promoted already, and a new configEpoch of this node would take the slots back and lose that node's writes.
+   */
+  readonly waitsForFailover?: true;
   /** How `compat-version 8` changes the command: scripts may call it, or it fails when memory is full. */
   readonly inRedis8?: "scriptable" | "denyoom";
   /** The command does not clear the client's ASKING flag, even if it is rejected. */

@@ -70,6 +70,7 @@ const mutatingSubcommands: readonly Command[] = [
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Raises the config epoch of this node above all others.",
+    waitsForFailover: true,
     run: changeCluster,
   },
   {
@@ -196,6 +197,7 @@ const mutatingSubcommands: readonly Command[] = [
     syntax:
       "slot subcommand(IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE) [TIMEOUT timeout:integer ^8.0.0]",
     allowedInReplicationStream: true,
+    waitsForFailover: true,
     run: setSlot,
   },
 ];

@@ -31,6 +31,9 @@ export const REDIRECT_GATES = NEEDS_MASTER_TO_READ | NEEDS_MASTER_TO_WRITE;
 /** Closed while all commands, or only writes, are paused. */
 export const NEEDS_UNPAUSED = 64;
 export const NEEDS_WRITES_UNPAUSED = 128;
+/** Closed while a manual failover pauses writes. */
+export const NEEDS_NO_FAILOVER = 2097152;
+export const PAUSE_GATES = NEEDS_UNPAUSED | NEEDS_WRITES_UNPAUSED | NEEDS_NO_FAILOVER;
 /** Closed during a snapshot, which must save a key before a write changes it. */
 export const NEEDS_SNAPSHOT = 256;
 /** Closed while client tracking is in use, to keep the tracking table within its limit. */
@@ -101,6 +104,7 @@ export class Gates {
     return (
       needsOf(flags) |
       (command.failsOnDiskError === true ? NEEDS_DISK : 0) |
+      (command.waitsForFailover === true ? NEEDS_NO_FAILOVER : 0) |
       (command.isIncremental === true ? NEEDS_PREPARATION : 0) |
       (command.runs === undefined ? 0 : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_ACKS) |
       (command.whileSubscribed === true ? 0 : NEEDS_UNSUBSCRIBED) |

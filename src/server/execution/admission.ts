@@ -19,10 +19,9 @@ import {
   NEEDS_PREPARATION,
   NEEDS_SNAPSHOT,
   NEEDS_TRACKING,
-  NEEDS_UNPAUSED,
   NEEDS_UNSUBSCRIBED,
   NEEDS_WRITABLE,
-  NEEDS_WRITES_UNPAUSED,
+  PAUSE_GATES,
   POSTPONE,
   REDIRECT_GATES,
 } from "../base/gates.ts";
@@ -100,7 +99,7 @@ export class Admission {
       return errors.subscribedModeError(table.rows[id]!.fullName);
     if (this.wouldReadStale(closed)) return errors.MASTER_DOWN;
     if ((closed & NEEDS_LOADED) !== 0 && conditions.isLoading) return errors.LOADING;
-    if ((closed & (NEEDS_UNPAUSED | NEEDS_WRITES_UNPAUSED)) !== 0) return POSTPONE;
+    if ((closed & PAUSE_GATES) !== 0) return POSTPONE;
     if ((closed & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && this.#postponeForKeysInFlight(id, client))
       return POSTPONE;
     const fault = (closed & NEEDS_NO_FAULT) === 0 ? undefined : faults.inject(id, client);

@@ -6,7 +6,7 @@ import { after, nowMs, soon, type Timer } from "../../io/clock.ts";
 import type { Clients } from "../connections/clients.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
-import { NEEDS_UNPAUSED, NEEDS_WRITES_UNPAUSED, type Gates } from "../base/gates.ts";
+import { NEEDS_NO_FAILOVER, NEEDS_UNPAUSED, NEEDS_WRITES_UNPAUSED, type Gates } from "../base/gates.ts";
 
 type PausePurpose = "operator" | "failover" | "promotion" | "script" | "shutdown" | "aof";
 type PauseMode = "all" | "write";
@@ -80,6 +80,7 @@ export class Pauses {
     const { gates, memory, role } = this.parts;
     gates.set(NEEDS_UNPAUSED, modes.has("all"));
     gates.set(NEEDS_WRITES_UNPAUSED, modes.has("write"));
+    gates.set(NEEDS_NO_FAILOVER, this.#active.has("failover"));
     // Nothing may be logged during a pause, so expired keys are only hidden. A replica always hides them.
     if (!role.isReplica)
       memory.setU32(STATE_KEEP_EXPIRED, this.areWritesPaused ? EXPIRED_HIDDEN : EXPIRED_DELETED);

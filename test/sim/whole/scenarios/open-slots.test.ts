@@ -12,7 +12,7 @@ import {
   SLOT,
 } from "./support/key-migration.ts";
 import { StrictClient } from "./support/strict-client.ts";
-import { DURABLE, type Layout, bedScenario, type Testbed } from "./support/testbed.ts";
+import { DURABLE, type Layout, bedScenario, keyIn, type Testbed } from "./support/testbed.ts";
 
 const MASTERS = ["m0", "m1", "m2"];
 const NO_REPLICA: Layout = { replicas: [0, 0, 0], directives: DURABLE };
@@ -51,6 +51,27 @@ bedScenario(
     expect(bed.openSlots()).toEqual([]);
   },
 );
+
+for (const request of [`SETSLOT ${SLOT} NODE $m1`, "BUMPEPOCH"])
+  bedScenario(
+    `${request} on a target during its manual failover does not undo the promotion`,
+    { replicas: [0, 1, 0] },
+    async (bed) => {
+      await fillSlot(bed);
+      await openSlot(bed, "m0", "m1");
+      await moveKeys(bed, "m0", "m1");
+      await bed.must("r1a", "CLUSTER FAILOVER");
+      await bed.until(() => bed.isMaster("r1a"), 5000);
+      expect(bed.isMaster("m1")).toBe(true);
+      const key = keyIn(8000, "acknowledged");
+      await Promise.all([bed.call("m1", `CLUSTER ${request}`), bed.must("r1a", `SET ${key} kept`)]);
+      await bed.untilAgreed(20_000);
+      await bed.sim.sleep(15_000); // a full sync would have removed the key by now
+      expect(await bed.must(bed.ownerOf(8000)!, `GET ${key}`)).toBe("kept");
+      expect(bed.masterOf("m1")).toBe("r1a");
+      await repairAndVerify(bed);
+    },
+  );
 
 describe("failover of the source during a migration", () => {
   async function replaceSource(bed: Testbed): Promise<void> {
