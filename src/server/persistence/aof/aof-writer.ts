@@ -168,6 +168,8 @@ export class AofWriter {
   /** Syncs the log if possible, and stops logging. Returns true if the whole log is durable. */
   stop(): boolean {
     this.finish();
+    // The callback of a background fsync would come too late.
+    for (const file of this.#previousFiles.keys()) if (unsyncedBytes(file) === 0) this.#previousFiles.delete(file);
     const isDurable = this.host.writeError.value === undefined && this.syncedTo >= this.stream.end;
     this.#file?.close();
     this.#file = undefined;

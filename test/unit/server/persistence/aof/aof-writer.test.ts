@@ -567,6 +567,15 @@ test("everysec: if only the blocking fsync of the previous file fails, that file
   expect([host.writer.syncedTo, host.rewriteRequests]).toEqual([0, 1]);
 });
 
+test.each([false, true])(
+  "stopping during the previous file's fsync reports a durable log, unless that fsync failed (%p)",
+  async (hasFailed) => {
+    const { host } = await withOverdueWrite();
+    if (hasFailed) host.file.synced(new DiskError("file", "Input/output error"));
+    expect(host.writer.stop()).toBe(!hasFailed);
+  },
+);
+
 test("always: an fsync skipped during a rewrite runs afterwards, even without another write", async () => {
   const host = new FakeHost("always");
   host.skipsSync = true;
