@@ -1,8 +1,10 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { type LiveCluster, type LiveNode, NodeReplyError } from "../../../src/admin/live-cluster.ts";
 import { parseView } from "../../../src/admin/node-view.ts";
 import { exportSlots } from "../../../src/admin/reshard/transfer/atomic.ts";
 import type { Pair } from "../../../src/admin/reshard/transfer/dialect.ts";
+import { KeyByKeyMigration } from "../../../src/admin/reshard/transfer/key-by-key.ts";
+import { KeySender } from "../../../src/admin/reshard/transfer/key-sender.ts";
 import { isOpenBetween, readSlotStates } from "../../../src/admin/reshard/transfer/open-slots.ts";
 import { untilNoMigrations } from "../../../src/admin/reshard/transfer/running.ts";
 import { agreeingDialogue } from "../../support/clusters/placed-cluster.ts";
@@ -39,6 +41,26 @@ test("a slot is no longer open between two nodes once the target is a replica", 
   expect(isOpenBetween(source, await statesOf(VIEWS.b), 7)).toBe(true);
   const demoted = await statesOf(VIEWS.b.replace("myself,master -", "myself,slave c"));
   expect(isOpenBetween(source, demoted, 7)).toBe(false);
+});
+
+test("a key-by-key move succeeds if its emptied source is already loading a full sync", async () => {
+  let isLoading = false;
+  const loading = new NodeReplyError("a", "CLUSTER", "LOADING Redis is loading the dataset in memory");
+  const source = {
+    id: "a",
+    text: async () => (isLoading ? Promise.reject(loading) : VIEWS.a),
+    async ask() {
+      isLoading = true;
+      throw loading;
+    },
+  };
+  const target = { id: "b", text: async () => VIEWS.b.replace("[7-<-a]", "7") };
+  const sender = { send: async () => {}, close() {} };
+  using _ = spyOn(KeySender, "open").mockResolvedValue(sender as unknown as KeySender);
+  const moved: number[] = [];
+  const pair = { source: { node: source }, target: { node: target } } as unknown as Pair;
+  await new KeyByKeyMigration(pair, (slots) => moved.push(...slots)).move([7], () => {});
+  expect([moved, isLoading]).toEqual([[7], true]);
 });
 
 test("an export waits while its source loads a full sync, and fails on any other error reply", async () => {

@@ -9,7 +9,7 @@
 import { rangesOf } from "../../../cluster/bus/slot-bitmap.ts";
 import { monotonicMs, pause } from "../../../io/clock.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
-import { type LiveNode, NodeReplyError } from "../../live-cluster.ts";
+import { isLoadingError, type LiveNode, NodeReplyError } from "../../live-cluster.ts";
 import { viewOf } from "../../node-view.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { rangesText } from "../texts.ts";
@@ -38,6 +38,16 @@ async function emptySlots(node: LiveNode, slots: readonly number[]): Promise<num
 
 async function setSlots(node: LiveNode, slots: readonly number[], ...state: string[]): Promise<void> {
   await Promise.all(slots.map((slot) => node.ask("CLUSTER", "SETSLOT", slot, ...state)));
+}
+
+/** A node that was a master a moment ago replies with LOADING only during its first full sync as a replica. */
+async function isReplica(node: LiveNode): Promise<boolean> {
+  try {
+    return (await viewOf(node)).myself.masterId !== undefined;
+  } catch (error) {
+    if (isLoadingError(error)) return true;
+    throw error;
+  }
 }
 
 const without = (slots: readonly number[], others: readonly number[]): number[] =>
@@ -144,8 +154,7 @@ export class KeyByKeyMigration {
       await setSlots(this.#source, slots, "NODE", this.#target.id);
     } catch (error) {
       // A master that loses its last slot may become a replica, which closes its slots and rejects SETSLOT.
-      if (!(error instanceof NodeReplyError) || (await viewOf(this.#source)).myself.masterId === undefined)
-        throw error;
+      if (!(error instanceof NodeReplyError && (await isReplica(this.#source)))) throw error;
     }
   }
 
