@@ -139,7 +139,7 @@ export function after(delayMs: number, run: () => void): Timer {
     timer = startTimeout(leftMs > MAX_TIMEOUT_MS ? wait : end, Math.min(leftMs, MAX_TIMEOUT_MS));
   };
   wait();
-  waits.add(wait);
+  if (isOneEventLoop) waits.add(wait); // the set would keep simulated processes alive
   const handle = owned(() => {
     isOver = true;
     timer?.cancel();
