@@ -41,6 +41,12 @@ export function ignoreErrorReply(error: unknown): undefined {
   throw error;
 }
 
+/** Like `ignoreErrorReply`, but also ignores a failed connection. */
+export function ignoreNodeFailure(error: unknown): undefined {
+  if (error instanceof OperatorError) return undefined;
+  throw error;
+}
+
 /** Converts the error of a failed request to an OperatorError that names the node. */
 function failureOf(error: unknown, { host, port }: Target, request: string): OperatorError {
   if (error instanceof ReplyError) return new NodeReplyError(`${host}:${port}`, request, error.message);

@@ -19,6 +19,7 @@ import { requireCommand } from "../reshard/permissions.ts";
 import { requireNoOpenSlots, type Survey, surveyCluster } from "../reshard/survey.ts";
 import { missingReplicas } from "../reshard/transfer/obstacles.ts";
 import { areEmptied, planEmptying, requireAllAlive } from "./emptying.ts";
+import { preventRejoining } from "./rejoining.ts";
 
 /**
  * Returns the nodes that have `text` as their IP address or announced hostname, or undefined if `text` has the form
@@ -95,6 +96,7 @@ export async function drainHost(
   });
   await untilStayingInSync(cluster, leaving);
   dialogue.interruptMessage = undefined; // if only some nodes ran FORGET, gossip would soon add the host back
+  await preventRejoining(cluster, lines, survey.nameOf, dialogue);
   await forgetNodes(cluster, leaving);
   dialogue.printLine(`${host} has no slots and was removed from the cluster: it can be stopped.`);
 }

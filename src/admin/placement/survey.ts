@@ -2,9 +2,8 @@
 import { infoFields } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
-import { isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
+import { ignoreNodeFailure, isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 import type { PlacedNode } from "./model.ts";
 
 /**
@@ -72,11 +71,6 @@ export function zonesIn(shards: ReplyValue | undefined): Map<string, string> {
 async function readZone(node: LiveNode): Promise<string | undefined> {
   const zone = infoFields(await node.text("INFO", "server")).get("availability_zone");
   return zone === "" ? undefined : zone;
-}
-
-function ignoreNodeFailure(error: unknown): undefined {
-  if (error instanceof OperatorError) return undefined;
-  throw error;
 }
 
 /** Maps domains to printable names: the zone, or else the host's announced hostname or its IP address. */

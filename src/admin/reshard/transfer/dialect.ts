@@ -43,7 +43,7 @@ export async function askIfSupported(
   }
 }
 
-async function isValkey(node: LiveNode): Promise<boolean> {
+export async function isValkey(node: LiveNode): Promise<boolean> {
   const info = await node.text("INFO", "server").catch(ignoreErrorReply);
   return info?.includes("\nvalkey_version:") === true;
 }
