@@ -16,6 +16,7 @@ const OK = bytesOf("+OK\r\n");
 /** The probe result for a shard that fails or does not reply within `PROBE_TIMEOUT_MS`. */
 const UNREACHABLE = "unreached";
 const PROBE_TIMEOUT_MS = 500;
+const PROBE_STEP_MS = 50;
 
 export function select(client: ProxyClient, args: Args): void {
   const database = intAt(args, 1);
@@ -38,7 +39,11 @@ export function select(client: ProxyClient, args: Args): void {
 /** Returns the shard's error, or undefined if it has the database. A stalled shard must not block SELECT. */
 async function probeDatabase(shard: Shard, database: number): Promise<string | undefined> {
   const link = shard.openDedicatedLink({ protocol: 2, database });
-  const reply = await Promise.race([sendRequest(link, PING), pause(PROBE_TIMEOUT_MS)]);
+  const pending = sendRequest(link, PING);
+  let reply: Awaited<typeof pending> | undefined;
+  // Short waits keep a stall of this process from using up the timeout.
+  for (let waitedMs = 0; reply === undefined && waitedMs < PROBE_TIMEOUT_MS; waitedMs += PROBE_STEP_MS)
+    reply = (await Promise.race([pending, pause(PROBE_STEP_MS)])) ?? undefined;
   shard.closeDedicatedLink(link);
   if (reply === undefined) return UNREACHABLE;
   const text = isError(reply) ? errorText(reply) : undefined;
