@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { FLAG_REPLICA } from "../../../src/cluster/bus/message.ts";
 import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { ScriptedNode, pong } from "./scripted-node.ts";
-import { A, B, C } from "./one-node.ts";
+import { A, B, C, D, THREE_MASTERS } from "./one-node.ts";
 
 /** The node under test is A. In the last known state, B owns slot 1 and C owns all other slots. */
 const CONF = [
@@ -48,4 +48,17 @@ test("an epoch received during loading does not protect previously known slots",
   node.feed({ type: "loaded" });
   node.receive(C, pong([]), { slots: bitmap(1), configEpoch: 5 });
   expect(node.state.slots.owner(1)?.id).toBe(C);
+});
+
+test("a master resolves an epoch collision only after its manual failover has timed out", () => {
+  const node = new ScriptedNode(THREE_MASTERS.replace(`slave ${B}`, `slave ${A}`));
+  node.runWithPongs(5000, []);
+  const collide = (): number => {
+    node.receive(B, pong([]), { configEpoch: 1 });
+    return node.state.myself.configEpoch;
+  };
+  node.receive(D, { type: "mfStart" });
+  expect(collide()).toBe(1); // a new epoch would beat the claim of D, which may have been promoted
+  node.runWithPongs(6000, [B]);
+  expect(collide()).toBe(4);
 });
