@@ -10,6 +10,7 @@ import { untilFree } from "../../support/ports.ts";
 import {
   LONG_DOWN_AFTER_MS,
   SHORT_DOWN_AFTER_MS,
+  shortenTilt,
   MASTER,
   masterPort,
   SENTINEL_TIMEOUT_MS,
@@ -46,8 +47,10 @@ async function settleCluster(terminal: Terminal, command: string): Promise<void>
  * that the tutorial has just stopped.
  */
 async function settleSentinels(terminal: Terminal, isMasterStopped: boolean): Promise<void> {
-  const sentinels = await Promise.all([26379, 26380, 26381].map((port) => Client.open(terminal.port(port))));
+  const ports = [26379, 26380, 26381].map((port) => terminal.port(port));
+  const sentinels = await Promise.all(ports.map((port) => Client.open(port)));
   try {
+    await shortenTilt(ports.map((port) => ({ port })));
     for (const sentinel of sentinels) {
       for (const name of [MASTER, `${MASTER}2`, `${MASTER}3`]) {
         const ms = isMasterStopped && name === MASTER ? SHORT_DOWN_AFTER_MS : LONG_DOWN_AFTER_MS;

@@ -185,6 +185,7 @@ test("a slotmesh sentinel and a Redis sentinel fail over TLS-only instances as n
   for (const client of clients)
     await until(async () => (await client.text("INFO")).includes("slaves=1,sentinels=2"));
   expect(await whoAmI(sentinels[0], { password: undefined })).toStartWith("-NOAUTH");
+  for (const client of clients) await client.ok("SENTINEL", "DEBUG", "tilt-period", 100); // see shortenTilt
   await master.stop("SIGKILL");
   for (const client of clients) await client.ok("SENTINEL", "SET", "m", "down-after-milliseconds", 1500);
   for (const client of clients)

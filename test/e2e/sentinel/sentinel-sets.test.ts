@@ -14,6 +14,7 @@ import {
   masterPort,
   SENTINEL_TIMEOUT_MS,
   setDownAfter,
+  shortenTilt,
 } from "../../support/replication/sentinels.ts";
 import { MAIN, ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -43,6 +44,7 @@ async function startSet(
   const args = Object.entries(all).flatMap(([name, value]) => [`--${name}`, String(value)]);
   const child = spawn(scope, [process.execPath, MAIN, "cluster", ...args], { cwd: ROOT, group: true });
   await child.waitForOutput("ready in");
+  await shortenTilt([0, 1, 2].map((i) => ({ port: sentinelPort + i })));
   return { child, port, sentinelPort };
 }
 

@@ -117,26 +117,19 @@ test("SENTINEL FAILOVER switches the master, and a later failover completes alth
 
   // The next leader crashes right after its election, so another sentinel must complete the failover.
   const switched = servers.find((server) => server.port === port)!;
-  for (const sentinel of sentinels) {
-    const client = await sentinel.connect();
+  const left = sentinels.slice(1);
+  const voters = await Promise.all(left.map((sentinel) => sentinel.connect()));
+  for (const client of [operator, ...voters])
     await eventually(
       async () => String(await client.ask("SENTINEL", "CKQUORUM", MASTER)).startsWith("OK 3"),
       "all three sentinels are usable",
     );
-    await client.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
-  }
+  await operator.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
+  // With an unreachable quorum, the others vote but do not become candidates.
+  for (const client of voters) await client.ok("SENTINEL", "SET", MASTER, "quorum", 4);
   await killMaster(sentinels, switched);
-  await eventually(
-    () => sentinels.some(({ child }) => !child.isRunning),
-    SENTINEL_TIMEOUT_MS,
-    "the leader crashes",
-  );
-  const left = sentinels.filter(({ child }) => child.isRunning);
-  expect(left.length).toBe(2);
-  for (const sentinel of left) {
-    const client = await sentinel.connect();
-    await client.must("SENTINEL", "SIMULATE-FAILURE", "help");
-  }
+  await eventually(() => !first!.child.isRunning, SENTINEL_TIMEOUT_MS, "the leader crashes");
+  for (const client of voters) await client.ok("SENTINEL", "SET", MASTER, "quorum", 2);
   await untilSwitched(left, port);
 }, 210_000);
 
@@ -184,6 +177,10 @@ test("notification and client-reconfig scripts receive events and the new master
   const call = `${MASTER} leader start 127.0.0.1 ${old!.port} 127.0.0.1 ${promoted!.port}`;
   expect(reconfig.calls()).toEqual([call, call, call]);
   expect(await masterPort(client)).toBe(promoted!.port);
+  await eventually(
+    async () => ((await client.ask("SENTINEL", "PENDING-SCRIPTS")) as unknown[]).length === 0,
+    "no script is pending",
+  );
   const events = notification.calls().map((line) => line.split(" ")[0]);
   for (const event of [
     "+monitor",
@@ -196,8 +193,4 @@ test("notification and client-reconfig scripts receive events and the new master
   ])
     expect(events).toContain(event);
   expect(events).not.toContain("+slave"); // only warning-level events run the script
-  await eventually(
-    async () => ((await client.ask("SENTINEL", "PENDING-SCRIPTS")) as unknown[]).length === 0,
-    "no script is pending",
-  );
 }, 210_000);

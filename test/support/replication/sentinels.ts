@@ -133,9 +133,21 @@ export async function masterPort(client: Client): Promise<number> {
 }
 
 /**
+ * A sentinel that spends 30 seconds in TILT mode notices a dead master so late that it finds every replica
+ * outdated, and never fails over.
+ */
+export async function shortenTilt(sentinels: readonly Pick<Server, "port">[]): Promise<void> {
+  for (const { port } of sentinels) {
+    const client = await Client.open(port);
+    await client.ok("SENTINEL", "DEBUG", "tilt-period", 100).finally(() => client.close());
+  }
+}
+
+/**
  * Kills the master, then lowers `down-after-milliseconds` so that the sentinels detect the failure quickly.
  */
 export async function killMaster(sentinels: readonly Server[], master: Server): Promise<void> {
+  await shortenTilt(sentinels);
   await master.stop("SIGKILL");
   await setDownAfter(sentinels, SHORT_DOWN_AFTER_MS);
 }
