@@ -19,6 +19,8 @@ export async function preventRejoining(
     if (node === undefined || !(await isValkey(node).catch(ignoreNodeFailure))) continue;
     const reply = await node.ask("CONFIG", "SET", "cluster-node-timeout", YEAR_MS).catch(ignoreNodeFailure);
     const remedy = reply === undefined ? "stop it soon" : "that timeout is now one year, until it restarts";
-    dialogue.printLine(`${nameOf(line.id)} is Valkey and would rejoin after its cluster-node-timeout: ${remedy}.`);
+    dialogue.printLine(
+      `${nameOf(line.id)} is Valkey and would rejoin after its cluster-node-timeout: ${remedy}.`,
+    );
   }
 }

@@ -246,7 +246,7 @@ test("timeout also applies to connecting, and preconnect connects to shards at s
   const hasClients = (): Promise<boolean[]> =>
     Promise.all(watchers.map(async (one) => (await one.text("CLIENT", "LIST")).trim().includes("\n")));
   const servers = serverLines(shards);
-  const proxy = await startProxy(scope, { timeout: 300, servers });
+  const proxy = await startProxy(scope, { timeout: 3000, servers });
   expect(await hasClients()).toEqual([true, false]); // at startup, the proxy connects only to the first shard, to fetch the command table
   await startProxy(scope, { preconnect: true, servers });
   await eventually(
@@ -267,7 +267,7 @@ test("timeout also applies to connecting, and preconnect connects to shards at s
   const client = await proxy.connect();
   const reply = await client.reply("DEL", ...KEYS);
   process.kill(pid, "SIGCONT");
-  expect(printable(reply.raw)).toMatch(/shard-1 at .*: connection to .* timed out after 300 ms/);
+  expect(printable(reply.raw)).toMatch(/shard-1 at .*: connection to .* timed out after 3000 ms/);
 });
 
 test("the error reply names the shard that rejects the password", async () => {

@@ -29,10 +29,11 @@ async function collectReplies(master: Server): Promise<unknown[]> {
   await first.ok("SET", "k", "v");
   expect(await first.ask("WAIT", 1, 30_000)).toBe(1);
   await reader.ok("SET", "k", "v");
-  await untilCaughtUp(first, replicaClient);
-  expect(await reader.ask("WAIT", 1, 30_000)).toBe(1);
+  // WAIT inside EXEC uses the offset at MULTI, so MULTI comes before the last acknowledgement.
   const queuer = await master.connect();
   await queuer.ok("MULTI");
+  await untilCaughtUp(first, replicaClient);
+  expect(await reader.ask("WAIT", 1, 30_000)).toBe(1);
   process.kill(replica.child.pid, "SIGSTOP");
   try {
     await writer.ok("SET", "other", "1");

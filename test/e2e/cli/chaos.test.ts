@@ -253,6 +253,8 @@ test("a partitioned master is failed over, stays isolated across a restart, and 
 });
 
 test("delay slows traffic in either direction, and drop stalls it, until heal", async () => {
+  // Neither a stall nor the outage may cause a failover or CLUSTERDOWN.
+  for (const port of ports) await redisCli(["-p", port, "config", "set", "cluster-node-timeout", 60_000]);
   const nodes = await nodesOf(ports[0]!);
   const replica = nodes.find(({ flags }) => flags.includes("slave"))!;
   const master = nodes.find(({ id }) => id === replica.master)!;
@@ -272,9 +274,6 @@ test("delay slows traffic in either direction, and drop stalls it, until heal", 
   await eventually(async () => (await writeMs()) >= 299, "the acknowledgement is delayed");
   await chaos("heal");
   await eventually(async () => (await writeMs()) < 299, "the delay is removed");
-  // The outage can outlast the node timeout, and the master must keep its role.
-  const replicaClient = await Client.open(replica.port);
-  await replicaClient.ok("CONFIG", "SET", "cluster-replica-no-failover", "yes");
   await chaos("drop", 0.999999);
   const isLost = async (): Promise<boolean> => {
     await client.ok("SET", key, "2");
@@ -283,7 +282,5 @@ test("delay slows traffic in either direction, and drop stalls it, until heal", 
   await eventually(isLost, "the write does not reach the replica");
   await chaos("heal");
   expect(await client.ask("WAIT", "1", "0")).toBe(1);
-  await replicaClient.ok("CONFIG", "SET", "cluster-replica-no-failover", "no");
-  replicaClient.close();
   client.close();
 });

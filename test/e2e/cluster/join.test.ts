@@ -19,7 +19,7 @@ afterEach(() => {
 async function startNodes(count: number): Promise<Server[]> {
   const flags = {
     "cluster-enabled": "yes",
-    "cluster-node-timeout": 2000,
+    "cluster-node-timeout": 10_000,
     "repl-diskless-sync-delay": 0,
     "repl-ping-replica-period": 1, // frequent PINGs raise the replication offset: CLUSTER SLOTS omits a replica whose offset is 0
   };

@@ -35,7 +35,7 @@ test("a partitioned master is failed over, and becomes a replica after heal()", 
   );
   expect(await ask(master, "GET", "key")).toStartWith("-CLUSTERDOWN");
   await cluster.until("failed over");
-  expect(await ask(replica, "SET", "key", "after")).toBe("OK");
+  await eventually(() => must(replica, "SET", "key", "after"));
   await master.kill();
   await master.restart();
   await eventually(async () => (await stateOf(master)) === "fail", "the restarted master is still isolated");

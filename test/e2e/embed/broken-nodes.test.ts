@@ -126,7 +126,7 @@ test("a paused master is failed over, and becomes a replica when it resumes", as
   const answer = late.ask("SET", "key", "lost");
   expect(await untilNewOwner(cluster, "key", master)).toBe(replica);
   expect(master.role).toBe("master"); // the paused master has not learned about the failover yet
-  await must(replica, "SET", "key", "after");
+  await eventually(() => must(replica, "SET", "key", "after")); // a stall can take the cluster down briefly
   master.resume();
   await eventually(
     () => master.masterPort === replica.port,

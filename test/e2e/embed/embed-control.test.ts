@@ -143,7 +143,7 @@ test("replicaOf returns undefined without replicas, and ownerOf throws after the
 });
 
 test("reset restores the original topology after resharding, failovers, kills and pauses", async () => {
-  await using cluster = await startCluster({ config: { "cluster-node-timeout": 1000 } });
+  await using cluster = await startCluster();
   const describeNode = ({ id, port, role, masterPort, slots }: ClusterMember): unknown => [
     id,
     port,
@@ -157,6 +157,7 @@ test("reset restores the original topology after resharding, failovers, kills an
   await cluster.reshard({ slots: [{ start: 0, end: 99 }], to: b });
   await cluster.failover(cluster.nodes.find(({ masterPort }) => masterPort === c.port)!);
   await a.kill();
+  await cluster.clock.advance(30_000);
   await cluster.until("failed over");
   expect(cluster.nodes.map(describeNode)).not.toEqual(first);
   for (const _ of [1, 2]) {

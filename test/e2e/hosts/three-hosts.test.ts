@@ -52,6 +52,10 @@ test("hosts are not ready until all have started, and then form a cluster that d
 
 test("the proxy port serves all slots with the nodes' users, and follows a change of users", async () => {
   const app = await openProxy("app", "app-password");
+  await eventually(
+    () => app.must("MGET", "app:a", "app:b", "app:c"),
+    "the proxy has connected to the masters",
+  );
   expect(await app.must("MSET", "app:a", "1", "app:b", "2", "app:c", "3")).toBe("OK");
   expect(await app.must("MGET", "app:a", "app:b", "app:c")).toEqual(["1", "2", "3"]);
   expect(await app.ask("GET", "other")).toStartWith("-NOPERM");

@@ -100,7 +100,9 @@ describe.skipIf(!PEERS.every(hasPeer))("Redis 8, Valkey and slotmesh", () => {
     await cluster.expectData();
     expect(await cluster.run(...cluster.allTo(redis))).toMatch(/cannot read .* RDB version 80.*\nexit 1/);
     const weights = cluster.weightsFor(redis.port, ours.port);
-    expect(await cluster.run("drain", valkey.port, "--yes", ...weights)).toMatch(/would rejoin.*one year.*exit 0$/s);
+    expect(await cluster.run("drain", valkey.port, "--yes", ...weights)).toMatch(
+      /would rejoin.*one year.*exit 0$/s,
+    );
     expect(await valkey.client.must("CONFIG", "GET", "cluster-node-timeout")).toContain("31536000000");
     await cluster.expectData();
   });

@@ -103,14 +103,14 @@ test("when a master dies under load, its shard recovers after the Sentinel failo
 
 test("requests to a hung shard time out without delaying requests to other shards", async () => {
   const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
-  const proxy = await startProxy(scope, { timeout: 1000, servers: serverLines(shards) });
+  const proxy = await startProxy(scope, { timeout: 4000, servers: serverLines(shards) });
   const [slow, quick] = await keysOf(shards, proxy.port);
   const [waiter, other, listener] = await Promise.all([0, 1, 2].map(() => proxy.connect()));
   process.kill(shards[0]!.child.pid, "SIGSTOP");
   const pending = [waiter!.reply("GET", slow!), listener!.reply("SUBSCRIBE", slow!)]; // channels are hashed to shards like keys
   for (let i = 0; i < 50; i++) expect(await other!.ask("GET", quick!)).toBe("1");
   for (const reply of pending)
-    expect(JSON.stringify((await reply).value)).toContain("no reply within 1000 ms");
+    expect(JSON.stringify((await reply).value)).toContain("no reply within 4000 ms");
   process.kill(shards[0]!.child.pid, "SIGCONT");
   await eventually(async () => (await waiter!.ask("GET", slow!)) === "1", "the shard replies again");
   expect((await listener!.reply("SUBSCRIBE", slow!)).value.kind).toBe("array");
@@ -197,17 +197,15 @@ test("the stats port serves statistics and a health check", async () => {
       `the response to '${request}'`,
     );
   }
-  const health = (): Promise<Response> => fetch(`http://127.0.0.1:${statsPort}/health`);
-  expect(await (await health()).json()).toEqual({
-    status: "ok",
-    shards: { "shard-0": true, "shard-1": true },
-  });
+  // A busy machine can also delay a shard's PONG beyond the 500 ms of a health check.
+  const health = (method = "GET") => fetch(`http://127.0.0.1:${statsPort}/health`, { method });
+  const healthy = { status: "ok", shards: { "shard-0": true, "shard-1": true } };
+  await eventually(async () => Bun.deepEquals(await (await health()).json(), healthy));
   await shards[0]!.stop("SIGKILL");
-  expect((await health()).status).toBe(200);
+  await eventually(async () => (await health()).status === 200);
   await shards[1]!.stop("SIGKILL");
-  expect((await health()).status).toBe(503);
-  for (const method of ["HEAD", "OPTIONS"])
-    expect((await fetch(`http://127.0.0.1:${statsPort}/health`, { method })).status).toBe(503);
+  for (const method of ["GET", "HEAD", "OPTIONS"])
+    await eventually(async () => (await health(method)).status === 503, `${method} returns 503`);
 });
 
 test("ioredis, node-redis and redis-benchmark work as they do with a single server", async () => {

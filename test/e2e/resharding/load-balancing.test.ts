@@ -73,7 +73,8 @@ test(
     expect(await run(servers[0], "rebalance")).toMatch(/Turned on .* 3 masters.*load +after.*Moved/s);
     await expectBalanced(traffic, servers);
     const layout = await layoutOf(servers);
-    expect(await run(servers[1], "rebalance")).toContain("already balanced");
+    // The masters may be read one round apart, which must be a small part of the window.
+    expect(await run(servers[1], "rebalance", await traffic.secondsFor(60))).toContain("already balanced");
 
     traffic.keys = traffic.keys.map((key) => `{hot}${key}`);
     await traffic.measureShares(servers);

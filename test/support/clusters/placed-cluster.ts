@@ -12,6 +12,8 @@ import { type Flags, MAIN, type Server, type StartOptions, startSlotmesh } from 
 import { placed } from "./placements.ts";
 
 export const NODE_TIMEOUT_MS = 60_000;
+/** Redis 7.0 reports roles and epochs only in direct heartbeats, and pings one random node per second. */
+const AGREEMENT_TIMEOUT_MS = 90_000;
 
 export const addressOf = (host: string): string =>
   `127.0.0.${11 + host.codePointAt(0)! - "A".codePointAt(0)!}`;
@@ -111,15 +113,19 @@ export class PlacedCluster {
   }
 
   async #untilAgreed(): Promise<void> {
-    await eventually(async () => {
-      const views = await Promise.all(Array.from(this.members.keys(), (name) => this.view(name)));
-      const states = await Promise.all(
-        Array.from(this.members.values(), ({ client }) => client.text("CLUSTER", "INFO")),
-      );
-      const isWhole =
-        views[0]!.length === this.members.size && states.every((text) => text.includes("cluster_state:ok"));
-      return isWhole && new Set(views.map(viewOf)).size === 1;
-    }, "the nodes agree");
+    await eventually(
+      async () => {
+        const views = await Promise.all(Array.from(this.members.keys(), (name) => this.view(name)));
+        const states = await Promise.all(
+          Array.from(this.members.values(), ({ client }) => client.text("CLUSTER", "INFO")),
+        );
+        const isWhole =
+          views[0]!.length === this.members.size && states.every((text) => text.includes("cluster_state:ok"));
+        return isWhole && new Set(views.map(viewOf)).size === 1;
+      },
+      AGREEMENT_TIMEOUT_MS,
+      "the nodes agree",
+    );
   }
 
   /** Returns the hosts of each shard and of the masters, as A1 sees them. Everything is sorted. */

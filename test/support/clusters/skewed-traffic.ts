@@ -2,6 +2,7 @@
 import { Cluster } from "ioredis";
 import type { Scope } from "../cleanup.ts";
 import { info } from "../cluster.ts";
+import { eventually } from "../eventually.ts";
 import { slotOf } from "../load/slots.ts";
 import type { Server } from "../servers.ts";
 
@@ -18,6 +19,7 @@ export class SkewedTraffic {
   readonly errors: unknown[] = [];
   readonly #client: Cluster;
   #isRunning = false;
+  #rounds = 0;
   #running = Promise.resolve();
 
   constructor(scope: Scope, { port }: Server) {
@@ -40,6 +42,13 @@ export class SkewedTraffic {
     await this.#running;
   }
 
+  /** Returns the whole seconds that `rounds` rounds take at the current rate. */
+  async secondsFor(rounds: number): Promise<number> {
+    const [first, startedAtMs] = [this.#rounds, performance.now()];
+    await eventually(() => this.#rounds >= first + 10, "ten rounds have ended");
+    return Math.ceil(((performance.now() - startedAtMs) * rounds) / (this.#rounds - first) / 1000);
+  }
+
   /** Stops the traffic, runs one round, and returns the fraction of it that each server executed. */
   async measureShares(servers: readonly Server[]): Promise<number[]> {
     await this.stop();
@@ -50,7 +59,10 @@ export class SkewedTraffic {
   }
 
   async #run(): Promise<void> {
-    while (this.#isRunning) await this.#round();
+    while (this.#isRunning) {
+      await this.#round();
+      this.#rounds++;
+    }
   }
 
   async #round(): Promise<void> {

@@ -169,7 +169,8 @@ export class AofWriter {
   stop(): boolean {
     this.finish();
     // The callback of a background fsync would come too late.
-    for (const file of this.#previousFiles.keys()) if (unsyncedBytes(file) === 0) this.#previousFiles.delete(file);
+    for (const file of this.#previousFiles.keys())
+      if (unsyncedBytes(file) === 0) this.#previousFiles.delete(file);
     const isDurable = this.host.writeError.value === undefined && this.syncedTo >= this.stream.end;
     this.#file?.close();
     this.#file = undefined;
