@@ -168,9 +168,9 @@ export class AofWriter {
   /** Syncs the log if possible, and stops logging. Returns true if the whole log is durable. */
   stop(): boolean {
     this.finish();
-    // The callback of a background fsync would come too late.
+    // `finish` has synced these files, but the callbacks of their background fsyncs have not run yet.
     for (const file of this.#previousFiles.keys())
-      if (unsyncedBytes(file) === 0) this.#previousFiles.delete(file);
+      if (file.isSyncing && unsyncedBytes(file) === 0) this.#previousFiles.delete(file);
     const isDurable = this.host.writeError.value === undefined && this.syncedTo >= this.stream.end;
     this.#file?.close();
     this.#file = undefined;

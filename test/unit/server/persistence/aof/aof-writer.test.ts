@@ -571,6 +571,7 @@ test.each([false, true])(
   "stopping during the previous file's fsync reports a durable log, unless that fsync failed (%p)",
   async (hasFailed) => {
     const { host } = await withOverdueWrite();
+    host.writer.tick(); // the overdue write syncs the previous file too, but only one fsync gets an error
     if (hasFailed) host.file.synced(new DiskError("file", "Input/output error"));
     expect(host.writer.stop()).toBe(!hasFailed);
   },
