@@ -134,7 +134,7 @@ export interface Command {
   readonly failsOnDiskError?: true;
   /**
    * The command waits like a write while a manual failover pauses the master. The replica may have been
-   * promoted already, and a new configEpoch of this node would take the slots back and lose that node's writes.
+   * promoted already, and a new configEpoch of this node would take the slots back and lose the replica's writes.
    */
   readonly waitsForFailover?: true;
   /** How `compat-version 8` changes the command: scripts may call it, or it fails when memory is full. */

@@ -31,7 +31,7 @@ export const REDIRECT_GATES = NEEDS_MASTER_TO_READ | NEEDS_MASTER_TO_WRITE;
 /** Closed while all commands, or only writes, are paused. */
 export const NEEDS_UNPAUSED = 64;
 export const NEEDS_WRITES_UNPAUSED = 128;
-/** Closed while a manual failover pauses writes. */
+/** Closed while CLUSTER FAILOVER pauses writes. */
 export const NEEDS_NO_FAILOVER = 2097152;
 export const PAUSE_GATES = NEEDS_UNPAUSED | NEEDS_WRITES_UNPAUSED | NEEDS_NO_FAILOVER;
 /** Closed during a snapshot, which must save a key before a write changes it. */

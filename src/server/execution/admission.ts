@@ -13,6 +13,7 @@ import {
   NEEDS_KEYS_NOT_IN_FLIGHT,
   NEEDS_LOADED,
   NEEDS_MEMORY,
+  NEEDS_NO_FAILOVER,
   NEEDS_NO_FAULT,
   NEEDS_NORMAL_CLIENT,
   NEEDS_PERMISSION,
@@ -113,6 +114,7 @@ export class Admission {
   checkInScript(closed: number): ReplyError | undefined {
     if ((closed & NEEDS_WRITABLE) !== 0 && this.parts.conditions.isReadOnlyReplica)
       return errors.READ_ONLY_REPLICA;
+    if ((closed & NEEDS_NO_FAILOVER) !== 0) return errors.FAILOVER_FOR_SCRIPT;
     return this.#diskError(closed) ?? (this.#lacksReplicas(closed) ? errors.NO_REPLICAS : undefined);
   }
 

@@ -65,7 +65,7 @@ export class CoordinatedFailover {
     log.notice(`FAILOVER requested to ${this.#name}.`);
     state.failover = "waiting-for-sync";
     master.requestAcks();
-    pauses.begin("failover", "write", Infinity);
+    pauses.begin("standalone failover", "write", Infinity);
     if (timeoutMs > 0) this.#timeout = after(timeoutMs, () => this.#timedOut(isForced));
     this.#stopWatching = waiters.watch(
       () => this.#syncedCandidate() !== undefined,
@@ -142,7 +142,7 @@ export class CoordinatedFailover {
   #end(): void {
     this.#stopWaiting();
     this.parts.state.failover = "no-failover";
-    this.parts.pauses.end("failover");
+    this.parts.pauses.end("standalone failover");
   }
 
   #stopWaiting(): void {

@@ -8,7 +8,8 @@ import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
 import { NEEDS_NO_FAILOVER, NEEDS_UNPAUSED, NEEDS_WRITES_UNPAUSED, type Gates } from "../base/gates.ts";
 
-type PausePurpose = "operator" | "failover" | "promotion" | "script" | "shutdown" | "aof";
+type PausePurpose =
+  "operator" | "failover" | "standalone failover" | "promotion" | "script" | "shutdown" | "aof";
 type PauseMode = "all" | "write";
 
 interface Pause {

@@ -52,7 +52,11 @@ bedScenario(
   },
 );
 
-for (const request of [`SETSLOT ${SLOT} NODE $m1`, "BUMPEPOCH"])
+for (const request of [
+  `CLUSTER SETSLOT ${SLOT} NODE $m1`,
+  "CLUSTER BUMPEPOCH",
+  "EVAL_RO redis.call('CLUSTER','BUMPEPOCH') 0",
+])
   bedScenario(
     `${request} on a target during its manual failover does not undo the promotion`,
     { replicas: [0, 1, 0] },
@@ -64,7 +68,7 @@ for (const request of [`SETSLOT ${SLOT} NODE $m1`, "BUMPEPOCH"])
       await bed.until(() => bed.isMaster("r1a"), 5000);
       expect(bed.isMaster("m1")).toBe(true);
       const key = keyIn(8000, "acknowledged");
-      await Promise.all([bed.call("m1", `CLUSTER ${request}`), bed.must("r1a", `SET ${key} kept`)]);
+      await Promise.all([bed.call("m1", request), bed.must("r1a", `SET ${key} kept`)]);
       await bed.untilAgreed(20_000);
       await bed.sim.sleep(15_000); // a full sync would have removed the key by now
       expect(await bed.must(bed.ownerOf(8000)!, `GET ${key}`)).toBe("kept");
