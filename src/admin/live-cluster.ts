@@ -249,7 +249,7 @@ export class LiveCluster {
       }),
     );
     const all = views.filter((view) => view !== undefined);
-    const best = all.find(({ nodes }) => nodes.every(hasAddress)) ?? all[0];
+    const best = all.find(({ nodes }) => nodes.filter(isAlive).every(hasAddress)) ?? all[0];
     if (best === undefined) return "no node responds";
     const signature = liveSignatureOf(best);
     if (all.every((view) => liveSignatureOf(view) === signature) && all.every(isSatisfied)) return best;
