@@ -19,7 +19,7 @@ import { requireCommand } from "../reshard/permissions.ts";
 import { requireNoOpenSlots, type Survey, surveyCluster } from "../reshard/survey.ts";
 import { missingReplicas } from "../reshard/transfer/obstacles.ts";
 import { areEmptied, planEmptying, requireAllAlive } from "./emptying.ts";
-import { preventRejoining } from "./rejoining.ts";
+import { rejoinWarnings } from "./rejoining.ts";
 
 /**
  * Returns the nodes that have `text` as their IP address or announced hostname, or undefined if `text` has the form
@@ -77,6 +77,7 @@ export async function drainHost(
     ),
     ...(await preview.describe(slotMoves)),
     ...lines.map(({ id }) => `${survey.nameOf(id)} is removed from the cluster`),
+    ...(await rejoinWarnings(cluster, lines, survey.nameOf)),
     ...remainingProblems(result, survey),
   ];
   const removal = `the ${count(lines.length, "node")} of ${host}`;
@@ -96,7 +97,6 @@ export async function drainHost(
   });
   await untilStayingInSync(cluster, leaving);
   dialogue.interruptMessage = undefined; // if only some nodes ran FORGET, gossip would soon add the host back
-  await preventRejoining(cluster, lines, survey.nameOf, dialogue);
   await forgetNodes(cluster, leaving);
   dialogue.printLine(`${host} has no slots and was removed from the cluster: it can be stopped.`);
 }

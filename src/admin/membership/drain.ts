@@ -17,7 +17,7 @@ import { requireCommand } from "../reshard/permissions.ts";
 import { surveyCluster } from "../reshard/survey.ts";
 import { drainHost, findHost } from "./drain-host.ts";
 import { areEmptied, planEmptying, requireAllAlive } from "./emptying.ts";
-import { preventRejoining } from "./rejoining.ts";
+import { rejoinWarnings } from "./rejoining.ts";
 
 export async function drain(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
   const survey = await surveyCluster(cluster, dialogue);
@@ -44,6 +44,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
     ...(await checkReplicaMemory(cluster, survey, newMasters, slotMoves, options.allowEviction)),
     ...placementWarnings(placed, applySteps(staying, steps), survey),
     `${name} is removed from the cluster`,
+    ...(await rejoinWarnings(cluster, [line], nameOf)),
   ];
   const question = moves.isEmpty ? `Remove ${name}?` : `Move ${moves.size} and remove ${name}?`;
   if (!(await dialogue.confirm(plan.filter(Boolean).join("\n"), question))) return;
@@ -53,7 +54,6 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   await withoutReplicaMigration(cluster, shard, dialogue, async () => {
     await moves.run();
     dialogue.interruptMessage = undefined; // ignore Ctrl-C: if only some nodes ran FORGET, gossip would soon add the node back
-    await preventRejoining(cluster, [line], nameOf, dialogue);
     await removeNode(cluster, line.id, others, newMasters);
   });
   dialogue.printLine(`${name} has no slots and was removed from the cluster: it can be stopped.`);

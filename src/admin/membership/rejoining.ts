@@ -1,26 +1,24 @@
-// Keeps a drained Valkey node out of the cluster. Once per node timeout, Valkey sends MEET to each Valkey node
-// that has forgotten it, and the receiver adds it again.
-import type { Dialogue } from "../dialogue.ts";
+// Warns that a drained Valkey node can return. Once per node timeout, Valkey 8.1 and later send MEET to each
+// Valkey node that has forgotten them. CLUSTER RESET would prevent that, but it also ends the redirects that
+// clients may still need. A longer timeout would be dangerous if the node later joins a cluster.
 import { ignoreNodeFailure, isAlive, type LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import { isValkey } from "../reshard/transfer/dialect.ts";
 
-const YEAR_MS = 365 * 86_400_000;
-
-/** Raises the node timeout of each Valkey node. Unlike CLUSTER RESET, that lets the node redirect clients. */
-export async function preventRejoining(
+/** Returns a line for the plan for each leaving node that is a running Valkey. */
+export async function rejoinWarnings(
   cluster: LiveCluster,
   leaving: readonly NodeLine[],
   nameOf: (id: string) => string,
-  dialogue: Dialogue,
-): Promise<void> {
-  for (const line of leaving.filter(isAlive)) {
-    const node = await cluster.connectTo(line).catch(ignoreNodeFailure);
-    if (node === undefined || !(await isValkey(node).catch(ignoreNodeFailure))) continue;
-    const reply = await node.ask("CONFIG", "SET", "cluster-node-timeout", YEAR_MS).catch(ignoreNodeFailure);
-    const remedy = reply === undefined ? "stop it soon" : "that timeout is now one year, until it restarts";
-    dialogue.printLine(
-      `${nameOf(line.id)} is Valkey and would rejoin after its cluster-node-timeout: ${remedy}.`,
+): Promise<string[]> {
+  const live = leaving.filter(isAlive);
+  const mayRejoin = await Promise.all(
+    live.map((line) => cluster.connectTo(line).then(isValkey).catch(ignoreNodeFailure)),
+  );
+  return live
+    .filter((_, i) => mayRejoin[i] === true)
+    .map(
+      ({ id }) =>
+        `${nameOf(id)} is Valkey and may rejoin, unless you stop it within its cluster-node-timeout`,
     );
-  }
 }

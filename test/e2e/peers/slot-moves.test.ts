@@ -101,9 +101,8 @@ describe.skipIf(!PEERS.every(hasPeer))("Redis 8, Valkey and slotmesh", () => {
     expect(await cluster.run(...cluster.allTo(redis))).toMatch(/cannot read .* RDB version 80.*\nexit 1/);
     const weights = cluster.weightsFor(redis.port, ours.port);
     expect(await cluster.run("drain", valkey.port, "--yes", ...weights)).toMatch(
-      /would rejoin.*one year.*exit 0$/s,
+      /is Valkey and may rejoin.*exit 0$/s,
     );
-    expect(await valkey.client.must("CONFIG", "GET", "cluster-node-timeout")).toContain("31536000000");
     await cluster.expectData();
   });
 });
