@@ -36,8 +36,8 @@ export interface NodeView {
 }
 
 /**
- * Valkey takes the internal secret of a Redis 8 node for that node's address. It prints the 40 digits, and then
- * arbitrary bytes of the packet. The secret must reach neither a terminal nor a DNS server.
+ * Valkey misreads the internal secret of a Redis 8 node as that node's address. CLUSTER NODES then shows its 40
+ * hex digits, followed by arbitrary packet bytes. The secret must reach neither a terminal nor a DNS server.
  */
 const SECRET_AS_ADDRESS = /(?<=^[0-9a-f]{40} )[0-9a-f]{40}.*?(?=:\d+@\d+)/gms;
 

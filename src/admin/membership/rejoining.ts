@@ -5,7 +5,7 @@ import { ignoreNodeFailure, isAlive, type LiveCluster } from "../live-cluster.ts
 import type { NodeLine } from "../node-view.ts";
 import { isValkey } from "../reshard/transfer/dialect.ts";
 
-/** Returns a line for the plan for each leaving node that is a running Valkey. */
+/** Returns one warning for each leaving node that runs Valkey. */
 export async function rejoinWarnings(
   cluster: LiveCluster,
   leaving: readonly NodeLine[],

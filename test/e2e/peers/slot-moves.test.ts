@@ -33,7 +33,7 @@ describe.skipIf(!PEERS.every(hasPeer))("Redis 8, Valkey and slotmesh", () => {
   const failImports = (channel: string, state: string): Promise<void> =>
     otherRedis.client.ok("DEBUG", "ASM-FAILPOINT", channel, state);
 
-  test("the nodes are found through Valkey, which takes Redis's internal secret for an address", async () => {
+  test("the nodes are found through Valkey, which misreads Redis's secret as an address", async () => {
     const secretAsAddress = new RegExp(`${redis.id} [0-9a-f]{40}`);
     await eventually(
       async () => secretAsAddress.test(await valkey.client.text("CLUSTER", "NODES")),

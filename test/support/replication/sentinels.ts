@@ -133,8 +133,8 @@ export async function masterPort(client: Client): Promise<number> {
 }
 
 /**
- * A sentinel that spends 30 seconds in TILT mode notices a dead master so late that it finds every replica
- * outdated, and never fails over.
+ * Shortens TILT mode to 100 ms. After 30 seconds of it, a sentinel notices a dead master so late that it finds
+ * every replica outdated, and never fails over.
  */
 export async function shortenTilt(sentinels: readonly Pick<Server, "port">[]): Promise<void> {
   for (const { port } of sentinels) {
