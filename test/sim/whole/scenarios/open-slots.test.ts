@@ -52,11 +52,11 @@ bedScenario(
   },
 );
 
-for (const request of [
-  `CLUSTER SETSLOT ${SLOT} NODE $m1`,
-  "CLUSTER BUMPEPOCH",
-  "EVAL_RO redis.call('CLUSTER','BUMPEPOCH') 0",
-])
+for (const [request, expected] of [
+  [`CLUSTER SETSLOT ${SLOT} NODE $m1`, /only with masters/],
+  ["CLUSTER BUMPEPOCH", /^(BUMPED|STILL) /],
+  ["EVAL_RO redis.call('CLUSTER','BUMPEPOCH') 0", /^-TRYAGAIN A failover is in progress/],
+] as const)
   bedScenario(
     `${request} on a target during its manual failover does not undo the promotion`,
     { replicas: [0, 1, 0] },
@@ -68,11 +68,12 @@ for (const request of [
       await bed.until(() => bed.isMaster("r1a"), 5000);
       expect(bed.isMaster("m1")).toBe(true);
       const key = keyIn(8000, "acknowledged");
-      await Promise.all([bed.call("m1", request), bed.must("r1a", `SET ${key} kept`)]);
+      const [reply] = await Promise.all([bed.call("m1", request), bed.must("r1a", `SET ${key} kept`)]);
       await bed.untilAgreed(20_000);
       await bed.sim.sleep(15_000); // a full sync would have removed the key by now
       expect(await bed.must(bed.ownerOf(8000)!, `GET ${key}`)).toBe("kept");
       expect(bed.masterOf("m1")).toBe("r1a");
+      expect(reply).toMatch(expected);
       await repairAndVerify(bed);
     },
   );
