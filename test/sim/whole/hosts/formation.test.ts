@@ -73,7 +73,6 @@ test(
 test(
   "random hosts form one cluster and keep its writes through random crashes, and a lost disk before the slots",
   () => {
-    // More seeds in one process need BUN_JSC_useWasmFastMemory=0, as a chaos sweep does.
     for (const seed of pickSeeds(repetitions(3, 12)))
       simulate(seed, async (sim) => {
         const { random } = sim;
