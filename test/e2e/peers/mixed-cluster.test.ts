@@ -1,6 +1,7 @@
 // Runs a cluster in which every shard has one slotmesh node and one node of a peer. The tests of a peer share the
 // cluster and run in order.
 import { beforeAll, describe, expect, test } from "bun:test";
+import { countSlots, viewOf } from "../../../src/admin/node-view.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { changes, type ClusterContents } from "../../support/clusters/cluster-data.ts";
@@ -15,7 +16,7 @@ import {
 } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
-import { hasPeer, peerProgram, PEERS, startPeer } from "../../support/peers.ts";
+import { hasPeer, type PeerName, peerProgram, PEERS, startPeer } from "../../support/peers.ts";
 import { fillSlots, readPortableContents } from "../../support/clusters/portable-data.ts";
 import { run } from "../../support/process.ts";
 import { plain } from "../../support/resp.ts";
@@ -60,6 +61,31 @@ async function failOver(shard: Shard): Promise<void> {
   await shard.replica.client.ok("CLUSTER", "FAILOVER");
   await eventually(async () => !(await isMaster(shard.master)), WAIT_MS);
   [shard.master, shard.replica] = [shard.replica, shard.master];
+}
+
+const MAX_RESHARD_ATTEMPTS = 3;
+
+/**
+ * Valkey rejects SETSLOT if a replica needs over two seconds to acknowledge it, as on a busy machine. valkey-cli
+ * then leaves the slot open and exits with 0, so this function fixes the slot and continues.
+ */
+async function reshardWithCli(peer: PeerName, from: Member, to: Member, count: number): Promise<void> {
+  const cli = (command: string, flags = "") =>
+    run([
+      peerProgram(peer, "cli"),
+      ...`--cluster ${command} ${from.server.address} --cluster-yes${flags}`.split(" "),
+    ]);
+  const countOwned = async () => countSlots((await viewOf(to.client)).myself.slots);
+  const wanted = (await countOwned()) + count;
+  for (let attempt = 1, left = count; left > 0; attempt++, left = wanted - (await countOwned())) {
+    const flags = ` --cluster-from ${from.id} --cluster-to ${to.id} --cluster-slots ${left}`;
+    const { code, output } = await cli("reshard", flags);
+    if (peer === "valkey" && output.includes("failed: NOREPLICAS") && attempt < MAX_RESHARD_ATTEMPTS) {
+      await eventually(async () => (await cli("fix")).code === 0 && (await cli("check")).code === 0, WAIT_MS);
+      continue;
+    }
+    expect({ code, owned: await countOwned() }, output).toEqual({ code: 0, owned: wanted });
+  }
 }
 
 for (const peer of PEERS)
@@ -211,23 +237,7 @@ for (const peer of PEERS)
           [a, c, 5],
           [c, a, 10],
         ] as const) {
-          const move = [
-            "--cluster-from",
-            from.master.id,
-            "--cluster-to",
-            to.master.id,
-            "--cluster-slots",
-            String(count),
-          ];
-          const { code, output } = await run([
-            peerProgram(peer, "cli"),
-            "--cluster",
-            "reshard",
-            from.master.server.address,
-            ...move,
-            "--cluster-yes",
-          ]);
-          expect(code, output).toBe(0);
+          await reshardWithCli(peer, from.master, to.master, count);
           await untilKeyCount(from.master, 0, 0);
           await expectIntact();
         }
