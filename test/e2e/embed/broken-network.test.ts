@@ -15,7 +15,7 @@ afterEach(async () => {
 });
 
 async function started(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
-  const cluster = await startCluster({ config: { "cluster-node-timeout": 1000 }, ...options });
+  const cluster = await startCluster(options);
   running.push(cluster);
   return cluster;
 }
@@ -27,15 +27,16 @@ test("a partitioned master is failed over, and becomes a replica after heal()", 
   const cluster = await started();
   const master = cluster.ownerOf("key");
   const replica = cluster.replicaOf("key")!;
-  await eventually(() => must(master, "SET", "key", "before")); // a stall can take the cluster down briefly
+  await must(master, "SET", "key", "before");
   cluster.partition([master]);
+  await cluster.clock.advance(30_000); // a short node timeout would also fail over healthy masters on a busy machine
   await eventually(
     async () => (await stateOf(master)) === "fail",
     "the isolated master reports cluster_state:fail",
   );
   expect(await ask(master, "GET", "key")).toStartWith("-CLUSTERDOWN");
   await cluster.until("failed over");
-  await eventually(() => must(replica, "SET", "key", "after"));
+  expect(await ask(replica, "SET", "key", "after")).toBe("OK");
   await master.kill();
   await master.restart();
   await eventually(async () => (await stateOf(master)) === "fail", "the restarted master is still isolated");
@@ -50,7 +51,7 @@ test("a partitioned master is failed over, and becomes a replica after heal()", 
 });
 
 test("delay() postpones replication, and heal() delivers all data without a full sync", async () => {
-  const cluster = await started({ masters: 1, config: {} });
+  const cluster = await started({ masters: 1 });
   const [master, replica] = [cluster.ownerOf("key"), cluster.replicaOf("key")!];
   const client = await Client.open(master.port);
   const fullSyncs = (await info(master.port, "stats"))["sync_full"];
@@ -72,7 +73,7 @@ test("delay() postpones replication, and heal() delivers all data without a full
 });
 
 test("drop() delays data instead of losing it, like TCP retransmission", async () => {
-  const cluster = await started({ masters: 1, config: {} });
+  const cluster = await started({ masters: 1 });
   const client = await Client.open(cluster.ownerOf("key").port);
   cluster.drop(1 - 1e-6);
   await client.ok("SET", "key", "1");
@@ -83,7 +84,7 @@ test("drop() delays data instead of losing it, like TCP retransmission", async (
 });
 
 test('partition(["clients"]) blocks both requests and replies until heal()', async () => {
-  const cluster = await started({ masters: 1, replicas: 0, config: {} });
+  const cluster = await started({ masters: 1, replicas: 0 });
   const [node] = cluster.nodes;
   const client = await Client.open(node!.port);
   const answer = client.ask("BLPOP", "list", "20");

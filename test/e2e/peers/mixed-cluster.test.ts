@@ -63,8 +63,6 @@ async function failOver(shard: Shard): Promise<void> {
   [shard.master, shard.replica] = [shard.replica, shard.master];
 }
 
-const MAX_RESHARD_ATTEMPTS = 3;
-
 /**
  * Valkey rejects SETSLOT if a replica needs over two seconds to acknowledge it, as on a busy machine. valkey-cli
  * then leaves the slot open and exits with 0, so this function fixes the slot and continues.
@@ -80,7 +78,7 @@ async function reshardWithCli(peer: PeerName, from: Member, to: Member, count: n
   for (let attempt = 1, left = count; left > 0; attempt++, left = wanted - (await countOwned())) {
     const flags = ` --cluster-from ${from.id} --cluster-to ${to.id} --cluster-slots ${left}`;
     const { code, output } = await cli("reshard", flags);
-    if (peer === "valkey" && output.includes("failed: NOREPLICAS") && attempt < MAX_RESHARD_ATTEMPTS) {
+    if (peer === "valkey" && output.includes("failed: NOREPLICAS") && attempt <= count) {
       await eventually(async () => (await cli("fix")).code === 0 && (await cli("check")).code === 0, WAIT_MS);
       continue;
     }

@@ -54,7 +54,8 @@ await cluster.reset();
 assert.match(await ask(cluster, owner(), "GET key:0"), /\$-1/);
 await cluster.stop();
 
-const set = await startSentinels({ ...options, sentinels: 2 });
+// On a busy machine, the handshakes can take longer than the default `downAfterMs`.
+const set = await startSentinels({ ...options, sentinels: 2, downAfterMs: 5000 });
 const [master] = set.masters;
 await set.sentinels[0].restart();
 await master.kill();
