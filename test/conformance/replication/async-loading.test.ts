@@ -26,12 +26,13 @@ test.each([
 
   // redis-server serves clients only between two reads of the RDB. The fake master therefore keeps sending
   // AUX fields as filler until the test completes the RDB.
-  const aux = Buffer.from(`\xfa\x01x\x3f${"x".repeat(63)}`.repeat(1000), "latin1");
+  const aux = Buffer.from(`\xfa\x01x\x3f${"x".repeat(63)}`.repeat(100), "latin1");
   const mark = "m".repeat(40);
   let isComplete = false;
   const master = await startFakeMaster(scope, (socket) => {
     socket.write(`+FULLRESYNC ${before.get("master_replid")} 0\r\n$EOF:${mark}\r\nREDIS0009`);
     const timer = setInterval(() => {
+      if (socket.writableLength > 0) return; // a slow replica must not face a growing backlog
       socket.write(isComplete ? Buffer.from(`\xff${"\0".repeat(8)}${mark}`, "latin1") : aux);
       if (isComplete) clearInterval(timer);
     }, 10);
