@@ -80,8 +80,8 @@ scenario(
     await cluster.untilCaughtUp();
   },
   [
-    { reason: "the test's own INFO polling", ignored: /^\w+< .*"INFO".*$/gs },
-    { reason: "a master pings its replicas periodically", ignored: /^r\w+< .*-port\] "ping"\s*$/gi },
+    { reason: "the test's own INFO polling", ignored: /^\w+< .*\] \\"INFO\\".*$/g },
+    { reason: "a master pings its replicas periodically", ignored: /^r\w+< .*-port\] \\"ping\\"\\r\\n$/gi },
   ],
 );
 
