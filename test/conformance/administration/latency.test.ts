@@ -28,8 +28,8 @@ test("an event that reaches latency-monitor-threshold is reported until LATENCY 
   await expectAlike("LATENCY", "LATEST");
   await expectAlike("DEBUG", "SLEEP", 0.02); // the latency monitor is still disabled
   await expectAlike("LATENCY", "LATEST");
-  await expectAlike("CONFIG", "SET", "latency-monitor-threshold", 20);
-  await expectAlike("DEBUG", "SLEEP", 0.03);
+  await expectAlike("CONFIG", "SET", "latency-monitor-threshold", 1000); // longer than a preemption
+  await expectAlike("DEBUG", "SLEEP", 1.01);
   await expectAlike("CONFIG", "SET", "latency-monitor-threshold", 0); // disable the monitor, so that a busy machine adds no events
   expect(await expectAlike("LATENCY", "LATEST")).toContain("command");
   await expectAlike("LATENCY", "HISTORY", "command");

@@ -316,9 +316,6 @@ describe("several blocked clients", () => {
         await group.recordInfo(`cmdstat_${name}:`, /usec=\d+,|usec_per_call=[^,]*,/g);
       await group.recordInfo("errorstat_WRONGTYPE");
       await group.send("m", ["PING"]);
-      // Remove the harness's own polling from the MONITOR output: the number of polls depends on the
-      // machine's load.
-      group.mask(/\+\d+\.\d+ \[\d+ [\d.:]+\] "(CLIENT" "LIST|INFO)".*?\\r\\n/g, "");
       group.mask(/\+\d+\.\d+ \[(\d+) [\d.:]+\]/g, "<$1>");
     }));
 });

@@ -45,7 +45,7 @@ function nameNodes(text: string, nodes: Iterable<readonly [string, NamedNode]>):
     .replaceAll(/ 127\.0\.0\.1:\d+\]/g, " CLIENT]")
     .replaceAll(/\b\d{12,}\b/g, "TIME") // PONG times and link creation times
     .replaceAll(/(send-buffer-[a-z]+\\r\\n):\d+/g, "$1:BYTES") // varies from moment to moment
-    .replaceAll(/(\bevents\\r\\n)\$\d\\r\\nrw?/g, "$1EVENTS") // "w" appears only while output is pending
+    .replaceAll(/(\\nevents\\r\\n)\$\d\\r\\nrw?/g, "$1EVENTS") // "w" appears only while output is pending
     .replaceAll(/(replication-offset(?:\\r\\n:|",))\d+/g, "$1OFFSET") // depends on the PINGs in the replication stream
     .replaceAll(/cluster_stats_messages_[a-z_]+:\d+\\r\\n/g, ""); // removed because CLUSTER INFO omits counters that are zero
 }
