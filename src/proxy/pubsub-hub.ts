@@ -1,6 +1,7 @@
 // Pub/Sub for a pool. A channel is routed to a shard like a key, and the proxy subscribes there once for all
 // its clients. A pattern may match channels on any shard. A topic is a channel, pattern or shard channel; a
 // feed is the subscriber connection to one shard.
+import { withoutSecret } from "../client/redirect.ts";
 import { after } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
@@ -144,7 +145,7 @@ export class PubSubHub {
 
   #onMessage(feed: SubscriberLink, message: Uint8Array): void {
     if (isError(message)) {
-      const error = errorText(message);
+      const error = withoutSecret(errorText(message));
       if (this.set.redirects?.followRedirect(error) !== undefined)
         return void after(RESUBSCRIBE_DELAY_MS, () => this.#resubscribe(feed));
       return this.#onFeedFailed(feed, new ReplyError(error));

@@ -18,7 +18,7 @@ import {
 import { refusalOfEncoded } from "./access/permissions.ts";
 import type { ProxyClient } from "./client.ts";
 import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
-import { ASKING, MAX_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirecting-request.ts";
+import { ASKING, deliverError, MAX_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirecting-request.ts";
 import type { Redirects } from "./shards/shard-set.ts";
 import { errorText, ignoreReply, ReplyCollector } from "./shards/reply-collector.ts";
 
@@ -236,7 +236,8 @@ class TransactionAttempt {
   #onExecReply(reply: Uint8Array, link: Link, redirects: Redirects): void {
     this.#checkRedirect(reply);
     const redirect = this.#redirect;
-    if (redirect === undefined || ++this.#tries > MAX_REDIRECTS) return deliverReply(this.receiver, reply);
+    if (redirect === undefined) return deliverReply(this.receiver, reply);
+    if (++this.#tries > MAX_REDIRECTS) return deliverError(this.receiver, reply);
     if (redirect.startsWith("TRYAGAIN ")) {
       if (!this.claimRetry()) return deliverReply(this.receiver, reply);
       return void after(TRY_AGAIN_MS, () => this.send(link));

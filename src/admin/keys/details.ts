@@ -1,4 +1,6 @@
 // Finds the master that has a key, and previews the value. Keys are escaped as in key-text.ts.
+import { withoutSecret } from "../../client/redirect.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import { isSameAddress } from "../../client/address.ts";
 import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { slotOf } from "../../proxy/routing/slots.ts";
@@ -52,7 +54,8 @@ async function readKey(
       const redirect = redirectOf(error);
       const address = redirect && { host: redirect.host || node.target.host, port: redirect.port };
       const next = others.find(({ target }) => isSameAddress(address, target));
-      if (next === undefined) throw error;
+      if (next === undefined)
+        throw error instanceof ReplyError ? new ReplyError(withoutSecret(error.message)) : error;
       const details = await readKey(next, key, others);
       return [redirect?.kind === "ASK" ? { ...details, owner: node.name } : details];
     }

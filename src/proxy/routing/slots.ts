@@ -1,5 +1,6 @@
 // Computes a key's cluster hash slot, and parses the reply to CLUSTER SLOTS.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { isInternalSecret } from "../../client/redirect.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import { crc16 } from "./hashes.ts";
 
@@ -40,7 +41,8 @@ export function readSlots(reply: ReplyValue, queriedHost: string): readonly Slot
       last: slotNumber(last),
       nodes: nodes.map((node) => {
         const [host, port] = listOf(node);
-        return { host: typeof host === "string" && host !== "" ? host : queriedHost, port: Number(port) };
+        const isKnown = typeof host === "string" && host !== "" && !isInternalSecret(host);
+        return { host: isKnown ? host : queriedHost, port: Number(port) };
       }),
     };
   });

@@ -1,5 +1,7 @@
 // A request to a cluster that follows MOVED and ASK redirects, and retries after TRYAGAIN.
+import { withoutSecret } from "../../client/redirect.ts";
 import { after } from "../../io/clock.ts";
+import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { ReplyError } from "../../resp/errors.ts";
@@ -13,6 +15,13 @@ export const MAX_REDIRECTS = 16;
 export const TRY_AGAIN_MS = 10;
 export const ASKING = encodeRequest(["ASKING"]);
 const MINUS = "-".charCodeAt(0);
+
+/** Passes on an error that is not followed, which may be the last of too many redirects. */
+export function deliverError(receiver: ReplyReceiver, error: Uint8Array): void {
+  const text = byteText(error);
+  const safe = withoutSecret(text);
+  deliverReply(receiver, safe === text ? error : bytesOf(`${safe.trimEnd()}\r\n`));
+}
 
 export interface RetryContext {
   readonly redirects: Redirects;
@@ -46,7 +55,7 @@ export class RedirectingRequest implements ReplyReceiver {
     this.#error.push(bytes.slice(from, to));
     if (!isLast) return;
     const error = joinBytes(this.#error.splice(0));
-    if (!this.#follow(errorText(error))) deliverReply(this.receiver, error);
+    if (!this.#follow(errorText(error))) deliverError(this.receiver, error);
   }
 
   fail(error: ReplyError): void {
