@@ -2,7 +2,13 @@
 import type { Target } from "../client/resp-client.ts";
 
 /** Returns text to append to the error message, or an empty string. */
-export function connectionHint(message: string, { tls, password }: Target): string {
+export function connectionHint(message: string, target: Target): string {
+  const hint = hintFor(message, target);
+  if (target.role !== "source") return hint;
+  return hint.replaceAll("--", "--source-").replace("REDISCLI_AUTH", "the URL or SLOTMESH_SOURCE_AUTH");
+}
+
+function hintFor(message: string, { tls, password }: Target): string {
   if (/\b(NOAUTH|WRONGPASS)\b/.test(message))
     return ` (${password === undefined ? "set" : "check"} the password in REDISCLI_AUTH, and the user in --user)`;
   const isClosed = /closed the connection|no connection to/.test(message);

@@ -1,7 +1,7 @@
 // Terminal interaction for commands that change a cluster: the plan and its confirmation prompt, the progress bar,
 // and Ctrl-C handling.
 import { after, nowMs } from "../io/clock.ts";
-import { exit, isIgnored, onSignal, print } from "../io/process.ts";
+import { exit, isIgnored, onSignal, print, printError } from "../io/process.ts";
 import { readLine, replaceLine, terminalWidth } from "../io/terminal.ts";
 import { INTERRUPTED } from "./command-line/commands.ts";
 import { OperatorError } from "../admin/operator-error.ts";
@@ -36,8 +36,14 @@ export class TerminalDialogue implements Dialogue {
   cleanUp: () => Promise<void> = async () => {};
   #hasBar = false;
   #printedAtMs = nowMs();
+  readonly #print: (text: string) => void;
 
-  constructor(private readonly options: Confirmation) {
+  /** @param stream "stderr" leaves standard output to the caller, and shows no progress bar */
+  constructor(
+    private readonly options: Confirmation,
+    private readonly stream: "stdout" | "stderr" = "stdout",
+  ) {
+    this.#print = stream === "stdout" ? print : printError;
     onSignal("SIGINT", () => this.interrupt());
     onSignal("SIGTERM", () => this.interrupt());
     if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.interrupt());
@@ -56,30 +62,36 @@ export class TerminalDialogue implements Dialogue {
     this.printLine(plan);
     if (this.options.isDryRun) return false;
     if (this.options.skipsConfirmation) return true;
-    print(`${question} (yes/no) `);
+    this.#print(`${question} (yes/no) `);
     const answer = (await readLine()).trim();
     if (/^y(es)?$/i.test(answer)) return true;
-    if (answer === "") print("\n"); // standard input may have ended without a newline
+    if (answer === "") this.#print("\n"); // standard input may have ended without a newline
     throw new OperatorError(
       "the plan was not confirmed. Nothing was changed. Answer yes, or pass --yes in a script.",
     );
   }
 
   printLine(text: string): void {
-    print(this.#hasBar ? `\n${text}\n` : `${text}\n`);
+    this.endProgress();
+    this.#print(`${text}\n`);
+  }
+
+  /** Ends the line of the progress bar, if there is one. */
+  endProgress(): void {
+    if (this.#hasBar) this.#print("\n");
     this.#hasBar = false;
   }
 
   /** On a terminal, overwrites the previous line. Otherwise prints at most every `PROGRESS_INTERVAL_MS`. */
   showProgress(progress: Progress): void {
     const text = progressLine(progress);
-    const width = terminalWidth();
+    const width = this.stream === "stdout" ? terminalWidth() : undefined;
     if (width !== undefined) {
       replaceLine(text.slice(0, width - 1));
       this.#hasBar = true;
     } else if (nowMs() - this.#printedAtMs >= PROGRESS_INTERVAL_MS) {
       this.#printedAtMs = nowMs();
-      print(`${text}\n`);
+      this.#print(`${text}\n`);
     }
   }
 }

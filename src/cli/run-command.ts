@@ -41,6 +41,10 @@ const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = 
   chaos: async (args) => (await import("./chaos/run.ts")).runChaos(args),
   status: async (args) => (await import("./status/run.ts")).runStatus(args),
   hotkeys: async (args) => (await import("./hotkeys/run.ts")).runHotKeys(args),
+  backup: async (args) => (await import("./copy/backup.ts")).runBackup(args),
+  restore: async (args) => (await import("./copy/restore.ts")).runRestore(args),
+  import: async (args) => (await import("./copy/import.ts")).runImport(args),
+  verify: async (args) => (await import("./copy/verify.ts")).runVerify(args),
   "check-config": check,
   completion: complete,
 };
@@ -57,7 +61,7 @@ export async function runCommand(args: readonly string[]): Promise<void> {
   if (!isRunnable(command)) return exitUnknownCommand(toUnicode(command));
   const asksForHelp =
     rest.includes("--help") || rest.includes("-h") || (rest[0] === "help" && !exists("help"));
-  if (canSetProcessTitle && rest.some((arg) => /^--pass(=|$)/.test(arg)))
+  if (canSetProcessTitle && rest.some((arg) => /^--(source-)?pass(=|$)|:\/\/.*@/s.test(arg)))
     setProcessTitle(`slotmesh ${command}`); // hides the password from ps
   return asksForHelp ? print(helpOf(command)) : await RUN[command](rest);
 }

@@ -14,6 +14,8 @@ export interface Target extends Endpoint {
   readonly username?: Part | undefined;
   /** If set, the client sends AUTH and waits for the reply before it sends any other request. */
   readonly password?: Part | undefined;
+  /** Marks the source of a copy. Error messages then name the source's flags, such as `--source-user`. */
+  readonly role?: "source";
 }
 
 export interface Failure {

@@ -189,6 +189,12 @@ export function exitAtEnd(code: number): void {
   process.exitCode = code;
 }
 
+/** Exits once standard output and standard error are flushed, even if connections are still open. */
+export function exitWhenFlushed(code: number): void {
+  exitAtEnd(code);
+  process.stdout.write("", () => process.stderr.write("", () => exit(code)));
+}
+
 /**
  * Placeholder for the ESC character in slotmesh's own terminal escape sequences. `print` converts the
  * placeholder to ESC. A real ESC in the text may come from a server, so `print` shows it in escaped form. The

@@ -61,8 +61,10 @@ async function openWith(entry: Target, fallback: Credentials | undefined): Promi
   return { servers, isCluster: true, rollout, close: () => cluster.close() };
 }
 
+export type OpenServer = Server & { readonly close: () => void };
+
 /** Unlike `LiveNode.open`, sends no CLUSTER command. Requests reject with the same errors. */
-export async function openServer(target: Target): Promise<Server & { readonly close: () => void }> {
+export async function openServer(target: Target, replyTimeoutMs = ROLLOUT_TIMEOUT_MS): Promise<OpenServer> {
   const address = `${target.host}:${target.port}`;
   const explained = <T>(request: readonly unknown[], result: Promise<T>): Promise<T> =>
     result.catch((error: unknown) => {
@@ -70,7 +72,7 @@ export async function openServer(target: Target): Promise<Server & { readonly cl
         throw new NodeReplyError(address, request.slice(0, 2).join(" "), error.message);
       throw new OperatorError(`${address}: ${reasonOf(error)}`, { cause: error });
     });
-  const link = await explained(["AUTH"], CommandLink.open(target, ROLLOUT_TIMEOUT_MS, ROLLOUT_TIMEOUT_MS));
+  const link = await explained(["AUTH"], CommandLink.open(target, ROLLOUT_TIMEOUT_MS, replyTimeoutMs));
   return {
     address,
     target,

@@ -39,10 +39,8 @@ const NODE_FLAGS = {
   },
 } as const satisfies Record<string, Flag>;
 
-/** Flags that specify how to connect to a running cluster. */
-const CONNECTION_FLAGS = {
-  port: { value: "port", about: "port of any node of the running cluster (default: 8001)" },
-  host: { value: "host", about: "host of that node (default: 127.0.0.1)" },
+/** Flags for authentication and TLS. */
+const LOGIN_FLAGS = {
   user: {
     value: "name",
     about: "ACL user to authenticate as (default: the default user)",
@@ -60,6 +58,13 @@ const CONNECTION_FLAGS = {
   cert: { value: "file", about: "client certificate, for nodes that require one" },
   key: { value: "file", about: "private key of the client certificate" },
   sni: { value: "name", about: "TLS server name to send; every node's certificate must match it" },
+} as const satisfies Record<string, Flag>;
+
+/** Flags that specify how to connect to a running cluster. */
+const CONNECTION_FLAGS = {
+  port: { value: "port", about: "port of any node of the running cluster (default: 8001)" },
+  host: { value: "host", about: "host of that node (default: 127.0.0.1)" },
+  ...LOGIN_FLAGS,
 } as const satisfies Record<string, Flag>;
 
 const CONFIRMATION_FLAGS = {
@@ -85,6 +90,47 @@ const RESHARD_FLAGS = {
       "relative share of a master, as in 8001=2; 0 moves all its slots away; repeatable (default weight: 1)",
   },
   "allow-eviction": { about: "move slots even if a target must evict keys to make room for them" },
+  ...CONFIRMATION_FLAGS,
+} as const satisfies Record<string, Flag>;
+
+/** The flags of the commands that copy or compare data. Their arguments name the servers. */
+const COPY_FLAGS = {
+  ...LOGIN_FLAGS,
+  json: { about: "print the result as one line of JSON, and everything else to standard error" },
+} as const satisfies Record<string, Flag>;
+
+/** Flags that specify how to connect to the first of two deployments. */
+const SOURCE_FLAGS = {
+  "source-user": { value: "name", about: "like --user, for the source" },
+  "source-pass": {
+    value: "password",
+    about: "like --pass, for the source; prefer the SLOTMESH_SOURCE_AUTH environment variable",
+  },
+  "source-tls": { about: "like --tls, for the source; a rediss:// URL implies it" },
+  "source-cacert": { value: "file", about: "like --cacert, for the source" },
+  "source-cacertdir": { value: "path", about: "like --cacertdir, for the source" },
+  "source-cert": { value: "file", about: "like --cert, for the source" },
+  "source-key": { value: "file", about: "like --key, for the source" },
+  "source-sni": { value: "name", about: "like --sni, for the source" },
+} as const satisfies Record<string, Flag>;
+
+const SELECTION_FLAGS = {
+  match: { value: "pattern", about: "only the keys that match this glob-style pattern, and no functions" },
+  "map-db": {
+    value: "from=to",
+    about: "treat a database of the source as another database, as in 1=0; repeatable",
+  },
+  "skip-db": { value: "list", about: "leave out these databases of the source, as in 1,2; repeatable" },
+  "skip-unsupported": { about: "leave out the keys whose type slotmesh does not support" },
+} as const satisfies Record<string, Flag>;
+
+/** Flags of the commands that write keys to a deployment. */
+const LOAD_FLAGS = {
+  ...SELECTION_FLAGS,
+  replace: {
+    about:
+      "accept a target that has data: overwrite keys and functions of the same name, and keep the others",
+  },
   ...CONFIRMATION_FLAGS,
 } as const satisfies Record<string, Flag>;
 
@@ -307,6 +353,44 @@ export const COMMANDS = {
       ...RESHARD_EXITS,
       1: "the value was rejected, the plan was not confirmed, or a node could not be reached, changed or saved",
     },
+  },
+  backup: {
+    summary: "save a cluster or server as RDB files and a manifest, in a new directory",
+    synopsis: "host:port directory",
+    flags: {
+      ...COPY_FLAGS,
+      "dry-run": CONFIRMATION_FLAGS["dry-run"],
+      yes: { about: "has no effect: a backup changes no data, so it asks for no confirmation" },
+    },
+    exits: { ...RESHARD_EXITS, 0: "the backup is complete", 1: "the backup failed" },
+  },
+  restore: {
+    summary: "load a backup or an RDB file into a cluster or server",
+    synopsis: "directory|file.rdb host:port [--match pattern] [--replace]",
+    flags: { ...COPY_FLAGS, ...LOAD_FLAGS },
+    exits: { ...RESHARD_EXITS, 0: "the keys were restored and counted" },
+  },
+  import: {
+    summary: "copy the data of a running Redis, Valkey or slotmesh into a cluster or server",
+    synopsis: "redis://source:port host:port [--follow] [--replace]",
+    flags: {
+      ...COPY_FLAGS,
+      ...SOURCE_FLAGS,
+      follow: { about: "keep copying the source's writes; Ctrl-C copies the remaining writes and exits" },
+      method: {
+        value: "name",
+        choices: ["psync", "scan"],
+        about: "how to read the source: psync, or scan with DUMP (default: psync if the source allows it)",
+      },
+      ...LOAD_FLAGS,
+    },
+    exits: { ...RESHARD_EXITS, 0: "the keys were imported and counted" },
+  },
+  verify: {
+    summary: "compare the values and expiries of two deployments, backups or RDB files",
+    synopsis: "source target [--match pattern]",
+    flags: { ...COPY_FLAGS, ...SOURCE_FLAGS, ...SELECTION_FLAGS },
+    exits: { ...RESHARD_EXITS, 0: "both sides are equal", 1: "the sides differ, or one could not be read" },
   },
   chaos: {
     summary: "inject node and network faults into a running `slotmesh cluster`",

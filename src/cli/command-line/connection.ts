@@ -7,6 +7,7 @@ import { TlsContext } from "../../io/tls/context.ts";
 import { TlsSettingError } from "../../io/tls/settings.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import type { Flags } from "./flags.ts";
+import { isUrl, parseServerUrl, type ServerUrl } from "./server-url.ts";
 
 /** The flag of each TLS setting. */
 const FILE_FLAGS: Readonly<Record<string, string>> = {
@@ -16,20 +17,44 @@ const FILE_FLAGS: Readonly<Record<string, string>> = {
   keyFile: "key",
 };
 
+/** A command with two deployments has a second set of flags, such as `--source-user`. */
+type Prefix = "" | "source-";
+
 /**
  * Returns the first node's address and credentials. Throws an OperatorError if a flag is invalid.
  * @param address a positional `host:port`, which overrides the flags
  */
 export function readEntry(flags: Flags, address = flags.value("port") ?? "8001"): Target {
-  const username = flags.text("user");
-  const password = flags.value("pass") ?? fromUnicode(environment("REDISCLI_AUTH"));
+  return { ...parseAddress(toUnicode(address), flags.text("host") ?? "127.0.0.1"), ...readLogin(flags, "") };
+}
+
+/**
+ * Like `readEntry`, but also accepts a `redis://` or `rediss://` URL, whose credentials override the flags.
+ * @param prefix "source-" reads only the source's flags, so that the target's password never reaches the source
+ */
+export function readServer(flags: Flags, address: string, prefix: Prefix = ""): Target {
+  const url = isUrl(address) ? parseServerUrl(address) : undefined;
+  const { host, port } = url ?? parseAddress(toUnicode(address), "127.0.0.1");
+  return { host, port, ...readLogin(flags, prefix, url), ...(prefix ? { role: "source" } : {}) };
+}
+
+/** Returns true if any flag or environment variable configures the connection to the source. */
+export const hasSourceLogin = (flags: Flags): boolean =>
+  environment(PASSWORD_VARIABLES["source-"]) !== "" ||
+  ["user", "pass", "tls", "sni", ...Object.values(FILE_FLAGS)].some((flag) => flags.has(`source-${flag}`));
+
+const PASSWORD_VARIABLES = { "": "REDISCLI_AUTH", "source-": "SLOTMESH_SOURCE_AUTH" } as const;
+
+function readLogin(flags: Flags, prefix: Prefix, url?: ServerUrl): Omit<Target, "host" | "port"> {
+  const username = url?.username ?? flags.text(`${prefix}user`);
+  const password =
+    url?.password ?? flags.value(`${prefix}pass`) ?? fromUnicode(environment(PASSWORD_VARIABLES[prefix]));
   return {
-    ...parseAddress(toUnicode(address), flags.text("host") ?? "127.0.0.1"),
     username,
     // A `nopass` user also needs AUTH, or the connection would use the default user.
     password: password === "" && username === undefined ? undefined : bytesOf(password),
-    tls: readTls(flags),
-    tlsServerName: flags.text("sni"),
+    tls: readTls(flags, prefix, url?.isTls),
+    tlsServerName: flags.text(`${prefix}sni`),
   };
 }
 
@@ -51,20 +76,21 @@ export async function connectCluster(entry: Target, replyTimeoutMs?: number): Pr
   }
 }
 
-function readTls(flags: Flags): TlsContext | undefined {
-  if (!flags.has("tls")) {
-    const unused = [...Object.values(FILE_FLAGS), "sni"].find((flag) => flags.has(flag));
-    if (unused !== undefined) throw new OperatorError(`--${unused} needs --tls`);
+/** @param isImplied true if a `rediss://` URL has enabled TLS */
+function readTls(flags: Flags, prefix: Prefix = "", isImplied = false): TlsContext | undefined {
+  if (!isImplied && !flags.has(`${prefix}tls`)) {
+    const unused = [...Object.values(FILE_FLAGS), "sni"].find((flag) => flags.has(prefix + flag));
+    if (unused !== undefined) throw new OperatorError(`--${prefix}${unused} needs --${prefix}tls`);
     return undefined;
   }
-  if (flags.has("cert") !== flags.has("key"))
-    throw new OperatorError("--cert and --key must be used together");
+  if (flags.has(`${prefix}cert`) !== flags.has(`${prefix}key`))
+    throw new OperatorError(`--${prefix}cert and --${prefix}key must be used together`);
   try {
     return new TlsContext(
-      Object.fromEntries(Object.entries(FILE_FLAGS).map(([key, flag]) => [key, flags.text(flag)])),
+      Object.fromEntries(Object.entries(FILE_FLAGS).map(([key, flag]) => [key, flags.text(prefix + flag)])),
     );
   } catch (error) {
     if (!(error instanceof TlsSettingError)) throw error;
-    throw new OperatorError(`--${FILE_FLAGS[error.key] ?? "key"}: ${error.reason}`);
+    throw new OperatorError(`--${prefix}${FILE_FLAGS[error.key] ?? "key"}: ${error.reason}`);
   }
 }

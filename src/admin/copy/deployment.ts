@@ -1,0 +1,172 @@
+// Finds the masters of a deployment: a cluster or a single server of slotmesh, Redis or Valkey.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { addRanges, countSlots, emptyBitmap, firstShared } from "../../cluster/bus/slot-bitmap.ts";
+import { monotonicMs } from "../../io/clock.ts";
+import { infoFields } from "../../resp/info-fields.ts";
+import { connectionHint } from "../connection-hints.ts";
+import { count } from "../counts.ts";
+import { ignoreErrorReply, isAlive, LiveCluster, NodeReplyError } from "../live-cluster.ts";
+import { ALL_SLOTS, type NodeLine, viewOf } from "../node-view.ts";
+import { OperatorError } from "../operator-error.ts";
+import type { Server } from "../settings/node-settings.ts";
+import { type OpenServer, openServer } from "../settings/servers.ts";
+
+/** How long the masters may disagree about the slot owners, as they do for a moment during a migration. */
+const AGREEMENT_TIMEOUT_MS = 10_000;
+const RETRY_MS = 100;
+/** A server that serializes or loads a large value can be busy for a long time. */
+export const REPLY_TIMEOUT_MS = 120_000;
+
+export type Product = "slotmesh" | "Redis" | "Valkey";
+
+/** A master of a cluster as the master describes itself, or a single server with all slots. */
+export interface Shard extends Pick<NodeLine, "slots" | "openSlots" | "migratingSlots"> {
+  /** Undefined for a single server. */
+  readonly nodeId: string | undefined;
+  readonly address: string;
+  /** The address with the credentials. */
+  readonly target: Target;
+  /** Undefined if the user may not run INFO. */
+  readonly product: Product | undefined;
+  readonly version: string | undefined;
+}
+
+export interface Deployment {
+  readonly entry: Target;
+  /** False for a standalone server, and for a slotmesh node that has never joined a cluster. */
+  readonly isCluster: boolean;
+  /** The masters, ordered by their first slot. Masters without slots come last. Every slot has one owner. */
+  readonly shards: readonly Shard[];
+}
+
+/** Such as `127.0.0.1:8001 (slotmesh 0.2.0, 3 masters)`. */
+export function deploymentText({ entry, isCluster, shards }: Deployment): string {
+  const products = shards.flatMap(({ product, version }) => (product ? `${product} ${version}` : []));
+  const size = isCluster ? count(shards.length, "master") : "single server";
+  return `${entry.host}:${entry.port} (${[...new Set(products), size].join(", ")})`;
+}
+
+/** Connects to a server. Rejects with an OperatorError that suggests the flag to correct. */
+export function connectServer(target: Target): Promise<OpenServer> {
+  return openServer(target, REPLY_TIMEOUT_MS).catch((error: unknown) =>
+    Promise.reject(withHint(error, target)),
+  );
+}
+
+function withHint(error: unknown, target: Target): unknown {
+  if (error instanceof OperatorError) error.message += connectionHint(error.message, target);
+  return error;
+}
+
+/** Rejects with an OperatorError if a slot has no reachable owner. Leaves no connection open. */
+export async function surveyDeployment(entry: Target): Promise<Deployment> {
+  const server = await connectServer(entry);
+  try {
+    const info = await readInfo(server);
+    const single: Shard = {
+      nodeId: undefined,
+      address: server.address,
+      target: entry,
+      slots: [ALL_SLOTS],
+      openSlots: [],
+      migratingSlots: [],
+      ...productOf(info),
+    };
+    const shards = (await isClusterNode(server, info)) ? await surveyMasters(entry, single) : undefined;
+    return { entry, isCluster: shards !== undefined, shards: shards ?? [single] };
+  } finally {
+    server.close();
+  }
+}
+
+type Info = ReadonlyMap<string, string>;
+
+/** Returns no fields if the server denies INFO. */
+async function readInfo(server: Server): Promise<Info> {
+  const reply = await server.ask("INFO").catch((error: unknown) => {
+    const isDenied = error instanceof NodeReplyError && /^(NOPERM|ERR) /.test(error.reply);
+    if (!isDenied) throw withHint(error, server.target);
+    return "";
+  });
+  return infoFields(String(reply));
+}
+
+function productOf(info: Info): Pick<Shard, "product" | "version"> {
+  // slotmesh and Valkey also report a redis_version.
+  const product = (["slotmesh", "Valkey", "Redis"] as const).find((name) => info.has(versionField(name)));
+  return { product, version: product && info.get(versionField(product)) };
+}
+
+const versionField = (product: Product): string => `${product.toLowerCase()}_version`;
+
+/** A node of a cluster must never pass for a single server, because the other shards would be left out. */
+async function isClusterNode(server: Server, info: Info): Promise<boolean> {
+  if (info.has("cluster_enabled")) return info.get("cluster_enabled") === "1";
+  const hello = await server.ask("HELLO", 2).catch(ignoreErrorReply);
+  if (Array.isArray(hello) && hello.includes("mode")) return hello[hello.indexOf("mode") + 1] === "cluster";
+  try {
+    await server.ask("CLUSTER", "NODES");
+    return true;
+  } catch (error) {
+    if (error instanceof NodeReplyError && error.reply.includes("cluster support disabled")) return false;
+    throw error;
+  }
+}
+
+/** Returns undefined for a slotmesh node that serves all slots without a cluster. */
+async function surveyMasters(entry: Target, { product }: Shard): Promise<readonly Shard[] | undefined> {
+  const cluster = await LiveCluster.connect(entry);
+  try {
+    if (cluster.isAlone && product !== "Redis" && product !== "Valkey") return undefined;
+    const deadlineMs = monotonicMs() + AGREEMENT_TIMEOUT_MS;
+    for (;;) {
+      const shards = await readMasters(cluster);
+      const problem = coverageProblem(shards);
+      if (problem === undefined) return shards.toSorted((a, b) => firstSlotOf(a) - firstSlotOf(b));
+      if (monotonicMs() > deadlineMs)
+        throw new OperatorError(`${problem}: run slotmesh doctor ${cluster.entry.address}`);
+      await cluster.pause(RETRY_MS);
+    }
+  } finally {
+    cluster.close();
+  }
+}
+
+const firstSlotOf = ({ slots }: Shard): number => slots[0]?.start ?? SLOT_COUNT;
+
+async function readMasters(cluster: LiveCluster): Promise<readonly Shard[]> {
+  const { nodes } = await viewOf(cluster.entry);
+  const masters = nodes.filter((line) => line.masterId === undefined && isAlive(line));
+  const shards = await Promise.all(
+    masters.map((line) =>
+      readMaster(cluster, line).catch((error: unknown) => {
+        if (line.slots.length > 0 || !(error instanceof OperatorError)) throw error;
+        return undefined;
+      }),
+    ),
+  );
+  return shards.filter((shard) => shard !== undefined);
+}
+
+/** Returns undefined if the node has become a replica. */
+async function readMaster(cluster: LiveCluster, line: NodeLine): Promise<Shard | undefined> {
+  const node = await cluster.connectTo(line);
+  const [{ myself }, info] = await Promise.all([viewOf(node), readInfo(node)]);
+  if (myself.masterId !== undefined) return undefined;
+  const { id: nodeId, slots, openSlots, migratingSlots } = myself;
+  const { address, target } = node;
+  return { nodeId, address, target, slots, openSlots, migratingSlots, ...productOf(info) };
+}
+
+/** Returns the reason why the shards do not cover every slot exactly once, or undefined if they do. */
+export function coverageProblem(shards: readonly Pick<Shard, "slots">[]): string | undefined {
+  const covered = emptyBitmap();
+  for (const { slots } of shards) {
+    const shared = firstShared(covered, slots);
+    if (shared !== undefined) return `two masters claim slot ${shared}`;
+    addRanges(covered, slots);
+  }
+  const missing = SLOT_COUNT - countSlots(covered);
+  return missing === 0 ? undefined : `no working master serves ${count(missing, "slot")}`;
+}

@@ -1,0 +1,52 @@
+// The pipeline that backup, restore, import and verify share: a source yields keys, and a sink receives them.
+// Sources are in source/. The main sink, in target/, routes the keys by slot to a deployment.
+
+/** A key without its value. */
+export interface SourceKey {
+  readonly database: number;
+  readonly key: Uint8Array;
+  /** Unix milliseconds. Undefined if the key does not expire. */
+  readonly expireAtMs: number | undefined;
+}
+
+/** The types whose large values travel in pieces. */
+export type SplittableType = "string" | "list" | "set" | "zset" | "hash";
+
+/** Receives one value in pieces, so that its size does not affect memory usage. */
+export interface PieceSink {
+  /**
+   * Receives one or more encoded commands that add to the key: APPEND, RPUSH, SADD, ZADD, HSET or HPEXPIREAT.
+   * The sink owns the bytes.
+   */
+  add(requests: Uint8Array): void;
+  /** Completes the value. The sink applies the key's expiry here. */
+  end(): void;
+}
+
+/**
+ * Receives the contents of a source. Unless stated otherwise, byte arrays are valid only during the call. A method
+ * may throw an OperatorError, which stops the source. Several values can be open in pieces at once, because shards
+ * are read in parallel.
+ */
+export interface KeySink {
+  /** Returns false if the sink ignores the key. A source asks once per key, and then skips the key's value. */
+  wants(key: SourceKey): boolean;
+  /** Receives the source code of a function library. Each shard of a cluster may report the same library. */
+  library(code: Uint8Array): void;
+  string(key: SourceKey, value: Uint8Array): void;
+  /** Receives a DUMP payload in the oldest RDB version that can hold the value. The sink owns the blocks. */
+  payload(key: SourceKey, blocks: readonly Uint8Array[]): void;
+  /** Starts a large value, or a hash with field expiries. The value replaces an existing key. */
+  pieces(key: SourceKey, type: SplittableType): PieceSink;
+  /** @param description names the type, such as "a module's value (type ReJSON-RL)" */
+  unsupported(key: SourceKey, description: string): void;
+  /** Resolves when the sink can take more. A source awaits it after each chunk of input. Rejects if the sink failed. */
+  ready(): Promise<void>;
+}
+
+export interface KeySource {
+  /** The part that the current `read` has completed, from 0 to 1. It may be an estimate. */
+  readonly fraction: number;
+  /** Passes all libraries and keys to the sink. Rejects with an OperatorError. */
+  read(sink: KeySink): Promise<void>;
+}

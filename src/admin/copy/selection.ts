@@ -1,0 +1,92 @@
+// Decides which keys of a source are copied or compared, and the target database of each key.
+import { Glob } from "../../resp/glob.ts";
+import { keyText } from "../../rdb/errors.ts";
+import { count } from "../counts.ts";
+import { OperatorError } from "../operator-error.ts";
+import type { KeySink, PieceSink, SourceKey, SplittableType } from "./model.ts";
+
+export interface SelectionOptions {
+  /** A glob-style pattern, as in SCAN. With a pattern, function libraries are left out. Default: all keys. */
+  readonly match?: Uint8Array | undefined;
+  /** Target databases by source database. Default: each key keeps its database. */
+  readonly mappedDatabases?: ReadonlyMap<number, number>;
+  readonly skippedDatabases?: ReadonlySet<number>;
+  /** True to skip the keys of unsupported types. Default: such a key stops the operation. */
+  readonly skipsUnsupported?: boolean;
+}
+
+export class Selection {
+  readonly #glob: Glob | undefined;
+
+  constructor(readonly options: SelectionOptions = {}) {
+    const glob = options.match && new Glob(options.match);
+    this.#glob = glob?.matchesAll === false ? glob : undefined;
+  }
+
+  get includesLibraries(): boolean {
+    return this.#glob === undefined;
+  }
+
+  /** Returns undefined if the database is skipped. */
+  targetDatabase(database: number): number | undefined {
+    const { mappedDatabases, skippedDatabases } = this.options;
+    return skippedDatabases?.has(database) ? undefined : (mappedDatabases?.get(database) ?? database);
+  }
+
+  includes(database: number, key: Uint8Array): boolean {
+    return this.targetDatabase(database) !== undefined && this.#glob?.matches(key) !== false;
+  }
+}
+
+/** Passes the selected keys on, with their target databases. Never calls the next sink's `unsupported`. */
+export class SelectingSink implements KeySink {
+  /** The number of skipped keys, by the description of their unsupported type. */
+  readonly skippedTypes = new Map<string, number>();
+
+  constructor(
+    private readonly selection: Selection,
+    private readonly next: Omit<KeySink, "unsupported">,
+  ) {}
+
+  wants(key: SourceKey): boolean {
+    return this.selection.includes(key.database, key.key) && this.next.wants(this.#mapped(key));
+  }
+
+  library(code: Uint8Array): void {
+    if (this.selection.includesLibraries) this.next.library(code);
+  }
+
+  string(key: SourceKey, value: Uint8Array): void {
+    this.next.string(this.#mapped(key), value);
+  }
+
+  payload(key: SourceKey, blocks: readonly Uint8Array[]): void {
+    this.next.payload(this.#mapped(key), blocks);
+  }
+
+  pieces(key: SourceKey, type: SplittableType): PieceSink {
+    return this.next.pieces(this.#mapped(key), type);
+  }
+
+  unsupported({ key }: SourceKey, description: string): void {
+    if (this.selection.options.skipsUnsupported !== true)
+      throw new OperatorError(
+        `key ${keyText(key)} is ${description}, which slotmesh does not support. Pass --skip-unsupported to leave out such keys.`,
+      );
+    this.skippedTypes.set(description, (this.skippedTypes.get(description) ?? 0) + 1);
+  }
+
+  ready(): Promise<void> {
+    return this.next.ready();
+  }
+
+  /** Returns one line for each unsupported type that was skipped. */
+  skippedLines(): string[] {
+    return Array.from(this.skippedTypes, ([type, keys]) => `Skipped ${count(keys, "key")}: ${type}.`);
+  }
+
+  #mapped(key: SourceKey): SourceKey {
+    const database = this.selection.targetDatabase(key.database)!;
+    return database === key.database ? key : { ...key, database };
+  }
+}

@@ -1,0 +1,46 @@
+// Parses the URL of a server: `redis[s]://[[user]:password@]host[:port][/0]`.
+import { parseAddress } from "../../admin/live-cluster.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
+
+const DEFAULT_PORT = 6379;
+/** The credentials end at the last `@`, so a password needs no escapes except for `%`. */
+const SERVER_URL = /^(?:redis|valkey)(s?):\/\/(?:(.*)@)?(\[[^\]]+\]|[^:/?#]+)(?::(\d+))?(?:\/(\d*))?$/is;
+
+export interface ServerUrl {
+  readonly host: string;
+  readonly port: number;
+  readonly isTls: boolean;
+  readonly username: string | undefined;
+  /** A byte string. */
+  readonly password: string | undefined;
+}
+
+export const isUrl = (text: string): boolean => text.includes("://");
+
+/**
+ * Throws an OperatorError, which never quotes the URL, because a URL may contain a password.
+ * @param text a byte string
+ */
+export function parseServerUrl(text: string): ServerUrl {
+  const [, secure, credentials, host, port = DEFAULT_PORT, database = ""] = SERVER_URL.exec(text) ?? [];
+  if (host === undefined || Number(port) === 0 || Number(port) > 65_535)
+    throw new OperatorError(
+      "the URL is not valid: use redis://user:password@host:port, or rediss:// for TLS",
+    );
+  if (Number(database) !== 0)
+    throw new OperatorError(
+      `a URL cannot select database ${database}: omit it, and choose databases with --map-db and --skip-db`,
+    );
+  // As in redis-cli, credentials without a colon are a password.
+  const [, username, password] = /^(?:([^:]*):)?(.*)$/s.exec(credentials ?? "")!;
+  return {
+    ...parseAddress(`${toUnicode(host)}:${Number(port)}`, ""),
+    isTls: secure !== "",
+    username: username ? toUnicode(percentDecoded(username)) : undefined,
+    password: password ? percentDecoded(password) : undefined,
+  };
+}
+
+const percentDecoded = (text: string): string =>
+  text.replace(/%([0-9a-f]{2})/gi, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)));

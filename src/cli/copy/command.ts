@@ -1,0 +1,87 @@
+// What `slotmesh backup`, `restore`, `import` and `verify` share: flags, output, errors and the exit status.
+import { Selection } from "../../admin/copy/selection.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
+import { exitWhenFlushed, print, printError } from "../../io/process.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { Flags, usageError } from "../command-line/flags.ts";
+import { readConfirmation, TerminalDialogue } from "../dialogue.ts";
+import { provideEngine } from "../engine-build.ts";
+
+export type CopyCommand = "backup" | "restore" | "import" | "verify";
+
+export interface CopyContext {
+  readonly flags: Flags;
+  /** The two positional arguments, as byte strings. */
+  readonly words: readonly [string, string];
+  /** With `--json`, the dialogue uses standard error. */
+  readonly dialogue: TerminalDialogue;
+}
+
+/** The result of a command, which `--json` prints. The exit status is 1 unless `ok` is true. */
+export interface Report {
+  readonly ok: boolean;
+}
+
+/** @param args the arguments after the subcommand, as byte strings (one character per byte) */
+export async function runCopyCommand(
+  command: CopyCommand,
+  args: readonly string[],
+  run: (context: CopyContext) => Promise<Report>,
+): Promise<void> {
+  const isJson = args.includes("--json");
+  const report = await start(command, args, run).catch((error: unknown) => {
+    if (!(error instanceof OperatorError || error instanceof DiskError)) throw error;
+    const message = pathAndReasonOf(error).trimEnd();
+    printError(`slotmesh ${command}: ${message}\n`);
+    return { ok: false, error: message };
+  });
+  if (isJson) printJson(report);
+  exitWhenFlushed(report.ok ? 0 : 1);
+}
+
+export const printJson = (value: object): void => print(`${JSON.stringify(value)}\n`);
+
+async function start(
+  command: CopyCommand,
+  args: readonly string[],
+  run: (context: CopyContext) => Promise<Report>,
+): Promise<Report> {
+  const flags = new Flags(command, args);
+  const [first, second, ...more] = flags.words;
+  if (!first || !second || more.length > 0) throw usageError(command, "expected two arguments");
+  provideEngine("release");
+  const dialogue = new TerminalDialogue(readConfirmation(flags), flags.has("json") ? "stderr" : "stdout");
+  try {
+    return await run({ flags, words: [first, second], dialogue });
+  } finally {
+    dialogue.endProgress();
+  }
+}
+
+/** Throws an OperatorError if a flag is invalid. */
+export function readSelection(flags: Flags): Selection {
+  const mappedDatabases = new Map<number, number>();
+  for (const pair of flags.all("map-db")) {
+    const [from, to] = (/^(\d{1,9})=(\d{1,9})$/.exec(pair) ?? []).slice(1).map(Number);
+    if (from === undefined || to === undefined)
+      throw new OperatorError(`--map-db needs two database numbers, as in 1=0, not ${pair}`);
+    if (mappedDatabases.has(from)) throw new OperatorError(`--map-db maps database ${from} twice`);
+    mappedDatabases.set(from, to);
+  }
+  const skippedDatabases = new Set<number>();
+  for (const text of flags.all("skip-db").flatMap((list) => list.split(","))) {
+    if (!/^\d{1,9}$/.test(text)) throw new OperatorError(`--skip-db needs a database number, not ${text}`);
+    if (mappedDatabases.has(Number(text)))
+      throw new OperatorError(`database ${text} cannot be both mapped and skipped`);
+    skippedDatabases.add(Number(text));
+  }
+  const [match, ...others] = flags.all("match");
+  if (others.length > 0) throw new OperatorError("--match accepts only one pattern");
+  return new Selection({
+    match: match === undefined ? undefined : bytesOf(match),
+    mappedDatabases,
+    skippedDatabases,
+    skipsUnsupported: flags.has("skip-unsupported"),
+  });
+}
