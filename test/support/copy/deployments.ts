@@ -131,9 +131,9 @@ export class TestDeployment {
   async #masterPorts(): Promise<number[]> {
     if (!this.isCluster) return [this.port];
     const text = await this.#withClient(this.#running[0]!.port, (client) => client.text("CLUSTER", "NODES"));
-    const stopped = this.servers.filter(({ child }) => !child.isRunning).map(({ port }) => port);
+    const stopped = new Set(this.servers.filter(({ child }) => !child.isRunning).map(({ port }) => port));
     return parseNodes(text)
-      .filter(({ flags, port }) => flags.includes("master") && !stopped.includes(port))
+      .filter(({ flags, port }) => flags.includes("master") && !stopped.has(port))
       .map(({ port }) => port)
       .toSorted((a, b) => this.#indexOf(a) - this.#indexOf(b));
   }

@@ -34,12 +34,13 @@ export class KeyedClient {
     let port = this.#portBySlot.get(slot) ?? this.port;
     let isAsked: boolean = false;
     for (let hop = 0; hop < MAX_REDIRECTS; hop++) {
-      const client = await this.#connectionTo(port);
+      const client: Client = await this.#connectionTo(port);
       const [, { value }]: [unknown, Reply] = await Promise.all([
         isAsked && client.must("ASKING"),
         client.reply(...request),
       ]);
-      const redirection = value.kind === "error" ? /^(MOVED|ASK) \d+ .*:(\d+)$/.exec(value.text) : null;
+      const redirection: RegExpExecArray | null =
+        value.kind === "error" ? /^(MOVED|ASK) \d+ .*:(\d+)$/.exec(value.text) : null;
       if (redirection === null) return value;
       port = Number(redirection[2]);
       isAsked = redirection[1] === "ASK";
