@@ -17,6 +17,9 @@ export class UnsupportedDataError extends RdbError {}
 export const keyText = (key: Uint8Array): string =>
   quoteIfNeeded(byteText(key, 0, Math.min(key.length, 100)));
 
+export const corruptValue = (key: Uint8Array): RdbError =>
+  new RdbError(`the value of key ${keyText(key)} is corrupt`);
+
 /** Describes the content of a file or a replication stream that ran out of memory. `maxmemory` plays no part. */
 export const TOO_MUCH_DATA =
   "more data than fits in this node's memory (the limit is memory-ceiling, at most 4 GiB: " +

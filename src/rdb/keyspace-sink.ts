@@ -8,7 +8,7 @@ import type { Keys } from "../engine/keys.ts";
 import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
 import { stagingName } from "./staging-databases.ts";
-import { keyText, RdbError, UnsupportedDataError } from "./errors.ts";
+import { corruptValue, RdbError, UnsupportedDataError } from "./errors.ts";
 import { ParkedKeys } from "./parked-keys.ts";
 import type { RdbCodec, RdbKey, RdbPiece, RdbSink, RdbValue } from "./reader.ts";
 
@@ -261,7 +261,7 @@ class CollectionSink implements RdbValue {
     private readonly onStored: () => void,
   ) {
     this.#incoming = parts.rdb.incoming(keyInfo.key, type, keyInfo.expireAtMs ?? 0, isKept, () => {
-      throw new RdbError(`the value of key ${keyText(keyInfo.key)} is corrupt`);
+      throw corruptValue(keyInfo.key);
     });
   }
 

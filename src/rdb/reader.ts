@@ -45,6 +45,7 @@ import {
   RDB_TYPE_LIST_QUICKLIST_2,
   RDB_TYPE_LIST_ZIPLIST,
   RDB_TYPE_MODULE,
+  RDB_TYPE_MODULE_PRE_GA,
   RDB_TYPE_SET,
   RDB_TYPE_SET_INTSET,
   RDB_TYPE_SET_LISTPACK,
@@ -67,6 +68,7 @@ import {
   isUnsupportedType,
   MODULE_ID_BYTES,
   moduleTypeName,
+  unsupportedName,
 } from "./unsupported.ts";
 import { stagingDatabase, stagingName } from "./staging-databases.ts";
 import { type Checksum, STAGING_FIELD } from "./writer.ts";
@@ -100,6 +102,8 @@ export interface RdbSink {
    * buffered and passed to `string`.
    */
   text?(key: RdbKey, length: number): RdbValue;
+  /** Like `text`, for a string that LZF has compressed to `packedLength` bytes. */
+  packedText?(key: RdbKey, packedLength: number, length: number): RdbValue;
   /**
    * Optional fast path: lets the sink load keys directly from a chunk of input. The result is valid until the
    * next call.
@@ -110,6 +114,19 @@ export interface RdbSink {
    * @param type the RDB type byte (see assembly/rdb/format.ts)
    */
   collection(key: RdbKey, type: number): RdbValue;
+  /**
+   * Starts a value that slotmesh cannot store. Without this method, such a value is an UnsupportedDataError.
+   * @param type the RDB type of the value, which can be any type if a module has attached metadata to the key
+   * @param description such as "an array"
+   */
+  unsupported?(key: RdbKey, type: number, description: string): RdbValue;
+  /**
+   * Starts the fields that a module stores outside the keyspace. Without this method, they are an
+   * UnsupportedDataError.
+   */
+  moduleAux?(typeName: string): RdbValue;
+  /** Receives a range of slots that Valkey was importing. The keys of these slots follow like any others. */
+  slotImport?(firstSlot: number, lastSlot: number): void;
   /** Called after the last key of a valid RDB. */
   end?(): void;
 }
@@ -168,6 +185,8 @@ const COLLECTIONS: ReadonlySet<number> = new Set([
 
 const MISSING = Symbol("incomplete record");
 const UNEXPECTED_EOF = "unexpected end of file";
+/** The first byte of a compressed string. */
+const LZF_STRING = (RDB_ENCODED << 6) | RDB_ENCODED_LZF;
 /** Size of the ID of a class of key metadata. */
 const METADATA_CLASS_BYTES = 4;
 /** Strings up to this many bytes are buffered completely. Longer strings are streamed to the sink. */
@@ -371,9 +390,7 @@ export class RdbReader {
           "the RDB contains a function library in the pre-release format of Redis 7.0, which is not supported",
         );
       case RDB_MODULE_AUX:
-        throw new UnsupportedDataError(
-          `the RDB contains module data (type ${moduleTypeName(this.#raw(MODULE_ID_BYTES))}), and slotmesh does not support modules`,
-        );
+        return this.#moduleAux();
       case RDB_EOF:
         return this.#end();
       default:
@@ -385,19 +402,29 @@ export class RdbReader {
     this.version = parseHeader(this.#raw(RDB_HEADER_BYTES));
   }
 
+  #moduleAux(): void {
+    const typeName = moduleTypeName(this.#raw(MODULE_ID_BYTES));
+    this.#value = this.sink.moduleAux?.(typeName);
+    if (this.#value === undefined)
+      throw new UnsupportedDataError(
+        `the RDB contains module data (type ${typeName}), and slotmesh does not support modules`,
+      );
+  }
+
   /**
    * The keys that Valkey has imported so far load like any others. A replica needs them if the import succeeds,
    * and its master deletes them otherwise.
    */
-  #skipSlotImport(): void {
+  #slotImport(): void {
     this.#string();
     const rangeCount = this.#length();
     if (rangeCount > SLOT_COUNT) throw new RdbError(`a slot import has ${rangeCount} slot ranges`);
-    for (let i = 0; i < 2 * rangeCount; i++) this.#length();
+    const ranges = Array.from({ length: rangeCount }, () => [this.#length(), this.#length()] as const);
+    for (const [firstSlot, lastSlot] of ranges) this.sink.slotImport?.(firstSlot, lastSlot);
   }
 
-  /** Advances to the key that the metadata belongs to. */
-  #skipKeyMetadata(): void {
+  /** Advances to the key that the metadata belongs to, and returns the type of its value. */
+  #skipKeyMetadata(): number {
     for (let classCount = this.#length(); classCount > 0; classCount--) {
       this.#take(METADATA_CLASS_BYTES);
       for (let tag = this.#length(); tag !== RDB_MODULE_END; tag = this.#length()) {
@@ -407,7 +434,7 @@ export class RdbReader {
         else this.#skipInteger();
       }
     }
-    this.#byte(); // the value's type
+    return this.#byte();
   }
 
   /** Skips a number in the length encoding, which may use all 64 bits. */
@@ -419,12 +446,18 @@ export class RdbReader {
 
   /** Handles a type byte that starts neither a string nor a collection. */
   #otherEntry(type: number): void {
-    if (type === RDB_SLOT_IMPORT) return this.#skipSlotImport();
+    if (type === RDB_SLOT_IMPORT) return this.#slotImport();
     if (!isUnsupportedType(type, this.version)) throw new RdbError(`unknown value type ${type & 0xff}`);
-    if (type === RDB_KEY_METADATA) this.#skipKeyMetadata();
+    const valueType = type === RDB_KEY_METADATA ? this.#skipKeyMetadata() : type;
+    const key = this.#string();
+    const valueAt = this.#at;
     // The end marker and the checksum follow even the shortest value, so the bytes of an ID always exist.
-    const description = describeUnsupported(this.#string(), type, this.#raw(MODULE_ID_BYTES));
-    throw new UnsupportedDataError(`cannot load key ${description}`);
+    const start = this.#raw(MODULE_ID_BYTES);
+    this.#at = valueAt;
+    // Only its module can find the end of a pre-release value.
+    if (this.sink.unsupported === undefined || valueType === RDB_TYPE_MODULE_PRE_GA)
+      throw new UnsupportedDataError(`cannot load key ${describeUnsupported(key, type, start)}`);
+    this.#value = this.sink.unsupported(this.#takeKeyInfo(key), valueType, unsupportedName(type, start));
   }
 
   /** Looks ahead at the module ID, which follows the key. */
@@ -441,8 +474,15 @@ export class RdbReader {
     if (type !== RDB_TYPE_STRING && !COLLECTIONS.has(type) && !this.#startsExtendedValue(type))
       return this.#otherEntry(type);
     const key = this.#string();
-    const length = type === RDB_TYPE_STRING ? this.#largeStringLength() : undefined;
-    const value = type === RDB_TYPE_STRING && length === undefined ? this.#string() : undefined;
+    if (type !== RDB_TYPE_STRING) this.#value = this.sink.collection(this.#takeKeyInfo(key), type);
+    else this.#value = this.#startLargeString(key);
+    if (this.#value !== undefined) return;
+    const value = this.#string();
+    this.sink.string(this.#takeKeyInfo(key), value);
+  }
+
+  /** Combines a key with the records that precede it, and clears them. The key's record must be complete. */
+  #takeKeyInfo(key: Uint8Array): RdbKey {
     const keyInfo: RdbKey = {
       database: this.#database,
       key,
@@ -450,26 +490,28 @@ export class RdbReader {
       idleSeconds: this.#idleSeconds,
       frequency: this.#frequency,
     };
-    if (length !== undefined) this.#value = this.sink.text?.(keyInfo, length);
-    else if (value === undefined) this.#value = this.sink.collection(keyInfo, type);
-    else this.sink.string(keyInfo, value);
     this.#expireAtMs = undefined;
     this.#idleSeconds = undefined;
     this.#frequency = undefined;
+    return keyInfo;
   }
 
-  /**
-   * Returns the length of the next string if it should be streamed to the sink. Returns undefined for a short
-   * or compressed string.
-   */
-  #largeStringLength(): number | undefined {
+  /** Starts streaming the next string to the sink. Returns undefined, and consumes nothing, if it is buffered. */
+  #startLargeString(key: Uint8Array): RdbValue | undefined {
+    const { sink } = this;
     const from = this.#at;
     const first = this.#byte();
-    if (first >> 6 !== RDB_ENCODED && this.sink.text !== undefined) {
+    if (first >> 6 !== RDB_ENCODED && sink.text !== undefined) {
       const length = this.#lengthFrom(first);
       this.#checkLength(length);
       this.#checkEnd(this.#at + length);
-      if (length > MAX_BUFFERED_STRING_BYTES) return length;
+      if (length > MAX_BUFFERED_STRING_BYTES) return sink.text(this.#takeKeyInfo(key), length);
+    } else if (first === LZF_STRING && sink.packedText !== undefined) {
+      const packedLength = this.#length();
+      const length = this.#length();
+      this.#checkLength(length);
+      if (length > MAX_BUFFERED_STRING_BYTES)
+        return sink.packedText(this.#takeKeyInfo(key), packedLength, length);
     }
     this.#at = from;
     return undefined;

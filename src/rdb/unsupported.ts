@@ -54,10 +54,11 @@ export function isUnsupportedType(type: number, version: number): boolean {
  * @param value the start of the serialized value
  */
 export function describeUnsupported(key: Uint8Array, type: number, value: Uint8Array): string {
-  return `${keyText(key)}: slotmesh does not support ${nameOf(type, value)}`;
+  return `${keyText(key)}: slotmesh does not support ${unsupportedName(type, value)}`;
 }
 
-function nameOf(type: number, value: Uint8Array): string {
+/** Such as "an array". */
+export function unsupportedName(type: number, value: Uint8Array): string {
   if (type === RDB_TYPE_ARRAY) return "an array";
   if (type === RDB_KEY_METADATA) return "a module's key metadata";
   const name = moduleTypeName(value);
