@@ -1,0 +1,157 @@
+// Parses a streamed RDB, from a file or from a full sync, and passes its keys to a KeySink.
+import { EXPORTED_DATABASE, IMPORTING_DATABASE, SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { SMALL_VALUE_BYTES } from "../../../rdb/collected-value.ts";
+import { RdbError } from "../../../rdb/errors.ts";
+import { type RdbKey, RdbReader, type RdbSink, type RdbValue } from "../../../rdb/reader.ts";
+import { skipModuleFields } from "../../../rdb/skipped-values.ts";
+import { type Parse, type TextHead, ValueParser } from "../../../rdb/value-parser.ts";
+import { bytesOf, byteText } from "../../../resp/byte-text.ts";
+import { plainBytes } from "../../../resp/copies.ts";
+import type { KeySink, SourceKey } from "../model.ts";
+import { stringPieces } from "./value-pieces.ts";
+import { asOperatorError, type ValueDecoder } from "./values.ts";
+
+/** `redis-cli --rdb -` leaves the end marker of a diskless transfer, 40 hexadecimal digits, after the RDB. */
+const END_MARKER = /^[0-9a-f]{0,40}$/;
+
+export interface RdbKeysOptions {
+  /** The size of the input, if known. A false length in a damaged file then fails before it is buffered. */
+  readonly sizeBytes?: number;
+  /**
+   * Decides about a key of an atomic slot migration, which clients of the server could not see. If it returns
+   * true, the key is read like any other; slotmesh's staged keys belong to database 0. Default: such keys are
+   * skipped without a call of `wants`.
+   */
+  readonly keepsStaged?: (key: Uint8Array, slot: number, stage: "importing" | "exported") => boolean;
+}
+
+/** All methods throw an OperatorError that names the input, or the sink's error. */
+export class RdbKeys {
+  /** The AUX fields read so far. Of a repeated field, the last value. */
+  readonly aux = new Map<string, string>();
+  readonly #reader: RdbReader;
+  /** 1 for each slot that Valkey was importing. Undefined if there is none. */
+  #importedSlots: Uint8Array | undefined;
+  #trailer = "";
+
+  /** @param name the input as errors call it, such as a path */
+  constructor(
+    private readonly decoder: ValueDecoder,
+    private readonly sink: KeySink,
+    private readonly name: string,
+    private readonly options: RdbKeysOptions = {},
+  ) {
+    this.#reader = new RdbReader(this.#rdbSink(), decoder.codec, true, (rest) => this.#checkTrailer(rest));
+    if (options.sizeBytes !== undefined) this.#reader.expect(options.sizeBytes);
+  }
+
+  /** True once the RDB has ended and its checksum has been verified. */
+  get isDone(): boolean {
+    return this.#reader.done;
+  }
+
+  /**
+   * Does not retain the chunk. Compressed data can expand 88-fold before the caller can await the sink, so a
+   * chunk should not exceed 256 KiB.
+   */
+  feed(chunk: Uint8Array): void {
+    const bytes = plainBytes(chunk);
+    try {
+      for (let at = 0; at < bytes.length; at += SMALL_VALUE_BYTES)
+        this.#reader.feed(bytes.subarray(at, at + SMALL_VALUE_BYTES));
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** Signals the end of the input. Throws if the RDB is incomplete. */
+  finish(): void {
+    try {
+      this.#reader.finish();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** Frees the value that is being read. Call it if the input ends early. */
+  abandon(): void {
+    this.#reader.abandon();
+  }
+
+  #fail(error: unknown): never {
+    this.abandon();
+    throw asOperatorError(error, this.name);
+  }
+
+  #checkTrailer(bytes: Uint8Array): void {
+    this.#trailer += byteText(bytes);
+    if (!END_MARKER.test(this.#trailer)) throw new RdbError("unexpected data after the end of the RDB");
+  }
+
+  #rdbSink(): RdbSink {
+    const { decoder, sink } = this;
+    return {
+      aux: (name, value) => void this.aux.set(name, value),
+      library: (code) => sink.library(code),
+      string: (rdbKey, value) => {
+        const key = this.#wanted(rdbKey);
+        if (key !== undefined) sink.string(key, value);
+      },
+      text: (rdbKey, length) => this.#largeString(rdbKey, { length }),
+      packedText: (rdbKey, packedLength, length) => this.#largeString(rdbKey, { length, packedLength }),
+      collection: (rdbKey, type) => {
+        const owned = ownedKey(rdbKey);
+        const key = this.#wanted(owned);
+        return key === undefined ? decoder.skip(owned.key, type) : decoder.collection(key, type, sink);
+      },
+      unsupported: (rdbKey, type, description) => {
+        const key = this.#wanted(rdbKey);
+        if (key !== undefined) sink.unsupported(key, description);
+        return decoder.skip(rdbKey.key.slice(), type);
+      },
+      moduleAux: (typeName) => new ValueParser((input) => this.#moduleAux(input, typeName)),
+      slotImport: (first, last) =>
+        void (this.#importedSlots ??= new Uint8Array(SLOT_COUNT)).fill(1, first, last + 1),
+    };
+  }
+
+  /** Returns the key as the sink receives it, or undefined if it is skipped. */
+  #wanted(key: SourceKey): SourceKey | undefined {
+    const { database } = key;
+    const isInStaging = database === IMPORTING_DATABASE || database === EXPORTED_DATABASE;
+    if (isInStaging || this.#importedSlots !== undefined) {
+      const slot = this.decoder.memory.slotOf(this.decoder.keys.copyIn(key.key));
+      const isStaged = isInStaging || this.#importedSlots?.[slot] === 1;
+      const stage = database === EXPORTED_DATABASE ? "exported" : "importing";
+      if (isStaged && this.options.keepsStaged?.(key.key, slot, stage) !== true) return undefined;
+    }
+    const visible = isInStaging ? { ...key, database: 0 } : key;
+    return this.sink.wants(visible) ? visible : undefined;
+  }
+
+  #largeString(rdbKey: RdbKey, head: TextHead): RdbValue {
+    const key = this.#wanted(ownedKey(rdbKey));
+    return new ValueParser((input) =>
+      key === undefined
+        ? input.stream(head.packedLength ?? head.length)
+        : stringPieces(input, key, head, this.sink),
+    );
+  }
+
+  /**
+   * The modules that are built into Redis 8 write a few numbers even if they were never used. Real content, such as
+   * the definition of an index, includes names. It is reported like a key that has the name of the module's type.
+   */
+  *#moduleAux(input: ValueParser, typeName: string): Parse {
+    if (!(yield* skipModuleFields(input))) return;
+    const key = { database: 0, key: bytesOf(typeName), expireAtMs: undefined };
+    this.sink.unsupported(key, `a module's data outside the keyspace (type ${typeName})`);
+  }
+}
+
+/** The reader reuses its buffer before a streamed value ends. */
+const ownedKey = ({ database, key, expireAtMs }: RdbKey): SourceKey => ({
+  database,
+  key: key.slice(),
+  expireAtMs,
+});

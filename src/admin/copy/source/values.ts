@@ -1,0 +1,157 @@
+// Converts the RDB values of any Redis or Valkey version into the forms that a KeySink receives.
+import {
+  RDB_PAYLOAD_CHECKSUM,
+  RDB_PAYLOAD_FOOTER,
+  RDB_TYPE_ARRAY,
+  RDB_TYPE_MODULE,
+  RDB_TYPE_STREAM,
+  RDB_TYPE_STREAM_2,
+  RDB_TYPE_STREAM_3,
+  RDB_TYPE_STREAM_4,
+  RDB_TYPE_STREAM_5,
+  RDB_TYPE_STRING,
+  RDB_VERSION,
+} from "../../../../assembly/rdb/format.ts";
+import type { IncomingValue } from "../../../engine/incoming.ts";
+import { CollectedValue, FIELD_EXPIRY_TYPES, SMALL_VALUE_BYTES } from "../../../rdb/collected-value.ts";
+import { corruptValue, keyText, RdbError } from "../../../rdb/errors.ts";
+import { payloadFooter, payloadVersion } from "../../../rdb/payload.ts";
+import type { RdbValue } from "../../../rdb/reader.ts";
+import { skipArray, skipModuleValue } from "../../../rdb/skipped-values.ts";
+import { isExtendedValue, isUnsupportedType, unsupportedName } from "../../../rdb/unsupported.ts";
+import { type Parse, ValueParser } from "../../../rdb/value-parser.ts";
+import { bytesOf } from "../../../resp/byte-text.ts";
+import { plainBytes } from "../../../resp/copies.ts";
+import { OUT_OF_MEMORY } from "../../../resp/errors.ts";
+import { OperatorError } from "../../operator-error.ts";
+import type { Deployment } from "../deployment.ts";
+import type { KeySink, SourceKey } from "../model.ts";
+import { rdbVersionOf } from "../rdb-versions.ts";
+import { ValueEngine } from "./value-engine.ts";
+import { collectionPieces, SEQUENCE_TYPES, stringPieces } from "./value-pieces.ts";
+
+const STREAM_TYPES: ReadonlySet<number> = new Set([
+  RDB_TYPE_STREAM,
+  RDB_TYPE_STREAM_2,
+  RDB_TYPE_STREAM_3,
+  RDB_TYPE_STREAM_4,
+  RDB_TYPE_STREAM_5,
+]);
+
+const always = (): boolean => true;
+
+export class ValueDecoder extends ValueEngine {
+  /**
+   * The newest RDB version that a stream's payload may have. Version 10 lacks the active times of consumers, and
+   * the versions before 14 lack the order of the entries that XNACK has released. All other payloads have
+   * version 10. Default: 10, which every supported server reads.
+   */
+  streamVersion: number = RDB_VERSION;
+
+  /** Keeps every detail of streams that all masters of the target can read. */
+  adaptTo({ shards }: Deployment): void {
+    this.streamVersion = Math.min(...shards.map(rdbVersionOf));
+  }
+
+  /** Passes a DUMP payload to the sink, without calling `wants`. Throws an OperatorError if it is invalid. */
+  dump(key: SourceKey, payload: Uint8Array, sink: KeySink): void {
+    try {
+      this.#dump(key, plainBytes(payload), sink);
+    } catch (error) {
+      throw asOperatorError(error, `the DUMP payload of key ${keyText(key.key)}`);
+    }
+  }
+
+  /**
+   * Starts decoding a collection. It reaches the sink in pieces once it exceeds SMALL_VALUE_BYTES, so the caller
+   * must not feed much more than that at once. `key` must stay valid.
+   */
+  collection(key: SourceKey, type: number, sink: KeySink): RdbValue {
+    const inPieces = (): RdbValue => collectionPieces(this, key, type, sink);
+    if (FIELD_EXPIRY_TYPES.has(type)) return inPieces();
+    // A stream of any size is one payload, because no commands can recreate its consumer groups exactly.
+    const value = this.open(key.key, type, !STREAM_TYPES.has(type));
+    const onComplete = (blocks: readonly Uint8Array[]): void => {
+      value.abandon();
+      if (!value.isEmpty) this.#payload(key, type, blocks, sink);
+    };
+    return new CollectedValue(value, onComplete, always, SEQUENCE_TYPES.has(type) ? inPieces : undefined);
+  }
+
+  /** Starts skipping a value of any type. `key` must stay valid. */
+  skip(key: Uint8Array, type: number): RdbValue {
+    if (type === RDB_TYPE_STRING) return new ValueParser((input) => input.skipString());
+    if (type === RDB_TYPE_MODULE) return new ValueParser(skipModuleValue);
+    if (type === RDB_TYPE_ARRAY) return new ValueParser(skipArray);
+    return discarded(this.open(key, type, false));
+  }
+
+  #payload(key: SourceKey, type: number, blocks: readonly Uint8Array[], sink: KeySink): void {
+    const version = this.rdb.versionOfType(type);
+    const newestVersion = STREAM_TYPES.has(type) ? this.streamVersion : RDB_VERSION;
+    if (version > newestVersion)
+      return sink.payload(key, [this.convert(key.key, type, blocks, newestVersion)!]);
+    const value = [Uint8Array.of(type), ...blocks];
+    sink.payload(key, [...value, payloadFooter(this.rdb, value, version)]);
+  }
+
+  #dump(key: SourceKey, payload: Uint8Array, sink: KeySink): void {
+    const version = this.#checkFooter(payload);
+    const type = this.rdb.typeOfByte(payload[0]!, version);
+    const bytes = payload.subarray(1, -RDB_PAYLOAD_FOOTER);
+    if (isUnsupportedType(type, version) && !isExtendedValue(this.rdb, type, bytes))
+      return sink.unsupported(key, unsupportedName(type, bytes));
+    const value =
+      type === RDB_TYPE_STRING
+        ? new ValueParser((input) => this.#string(input, key, sink))
+        : this.collection(key, type, sink);
+    let at = 0;
+    try {
+      while (value.needed > 0 && value.needed <= bytes.length - at)
+        at += value.feed(bytes.subarray(at, at + Math.max(value.needed, SMALL_VALUE_BYTES)));
+    } finally {
+      value.abandon();
+    }
+    if (value.needed > 0 || at < bytes.length) throw corruptValue(key.key);
+  }
+
+  /** Returns the payload's RDB version. */
+  #checkFooter(payload: Uint8Array): number {
+    if (payload.length <= RDB_PAYLOAD_FOOTER) throw new RdbError("the payload is truncated");
+    const version = payloadVersion(payload);
+    if (!this.rdb.isReadable(version)) throw new RdbError(`slotmesh cannot read RDB version ${version}`);
+    const checksumAt = payload.length - RDB_PAYLOAD_CHECKSUM;
+    const checksum = new DataView(payload.buffer, payload.byteOffset).getBigUint64(checksumAt, true);
+    if (checksum !== this.rdb.crc64(0n, payload.subarray(0, checksumAt)))
+      throw new RdbError("wrong checksum");
+    return version;
+  }
+
+  *#string(input: ValueParser, key: SourceKey, sink: KeySink): Parse {
+    const head = yield* input.stringHead();
+    if ("integer" in head) sink.string(key, bytesOf(String(head.integer)));
+    else if (head.length > SMALL_VALUE_BYTES) yield* stringPieces(input, key, head, sink);
+    else sink.string(key, yield* input.text(head, this.codec));
+  }
+}
+
+function discarded(value: IncomingValue): RdbValue {
+  return {
+    get needed(): number {
+      return value.needed;
+    },
+    feed(bytes) {
+      const taken = value.feed(bytes);
+      if (value.needed === 0) value.abandon();
+      return taken;
+    },
+    abandon: () => value.abandon(),
+  };
+}
+
+/** Converts the errors of decoding. Returns any other error, such as a sink's, unchanged. */
+export function asOperatorError(error: unknown, subject: string): unknown {
+  if (error === OUT_OF_MEMORY)
+    return new OperatorError(`cannot read ${subject}: a value is too large to decode`);
+  return error instanceof RdbError ? new OperatorError(`cannot read ${subject}: ${error.message}`) : error;
+}
