@@ -402,6 +402,13 @@ export class InputFile implements Resource {
     return count === 0 ? undefined : this.#buffer.subarray(0, count);
   }
 
+  /** Reads up to `length` bytes at offset `from` into a new buffer. Does not affect `read`. */
+  readAt(from: number, length: number): Uint8Array {
+    const bytes = new Uint8Array(length);
+    const count = attempt(this.path, () => fs.readSync(this.#file, bytes, 0, length, from));
+    return bytes.subarray(0, count);
+  }
+
   close(): void {
     this.#domain?.disown(this);
     this.abort();

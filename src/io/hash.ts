@@ -12,6 +12,20 @@ export function digest(algorithm: "sha1" | "sha256", data: string | Uint8Array):
   return builtin("node:crypto").createHash(algorithm).update(data).digest("hex");
 }
 
+/** Computes the SHA-256 digest of data that arrives in chunks. */
+export class Sha256 {
+  readonly #hash = builtin("node:crypto").createHash("sha256");
+
+  add(bytes: Uint8Array): void {
+    this.#hash.update(bytes);
+  }
+
+  /** Returns the digest in hexadecimal. Call it once. */
+  finish(): string {
+    return this.#hash.digest("hex");
+  }
+}
+
 /** Returns the 32-byte HMAC-SHA-256 of the concatenated parts. */
 export function hmac(key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Array {
   const made = builtin("node:crypto").createHmac("sha256", key);

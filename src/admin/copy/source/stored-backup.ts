@@ -1,0 +1,146 @@
+// Reads a backup directory. It yields exactly the keys that clients could see when the backup was taken.
+//
+// A slot that was being migrated key by key has keys in two files. If both have a key, clients saw the owner's
+// copy, because the owner redirects only requests for keys that it lacks.
+import { join } from "node:path";
+import { exists, readText, refuseSpecialFile, sizeOf } from "../../../io/disk.ts";
+import { crc32a } from "../../../io/hash.ts";
+import { byteText } from "../../../resp/byte-text.ts";
+import { count, grouped } from "../../counts.ts";
+import { OperatorError } from "../../operator-error.ts";
+import { sizeText } from "../../reshard/texts.ts";
+import type { KeySink, SourceKey } from "../model.ts";
+import { filteredSink, inSlots, KeyCounter, type KeyFilter, nameSink } from "./file-keys.ts";
+import { type BackupFile, type Manifest, MANIFEST_NAME, parseManifest, totalKeys } from "./manifest.ts";
+import { readRdbFile } from "./rdb-file.ts";
+import type { StoredSource } from "./stored.ts";
+import type { ValueDecoder } from "./values.ts";
+
+/** Memory for the names of the owners' keys in open slots. More names take more passes over the files. */
+const NAME_BUDGET_BYTES = 32 << 20;
+/** The estimated cost of a string in a Set, beyond its characters. */
+const NAME_OVERHEAD_BYTES = 96;
+const MAX_MANIFEST_BYTES = 64 << 20;
+
+const nameOf = ({ database, key }: SourceKey): string => `${database} ${byteText(key)}`;
+
+export class StoredBackup implements StoredSource {
+  readonly manifest: Manifest;
+  readonly description: string;
+  readonly sizeBytes: number;
+  readonly fingerprint: string;
+  usedMemoryBytes: number | undefined;
+  #readBytes = 0;
+
+  /** Throws an OperatorError or a DiskError. */
+  constructor(
+    private readonly directory: string,
+    private readonly decoder: ValueDecoder,
+    private readonly nameBudgetBytes = NAME_BUDGET_BYTES,
+  ) {
+    const { checksum, ...manifest } = readManifest(directory);
+    const { createdAt, files, guarantee, source } = manifest;
+    this.manifest = manifest;
+    this.fingerprint = checksum;
+    this.sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0);
+    const size = `${count(files.length, "file")}, ${sizeText(this.sizeBytes)}`;
+    const kind = guarantee === "consistent-cut" ? "one consistent cut" : "one snapshot per shard";
+    this.description = `${directory} (backup of ${source.address} at ${createdAt}, ${size}, ${kind})`;
+    this.#checkSizes();
+  }
+
+  get fraction(): number {
+    return Math.min(1, this.#readBytes / this.sizeBytes);
+  }
+
+  async read(sink: KeySink): Promise<void> {
+    this.#checkSizes();
+    this.#readBytes = 0;
+    const { files } = this.manifest;
+    const isOpen = inSlots(files.flatMap((file) => file.importingSlots));
+    const owners = new Set<BackupFile>();
+    const importers = new Set<BackupFile>();
+    let nameBytes = 0;
+    let usedMemoryBytes = 0;
+    for (const file of files) {
+      const counter = new KeyCounter(file);
+      const accepts: KeyFilter = (key) => {
+        const kind = counter.add(key);
+        if (kind === "imported") importers.add(file);
+        if (kind === "owned" && isOpen(key)) {
+          owners.add(file);
+          nameBytes += key.key.length + NAME_OVERHEAD_BYTES;
+        }
+        return kind === "owned";
+      };
+      usedMemoryBytes += (await this.#readFile(file, filteredSink(sink, accepts))) ?? NaN;
+      if (!counter.matches(file.keys)) {
+        const [found, expected] = [totalKeys(counter.counts), totalKeys(file.keys)];
+        throw this.#damaged(file, `has other keys than the manifest lists (${found} and ${expected})`);
+      }
+    }
+    this.usedMemoryBytes = usedMemoryBytes || undefined;
+    const passes = importers.size === 0 ? 0 : Math.max(1, Math.ceil(nameBytes / this.nameBudgetBytes));
+    for (let pass = 0; pass < passes; pass++) {
+      const isDue: KeyFilter = (key) => isOpen(key) && crc32a(key.key, 0, key.key.length) % passes === pass;
+      await this.#readImported(owners, importers, isDue, sink);
+    }
+  }
+
+  /** Yields the imported keys that `isDue` selects, unless their slot's owner has the same key. */
+  async #readImported(
+    owners: Iterable<BackupFile>,
+    importers: Iterable<BackupFile>,
+    isDue: KeyFilter,
+    sink: KeySink,
+  ): Promise<void> {
+    const ownedNames = new Set<string>();
+    for (const file of owners) {
+      const isOwned = inSlots(file.slots);
+      const collect = (key: SourceKey): unknown => isDue(key) && isOwned(key) && ownedNames.add(nameOf(key));
+      await this.#readFile(file, nameSink(collect));
+    }
+    for (const file of importers) {
+      const isImported = inSlots(file.importingSlots);
+      const accepts: KeyFilter = (key) => isDue(key) && isImported(key) && !ownedNames.has(nameOf(key));
+      await this.#readFile(file, { ...filteredSink(sink, accepts), library: () => {} });
+    }
+  }
+
+  /** Returns the memory that the file's server used, if the file records it. */
+  async #readFile(file: BackupFile, sink: KeySink): Promise<number | undefined> {
+    const path = join(this.directory, file.name);
+    const facts = await readRdbFile(path, this.decoder, sink, (bytes) => (this.#readBytes += bytes));
+    if (facts.sha256 !== file.sha256)
+      throw this.#damaged(file, "does not match its checksum in the manifest");
+    return facts.usedMemoryBytes;
+  }
+
+  #checkSizes(): void {
+    for (const file of this.manifest.files) {
+      const path = join(this.directory, file.name);
+      if (!exists(path)) throw this.#damaged(file, "is missing");
+      const sizeBytes = sizeOf(path);
+      if (sizeBytes === file.sizeBytes) continue;
+      const sizes = `has ${count(sizeBytes, "byte")}, and the manifest lists ${grouped(file.sizeBytes)}`;
+      throw this.#damaged(file, sizeBytes < file.sizeBytes ? `is truncated: it ${sizes}` : sizes);
+    }
+  }
+
+  #damaged({ name }: BackupFile, problem: string): OperatorError {
+    return new OperatorError(
+      `${join(this.directory, name)} ${problem}. The backup is damaged: copy it again, or use another one.`,
+    );
+  }
+}
+
+function readManifest(directory: string): ReturnType<typeof parseManifest> {
+  const path = join(directory, MANIFEST_NAME);
+  if (!exists(path))
+    throw new OperatorError(
+      `${directory} is not a complete backup: it has no ${MANIFEST_NAME}. To read an RDB file, name the file itself.`,
+    );
+  refuseSpecialFile(path);
+  if (sizeOf(path) > MAX_MANIFEST_BYTES) throw new OperatorError(`${path} is too large for a manifest`);
+  return parseManifest(readText(path), path);
+}

@@ -1,0 +1,78 @@
+// Opens stored data as a source of keys: a backup directory or a single RDB file.
+import { DiskError, exists, InputFile, isFile, pathAndReasonOf } from "../../../io/disk.ts";
+import { RdbError } from "../../../rdb/errors.ts";
+import { parseHeader, RDB_HEADER_BYTES } from "../../../rdb/header.ts";
+import { OperatorError } from "../../operator-error.ts";
+import { sizeText } from "../../reshard/texts.ts";
+import type { KeySink, KeySource } from "../model.ts";
+import { readRdbFile } from "./rdb-file.ts";
+import { StoredBackup } from "./stored-backup.ts";
+import type { ValueDecoder } from "./values.ts";
+
+/** The first RDB version that ends with a checksum. */
+const CHECKSUM_VERSION = 5;
+const CHECKSUM_BYTES = 8;
+
+/**
+ * Every `read` checks sizes, checksums and counts, but it may yield keys before it finds a mismatch. To check the
+ * files before the first write, read them twice. A failure of the disk is a DiskError.
+ */
+export interface StoredSource extends KeySource {
+  /** The path and a summary, such as `dump.rdb (RDB version 10, 1.2 GiB)`. */
+  readonly description: string;
+  readonly sizeBytes: number;
+  /** The memory of the servers that wrote the files. Undefined before a read, or if a file does not record it. */
+  readonly usedMemoryBytes: number | undefined;
+  /** Identifies the content, wherever it is stored. Valid after a read. */
+  readonly fingerprint: string;
+}
+
+/** Throws an OperatorError if the path is neither an RDB file nor a complete backup. */
+export function openStored(path: string, decoder: ValueDecoder): StoredSource {
+  try {
+    if (!exists(path)) throw new OperatorError(`${path} does not exist`);
+    return isFile(path) ? new StoredRdb(path, decoder) : new StoredBackup(path, decoder);
+  } catch (error) {
+    if (error instanceof RdbError) throw new OperatorError(`${path}: ${error.message}`);
+    throw error instanceof DiskError ? new OperatorError(pathAndReasonOf(error)) : error;
+  }
+}
+
+class StoredRdb implements StoredSource {
+  readonly description: string;
+  readonly sizeBytes: number;
+  usedMemoryBytes: number | undefined;
+  fingerprint = "";
+  #readBytes = 0;
+
+  constructor(
+    private readonly path: string,
+    private readonly decoder: ValueDecoder,
+  ) {
+    const file = new InputFile(path);
+    try {
+      this.sizeBytes = file.sizeBytes;
+      if (file.sizeBytes <= RDB_HEADER_BYTES) throw new RdbError("truncated, or not an RDB file");
+      const version = parseHeader(file.readAt(0, RDB_HEADER_BYTES));
+      const checksum = file.readAt(file.sizeBytes - CHECKSUM_BYTES, CHECKSUM_BYTES);
+      const hasChecksum = version >= CHECKSUM_VERSION && checksum.some((byte) => byte !== 0);
+      const warning = hasChecksum ? "" : ", no checksum: altered values cannot be detected";
+      this.description = `${path} (RDB version ${version}, ${sizeText(file.sizeBytes)}${warning})`;
+    } finally {
+      file.close();
+    }
+  }
+
+  get fraction(): number {
+    return this.#readBytes / this.sizeBytes;
+  }
+
+  async read(sink: KeySink): Promise<void> {
+    this.#readBytes = 0;
+    const facts = await readRdbFile(this.path, this.decoder, sink, (bytes) => (this.#readBytes += bytes));
+    if (this.fingerprint !== "" && facts.sha256 !== this.fingerprint)
+      throw new OperatorError(`${this.path} has changed since it was checked. Use a copy of the file.`);
+    this.fingerprint = facts.sha256;
+    this.usedMemoryBytes = facts.usedMemoryBytes;
+  }
+}
