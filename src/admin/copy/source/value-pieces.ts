@@ -18,6 +18,7 @@ import type { RdbValue } from "../../../rdb/reader.ts";
 import { type Parse, type TextHead, ValueParser } from "../../../rdb/value-parser.ts";
 import { rdbLength } from "../../../rdb/writer.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
+import { joinBytes } from "../../../resp/copies.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import type { KeySink, PieceSink, SourceKey, SplittableType } from "../model.ts";
 import type { ValueEngine } from "./value-engine.ts";
@@ -93,8 +94,8 @@ function elementsOf(engine: ValueEngine, key: Uint8Array, type: number, add: Add
 function* ziplists(input: ValueParser, engine: ValueEngine, key: Uint8Array, add: Add): Parse {
   for (let left = yield* input.length(); left > 0; left--) {
     const node = yield* input.string(engine.codec);
-    const encoded = [Uint8Array.from(rdbLength(node.length)), node];
-    const payload = engine.convert(key, RDB_TYPE_LIST_ZIPLIST, encoded, RDB_VERSION);
+    const encoded = joinBytes([Uint8Array.from(rdbLength(node.length)), node]);
+    const payload = engine.convert(key, RDB_TYPE_LIST_ZIPLIST, [encoded], RDB_VERSION);
     if (payload !== undefined)
       elementsOf(engine, key, RDB_TYPE_LIST_QUICKLIST_2, add).feed(payload.subarray(1, -RDB_PAYLOAD_FOOTER));
   }

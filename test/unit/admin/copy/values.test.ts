@@ -1,0 +1,152 @@
+// Decodes DUMP payloads in every encoding, and compares the result with a node that has restored them.
+import { describe, expect, test } from "bun:test";
+import { rdbVersionOf } from "../../../../src/admin/copy/rdb-versions.ts";
+import { ValueDecoder } from "../../../../src/admin/copy/source/values.ts";
+import { VERSION } from "../../../../src/config/version.ts";
+import { LzfStream } from "../../../../src/rdb/lzf-stream.ts";
+import { bytesOf } from "../../../../src/resp/byte-text.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { ReplayingSink } from "../../../support/copy/replaying-sink.ts";
+import { bareNode, Peer } from "../../../support/node.ts";
+import { RECORDED_RELEASES, recordedPayloads, withParsedReplies } from "../../../support/rdb/peer-data.ts";
+import {
+  hashForms,
+  length,
+  listForms,
+  payload,
+  setForms,
+  string,
+  text,
+  ziplist,
+  zsetForms,
+} from "../../../support/rdb/rdbforms.ts";
+
+const SETTINGS = { save: "", "enable-debug-command": "yes", "compat-version": "8" };
+const peer = new Peer(bareNode(fileScope(), SETTINGS));
+const decoder = new ValueDecoder();
+const KEY = { database: 0, key: bytesOf("k"), expireAtMs: undefined };
+
+/** Returns the form in which the value has reached the node. */
+function decode(bytes: Uint8Array): string | undefined {
+  const sink = new ReplayingSink(peer);
+  decoder.dump(KEY, bytes, sink);
+  return sink.forms.k;
+}
+
+function decodeAndCompare(bytes: Uint8Array): string | undefined {
+  const form = decode(bytes);
+  const digest = peer.must("DEBUG", "DIGEST-VALUE", "k");
+  peer.must("RESTORE", "k", 0, bytes, "REPLACE");
+  expect(digest).toBe(peer.must("DEBUG", "DIGEST-VALUE", "k"));
+  return form;
+}
+
+const payloadOf = (form: readonly number[], version = 11): Uint8Array =>
+  payload(form, version, (crc, bytes) => decoder.rdb.crc64(crc, bytes));
+
+describe.each([...RECORDED_RELEASES])("the payloads of %s", (release) => {
+  const payloads = Object.entries(recordedPayloads(release).keys).map(
+    ([key, hex]) => [key, Buffer.from(hex, "hex")] as const,
+  );
+
+  test("become strings, payloads of version 10 or pieces", () => {
+    for (const [key, bytes] of payloads) {
+      const form = decodeAndCompare(bytes);
+      if (/string|integer/.test(key)) expect(form).toBe("string");
+      else if (key.includes("expiring")) expect(form).toBe("pieces");
+      else if (!key.includes("persisted")) expect(form).toBe("payload 10");
+    }
+  });
+
+  test("are refused if they are cut off, extended or altered", () => {
+    for (const [, bytes] of payloads) {
+      const value = [...bytes.subarray(0, -10)];
+      const damaged = [...value.map((_, end) => value.slice(0, end)), [...value, 0]];
+      for (const form of damaged)
+        expect(() => decode(payloadOf(form, bytes.at(-10)))).toThrow(
+          "cannot read the DUMP payload of key k: ",
+        );
+      expect(() => decode(bytes.with(1, bytes[1]! ^ 1))).toThrow("wrong checksum");
+    }
+  });
+});
+
+test("names unsupported types and versions", () => {
+  const { array, vectors } = recordedPayloads("redis-8.8").unsupported;
+  expect(decode(Buffer.from(array!, "hex"))).toBe("an array");
+  expect(decode(Buffer.from(vectors!, "hex"))).toBe("a vector set");
+  expect(() => decode(payloadOf([0, ...text("v")], 15))).toThrow("slotmesh cannot read RDB version 15");
+  expect(() => decode(payloadOf([99, ...text("v")]))).toThrow("is corrupt");
+});
+
+test("splits large values of every encoding that stores a sequence of elements", () => {
+  const elements = Array.from({ length: 700 }, (_, i) => `${i}:`.padEnd(200, "x"));
+  const scores = [Infinity, -Infinity, 0.1];
+  const nodes = [0, 1, 2, 3, 4, 5, 6].map((i) => string(ziplist(elements.slice(i * 100, i * 100 + 100))));
+  const lists = listForms(elements);
+  const forms = [
+    [0, ...text(elements.join(""))],
+    lists[0]!,
+    [14, ...length(nodes.length + 1), ...string(ziplist([])), ...nodes.flat()],
+    lists.at(-1)!,
+    setForms(elements)[0]!,
+    hashForms(elements.map((field, i) => [field, String(i)]))[0]!,
+    ...zsetForms(elements.map((member, i) => [member, scores[i] ?? i / 3])).slice(0, 2),
+  ];
+  for (const form of forms) expect(decodeAndCompare(payloadOf(form))).toBe("pieces");
+});
+
+test("drops empty collections, and refuses duplicate elements", () => {
+  for (const type of [1, 2, 4, 5, 18]) expect(decode(payloadOf([type, 0]))).toBeUndefined();
+  expect(decode(payloadOf([22, 0], 80))).toBeUndefined();
+  expect(() => decode(payloadOf(setForms(["a", "a"])[0]!))).toThrow("is corrupt");
+});
+
+test("keeps as much of a consumer group as the target reads", () => {
+  const { ask } = withParsedReplies(peer);
+  const requests = [
+    "DEL k",
+    "XADD k 1-0 f a",
+    "XADD k 2-0 f b",
+    "XGROUP CREATE k g 0",
+    "XGROUP CREATECONSUMER k g never-active",
+    "XREADGROUP GROUP g ann STREAMS k >",
+    "XNACK k g FAIL IDS 1 2-0",
+  ];
+  for (const request of requests) peer.must(...request.split(" "));
+  const dump = (): string => String(peer.must("DUMP", "k"));
+  const original = dump();
+  const bytes = bytesOf(original.slice(original.indexOf("\n") + 1, -2));
+  for (const version of [14, 11, 10]) {
+    decoder.streamVersion = version;
+    expect(decode(bytes)).toBe(`payload ${version}`);
+    expect(dump() === original).toBe(version === 14);
+    expect((ask("XPENDING", "k", "g") as unknown[])[0]).toBe(2);
+  }
+});
+
+test("derives the RDB version of a server from its release", () => {
+  const redis = ["7.0.15", "7.2.5", "8.6.1", "8.8.0", "8.10.0"];
+  expect(redis.map((version) => rdbVersionOf({ product: "Redis", version }))).toEqual([10, 11, 12, 14, 14]);
+  expect(rdbVersionOf({ product: "Valkey", version: "9.1.0" })).toBe(11);
+  expect(rdbVersionOf({ product: "slotmesh", version: VERSION })).toBe(14);
+  expect(rdbVersionOf({ product: undefined, version: undefined })).toBe(10);
+});
+
+test("refuses LZF data with a wrong length, an incomplete instruction or a reference before its start", () => {
+  const expand = (size: number, ...bytes: number[]): string => {
+    let result = "";
+    const lzf = new LzfStream(size, (block) => (result += Buffer.from(block).toString()));
+    for (const byte of bytes) lzf.feed(Uint8Array.of(byte));
+    lzf.finish();
+    return result;
+  };
+  expect(expand(5, 1, 97, 98, 32, 1)).toBe("ababa");
+  for (const input of [
+    [4, 1, 97, 98, 32, 1],
+    [6, 1, 97, 98, 32, 1],
+    [2, 1, 97, 98, 32],
+    [5, 1, 97, 98, 32, 2],
+  ])
+    expect(() => expand(input[0]!, ...input.slice(1))).toThrow("invalid LZF");
+});
