@@ -50,6 +50,14 @@ export class LinkInput {
     return chunk;
   }
 
+  /** Like `next`, but returns all chunks that have arrived. */
+  async nextAll(): Promise<Uint8Array[]> {
+    const chunks = [await this.next(), ...this.#unread.splice(0)];
+    this.#unreadBytes = 0;
+    this.connection.resumeInput();
+    return chunks;
+  }
+
   /** Makes `bytes` the next chunk. */
   unshift(bytes: Uint8Array): void {
     if (bytes.length === 0) return;

@@ -174,11 +174,11 @@ export class ReplicaLink {
     }
   }
 
-  /** Returns the next bytes of the command stream. Rejects with LinkLost. */
-  async readStream(): Promise<Uint8Array> {
-    const chunk = await this.#input.next();
+  /** Returns the next chunks of the command stream: at least one, and about 1 MiB at most. Rejects with LinkLost. */
+  async readStream(): Promise<Uint8Array[]> {
+    const chunks = await this.#input.nextAll();
     this.#isAwaitingStream = false;
-    return chunk;
+    return chunks;
   }
 
   close(): void {
@@ -222,5 +222,5 @@ export const isTemporary = (reply: string): boolean =>
   /^(LOADING|NOMASTERLINK|MASTERDOWN|BUSY|TRYAGAIN) /.test(reply);
 
 /** A server on which AUTH is renamed quotes the password in its error. */
-const errorText = (reply: string): string =>
+export const errorText = (reply: string): string =>
   printableLine(reply.replace(/, with args beginning with:.*/s, ""));
