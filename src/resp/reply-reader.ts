@@ -1,7 +1,7 @@
 // Parses a server's replies, for code in which slotmesh acts as a client. An incomplete reply is parsed again
 // from its start when more bytes arrive. That would take quadratic time for a long reply, so a scanner first
 // finds the end of such a reply.
-import { byteText } from "./byte-text.ts";
+import { bytesOf, byteText } from "./byte-text.ts";
 import { ReplyError } from "./errors.ts";
 import { ReplyScanner } from "./reply-scanner.ts";
 
@@ -18,6 +18,7 @@ const MAX_LINE_BYTES = 65_536;
 
 const CR = 13;
 const LF = 10;
+const OK = bytesOf("+OK\r\n");
 const decoder = new TextDecoder();
 type Decode = (bytes: Uint8Array) => string;
 const decodeUtf8: Decode = (bytes) => decoder.decode(bytes);
@@ -73,6 +74,16 @@ export class ReplyReader {
       this.#at = this.#end = this.#neededEnd = 0;
     }
     return unread.slice(0, end);
+  }
+
+  /** Consumes the next reply if it is `+OK`, which is much cheaper than `next`. Returns true if it was. */
+  skipOk(): boolean {
+    const bytes = this.#bytes;
+    const at = this.#at;
+    if (at + OK.length > this.#end) return false;
+    for (let i = 0; i < OK.length; i++) if (bytes[at + i] !== OK[i]) return false;
+    this.#at += OK.length;
+    return true;
   }
 
   /**

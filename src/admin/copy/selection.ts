@@ -4,6 +4,7 @@ import { keyText } from "../../rdb/errors.ts";
 import { count } from "../counts.ts";
 import { OperatorError } from "../operator-error.ts";
 import type { KeySink, PieceSink, SourceKey, SplittableType } from "./model.ts";
+import { isMarkerKey } from "./target/marker.ts";
 
 export interface SelectionOptions {
   /** A glob-style pattern, as in SCAN. With a pattern, function libraries are left out. Default: all keys. */
@@ -34,6 +35,7 @@ export class Selection {
   }
 
   includes(database: number, key: Uint8Array): boolean {
+    if (isMarkerKey(key)) return false;
     return this.targetDatabase(database) !== undefined && this.#glob?.matches(key) !== false;
   }
 }
