@@ -44,6 +44,8 @@ interface Item {
 }
 
 export class KeyReader {
+  /** An upper bound of the values that sinks received and that a later value has replaced or deleted. */
+  supersededValues = 0;
   readonly #owners: Target[];
   readonly #links = new Map<string, SourceLink>();
   readonly #largeValueLinks = new Set<SourceLink>();
@@ -182,6 +184,8 @@ export class KeyReader {
       link.close();
       this.#largeValueLinks.delete(link);
     });
+    // The key may also turn out to be deleted, which takes one more value.
+    if (outcome !== "intact") this.supersededValues += 2;
     item.piecewiseReads = [...item.piecewiseReads, type];
     // Like SCAN, HSCAN returns every element that exists throughout. Indexes and offsets have no such guarantee.
     const isUsable = outcome === "changed" && type !== "list" && type !== "string" && this.#isLarge(item);

@@ -25,6 +25,8 @@ export interface ScanSource extends KeySource {
   readonly lacksLibraries: boolean;
   /** See `KeyReader.hasExactExpiries`. Valid after `read`. */
   readonly hasExactExpiries: boolean;
+  /** See `KeyReader.supersededValues`. Valid after `read`. */
+  readonly supersededValues: number;
 }
 
 /** @param selection saves reading the other keys. The sink still receives the source's database numbers. */
@@ -55,6 +57,9 @@ export function scanSource(
     },
     get hasExactExpiries(): boolean {
       return reader?.hasExactExpiries ?? true;
+    },
+    get supersededValues(): number {
+      return reader?.supersededValues ?? 0;
     },
     get fraction(): number {
       return listing?.fraction ?? 0;

@@ -54,6 +54,10 @@ export class KeyListing {
     return Math.min(1, this.#listedKeys / Math.max(1, this.#expectedKeys));
   }
 
+  get remainingKeys(): number {
+    return Math.max(0, this.#expectedKeys - this.#listedKeys);
+  }
+
   /**
    * Yields one page of each unfinished master at a time. Lists every selected key that exists throughout, or
    * throws an OperatorError.

@@ -1,6 +1,7 @@
 // Keeps a connection to each master of a live deployment, and detects a slot migration, a failover or a restart.
 // Each of these moves keys to a server that a scan may have passed already.
 import { addRanges, emptyBitmap, rangeText } from "../../../../cluster/bus/slot-bitmap.ts";
+import type { SlotBitmap } from "../../../../cluster/bus/message.ts";
 import { every, type Timer } from "../../../../io/clock.ts";
 import { parseView } from "../../../node-view.ts";
 import { OperatorError } from "../../../operator-error.ts";
@@ -14,7 +15,7 @@ const CHECK_INTERVAL_MS = 1000;
 
 export interface Master {
   readonly shard: Shard;
-  readonly slots: ReturnType<typeof emptyBitmap>;
+  readonly slots: SlotBitmap;
   readonly link: SourceLink;
 }
 

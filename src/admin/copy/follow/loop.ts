@@ -1,0 +1,43 @@
+// Watches a follower after the first copy, and decides when it is safe to switch the clients to the target.
+import { monotonicMs, pause } from "../../../io/clock.ts";
+import type { Follower, Lag } from "./model.ts";
+
+const POLL_MS = 250;
+/** The source counts as idle after this time without a write. */
+const QUIET_MS = 1500;
+
+export interface FollowStatus extends Pick<Lag, "behind" | "unit"> {
+  /** `safe`: the target has all writes, and the source has been idle for a moment. */
+  readonly state: "following" | "safe";
+}
+
+export interface LoopOptions {
+  /** Called several times per second. */
+  onStatus(status: FollowStatus): void;
+  /** Resolves when the operator wants to finish. */
+  readonly stopped: Promise<void>;
+  readonly quietMs?: number | undefined;
+}
+
+/** Resolves once the operator has stopped the loop and the target has all earlier writes. */
+export async function followUntilStopped(
+  follower: Pick<Follower, "lag" | "catchUp">,
+  { onStatus, stopped, quietMs = QUIET_MS }: LoopOptions,
+): Promise<void> {
+  let isStopped = false;
+  void stopped.then(() => (isStopped = true));
+  let lastWrites: number | undefined;
+  let quietSinceMs = 0;
+  let hasCaughtUp = false;
+  for (;;) {
+    const { behind, unit, writes } = await follower.lag();
+    if (writes !== lastWrites) [lastWrites, quietSinceMs, hasCaughtUp] = [writes, monotonicMs(), false];
+    onStatus({ state: hasCaughtUp ? "safe" : "following", behind, unit });
+    if (isStopped) return await follower.catchUp();
+    // The next poll shows whether the source stayed idle during the catch-up.
+    if (!hasCaughtUp && monotonicMs() - quietSinceMs >= quietMs) {
+      await follower.catchUp();
+      hasCaughtUp = true;
+    } else await pause(POLL_MS);
+  }
+}

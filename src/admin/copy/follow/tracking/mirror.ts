@@ -1,0 +1,115 @@
+// Makes keys and function libraries of the target equal to the source's current state. The methods must run one
+// at a time, or an older value could overwrite a newer one.
+import { slotOf } from "../../../../proxy/routing/slots.ts";
+import { byteText, bytesOf } from "../../../../resp/byte-text.ts";
+import { encodeRequest } from "../../../../resp/encode.ts";
+import { ReplyError } from "../../../../resp/errors.ts";
+import { OperatorError } from "../../../operator-error.ts";
+import type { Deployment } from "../../deployment.ts";
+import type { KeyReader } from "../../source/key-reader.ts";
+import { readDatabases } from "../../source/live/databases.ts";
+import { KeyListing, type Page } from "../../source/live/key-listing.ts";
+import { readLibraries } from "../../source/live/libraries.ts";
+import { LiveMasters } from "../../source/live/masters.ts";
+import { isMarkerKey } from "../../target/marker.ts";
+import type { FollowOptions } from "../model.ts";
+
+const BATCH_KEYS = 1000;
+
+export interface MirrorOptions extends FollowOptions {
+  readonly target: Deployment;
+  /** True if every key of the target comes from this import, so that any key may be deleted. */
+  readonly ownsTarget: boolean;
+}
+
+/** An invalidation names no database, so a key is deleted from each database in which the source lacks it. */
+export const SEVERAL_DATABASES =
+  "without PSYNC, --follow cannot copy several databases into a target that has other keys, because it could delete them. Use an empty target, or choose one database with --skip-db.";
+
+export class Mirror {
+  /** The number of keys that `copyChanged` has overwritten or deleted. An expired key is already gone. */
+  writes = 0;
+  /** The source databases that have had keys, by target database. */
+  readonly #databases = new Map<number, Set<number>>();
+  #libraries: ReadonlyMap<string, Uint8Array> = new Map();
+
+  constructor(
+    private readonly options: MirrorOptions,
+    private readonly masters: LiveMasters,
+    private readonly reader: KeyReader,
+  ) {}
+
+  async copyPages(pages: readonly Page[]): Promise<void> {
+    for (const { database } of pages) this.#addDatabase(database);
+    await Promise.all(pages.map(({ database, keys }) => this.reader.read(database, keys, this.options.sink)));
+  }
+
+  /** Copies or deletes the keys in every database. @param names byte strings */
+  async copyChanged(names: readonly string[]): Promise<void> {
+    const { selection, sink, writer } = this.options;
+    for (const { keys } of await Promise.all(this.masters.all.map(({ link }) => readDatabases(link))))
+      for (const database of keys.keys()) this.#addDatabase(database);
+    for (let at = 0; at < names.length; at += BATCH_KEYS) {
+      const batch = names.slice(at, at + BATCH_KEYS).map(bytesOf);
+      for (const [targetDatabase, databases] of this.#databases) {
+        // If databases are merged, the highest one wins, as in the first copy.
+        const sources = [...databases].toSorted((a, b) => b - a);
+        const selected = batch.filter((key) => selection.includes(sources[0]!, key) && !isMarkerKey(key));
+        let missing = selected;
+        for (const database of sources) missing = await this.reader.read(database, missing, sink);
+        this.writes += selected.length - missing.length;
+        for (const key of missing) this.#delete(targetDatabase, key);
+      }
+      await writer.ready();
+    }
+    await writer.flushed();
+  }
+
+  /** Deletes the target's keys that the source lacks. Only for a target that the import owns. */
+  async deleteLeftovers(): Promise<void> {
+    const { target, writer } = this.options;
+    await writer.flushed();
+    const masters = await LiveMasters.open(target);
+    const sweep = async ({ database: targetDatabase, keys }: Page): Promise<void> => {
+      const sources = this.#databases.get(targetDatabase);
+      if (sources === undefined) return;
+      let missing = keys.filter((key) => !isMarkerKey(key));
+      for (const database of sources) missing = await this.reader.missing(database, missing);
+      for (const key of missing) writer.delete(targetDatabase, key);
+      await writer.ready();
+    };
+    try {
+      for await (const pages of new KeyListing(masters).rounds()) await Promise.all(pages.map(sweep));
+    } finally {
+      masters.close();
+    }
+  }
+
+  /** Does nothing if the source denies FUNCTION LIST. The plan states that. */
+  async copyLibraries(): Promise<void> {
+    const { selection, sink, writer } = this.options;
+    const libraries = selection.includesLibraries ? await readLibraries(this.masters.all) : undefined;
+    if (libraries === undefined) return;
+    for (const [name, code] of this.#libraries) {
+      const current = libraries.get(name);
+      if (current === undefined || byteText(current) !== byteText(code))
+        await writer.sendToAll(0, ["FUNCTION", "DELETE", bytesOf(name)]);
+    }
+    for (const code of libraries.values()) sink.library(code);
+    this.#libraries = libraries;
+  }
+
+  #addDatabase(database: number): void {
+    const targetDatabase = this.options.selection.targetDatabase(database);
+    if (targetDatabase === undefined) return;
+    this.#databases.set(targetDatabase, (this.#databases.get(targetDatabase) ?? new Set<number>()).add(database));
+    if (this.#databases.size > 1 && !this.options.ownsTarget) throw new OperatorError(SEVERAL_DATABASES);
+  }
+
+  #delete(database: number, key: Uint8Array): void {
+    this.options.writer.send(database, slotOf(key, 0, key.length), encodeRequest(["UNLINK", key]), 1, ([reply]) => {
+      if (reply instanceof ReplyError) throw new OperatorError(`the target rejected UNLINK: ${reply.message}`);
+      this.writes += Number(reply);
+    });
+  }
+}
