@@ -1,0 +1,61 @@
+// Refuses an import whose source and target share data. Addresses prove nothing, because a server can have several.
+import { randomHex } from "../../../io/random.ts";
+import { OperatorError } from "../../operator-error.ts";
+import type { Deployment, Shard } from "../deployment.ts";
+import { readInfo } from "../source/live/databases.ts";
+import { SourceLink } from "../source/live/link.ts";
+import { textOf } from "../source/live/replies.ts";
+
+interface Identity {
+  readonly link: SourceLink;
+  /** Addresses and IDs. A replica has the replication ID of its master. */
+  readonly names: readonly string[];
+  readonly hasRunId: boolean;
+}
+
+export async function refuseOverlap(source: Deployment, target: Deployment): Promise<void> {
+  const links: SourceLink[] = [];
+  const identify = (shard: Shard): Promise<Identity> => {
+    links.push(new SourceLink(shard.target));
+    return identityOf(shard, links.at(-1)!);
+  };
+  try {
+    const [sources, targets] = await Promise.all([
+      Promise.all(source.shards.map(identify)),
+      Promise.all(target.shards.map(identify)),
+    ]);
+    for (const from of sources)
+      for (const to of targets)
+        if (await isSameData(from, to))
+          throw new OperatorError(
+            `the source ${from.link.address} and the target ${to.link.address} are the same server, or one replicates the other. Choose another target.`,
+          );
+  } finally {
+    for (const link of links) link.close();
+  }
+}
+
+async function identityOf({ nodeId, address }: Shard, link: SourceLink): Promise<Identity> {
+  const runId = (await readInfo(link, "server")).get("run_id");
+  const replId = (await readInfo(link, "replication")).get("master_replid");
+  // A proxy or a managed server may report a placeholder.
+  const ids = [nodeId, runId, replId].filter((id): id is string => /^(?!0+$)[0-9a-f]{40}$/.test(id ?? ""));
+  return { link, names: [address, ...ids], hasRunId: nodeId !== undefined || runId !== undefined };
+}
+
+async function isSameData(source: Identity, target: Identity): Promise<boolean> {
+  if (source.names.some((name) => target.names.includes(name))) return true;
+  if (source.hasRunId && target.hasRunId) return false;
+  return (await isListedOn(source.link, target.link)) || (await isListedOn(target.link, source.link));
+}
+
+/** For users who may not run INFO: names one connection, and looks for it in the other server's client list. */
+async function isListedOn(named: SourceLink, other: SourceLink): Promise<boolean> {
+  const name = `slotmesh-import-${randomHex(16)}`;
+  const [, id] = await named.pipeline([
+    ["CLIENT", "SETNAME", name],
+    ["CLIENT", "ID"],
+  ]);
+  const clients = typeof id === "number" ? await other.reply("CLIENT", "LIST", "ID", id) : null;
+  return clients instanceof Uint8Array && textOf(clients).includes(name);
+}
