@@ -28,6 +28,10 @@ export class Selection {
     return this.#glob === undefined;
   }
 
+  get includesAllKeys(): boolean {
+    return this.#glob === undefined && !this.options.skippedDatabases?.size;
+  }
+
   /** Returns undefined if the database is skipped. */
   targetDatabase(database: number): number | undefined {
     const { mappedDatabases, skippedDatabases } = this.options;

@@ -26,7 +26,10 @@ export async function findAbsentKey(
   decoder: ValueDecoder,
 ): Promise<string | undefined> {
   const masters = await LiveMasters.open(from);
-  const [here, there] = [new KeyReader(from, decoder, { toleratesChanges: true }), new KeyReader(to, decoder)];
+  const [here, there] = [
+    new KeyReader(from, decoder, { toleratesChanges: true }),
+    new KeyReader(to, decoder),
+  ];
   let absentKey: string | undefined;
   const sink = lastingKeys(({ key }) => (absentKey ??= keyText(key)));
   const check = async ({ database, keys }: Page): Promise<void> => {

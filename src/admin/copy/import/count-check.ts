@@ -55,7 +55,13 @@ export async function compareCounts(
   );
 }
 
-async function findDifference({ source, target, selection, decoder, ownsTarget }: Sides): Promise<string | undefined> {
+async function findDifference({
+  source,
+  target,
+  selection,
+  decoder,
+  ownsTarget,
+}: Sides): Promise<string | undefined> {
   const lost = await findAbsentKey(source, target, selection, decoder);
   if (lost !== undefined) return `the target lacks key ${lost}`;
   if (!ownsTarget || selection.options.mappedDatabases?.size) return undefined;
@@ -64,7 +70,9 @@ async function findDifference({ source, target, selection, decoder, ownsTarget }
 }
 
 function countsText({ sourceKeys, targetKeys }: Omit<SideCounts, "result">): string {
-  const [from, to] = [sourceKeys, targetKeys].map((keys) => (keys === null ? "an unknown number of keys" : count(keys, "key")));
+  const [from, to] = [sourceKeys, targetKeys].map((keys) =>
+    keys === null ? "an unknown number of keys" : count(keys, "key"),
+  );
   return `The source has ${from}, and the target has ${to}.`;
 }
 

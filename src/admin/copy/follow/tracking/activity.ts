@@ -23,13 +23,17 @@ export class ActivityProbe {
     const current = await Promise.all(this.masters.map(readCounters));
     const last = this.#last ?? current;
     this.#last = current;
-    const hasGrown = (name: keyof Counters): boolean => current.some((each, i) => each[name] > last[i]![name]);
+    const hasGrown = (name: keyof Counters): boolean =>
+      current.some((each, i) => each[name] > last[i]![name]);
     return { hasWrites: hasGrown("changes"), hasSwap: hasGrown("swaps") };
   }
 }
 
 async function readCounters({ link }: Master): Promise<Counters> {
-  const [persistence, commands] = await Promise.all([readInfo(link, "persistence"), readInfo(link, "commandstats")]);
+  const [persistence, commands] = await Promise.all([
+    readInfo(link, "persistence"),
+    readInfo(link, "commandstats"),
+  ]);
   return {
     changes: Number(persistence.get("rdb_changes_since_last_save") ?? 0),
     swaps: Number(/^calls=(\d+)/.exec(commands.get("cmdstat_swapdb") ?? "")?.[1] ?? 0),

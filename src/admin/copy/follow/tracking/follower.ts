@@ -122,11 +122,13 @@ class TrackingFollower implements Follower {
 
   /** Applies all changes that were reported before the call. */
   async #drain(): Promise<void> {
-    for (let overflows = 0; this.#changes.gap !== undefined; ) {
+    for (let overflows = 0; this.#changes.gap !== undefined;) {
       const { gap } = this.#changes;
       overflows = gap === "overflow" ? overflows + 1 : 0;
       if (overflows > MAX_OVERFLOWS)
-        throw new OperatorError(`${GAP_TEXTS[gap]}. Allow PSYNC, or import when the source has fewer writes.`);
+        throw new OperatorError(
+          `${GAP_TEXTS[gap]}. Allow PSYNC, or import when the source has fewer writes.`,
+        );
       await this.#rescan(gap);
     }
     await this.#copyChanged();

@@ -102,14 +102,24 @@ export class Mirror {
   #addDatabase(database: number): void {
     const targetDatabase = this.options.selection.targetDatabase(database);
     if (targetDatabase === undefined) return;
-    this.#databases.set(targetDatabase, (this.#databases.get(targetDatabase) ?? new Set<number>()).add(database));
+    this.#databases.set(
+      targetDatabase,
+      (this.#databases.get(targetDatabase) ?? new Set<number>()).add(database),
+    );
     if (this.#databases.size > 1 && !this.options.ownsTarget) throw new OperatorError(SEVERAL_DATABASES);
   }
 
   #delete(database: number, key: Uint8Array): void {
-    this.options.writer.send(database, slotOf(key, 0, key.length), encodeRequest(["UNLINK", key]), 1, ([reply]) => {
-      if (reply instanceof ReplyError) throw new OperatorError(`the target rejected UNLINK: ${reply.message}`);
-      this.writes += Number(reply);
-    });
+    this.options.writer.send(
+      database,
+      slotOf(key, 0, key.length),
+      encodeRequest(["UNLINK", key]),
+      1,
+      ([reply]) => {
+        if (reply instanceof ReplyError)
+          throw new OperatorError(`the target rejected UNLINK: ${reply.message}`);
+        this.writes += Number(reply);
+      },
+    );
   }
 }
