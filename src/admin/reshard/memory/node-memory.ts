@@ -22,7 +22,7 @@ export interface NodeMemory {
 }
 
 /** A node that denies INFO counts as unlimited. */
-export async function readMemory(node: LiveNode): Promise<NodeMemory> {
+export async function readMemory(node: Pick<LiveNode, "text">): Promise<NodeMemory> {
   const read = async (section: string): Promise<string> =>
     (await node.text("INFO", section).catch(ignoreErrorReply)) ?? "";
   const fields = infoFields(await read("memory"));

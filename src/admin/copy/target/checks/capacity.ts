@@ -1,0 +1,79 @@
+// Compares the memory that a source needs with the limits of the target's masters. Only an estimate is possible, so a
+// copy is refused if even the low estimate does not fit, and gets a warning if the high estimate does not.
+import { SLOT_COUNT } from "../../../../../assembly/abi.ts";
+import { countSlots } from "../../../node-view.ts";
+import { OperatorError } from "../../../operator-error.ts";
+import { type NodeMemory, readMemory } from "../../../reshard/memory/node-memory.ts";
+import { sizeText } from "../../../reshard/texts.ts";
+import type { Product } from "../../deployment.ts";
+import type { Needs } from "../needs.ts";
+import { type Master, sum } from "./contents.ts";
+
+/** The bytes that a server needs per key and per element of a large collection, in addition to the data. */
+const OVERHEADS: Readonly<Record<Product, { readonly key: number; readonly element: number }>> = {
+  slotmesh: { key: 16, element: 12 },
+  Redis: { key: 32, element: 24 },
+  Valkey: { key: 24, element: 16 },
+};
+/** The real usage lies between these multiples of the estimate. */
+const MEASURED_RANGE = [0.85, 2] as const;
+/** The same for the memory that another server uses, which may be another product with another slot distribution. */
+const REPORTED_RANGE = [0.3, 1.2] as const;
+
+/** Returns the low and the high estimate of the memory that the master's part of the source needs. */
+export function estimateBytes(
+  { bytes, bySlot }: Needs,
+  { slots, product }: Pick<Master, "slots" | "product">,
+): readonly [number, number] {
+  if (bySlot === undefined) {
+    const share = (bytes * countSlots(slots)) / SLOT_COUNT;
+    return [share * REPORTED_RANGE[0], share * REPORTED_RANGE[1]];
+  }
+  const own = (values: Float64Array): number =>
+    sum(slots.map(({ start, end }) => sum(values.subarray(start, end + 1))));
+  const { key, element } = OVERHEADS[product ?? "slotmesh"];
+  const estimate = own(bySlot.dataBytes) + key * own(bySlot.keys) + element * own(bySlot.elements);
+  return [estimate * MEASURED_RANGE[0], estimate * MEASURED_RANGE[1]];
+}
+
+/**
+ * Returns lines for the plan. Rejects with an OperatorError if the source cannot fit.
+ * @param isEmpty false if the copy may overwrite keys, and so reuse their memory
+ */
+export async function checkCapacity(
+  masters: readonly Master[],
+  needs: Needs,
+  isEmpty: boolean,
+): Promise<string[]> {
+  const rooms = await Promise.all(
+    masters.map(async (master) => {
+      const memory = await readMemory({ text: async (...request) => String(await master.ask(...request)) });
+      const limitBytes = Math.min(memory.maxmemoryBytes, memory.ceilingBytes);
+      const freeBytes = Math.max(0, limitBytes - memory.usedBytes);
+      const [low, high] = estimateBytes(needs, master);
+      return { master, memory, freeBytes, roomBytes: isEmpty ? freeBytes : limitBytes, low, high };
+    }),
+  );
+  // Without sizes by slot, only the total is certain.
+  const isTotalTooLarge = sum(rooms.map(({ low }) => low)) > sum(rooms.map(({ roomBytes }) => roomBytes));
+  const full = rooms.find(({ low, roomBytes }) => low > roomBytes);
+  if (full !== undefined && (needs.bySlot !== undefined || isTotalTooLarge))
+    throw new OperatorError(
+      `the data does not fit: ${full.master.address} needs at least ${sizeText(full.low)} of memory, but has room for ${sizeText(full.roomBytes)} below its ${limitName(full.memory)}` +
+        `${evicts(full.memory) ? ", and would evict keys" : ""}. Raise that limit, add masters, or select fewer keys with --match.`,
+    );
+  const lines = rooms
+    .filter(({ high, freeBytes }) => high > freeBytes)
+    .map(
+      ({ master, memory, low, high, freeBytes }) =>
+        `Warning: ${master.address} needs ${sizeText(low)} to ${sizeText(high)} of memory, and has ${sizeText(freeBytes)} free below its ${limitName(memory)}.${evicts(memory) ? " It may evict keys." : ""}`,
+    );
+  const unknown = masters.find(({ product }) => product === undefined);
+  if (unknown !== undefined) lines.push(`${unknown.address} denies INFO, so its free memory is unknown.`);
+  return lines;
+}
+
+const isCeilingLower = (memory: NodeMemory): boolean => memory.ceilingBytes < memory.maxmemoryBytes;
+const evicts = (memory: NodeMemory): boolean => memory.canEvict && !isCeilingLower(memory);
+const limitName = (memory: NodeMemory): string =>
+  isCeilingLower(memory) ? "memory-ceiling (at most 4 GiB per node)" : "maxmemory";

@@ -1,0 +1,183 @@
+// The target of a restore or an import, from the checks before the first write to the count check after the last.
+import { nowMs } from "../../../io/clock.ts";
+import { digest } from "../../../io/hash.ts";
+import { parseRedirect } from "../../../client/redirect.ts";
+import { count } from "../../counts.ts";
+import { NodeReplyError } from "../../live-cluster.ts";
+import { OperatorError } from "../../operator-error.ts";
+import type { Deployment } from "../deployment.ts";
+import {
+  differingLibraries,
+  requireDatabases,
+  requireMaster,
+  requirePermissions,
+  requireValueSupport,
+} from "./checks/abilities.ts";
+import { checkCapacity } from "./checks/capacity.ts";
+import { countKeys, type Master, readEvictions, withMasters } from "./checks/contents.ts";
+import { checkCount, type CountCheck, type ExpectedKeys } from "./checks/count.ts";
+import { type Marker, MARKER_KEY, markerText, parseMarker } from "./marker.ts";
+import type { Needs } from "./needs.ts";
+import { TargetWriter } from "./writer.ts";
+
+export type { CountCheck, ExpectedKeys };
+
+export interface DestinationOptions {
+  readonly replaces: boolean;
+  /** Identifies the source and the selection. Only a run with the same fingerprint may resume an interrupted run. */
+  readonly fingerprint: string;
+  readonly operation: "restore" | "import";
+}
+
+/** Rejects with an OperatorError if the target cannot take the source. Writes nothing. */
+export function prepareDestination(
+  deployment: Deployment,
+  needs: Needs,
+  options: DestinationOptions,
+): Promise<Destination> {
+  return withMasters(deployment, async (masters) => {
+    for (const check of [requireMaster, requirePermissions, requireDatabases, requireValueSupport])
+      await Promise.all(masters.map((master) => check(master, needs)));
+    const state = await readState(masters, options);
+    const lines = [stateLine(state, options)];
+    if (!options.replaces && !state.isRerun) await requireNoOtherLibraries(masters, needs);
+    lines.push(...(await checkCapacity(masters, needs, state.keys === 0)));
+    return new Destination(deployment, options, state, lines);
+  });
+}
+
+export class Destination {
+  #run: { readonly writer: TargetWriter; readonly evictions: ReadonlyMap<string, number> } | undefined;
+
+  constructor(
+    private readonly deployment: Deployment,
+    private readonly options: DestinationOptions,
+    private readonly state: State,
+    /** Describes the target's contents, followed by any warnings. */
+    readonly planLines: string[],
+  ) {}
+
+  /** True if the target had no keys before the first run. All of its keys then stem from this operation. */
+  get wasEmpty(): boolean {
+    return this.state.marker.wasEmpty;
+  }
+
+  /** True if an earlier run of the same command was interrupted. */
+  get isRerun(): boolean {
+    return this.state.isRerun;
+  }
+
+  /** Stores the marker. The caller must close the writer if it does not reach `finish`. */
+  async begin(): Promise<TargetWriter> {
+    const evictions = await withMasters(this.deployment, async (masters) => {
+      // The operator may have confirmed the plan long after it was made.
+      if (this.state.keys === 0 && (await readState(masters, this.options)).keys > 0)
+        throw new OperatorError("the target is no longer empty. Nothing was written.");
+      return await readEvictions(masters);
+    });
+    const writer = await TargetWriter.open(this.deployment);
+    this.#run = { writer, evictions };
+    if (!this.isRerun) {
+      // A user who could not remove the marker is refused before the first write.
+      writer.setMarker(undefined);
+      await writer.flushed();
+    }
+    writer.setMarker(markerText(this.state.marker));
+    await writer.flushed();
+    return writer;
+  }
+
+  /**
+   * Waits for all writes, removes the marker, counts the keys and closes the writer. Rejects after a failover.
+   * @param expected default: the number of keys that the writer has written
+   */
+  async finish(expected?: number | ExpectedKeys): Promise<CountCheck> {
+    const { writer, evictions } = this.#run!;
+    const keys = expected ?? writer.keys;
+    try {
+      await writer.confirm();
+      writer.setMarker(undefined);
+      await writer.flushed();
+      const check = await checkCount(this.deployment, {
+        expected: typeof keys === "number" ? { least: keys, most: keys } : keys,
+        wasEmpty: this.wasEmpty,
+        evictions,
+        mayHaveExpired: () => writer.mayHaveExpired(),
+      });
+      if (check.foundKeys < check.leastKeys || check.evictedKeys > 0) await this.#allowRerun(writer);
+      return check;
+    } catch (error) {
+      await this.#allowRerun(writer);
+      throw error;
+    } finally {
+      writer.close();
+    }
+  }
+
+  async #allowRerun(writer: TargetWriter): Promise<void> {
+    writer.setMarker(markerText(this.state.marker));
+    // The failure that made the rerun necessary is the one to report.
+    await writer.flushed().catch(() => {});
+  }
+}
+
+interface State {
+  /** The keys of the target, without the marker. */
+  readonly keys: number;
+  /** The marker for this run. */
+  readonly marker: Marker;
+  readonly isRerun: boolean;
+}
+
+async function readState(masters: readonly Master[], options: DestinationOptions): Promise<State> {
+  const { operation, fingerprint, replaces } = options;
+  const found = await readMarker(masters);
+  const keys = (await countKeys(masters)) - Number(found !== undefined);
+  const own = digest("sha256", fingerprint);
+  const isSame = found?.operation === operation && found.digest === own;
+  if (isSame && keys > 0 && (found.wasEmpty || replaces)) return { keys, marker: found, isRerun: true };
+  if (keys > 0 && !replaces) {
+    const origin =
+      found === undefined || isSame
+        ? ""
+        : ` An unfinished ${found.operation} with another source or other flags began there at ${timeText(found)}.`;
+    throw new OperatorError(
+      `the target is not empty: it has ${count(keys, "key")}.${origin} Pass --replace to overwrite keys of the same name and keep the others.`,
+    );
+  }
+  const marker = { operation, digest: own, wasEmpty: keys <= 0, startedAtMs: nowMs() };
+  return { keys, marker, isRerun: false };
+}
+
+/** Asks every master, because the marker's slot may be migrating. */
+async function readMarker(masters: readonly Master[]): Promise<Marker | undefined> {
+  const read = async (master: Master): Promise<Marker | undefined> => {
+    if (master.openSlots.length > 0) await master.ask("ASKING");
+    const reply = await master.ask("GET", MARKER_KEY).catch((error: unknown) => {
+      if (error instanceof NodeReplyError && parseRedirect(error.reply) !== undefined) return null;
+      throw error;
+    });
+    return parseMarker(String(reply));
+  };
+  return (await Promise.all(masters.map(read))).find((marker) => marker !== undefined);
+}
+
+const timeText = ({ startedAtMs }: Marker): string => new Date(startedAtMs).toISOString();
+
+function stateLine({ keys, marker, isRerun }: State, { operation }: DestinationOptions): string {
+  if (keys <= 0) return "The target is empty.";
+  const cause = isRerun
+    ? ` The same ${operation} began there at ${timeText(marker)} and did not finish.`
+    : "";
+  return `The target has ${count(keys, "key")}.${cause} Keys and function libraries of the same name will be overwritten.`;
+}
+
+async function requireNoOtherLibraries(masters: readonly Master[], needs: Needs): Promise<void> {
+  const names = new Set(
+    (await Promise.all(masters.map((master) => differingLibraries(master, needs)))).flat(),
+  );
+  if (names.size > 0)
+    throw new OperatorError(
+      `the target has other code for the function library ${[...names].join(", ")}. Pass --replace to overwrite it.`,
+    );
+}
