@@ -346,6 +346,15 @@ export interface Replication {
     /** Handles REPLCONF ACK. `syncedOffset` is the offset that the replica has fsynced, if it sent one. */
     handleAck(client: Client, offset: number, syncedOffset: number | undefined): void;
   };
+  /** REPLCONF WRITE-HOLD. */
+  readonly writeHold: {
+    /**
+     * Postpones writes until the client sends PSYNC or disconnects, or the lease expires. Returns the node's line
+     * of CLUSTER NODES. Throws a ReplyError if no hold can begin now.
+     */
+    begin(client: Client, leaseMs: number): string;
+    release(client: Client): void;
+  };
   /** Handles REPLCONF GETACK, which is ignored unless the client is the master. */
   readonly replica: { handleGetAck(client: Client): void };
   readonly waiters: {

@@ -3,6 +3,9 @@
 import { toUnicode } from "../resp/byte-text.ts";
 import { type History, isOffset, isReplId } from "./history.ts";
 
+/** The longest lease of REPLCONF WRITE-HOLD, which postpones writes until the same client sends PSYNC. */
+export const MAX_HOLD_LEASE_MS = 2000;
+
 export interface PsyncRequest {
   /** The replica's replication ID; `?` if it has none. */
   readonly replId: string;

@@ -2,6 +2,7 @@
 // They parse the arguments and delegate to the server's `Replication` interface.
 import { hasAddressCharacters } from "../../cluster/packet-validation.ts";
 import type { Args } from "../../engine/args.ts";
+import { MAX_HOLD_LEASE_MS } from "../../replication/psync.ts";
 import {
   CLIENT_IS_REPLICA,
   FAILOVER_IN_CLUSTER,
@@ -19,6 +20,7 @@ import {
   WAITAOF_ON_REPLICA,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
+import { requestDenied } from "../acl/denials.ts";
 import { integerAt, timeoutAt } from "../arguments.ts";
 import { clusterModeError } from "../cluster-mode.ts";
 import type { Context, FailoverRequest, ReplicaSetting } from "../context.ts";
@@ -26,12 +28,17 @@ import type { Context, FailoverRequest, ReplicaSetting } from "../context.ts";
 /** Size of Redis's host name buffer, including the terminating NUL. */
 const ADDRESS_LIMIT = 256;
 
+const HOLD_NOT_ALLOWED = new ReplyError(
+  "ERR REPLCONF WRITE-HOLD is not allowed in a transaction or on a replication link",
+);
+
 const LARGEST_PORT = 65535;
 const VERSION = /^(\d{1,3})\.\d{1,3}\.\d{1,3}$/;
 
 export function replconf(ctx: Context, args: Args, reply: Reply): void {
   if (args.count % 2 === 0) throw SYNTAX;
   const { replication } = ctx.server;
+  if (args.count === 3 && args.is(1, "WRITE-HOLD")) return holdWrites(ctx, numberAt(args, 2), reply);
   for (let i = 1; i < args.count; i += 2) {
     if (args.is(i, "ACK")) {
       const offset = args.number(i + 1);
@@ -42,6 +49,18 @@ export function replconf(ctx: Context, args: Args, reply: Reply): void {
     if (args.is(i, "GETACK")) return replication.replica.handleGetAck(ctx.client);
     replication.master.applySetting(ctx.client, settingAt(args, i));
   }
+  reply.ok();
+}
+
+/** A lease of 0 releases the client's hold. Only a user who may take the snapshot may hold writes for it. */
+function holdWrites({ client, server }: Context, leaseMs: number, reply: Reply): void {
+  if (leaseMs < 0 || leaseMs > MAX_HOLD_LEASE_MS) throw outOfRange(0, MAX_HOLD_LEASE_MS);
+  const row = server.table.named("psync")!;
+  if (!client.user.rules.selectors.some(({ commands }) => commands.allowed[row.id] === 1))
+    throw requestDenied({ reason: "command", index: 0 }, row);
+  if (client.cannotBlock || client.kind !== "normal") throw HOLD_NOT_ALLOWED;
+  if (leaseMs > 0) return reply.bulk(server.replication.writeHold.begin(client, leaseMs));
+  server.replication.writeHold.release(client);
   reply.ok();
 }
 

@@ -47,6 +47,7 @@ export class ClusterEffects {
       case "disownSlotKeys":
         return slotEffects.disown(effect.slots);
       case "routesChanged":
+        replication.writeHold.routesChanged();
         return slotEffects.routesChanged(cluster);
       case "replicateFrom":
         return void replication.transitions.becomeReplica(effect.ip, effect.port, effect.sharesHistory);

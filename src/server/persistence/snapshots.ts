@@ -37,6 +37,8 @@ export interface SnapshotOwner {
   onFailed(error: unknown): void;
   /** A postponed write is waiting for the snapshot's next step. */
   onWriteWaiting?(): void;
+  /** True for the snapshot of a backup. No log follows it, so it needs the keys of slots that are exported later. */
+  readonly isCut?: boolean;
 }
 
 export class Snapshots {
@@ -138,6 +140,18 @@ export class Snapshots {
   moving(slots: readonly number[], from: number, to: number): void {
     for (const snapshot of this.#active.keys())
       for (const slot of slots) snapshot.onSlotMoving(slot, from, to);
+  }
+
+  /** Returns true if the keys of an exported slot need `prepare` before they are deleted. */
+  isNeededByCut(slot: number): boolean {
+    for (const [snapshot, { isCut }] of this.#active) if (isCut && !snapshot.isComplete(slot)) return true;
+    return false;
+  }
+
+  /** Fails the snapshots of backups, because keys are being deleted that they cannot write first. */
+  abandonCuts(): void {
+    for (const [snapshot, owner] of this.#active)
+      if (owner.isCut) this.#fail(snapshot, owner, SNAPSHOT_ABORTED);
   }
 
   /** Fails all snapshots, because the dataset is being discarded. */

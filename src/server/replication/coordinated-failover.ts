@@ -54,7 +54,7 @@ export class CoordinatedFailover {
     const { log, master, pauses, role, state, waiters } = this.parts;
     if (this.isRunning) throw FAILOVER_IN_PROGRESS;
     if (role.isReplica) throw FAILOVER_OF_REPLICA;
-    if (master.replicas.length === 0) throw FAILOVER_WITHOUT_REPLICAS;
+    if (master.listedReplicas.length === 0) throw FAILOVER_WITHOUT_REPLICAS;
     if (isForced && (timeoutMs === 0 || target === undefined)) throw FAILOVER_FORCE_NEEDS_TARGET;
     this.#target = target;
     if (target !== undefined) {

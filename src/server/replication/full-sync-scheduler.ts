@@ -69,6 +69,17 @@ export class FullSyncScheduler {
     this.#beginIfDue();
   }
 
+  /** True if a snapshot can start now. */
+  get canBegin(): boolean {
+    return this.#fullSyncs.size < MAX_FULL_SYNCS && !this.parts.scripting.hasPartialWrites;
+  }
+
+  /** Starts a backup's own sync immediately, whatever other syncs are running. Requires `canBegin`. */
+  beginCut(link: ReplicaLink, source: SnapshotSource, onStarted: (origin: FullSyncOrigin) => void): void {
+    this.#waiting.set(link, { sinceMs: nowMs(), onStarted });
+    this.#begin(new FullSync(this.parts, this.#captureOrigin(source, link)), [link]);
+  }
+
   /** Called when a replica has received its RDB or has disconnected. */
   leave(link: ReplicaLink): void {
     this.#waiting.delete(link);
@@ -113,7 +124,7 @@ export class FullSyncScheduler {
   }
 
   #beginIfDue(): void {
-    if (this.#fullSyncs.size >= MAX_FULL_SYNCS || this.parts.scripting.hasPartialWrites) return;
+    if (!this.canBegin) return;
     if (this.#producing().length > 0 && !this.#hasOverdueReplica) return;
     const { config } = this.parts;
     const delayMs = config.number("repl-diskless-sync-delay") * 1000;
@@ -157,6 +168,7 @@ export class FullSyncScheduler {
     const { replId, offset, inSyncReplicas, rdbVersion, source } = fullSync.origin;
     if (rdbVersion !== this.formats.versionFor(link)) return false;
     if (isInSync(inSyncReplicas, link.member)) return false; // it may have acknowledged later writes
+    if (fullSync.links.some(({ isBackup }) => isBackup)) return false;
     if (!fullSync.isJoinable || source === NO_KEYS || replId !== this.parts.state.history.replId)
       return false;
     return link.rdbOnly || offset >= this.parts.backlog.start;
@@ -171,6 +183,7 @@ export class FullSyncScheduler {
         snapshots.add(fullSync.snapshot, {
           onFailed: (error) => this.#failed(fullSync, error),
           onWriteWaiting: () => this.wake(),
+          isCut: links.some(({ isBackup }) => isBackup),
         });
     }
     for (const link of links) {

@@ -17,6 +17,7 @@ import { NodeReplication } from "./replication.ts";
 import { RoleTransitions } from "./role-transitions.ts";
 import { SavedPosition } from "./saved-position.ts";
 import { ReplicationState } from "./state.ts";
+import { WriteHold } from "./write-hold.ts";
 
 interface LowerLayers {
   readonly base: BaseLayer;
@@ -53,6 +54,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     snapshots,
     state,
   });
+  const writeHold = new WriteHold({ fullSyncs, pauses, role, snapshots, state });
   const master = new ReplicationMaster({
     backlog,
     changes,
@@ -66,6 +68,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     role,
     state,
     stats,
+    writeHold,
   });
   const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, config, master });
 
@@ -139,6 +142,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     transitions,
     failover,
     position,
+    writeHold,
   );
 
   links.connect(conditions, "countGoodReplicas", () => master.goodCount);

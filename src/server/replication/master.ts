@@ -16,10 +16,12 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { Emitter } from "../base/emitter.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
+import type { FullSyncOrigin } from "./full-sync.ts";
 import type { FullSyncScheduler } from "./full-sync-scheduler.ts";
 import { streamVersionOf } from "./replica-formats.ts";
 import { ReplicaLink } from "./replica-link.ts";
 import { WriteAcks, type WriteAcksParts } from "./write-acks.ts";
+import type { WriteHold } from "./write-hold.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Stats } from "../base/stats.ts";
 
@@ -32,6 +34,7 @@ interface MasterParts extends WriteAcksParts {
   readonly fullSyncs: FullSyncScheduler;
   readonly log: Log;
   readonly stats: Stats;
+  readonly writeHold: WriteHold;
 }
 
 export class ReplicationMaster {
@@ -69,6 +72,11 @@ export class ReplicationMaster {
   /** Replicas that have requested a sync, oldest first. */
   get replicas(): readonly ReplicaLink[] {
     return [...this.#links.values()].filter((link) => link.phase !== "handshake");
+  }
+
+  /** The replicas that INFO and the metrics report. Sentinel would try to monitor a listed backup. */
+  get listedReplicas(): readonly ReplicaLink[] {
+    return this.replicas.filter((link) => !link.isBackup);
   }
 
   get hasForeignReplica(): boolean {
@@ -137,10 +145,12 @@ export class ReplicationMaster {
     const { history } = this.parts.state;
     const client = connectionOf(caller);
     const link = this.#linkOf(client);
-    const backlogRange = backlog.window > 0 ? { start: backlog.start, end: backlog.end } : undefined;
+    const cut = this.parts.writeHold.takeCut(caller);
+    const backlogRange = backlog.window > 0 && !cut ? { start: backlog.start, end: backlog.end } : undefined;
     const answer = request && answerPsync(request, history, backlogRange);
     const refusal = answer?.type === "partial" ? undefined : this.parts.fullSyncs.formats.refuse(link);
     if (refusal !== undefined) throw new ReplyError(refusal);
+    if (cut !== undefined) link.becomeBackup();
     this.#closeEarlierLinks(link);
     this.parts.state.restored = undefined;
     client.isReplica = true;
@@ -176,14 +186,16 @@ export class ReplicationMaster {
     stats.totals.fullSyncs++;
     this.#ensureBacklog();
     let isDeferred = false;
-    this.parts.fullSyncs.request(link, ({ replId, offset }) => {
+    const onStarted = ({ replId, offset }: FullSyncOrigin): void => {
       const line = `FULLRESYNC ${replId} ${offset}`;
       if (isDeferred) {
         if (request !== undefined) link.send(encoder.encode(`+${line}\r\n`));
-        return this.#pump(link);
+        return void this.#pump(link);
       }
       if (request !== undefined) reply.simple(line);
-    });
+    };
+    if (cut === undefined) this.parts.fullSyncs.request(link, onStarted);
+    else this.parts.fullSyncs.beginCut(link, cut, onStarted);
     isDeferred = true;
     link.afterReply(() => this.#pump(link));
     if (!link.rdbOnly && link.port !== 0) this.#beginStream();
@@ -276,6 +288,7 @@ export class ReplicationMaster {
   }
 
   onClientClosed(client: ClientConnection): void {
+    this.parts.writeHold.release(client);
     const link = this.#links.get(client.id);
     if (link === undefined) return;
     this.#links.delete(client.id);

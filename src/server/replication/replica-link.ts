@@ -41,6 +41,8 @@ export class ReplicaLink implements ConnectedReplica {
   masterId: string | undefined;
   rdbOnly = false;
   withoutKeys = false;
+  /** True if the link takes the snapshot at the end of a write hold. It shares no sync. */
+  isBackup = false;
   reader: LogReader | undefined;
   /** The end of the backlog at a partial resync. Earlier bytes take no memory beyond `repl-backlog-size`. */
   resyncedAtOffset = 0;
@@ -70,6 +72,12 @@ export class ReplicaLink implements ConnectedReplica {
 
   get ip(): string {
     return this.address === "" ? this.client.connection.remoteAddress : this.address;
+  }
+
+  becomeBackup(): void {
+    this.isBackup = true;
+    this.rdbOnly = true;
+    this.withoutKeys = false;
   }
 
   /** Bytes of the RDB, the backlog and the socket's queue that the replica has not read yet. */

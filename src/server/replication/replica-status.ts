@@ -41,7 +41,7 @@ export const replicaStatus = ({ ip, port, phase, ackOffset, ackAtMs }: ReplicaLi
 
 export function replicationFields(
   { failover, history }: ReplicationState,
-  { replicas, goodCount }: ReplicationMaster,
+  { listedReplicas: replicas, goodCount }: ReplicationMaster,
   machine: ReplicaMachine,
   backlog: Backlog,
   config: Config,

@@ -17,6 +17,7 @@ import type { ReplicationMaster } from "./master.ts";
 import type { ReplicationReplica } from "./replica.ts";
 import type { SavedPosition } from "./saved-position.ts";
 import type { ReplicationState } from "./state.ts";
+import type { WriteHold } from "./write-hold.ts";
 
 const TICK_MS = 100;
 /** An idle node checks its replicas at every fifth tick. Their PING period and timeouts are whole seconds. */
@@ -43,6 +44,7 @@ export class NodeReplication implements Replication {
     readonly transitions: RoleTransitions,
     readonly failover: CoordinatedFailover,
     readonly position: SavedPosition,
+    readonly writeHold: WriteHold,
   ) {
     const { backlog, config } = parts;
     config.onChange("repl-backlog-size", (size) => {
@@ -75,6 +77,7 @@ export class NodeReplication implements Replication {
   stop(): void {
     this.#timer?.stop();
     this.master.acks.stop();
+    this.writeHold.stop();
     this.replica.feed({ type: "stop" });
   }
 

@@ -30,6 +30,8 @@ export class Pauses {
   /** Upward link. True while a restarted master does not know whether it has been replaced. */
   mayBeReplaced!: () => boolean;
   readonly #active = new Map<PausePurpose, Pause>();
+  /** The work that waits for the end of the write hold. Undefined while there is no hold. */
+  #afterHold: (() => void)[] | undefined;
 
   constructor(private readonly parts: PausesParts) {}
 
@@ -71,6 +73,31 @@ export class Pauses {
     soon(() => this.parts.clients.retryPostponed());
   }
 
+  /**
+   * Postpones the writes of clients for the cut of a backup (replication/write-hold.ts). Unlike a pause, a hold lets
+   * the log grow, so it aborts no slot migration, and a failover cannot rely on it.
+   */
+  beginHold(): void {
+    this.#afterHold ??= [];
+    this.#setGates();
+  }
+
+  endHold(): void {
+    const waiting = this.#afterHold ?? [];
+    this.#afterHold = undefined;
+    this.#setGates();
+    soon(() => {
+      for (const work of waiting) this.outsideHold(work);
+      this.parts.clients.retryPostponed();
+    });
+  }
+
+  /** Runs `work` now, or after the write hold if there is one. */
+  outsideHold(work: () => void): void {
+    if (this.#afterHold === undefined) work();
+    else this.#afterHold.push(work);
+  }
+
   stop(): void {
     for (const pause of this.#active.values()) pause.timer.stop();
     this.#active.clear();
@@ -80,7 +107,7 @@ export class Pauses {
     const modes = new Set([...this.#active.values()].map((pause) => pause.mode));
     const { gates, memory, role } = this.parts;
     gates.set(NEEDS_UNPAUSED, modes.has("all"));
-    gates.set(NEEDS_WRITES_UNPAUSED, modes.has("write"));
+    gates.set(NEEDS_WRITES_UNPAUSED, modes.has("write") || this.#afterHold !== undefined);
     gates.set(NEEDS_NO_FAILOVER, this.#active.has("failover"));
     // Nothing may be logged during a pause, so expired keys are only hidden. A replica always hides them.
     if (!role.isReplica)

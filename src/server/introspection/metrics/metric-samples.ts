@@ -98,7 +98,7 @@ export function collectSamples(parts: SampleParts): readonly Sample[] {
     gauge("config_maxmemory", config.number("maxmemory")),
     ...slowEventSamples(parts),
     ...masterLinkSamples(values),
-    ...master.replicas.map(replicaStatus).flatMap(replicaSamples),
+    ...master.listedReplicas.map(replicaStatus).flatMap(replicaSamples),
     ...Object.entries(LABELLED_SECTIONS).flatMap(([name, read]) => (info.has(name) ? read(parts) : [])),
   ];
 }

@@ -9,14 +9,12 @@ import type { NodeId } from "../../../cluster/bus/message.ts";
 import { formatControlRecord, slotsByTarget } from "../../../migration/control-records.ts";
 import { OUT_OF_MEMORY } from "../../../resp/errors.ts";
 import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
-import type { Snapshots } from "../../persistence/snapshots.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import type { PeerRecord } from "../../../migration/peer-records.ts";
 
 interface ExportTrackerParts extends SlotDeletionsParts {
   readonly frame: ExecutionFrame;
-  readonly snapshots: Snapshots;
 }
 
 export class ExportTracker {
@@ -127,6 +125,7 @@ export class ExportTracker {
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error;
       // There is no memory for the staging database's hashtables, so delete the keys in place.
+      this.parts.snapshots.abandonCuts();
       const deletions = new SlotDeletions(this.parts, 0);
       deletions.add(nonEmpty);
       deletions.finish();

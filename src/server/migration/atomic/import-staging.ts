@@ -24,7 +24,6 @@ import type { LongRequest } from "../../../resp/encode.ts";
 import { OUT_OF_MEMORY } from "../../../resp/errors.ts";
 import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
 import { isDataError } from "../../persistence/load-errors.ts";
-import type { Snapshots } from "../../persistence/snapshots.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Dispatcher } from "../../execution/dispatch.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
@@ -50,7 +49,6 @@ interface ImportStagingParts extends SlotDeletionsParts {
   readonly eviction: Eviction;
   readonly frame: ExecutionFrame;
   readonly master: { readonly streamRdbVersion: number };
-  readonly snapshots: Snapshots;
 }
 
 export class ImportStaging {

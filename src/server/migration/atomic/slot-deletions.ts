@@ -9,6 +9,7 @@ import { byteText } from "../../../resp/byte-text.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { KeyFeed } from "../../writes/key-feed.ts";
 import type { Changes } from "../../writes/changes.ts";
+import type { Snapshots } from "../../persistence/snapshots.ts";
 import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 
 /** Keys deleted per step: a few hundred microseconds. */
@@ -19,6 +20,7 @@ export interface SlotDeletionsParts {
   readonly changes: Changes;
   readonly feed: KeyFeed;
   readonly pauses: Pauses;
+  readonly snapshots: Snapshots;
 }
 
 export class SlotDeletions {
@@ -87,18 +89,24 @@ export class SlotDeletions {
   #deleteFrom(slot: number): void {
     this.#propagatePending();
     const { database } = this;
-    const { changes, feed } = this.parts;
+    const { changes, feed, snapshots } = this.parts;
     const { memory, keys } = this.parts.keyspace;
     const hasListeners = feed.hasWatchedKeys && database !== IMPORTING_DATABASE;
+    const isInBackup = database !== IMPORTING_DATABASE && snapshots.isNeededByCut(slot);
     memory.database = database;
     memory.slot = slot;
-    // No export's log and no client needs the key names, so drop the whole slot.
-    if (!changes.log.wantsSlot(slot) && !hasListeners) {
+    // No export's log, no client and no backup needs the key names, so drop the whole slot.
+    if (!changes.log.wantsSlot(slot) && !hasListeners && !isInBackup) {
       changes.sinceSave += keys.slots.flushSlot(slot);
       return this.#onSlotEmptied(slot);
     }
     const deleted: Uint8Array[] = [];
     keys.slots.keysInSlot(slot, STEP_KEYS, (key) => deleted.push(memory.copy(key)));
+    if (isInBackup) {
+      for (const key of deleted) snapshots.prepare(key, true);
+      memory.database = database;
+      memory.slot = slot;
+    }
     // Expiring these keys is the new owner's job.
     memory.withExpired(EXPIRED_ALIVE, () => {
       for (const key of deleted) keys.delete(key);

@@ -86,10 +86,12 @@ export class NodeMigration implements Migration {
         if (this.#writers.length < SPARE_WRITERS) this.#writers.push(encoder.writer);
       },
     };
-    const transfer = new Transfer(host, request, (outcome) => {
-      this.#jobs.delete(job);
-      this.#end(job, database, request, outcome);
-    });
+    // The target may have stored the keys after its part of a backup's cut, so they stay until this node's part.
+    const transfer = new Transfer(host, request, (outcome) =>
+      this.parts.pauses.outsideHold(() => {
+        if (this.#jobs.delete(job)) this.#end(job, database, request, outcome);
+      }),
+    );
     const job = { client: connection, transfer, keys: request.keys };
     this.#jobs.add(job);
     transfer.begin();
