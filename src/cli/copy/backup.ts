@@ -1,7 +1,19 @@
 // Implements `slotmesh backup`.
+import { backUp } from "../../admin/copy/backup/backup.ts";
+import { ValueDecoder } from "../../admin/copy/source/values.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
+import { readServer } from "../command-line/connection.ts";
 import { runCopyCommand } from "./command.ts";
 
 /** @param args the arguments after `backup`, as byte strings (one character per byte) */
 export function runBackup(args: readonly string[]): Promise<void> {
-  return runCopyCommand("backup", args, async () => ({ ok: false }));
+  return runCopyCommand("backup", args, ({ flags, words: [address, directory], dialogue }) => {
+    const options = {
+      entry: readServer(flags, address),
+      directory: toUnicode(directory),
+      decoder: new ValueDecoder(),
+      isDryRun: flags.has("dry-run"),
+    };
+    return backUp(options, dialogue);
+  });
 }
