@@ -15,7 +15,7 @@ import {
 import type { IncomingValue } from "../../../engine/incoming.ts";
 import { CollectedValue, FIELD_EXPIRY_TYPES, SMALL_VALUE_BYTES } from "../../../rdb/collected-value.ts";
 import { corruptValue, keyText, RdbError } from "../../../rdb/errors.ts";
-import { payloadFooter, payloadVersion } from "../../../rdb/payload.ts";
+import { PayloadBuilder, payloadVersion } from "../../../rdb/payload.ts";
 import type { RdbValue } from "../../../rdb/reader.ts";
 import { skipArray, skipModuleValue } from "../../../rdb/skipped-values.ts";
 import { isExtendedValue, isUnsupportedType, unsupportedName } from "../../../rdb/unsupported.ts";
@@ -47,6 +47,7 @@ export class ValueDecoder extends ValueEngine {
    * version 10. Default: 10, which every supported server reads.
    */
   streamVersion: number = RDB_VERSION;
+  readonly #payloads = new PayloadBuilder(this.rdb);
 
   /** Keeps every detail of streams that all masters of the target can read. */
   adaptTo({ shards }: Deployment): void {
@@ -91,8 +92,7 @@ export class ValueDecoder extends ValueEngine {
     const newestVersion = STREAM_TYPES.has(type) ? this.streamVersion : RDB_VERSION;
     if (version > newestVersion)
       return sink.payload(key, [this.convert(key.key, type, blocks, newestVersion)!]);
-    const value = [Uint8Array.of(type), ...blocks];
-    sink.payload(key, [...value, payloadFooter(this.rdb, value, version)]);
+    sink.payload(key, this.#payloads.build(type, blocks, version));
   }
 
   #dump(key: SourceKey, payload: Uint8Array, sink: KeySink): void {
