@@ -32,6 +32,18 @@ export class Selection {
     return this.#glob === undefined && !this.options.skippedDatabases?.size;
   }
 
+  /** Equal for selections that were made with the same flags. */
+  get fingerprint(): string {
+    const {
+      match = [],
+      mappedDatabases = [],
+      skippedDatabases = [],
+      skipsUnsupported = false,
+    } = this.options;
+    const lists = [[...match], [...mappedDatabases], [...skippedDatabases]];
+    return JSON.stringify([...lists, this.includesLibraries, skipsUnsupported]);
+  }
+
   /** Returns undefined if the database is skipped. */
   targetDatabase(database: number): number | undefined {
     const { mappedDatabases, skippedDatabases } = this.options;

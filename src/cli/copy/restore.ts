@@ -1,7 +1,20 @@
 // Implements `slotmesh restore`.
-import { runCopyCommand } from "./command.ts";
+import { restore } from "../../admin/copy/restore/restore.ts";
+import { ValueDecoder } from "../../admin/copy/source/values.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
+import { readServer } from "../command-line/connection.ts";
+import { readSelection, runCopyCommand } from "./command.ts";
 
 /** @param args the arguments after `restore`, as byte strings (one character per byte) */
 export function runRestore(args: readonly string[]): Promise<void> {
-  return runCopyCommand("restore", args, async () => ({ ok: false }));
+  return runCopyCommand("restore", args, ({ flags, words: [path, address], dialogue }) => {
+    const options = {
+      path: toUnicode(path),
+      entry: readServer(flags, address),
+      decoder: new ValueDecoder(),
+      selection: readSelection(flags),
+      replaces: flags.has("replace"),
+    };
+    return restore(options, dialogue);
+  });
 }

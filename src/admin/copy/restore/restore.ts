@@ -1,0 +1,128 @@
+// Loads a backup or an RDB file into a deployment. The source is read twice: the first pass checks and measures it,
+// so that damaged files and an unsuitable target are refused before the first write.
+import type { Target } from "../../../client/resp-client.ts";
+import { monotonicMs } from "../../../io/clock.ts";
+import { DiskError, pathAndReasonOf } from "../../../io/disk.ts";
+import { count } from "../../counts.ts";
+import type { Dialogue } from "../../dialogue.ts";
+import { OperatorError } from "../../operator-error.ts";
+import { surveyDeployment } from "../deployment.ts";
+import type { KeySource } from "../model.ts";
+import { rateText, withProgress } from "../progress.ts";
+import { SelectingSink, type Selection } from "../selection.ts";
+import { openStored } from "../source/stored.ts";
+import type { ValueDecoder } from "../source/values.ts";
+import { type CountCheck, prepareDestination } from "../target/destination.ts";
+import { RERUN } from "../target/routing/errors.ts";
+import type { TargetWriter } from "../target/writer.ts";
+import { librariesText, planLines } from "./plan.ts";
+import { checkSource } from "./source-check.ts";
+
+export interface RestoreOptions {
+  /** A backup directory or an RDB file. */
+  readonly path: string;
+  readonly entry: Target;
+  readonly decoder: ValueDecoder;
+  readonly selection: Selection;
+  /** True to accept a target that has data. */
+  readonly replaces: boolean;
+}
+
+/** After a dry run, the counts are those of the plan. */
+export interface RestoreReport {
+  /** False if the count check has failed. */
+  readonly ok: boolean;
+  readonly dryRun: boolean;
+  readonly keys: number;
+  readonly libraries: number;
+  /** The keys that had expired before they could be written. */
+  readonly expiredKeys: number;
+  /** The keys that `--match` or `--skip-db` has left out. */
+  readonly unselectedKeys: number;
+  /** The keys that `--skip-unsupported` has left out, by the description of their type. */
+  readonly unsupportedKeys: Readonly<Record<string, number>>;
+  /** Absent after a dry run. */
+  readonly countCheck?: CountCheck;
+  /** Excludes the wait for the confirmation. */
+  readonly elapsedMs: number;
+}
+
+const PARTIAL = `The target may have a part of the keys. To complete the restore, ${RERUN}.`;
+
+/** Rejects with an OperatorError or a DiskError. */
+export async function restore(options: RestoreOptions, dialogue: Dialogue): Promise<RestoreReport> {
+  const { path, entry, decoder, selection, replaces } = options;
+  const startedAtMs = monotonicMs();
+  const source = openStored(path, decoder);
+  const deployment = await surveyDeployment(entry);
+  decoder.adaptTo(deployment);
+  const check = await checkSource(source, selection, dialogue);
+  const { needs } = check;
+  const fingerprint = `${source.fingerprint} ${selection.fingerprint}`;
+  const destination = await prepareDestination(deployment, needs, {
+    replaces,
+    fingerprint,
+    operation: "restore",
+  });
+  const planned: RestoreReport = {
+    ok: true,
+    dryRun: true,
+    keys: needs.keys - needs.expiredKeys,
+    libraries: needs.libraries.size,
+    expiredKeys: needs.expiredKeys,
+    unselectedKeys: check.unselectedKeys,
+    unsupportedKeys: Object.fromEntries(check.skippedTypes),
+    elapsedMs: Math.round(monotonicMs() - startedAtMs),
+  };
+  const plan = [...planLines(source.description, deployment, selection, check), ...destination.planLines];
+  if (!(await dialogue.confirm(plan.join("\n"), "Restore these keys?"))) return planned;
+
+  const confirmedAtMs = monotonicMs();
+  dialogue.interruptMessage = () => `The restore was interrupted. ${PARTIAL}`;
+  const writer = await destination.begin();
+  await load(source, selection, writer, dialogue);
+  // The target's clock decides which keys have expired. The first pass, not the writer, supplies the total.
+  const countCheck = await destination.finish(needs.keys - writer.expiredKeys);
+  dialogue.interruptMessage = undefined;
+
+  const { keys, libraries, expiredKeys } = writer;
+  const elapsedMs = planned.elapsedMs + Math.round(monotonicMs() - confirmedAtMs);
+  dialogue.printLine(
+    `Restored ${rateText(keys, elapsedMs)}${libraries > 0 ? `, and ${librariesText(libraries)}` : ""}.`,
+  );
+  if (expiredKeys > 0) dialogue.printLine(`Skipped ${count(expiredKeys, "key")} that had expired.`);
+  for (const line of [...check.skippedLines(), countCheck.text]) dialogue.printLine(line);
+  return {
+    ...planned,
+    ok: countCheck.ok,
+    dryRun: false,
+    keys,
+    libraries,
+    expiredKeys,
+    countCheck,
+    elapsedMs,
+  };
+}
+
+/** The second pass. Closes the writer if it fails. */
+async function load(
+  source: KeySource,
+  selection: Selection,
+  writer: TargetWriter,
+  dialogue: Dialogue,
+): Promise<void> {
+  const position = () => ({ keys: writer.keys, fraction: source.fraction });
+  try {
+    await withProgress(dialogue, "restoring", position, async () => {
+      await source.read(new SelectingSink(selection, writer));
+      await writer.flushed();
+    });
+  } catch (error) {
+    writer.close();
+    const isExpected = error instanceof OperatorError || error instanceof DiskError;
+    if (!isExpected || error.message.includes(RERUN)) throw error;
+    throw new OperatorError(
+      `${pathAndReasonOf(error)}\nThe restore is incomplete, and may have written keys to the target.`,
+    );
+  }
+}

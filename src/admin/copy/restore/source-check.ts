@@ -1,0 +1,52 @@
+// The first pass of a restore, which reads the whole source and writes nothing.
+import type { Dialogue } from "../../dialogue.ts";
+import type { SourceKey } from "../model.ts";
+import { withProgress } from "../progress.ts";
+import { SelectingSink, type Selection } from "../selection.ts";
+import type { StoredSource } from "../source/stored.ts";
+import { NeedsSink } from "../target/needs.ts";
+import { CollisionSearch } from "./collisions.ts";
+
+/** Counts the keys of a source while it passes the selected keys to `needs`. */
+export class SourceCheck extends SelectingSink {
+  /** All keys of the source, selected or not. */
+  sourceKeys = 0;
+  /** The keys that `--match` or `--skip-db` leaves out. */
+  unselectedKeys = 0;
+  /** The number of selected keys, by database of the source. */
+  readonly keysByDatabase = new Map<number, number>();
+
+  constructor(
+    selection: Selection,
+    readonly needs: NeedsSink,
+  ) {
+    super(selection, needs);
+  }
+
+  override wants(key: SourceKey): boolean {
+    this.sourceKeys++;
+    const isWanted = super.wants(key);
+    if (isWanted) this.keysByDatabase.set(key.database, (this.keysByDatabase.get(key.database) ?? 0) + 1);
+    else this.unselectedKeys++;
+    return isWanted;
+  }
+}
+
+/** Rejects if the source is damaged, has unsupported data, or has keys that would overwrite each other. */
+export async function checkSource(
+  source: StoredSource,
+  selection: Selection,
+  dialogue: Dialogue,
+): Promise<SourceCheck> {
+  const check = new SourceCheck(selection, new NeedsSink());
+  const position = () => ({ keys: check.sourceKeys, fraction: source.fraction });
+  await withProgress(dialogue, "checking", position, () => source.read(check));
+  const search = new CollisionSearch(source, selection, check.keysByDatabase);
+  await withProgress(
+    dialogue,
+    "comparing merged databases",
+    () => search,
+    () => search.run(),
+  );
+  return check;
+}
