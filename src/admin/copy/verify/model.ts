@@ -1,0 +1,40 @@
+// What `verify` keeps of a value, and the differences that it reports.
+import type { SplittableType } from "../model.ts";
+import type { Digest } from "./digest.ts";
+
+export type SideName = "A" | "B";
+
+/** "module" is a module's type that the engine implements. */
+export type ValueType = SplittableType | "stream" | "module";
+
+/** The fields of a hash that expire in the same period (see periods.ts). */
+export interface ExpiringFields {
+  /** The sum over the fields with their values. */
+  readonly content: Digest;
+  /** The sum over the fields with their expiry times. */
+  readonly expiries: Digest;
+}
+
+/** Describes a value independently of its encoding. */
+export interface ValueDigest {
+  readonly type: ValueType;
+  /** Covers everything but the expiring fields. Undefined if a collection has no other elements. */
+  readonly content: Digest | undefined;
+  readonly fieldsByPeriod?: ReadonlyMap<number, ExpiringFields> | undefined;
+}
+
+/** Of several kinds that apply, a difference has the first. "expiry" includes the expiries of hash fields. */
+export type DifferenceKind = `missing in ${SideName}` | "type" | "value" | "expiry";
+
+export interface KeyDifference {
+  /** The database on side B. */
+  readonly database: number;
+  /** A byte string. */
+  readonly key: string;
+  readonly kind: DifferenceKind;
+}
+
+export interface LibraryDifference {
+  readonly name: string;
+  readonly kind: `missing in ${SideName}` | "code";
+}

@@ -1,0 +1,92 @@
+// Computes the digest of a value from the commands that would build it (see `PieceSink`).
+import type { PieceSink, SplittableType } from "../model.ts";
+import { CollectionDigester, type CollectionType, RecentElements } from "./collections.ts";
+import type { ValueDigest } from "./model.ts";
+import type { Periods } from "./periods.ts";
+import { RespCursor } from "./resp-cursor.ts";
+import { StringDigester } from "./strings.ts";
+
+interface CommandDigester {
+  /** Reads the `words` arguments that follow the key. */
+  run(command: string, cursor: RespCursor, words: number): void;
+  finish(): ValueDigest;
+}
+
+export function digestPieces(
+  type: SplittableType,
+  periods: Periods,
+  onEnd: (value: ValueDigest) => void,
+): PieceSink {
+  const digester =
+    type === "string" ? appends() : type === "hash" ? new HashCommands(periods) : additions(type);
+  return {
+    add(requests) {
+      for (const cursor = new RespCursor(requests); !cursor.isAtEnd;) {
+        const words = cursor.nextArray() - 2;
+        const command = cursor.nextBulk().text();
+        digester.run(command, cursor.nextBulk(), words);
+      }
+    },
+    end: () => onEnd(digester.finish()),
+  };
+}
+
+function appends(): CommandDigester {
+  const string = new StringDigester();
+  return {
+    run: (_, cursor) => string.append(cursor.nextBulk().bytes.subarray(cursor.from, cursor.to)),
+    finish: () => string.finish(),
+  };
+}
+
+function additions(type: CollectionType): CommandDigester {
+  const collection = new CollectionDigester(type, new RecentElements());
+  return {
+    run: (_, cursor, words) => collection.addAll(cursor, words, "before"),
+    finish: () => collection.finish(),
+  };
+}
+
+/** An HSET waits for the HPEXPIREAT commands that directly follow it, because an expiry decides a field's period. */
+class HashCommands implements CommandDigester {
+  readonly #hash = new CollectionDigester("hash", new RecentElements());
+  #waiting: { readonly cursor: RespCursor; readonly words: number } | undefined;
+  /** The expiry times of the waiting fields. */
+  readonly #expiries = new Map<string, number>();
+
+  constructor(private readonly periods: Periods) {}
+
+  run(command: string, cursor: RespCursor, words: number): void {
+    if (command === "HSET") {
+      this.#addWaiting();
+      this.#waiting = { cursor: new RespCursor(cursor.bytes, cursor.at), words };
+      for (let i = 0; i < words; i++) cursor.nextBulk();
+    } else if (command === "HPEXPIREAT") {
+      // The arguments are: time, FIELDS, count, field...
+      const expireAtMs = Number(cursor.nextBulk().text());
+      cursor.nextBulk().nextBulk();
+      for (let i = 3; i < words; i++) this.#expiries.set(cursor.nextBulk().text(), expireAtMs);
+    } else throw new Error(`a piece of a hash contains the command ${command}`);
+  }
+
+  finish(): ValueDigest {
+    this.#addWaiting();
+    return this.#hash.finish();
+  }
+
+  #addWaiting(): void {
+    if (this.#waiting === undefined) return;
+    const { cursor, words } = this.#waiting;
+    if (this.#expiries.size === 0) return this.#hash.addAll(cursor, words, "before");
+    const unmatched = new Set(this.#expiries.keys());
+    for (let i = 0; i < words; i += 2) {
+      const field = new RespCursor(cursor.bytes, cursor.at).nextBulk().text();
+      const expireAtMs = this.#expiries.get(field);
+      if (expireAtMs === undefined) this.#hash.addAll(cursor, 2, "before");
+      else this.#hash.addExpiringField(cursor, expireAtMs, this.periods);
+      unmatched.delete(field);
+    }
+    if (unmatched.size > 0) throw new Error("an HPEXPIREAT does not follow the HSET of its field");
+    this.#expiries.clear();
+  }
+}
