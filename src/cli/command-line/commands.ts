@@ -389,7 +389,12 @@ export const COMMANDS = {
   verify: {
     summary: "compare the values and expiries of two deployments, backups or RDB files",
     synopsis: "source target [--match pattern]",
-    flags: { ...COPY_FLAGS, ...SOURCE_FLAGS, ...SELECTION_FLAGS },
+    flags: {
+      ...COPY_FLAGS,
+      ...SOURCE_FLAGS,
+      ...SELECTION_FLAGS,
+      limit: { value: "count", about: "number of differing keys to list (default: 100)" },
+    },
     exits: { ...RESHARD_EXITS, 0: "both sides are equal", 1: "the sides differ, or one could not be read" },
   },
   chaos: {

@@ -1,8 +1,20 @@
-// What `verify` keeps of a value, and the differences that it reports.
-import type { SplittableType } from "../model.ts";
+// The sides that `verify` compares, what it keeps of a value, and the differences that it reports.
+import type { KeySink, KeySource, SplittableType } from "../model.ts";
+import type { Selection } from "../selection.ts";
+import type { ScanSource } from "../source/scan.ts";
 import type { Digest } from "./digest.ts";
 
 export type SideName = "A" | "B";
+
+/** Stored data or a live deployment. */
+export interface Side {
+  readonly description: string;
+  /** The facts that a live source reports are valid after a read. */
+  readonly source: KeySource & Partial<ScanSource>;
+  readonly selection: Selection;
+  /** Passes the current values of some keys to the sink. Undefined for stored data. */
+  readonly readKeys?: (database: number, keys: readonly Uint8Array[], sink: KeySink) => Promise<void>;
+}
 
 /** "module" is a module's type that the engine implements. */
 export type ValueType = SplittableType | "stream" | "module";

@@ -1,0 +1,192 @@
+// Finds the keys that differ, in bounded memory. The first pass reads both sides and sums their digests per bucket. If
+// sums differ, a further pass reads the keys of as many differing buckets as fit in memory. The keys that differ there
+// are fetched once more from each live side, because the scans have read them at different moments.
+import { bytesOf } from "../../../resp/byte-text.ts";
+import type { Dialogue } from "../../dialogue.ts";
+import type { KeySink, SourceKey } from "../model.ts";
+import { withProgress } from "../progress.ts";
+import { SelectingSink } from "../selection.ts";
+import { bucketOf, Buckets } from "./buckets.ts";
+import { Candidates } from "./candidates.ts";
+import { type DigestReceiver, DigestSink } from "./digest-sink.ts";
+import { Libraries } from "./libraries.ts";
+import type { KeyDifference, LibraryDifference, Side, SideName } from "./model.ts";
+import { PayloadDigester } from "./payloads.ts";
+import { Periods } from "./periods.ts";
+
+const SIDE_NAMES = ["A", "B"] as const;
+const PASS_BUDGET_BYTES = 32 * 2 ** 20;
+const MAX_REREADS = 3;
+/** An expiry time that is derived from PTTL is late by the time that the reply takes. */
+const PTTL_TOLERANCE_MS = 2000;
+
+export interface ComparisonOptions {
+  /** The number of differing keys to list. No further pass starts once they are found. */
+  readonly limit: number;
+  /** Receives each key of the first pass. */
+  readonly onKey?: (side: SideName, key: SourceKey) => void;
+  /** Memory for the keys of one pass. Default: 32 MiB. */
+  readonly passBudgetBytes?: number;
+  /** Returns Unix milliseconds. Default: the system's clock. */
+  readonly now?: () => number;
+}
+
+export interface SideCounts {
+  readonly keys: number;
+  readonly libraries: number;
+  /** The number of keys that `--skip-unsupported` has left out, by the description of their type. */
+  readonly skippedTypes: ReadonlyMap<string, number>;
+}
+
+export interface Outcome {
+  readonly counts: Record<SideName, SideCounts>;
+  /** At most `limit` keys, sorted by database and name. */
+  readonly listedKeys: readonly KeyDifference[];
+  /** A lower bound unless `isCountExact` is true. */
+  readonly differingKeys: number;
+  readonly isCountExact: boolean;
+  /** Empty if a side does not reveal its libraries. */
+  readonly libraries: readonly LibraryDifference[];
+  /** The greatest difference between two expiry times that count as equal. */
+  readonly expiryToleranceMs: number;
+}
+
+/** Selects keys like its base class, and notes the databases that exist on the side. */
+class SideSink extends SelectingSink {
+  readonly databases = new Set<number>();
+
+  override wants(key: SourceKey): boolean {
+    this.databases.add(key.database);
+    return super.wants(key);
+  }
+}
+
+const perSide = <T>(make: (side: SideName) => T): Record<SideName, T> => ({ A: make("A"), B: make("B") });
+
+const byName = (x: KeyDifference, y: KeyDifference): number => x.database - y.database || (x.key < y.key ? -1 : 1);
+
+export class Comparison {
+  readonly #payloads = new PayloadDigester();
+  readonly #periods: Periods;
+  #toleranceMs = 0;
+
+  constructor(
+    private readonly sides: Record<SideName, Side>,
+    private readonly dialogue: Pick<Dialogue, "showProgress">,
+    private readonly options: ComparisonOptions,
+  ) {
+    this.#periods = new Periods(options.now);
+  }
+
+  /** Rejects with an OperatorError if a side cannot be read. */
+  async run(): Promise<Outcome> {
+    const { limit, onKey, passBudgetBytes = PASS_BUDGET_BYTES } = this.options;
+    const buckets = new Buckets(this.#periods, this.#toleranceMs);
+    const libraries = new Libraries();
+    const keys = perSide(() => 0);
+    const sinks = await this.#readSides("comparing", (side) => ({
+      library: (code) => libraries.add(side, code),
+      value: (key, value) => {
+        keys[side]++;
+        onKey?.(side, key);
+        buckets.add(side, key, value);
+      },
+    }));
+    const sources = [this.sides.A.source, this.sides.B.source];
+    if (this.#toleranceMs === 0 && sources.some((source) => source.hasExactExpiries === false)) {
+      // Only reading reveals that a server lacks PEXPIRETIME. The sums must then cover rounded times.
+      this.#toleranceMs = PTTL_TOLERANCE_MS;
+      if (buckets.differing().length > 0) return await this.run();
+    }
+
+    let listedKeys: KeyDifference[] = [];
+    let differingKeys = 0;
+    while (differingKeys < Math.max(1, limit)) {
+      const taken = buckets.take(passBudgetBytes);
+      if (taken.size === 0) break;
+      const differences = await this.#findDifferences(taken);
+      differingKeys += differences.length;
+      listedKeys = listedKeys.concat(differences).toSorted(byName).slice(0, limit);
+    }
+    return {
+      counts: perSide((side) => ({
+        keys: keys[side],
+        libraries: libraries.count(side),
+        skippedTypes: sinks[side].skippedTypes,
+      })),
+      listedKeys,
+      differingKeys,
+      isCountExact: buckets.differing().length === 0,
+      libraries: sources.some((source) => source.lacksLibraries) ? [] : libraries.differences(),
+      expiryToleranceMs: this.#toleranceMs,
+    };
+  }
+
+  async #findDifferences(buckets: ReadonlySet<number>): Promise<KeyDifference[]> {
+    const candidates = new Candidates(this.#periods, this.#toleranceMs);
+    const sinks = await this.#readSides("locating differences", (side) => ({
+      wants: (key) => buckets.has(bucketOf(key)),
+      ...this.#recorder(side, candidates),
+    }));
+    let differences = candidates.keepDiffering();
+    // If a round clears some keys, the data is changing, and another round may clear more.
+    for (let round = 0; round < MAX_REREADS && differences.length > 0; round++) {
+      const suspects = differences;
+      await Promise.all(SIDE_NAMES.map((side) => this.#reread(side, sinks[side].databases, suspects, candidates)));
+      differences = candidates.keepDiffering();
+      if (differences.length === suspects.length) break;
+    }
+    return differences;
+  }
+
+  /** @param databases the side's own database numbers, before `--map-db` */
+  async #reread(
+    side: SideName,
+    databases: ReadonlySet<number>,
+    suspects: readonly KeyDifference[],
+    candidates: Candidates,
+  ): Promise<void> {
+    const { readKeys, selection } = this.sides[side];
+    if (readKeys === undefined) return;
+    candidates.forget(side);
+    const digests = this.#digestSink(this.#recorder(side, candidates));
+    const sink: KeySink = new SelectingSink(selection, digests);
+    for (const database of databases) {
+      const mapped = selection.targetDatabase(database);
+      const keys = suspects.filter((suspect) => suspect.database === mapped).map(({ key }) => bytesOf(key));
+      if (keys.length > 0) await readKeys(database, keys, sink);
+    }
+  }
+
+  /** Reads both sides in parallel. The failure of one side stops the other. */
+  async #readSides(
+    activity: string,
+    receiverOf: (side: SideName) => DigestReceiver,
+  ): Promise<Record<SideName, SideSink>> {
+    const { A, B } = this.sides;
+    const digests = perSide((side) => this.#digestSink(receiverOf(side)));
+    const sinks = perSide((side) => new SideSink(this.sides[side].selection, digests[side]));
+    await withProgress(
+      this.dialogue,
+      activity,
+      () => ({
+        keys: Math.max(digests.A.offeredKeys, digests.B.offeredKeys),
+        fraction: (A.source.fraction + B.source.fraction) / 2,
+      }),
+      () => Promise.all([A.source.read(sinks.A), B.source.read(sinks.B)]),
+    ).catch((error: unknown) => {
+      for (const side of SIDE_NAMES) digests[side].fail(error);
+      throw error;
+    });
+    return sinks;
+  }
+
+  #recorder(side: SideName, candidates: Candidates): DigestReceiver {
+    const merged = new Set(this.sides[side].selection.options.mappedDatabases?.values());
+    return { value: (key, value) => candidates.add(side, key, value, merged.has(key.database)) };
+  }
+
+  #digestSink(receiver: DigestReceiver): DigestSink {
+    return new DigestSink(this.#payloads, this.#periods, receiver);
+  }
+}

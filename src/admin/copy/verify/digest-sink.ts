@@ -1,0 +1,62 @@
+// The sink that reduces each value to its digest, in whichever form the value arrives.
+import type { KeySink, PieceSink, SourceKey, SplittableType } from "../model.ts";
+import type { ValueDigest } from "./model.ts";
+import type { PayloadDigester } from "./payloads.ts";
+import type { Periods } from "./periods.ts";
+import { digestPieces } from "./pieces.ts";
+import { digestString } from "./strings.ts";
+
+/** Byte arrays are valid only during a call. */
+export interface DigestReceiver {
+  /** Default: all keys. */
+  wants?(key: SourceKey): boolean;
+  library?(code: Uint8Array): void;
+  value(key: SourceKey, value: ValueDigest): void;
+}
+
+export class DigestSink implements Omit<KeySink, "unsupported"> {
+  /** The number of keys that the source has offered. */
+  offeredKeys = 0;
+  #failure: { readonly error: unknown } | undefined;
+
+  constructor(
+    private readonly payloads: PayloadDigester,
+    private readonly periods: Periods,
+    private readonly receiver: DigestReceiver,
+  ) {}
+
+  wants(key: SourceKey): boolean {
+    this.offeredKeys++;
+    return !this.#hadExpired(key) && this.receiver.wants?.(key) !== false;
+  }
+
+  library(code: Uint8Array): void {
+    this.receiver.library?.(code);
+  }
+
+  string(key: SourceKey, value: Uint8Array): void {
+    this.receiver.value(key, digestString(value));
+  }
+
+  payload(key: SourceKey, blocks: readonly Uint8Array[]): void {
+    this.receiver.value(key, this.payloads.digest(key.key, blocks));
+  }
+
+  pieces(key: SourceKey, type: SplittableType): PieceSink {
+    const owned = { ...key, key: new Uint8Array(key.key) };
+    return digestPieces(type, this.periods, (value) => this.receiver.value(owned, value));
+  }
+
+  async ready(): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
+  /** Stops the source at its next chunk. */
+  fail(error: unknown): void {
+    this.#failure ??= { error };
+  }
+
+  #hadExpired({ expireAtMs }: SourceKey): boolean {
+    return expireAtMs !== undefined && expireAtMs < this.periods.startedAtMs;
+  }
+}

@@ -1,0 +1,78 @@
+// Presents the outcome of `verify`, as a report for `--json` and as text.
+import { quoteIfNeeded } from "../../../resp/words.ts";
+import { count, grouped } from "../../counts.ts";
+import { escapeBytes } from "../../keys/key-text.ts";
+import { columns } from "../../table.ts";
+import type { Outcome, SideCounts } from "./comparison.ts";
+import type { DifferenceKind, LibraryDifference } from "./model.ts";
+
+/** The text truncates longer keys. The report does not. */
+const MAX_SHOWN_KEY_BYTES = 200;
+
+export interface SideReport {
+  readonly description: string;
+  /** The selected keys that had not expired at the start. A key that SCAN repeats counts again. */
+  readonly keys: number;
+  readonly libraries: number;
+  /** The number of keys that `--skip-unsupported` has left out. */
+  readonly skippedKeys: number;
+}
+
+export interface VerifyReport {
+  /** True if the sides are equal. */
+  readonly ok: boolean;
+  readonly a: SideReport;
+  readonly b: SideReport;
+  /** A lower bound unless `isCountExact` is true. */
+  readonly differingKeys: number;
+  readonly isCountExact: boolean;
+  /** In `key`, `\xHH` stands for one byte, and everything else is UTF-8. */
+  readonly differences: readonly { readonly database: number; readonly key: string; readonly kind: DifferenceKind }[];
+  readonly libraryDifferences: readonly LibraryDifference[];
+  /** The greatest difference between two expiry times that count as equal. */
+  readonly expiryToleranceMs: number;
+  readonly notes: readonly string[];
+  readonly elapsedMs: number;
+}
+
+export const isEqual = ({ differingKeys, libraries }: Outcome): boolean => differingKeys + libraries.length === 0;
+
+export function sideReport(description: string, { keys, libraries, skippedTypes }: SideCounts): SideReport {
+  const skippedKeys = [...skippedTypes.values()].reduce((sum, skipped) => sum + skipped, 0);
+  return { description, keys, libraries, skippedKeys };
+}
+
+export const differencesReport = ({ listedKeys }: Outcome): VerifyReport["differences"] =>
+  listedKeys.map((difference) => ({ ...difference, key: escapeBytes(difference.key) }));
+
+const librariesText = (libraries: number): string =>
+  `${grouped(libraries)} function ${libraries === 1 ? "library" : "libraries"}`;
+
+export function countLines({ counts }: Outcome): string[] {
+  return Object.entries(counts).flatMap(([side, { keys, libraries, skippedTypes }]) => [
+    `${side} has ${count(keys, "key")} and ${librariesText(libraries)}.`,
+    ...Array.from(skippedTypes, ([type, skipped]) => `Skipped ${count(skipped, "key")} of ${side}: ${type}.`),
+  ]);
+}
+
+export function differenceLines({ listedKeys, libraries }: Outcome): string[] {
+  return columns([
+    ...listedKeys.map(({ database, key, kind }) => [kind, `db ${database}`, shownKey(key)]),
+    ...libraries.map(({ name, kind }) => [kind, "library", name]),
+  ]);
+}
+
+const shownKey = (key: string): string =>
+  quoteIfNeeded(key.slice(0, MAX_SHOWN_KEY_BYTES)) + (key.length > MAX_SHOWN_KEY_BYTES ? "…" : "");
+
+export function verdictLine(outcome: Outcome): string {
+  if (isEqual(outcome)) return "A and B are equal.";
+  const { differingKeys, isCountExact, listedKeys, libraries } = outcome;
+  const subjects = [
+    ...(differingKeys > 0 ? [`${isCountExact ? "" : "at least "}${count(differingKeys, "key")}`] : []),
+    ...(libraries.length > 0 ? [librariesText(libraries.length)] : []),
+  ];
+  const isListComplete = isCountExact && listedKeys.length === differingKeys;
+  const hint = isListComplete ? "" : ` The list has ${count(listedKeys.length, "key")}; raise --limit for more.`;
+  return `A and B differ in ${subjects.join(" and ")}.${hint}`;
+}

@@ -1,0 +1,44 @@
+// Opens a side of the comparison: stored data, or a live deployment, which is read with SCAN and DUMP.
+import type { Target } from "../../../client/resp-client.ts";
+import { deploymentText, surveyDeployment } from "../deployment.ts";
+import { Selection } from "../selection.ts";
+import { KeyReader } from "../source/key-reader.ts";
+import { scanSource } from "../source/scan.ts";
+import { openStored } from "../source/stored.ts";
+import type { ValueDecoder } from "../source/values.ts";
+import type { Side } from "./model.ts";
+
+const KEYS_PER_READ = 1000;
+
+/** A backup directory or an RDB file, or any node of a deployment. */
+export type Place = { readonly path: string } | { readonly server: Target };
+
+/** Rejects with an OperatorError. Leaves no connection open. */
+export async function openSide(place: Place, selection: Selection, decoder: ValueDecoder): Promise<Side> {
+  if ("path" in place) {
+    const source = openStored(place.path, decoder);
+    return { description: source.description, source, selection };
+  }
+  const deployment = await surveyDeployment(place.server);
+  return {
+    description: deploymentText(deployment),
+    source: scanSource(deployment, decoder, selection),
+    selection,
+    async readKeys(database, keys, sink) {
+      const reader = new KeyReader(deployment, decoder);
+      try {
+        for (let at = 0; at < keys.length; at += KEYS_PER_READ)
+          await reader.read(database, keys.slice(at, at + KEYS_PER_READ), sink);
+      } finally {
+        reader.close();
+      }
+    },
+  };
+}
+
+/** Side B keeps its database numbers. A skipped database counts there if side A maps another database to it. */
+export function selectionOfB({ options }: Selection): Selection {
+  const skippedDatabases = new Set(options.skippedDatabases);
+  for (const database of options.mappedDatabases?.values() ?? []) skippedDatabases.delete(database);
+  return new Selection({ ...options, mappedDatabases: new Map(), skippedDatabases });
+}

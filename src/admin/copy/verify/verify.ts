@@ -1,0 +1,64 @@
+// The operation behind `slotmesh verify`: compares two deployments, backups or RDB files, and prints the result.
+import { monotonicMs } from "../../../io/clock.ts";
+import type { Dialogue } from "../../dialogue.ts";
+import type { Selection } from "../selection.ts";
+import { ValueDecoder } from "../source/values.ts";
+import { Comparison } from "./comparison.ts";
+import type { SideName } from "./model.ts";
+import * as report from "./report.ts";
+import { openSide, type Place, selectionOfB } from "./sides.ts";
+
+export const DEFAULT_LIMIT = 100;
+export const MAX_LIMIT = 100_000;
+
+export interface VerifyOptions {
+  /** Selects the keys of both sides, and maps the databases of side A. */
+  readonly selection: Selection;
+  /** The number of differing keys to list. Default: 100. */
+  readonly limit?: number;
+}
+
+/** Rejects with an OperatorError or a DiskError if a side cannot be read. */
+export async function verify(
+  a: Place,
+  b: Place,
+  { selection, limit = DEFAULT_LIMIT }: VerifyOptions,
+  dialogue: Dialogue,
+): Promise<report.VerifyReport> {
+  const startedAtMs = monotonicMs();
+  dialogue.interruptMessage = () => "The comparison is incomplete. Nothing was changed.";
+  const decoder = new ValueDecoder();
+  const sides = {
+    A: await openSide(a, selection, decoder),
+    B: await openSide(b, selectionOfB(selection), decoder),
+  };
+  for (const [name, { description }] of Object.entries(sides)) dialogue.printLine(`${name}: ${description}`);
+
+  const unfinished = new Set<SideName>();
+  const outcome = await new Comparison(sides, dialogue, {
+    limit,
+  }).run();
+
+  const notes = Object.entries(sides).flatMap(([name, { source }]) =>
+    Array.from(source.warnings ?? [], (warning) => `${name}: ${warning}`),
+  );
+  if (outcome.expiryToleranceMs > 0)
+    notes.push(
+      `A server does not allow PEXPIRETIME, so expiry times within ${outcome.expiryToleranceMs / 1000} s count as equal.`,
+    );
+  for (const line of [...report.countLines(outcome), ...report.differenceLines(outcome), ...notes])
+    dialogue.printLine(line);
+  dialogue.printLine(report.verdictLine(outcome));
+  return {
+    ok: report.isEqual(outcome),
+    a: report.sideReport(sides.A.description, outcome.counts.A),
+    b: report.sideReport(sides.B.description, outcome.counts.B),
+    differingKeys: outcome.differingKeys,
+    isCountExact: outcome.isCountExact,
+    differences: report.differencesReport(outcome),
+    libraryDifferences: outcome.libraries,
+    expiryToleranceMs: outcome.expiryToleranceMs,
+    notes,
+    elapsedMs: Math.round(monotonicMs() - startedAtMs),
+  };
+}
