@@ -13,12 +13,16 @@ const PERIOD_BYTES = 300;
 
 const TYPE_NUMBERS = { string: 0, list: 1, set: 2, zset: 3, hash: 4, stream: 5, module: 6 } as const;
 
-const name = new Digest();
+/** Reused for every key, to avoid allocations. */
+const scratch = new Digest();
 const part = new Digest();
 
-const digestName = ({ database, key }: SourceKey): Digest => name.reset().mixNumber(database).mixBytes(key);
+const digestName = ({ database, key }: SourceKey): Digest =>
+  scratch.reset().mixNumber(database).mixBytes(key);
 
-export const bucketOf = (key: SourceKey): number => digestName(key).a & (BUCKET_COUNT - 1);
+const bucketOfName = (name: Digest): number => name.a & (BUCKET_COUNT - 1);
+
+export const bucketOf = (key: SourceKey): number => bucketOfName(digestName(key));
 
 export class Buckets {
   /** The sums of all buckets, by period. A period's table is created for its first key. */
@@ -33,12 +37,13 @@ export class Buckets {
   ) {}
 
   add(side: SideName, key: SourceKey, { type, content, fieldsByPeriod }: ValueDigest): void {
-    const bucket = bucketOf(key);
+    const name = digestName(key);
+    const bucket = bucketOfName(name);
     const period = this.periods.of(key.expireAtMs);
     const { expireAtMs = -Infinity } = key;
-    // `bucketOf` has left the digest of the key's name in `name`.
     name.mixNumber(Math.floor(expireAtMs / (this.toleranceMs || 1))).mixNumber(TYPE_NUMBERS[type]);
-    if (content !== undefined) this.#sum(side, period, bucket, part.reset().mixDigest(name).mixDigest(content));
+    if (content !== undefined)
+      this.#sum(side, period, bucket, part.reset().mixDigest(name).mixDigest(content));
     this.#recordBytes[bucket]! += RECORD_BYTES + key.key.length + PERIOD_BYTES * (fieldsByPeriod?.size ?? 0);
     if (fieldsByPeriod === undefined) return;
     for (const [fieldPeriod, fields] of fieldsByPeriod) {

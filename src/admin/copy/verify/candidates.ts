@@ -25,7 +25,8 @@ export class Candidates {
     const { type, content, fieldsByPeriod } = value;
     const record: KeyRecord = { type, content, fieldsByPeriod, expireAtMs, isAmbiguous: false };
     const earlier = pair[side];
-    if (!isMerged || earlier === undefined || this.#compare(earlier, undefined) === undefined) pair[side] = record;
+    if (!isMerged || earlier === undefined || this.#compare(earlier, undefined) === undefined)
+      pair[side] = record;
     else if (this.#compare(record, undefined) !== undefined && this.#compare(earlier, record) !== undefined)
       pair[side] = { ...earlier, isAmbiguous: true };
   }

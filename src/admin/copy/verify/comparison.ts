@@ -3,19 +3,20 @@
 // are fetched once more from each live side, because the scans have read them at different moments.
 import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Dialogue } from "../../dialogue.ts";
-import type { KeySink, SourceKey } from "../model.ts";
 import { withProgress } from "../progress.ts";
 import { SelectingSink } from "../selection.ts";
+import { MARKER_NAME } from "../target/marker.ts";
 import { bucketOf, Buckets } from "./buckets.ts";
 import { Candidates } from "./candidates.ts";
 import { type DigestReceiver, DigestSink } from "./digest-sink.ts";
 import { Libraries } from "./libraries.ts";
-import type { KeyDifference, LibraryDifference, Side, SideName } from "./model.ts";
+import type { KeyDifference, Outcome, Side, SideName } from "./model.ts";
 import { PayloadDigester } from "./payloads.ts";
 import { Periods } from "./periods.ts";
+import { SideSink } from "./side-sink.ts";
 
 const SIDE_NAMES = ["A", "B"] as const;
-const PASS_BUDGET_BYTES = 32 * 2 ** 20;
+const PASS_BUDGET_BYTES = 16 * 2 ** 20;
 const MAX_REREADS = 3;
 /** An expiry time that is derived from PTTL is late by the time that the reply takes. */
 const PTTL_TOLERANCE_MS = 2000;
@@ -23,47 +24,16 @@ const PTTL_TOLERANCE_MS = 2000;
 export interface ComparisonOptions {
   /** The number of differing keys to list. No further pass starts once they are found. */
   readonly limit: number;
-  /** Receives each key of the first pass. */
-  readonly onKey?: (side: SideName, key: SourceKey) => void;
-  /** Memory for the keys of one pass. Default: 32 MiB. */
+  /** Memory for the keys of one pass. Default: 16 MiB. */
   readonly passBudgetBytes?: number;
   /** Returns Unix milliseconds. Default: the system's clock. */
   readonly now?: () => number;
 }
 
-export interface SideCounts {
-  readonly keys: number;
-  readonly libraries: number;
-  /** The number of keys that `--skip-unsupported` has left out, by the description of their type. */
-  readonly skippedTypes: ReadonlyMap<string, number>;
-}
-
-export interface Outcome {
-  readonly counts: Record<SideName, SideCounts>;
-  /** At most `limit` keys, sorted by database and name. */
-  readonly listedKeys: readonly KeyDifference[];
-  /** A lower bound unless `isCountExact` is true. */
-  readonly differingKeys: number;
-  readonly isCountExact: boolean;
-  /** Empty if a side does not reveal its libraries. */
-  readonly libraries: readonly LibraryDifference[];
-  /** The greatest difference between two expiry times that count as equal. */
-  readonly expiryToleranceMs: number;
-}
-
-/** Selects keys like its base class, and notes the databases that exist on the side. */
-class SideSink extends SelectingSink {
-  readonly databases = new Set<number>();
-
-  override wants(key: SourceKey): boolean {
-    this.databases.add(key.database);
-    return super.wants(key);
-  }
-}
-
 const perSide = <T>(make: (side: SideName) => T): Record<SideName, T> => ({ A: make("A"), B: make("B") });
 
-const byName = (x: KeyDifference, y: KeyDifference): number => x.database - y.database || (x.key < y.key ? -1 : 1);
+const byName = (x: KeyDifference, y: KeyDifference): number =>
+  x.database - y.database || (x.key < y.key ? -1 : 1);
 
 export class Comparison {
   readonly #payloads = new PayloadDigester();
@@ -80,7 +50,7 @@ export class Comparison {
 
   /** Rejects with an OperatorError if a side cannot be read. */
   async run(): Promise<Outcome> {
-    const { limit, onKey, passBudgetBytes = PASS_BUDGET_BYTES } = this.options;
+    const { limit, passBudgetBytes = PASS_BUDGET_BYTES } = this.options;
     const buckets = new Buckets(this.#periods, this.#toleranceMs);
     const libraries = new Libraries();
     const keys = perSide(() => 0);
@@ -88,7 +58,6 @@ export class Comparison {
       library: (code) => libraries.add(side, code),
       value: (key, value) => {
         keys[side]++;
-        onKey?.(side, key);
         buckets.add(side, key, value);
       },
     }));
@@ -101,12 +70,17 @@ export class Comparison {
 
     let listedKeys: KeyDifference[] = [];
     let differingKeys = 0;
+    const unfinishedSides = SIDE_NAMES.filter((side) => sinks[side].isUnfinished);
+    const note = (differences: readonly KeyDifference[]): void => {
+      differingKeys += differences.length;
+      listedKeys = listedKeys.concat(differences).toSorted(byName).slice(0, limit);
+    };
+    if (unfinishedSides.length === 1)
+      note([{ database: 0, key: MARKER_NAME, kind: sinks.A.isUnfinished ? "missing in B" : "missing in A" }]);
     while (differingKeys < Math.max(1, limit)) {
       const taken = buckets.take(passBudgetBytes);
       if (taken.size === 0) break;
-      const differences = await this.#findDifferences(taken);
-      differingKeys += differences.length;
-      listedKeys = listedKeys.concat(differences).toSorted(byName).slice(0, limit);
+      note(await this.#findDifferences(taken));
     }
     return {
       counts: perSide((side) => ({
@@ -114,6 +88,7 @@ export class Comparison {
         libraries: libraries.count(side),
         skippedTypes: sinks[side].skippedTypes,
       })),
+      unfinishedSides,
       listedKeys,
       differingKeys,
       isCountExact: buckets.differing().length === 0,
@@ -132,7 +107,9 @@ export class Comparison {
     // If a round clears some keys, the data is changing, and another round may clear more.
     for (let round = 0; round < MAX_REREADS && differences.length > 0; round++) {
       const suspects = differences;
-      await Promise.all(SIDE_NAMES.map((side) => this.#reread(side, sinks[side].databases, suspects, candidates)));
+      await Promise.all(
+        SIDE_NAMES.map((side) => this.#reread(side, sinks[side].databases, suspects, candidates)),
+      );
       differences = candidates.keepDiffering();
       if (differences.length === suspects.length) break;
     }
@@ -150,7 +127,7 @@ export class Comparison {
     if (readKeys === undefined) return;
     candidates.forget(side);
     const digests = this.#digestSink(this.#recorder(side, candidates));
-    const sink: KeySink = new SelectingSink(selection, digests);
+    const sink = new SelectingSink(selection, digests);
     for (const database of databases) {
       const mapped = selection.targetDatabase(database);
       const keys = suspects.filter((suspect) => suspect.database === mapped).map(({ key }) => bytesOf(key));

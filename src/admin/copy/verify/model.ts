@@ -50,3 +50,25 @@ export interface LibraryDifference {
   readonly name: string;
   readonly kind: `missing in ${SideName}` | "code";
 }
+
+export interface SideCounts {
+  readonly keys: number;
+  readonly libraries: number;
+  /** The number of keys that `--skip-unsupported` has left out, by the description of their type. */
+  readonly skippedTypes: ReadonlyMap<string, number>;
+}
+
+export interface Outcome {
+  readonly counts: Record<SideName, SideCounts>;
+  /** The sides that have the marker key of an unfinished restore or import. */
+  readonly unfinishedSides: readonly SideName[];
+  /** At most `limit` keys, sorted by database and name. */
+  readonly listedKeys: readonly KeyDifference[];
+  /** A lower bound unless `isCountExact` is true. */
+  readonly differingKeys: number;
+  readonly isCountExact: boolean;
+  /** Empty if a side does not reveal its libraries. */
+  readonly libraries: readonly LibraryDifference[];
+  /** The greatest difference between two expiry times that count as equal. */
+  readonly expiryToleranceMs: number;
+}

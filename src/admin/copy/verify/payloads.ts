@@ -93,11 +93,15 @@ export class PayloadDigester {
     if (type === abi.TYPE_STRING) return digestString(keys.bytesOf(keys.string(KEY)!));
     if (type === abi.TYPE_STREAM)
       return { type: "stream", content: digestStream(this.#ask, KEY, keys.values.lastId(KEY)) };
-    return { type: "module", content: new Digest().mixNumber(type).mixBytes(this.#rdb.digestOf(keys.copyIn(KEY))) };
+    return {
+      type: "module",
+      content: new Digest().mixNumber(type).mixBytes(this.#rdb.digestOf(keys.copyIn(KEY))),
+    };
   }
 
   #digestCollection({ type, command, words }: Reading): ValueDigest {
-    if (this.#keys.expiry.expiringHashes(0) > 0) throw new Error("a hash with expiring fields is not in pieces");
+    if (this.#keys.expiry.expiringHashes(0) > 0)
+      throw new Error("a hash with expiring fields is not in pieces");
     const cursor = new RespCursor(this.#ask(command, words, 1));
     const digester = new CollectionDigester(type);
     digester.addAll(cursor, cursor.nextArray(), "after");

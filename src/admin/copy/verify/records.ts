@@ -42,7 +42,10 @@ const fieldsFrom = (firstPeriod: number, { fieldsByPeriod }: KeyRecord): Expirin
   Array.from(fieldsByPeriod ?? []).flatMap(([period, fields]) => (period >= firstPeriod ? [fields] : []));
 
 const sum = (digests: readonly (Digest | undefined)[]): Digest =>
-  digests.reduce<Digest>((total, digest) => (digest === undefined ? total : total.add(digest)), Digest.zero());
+  digests.reduce<Digest>(
+    (total, digest) => (digest === undefined ? total : total.add(digest)),
+    Digest.zero(),
+  );
 
 const contentOf = (record: KeyRecord, firstPeriod: number): Digest =>
   sum([record.content, ...fieldsFrom(firstPeriod, record).map(({ content }) => content)]);

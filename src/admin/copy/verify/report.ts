@@ -3,8 +3,8 @@ import { quoteIfNeeded } from "../../../resp/words.ts";
 import { count, grouped } from "../../counts.ts";
 import { escapeBytes } from "../../keys/key-text.ts";
 import { columns } from "../../table.ts";
-import type { Outcome, SideCounts } from "./comparison.ts";
-import type { DifferenceKind, LibraryDifference } from "./model.ts";
+import { MARKER_NAME } from "../target/marker.ts";
+import type { DifferenceKind, LibraryDifference, Outcome, Side, SideCounts, SideName } from "./model.ts";
 
 /** The text truncates longer keys. The report does not. */
 const MAX_SHOWN_KEY_BYTES = 200;
@@ -27,7 +27,11 @@ export interface VerifyReport {
   readonly differingKeys: number;
   readonly isCountExact: boolean;
   /** In `key`, `\xHH` stands for one byte, and everything else is UTF-8. */
-  readonly differences: readonly { readonly database: number; readonly key: string; readonly kind: DifferenceKind }[];
+  readonly differences: readonly {
+    readonly database: number;
+    readonly key: string;
+    readonly kind: DifferenceKind;
+  }[];
   readonly libraryDifferences: readonly LibraryDifference[];
   /** The greatest difference between two expiry times that count as equal. */
   readonly expiryToleranceMs: number;
@@ -35,7 +39,8 @@ export interface VerifyReport {
   readonly elapsedMs: number;
 }
 
-export const isEqual = ({ differingKeys, libraries }: Outcome): boolean => differingKeys + libraries.length === 0;
+export const isEqual = ({ differingKeys, libraries }: Outcome): boolean =>
+  differingKeys + libraries.length === 0;
 
 export function sideReport(description: string, { keys, libraries, skippedTypes }: SideCounts): SideReport {
   const skippedKeys = [...skippedTypes.values()].reduce((sum, skipped) => sum + skipped, 0);
@@ -49,10 +54,13 @@ const librariesText = (libraries: number): string =>
   `${grouped(libraries)} function ${libraries === 1 ? "library" : "libraries"}`;
 
 export function countLines({ counts }: Outcome): string[] {
-  return Object.entries(counts).flatMap(([side, { keys, libraries, skippedTypes }]) => [
-    `${side} has ${count(keys, "key")} and ${librariesText(libraries)}.`,
-    ...Array.from(skippedTypes, ([type, skipped]) => `Skipped ${count(skipped, "key")} of ${side}: ${type}.`),
-  ]);
+  const lines: string[] = [];
+  for (const [side, { keys, libraries, skippedTypes }] of Object.entries(counts)) {
+    lines.push(`${side} has ${count(keys, "key")} and ${librariesText(libraries)}.`);
+    for (const [type, skipped] of skippedTypes)
+      lines.push(`Skipped ${count(skipped, "key")} of ${side}: ${type}.`);
+  }
+  return lines;
 }
 
 export function differenceLines({ listedKeys, libraries }: Outcome): string[] {
@@ -65,6 +73,24 @@ export function differenceLines({ listedKeys, libraries }: Outcome): string[] {
 const shownKey = (key: string): string =>
   quoteIfNeeded(key.slice(0, MAX_SHOWN_KEY_BYTES)) + (key.length > MAX_SHOWN_KEY_BYTES ? "…" : "");
 
+/** Explains the marker key, and states what the comparison could not cover. */
+export function noteLines(
+  sides: Record<SideName, Side>,
+  { unfinishedSides, expiryToleranceMs }: Outcome,
+): string[] {
+  const notes = unfinishedSides.map(
+    (side) =>
+      `${side}: The key ${MARKER_NAME} marks a restore or import that is running or was interrupted. Let it finish, or run the same command again.`,
+  );
+  for (const [side, { source }] of Object.entries(sides))
+    for (const warning of source.warnings ?? []) notes.push(`${side}: ${warning}`);
+  if (expiryToleranceMs > 0)
+    notes.push(
+      `A server does not allow PEXPIRETIME, so expiry times within ${expiryToleranceMs / 1000} s count as equal.`,
+    );
+  return notes;
+}
+
 export function verdictLine(outcome: Outcome): string {
   if (isEqual(outcome)) return "A and B are equal.";
   const { differingKeys, isCountExact, listedKeys, libraries } = outcome;
@@ -73,6 +99,8 @@ export function verdictLine(outcome: Outcome): string {
     ...(libraries.length > 0 ? [librariesText(libraries.length)] : []),
   ];
   const isListComplete = isCountExact && listedKeys.length === differingKeys;
-  const hint = isListComplete ? "" : ` The list has ${count(listedKeys.length, "key")}; raise --limit for more.`;
+  const hint = isListComplete
+    ? ""
+    : ` The list has ${count(listedKeys.length, "key")}; raise --limit for more.`;
   return `A and B differ in ${subjects.join(" and ")}.${hint}`;
 }

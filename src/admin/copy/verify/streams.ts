@@ -29,7 +29,9 @@ export function digestStream(ask: Ask, key: Uint8Array, lastId: Uint8Array): Dig
 function digestEntries(ask: Ask, key: Uint8Array): Digest {
   const digest = new Digest();
   forEachPage((start) => {
-    const cursor = new RespCursor(ask(engine.xrange, ["XRANGE", key, start, "+", "COUNT", `${PAGE_SIZE}`], 1));
+    const cursor = new RespCursor(
+      ask(engine.xrange, ["XRANGE", key, start, "+", "COUNT", `${PAGE_SIZE}`], 1),
+    );
     const entries = cursor.nextArray();
     let lastId: string | undefined;
     for (let i = 1; i <= entries; i++) {

@@ -4,7 +4,6 @@ import type { Dialogue } from "../../dialogue.ts";
 import type { Selection } from "../selection.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { Comparison } from "./comparison.ts";
-import type { SideName } from "./model.ts";
 import * as report from "./report.ts";
 import { openSide, type Place, selectionOfB } from "./sides.ts";
 
@@ -34,18 +33,8 @@ export async function verify(
   };
   for (const [name, { description }] of Object.entries(sides)) dialogue.printLine(`${name}: ${description}`);
 
-  const unfinished = new Set<SideName>();
-  const outcome = await new Comparison(sides, dialogue, {
-    limit,
-  }).run();
-
-  const notes = Object.entries(sides).flatMap(([name, { source }]) =>
-    Array.from(source.warnings ?? [], (warning) => `${name}: ${warning}`),
-  );
-  if (outcome.expiryToleranceMs > 0)
-    notes.push(
-      `A server does not allow PEXPIRETIME, so expiry times within ${outcome.expiryToleranceMs / 1000} s count as equal.`,
-    );
+  const outcome = await new Comparison(sides, dialogue, { limit }).run();
+  const notes = report.noteLines(sides, outcome);
   for (const line of [...report.countLines(outcome), ...report.differenceLines(outcome), ...notes])
     dialogue.printLine(line);
   dialogue.printLine(report.verdictLine(outcome));

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import type { KeySink, SourceKey } from "../../../../../src/admin/copy/model.ts";
 import { Selection, type SelectionOptions } from "../../../../../src/admin/copy/selection.ts";
-import { Comparison, type ComparisonOptions, type Outcome } from "../../../../../src/admin/copy/verify/comparison.ts";
-import type { Side } from "../../../../../src/admin/copy/verify/model.ts";
+import { Comparison, type ComparisonOptions } from "../../../../../src/admin/copy/verify/comparison.ts";
+import type { Outcome, Side } from "../../../../../src/admin/copy/verify/model.ts";
 import { selectionOfB } from "../../../../../src/admin/copy/verify/sides.ts";
 import { encodeRequest } from "../../../../support/resp.ts";
 
@@ -59,7 +59,11 @@ const HOUR_MS = 3_600_000;
 
 test("equal sides take one pass", async () => {
   const [a, b] = [new ScriptedSide(many(1000)), new ScriptedSide(many(1000).toReversed())];
-  expect(await compare(a, b)).toMatchObject({ differingKeys: 0, isCountExact: true, counts: { B: { keys: 1000 } } });
+  expect(await compare(a, b)).toMatchObject({
+    differingKeys: 0,
+    isCountExact: true,
+    counts: { B: { keys: 1000 } },
+  });
   expect(a.passes).toBe(1);
 });
 
@@ -75,7 +79,10 @@ test("names each kind of difference", async () => {
     lostWithFields: [{ value: { f: HOUR_MS }, expireAtMs: 5e12 }, { value: { f: HOUR_MS } }],
   };
   const sideOf = (i: number, only: string): Side =>
-    new ScriptedSide([...Object.entries(pairs).map(([key, pair]) => ({ key, ...pair[i] })), { key: only }]);
+    new ScriptedSide([
+      ...Array.from(Object.entries(pairs), ([key, pair]) => ({ key, ...pair[i] })),
+      { key: only },
+    ]);
   expect(kindsOf(await compare(sideOf(0, "a"), sideOf(1, "b")))).toEqual({
     a: "missing in B",
     b: "missing in A",
@@ -122,11 +129,15 @@ test("an expiry that passes meanwhile differs if the other side has lost it", as
 });
 
 test("a live side's differences are read again", async () => {
-  const b = new ScriptedSide([{ key: "stale", value: "old" }, { key: "wrong", value: "old" }, { key: "deleted" }]);
+  const b = new ScriptedSide([
+    { key: "stale", value: "old" },
+    { key: "wrong", value: "old" },
+    { key: "deleted" },
+  ]);
   const current: Entry[] = [{ key: "stale" }, { key: "wrong", value: "old" }, { key: "late" }];
   b.readKeys = async (_, keys, sink) => {
-    const names = keys.map((key) => Buffer.from(key).toString());
-    for (const entry of current) if (names.includes(entry.key)) send(sink, entry);
+    const names = new Set(keys.map((key) => Buffer.from(key).toString()));
+    for (const entry of current) if (names.has(entry.key)) send(sink, entry);
   };
   const a = new ScriptedSide(["stale", "wrong", "late"].map((key) => ({ key })));
   expect(kindsOf(await compare(a, b))).toEqual({ wrong: "value" });
@@ -153,7 +164,11 @@ test("expiry times from PTTL have a tolerance", async () => {
 
 test("databases are mapped on side A only, and a key that a merge overwrites differs", async () => {
   const run = async (options: SelectionOptions): Promise<Record<string, string>> => {
-    const a = new ScriptedSide([{ key: "k", value: "lost" }, { key: "k", database: 1 }, { key: "x", database: 2 }]);
+    const a = new ScriptedSide([
+      { key: "k", value: "lost" },
+      { key: "k", database: 1 },
+      { key: "x", database: 2 },
+    ]);
     const b = new ScriptedSide([{ key: "k" }, { key: "y", database: 2 }]);
     a.selection = new Selection({ mappedDatabases: new Map([[1, 0]]), ...options });
     b.selection = selectionOfB(a.selection);

@@ -59,7 +59,9 @@ function split<T>(random: Random, items: readonly T[]): T[][] {
 }
 
 function expectDistinct(digests: readonly ValueDigest[]): void {
-  const texts = digests.map(({ fieldsByPeriod, ...rest }) => JSON.stringify([rest, [...(fieldsByPeriod ?? [])]]));
+  const texts = digests.map(({ fieldsByPeriod, ...rest }) =>
+    JSON.stringify([rest, [...(fieldsByPeriod ?? [])]]),
+  );
   expect(texts.map((text) => texts.indexOf(text))).toEqual(texts.map((_, i) => i));
 }
 
@@ -76,7 +78,7 @@ test.each(["list", "set", "zset", "hash"] as const)("a %s has one digest in ever
         return type === "hash" ? [name, random.bytes(random.below(40))] : [name];
       });
       const requestsOf = (items: Argument[][]): Request[] =>
-        split(random, items).map((group) => [COMMANDS[type], "k", ...group.flat()]);
+        Array.from(split(random, items), (group) => [COMMANDS[type], "k", ...group.flat()]);
       // A scan can return elements in any order, and can repeat some.
       const scanned = type === "list" ? elements : random.shuffle([...elements, ...elements.slice(0, 3)]);
 
@@ -85,7 +87,9 @@ test.each(["list", "set", "zset", "hash"] as const)("a %s has one digest in ever
       expect(ofPieces(type, requestsOf(scanned))).toEqual(digest);
 
       const changed = random.below(elements.length);
-      const others = elements.map((element, i) => (i === changed ? element.with(-1, "another") : element));
+      const others = Array.from(elements, (element, i) =>
+        i === changed ? [...element.slice(0, -1), "another"] : element,
+      );
       expect(ofPieces(type, requestsOf(others))).not.toEqual(digest);
     }
   }),
@@ -134,7 +138,14 @@ test("similar collections have different digests", () => {
 
 test("a hash's digest covers the expiry of each field", () => {
   const set = ["HSET", "k", "a", 1, "b", 2];
-  const expire = (atMs: number, ...fields: string[]): Request => ["HPEXPIREAT", "k", atMs, "FIELDS", fields.length, ...fields];
+  const expire = (atMs: number, ...fields: string[]): Request => [
+    "HPEXPIREAT",
+    "k",
+    atMs,
+    "FIELDS",
+    fields.length,
+    ...fields,
+  ];
   const expiries = [
     [],
     [expire(5e12, "a")],
@@ -164,7 +175,12 @@ test("a HyperLogLog counts by its registers", () => {
   const digest = digestString(forms[0]!);
   for (const form of forms) {
     expect(digestString(form)).toEqual(digest);
-    expect(ofPieces("string", [["APPEND", "k", form.subarray(0, 3)], ["APPEND", "k", form.subarray(3)]])).toEqual(digest);
+    expect(
+      ofPieces("string", [
+        ["APPEND", "k", form.subarray(0, 3)],
+        ["APPEND", "k", form.subarray(3)],
+      ]),
+    ).toEqual(digest);
     expectDistinct([form, form.subarray(0, -1), Uint8Array.of(...form, 0)].map(digestString));
   }
   for (const peer of [compact, expanded])
@@ -186,7 +202,9 @@ test("a stream's digest ignores its layout, times and counters", () => {
   const digest = streamWith();
   expect(ofPayload(STREAM, expanded)).toEqual(digest);
   expect(streamWith("XCLAIM k g ann 0 139-0 TIME 1234 JUSTID")).toEqual(digest);
-  expect(streamWith("XGROUP SETID k g 140-0 ENTRIESREAD 7", "XSETID k 150-0 ENTRIESADDED 999")).toEqual(digest);
+  expect(streamWith("XGROUP SETID k g 140-0 ENTRIESREAD 7", "XSETID k 150-0 ENTRIESADDED 999")).toEqual(
+    digest,
+  );
   expect(streamWith("XGROUP CREATE k x 0", "XGROUP CREATE k a 0")).toEqual(
     streamWith("XGROUP CREATE k a 0", "XGROUP CREATE k x 0"),
   );

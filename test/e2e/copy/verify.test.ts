@@ -1,0 +1,260 @@
+// `slotmesh verify` on real servers and files.
+import { afterEach, beforeAll, describe, expect, test } from "bun:test";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Selection, type SelectionOptions } from "../../../src/admin/copy/selection.ts";
+import { MARKER_NAME } from "../../../src/admin/copy/target/marker.ts";
+import type { VerifyReport } from "../../../src/admin/copy/verify/report.ts";
+import type { Place } from "../../../src/admin/copy/verify/sides.ts";
+import { verify } from "../../../src/admin/copy/verify/verify.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { mustRunCli, reportOf, runCli } from "../../support/copy/cli.ts";
+import { fillDeployment, LIBRARIES } from "../../support/copy/data.ts";
+import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
+import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { eventually } from "../../support/eventually.ts";
+import { tempDir } from "../../support/temp.ts";
+import { TestCa } from "../../support/tls.ts";
+
+const scope = fileScope();
+const FUTURE_MS = 5e12;
+
+/** Makes a server choose other encodings than by default. */
+const OTHER_ENCODINGS = {
+  "hash-max-listpack-entries": 2,
+  "set-max-intset-entries": 2,
+  "zset-max-listpack-entries": 1000,
+  "zset-max-listpack-value": 1000,
+  "list-max-listpack-size": 3,
+  "stream-node-max-entries": 2,
+  "hll-sparse-max-bytes": 0,
+  rdbcompression: "no",
+};
+
+type Subject = TestDeployment | string;
+
+const placeOf = (subject: Subject): Place =>
+  typeof subject === "string" ? { path: subject } : { server: subject.target };
+
+const run = (a: Subject, b: Subject, options: SelectionOptions = {}): Promise<VerifyReport> =>
+  verify(placeOf(a), placeOf(b), { selection: new Selection(options) }, new RecordingDialogue());
+
+async function differences(a: Subject, b: Subject, options?: SelectionOptions): Promise<string[]> {
+  const report = await run(a, b, options);
+  const lines = [
+    ...report.differences.map(({ key, kind }) => `${key}: ${kind}`),
+    ...report.libraryDifferences.map(({ name, kind }) => `library ${name}: ${kind}`),
+  ];
+  expect(report.ok).toBe(lines.length === 0);
+  return lines;
+}
+
+/** Returns the path of a new RDB file with a single server's data. */
+async function saved(server: TestDeployment): Promise<string> {
+  const path = join(tempDir(scope), "saved.rdb");
+  await server.onMasters("SAVE");
+  copyFileSync(join(server.masters[0]!.dir, "dump.rdb"), path);
+  return path;
+}
+
+let cluster: TestDeployment;
+let redis: TestDeployment;
+
+beforeAll(async () => {
+  [cluster, redis] = await Promise.all([
+    startDeployment(scope, { masters: 2 }),
+    startDeployment(scope, { product: "redis-7.0", flags: OTHER_ENCODINGS }),
+  ]);
+});
+
+afterEach(() => Promise.all([cluster.empty(), redis.empty()]));
+
+const fillBoth = (): Promise<Buffer[][]> =>
+  Promise.all([cluster, redis].map((side) => fillDeployment(side, { hasFieldExpiries: false })));
+
+describe("data that the same commands have written", () => {
+  test("is equal on slotmesh, on Redis 7.0 and in a file", async () => {
+    const [keys] = await fillBoth();
+    await cluster.client.must("PFCOUNT", "sparse-hll:0");
+    const counts = { keys: keys!.length, libraries: LIBRARIES.length };
+    expect(await run(cluster, redis)).toMatchObject({ ok: true, a: counts, b: counts, notes: [] });
+    expect(await differences(await saved(redis), cluster)).toEqual([]);
+  });
+
+  for (const product of ["redis", "valkey"] as const)
+    test.skipIf(!hasProduct(product))(`is equal on ${product}, until a field's expiry changes`, async () => {
+      const peer = await startDeployment(scope, { product, flags: OTHER_ENCODINGS });
+      await Promise.all([cluster, peer].map((side) => fillDeployment(side)));
+      const file = await saved(peer);
+      expect(await differences(peer, cluster)).toEqual([]);
+      expect(await differences(cluster, file)).toEqual([]);
+
+      await peer.client.mustAll([
+        ["HPERSIST", "expiring-fields:0", "FIELDS", 1, "element 1"],
+        ["HPEXPIREAT", "expiring-table:0", FUTURE_MS, "FIELDS", 1, "element 6"],
+      ]);
+      const expected = ["expiring-fields:0: expiry", "expiring-table:0: expiry"];
+      expect(await differences(peer, cluster)).toEqual(expected);
+      expect(await differences(file, await saved(peer))).toEqual(expected);
+    });
+});
+
+test("names every key and library that differs", async () => {
+  await fillBoth();
+  const file = await saved(redis);
+  await cluster.client.mustAll([
+    ["HSET", "hash:0", "element 1", "changed"],
+    ["HSET", "large-hash:0", "element 1001", "changed"],
+    ["PERSIST", "binary:0"],
+    ["DEL", "list:0"],
+    ["SET", "extra", 1],
+    ["SET", "set:0", "a string"],
+    ["XACK", "stream:0", "workers", "2-1"],
+  ]);
+  await cluster.onMasters("FUNCTION", "DELETE", "answers");
+  await cluster.onMasters("FUNCTION", "LOAD", "REPLACE", `${LIBRARIES[1]} `);
+  for (const original of [redis, file])
+    expect(await differences(original, cluster)).toEqual([
+      "binary:0: expiry",
+      "extra: missing in A",
+      "hash:0: value",
+      "large-hash:0: value",
+      "list:0: missing in B",
+      "set:0: type",
+      "stream:0: value",
+      "library answers: missing in B",
+      "library echoes: code",
+    ]);
+  expect(await differences(redis, cluster, { match: Buffer.from("h*") })).toEqual(["hash:0: value"]);
+});
+
+test("finds one changed field in a hash that is read with HSCAN", async () => {
+  const pairs = Array.from({ length: 5000 }, (_, i) => [i, String(i).padEnd(1200, "x")]).flat();
+  for (const { client } of [cluster, redis]) await client.must("HSET", "huge", ...pairs);
+  const file = await saved(redis);
+  expect(await differences(file, cluster)).toEqual([]);
+  await redis.client.must("HSET", "huge", 4321, "4321".padEnd(1200, "y"));
+  expect(await differences(cluster, redis)).toEqual(["huge: value"]);
+  expect(String(await redis.onMasters("INFO", "commandstats"))).toContain("cmdstat_hscan");
+});
+
+test("a key that has expired since the file was saved is no difference", async () => {
+  await redis.client.must("SET", "brief", 1, "PX", 300);
+  const file = await saved(redis);
+  await eventually(async () => (await redis.client.must("EXISTS", "brief")) === 0);
+  expect(await differences(file, redis)).toEqual([]);
+});
+
+test("the marker of an unfinished restore is a difference, with an explanation", async () => {
+  await cluster.client.must("SET", MARKER_NAME, "restore");
+  expect(await run(redis, cluster)).toMatchObject({
+    ok: false,
+    differences: [{ key: MARKER_NAME, kind: "missing in A" }],
+    notes: [expect.stringMatching(/^B: .* was interrupted/)],
+  });
+});
+
+test("--map-db and --skip-db verify a copy that used them", async () => {
+  await redis.clientOf(1).must("SET", "moved", 1);
+  await redis.clientOf(2).must("SET", "left", 1);
+  await cluster.client.must("SET", "moved", 1);
+  const mappedDatabases = new Map([[1, 0]]);
+  expect((await run(redis, cluster, { mappedDatabases })).differences).toEqual([
+    { database: 2, key: "left", kind: "missing in B" },
+  ]);
+  expect(await differences(redis, cluster, { mappedDatabases, skippedDatabases: new Set([2]) })).toEqual([]);
+});
+
+test("a server that denies PEXPIRETIME and FUNCTION is compared as far as possible, with notes", async () => {
+  await fillBoth();
+  await cluster.client.must("PERSIST", "binary:0");
+  const login = await redis.addUser("old", "~* +@all -pexpiretime -function");
+  const dialogue = new RecordingDialogue();
+  const selection = new Selection();
+  const report = await verify(
+    { server: { ...redis.target, ...login } },
+    placeOf(cluster),
+    { selection },
+    dialogue,
+  );
+  // A stall can exceed the tolerance, so further keys may differ.
+  expect(report.differences).toContainEqual({ database: 0, key: "binary:0", kind: "expiry" });
+  expect(report).toMatchObject({ expiryToleranceMs: 2000, libraryDifferences: [] });
+  expect(dialogue.text).toContain("A: Function libraries are left out");
+  expect(dialogue.text).toContain("expiry times within 2 s count as equal");
+});
+
+test.skipIf(!hasProduct("redis"))(
+  "an unsupported type stops the comparison unless it is skipped",
+  async () => {
+    const peer = await startDeployment(scope, { product: "redis" });
+    await peer.client.must("ARSET", "array", 0, "value");
+    await expect(run(peer, cluster)).rejects.toThrow(/key array is .*--skip-unsupported/);
+    expect(await run(peer, cluster, { skipsUnsupported: true })).toMatchObject({
+      ok: true,
+      a: { skippedKeys: 1 },
+    });
+  },
+);
+
+describe("the command", () => {
+  test("lists the first of many differences, and exits with 1", async () => {
+    await redis.client.must("MSET", ...Array.from({ length: 3000 }, (_, i) => [`key:${i}`, i]).flat());
+    await cluster.client.must("SET", Buffer.from("a\xff\n\x1b", "latin1"), 1);
+    const { code, stdout } = await runCli(["verify", redis.url, cluster.address, "--limit", "2"]);
+    expect(code).toBe(1);
+    expect(stdout.split("\n").filter((line) => !/^(\[|[AB]: )/.test(line))).toEqual([
+      "A has 3,000 keys and 0 function libraries.",
+      "B has 1 key and 0 function libraries.",
+      String.raw`  missing in A  db 0  "a\xff\n\x1b"`,
+      "  missing in B  db 0  key:0",
+      "A and B differ in 3,001 keys. The list has 2 keys; raise --limit for more.",
+      "",
+    ]);
+  });
+
+  test("--json tells binary keys apart", async () => {
+    for (const key of ["\xff", "\\xff", "\xc3\xbf"])
+      await redis.client.must("SET", Buffer.from(key, "latin1"), 1);
+    const result = await runCli(["verify", await saved(redis), cluster.address, "--json"]);
+    expect(result.code).toBe(1);
+    expect(JSON.parse(result.stdout)).toMatchObject({
+      ok: false,
+      differingKeys: 3,
+      isCountExact: true,
+      differences: ["\\x5cxff", "ÿ", "\\xff"].map((key) => ({ database: 0, key, kind: "missing in B" })),
+    });
+  });
+
+  test("refuses a damaged file and a mistyped path", async () => {
+    await redis.client.must("SET", "key", "original");
+    const file = await saved(redis);
+    writeFileSync(file, readFileSync(file, "latin1").replace("original", "tampered"), "latin1");
+    const [damaged, mistyped] = await Promise.all([
+      runCli(["verify", file, file, "--json"]),
+      runCli(["verify", `${file}x`, redis.address]),
+    ]);
+    expect([damaged.code, mistyped.code]).toEqual([1, 1]);
+    expect(reportOf(damaged)).toEqual({ ok: false, error: expect.stringContaining("checksum") });
+    expect(mistyped.output).toContain("saved.rdbx does not exist");
+  });
+
+  test("uses TLS and a read-only user on each side", async () => {
+    const start = async (prefix: string, product: "slotmesh" | "redis-7.0") => {
+      const tls = new TestCa(tempDir(scope)).issue();
+      const side = await startDeployment(scope, { product, tls, password: "of-the-default-user" });
+      await fillDeployment(side, { copies: 1, hasLargeValues: false, hasFieldExpiries: false });
+      const { username, password } = await side.addUser(
+        `${prefix}reader`,
+        "~* +@read +@connection +function|list",
+      );
+      const args = [...tls.cliArgs, "--user", username, "--pass", password];
+      return { address: side.address, args: args.map((arg) => arg.replace(/^--/, `--${prefix}`)) };
+    };
+    const [a, b] = await Promise.all([start("source-", "redis-7.0"), start("", "slotmesh")]);
+    const { output } = await mustRunCli(["verify", a.address, b.address, ...a.args, ...b.args]);
+    expect(output).toContain("2 function libraries.\nA and B are equal.");
+    // Without source flags, both sides use the ordinary login.
+    await mustRunCli(["verify", b.address, b.address, ...b.args]);
+  });
+});
