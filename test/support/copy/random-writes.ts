@@ -90,12 +90,12 @@ export class RandomWrites {
     const client = random.pick(this.#clients);
     const tag = random.pick(TAGS);
     const spansSlots = !this.deployment.isCluster && random.chance(0.5);
-    const command = (): Request =>
-      randomCommand(random, this.#features, () => (spansSlots ? random.pick(TAGS) : tag));
-    const several = (): Request[] => Array.from({ length: random.between(2, 4) }, command);
+    const command = (): Request[] =>
+      withConsumer(randomCommand(random, this.#features, () => (spansSlots ? random.pick(TAGS) : tag)));
+    const several = (): Request[] => Array.from({ length: random.between(2, 4) }, command).flat();
     const key = `{${tag}}`;
     const requests = random.weighted<readonly Request[]>([
-      [8, () => [command()]],
+      [8, command],
       [1, () => [["MULTI"], ...several(), ["EXEC"]]],
       [1, () => [["EVAL", SCRIPT, 1, key, ...several().flatMap((each) => [each.length, ...each])]]],
     ]);
@@ -104,6 +104,12 @@ export class RandomWrites {
     await Promise.all(requests.map((request) => client.send(request, key)));
     this.count++;
   }
+}
+
+/** Redis 7.0 and Valkey do not replicate the creation of a consumer by an XREADGROUP that finds no entry. */
+function withConsumer(request: Request): Request[] {
+  if (request[0] !== "XREADGROUP") return [request];
+  return [["XGROUP", "CREATECONSUMER", request.at(-2)!, request[2]!, request[3]!], request];
 }
 
 /** HLEN counts expired fields until they are deleted. */

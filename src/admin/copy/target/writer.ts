@@ -31,8 +31,8 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
 
   private constructor(
     private readonly router: Router,
-    private readonly isCluster: boolean,
-    private readonly clock: TargetClock,
+    readonly isCluster: boolean,
+    readonly clock: TargetClock,
   ) {
     this.#pastMs = clock.earliestMs;
     this.#tally = new Tally(this.#pastMs);

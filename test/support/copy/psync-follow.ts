@@ -1,0 +1,53 @@
+// Runs a PSYNC follower in the test's process, without the plan and the checks of an import.
+import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
+import type { Follower } from "../../../src/admin/copy/follow/model.ts";
+import { followWithPsync } from "../../../src/admin/copy/follow/psync/follower.ts";
+import { SelectingSink, Selection, type SelectionOptions } from "../../../src/admin/copy/selection.ts";
+import { overrideSink } from "../../../src/admin/copy/source/shard-snapshot.ts";
+import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
+import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
+import type { Target } from "../../../src/client/resp-client.ts";
+import type { TestDeployment } from "./deployments.ts";
+
+const decoder = new ValueDecoder();
+
+export interface TestFollowOptions extends SelectionOptions {
+  /** Default: the source's default user. */
+  readonly entry?: Target;
+  /** Awaited after each chunk of the snapshot. */
+  readonly afterChunk?: () => Promise<void>;
+}
+
+/** Empties the target, and calls `use` once the first copy has started. */
+export async function withFollower(
+  source: TestDeployment,
+  target: TestDeployment,
+  options: TestFollowOptions,
+  use: (follower: Follower) => Promise<void>,
+): Promise<void> {
+  await target.empty();
+  const [from, to] = await Promise.all([
+    surveyDeployment(options.entry ?? source.target),
+    surveyDeployment(target.target),
+  ]);
+  decoder.adaptTo(to);
+  const writer = await TargetWriter.open(to);
+  const selection = new Selection(options);
+  const sink = overrideSink(new SelectingSink(selection, writer), {
+    ready: () => writer.ready().then(options.afterChunk),
+  });
+  const follower = followWithPsync({ source: from, decoder, selection, sink, writer });
+  try {
+    await use(follower);
+  } finally {
+    follower.close();
+    await writer.flushed().catch(() => {}); // the next test must not receive this follower's writes
+    writer.close();
+  }
+}
+
+/** Calls `during` while the target postpones all writes, so that the follower lags. */
+export async function whileStalled(target: TestDeployment, during: () => Promise<unknown>): Promise<void> {
+  await target.onMasters("CLIENT", "PAUSE", 600_000, "WRITE");
+  await during().finally(() => target.onMasters("CLIENT", "UNPAUSE"));
+}
