@@ -44,6 +44,7 @@ class StoredRdb implements StoredSource {
   usedMemoryBytes: number | undefined;
   fingerprint = "";
   #readBytes = 0;
+  readonly #stamp: string;
 
   constructor(
     private readonly path: string,
@@ -55,6 +56,7 @@ class StoredRdb implements StoredSource {
       if (file.sizeBytes <= RDB_HEADER_BYTES) throw new RdbError("truncated, or not an RDB file");
       const version = parseHeader(file.readAt(0, RDB_HEADER_BYTES));
       const checksum = file.readAt(file.sizeBytes - CHECKSUM_BYTES, CHECKSUM_BYTES);
+      this.#stamp = stampOf(file);
       const hasChecksum = version >= CHECKSUM_VERSION && checksum.some((byte) => byte !== 0);
       const warning = hasChecksum ? "" : ", no checksum: altered values cannot be detected";
       this.description = `${path} (RDB version ${version}, ${sizeText(file.sizeBytes)}${warning})`;
@@ -69,10 +71,28 @@ class StoredRdb implements StoredSource {
 
   async read(sink: KeySink): Promise<void> {
     this.#readBytes = 0;
+    // A server replaces its file with every save. The stamp shows that before the sink receives any key.
+    if (this.#readStamp() !== this.#stamp) throw this.#changed();
     const facts = await readRdbFile(this.path, this.decoder, sink, (bytes) => (this.#readBytes += bytes));
-    if (this.fingerprint !== "" && facts.sha256 !== this.fingerprint)
-      throw new OperatorError(`${this.path} has changed since it was checked. Use a copy of the file.`);
+    if (this.fingerprint !== "" && facts.sha256 !== this.fingerprint) throw this.#changed();
     this.fingerprint = facts.sha256;
     this.usedMemoryBytes = facts.usedMemoryBytes;
   }
+
+  #readStamp(): string {
+    const file = new InputFile(this.path);
+    try {
+      return stampOf(file);
+    } finally {
+      file.close();
+    }
+  }
+
+  #changed(): OperatorError {
+    return new OperatorError(`${this.path} has changed since it was checked. Use a copy of the file.`);
+  }
 }
+
+/** Returns the size and the last bytes, which are the checksum if the file has one. */
+const stampOf = (file: InputFile): string =>
+  `${file.sizeBytes} ${file.readAt(Math.max(0, file.sizeBytes - CHECKSUM_BYTES), CHECKSUM_BYTES).join()}`;
