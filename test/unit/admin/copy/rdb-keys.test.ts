@@ -145,7 +145,7 @@ describe("unsupported data", () => {
   const arrays = [
     "1c04000503017806010c000000000000000702000000000000f83f0800106162636465666768696a6b6c6d6e6f70",
     "1c030101000301700103017181000000174876e7ff00c30928016161e01b00016161",
-  ].map((hex) => [...Buffer.from(hex, "hex")]);
+  ].map((hex) => Array.from(Buffer.from(hex, "hex")));
 
   test.each([1, 4096])("is reported by name, and the keys after it are read (chunks of %d)", (chunkBytes) => {
     const file = rdbOf(
