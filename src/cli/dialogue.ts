@@ -34,6 +34,8 @@ export function progressLine({ fraction, text }: Progress): string {
 export class TerminalDialogue implements Dialogue {
   interruptMessage: (() => string) | undefined = () => "Nothing was changed.";
   cleanUp: () => Promise<void> = async () => {};
+  /** Handles SIGINT and SIGTERM. */
+  onStopSignal: () => void = () => this.interrupt();
   #hasBar = false;
   #printedAtMs = nowMs();
   readonly #print: (text: string) => void;
@@ -44,8 +46,8 @@ export class TerminalDialogue implements Dialogue {
     private readonly stream: "stdout" | "stderr" = "stdout",
   ) {
     this.#print = stream === "stdout" ? print : printError;
-    onSignal("SIGINT", () => this.interrupt());
-    onSignal("SIGTERM", () => this.interrupt());
+    onSignal("SIGINT", () => this.onStopSignal());
+    onSignal("SIGTERM", () => this.onStopSignal());
     if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.interrupt());
   }
 
@@ -85,13 +87,17 @@ export class TerminalDialogue implements Dialogue {
   /** On a terminal, overwrites the previous line. Otherwise prints at most every `PROGRESS_INTERVAL_MS`. */
   showProgress(progress: Progress): void {
     const text = progressLine(progress);
+    if (this.showOnTerminal(text) || nowMs() - this.#printedAtMs < PROGRESS_INTERVAL_MS) return;
+    this.#printedAtMs = nowMs();
+    this.#print(`${text}\n`);
+  }
+
+  /** Overwrites the line of the progress bar. Returns false, and prints nothing, unless the output is a terminal. */
+  showOnTerminal(text: string): boolean {
     const width = this.stream === "stdout" ? terminalWidth() : undefined;
-    if (width !== undefined) {
-      replaceLine(text.slice(0, width - 1));
-      this.#hasBar = true;
-    } else if (nowMs() - this.#printedAtMs >= PROGRESS_INTERVAL_MS) {
-      this.#printedAtMs = nowMs();
-      this.#print(`${text}\n`);
-    }
+    if (width === undefined) return false;
+    replaceLine(text.slice(0, width - 1));
+    this.#hasBar = true;
+    return true;
   }
 }

@@ -1,7 +1,23 @@
 // Implements `slotmesh import`.
-import { runCopyCommand } from "./command.ts";
+import type { Method } from "../../admin/copy/import/model.ts";
+import { importData } from "../../admin/copy/import/operation.ts";
+import { readServer } from "../command-line/connection.ts";
+import { readSelection, runCopyCommand } from "./command.ts";
+import { startFollowing } from "./following.ts";
 
 /** @param args the arguments after `import`, as byte strings (one character per byte) */
 export function runImport(args: readonly string[]): Promise<void> {
-  return runCopyCommand("import", args, async () => ({ ok: false }));
+  return runCopyCommand("import", args, ({ flags, words, dialogue }) =>
+    importData(
+      {
+        source: readServer(flags, words[0], "source-"),
+        target: readServer(flags, words[1]),
+        selection: readSelection(flags),
+        replaces: flags.has("replace"),
+        method: flags.value("method") as Method | undefined,
+        follow: flags.has("follow") ? () => startFollowing(dialogue, flags.has("json")) : undefined,
+      },
+      dialogue,
+    ),
+  );
 }

@@ -33,7 +33,8 @@ export async function findAbsentKey(
   let absentKey: string | undefined;
   const sink = lastingKeys(({ key }) => (absentKey ??= keyText(key)));
   const check = async ({ database, keys }: Page): Promise<void> => {
-    await here.read(database, await there.missing(selection.targetDatabase(database)!, keys), sink);
+    const data = keys.filter((key) => !isMarkerKey(key));
+    await here.read(database, await there.missing(selection.targetDatabase(database)!, data), sink);
   };
   try {
     for await (const pages of new KeyListing(masters, selection).rounds()) {
@@ -50,7 +51,7 @@ export async function findAbsentKey(
 function lastingKeys(onKey: (key: SourceKey) => void): KeySink {
   return {
     ...NO_VALUES,
-    wants: ({ key, expireAtMs = Infinity }) => expireAtMs > nowMs() + CLOCK_SKEW_MS && !isMarkerKey(key),
+    wants: ({ expireAtMs = Infinity }) => expireAtMs > nowMs() + CLOCK_SKEW_MS,
     string: onKey,
     payload: onKey,
     pieces(key, type) {

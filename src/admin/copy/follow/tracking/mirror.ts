@@ -10,7 +10,7 @@ import type { KeyReader } from "../../source/key-reader.ts";
 import { readDatabases } from "../../source/live/databases.ts";
 import { KeyListing, type Page } from "../../source/live/key-listing.ts";
 import { readLibraries } from "../../source/live/libraries.ts";
-import { LiveMasters } from "../../source/live/masters.ts";
+import { type LiveMasters, withLiveMasters } from "../../source/live/masters.ts";
 import { isMarkerKey } from "../../target/marker.ts";
 import type { FollowOptions } from "../model.ts";
 
@@ -69,7 +69,6 @@ export class Mirror {
   async deleteLeftovers(): Promise<void> {
     const { target, writer } = this.options;
     await writer.flushed();
-    const masters = await LiveMasters.open(target);
     const sweep = async ({ database: targetDatabase, keys }: Page): Promise<void> => {
       const sources = this.#databases.get(targetDatabase);
       if (sources === undefined) return;
@@ -78,11 +77,9 @@ export class Mirror {
       for (const key of missing) writer.delete(targetDatabase, key);
       await writer.ready();
     };
-    try {
+    await withLiveMasters(target, async (masters) => {
       for await (const pages of new KeyListing(masters).rounds()) await Promise.all(pages.map(sweep));
-    } finally {
-      masters.close();
-    }
+    });
   }
 
   /** Does nothing if the source denies FUNCTION LIST. The plan states that. */

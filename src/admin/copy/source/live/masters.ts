@@ -73,6 +73,15 @@ export class LiveMasters {
   }
 }
 
+/** Runs `use` with connections to the masters, and closes them afterwards. */
+export async function withLiveMasters<T>(
+  deployment: Deployment,
+  use: (masters: LiveMasters) => Promise<T>,
+): Promise<T> {
+  const masters = await LiveMasters.open(deployment);
+  return await use(masters).finally(() => masters.close());
+}
+
 async function stateOf(master: Master): Promise<string> {
   const { shard, link } = master;
   if (shard.nodeId === undefined) return (await readInfo(link, "replication")).get("role") ?? "";

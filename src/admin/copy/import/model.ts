@@ -1,0 +1,67 @@
+// The options and the report of an import.
+import type { Target } from "../../../client/resp-client.ts";
+import type { Deployment } from "../deployment.ts";
+import type { LoopOptions } from "../follow/loop.ts";
+import type { Selection } from "../selection.ts";
+import type { ValueDecoder } from "../source/values.ts";
+
+export type Method = "psync" | "scan";
+
+export interface ImportOptions {
+  readonly source: Target;
+  readonly target: Target;
+  /** Default: all keys. */
+  readonly selection?: Selection;
+  /** True to accept a target that has keys. Default: false. */
+  readonly replaces?: boolean;
+  /** Default: PSYNC if every master of the source allows it. */
+  readonly method?: Method | undefined;
+  /** Enables following. Called once the first copy is complete. */
+  readonly follow?: (() => LoopOptions) | undefined;
+  /** See `ReaderOptions`. */
+  readonly largeValueBytes?: number;
+}
+
+export interface Sides {
+  readonly source: Deployment;
+  readonly target: Deployment;
+  readonly selection: Selection;
+  readonly decoder: ValueDecoder;
+  /** True if every key of the target comes from this import. */
+  readonly ownsTarget: boolean;
+}
+
+export interface SideCounts {
+  /** The keys in the selected databases, whatever `--match` selects. Null if the user may not count them. */
+  readonly sourceKeys: number | null;
+  readonly targetKeys: number | null;
+  /**
+   * - `equal`: the counts are equal.
+   * - `complete`: the counts differ or cannot be compared, but the target lacks no selected key.
+   * - `source-changed`: the source may have received writes after the copy, so its count proves nothing.
+   * - `unchecked`: the counts differ or cannot be compared, and a side did not allow a comparison of the key names.
+   */
+  readonly result: "equal" | "complete" | "source-changed" | "unchecked";
+}
+
+export interface PlanReport {
+  readonly ok: true;
+  readonly dryRun: boolean;
+  readonly source: string;
+  readonly target: string;
+  readonly method: Method;
+  readonly follow: boolean;
+  /** Sentences about data that is left out. */
+  readonly warnings: readonly string[];
+}
+
+export interface ImportReport extends PlanReport {
+  /** The keys that the first copy has written. */
+  readonly keys: number;
+  readonly libraries: number;
+  /** The number of skipped keys, by the description of their unsupported type. */
+  readonly unsupportedKeys: Readonly<Record<string, number>>;
+  /** The duration of the first copy. */
+  readonly elapsedMs: number;
+  readonly countCheck: SideCounts;
+}

@@ -1,0 +1,171 @@
+// Imports a live deployment into another: plan, first copy, optional following, and count check.
+import { monotonicMs } from "../../../io/clock.ts";
+import type { Dialogue } from "../../dialogue.ts";
+import { OperatorError } from "../../operator-error.ts";
+import { followUntilStopped, type LoopOptions } from "../follow/loop.ts";
+import { followWithPsync } from "../follow/psync/follower.ts";
+import { followWithTracking } from "../follow/tracking/follower.ts";
+import type { KeySource } from "../model.ts";
+import { type Position, rateText, withProgress } from "../progress.ts";
+import { SelectingSink } from "../selection.ts";
+import { KeyListing } from "../source/live/key-listing.ts";
+import { withLiveMasters } from "../source/live/masters.ts";
+import { psyncSource } from "../source/psync.ts";
+import { PsyncRefused } from "../source/replica-link.ts";
+import { scanSource } from "../source/scan.ts";
+import type { CountCheck, ExpectedKeys } from "../target/destination.ts";
+import { isMarkerKey } from "../target/marker.ts";
+import type { TargetWriter } from "../target/writer.ts";
+import { takeCensus } from "./census.ts";
+import { compareCounts, type Comparison } from "./count-check.ts";
+import type { ImportOptions, ImportReport, PlanReport } from "./model.ts";
+import { type ImportPlan, planImport } from "./plan.ts";
+
+/** Returns only the plan for a dry run. Rejects with an OperatorError, also if the count check fails. */
+export async function importData(
+  options: ImportOptions,
+  dialogue: Dialogue,
+): Promise<PlanReport | ImportReport> {
+  const plan = await planImport(options);
+  const isConfirmed = await dialogue.confirm(plan.text, "Import?");
+  const report: PlanReport = {
+    ok: true,
+    dryRun: !isConfirmed,
+    source: `${options.source.host}:${options.source.port}`,
+    target: `${options.target.host}:${options.target.port}`,
+    method: plan.method,
+    follow: options.follow !== undefined,
+    warnings: plan.warnings,
+  };
+  if (!isConfirmed) return report;
+  dialogue.interruptMessage = () => "The import is incomplete. Run the same command again to start it over.";
+  const writer = await plan.destination.begin();
+  try {
+    return { ...report, ...(await new ImportRun(plan, options, writer, dialogue).run()) };
+  } catch (error) {
+    if (!(error instanceof PsyncRefused) || options.method !== undefined) throw error;
+    dialogue.printLine(`Starting over without PSYNC: ${error.message}`);
+    await writer.flushed();
+  } finally {
+    writer.close();
+  }
+  return await importData({ ...options, method: "scan" }, dialogue);
+}
+
+class ImportRun {
+  readonly #sink: SelectingSink;
+  #firstCopy = { keys: 0, libraries: 0, elapsedMs: 0 };
+
+  constructor(
+    private readonly plan: ImportPlan,
+    private readonly options: ImportOptions,
+    private readonly writer: TargetWriter,
+    private readonly dialogue: Dialogue,
+  ) {
+    this.#sink = new SelectingSink(plan.selection, writer);
+  }
+
+  async run(): Promise<Omit<ImportReport, keyof PlanReport>> {
+    const { plan, options, dialogue } = this;
+    if (plan.emptiesTarget) await this.#emptyTarget();
+    const { text, ...countCheck } = options.follow
+      ? await this.#copyAndFollow(options.follow)
+      : await this.#copyOnce();
+    for (const line of [
+      text,
+      ...this.#sink.skippedLines(),
+      ...plan.warnings.map((each) => `Warning: ${each}`),
+    ])
+      dialogue.printLine(line);
+    return { ...this.#firstCopy, unsupportedKeys: Object.fromEntries(this.#sink.skippedTypes), countCheck };
+  }
+
+  /** Unlike FLUSHALL, this keeps the marker, so that a further interruption is harmless. */
+  async #emptyTarget(): Promise<void> {
+    const { plan, writer } = this;
+    await withLiveMasters(plan.target, async (masters) => {
+      for await (const pages of new KeyListing(masters).rounds()) {
+        for (const { database, keys } of pages)
+          for (const key of keys) if (!isMarkerKey(key)) writer.delete(database, key);
+        await writer.ready();
+      }
+    });
+    await writer.flushed();
+  }
+
+  async #copyOnce(): Promise<Comparison> {
+    const { plan, writer } = this;
+    const { source } = plan;
+    const { revision } = await takeCensus(source);
+    const supersededValues = await (plan.method === "psync" ? this.#readSnapshots() : this.#scan());
+    const comparison = await compareCounts(plan, {
+      hasChanged: async () =>
+        revision === undefined ? undefined : revision !== (await takeCensus(source)).revision,
+    });
+    const check = await this.#finish({ least: writer.keys - supersededValues, most: writer.keys });
+    return { ...comparison, text: `${check.text}\n${comparison.text}` };
+  }
+
+  /** Returns the number of values that were written more than once. */
+  async #scan(): Promise<number> {
+    const { source, decoder, selection } = this.plan;
+    const keys = scanSource(source, decoder, selection, { largeValueBytes: this.options.largeValueBytes });
+    await this.#showCopy(keys, keys.read(this.#sink));
+    return keys.supersededValues;
+  }
+
+  /** The snapshots are from different moments, so a slot that moves between them would be in none, or in two. */
+  #readSnapshots(): Promise<0> {
+    const { source, decoder } = this.plan;
+    return withLiveMasters(source, async (masters) => {
+      const keys = psyncSource(source, decoder);
+      await this.#showCopy(keys, keys.read(this.#sink));
+      await masters.check();
+      return 0 as const;
+    });
+  }
+
+  async #copyAndFollow(startLoop: () => LoopOptions): Promise<Comparison> {
+    const { plan, writer, dialogue } = this;
+    const options = { ...plan, sink: this.#sink, writer, largeValueBytes: this.options.largeValueBytes };
+    const follower = plan.method === "psync" ? followWithPsync(options) : followWithTracking(options);
+    const follow = async (): Promise<Comparison> => {
+      await this.#showCopy(follower, follower.copied);
+      dialogue.interruptMessage = () =>
+        "The target may lack the last writes. Run the same command again to start over.";
+      await followUntilStopped(follower, startLoop());
+      const { writes } = await follower.lag();
+      return await compareCounts(plan, {
+        hasChanged: async () => (await follower.lag()).writes !== writes,
+        catchUp: () => follower.catchUp(),
+      });
+    };
+    const comparison = await Promise.race([follow(), follower.failure, writer.failure]).finally(() =>
+      follower.close(),
+    );
+    // The number of written keys means nothing after following, so the destination checks only for evictions.
+    await this.#finish({ least: 0, most: Infinity });
+    const isConclusive = comparison.result === "equal" || comparison.result === "complete";
+    return {
+      ...comparison,
+      text: `Count check ${isConclusive ? "passed" : "inconclusive"}. ${comparison.text}`,
+    };
+  }
+
+  /** Shows the progress of the first copy until the target has acknowledged it. */
+  async #showCopy(source: Pick<KeySource, "fraction">, copied: Promise<void>): Promise<void> {
+    const { writer, dialogue } = this;
+    const startedAtMs = monotonicMs();
+    const position = (): Position => ({ keys: writer.keys, fraction: source.fraction });
+    await withProgress(dialogue, "importing", position, () => copied.then(() => writer.flushed()));
+    const elapsedMs = Math.round(monotonicMs() - startedAtMs);
+    this.#firstCopy = { keys: writer.keys, libraries: writer.libraries, elapsedMs };
+    dialogue.printLine(`Imported ${rateText(writer.keys, elapsedMs)}.`);
+  }
+
+  async #finish(expected: ExpectedKeys): Promise<CountCheck> {
+    const check = await this.plan.destination.finish(expected);
+    if (!check.ok) throw new OperatorError(check.text);
+    return check;
+  }
+}

@@ -1,0 +1,142 @@
+// Surveys both sides of an import, chooses the method, and runs every check that precedes the first write.
+import { byteText } from "../../../resp/byte-text.ts";
+import { count } from "../../counts.ts";
+import { OperatorError } from "../../operator-error.ts";
+import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
+import { requireTracking } from "../follow/tracking/changed-keys.ts";
+import { TRACKING_LIMITS } from "../follow/tracking/follower.ts";
+import { SEVERAL_DATABASES } from "../follow/tracking/mirror.ts";
+import { Selection } from "../selection.ts";
+import { KeyListing } from "../source/live/key-listing.ts";
+import { LIBRARIES_DENIED, readLibraries } from "../source/live/libraries.ts";
+import { type LiveMasters, withLiveMasters } from "../source/live/masters.ts";
+import { canPsync } from "../source/psync.ts";
+import { DATABASES_DENIED } from "../source/scan.ts";
+import { ValueDecoder } from "../source/values.ts";
+import { type Destination, prepareDestination } from "../target/destination.ts";
+import type { Needs } from "../target/needs.ts";
+import { type Census, takeCensus, totalKeys } from "./census.ts";
+import type { ImportOptions, Method, Sides } from "./model.ts";
+import { refuseOverlap } from "./overlap.ts";
+
+export interface ImportPlan extends Sides {
+  readonly method: Method;
+  readonly destination: Destination;
+  /** True if the keys of an interrupted run are deleted first. The source may have deleted some of them since. */
+  readonly emptiesTarget: boolean;
+  readonly warnings: readonly string[];
+  readonly text: string;
+}
+
+/** Writes nothing. Rejects with an OperatorError if the import cannot succeed. */
+export async function planImport(options: ImportOptions): Promise<ImportPlan> {
+  const { selection = new Selection(), replaces = false } = options;
+  const source = await surveyDeployment(options.source);
+  const target = await surveyDeployment(options.target);
+  await refuseOverlap(source, target);
+  const { method, reason } = await chooseMethod(source, options.method);
+  const tracks = options.follow !== undefined && method === "scan";
+  if (tracks) await requireTracking(source);
+  const census = await takeCensus(source);
+  const { needs, isDenied } = await withLiveMasters(source, (masters) =>
+    estimateNeeds(masters, census, selection),
+  );
+  const fingerprint = fingerprintOf(options, selection);
+  const destination = await prepareDestination(target, needs, { replaces, fingerprint, operation: "import" });
+  const ownsTarget = destination.wasEmpty;
+  if (tracks && !ownsTarget && needs.keysByDatabase.size > 1) throw new OperatorError(SEVERAL_DATABASES);
+
+  const emptiesTarget = ownsTarget && destination.isRerun;
+  const denials = [
+    ...(isDenied ? [LIBRARIES_DENIED] : []),
+    ...(census.hasAllDatabases ? [] : [DATABASES_DENIED]),
+  ];
+  const warnings = method === "scan" ? denials : [];
+  const keys = [...needs.keysByDatabase.values()].reduce((sum, each) => sum + each, 0);
+  const lines = [
+    `Import ${census.isCounted ? `about ${count(keys, "key")}` : "the keys"} from ${deploymentText(source)} into ${deploymentText(target)}.`,
+    `Method: ${reason}. The source's data is not changed.`,
+    ...destination.planLines,
+    ...(emptiesTarget
+      ? ["The target was empty before that run. All its keys will be deleted and copied again."]
+      : []),
+    options.follow
+      ? "After the copy, the source's writes are copied until Ctrl-C."
+      : "Writes to the source during the import may be left out. To include them, pass --follow.",
+    ...(tracks ? TRACKING_LIMITS : []),
+    ...warnings.map((warning) => `Warning: ${warning}`),
+  ];
+  const decoder = new ValueDecoder();
+  decoder.adaptTo(target);
+  const text = lines.join("\n");
+  return {
+    source,
+    target,
+    selection,
+    decoder,
+    ownsTarget,
+    method,
+    destination,
+    emptiesTarget,
+    warnings,
+    text,
+  };
+}
+
+async function chooseMethod(
+  source: Deployment,
+  forced?: Method,
+): Promise<{ method: Method; reason: string }> {
+  if (forced === "scan") return { method: "scan", reason: "SCAN with DUMP" };
+  if (await canPsync(source)) return { method: "psync", reason: "PSYNC, which the source allows" };
+  if (forced === undefined)
+    return { method: "scan", reason: "SCAN with DUMP, because the source refuses PSYNC" };
+  throw new OperatorError(
+    "the source refuses PSYNC. Allow +psync +replconf for the user, or omit --method psync.",
+  );
+}
+
+/** `isDenied` is true if the source denies FUNCTION LIST. */
+async function estimateNeeds(
+  masters: LiveMasters,
+  census: Census,
+  selection: Selection,
+): Promise<{ needs: Needs; isDenied: boolean }> {
+  const keysByDatabase = new Map<number, number>();
+  let selectedKeys = 0;
+  for (const [database, keys] of await countSelected(masters, census, selection)) {
+    const targetDatabase = selection.targetDatabase(database);
+    if (targetDatabase === undefined) continue;
+    keysByDatabase.set(targetDatabase, (keysByDatabase.get(targetDatabase) ?? 0) + keys);
+    selectedKeys += keys;
+  }
+  // The selected keys can be much smaller than the average, and an estimate that is too high refuses the import.
+  const bytes = selectedKeys > 0 && selectedKeys >= totalKeys(census) ? census.datasetBytes : 0;
+  const codes = selection.includesLibraries ? await readLibraries(masters.all) : [];
+  const libraries = new Map(Array.from(codes ?? [], ([name, code]) => [name, byteText(code)]));
+  return { needs: { keysByDatabase, bytes, libraries }, isDenied: codes === undefined };
+}
+
+/** Lists the keys if the census does not tell which databases have selected keys. */
+async function countSelected(
+  masters: LiveMasters,
+  census: Census,
+  selection: Selection,
+): Promise<ReadonlyMap<number, number>> {
+  if (census.isCounted && selection.options.match === undefined) return census.keys;
+  const counts = new Map<number, number>();
+  for await (const pages of new KeyListing(masters, selection).rounds())
+    for (const { database, keys } of pages)
+      if (keys.length > 0) counts.set(database, (counts.get(database) ?? 0) + keys.length);
+  return counts;
+}
+
+/** Includes `--replace`, so that adding that flag keeps the keys of an interrupted run and of other clients. */
+function fingerprintOf({ source, replaces = false }: ImportOptions, { options }: Selection): string {
+  const { match, mappedDatabases = [], skippedDatabases = [] } = options;
+  const databases = [
+    [...mappedDatabases].map(String).toSorted(),
+    [...skippedDatabases].map(String).toSorted(),
+  ];
+  return JSON.stringify([source.host, source.port, match && byteText(match), databases, replaces]);
+}

@@ -1,0 +1,54 @@
+// The terminal side of `slotmesh import --follow` after the first copy: status lines, and Ctrl-C.
+import type { FollowStatus, LoopOptions } from "../../admin/copy/follow/loop.ts";
+import { count } from "../../admin/counts.ts";
+import { sizeText } from "../../admin/reshard/texts.ts";
+import { monotonicMs } from "../../io/clock.ts";
+import { SAME_SIGNAL_MS } from "../../io/process.ts";
+import type { TerminalDialogue } from "../dialogue.ts";
+import { printJson } from "./command.ts";
+
+/** The interval between status lines while the state stays the same. */
+const STATUS_INTERVAL_MS = 10_000;
+
+export function startFollowing(dialogue: TerminalDialogue, isJson: boolean): LoopOptions {
+  const stopped = takeOverSignals(dialogue);
+  dialogue.printLine(
+    "Following the source. To switch, first stop its writers, then wait for the go-ahead here.",
+  );
+  let last: { readonly state: FollowStatus["state"]; readonly atMs: number } | undefined;
+  const onStatus = (status: FollowStatus): void => {
+    const { state, behind, unit } = status;
+    const hasChanged = state !== last?.state;
+    if (hasChanged && state === "safe")
+      dialogue.printLine(
+        "It is safe to switch if the writers are stopped: the target has every write. Press Ctrl-C to finish, then start the clients on the target.",
+      );
+    else if (hasChanged && last !== undefined)
+      dialogue.printLine("Do not switch yet: the source is receiving writes again.");
+    const isDue = hasChanged || monotonicMs() - last!.atMs >= STATUS_INTERVAL_MS;
+    if (!dialogue.showOnTerminal(statusText(status)) && isDue) dialogue.printLine(statusText(status));
+    if (!isDue) return;
+    last = { state, atMs: monotonicMs() };
+    if (isJson) printJson({ state, safeToSwitch: state === "safe", lag: behind, lagUnit: unit });
+  };
+  return { onStatus, stopped };
+}
+
+function statusText({ state, behind, unit }: FollowStatus): string {
+  const lag = unit === "keys" ? count(behind, "key") : sizeText(behind);
+  return `lag: ${lag}, ${state === "safe" ? "safe to switch" : "waiting for the source to be idle"}`;
+}
+
+/** Resolves at the first SIGINT or SIGTERM. A later one interrupts the command as usual. */
+function takeOverSignals(dialogue: TerminalDialogue): Promise<void> {
+  let firstAtMs: number | undefined;
+  return new Promise((resolve) => {
+    dialogue.onStopSignal = () => {
+      if (firstAtMs === undefined) {
+        firstAtMs = monotonicMs();
+        dialogue.printLine("Copying the remaining writes. Press Ctrl-C again to abort.");
+        resolve();
+      } else if (monotonicMs() - firstAtMs >= SAME_SIGNAL_MS) dialogue.interrupt();
+    };
+  });
+}
