@@ -1,0 +1,209 @@
+// `slotmesh import --follow` for a user denied PSYNC, and the command's status lines and signals.
+import { beforeAll, beforeEach, expect, test } from "bun:test";
+import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
+import { followWithTracking } from "../../../src/admin/copy/follow/tracking/follower.ts";
+import { SelectingSink, Selection } from "../../../src/admin/copy/selection.ts";
+import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
+import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { reportOf, spawnCli } from "../../support/copy/cli.ts";
+import { differences } from "../../support/copy/compare.ts";
+import { fillDeployment, LIBRARIES } from "../../support/copy/data.ts";
+import {
+  hasProduct,
+  PRODUCTS,
+  startDeployment,
+  type TestDeployment,
+} from "../../support/copy/deployments.ts";
+import { asUser, Following, MANAGED_RULES, READ_ONLY_RULES } from "../../support/copy/imports.ts";
+import { RandomWrites } from "../../support/copy/random-writes.ts";
+import { eventually } from "../../support/eventually.ts";
+import { pickSeed } from "../../support/random.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
+
+const scope = fileScope();
+let cluster: TestDeployment;
+let single: TestDeployment;
+let redis: TestDeployment;
+
+beforeAll(async () => {
+  [cluster, single, redis] = await Promise.all([
+    startDeployment(scope, { masters: 2 }),
+    startDeployment(scope),
+    startDeployment(scope, { product: "redis-7.0" }),
+  ]);
+});
+beforeEach(() => Promise.all([cluster, single, redis].map((each) => each.empty())));
+
+async function follow(
+  source: TestDeployment,
+  target: TestDeployment,
+  rules = MANAGED_RULES,
+  replaces = false,
+): Promise<Following> {
+  const following = new Following(source, target, { ...(await asUser(source, rules)), replaces });
+  await following.copied();
+  return following;
+}
+
+const SOURCES = PRODUCTS.flatMap((product) => [{ product }, { product, masters: 2 }]);
+for (const options of variants(SOURCES, 2, 5, 6)) {
+  const isCluster = "masters" in options;
+  const name = `a ${options.product} ${isCluster ? "cluster" : "server"} under random writes ends equal`;
+  test.skipIf(!hasProduct(options.product))(name, async () => {
+    const source = await startDeployment(scope, options);
+    const target = isCluster ? cluster : single;
+    await fillDeployment(source, { copies: 1, hasLargeValues: false });
+    const seed = pickSeed();
+    const writes = new RandomWrites(source, seed, { databases: isCluster ? [0] : [0, 1, 9] });
+    writes.start();
+    const following = await follow(source, target);
+    await writes.untilMore(repetitions(500, 10_000));
+    await writes.stop();
+    expect((await following.finish()).method).toBe("scan");
+    expect(await differences(source, target), `seed ${seed}`).toEqual([]);
+  });
+}
+
+test("the catch-up copies what tracking does not report", async () => {
+  await fillDeployment(redis, { copies: 1, hasLargeValues: false });
+  await redis.client.must("XADD", "jobs", "1-1", "a", "b");
+  await redis.clientOf(1).must("SET", "swapped", 1);
+  const following = await follow(redis, single);
+  await redis.client.must("XGROUP", "CREATE", "jobs", "workers", 0);
+  await redis.client.must("XREADGROUP", "GROUP", "workers", "first", "STREAMS", "jobs", ">");
+  await redis.onMasters("FUNCTION", "DELETE", "echoes");
+  await redis.onMasters("FUNCTION", "LOAD", "REPLACE", LIBRARIES[0].replace("42", "43"));
+  await following.finish();
+  expect(await differences(redis, single)).toEqual([]);
+});
+
+test.each([["FLUSHDB"], ["SWAPDB 0 1"]])("%s on the source is followed", async (request) => {
+  await redis.client.must("MSET", "a", 1, "b", 2);
+  await redis.clientOf(1).must("SET", "a", "other");
+  const following = await follow(redis, single);
+  await redis.onMasters(...request.split(" "));
+  await redis.client.must("SET", "c", 3);
+  expect((await following.finish()).countCheck.result).toBe("equal");
+  expect(await differences(redis, single)).toEqual([]);
+});
+
+test("a read-only user can follow into a new database", async () => {
+  const following = await follow(redis, single, READ_ONLY_RULES);
+  await redis.clientOf(7).must("SET", "a", 1);
+  await following.finish();
+  expect(await differences(redis, single)).toEqual([]);
+});
+
+test("an overflow of the changed keys leads to a new scan", async () => {
+  await redis.client.must("MSET", "a", 1, "b", 2, "c", 3, "d", 4);
+  const [source, target] = await Promise.all([
+    surveyDeployment(redis.target),
+    surveyDeployment(single.target),
+  ]);
+  const [selection, writer] = [new Selection(), await TargetWriter.open(target)];
+  const parts = {
+    selection,
+    writer,
+    sink: new SelectingSink(selection, writer),
+    decoder: new ValueDecoder(),
+  };
+  const follower = followWithTracking({ ...parts, source, target, ownsTarget: true, maxChangedBytes: 100 });
+  try {
+    await follower.copied;
+    await redis.client.must("DEL", "a", "b", "c");
+    await redis.client.must("MSET", "d", 5, "e", 6, "f", 7);
+    await follower.catchUp();
+    expect(await differences(redis, single)).toEqual([]);
+  } finally {
+    follower.close();
+    writer.close();
+  }
+});
+
+test("a flush of the source never deletes the target's own keys", async () => {
+  await single.client.must("SET", "own", 1);
+  const following = await follow(redis, single, MANAGED_RULES, true);
+  await redis.onMasters("FLUSHALL");
+  await expect(following.finish()).rejects.toThrow("the source ran FLUSHALL");
+  expect(await single.client.must("GET", "own")).toBe("1");
+});
+
+test("a lost connection stops the import", async () => {
+  const following = await follow(redis, single);
+  await redis.onMasters("CLIENT", "KILL", "USER", "importer");
+  await expect(following.report).rejects.toThrow(redis.address);
+});
+
+test("the count check after following notices a lost key", async () => {
+  await redis.client.must("MSET", "a", 1, "b", 2);
+  const following = await follow(redis, single);
+  await single.client.must("DEL", "b");
+  await expect(following.finish()).rejects.toThrow(/the target lacks key "?b/);
+});
+
+test("without tracking, --follow is refused before the first write", async () => {
+  await redis.client.must("SET", "a", 1);
+  await expect(follow(redis, single, `${MANAGED_RULES} -client|tracking`)).rejects.toThrow(
+    "refuses tracking",
+  );
+  expect(await single.keyCount()).toBe(0);
+});
+
+test.each(variants(["scan", "psync"], 0))(
+  "with %s, the command announces and retracts the switch, and Ctrl-C finishes",
+  async (method) => {
+    await redis.client.must("SET", "a", 1);
+    const child = spawnCli(scope, [
+      "import",
+      redis.url,
+      single.address,
+      "--follow",
+      "--method",
+      method,
+      "--yes",
+      "--json",
+    ]);
+    await child.waitForOutput("It is safe to switch");
+    expect(await single.client.must("GET", "a")).toBe("1");
+    await redis.client.must("SET", "b", 2);
+    await child.waitForOutput("Do not switch yet");
+    await redis.client.must("SET", "c", 3);
+    expect((await child.stop("SIGINT")).code).toBe(0);
+    const stdout = await child.stdout;
+    expect(stdout).toContain('"safeToSwitch":true');
+    expect(reportOf({ stdout })).toMatchObject({
+      ok: true,
+      follow: true,
+      countCheck: { sourceKeys: 3, targetKeys: 3 },
+    });
+    expect(await differences(redis, single)).toEqual([]);
+  },
+);
+
+test("a second signal aborts the catch-up", async () => {
+  const child = spawnCli(scope, [
+    "import",
+    redis.url,
+    single.address,
+    "--follow",
+    "--method",
+    "scan",
+    "--yes",
+  ]);
+  await child.waitForOutput("Following the source");
+  const server = redis.masters[0]!.child;
+  server.kill("SIGSTOP");
+  try {
+    await eventually(() => {
+      child.kill("SIGTERM");
+      return !child.isRunning;
+    }, "the abort");
+  } finally {
+    server.kill("SIGCONT");
+  }
+  expect(await child.exited).toMatchObject({
+    code: 130,
+    output: expect.stringContaining("may lack the last writes"),
+  });
+});

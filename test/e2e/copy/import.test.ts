@@ -1,0 +1,179 @@
+// `slotmesh import` without --follow: both methods, narrow users, refusals, reruns and the count check.
+import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
+import { Selection } from "../../../src/admin/copy/selection.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { reportOf, runCli } from "../../support/copy/cli.ts";
+import { differences, readContents } from "../../support/copy/compare.ts";
+import { fillDeployment } from "../../support/copy/data.ts";
+import {
+  hasProduct,
+  PRODUCTS,
+  startDeployment,
+  type TestDeployment,
+} from "../../support/copy/deployments.ts";
+import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { asUser, MANAGED_RULES, READ_ONLY_RULES, runImport } from "../../support/copy/imports.ts";
+import { IS_LONG_RUN } from "../../support/repetitions.ts";
+import { tempDir } from "../../support/temp.ts";
+import { TestCa } from "../../support/tls.ts";
+
+const scope = fileScope();
+let cluster: TestDeployment;
+let single: TestDeployment;
+let redis: TestDeployment;
+
+beforeAll(async () => {
+  [cluster, single, redis] = await Promise.all([
+    startDeployment(scope, { masters: 2 }),
+    startDeployment(scope),
+    startDeployment(scope, { product: "redis-7.0" }),
+  ]);
+});
+beforeEach(() => Promise.all([cluster, single, redis].map((each) => each.empty())));
+
+/** Runs `action` once the first copy is complete, and before the count check. */
+function afterCopy(action: () => void): RecordingDialogue {
+  const dialogue = new RecordingDialogue();
+  dialogue.printLine = (line) => void (line.startsWith("Imported") && action());
+  return dialogue;
+}
+
+/** Blocks this process, and so the import, until the server has replied. */
+function runNow({ port }: TestDeployment, ...request: string[]): void {
+  expect(Bun.spawnSync(["redis-cli", "-e", "-p", String(port), ...request]).exitCode).toBe(0);
+}
+
+describe("a user denied PSYNC, SYNC, MIGRATE and CONFIG", () => {
+  for (const product of PRODUCTS.slice(1))
+    for (const masters of [undefined, 2])
+      test.skipIf(!hasProduct(product))(
+        `imports a ${product} ${masters ? "cluster" : "server"}`,
+        async () => {
+          const source = await startDeployment(scope, { product, ...(masters && { masters }) });
+          await fillDeployment(source, { copies: 2, hasLargeValues: IS_LONG_RUN });
+          const contents = await readContents(source);
+          // Most values of the clusters travel in pieces.
+          const options = {
+            ...(await asUser(source, MANAGED_RULES)),
+            ...(masters && { largeValueBytes: 100 }),
+          };
+          const report = await runImport(source, cluster, options);
+          expect(report).toMatchObject({
+            method: "scan",
+            libraries: 2,
+            warnings: [],
+            countCheck: { result: "equal" },
+          });
+          expect(await differences(contents, cluster)).toEqual([]);
+          expect(await differences(contents, source)).toEqual([]);
+        },
+      );
+});
+
+test("PSYNC is the default, and every database keeps its number", async () => {
+  await fillDeployment(redis, { copies: 1, hasLargeValues: false });
+  await redis.clientOf(3).must("SET", "in database 3", 1);
+  expect(await runImport(redis, single)).toMatchObject({ method: "psync", countCheck: { result: "equal" } });
+  expect(await differences(redis, single)).toEqual([]);
+});
+
+test("a read-only user finds all databases, and is warned about functions", async () => {
+  await fillDeployment(redis, { copies: 1, hasLargeValues: false });
+  await redis.clientOf(15).must("SET", "in database 15", 1);
+  const dialogue = new RecordingDialogue();
+  await runImport(redis, single, await asUser(redis, READ_ONLY_RULES), dialogue);
+  expect(dialogue.lines[0]).toContain("because the source refuses PSYNC");
+  expect(dialogue.lines[0]).toContain("Function libraries are left out");
+  expect(await differences(redis, single, { ignoresFunctions: true })).toEqual([]);
+});
+
+test("a key that the user may not read stops the import, unless --match leaves it out", async () => {
+  await redis.client.must("MSET", "open:1", 1, "hidden", 2);
+  const user = await asUser(redis, "~open:* +@all -psync");
+  await expect(runImport(redis, single, user)).rejects.toThrow(
+    /key "?hidden"?: NOPERM.*read access to the key/,
+  );
+  await single.empty();
+  const selection = new Selection({ match: Buffer.from("open:*") });
+  expect((await runImport(redis, single, { ...user, selection })).countCheck.result).toBe("complete");
+  expect(await single.client.must("KEYS", "*")).toEqual(["open:1"]);
+});
+
+describe("before the first write, an import refuses", () => {
+  test("a database that the target lacks", async () => {
+    await redis.client.must("SET", "a", 1);
+    await redis.clientOf(2).must("SET", "b", 1);
+    await expect(runImport(redis, cluster)).rejects.toThrow("database 2 (1 key)");
+    expect(await cluster.keyCount()).toBe(0);
+    await runImport(redis, cluster, { selection: new Selection({ mappedDatabases: new Map([[2, 0]]) }) });
+    expect(await cluster.keyCount()).toBe(2);
+  });
+
+  test("its own source under another address, also without INFO", async () => {
+    const otherNode = { ...cluster.target, port: cluster.masters[1]!.port };
+    await expect(runImport(cluster, cluster, { target: otherNode })).rejects.toThrow("the same server");
+    const target = { ...redis.target, host: "localhost" };
+    for (const rules of [MANAGED_RULES, READ_ONLY_RULES])
+      await expect(runImport(redis, redis, { ...(await asUser(redis, rules)), target })).rejects.toThrow(
+        "the same server",
+      );
+  });
+
+  test("--method psync for a user denied PSYNC", async () => {
+    const user = await asUser(redis, MANAGED_RULES);
+    await expect(runImport(redis, single, { ...user, method: "psync" })).rejects.toThrow("refuses PSYNC");
+  });
+});
+
+test("the count check notices a lost key, and the rerun leaves no key that the source has deleted", async () => {
+  await redis.client.must("MSET", "a", 1, "b", 2, "c", 3);
+  const losing = afterCopy(() => runNow(single, "DEL", "b"));
+  await expect(runImport(redis, single, { method: "scan" }, losing)).rejects.toThrow(/count check failed/i);
+  await redis.client.must("DEL", "a");
+  const dialogue = new RecordingDialogue();
+  await runImport(redis, single, {}, dialogue);
+  expect(dialogue.lines[0]).toContain("will be deleted and copied again");
+  expect(await differences(redis, single)).toEqual([]);
+  await expect(runImport(redis, single)).rejects.toThrow("the target is not empty");
+});
+
+test("the count check reports a source that changed meanwhile", async () => {
+  await redis.client.must("SET", "a", 1);
+  const report = await runImport(
+    redis,
+    single,
+    { method: "scan" },
+    afterCopy(() => runNow(redis, "SET", "b", "1")),
+  );
+  expect(report.countCheck).toEqual({ sourceKeys: 2, targetKeys: 1, result: "source-changed" });
+});
+
+test("the command uses TLS and another user on each side, and prints JSON", async () => {
+  const start = async (product: "redis-7.0" | "slotmesh") => {
+    const tls = new TestCa(tempDir(scope)).issue();
+    return { tls, server: await startDeployment(scope, { product, tls, password: `default-of-${product}` }) };
+  };
+  const [from, to] = await Promise.all([start("redis-7.0"), start("slotmesh")]);
+  await from.server.client.must("HSET", "key", "field", "value");
+  const reader = await from.server.addUser("reader", MANAGED_RULES);
+  const writer = await to.server.addUser("writer", "~* +@all");
+  const sourceTls = from.tls.cliArgs.slice(1).map((word) => word.replace(/^--/, "--source-"));
+  const flags = [...sourceTls, ...to.tls.cliArgs, "--user", writer.username, "--yes", "--json"];
+  const run = (url: string) =>
+    runCli(["import", url, to.server.address, ...flags], { env: { REDISCLI_AUTH: writer.password } });
+
+  const anonymous = await run(from.server.url);
+  expect(reportOf(anonymous)).toEqual({ ok: false, error: expect.stringContaining("NOAUTH") });
+  expect(await from.server.client.must("ACL", "LOG")).toEqual([]);
+
+  const result = await run(`rediss://${reader.username}:${reader.password}@${from.server.address}`);
+  expect(JSON.parse(result.stdout)).toMatchObject({
+    ok: true,
+    method: "scan",
+    keys: 1,
+    countCheck: { result: "equal" },
+  });
+  expect(result.code).toBe(0);
+  expect(result.output).not.toContain("secret-of");
+  expect(await differences(from.server, to.server)).toEqual([]);
+});

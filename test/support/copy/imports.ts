@@ -1,0 +1,56 @@
+// Runs imports in the test's process.
+import type { FollowStatus } from "../../../src/admin/copy/follow/loop.ts";
+import type { ImportOptions, ImportReport } from "../../../src/admin/copy/import/model.ts";
+import { importData } from "../../../src/admin/copy/import/operation.ts";
+import { eventually } from "../eventually.ts";
+import type { TestDeployment } from "./deployments.ts";
+import { RecordingDialogue } from "./dialogue.ts";
+
+/** The ACL rules of a typical managed server. */
+export const MANAGED_RULES = "~* &* +@all -psync -sync -migrate -config";
+export const READ_ONLY_RULES = "~* +@read +@connection";
+
+export async function runImport(
+  source: TestDeployment,
+  target: TestDeployment,
+  options: Partial<ImportOptions> = {},
+  dialogue = new RecordingDialogue(),
+): Promise<ImportReport> {
+  return (await importData(
+    { source: source.target, target: target.target, ...options },
+    dialogue,
+  )) as ImportReport;
+}
+
+/** Returns the option with which an import reads the source as a new user. */
+export async function asUser(source: TestDeployment, rules: string): Promise<Pick<ImportOptions, "source">> {
+  return { source: { ...source.target, ...(await source.addUser("importer", rules)) } };
+}
+
+/** An `import --follow` that is running. */
+export class Following {
+  readonly dialogue = new RecordingDialogue();
+  readonly report: Promise<ImportReport>;
+  #state: FollowStatus["state"] | undefined;
+  readonly #stop = Promise.withResolvers<void>();
+
+  constructor(source: TestDeployment, target: TestDeployment, options: Partial<ImportOptions> = {}) {
+    const onStatus = ({ state }: FollowStatus): void => void (this.#state = state);
+    const follow = () => ({ onStatus, stopped: this.#stop.promise, quietMs: 0 });
+    this.report = runImport(source, target, { follow, ...options }, this.dialogue);
+    this.report.catch(() => {}); // the test awaits the report later
+  }
+
+  /** Waits for the end of the first copy. */
+  async copied(): Promise<void> {
+    let hasEnded = false;
+    const ended = this.report.finally(() => (hasEnded = true));
+    await Promise.race([eventually(() => hasEnded || this.#state !== undefined, "the first copy"), ended]);
+  }
+
+  /** Like the first Ctrl-C. */
+  finish(): Promise<ImportReport> {
+    this.#stop.resolve();
+    return this.report;
+  }
+}
