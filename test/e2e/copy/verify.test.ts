@@ -1,6 +1,6 @@
 // `slotmesh verify` on real servers and files.
 import { afterEach, beforeAll, describe, expect, test } from "bun:test";
-import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Selection, type SelectionOptions } from "../../../src/admin/copy/selection.ts";
 import { MARKER_NAME } from "../../../src/admin/copy/target/marker.ts";
@@ -224,6 +224,19 @@ describe("the command", () => {
       isCountExact: true,
       differences: ["\\x5cxff", "ÿ", "\\xff"].map((key) => ({ database: 0, key, kind: "missing in B" })),
     });
+  });
+
+  test("compares a backup with a deployment, and refuses the backup once it is truncated", async () => {
+    await fillBoth();
+    const directory = join(tempDir(scope), "backup");
+    await mustRunCli(["backup", cluster.address, directory]);
+    expect(reportOf(await mustRunCli(["verify", directory, redis.address, "--json"]))).toMatchObject({ ok: true });
+    await redis.client.must("DEL", "zset:0");
+    expect(await differences(redis, directory)).toEqual(["zset:0: missing in A"]);
+
+    const name = readdirSync(directory).find((file) => file.endsWith(".rdb"))!;
+    truncateSync(join(directory, name), 1000);
+    await expect(run(directory, cluster)).rejects.toThrow(name);
   });
 
   test("refuses a damaged file and a mistyped path", async () => {
