@@ -120,6 +120,23 @@ export function releaseStartupMemory(): void {
   Bun?.shrink?.();
 }
 
+/**
+ * On Bun, runs a full garbage collection if the heap has grown by `slackBytes` since its smallest size after the
+ * last collection. Bun otherwise lets long-lived garbage reach several times the live heap. Call the result often.
+ */
+export function garbageLimiter(slackBytes: number): () => void {
+  const { Bun } = globalThis as { readonly Bun?: { gc(isSynchronous: boolean): void } };
+  let smallestBytes = Infinity;
+  return () => {
+    if (Bun === undefined) return;
+    const { heapUsed } = process.memoryUsage();
+    smallestBytes = Math.min(smallestBytes, heapUsed);
+    if (heapUsed - smallestBytes < slackBytes) return;
+    Bun.gc(true);
+    smallestBytes = process.memoryUsage().heapUsed;
+  };
+}
+
 /** Returns the CPU time that the process has used, in seconds. */
 export function cpuSeconds(): { user: number; system: number } {
   const { user, system } = process.cpuUsage();

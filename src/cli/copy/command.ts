@@ -1,12 +1,17 @@
 // What `slotmesh backup`, `restore`, `import` and `verify` share: flags, output, errors and the exit status.
 import { Selection } from "../../admin/copy/selection.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
+import { every } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
-import { exitWhenFlushed, print, printError } from "../../io/process.ts";
+import { exitWhenFlushed, garbageLimiter, print, printError } from "../../io/process.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { readConfirmation, TerminalDialogue } from "../dialogue.ts";
 import { provideEngine } from "../engine-build.ts";
+
+/** Pipelined requests outlive minor garbage collections, so their garbage would dominate the resident memory. */
+const GARBAGE_SLACK_BYTES = 24 * 2 ** 20;
+const GARBAGE_CHECK_MS = 100;
 
 export type CopyCommand = "backup" | "restore" | "import" | "verify";
 
@@ -52,9 +57,11 @@ async function start(
   if (!first || !second || more.length > 0) throw usageError(command, "expected two arguments");
   provideEngine("release");
   const dialogue = new TerminalDialogue(readConfirmation(flags), flags.has("json") ? "stderr" : "stdout");
+  const limiter = every(GARBAGE_CHECK_MS, garbageLimiter(GARBAGE_SLACK_BYTES));
   try {
     return await run({ flags, words: [first, second], dialogue });
   } finally {
+    limiter.stop();
     dialogue.endProgress();
   }
 }

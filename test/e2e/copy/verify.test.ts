@@ -230,7 +230,9 @@ describe("the command", () => {
     await fillBoth();
     const directory = join(tempDir(scope), "backup");
     await mustRunCli(["backup", cluster.address, directory]);
-    expect(reportOf(await mustRunCli(["verify", directory, redis.address, "--json"]))).toMatchObject({ ok: true });
+    expect(reportOf(await mustRunCli(["verify", directory, redis.address, "--json"]))).toMatchObject({
+      ok: true,
+    });
     await redis.client.must("DEL", "zset:0");
     expect(await differences(redis, directory)).toEqual(["zset:0: missing in A"]);
 
