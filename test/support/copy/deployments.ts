@@ -26,6 +26,8 @@ export interface DeploymentOptions extends Pick<StartOptions, "tls" | "password"
   /** Replicas per master of a cluster. Default: 0. */
   readonly replicas?: number;
   readonly flags?: Flags;
+  /** The ports of the first servers, masters first. Default: free ports. */
+  readonly ports?: readonly number[];
 }
 
 /** An ACL user. */
@@ -161,7 +163,9 @@ export async function startDeployment(
 ): Promise<TestDeployment> {
   const { masters: masterCount = 1, replicas: replicasPerMaster = 0 } = options;
   const servers = await Promise.all(
-    Array.from({ length: masterCount * (1 + replicasPerMaster) }, () => startNode(scope, options)),
+    Array.from({ length: masterCount * (1 + replicasPerMaster) }, (_, i) =>
+      startNode(scope, options, options.ports?.[i]),
+    ),
   );
   const masters = servers.slice(0, masterCount);
   const deployment = new TestDeployment(scope, masters, servers.slice(masterCount), options);
@@ -169,7 +173,8 @@ export async function startDeployment(
   return deployment;
 }
 
-function startNode(scope: Scope, options: DeploymentOptions): Promise<Server> {
+function startNode(scope: Scope, deployment: DeploymentOptions, port: number | undefined): Promise<Server> {
+  const options = { ...deployment, ...(port === undefined ? {} : { port }) };
   const { product = "slotmesh", masters, password, tls } = options;
   const flags: Flags = {
     "cluster-enabled": masters === undefined ? "no" : "yes",

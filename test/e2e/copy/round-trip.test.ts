@@ -1,0 +1,56 @@
+// Moves data of every type between deployments of different sizes with the command line, under each runtime.
+import { beforeAll, expect, test } from "bun:test";
+import { fileScope } from "../../support/cleanup.ts";
+import { mustRunCli } from "../../support/copy/cli.ts";
+import { type Contents, differences, readContents } from "../../support/copy/compare.ts";
+import { fillDeployment } from "../../support/copy/data.ts";
+import {
+  hasProduct,
+  PRODUCTS,
+  startDeployment,
+  type TestDeployment,
+} from "../../support/copy/deployments.ts";
+import { passThrough } from "../../support/copy/round-trip.ts";
+import { IS_LONG_RUN, repetitions, variants } from "../../support/repetitions.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+let three: TestDeployment;
+let five: TestDeployment;
+let single: TestDeployment;
+
+beforeAll(async () => {
+  [three, five, single] = await Promise.all([
+    startDeployment(scope, { masters: 3 }),
+    startDeployment(scope, { masters: 5 }),
+    startDeployment(scope),
+  ]);
+});
+
+async function refill(deployment: TestDeployment, hasFieldExpiries = true): Promise<Contents> {
+  await deployment.empty();
+  await fillDeployment(deployment, { copies: repetitions(3, 30), hasFieldExpiries });
+  return readContents(deployment);
+}
+
+test("data goes from 3 masters to 5, to one server and back", async () => {
+  await passThrough([three, five, single, three], await refill(three), tempDir(scope), mustRunCli);
+});
+
+test.each(variants(["node", "deno"] as const, 0))("all four commands run under %s", async (runtime) => {
+  const run = (args: readonly string[]) => mustRunCli(args, { runtime });
+  const contents = await refill(three);
+  await passThrough([three, five], contents, tempDir(scope), run);
+  for (const method of ["psync", "scan"]) {
+    await single.empty();
+    await run(["import", five.url, single.address, "--method", method, "--yes"]);
+    expect(await differences(contents, single)).toEqual([]);
+  }
+});
+
+for (const product of IS_LONG_RUN ? PRODUCTS.slice(1) : [])
+  test.skipIf(!hasProduct(product))(`data goes to a ${product} cluster and back`, async () => {
+    const peer = await startDeployment(scope, { product, masters: 3 });
+    const contents = await refill(single, product !== "redis-7.0");
+    await passThrough([single, peer, five], contents, tempDir(scope), mustRunCli);
+  });
