@@ -20,7 +20,8 @@ for (const product of PRODUCTS.filter((name) => name !== "slotmesh"))
         cluster.empty(),
         single.empty(),
       ]);
-      const keys = await fillDeployment(peer, { copies: repetitions(2, 20) });
+      const hasLargeValues = repetitions(product === "valkey", true);
+      const keys = await fillDeployment(peer, { copies: repetitions(2, 20), hasLargeValues });
       const contents = await readContents(peer);
       const file = await saveRdb(scope, peer);
       for (const target of [cluster, single]) {

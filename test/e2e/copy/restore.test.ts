@@ -186,9 +186,11 @@ test("a user without administrative commands restores over TLS", async () => {
   const target = await startDeployment(scope, { masters: 2, tls, password: "admin-secret" });
   const rules = "~* +@write +@connection +get +info +cluster|nodes +function|list -flushall -flushdb";
   const { username, password } = await target.addUser("loader", rules);
-  const args = ["restore", FILE, target.address, ...tls.cliArgs, "--user", username, "--yes"];
+  const path = join(PEER_FILES, "redis-8.8/dump.rdb");
+  const args = ["restore", path, target.address, ...tls.cliArgs, "--user", username, "--yes"];
   const { output } = await mustRunCli(args, { env: { REDISCLI_AUTH: password } });
   expect(output).toContain("Count check passed");
   expect(output).not.toContain(password);
-  expect(await differences(CONTENTS, target)).toEqual([]);
+  await restoreFile(path, single);
+  expect(await differences(single, target)).toEqual([]);
 });
