@@ -42,7 +42,11 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     estimateNeeds(masters, census, selection),
   );
   const fingerprint = fingerprintOf(options, selection);
-  const destination = await prepareDestination(target, needs, { replaces, fingerprint, operation: "import" });
+  const destination = await prepareDestination(
+    target,
+    { ...needs, reporter: source.shards[0] },
+    { replaces, fingerprint, operation: "import" },
+  );
   const ownsTarget = destination.wasEmpty;
   if (tracks && !ownsTarget && needs.keysByDatabase.size > 1) throw new OperatorError(SEVERAL_DATABASES);
 

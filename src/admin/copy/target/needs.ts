@@ -2,6 +2,7 @@
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { nowMs } from "../../../io/clock.ts";
 import { slotOf } from "../../../proxy/routing/slots.ts";
+import type { Shard } from "../deployment.ts";
 import { CommandCursor } from "./commands.ts";
 import { Libraries } from "./libraries.ts";
 import { isMarkerKey } from "./marker.ts";
@@ -10,6 +11,8 @@ import { measurePayload, versionOfPayload } from "./payload-size.ts";
 
 /** A server may keep a collection of up to this many elements in a compact encoding. */
 const COMPACT_ELEMENTS = 1024;
+/** The two ends of a list are never compressed, and have at least about this size. */
+const LIST_END_BYTES = 8192;
 
 /** The quantities from which capacity.ts estimates memory. Each array is indexed by slot. */
 export interface SlotUsage {
@@ -18,6 +21,8 @@ export interface SlotUsage {
   readonly dataBytes: Float64Array;
   /** The elements of large sets, sorted sets and hashes. */
   readonly elements: Float64Array;
+  /** The part of `dataBytes` in long lists, which a server may keep compressed. */
+  readonly listBytes: Float64Array;
 }
 
 /** The key that has the greatest value of some quantity. */
@@ -32,6 +37,8 @@ export interface Needs {
   readonly keysByDatabase: ReadonlyMap<number, number>;
   /** The size of the data, such as the `used_memory_dataset` of a live source. 0 if it is unknown. */
   readonly bytes: number;
+  /** The server that has reported `bytes`. */
+  readonly reporter?: Pick<Shard, "product" | "version"> | undefined;
   /** Takes precedence over `bytes`. */
   readonly bySlot?: SlotUsage;
   /** The code of each function library as a byte string, by name. */
@@ -51,6 +58,7 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
     keys: new Float64Array(SLOT_COUNT),
     dataBytes: new Float64Array(SLOT_COUNT),
     elements: new Float64Array(SLOT_COUNT),
+    listBytes: new Float64Array(SLOT_COUNT),
   };
   readonly libraries = new Libraries();
   /** The number of keys, including the expired keys. */
@@ -78,10 +86,10 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
 
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void {
     const length = blocks.reduce((sum, block) => sum + block.length, 0);
-    const { dataBytes, elements } = measurePayload(blocks, length);
+    const { dataBytes, elements, isList } = measurePayload(blocks, length);
     this.longestBulk = greater(this.longestBulk, key.key, length);
     this.newestPayload = greater(this.newestPayload, key.key, versionOfPayload(blocks, length));
-    this.#add(key, dataBytes, elements);
+    this.#add(key, dataBytes, elements, isList);
   }
 
   pieces(source: SourceKey, type: SplittableType): PieceSink {
@@ -104,7 +112,8 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
       end: () => {
         // The limit of a bulk also applies to the result of APPEND.
         this.longestBulk = greater(this.longestBulk, key, type === "string" ? dataBytes : longest);
-        if (type === "string" || type === "list") this.#add({ ...source, key }, dataBytes + items, 0);
+        if (type === "string" || type === "list")
+          this.#add({ ...source, key }, dataBytes + items, 0, type === "list");
         else this.#add({ ...source, key }, dataBytes, type === "set" ? items : items / 2);
       },
     };
@@ -114,7 +123,7 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
     return Promise.resolve();
   }
 
-  #add({ database, key, expireAtMs }: SourceKey, valueBytes: number, elements: number): void {
+  #add({ database, key, expireAtMs }: SourceKey, valueBytes: number, elements: number, isList = false): void {
     this.keys++;
     // The writer selects the database of an expired key too, to remove an older key of that name.
     this.keysByDatabase.set(database, (this.keysByDatabase.get(database) ?? 0) + 1);
@@ -123,6 +132,7 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
     this.bytes += key.length + valueBytes;
     this.bySlot.keys[slot]!++;
     this.bySlot.dataBytes[slot]! += key.length + valueBytes;
+    if (isList) this.bySlot.listBytes[slot]! += Math.max(0, valueBytes - LIST_END_BYTES);
     if (elements > COMPACT_ELEMENTS) this.bySlot.elements[slot]! += elements;
   }
 }

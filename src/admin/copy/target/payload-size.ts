@@ -29,6 +29,7 @@ export interface ValueSize {
   readonly dataBytes: number;
   /** The members or fields of a set, a sorted set or a hash that is not stored in one piece. Otherwise 0. */
   readonly elements: number;
+  readonly isList: boolean;
 }
 
 /** The parts of one entry of a collection. A score is a binary double. */
@@ -72,6 +73,7 @@ export function measurePayload(blocks: readonly Uint8Array[], length: number): V
   return {
     dataBytes: Math.max(0, length - RDB_PAYLOAD_FOOTER + reader.expansionBytes),
     elements: HASHTABLE_TYPES.has(type) ? entries : 0,
+    isList: type === RDB_TYPE_LIST || type === RDB_TYPE_LIST_QUICKLIST_2,
   };
 }
 

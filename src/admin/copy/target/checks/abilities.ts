@@ -11,7 +11,7 @@ import { rdbVersionOf } from "../../rdb-versions.ts";
 import { WITHOUT_LIBRARIES } from "../libraries.ts";
 import { MARKER_KEY, MARKER_NAME } from "../marker.ts";
 import type { Needs } from "../needs.ts";
-import { type Master, readSection } from "./contents.ts";
+import { type Master, readSection, readSetting } from "./contents.ts";
 
 /** Returns the error reply to a request, or "" if it succeeds. */
 async function errorOf(master: Master, ...request: readonly Part[]): Promise<string> {
@@ -93,7 +93,7 @@ export async function requireValueSupport(master: Master, needs: Needs): Promise
       `key ${keyText(newestPayload.key)} needs RDB version ${newestPayload.value}, which ${server} cannot read. Use a newer target, or leave out such keys with --match.`,
     );
   const name = "proto-max-bulk-len";
-  const limit = Number(fieldsOf(await master.ask("CONFIG", "GET", name).catch(ignoreErrorReply)).get(name));
+  const limit = await readSetting(master, name);
   if (longestBulk !== undefined && longestBulk.value > limit)
     throw new OperatorError(
       `key ${keyText(longestBulk.key)} has a value of ${sizeText(longestBulk.value)}, but the ${name} of ${master.address} is ${sizeText(limit)}. Raise that setting on the target.`,

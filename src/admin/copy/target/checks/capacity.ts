@@ -7,33 +7,48 @@ import { type NodeMemory, readMemory } from "../../../reshard/memory/node-memory
 import { sizeText } from "../../../reshard/texts.ts";
 import type { Product } from "../../deployment.ts";
 import type { Needs } from "../needs.ts";
-import { type Master, sum } from "./contents.ts";
+import { type Master, readSetting, sum } from "./contents.ts";
 
 /** The bytes that a server needs per key and per element of a large collection, in addition to the data. */
 const OVERHEADS: Readonly<Record<Product, { readonly key: number; readonly element: number }>> = {
-  slotmesh: { key: 16, element: 12 },
-  Redis: { key: 32, element: 24 },
+  slotmesh: { key: 24, element: 12 },
+  Redis: { key: 32, element: 20 },
   Valkey: { key: 24, element: 16 },
 };
-/** The real usage lies between these multiples of the estimate. */
-const MEASURED_RANGE = [0.85, 2] as const;
-/** The same for the memory that another server uses, which may be another product with another slot distribution. */
-const REPORTED_RANGE = [0.3, 1.2] as const;
+/** Measured usage lies between these multiples of the estimate. Many medium-sized hashtables can need more. */
+const MEASURED_RANGE = [0.8, 2] as const;
+/** The same for the memory that the source reports, if it runs the target's release, and if it does not. */
+const SAME_RELEASE_RANGE = [0.7, 1.2] as const;
+const OTHER_RELEASE_RANGE = [0.25, 1.5] as const;
+/** The part of a list's bytes that compression can save at best. */
+const BEST_LIST_SAVING = 0.98;
 
-/** Returns the low and the high estimate of the memory that the master's part of the source needs. */
+/**
+ * Returns the low and the high estimate of the memory that the master's part of the source needs.
+ * @param compressesLists true if the master may compress the inner nodes of a list
+ */
 export function estimateBytes(
-  { bytes, bySlot }: Needs,
-  { slots, product }: Pick<Master, "slots" | "product">,
+  { bytes, reporter, bySlot }: Needs,
+  { slots, product, version }: Pick<Master, "slots" | "product" | "version">,
+  compressesLists: boolean,
 ): readonly [number, number] {
   if (bySlot === undefined) {
     const share = (bytes * countSlots(slots)) / SLOT_COUNT;
-    return [share * REPORTED_RANGE[0], share * REPORTED_RANGE[1]];
+    const isSameRelease =
+      product !== undefined && reporter?.product === product && reporter.version === version;
+    const [low, high] = isSameRelease ? SAME_RELEASE_RANGE : OTHER_RELEASE_RANGE;
+    return [share * low, share * high];
   }
   const own = (values: Float64Array): number =>
     sum(slots.map(({ start, end }) => sum(values.subarray(start, end + 1))));
   const { key, element } = OVERHEADS[product ?? "slotmesh"];
   const estimate = own(bySlot.dataBytes) + key * own(bySlot.keys) + element * own(bySlot.elements);
-  return [estimate * MEASURED_RANGE[0], estimate * MEASURED_RANGE[1]];
+  const saving = compressesLists ? BEST_LIST_SAVING * own(bySlot.listBytes) : 0;
+  return [(estimate - saving) * MEASURED_RANGE[0], estimate * MEASURED_RANGE[1]];
+}
+
+async function mayCompressLists(master: Master): Promise<boolean> {
+  return master.product === "slotmesh" || (await readSetting(master, "list-compress-depth")) !== 0;
 }
 
 /**
@@ -50,8 +65,10 @@ export async function checkCapacity(
       const memory = await readMemory({ text: async (...request) => String(await master.ask(...request)) });
       const limitBytes = Math.min(memory.maxmemoryBytes, memory.ceilingBytes);
       const freeBytes = Math.max(0, limitBytes - memory.usedBytes);
-      const [low, high] = estimateBytes(needs, master);
-      return { master, memory, freeBytes, roomBytes: isEmpty ? freeBytes : limitBytes, low, high };
+      // After FLUSHALL, the old keys may still be waiting to be freed, so the data set never counts as occupied.
+      const roomBytes = isEmpty ? Math.min(limitBytes, freeBytes + memory.datasetBytes) : limitBytes;
+      const [low, high] = estimateBytes(needs, master, await mayCompressLists(master));
+      return { master, memory, freeBytes, roomBytes, low, high };
     }),
   );
   // Without sizes by slot, only the total is certain.

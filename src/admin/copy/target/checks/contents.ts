@@ -1,5 +1,6 @@
 // Reads how many keys the masters of a target have.
 import { infoFields } from "../../../../resp/info-fields.ts";
+import { fieldsOf } from "../../../../resp/reply-reader.ts";
 import { ignoreErrorReply } from "../../../live-cluster.ts";
 import type { OpenServer } from "../../../settings/servers.ts";
 import { connectServer, type Deployment, type Shard } from "../../deployment.ts";
@@ -26,6 +27,10 @@ export async function withMasters<T>(
 /** Returns no fields if the master denies INFO. */
 export const readSection = async (master: Master, section: string): Promise<ReadonlyMap<string, string>> =>
   infoFields(String((await master.ask("INFO", section).catch(ignoreErrorReply)) ?? ""));
+
+/** Returns a numeric setting, or NaN if the master denies CONFIG. */
+export const readSetting = async (master: Master, name: string): Promise<number> =>
+  Number(fieldsOf(await master.ask("CONFIG", "GET", name).catch(ignoreErrorReply)).get(name));
 
 export const sum = (values: Iterable<number>): number =>
   [...values].reduce((total, value) => total + value, 0);
