@@ -6,6 +6,7 @@ import { run as failover } from "./cluster/failover.ts";
 import { run as large } from "./cluster/large.ts";
 import { run as acks } from "./cluster/write-acks.ts";
 import { run as commands, runBits as bits } from "./commands.ts";
+import { run as copy } from "./copy.ts";
 import { run as crc16 } from "./crc16.ts";
 import { run as dashboard } from "./cluster/dashboard.ts";
 import { run as decoder } from "./decoder.ts";
@@ -151,6 +152,12 @@ export const CASES: Readonly<Record<string, Case>> = {
     run: reshard,
     seconds: 600,
     topic: "resharding with redis-cli",
+    needs: ["redis-server", "redis-cli"],
+  },
+  copy: {
+    run: copy,
+    seconds: 420,
+    topic: "backup, restore, import and verify",
     needs: ["redis-server", "redis-cli"],
   },
   rolling: { run: rolling, seconds: 90, topic: "a rolling restart of three hosts", needs: [] },

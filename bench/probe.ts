@@ -10,10 +10,18 @@ export interface Waits {
 /**
  * Sends PING in a loop from a child process (prober.ts) until `work` finishes. Returns the latency
  * statistics.
+ * @param request an inline request with a short reply, to send instead of PING
  */
-export async function waitsDuring(port: number, work: () => Promise<unknown>): Promise<Waits> {
+export async function waitsDuring(
+  port: number,
+  work: () => Promise<unknown>,
+  request = "PING",
+): Promise<Waits> {
   const file = fileURLToPath(new URL("prober.ts", import.meta.url));
-  const prober = Bun.spawn([process.execPath, file, String(port)], { stdin: "pipe", stdout: "pipe" });
+  const prober = Bun.spawn([process.execPath, file, String(port), request], {
+    stdin: "pipe",
+    stdout: "pipe",
+  });
   try {
     const output = prober.stdout.getReader();
     const first = Buffer.from((await output.read()).value ?? []).toString();

@@ -1,12 +1,13 @@
-// A latency probe that sends PING in a loop, one request at a time. It runs as a child process, so that the
+// A latency probe that sends PING, or another request, in a loop, one request at a time. It runs as a child process, so that the
 // benchmark's own work does not delay it.
 //
-// Usage: bun prober.ts PORT
+// Usage: bun prober.ts PORT [INLINE-REQUEST]
 //
 // It prints `ready` and runs until standard input closes. It then prints the maximum latency, the p99.9
 // latency and the number of samples as JSON.
 import { connect } from "node:net";
 
+const request = `${process.argv[3] ?? "PING"}\r\n`;
 const waits: number[] = [];
 let isDone = false;
 let sentMs = 0;
@@ -14,7 +15,7 @@ let sentMs = 0;
 const socket = connect({ port: Number(process.argv[2]), host: "127.0.0.1" });
 const send = (): void => {
   sentMs = performance.now();
-  socket.write("PING\r\n");
+  socket.write(request);
 };
 socket.setNoDelay(true);
 socket.on("connect", () => {
