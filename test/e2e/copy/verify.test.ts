@@ -128,6 +128,13 @@ test("names every key and library that differs", async () => {
   expect(await differences(redis, cluster, { match: Buffer.from("h*") })).toEqual(["hash:0: value"]);
 });
 
+test("finds a library that one master of side B lacks", async () => {
+  for (const side of [cluster, redis]) await side.onMasters("FUNCTION", "LOAD", LIBRARIES[0]);
+  await (await cluster.masters[0]!.connect()).must("FUNCTION", "DELETE", "answers");
+  expect(await differences(redis, cluster)).toEqual(["library answers: uneven in B"]);
+  expect(await differences(cluster, redis)).toEqual([]);
+});
+
 test("finds one changed field in a hash that is read with HSCAN", async () => {
   const pairs = Array.from({ length: 5000 }, (_, i) => [i, String(i).padEnd(1200, "x")]).flat();
   for (const { client } of [cluster, redis]) await client.must("HSET", "huge", ...pairs);

@@ -10,7 +10,7 @@ import { bucketOf, Buckets } from "./buckets.ts";
 import { Candidates } from "./candidates.ts";
 import { type DigestReceiver, DigestSink } from "./digest-sink.ts";
 import { Libraries } from "./libraries.ts";
-import type { KeyDifference, Outcome, Side, SideName } from "./model.ts";
+import type { KeyDifference, LibraryDifference, Outcome, Side, SideName } from "./model.ts";
 import { PayloadDigester } from "./payloads.ts";
 import { Periods } from "./periods.ts";
 import { SideSink } from "./side-sink.ts";
@@ -92,9 +92,18 @@ export class Comparison {
       listedKeys,
       differingKeys,
       isCountExact: buckets.differing().length === 0,
-      libraries: sources.some((source) => source.lacksLibraries) ? [] : libraries.differences(),
+      libraries: await this.#compareLibraries(libraries),
       expiryToleranceMs: this.#toleranceMs,
     };
+  }
+
+  async #compareLibraries(libraries: Libraries): Promise<LibraryDifference[]> {
+    const { A, B } = this.sides;
+    if (A.source.lacksLibraries || B.source.lacksLibraries) return [];
+    return libraries.differences({
+      A: (await A.unevenLibraries?.()) ?? [],
+      B: (await B.unevenLibraries?.()) ?? [],
+    });
   }
 
   async #findDifferences(buckets: ReadonlySet<number>): Promise<KeyDifference[]> {

@@ -7,7 +7,7 @@ import type { LibraryDifference, SideName } from "./model.ts";
 const NAME = /^[^\n]*?name=["']?(\w+)/i;
 
 export class Libraries {
-  /** The digests of each library's code, by name. The shards of a cluster can have different versions. */
+  /** The digests of each library's code, by name. The files of a backup can have different versions. */
   readonly #versions: Record<SideName, Map<string, Set<string>>> = { A: new Map(), B: new Map() };
 
   add(side: SideName, code: Uint8Array): void {
@@ -20,13 +20,17 @@ export class Libraries {
     return this.#versions[side].size;
   }
 
-  /** Returns the differences, sorted by name. */
-  differences(): LibraryDifference[] {
+  /**
+   * Returns the differences, sorted by name. A copy of uneven masters has the library everywhere, which is no difference.
+   * @param uneven the names of the libraries about which a side's masters disagree
+   */
+  differences(uneven: Record<SideName, readonly string[]>): LibraryDifference[] {
     const { A, B } = this.#versions;
     return [...new Set([...A.keys(), ...B.keys()])].toSorted().flatMap((name): LibraryDifference[] => {
       const [a, b] = [A.get(name), B.get(name)];
       if (a === undefined) return [{ name, kind: "missing in A" }];
       if (b === undefined) return [{ name, kind: "missing in B" }];
+      if (uneven.B.includes(name) && !uneven.A.includes(name)) return [{ name, kind: "uneven in B" }];
       const isEqual = a.size === b.size && [...a].every((version) => b.has(version));
       return isEqual ? [] : [{ name, kind: "code" }];
     });

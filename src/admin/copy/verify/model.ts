@@ -14,6 +14,8 @@ export interface Side {
   readonly selection: Selection;
   /** Passes the current values of some keys to the sink. Undefined for stored data. */
   readonly readKeys?: (database: number, keys: readonly Uint8Array[], sink: KeySink) => Promise<void>;
+  /** Returns the libraries that some masters lack or have with other code. Undefined for stored data. */
+  readonly unevenLibraries?: () => Promise<readonly string[]>;
 }
 
 /** "module" is a module's type that the engine implements. */
@@ -48,7 +50,8 @@ export interface KeyDifference {
 
 export interface LibraryDifference {
   readonly name: string;
-  readonly kind: `missing in ${SideName}` | "code";
+  /** "uneven in B": the masters of side B disagree about the library, and those of side A do not. */
+  readonly kind: `missing in ${SideName}` | "code" | "uneven in B";
 }
 
 export interface SideCounts {

@@ -1,8 +1,11 @@
 // Opens a side of the comparison: stored data, or a live deployment, which is read with SCAN and DUMP.
 import type { Target } from "../../../client/resp-client.ts";
-import { deploymentText, surveyDeployment } from "../deployment.ts";
+import { byteText } from "../../../resp/byte-text.ts";
+import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
 import { Selection } from "../selection.ts";
 import { KeyReader } from "../source/key-reader.ts";
+import { readLibraries } from "../source/live/libraries.ts";
+import { LiveMasters } from "../source/live/masters.ts";
 import { scanSource } from "../source/scan.ts";
 import { openStored } from "../source/stored.ts";
 import type { ValueDecoder } from "../source/values.ts";
@@ -24,6 +27,7 @@ export async function openSide(place: Place, selection: Selection, decoder: Valu
     description: deploymentText(deployment),
     source: scanSource(deployment, decoder, selection),
     selection,
+    unevenLibraries: async () => (selection.includesLibraries ? await unevenLibraries(deployment) : []),
     async readKeys(database, keys, sink) {
       const reader = new KeyReader(deployment, decoder);
       try {
@@ -34,6 +38,21 @@ export async function openSide(place: Place, selection: Selection, decoder: Valu
       }
     },
   };
+}
+
+/** Masters do not propagate functions to each other, and a scan reports one version of each library. */
+async function unevenLibraries(deployment: Deployment): Promise<string[]> {
+  if (!deployment.isCluster) return [];
+  const masters = await LiveMasters.open(deployment);
+  const serving = masters.all.filter(({ shard }) => shard.slots.length > 0);
+  const lists = await Promise.all(serving.map((master) => readLibraries([master]))).finally(() =>
+    masters.close(),
+  );
+  const names = new Set(lists.flatMap((list) => Array.from(list?.keys() ?? [])));
+  return [...names].filter((name) => {
+    const versions = lists.map((list) => list?.get(name)).map((code) => code && byteText(code));
+    return new Set(versions).size > 1;
+  });
 }
 
 /** Side B keeps its database numbers. A skipped database counts there if side A maps another database to it. */
