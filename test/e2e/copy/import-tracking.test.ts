@@ -19,7 +19,7 @@ import { asUser, Following, MANAGED_RULES, READ_ONLY_RULES } from "../../support
 import { RandomWrites } from "../../support/copy/random-writes.ts";
 import { eventually } from "../../support/eventually.ts";
 import { pickSeed } from "../../support/random.ts";
-import { repetitions, variants } from "../../support/repetitions.ts";
+import { longTest, repetitions, variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 let cluster: TestDeployment;
@@ -57,10 +57,15 @@ for (const options of variants(SOURCES, 2, 5, 6)) {
     const seed = pickSeed();
     const writes = new RandomWrites(source, seed, { databases: isCluster ? [0] : [0, 1, 9] });
     writes.start();
-    const following = await follow(source, target);
-    await writes.untilMore(repetitions(500, 10_000));
-    await writes.stop();
-    expect((await following.finish()).method).toBe("scan");
+    const following = new Following(source, target, await asUser(source, MANAGED_RULES));
+    try {
+      await following.copied();
+      for (let i = 0; i < repetitions(8, 40); i++) await writes.untilMore(50);
+    } finally {
+      // A running import would write to the target of the next test.
+      await writes.stop().finally(() => following.finish());
+    }
+    expect((await following.report).method).toBe("scan");
     expect(await differences(source, target), `seed ${seed}`).toEqual([]);
   });
 }
@@ -133,6 +138,13 @@ test("a lost connection stops the import", async () => {
   const following = await follow(redis, single);
   await redis.onMasters("CLIENT", "KILL", "USER", "importer");
   await expect(following.report).rejects.toThrow(redis.address);
+});
+
+longTest("a failover of the source stops the import", async () => {
+  const source = await startDeployment(scope, { masters: 2, replicas: 1 });
+  const following = await follow(source, cluster);
+  await (await source.replicas[0]!.connect()).ok("CLUSTER", "FAILOVER", "TAKEOVER");
+  await expect(following.report).rejects.toThrow(source.address);
 });
 
 test("the count check after following notices a lost key", async () => {

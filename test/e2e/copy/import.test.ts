@@ -99,6 +99,31 @@ test("a key that the user may not read stops the import, unless --match leaves i
   expect(await single.client.must("KEYS", "*")).toEqual(["open:1"]);
 });
 
+test("an import falls back to SCAN if PSYNC is refused after the plan", async () => {
+  await redis.client.must("SET", "a", 1);
+  const user = await asUser(redis, "~* +@all");
+  const dialogue = new RecordingDialogue(() => asUser(redis, MANAGED_RULES).then(() => true));
+  expect((await runImport(redis, single, user, dialogue)).method).toBe("scan");
+  expect(dialogue.text).toContain("Starting over without PSYNC");
+  expect(await differences(redis, single)).toEqual([]);
+});
+
+test.skipIf(!hasProduct("redis"))(
+  "an unsupported type stops the import by name, unless it is skipped",
+  async () => {
+    const source = await startDeployment(scope, { product: "redis" });
+    await source.client.mustAll([
+      ["SET", "a", 1],
+      ["ARSET", "sparse", 0, "value"],
+    ]);
+    await expect(runImport(source, single, { method: "scan" })).rejects.toThrow(/key "?sparse"? is an array/);
+    const selection = new Selection({ skipsUnsupported: true });
+    const report = await runImport(source, single, { method: "scan", selection });
+    expect(Object.values(report.unsupportedKeys)).toEqual([1]);
+    expect(report.countCheck).toEqual({ sourceKeys: 2, targetKeys: 1, result: "complete" });
+  },
+);
+
 describe("before the first write, an import refuses", () => {
   test("a database that the target lacks", async () => {
     await redis.client.must("SET", "a", 1);

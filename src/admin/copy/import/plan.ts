@@ -14,6 +14,7 @@ import { canPsync } from "../source/psync.ts";
 import { DATABASES_DENIED } from "../source/scan.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { type Destination, prepareDestination } from "../target/destination.ts";
+import { Libraries } from "../target/libraries.ts";
 import type { Needs } from "../target/needs.ts";
 import { type Census, takeCensus, totalKeys } from "./census.ts";
 import type { ImportOptions, Method, Sides } from "./model.ts";
@@ -116,9 +117,10 @@ async function estimateNeeds(
   }
   // The selected keys can be much smaller than the average, and an estimate that is too high refuses the import.
   const bytes = selectedKeys > 0 && selectedKeys >= totalKeys(census) ? census.datasetBytes : 0;
-  const codes = selection.includesLibraries ? await readLibraries(masters.all) : [];
-  const libraries = new Map(Array.from(codes ?? [], ([name, code]) => [name, byteText(code)]));
-  return { needs: { keysByDatabase, bytes, libraries }, isDenied: codes === undefined };
+  const found = selection.includesLibraries ? await readLibraries(masters.all) : [];
+  const libraries = new Libraries();
+  for (const { code } of found?.values() ?? []) libraries.add(code);
+  return { needs: { keysByDatabase, bytes, libraries }, isDenied: found === undefined };
 }
 
 /** Lists the keys if the census does not tell which databases have selected keys. */

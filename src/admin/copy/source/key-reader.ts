@@ -1,18 +1,16 @@
 // Reads given keys of a live deployment: each value with its absolute expiry. The reader asks for the sizes first.
 // It then reads small values with pipelined DUMPs of a bounded total size, and large values in pieces.
-import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { parseRedirect } from "../../../client/redirect.ts";
 import type { Target } from "../../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../../io/clock.ts";
-import { slotOf } from "../../../proxy/routing/slots.ts";
 import { keyText } from "../../../rdb/errors.ts";
 import type { ReplyError } from "../../../resp/errors.ts";
 import { OperatorError } from "../../operator-error.ts";
 import type { Deployment } from "../deployment.ts";
 import type { KeySink, SplittableType } from "../model.ts";
+import { KeyRoutes } from "./live/key-routes.ts";
 import { type Dialect, expireAtOf, isSameExpiry, KeyServer, NO_KEY } from "./live/key-server.ts";
 import { isSplittable, LargeValue } from "./live/large-value.ts";
-import { SourceLink } from "./live/link.ts";
 import { bulkOf, isError } from "./live/replies.ts";
 import type { ValueDecoder } from "./values.ts";
 
@@ -46,21 +44,16 @@ interface Item {
 export class KeyReader {
   /** An upper bound of the values that sinks received and that a later value has replaced or deleted. */
   supersededValues = 0;
-  readonly #owners: Target[];
-  readonly #links = new Map<string, SourceLink>();
-  readonly #largeValueLinks = new Set<SourceLink>();
+  readonly #routes: KeyRoutes;
   readonly #dialect: Dialect = { hasMemoryUsage: true, hasExpireTime: true };
-  #isClosed = false;
 
   /** Connects on demand. */
   constructor(
-    private readonly deployment: Deployment,
+    deployment: Deployment,
     private readonly decoder: Pick<ValueDecoder, "dump">,
     private readonly options: ReaderOptions = {},
   ) {
-    this.#owners = Array.from({ length: SLOT_COUNT }, () => deployment.entry);
-    for (const { slots, target } of deployment.shards)
-      for (const { start, end } of slots) this.#owners.fill(target, start, end + 1);
+    this.#routes = new KeyRoutes(deployment);
   }
 
   /** False once a server has refused PEXPIRETIME. Expiries are then derived from PTTL, and are slightly late. */
@@ -79,7 +72,7 @@ export class KeyReader {
    */
   async read(database: number, keys: readonly Uint8Array[], sink: KeySink): Promise<Uint8Array[]> {
     const items = keys.map((key): Item => {
-      const target = this.#owners[this.deployment.isCluster ? slotOf(key, 0, key.length) : 0]!;
+      const target = this.#routes.ownerOf(key);
       return { key, target, isAsking: false, state: "new", sizeBytes: 0, piecewiseReads: [] };
     });
     for (let open = items, attempt = 0; open.length > 0; open = open.filter(isOpen), attempt++) {
@@ -102,14 +95,13 @@ export class KeyReader {
   }
 
   close(): void {
-    this.#isClosed = true;
-    for (const link of [...this.#links.values(), ...this.#largeValueLinks]) link.close();
+    this.#routes.close();
   }
 
   /** Leaves the items open that need another attempt. */
   async #readGroup(database: number, group: readonly Item[], sink: KeySink): Promise<void> {
     const { target, isAsking } = group[0]!;
-    const server = new KeyServer(this.#linkTo(target), database, isAsking, this.#dialect);
+    const server = new KeyServer(this.#routes.linkTo(target), database, isAsking, this.#dialect);
     const wanted = await this.#select(server, group, sink);
     const sizes = await server.sizes(wanted.map(({ key }) => key));
     let [batch, batchBytes]: [Item[], number] = [[], 0];
@@ -149,7 +141,7 @@ export class KeyReader {
       batch.flatMap(({ key }) => [command, "DUMP", command].map((name) => [name, key])),
     );
     const elapsedMs = monotonicMs() - startedAtMs;
-    this.#requireOpen();
+    this.#routes.requireOpen();
     for (const [i, item] of batch.entries()) {
       const [before, payload, after] = [replies[3 * i], replies[3 * i + 1], replies[3 * i + 2]];
       const error = [payload, before, after].find(isError);
@@ -172,18 +164,10 @@ export class KeyReader {
   async #readInPieces(server: KeyServer, item: Item, sink: KeySink): Promise<boolean> {
     const [type] = await server.pipeline([["TYPE", item.key]]);
     if (!isSplittable(type)) return false;
-    this.#requireOpen();
-    const link = new SourceLink(item.target);
-    this.#largeValueLinks.add(link);
-    const value = new LargeValue(
-      new KeyServer(link, server.database, server.isAsking, this.#dialect),
-      item.key,
-      type,
+    const { database, isAsking } = server;
+    const outcome = await this.#routes.withOwnLink(item.target, (link) =>
+      new LargeValue(new KeyServer(link, database, isAsking, this.#dialect), item.key, type).read(sink),
     );
-    const outcome = await value.read(sink).finally(() => {
-      link.close();
-      this.#largeValueLinks.delete(link);
-    });
     // The key may also turn out to be deleted, which takes one more value.
     if (outcome !== "intact") this.supersededValues += 2;
     item.piecewiseReads = [...item.piecewiseReads, type];
@@ -214,25 +198,8 @@ export class KeyReader {
         `${link.address} rejected ${command} of key ${keyText(item.key)}: ${message}${hint}`,
       );
     }
-    item.target = this.#linkTo({
-      ...link.target,
-      host: redirect.host || link.target.host,
-      port: redirect.port,
-    }).target;
+    item.target = this.#routes.follow(link.target, item.key, redirect);
     item.isAsking = redirect.kind === "ASK";
-    if (!item.isAsking) this.#owners[slotOf(item.key, 0, item.key.length)] = item.target;
-  }
-
-  /** Replaces a closed connection, because a server may close an idle client. */
-  #linkTo(target: Target): SourceLink {
-    this.#requireOpen();
-    const address = `${target.host}:${target.port}`;
-    if (this.#links.get(address)?.isClosed !== false) this.#links.set(address, new SourceLink(target));
-    return this.#links.get(address)!;
-  }
-
-  #requireOpen(): void {
-    if (this.#isClosed) throw new OperatorError("the connections for reading keys were closed");
   }
 }
 

@@ -43,7 +43,7 @@ export function scanSource(
   async function readAll(masters: LiveMasters, keyReader: KeyReader, sink: KeySink): Promise<void> {
     const libraries = selection.includesLibraries ? await readLibraries(masters.all) : [];
     if (libraries === undefined) warnings.add(LIBRARIES_DENIED);
-    for (const code of libraries?.values() ?? []) sink.library(code);
+    for (const { code } of libraries?.values() ?? []) sink.library(code);
     listing = new KeyListing(masters, selection);
     for await (const pages of listing.rounds())
       await Promise.all(pages.map(({ database, keys }) => keyReader.read(database, keys, sink)));

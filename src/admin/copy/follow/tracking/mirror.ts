@@ -1,15 +1,16 @@
 // Makes keys and function libraries of the target equal to the source's current state. The methods must run one
 // at a time, or an older value could overwrite a newer one.
 import { slotOf } from "../../../../proxy/routing/slots.ts";
-import { byteText, bytesOf } from "../../../../resp/byte-text.ts";
+import { bytesOf } from "../../../../resp/byte-text.ts";
 import { encodeRequest } from "../../../../resp/encode.ts";
 import { ReplyError } from "../../../../resp/errors.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import type { Deployment } from "../../deployment.ts";
+import type { KeySink } from "../../model.ts";
 import type { KeyReader } from "../../source/key-reader.ts";
 import { readDatabases } from "../../source/live/databases.ts";
 import { KeyListing, type Page } from "../../source/live/key-listing.ts";
-import { readLibraries } from "../../source/live/libraries.ts";
+import { type Library, readLibraries } from "../../source/live/libraries.ts";
 import { type LiveMasters, withLiveMasters } from "../../source/live/masters.ts";
 import { isMarkerKey } from "../../target/marker.ts";
 import type { FollowOptions } from "../model.ts";
@@ -31,7 +32,7 @@ export class Mirror {
   writes = 0;
   /** The source databases that have had keys, by target database. */
   readonly #databases = new Map<number, Set<number>>();
-  #libraries: ReadonlyMap<string, Uint8Array> = new Map();
+  #libraries: ReadonlyMap<string, Library> = new Map();
 
   constructor(
     private readonly options: MirrorOptions,
@@ -44,9 +45,13 @@ export class Mirror {
     await Promise.all(pages.map(({ database, keys }) => this.reader.read(database, keys, this.options.sink)));
   }
 
-  /** Copies or deletes the keys in every database. @param names byte strings */
+  /**
+   * Copies or deletes the keys in every database.
+   * @param names byte strings
+   */
   async copyChanged(names: readonly string[]): Promise<void> {
-    const { selection, sink, writer } = this.options;
+    const { selection, writer } = this.options;
+    const sink = replacingSink(this.options);
     for (const { keys } of await Promise.all(this.masters.all.map(({ link }) => readDatabases(link))))
       for (const database of keys.keys()) this.#addDatabase(database);
     for (let at = 0; at < names.length; at += BATCH_KEYS) {
@@ -87,12 +92,9 @@ export class Mirror {
     const { selection, sink, writer } = this.options;
     const libraries = selection.includesLibraries ? await readLibraries(this.masters.all) : undefined;
     if (libraries === undefined) return;
-    for (const [name, code] of this.#libraries) {
-      const current = libraries.get(name);
-      if (current === undefined || byteText(current) !== byteText(code))
-        await writer.sendToAll(0, ["FUNCTION", "DELETE", bytesOf(name)]);
-    }
-    for (const code of libraries.values()) sink.library(code);
+    for (const [text, { name }] of this.#libraries)
+      if (!libraries.has(text)) await writer.sendToAll(0, ["FUNCTION", "DELETE", name]);
+    for (const { code } of libraries.values()) sink.library(code);
     this.#libraries = libraries;
   }
 
@@ -119,4 +121,20 @@ export class Mirror {
       },
     );
   }
+}
+
+/** A key that now has a skipped type must not keep its earlier value on the target. */
+function replacingSink({ sink, selection, writer }: FollowOptions): KeySink {
+  return {
+    wants: (key) => sink.wants(key),
+    library: (code) => sink.library(code),
+    string: (key, value) => sink.string(key, value),
+    payload: (key, blocks) => sink.payload(key, blocks),
+    pieces: (key, type) => sink.pieces(key, type),
+    ready: () => sink.ready(),
+    unsupported(key, description) {
+      sink.unsupported(key, description);
+      writer.delete(selection.targetDatabase(key.database)!, key.key);
+    },
+  };
 }

@@ -17,6 +17,8 @@ export const LENGTH_COMMANDS: Readonly<Record<string, string>> = {
 };
 /** The assumed size of an element, or of an unknown value, on a server that denies MEMORY USAGE. */
 const GUESSED_BYTES = 16_384;
+/** The default of 5 samples can overlook the large elements of a collection. */
+const SAMPLES = 1000;
 
 /** Whether a deployment accepts the optional commands. Each is true until a server refuses the command. */
 export interface Dialect {
@@ -57,7 +59,7 @@ export class KeyServer {
   /** Returns the estimated bytes of each value. A key that causes an error gets a guess. */
   async sizes(keys: readonly Uint8Array[]): Promise<number[]> {
     if (this.dialect.hasMemoryUsage) {
-      const replies = await this.pipeline(keys.map((key) => ["MEMORY", "USAGE", key]));
+      const replies = await this.pipeline(keys.map((key) => ["MEMORY", "USAGE", key, "SAMPLES", SAMPLES]));
       if (!replies.some(isRefusal))
         return replies.map((reply) => (isError(reply) ? GUESSED_BYTES : Number(reply)));
       this.dialect.hasMemoryUsage = false;

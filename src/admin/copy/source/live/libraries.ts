@@ -5,19 +5,27 @@ import { bulkOf, isRefusal, isUnknownCommand, itemsOf, type Reply, textOf } from
 export const LIBRARIES_DENIED =
   "Function libraries are left out, because the server denies FUNCTION LIST. Allow it with +function|list.";
 
-/** Returns the source code by library name, which is a byte string. Undefined if a master denies FUNCTION LIST. */
-export async function readLibraries(
-  masters: readonly Master[],
-): Promise<Map<string, Uint8Array> | undefined> {
-  const libraries = new Map<string, Uint8Array>();
+export interface Library {
+  readonly name: Uint8Array;
+  readonly code: Uint8Array;
+}
+
+/**
+ * Returns the distinct libraries of all masters, by their code as a byte string. Two libraries have the same name if
+ * the masters disagree. Returns undefined if a master denies FUNCTION LIST.
+ */
+export async function readLibraries(masters: readonly Master[]): Promise<Map<string, Library> | undefined> {
+  const libraries = new Map<string, Library>();
   for (const { link, shard } of masters) {
     const reply = await link.reply("FUNCTION", "LIST", "WITHCODE");
     // Redis has functions since 7.0, so a newer server has disabled the command.
     if (isUnknownCommand(reply) && !(shard.product === "Redis" && parseInt(shard.version ?? "", 10) >= 7))
       continue;
     if (isRefusal(reply)) return undefined;
-    for (const library of itemsOf(link.checked("FUNCTION LIST", reply)).map(itemsOf))
-      libraries.set(textOf(fieldOf(library, "library_name")), bulkOf(fieldOf(library, "library_code")));
+    for (const library of itemsOf(link.checked("FUNCTION LIST", reply)).map(itemsOf)) {
+      const code = bulkOf(fieldOf(library, "library_code"));
+      libraries.set(textOf(code), { name: bulkOf(fieldOf(library, "library_name")), code });
+    }
   }
   return libraries;
 }

@@ -1,0 +1,34 @@
+// When `import --follow` reports that it is safe to switch.
+import { expect, test } from "bun:test";
+import { followUntilStopped } from "../../../../src/admin/copy/follow/loop.ts";
+import type { Lag } from "../../../../src/admin/copy/follow/model.ts";
+
+/** Returns the states and catch-ups of a loop whose polls see the given write counters. */
+async function eventsOf(counters: number[], quietMs: number): Promise<string[]> {
+  const events: string[] = [];
+  const stop = Promise.withResolvers<void>();
+  const follower = {
+    async lag(): Promise<Lag> {
+      if (counters.length === 1) stop.resolve();
+      await Promise.resolve();
+      return { behind: 0, unit: "keys", writes: counters.shift()! };
+    },
+    catchUp: async () => void events.push("catch-up"),
+  };
+  await followUntilStopped(follower, {
+    onStatus: ({ state }) => events.push(state),
+    stopped: stop.promise,
+    quietMs,
+  });
+  return events;
+}
+
+test("a write during the catch-up delays the go-ahead, and a later write retracts it", async () => {
+  expect((await eventsOf([0, 1, 1, 2], 0)).join(" ")).toBe(
+    "following catch-up following catch-up safe following catch-up",
+  );
+});
+
+test("no lag is not enough before the quiet time has passed", async () => {
+  expect(await eventsOf([0, 0], Infinity)).toEqual(["following", "following", "catch-up"]);
+});
