@@ -1,8 +1,9 @@
 // Tests the writer against real clusters whose slots migrate or fail over during a load.
-import { describe, expect, test } from "bun:test";
+import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
 import { type Destination, prepareDestination } from "../../../src/admin/copy/target/destination.ts";
-import type { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
+import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
+import { ALL_SLOTS } from "../../../src/admin/node-view.ts";
 import { bytesOf } from "../../../src/resp/byte-text.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import {
@@ -11,10 +12,12 @@ import {
   startDeployment,
   type TestDeployment,
 } from "../../support/copy/deployments.ts";
-import { encoded, failureOf, keyOf } from "../../support/copy/source-keys.ts";
+import { encoded, failureOf, keyOf, libraryOf } from "../../support/copy/source-keys.ts";
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
 import { variants } from "../../support/repetitions.ts";
+import { tempDir } from "../../support/temp.ts";
+import { TestCa } from "../../support/tls.ts";
 
 const scope = fileScope();
 const SLOT = 7;
@@ -91,14 +94,34 @@ describe.each(variants(PRODUCTS, 0))("%s", (product) => {
   );
 });
 
-test("a list keeps its order through an atomic migration", async () => {
-  const target = await startDeployment(scope, { masters: 2 });
-  const [from, to] = await Promise.all(target.masters.map((master) => master.connect()));
-  const toId = await to!.text("CLUSTER", "MYID");
-  await loadDuring(target, [
-    async () => {
-      await from!.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", SLOT, SLOT, "NODE", toId);
-      await eventually(async () => JSON.stringify(await from!.ask("LLEN", LIST)).includes("MOVED"));
-    },
-  ]);
+describe("a cluster with TLS and a password", () => {
+  let target: TestDeployment;
+  beforeAll(async () => {
+    const tls = new TestCa(tempDir(scope)).issue();
+    target = await startDeployment(scope, { masters: 2, tls, password: "secret" });
+  });
+  beforeEach(() => target.empty());
+
+  test("a list keeps its order through an atomic migration", async () => {
+    const [from, to] = await Promise.all(target.masters.map((master) => master.connect()));
+    const toId = await to!.text("CLUSTER", "MYID");
+    await loadDuring(target, [
+      async () => {
+        await from!.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", SLOT, SLOT, "NODE", toId);
+        await eventually(async () => JSON.stringify(await from!.ask("LLEN", LIST)).includes("MOVED"));
+      },
+    ]);
+  });
+
+  test("the writer follows MOVED to a master that it did not know", async () => {
+    const deployment = await surveyDeployment(target.target);
+    const shards = [{ ...deployment.shards[0]!, slots: [ALL_SLOTS] }];
+    const writer = await TargetWriter.open({ ...deployment, shards });
+    scope.defer(() => writer.close());
+    writer.library(libraryOf("one", 1));
+    for (let i = 0; i < 300; i++) writer.string(keyOf(`key:${i}`), bytesOf("v"));
+    await writer.confirm();
+    expect(await target.keyCount()).toBe(300);
+    expect(await target.onMasters("FCALL", "one", 0)).toEqual([1, 1]);
+  });
 });
