@@ -50,7 +50,7 @@ async function unevenLibraries(deployment: Deployment): Promise<string[]> {
   );
   const names = new Set(lists.flatMap((list) => Array.from(list?.keys() ?? [])));
   return [...names].filter((name) => {
-    const versions = lists.map((list) => list?.get(name)).map((code) => code && byteText(code));
+    const versions = lists.map((list) => list?.get(name)?.code).map((code) => code && byteText(code));
     return new Set(versions).size > 1;
   });
 }
