@@ -21,13 +21,20 @@ testWith("promtool")("promtool accepts the alert rules, and each alert fires whe
   for (const { alert } of alertRules()) expect(readFileSync(cases, "utf8")).toContain(`alertname="${alert}"`);
 });
 
-testWith("systemd-analyze")("systemd-analyze accepts the unit without a warning", async () => {
-  // The validator requires that the program exists.
-  const unit = readFileSync(`${DEPLOY_DIRECTORY}slotmesh.service`, "utf8");
-  const file = join(tempDir(scope), "slotmesh.service");
-  writeFileSync(file, unit.replace("/usr/local/bin/slotmesh", process.execPath));
-  const { code, output } = await run(["systemd-analyze", "verify", file]);
-  expect(output).not.toContain("slotmesh.service");
+testWith("systemd-analyze")("systemd-analyze accepts the units without a warning", async () => {
+  const directory = tempDir(scope);
+  const names = ["slotmesh.service", "slotmesh-backup.service", "slotmesh-backup.timer"];
+  for (const name of names) {
+    // The validator requires that the program exists.
+    const unit = readFileSync(`${DEPLOY_DIRECTORY}${name}`, "utf8");
+    writeFileSync(join(directory, name), unit.replace("/usr/local/bin/slotmesh", process.execPath));
+  }
+  const { code, output } = await run([
+    "systemd-analyze",
+    "verify",
+    ...names.map((name) => join(directory, name)),
+  ]);
+  for (const name of names) expect(output).not.toContain(name);
   expect(code).toBe(0);
 });
 

@@ -53,6 +53,12 @@ export function unitArguments(environment: Variables): string[] {
     .map((word) => expand(word, /\$\{(\w+)\}/g, environment));
 }
 
+/** Returns the shell scripts of the backup service, in the order in which systemd runs them. */
+export function backupScripts(): string[] {
+  const commands = read("slotmesh-backup.service").matchAll(/^ExecStart\w*=\/bin\/sh -c '(.*)'$/gm);
+  return Array.from(commands, ([, script]) => script!.replaceAll(/([$%])\1/g, "$1"));
+}
+
 interface ComposeFile {
   readonly configs: Readonly<Record<string, { content: string }>>;
   readonly services: Readonly<
