@@ -208,14 +208,12 @@ test("a second signal aborts the catch-up", async () => {
   server.kill("SIGSTOP");
   try {
     await eventually(() => {
-      child.kill("SIGTERM");
-      return !child.isRunning;
+      const hasAborted = child.output.includes("may lack the last writes");
+      if (!hasAborted) child.kill("SIGTERM");
+      return hasAborted;
     }, "the abort");
   } finally {
     server.kill("SIGCONT");
   }
-  expect(await child.exited).toMatchObject({
-    code: 130,
-    output: expect.stringContaining("may lack the last writes"),
-  });
+  expect((await child.exited).code).toBe(130);
 });

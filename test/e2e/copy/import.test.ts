@@ -6,6 +6,7 @@ import { reportOf, runCli } from "../../support/copy/cli.ts";
 import { differences, readContents } from "../../support/copy/compare.ts";
 import { fillDeployment } from "../../support/copy/data.ts";
 import {
+  type DeploymentOptions,
   hasProduct,
   PRODUCTS,
   startDeployment,
@@ -44,30 +45,41 @@ function runNow({ port }: TestDeployment, ...request: string[]): void {
 }
 
 describe("a user denied PSYNC, SYNC, MIGRATE and CONFIG", () => {
-  for (const product of PRODUCTS.slice(1))
-    for (const masters of [undefined, 2])
-      test.skipIf(!hasProduct(product))(
-        `imports a ${product} ${masters ? "cluster" : "server"}`,
-        async () => {
-          const source = await startDeployment(scope, { product, ...(masters && { masters }) });
-          await fillDeployment(source, { copies: 2, hasLargeValues: IS_LONG_RUN });
-          const contents = await readContents(source);
-          // Most values of the clusters travel in pieces.
-          const options = {
-            ...(await asUser(source, MANAGED_RULES)),
-            ...(masters && { largeValueBytes: 100 }),
-          };
-          const report = await runImport(source, cluster, options);
-          expect(report).toMatchObject({
-            method: "scan",
-            libraries: 2,
-            warnings: [],
-            countCheck: { result: "equal" },
-          });
-          expect(await differences(contents, cluster)).toEqual([]);
-          expect(await differences(contents, source)).toEqual([]);
-        },
-      );
+  const cases = PRODUCTS.slice(1).flatMap((product): DeploymentOptions[] => [
+    { product },
+    { product, masters: 2 },
+  ]);
+  const sources = new Map<DeploymentOptions, TestDeployment>();
+
+  // A cluster takes seconds to become ok, so all start together.
+  beforeAll(async () => {
+    const available = cases.filter(({ product }) => hasProduct(product!));
+    await Promise.all(available.map(async (each) => sources.set(each, await startDeployment(scope, each))));
+  });
+
+  for (const each of cases)
+    test.skipIf(!hasProduct(each.product!))(
+      `imports a ${each.product} ${each.masters ? "cluster" : "server"}`,
+      async () => {
+        const source = sources.get(each)!;
+        await fillDeployment(source, { copies: 2, hasLargeValues: IS_LONG_RUN });
+        const contents = await readContents(source);
+        // Most values of the clusters travel in pieces.
+        const options = {
+          ...(await asUser(source, MANAGED_RULES)),
+          ...(each.masters && { largeValueBytes: 100 }),
+        };
+        const report = await runImport(source, cluster, options);
+        expect(report).toMatchObject({
+          method: "scan",
+          libraries: 2,
+          warnings: [],
+          countCheck: { result: "equal" },
+        });
+        expect(await differences(contents, cluster)).toEqual([]);
+        expect(await differences(contents, source)).toEqual([]);
+      },
+    );
 });
 
 test("PSYNC is the default, and every database keeps its number", async () => {
