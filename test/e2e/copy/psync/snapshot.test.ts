@@ -1,0 +1,96 @@
+// Reads snapshots with PSYNC: both kinds of transfer, backpressure, TLS and permissions.
+import { beforeAll, expect, test } from "bun:test";
+import { surveyDeployment } from "../../../../src/admin/copy/deployment.ts";
+import { SelectingSink, Selection } from "../../../../src/admin/copy/selection.ts";
+import { canPsync, psyncSource } from "../../../../src/admin/copy/source/psync.ts";
+import { PsyncRefused, ReplicaLink } from "../../../../src/admin/copy/source/replica-link.ts";
+import { ValueDecoder } from "../../../../src/admin/copy/source/values.ts";
+import { TargetWriter } from "../../../../src/admin/copy/target/writer.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { differences } from "../../../support/copy/compare.ts";
+import { fillDeployment } from "../../../support/copy/data.ts";
+import {
+  hasProduct,
+  PRODUCTS,
+  startDeployment,
+  type TestDeployment,
+} from "../../../support/copy/deployments.ts";
+import { withFollower } from "../../../support/copy/psync-follow.ts";
+import { RandomWrites } from "../../../support/copy/random-writes.ts";
+import { pickSeed } from "../../../support/random.ts";
+import { variants } from "../../../support/repetitions.ts";
+
+const scope = fileScope();
+let redis: TestDeployment;
+let target: TestDeployment;
+
+beforeAll(async () => {
+  const flags = { "enable-debug-command": "yes", rdbcompression: "no" };
+  [redis, target] = await Promise.all([
+    startDeployment(scope, { product: "redis-7.0", flags }),
+    startDeployment(scope),
+  ]);
+});
+
+test.each(variants(PRODUCTS, 3).filter(hasProduct))(
+  "reads diskless and disk-based snapshots of %s",
+  async (product) => {
+    const source = await startDeployment(scope, { product });
+    await fillDeployment(source);
+    const writer = await TargetWriter.open(await surveyDeployment(target.target));
+    scope.defer(() => writer.close());
+    const keys = psyncSource(await surveyDeployment(source.target), new ValueDecoder());
+    for (const isDiskless of ["yes", "no"]) {
+      await source.onMasters("CONFIG", "SET", "repl-diskless-sync", isDiskless);
+      await target.onMasters("FLUSHALL");
+      await keys.read(new SelectingSink(new Selection(), writer));
+      await writer.flushed();
+      expect(keys.fraction).toBe(1);
+      expect(await differences(source, target)).toEqual([]);
+    }
+  },
+);
+
+test("canPsync needs both permissions, and starts no snapshot", async () => {
+  await redis.onMasters("CONFIG", "RESETSTAT");
+  for (const [denied, isAllowed] of [
+    ["-sync", true],
+    ["-psync", false],
+    ["-replconf", false],
+  ] as const) {
+    const entry = { ...redis.target, ...(await redis.addUser("probe", `~* +@all ${denied}`)) };
+    const deployment = await surveyDeployment(entry);
+    expect(await canPsync(deployment)).toBe(isAllowed);
+    if (isAllowed) continue;
+    const sink = new SelectingSink(new Selection(), undefined as never);
+    await expect(psyncSource(deployment, new ValueDecoder()).read(sink)).rejects.toBeInstanceOf(PsyncRefused);
+  }
+  expect(String(await redis.onMasters("INFO", "stats"))).toContain("sync_full:0");
+});
+
+test("follows as a user with only the documented permissions, after a disk-based snapshot", async () => {
+  const rules = "%R~* +psync +replconf +info +time +select +multi +exec +dump +pexpiretime +xinfo|groups";
+  const entry = { ...redis.target, ...(await redis.addUser("follower", rules)) };
+  await redis.onMasters("CONFIG", "SET", "repl-diskless-sync", "no");
+  const writes = new RandomWrites(redis, pickSeed(), { databases: [0, 1] });
+  await withFollower(redis, target, { entry }, async (follower) => {
+    await follower.copied;
+    await writes.run(300);
+    await writes.stop();
+    await follower.catchUp();
+    expect(await differences(redis, target)).toEqual([]);
+  });
+});
+
+test("a transfer that the source aborts names the settings to raise", async () => {
+  // Larger than the buffers of the link and of the kernel.
+  await redis.onMasters("DEBUG", "POPULATE", 60, "large", 1_000_000);
+  const link = await ReplicaLink.open(redis.target);
+  scope.defer(() => link.close());
+  await link.psyncWhenReady();
+  let killing: Promise<unknown> | undefined;
+  const reading = link.readRdb(
+    async () => void (await (killing ??= redis.onMasters("CLIENT", "KILL", "TYPE", "replica"))),
+  );
+  await expect(reading).rejects.toThrow("repl-timeout or client-output-buffer-limit");
+});
