@@ -97,7 +97,7 @@ export class RandomWrites {
     const requests = random.weighted<readonly Request[]>([
       [8, command],
       [1, () => [["MULTI"], ...several(), ["EXEC"]]],
-      [1, () => [["EVAL", SCRIPT, 1, key, ...several().flatMap((each) => [each.length, ...each])]]],
+      [1, () => [["EVAL", SCRIPT, 1, key, ...several().flatMap(counted)]]],
     ]);
     // MULTI is not redirected, so the client must know the slot's owner before.
     if (requests.length > 1) await client.must("EXISTS", key);
@@ -105,6 +105,8 @@ export class RandomWrites {
     this.count++;
   }
 }
+
+const counted = (request: Request): Request => [request.length, ...request];
 
 /** Redis 7.0 and Valkey do not replicate the creation of a consumer by an XREADGROUP that finds no entry. */
 function withConsumer(request: Request): Request[] {

@@ -4,7 +4,6 @@ import { rangeText, type SlotRange } from "../../../cluster/bus/slot-bitmap.ts";
 import { byteText } from "../../../resp/byte-text.ts";
 import type { Part } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { printableLine } from "../../../resp/printable.ts";
 import { ReplyReader, type ReplyValue } from "../../../resp/reply-reader.ts";
 import { NodeReplyError } from "../../live-cluster.ts";
 import { parseView } from "../../node-view.ts";
@@ -62,7 +61,10 @@ export class MasterLink {
   }
 
   errorOf(command: string, { message }: ReplyError): OperatorError {
-    const error = new NodeReplyError(this.shard.address, command, printableLine(message));
+    const error = new NodeReplyError(this.shard.address, command, errorText(message));
+    if (message.startsWith("NOPERM "))
+      error.message +=
+        ". Grant the source's user this command and read access to the keys, or pass --method scan.";
     const mayPass = isTemporary(message) || /^(MOVED|ASK|CLUSTERDOWN) /.test(message);
     return mayPass ? new LinkLost(error.message) : error;
   }

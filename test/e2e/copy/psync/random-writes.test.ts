@@ -1,6 +1,7 @@
 // Follows every kind of source with PSYNC under random writes, and compares the result.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
+import { reportOf, spawnCli } from "../../../support/copy/cli.ts";
 import { differences } from "../../../support/copy/compare.ts";
 import {
   hasProduct,
@@ -10,8 +11,8 @@ import {
 } from "../../../support/copy/deployments.ts";
 import { withFollower } from "../../../support/copy/psync-follow.ts";
 import { RandomWrites } from "../../../support/copy/random-writes.ts";
-import { pickSeeds, seeded } from "../../../support/random.ts";
-import { repetitions } from "../../../support/repetitions.ts";
+import { pickSeed, pickSeeds, seeded } from "../../../support/random.ts";
+import { repetitions, variants } from "../../../support/repetitions.ts";
 
 const scope = fileScope();
 let cluster: TestDeployment;
@@ -48,7 +49,7 @@ async function followRandomWrites(
 }
 
 for (const product of PRODUCTS)
-  for (const masters of [undefined, 3])
+  for (const masters of product === "slotmesh" ? variants([undefined, 3], 0) : [undefined, 3])
     test.skipIf(!hasProduct(product))(`${product}, ${masters ? "clustered" : "standalone"}`, async () => {
       const source = await startDeployment(scope, { product, ...(masters && { masters }) });
       await followRandomWrites(source, cluster);
@@ -60,4 +61,19 @@ test("several databases, into a single server", async () => {
     startDeployment(scope),
   ]);
   await followRandomWrites(source, target, [0, 3]);
+});
+
+test("import --follow ends equal after SIGINT", async () => {
+  const source = await startDeployment(scope, { product: "redis-7.0" });
+  const writes = new RandomWrites(source, pickSeed());
+  await cluster.empty();
+  writes.start();
+  const child = spawnCli(scope, ["import", source.url, cluster.address, "--follow", "--yes", "--json"]);
+  await child.waitForOutput("Following the source");
+  await writes.untilMore(300);
+  await writes.stop();
+  child.kill("SIGINT");
+  expect((await child.exited).code).toBe(0);
+  expect(reportOf({ stdout: await child.stdout })).toMatchObject({ ok: true, method: "psync" });
+  expect(await differences(source, cluster)).toEqual([]);
 });

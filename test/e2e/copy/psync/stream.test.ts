@@ -43,10 +43,18 @@ test("keeps keys and fields whose expiry was extended or removed before the lagg
       // The source's clock is frozen during a transaction.
       await run(
         "MULTI",
-        ...["SET persisted v PX 5", "PERSIST persisted"],
-        ...["RPUSH extended a", "PEXPIRE extended 5", "RPUSH extended b", "PEXPIRE extended 99000000"],
-        ...["HSET hash f 1 g 2", "HPEXPIRE hash 5 FIELDS 1 f", "HPERSIST hash FIELDS 1 f"],
-        ...["SET {r}1 v PX 5", "RENAME {r}1 {r}2", "PERSIST {r}2"],
+        "SET persisted v PX 5",
+        "PERSIST persisted",
+        "RPUSH extended a",
+        "PEXPIRE extended 5",
+        "RPUSH extended b",
+        "PEXPIRE extended 99000000",
+        "HSET hash f 1 g 2",
+        "HPEXPIRE hash 5 FIELDS 1 f",
+        "HPERSIST hash FIELDS 1 f",
+        "SET {r}1 v PX 5",
+        "RENAME {r}1 {r}2",
+        "PERSIST {r}2",
         "EXEC",
       );
       await untilPassed(Date.now() + 10);

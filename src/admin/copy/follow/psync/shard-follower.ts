@@ -1,9 +1,7 @@
 // Copies one shard of the source, and then applies its replication stream.
 //
 //   snapshot -> streaming <-> resuming (partial resync, after a failover with the promoted replica)
-import { monotonicMs, pause } from "../../../../io/clock.ts";
-import { bytesOf } from "../../../../resp/byte-text.ts";
-import { ignoreNodeFailure } from "../../../live-cluster.ts";
+import { pause } from "../../../../io/clock.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import type { Shard } from "../../deployment.ts";
 import type { KeySink, SourceKey } from "../../model.ts";
@@ -12,16 +10,14 @@ import { MasterChanged, MasterLink } from "../../source/master-link.ts";
 import type { ReplicaLink, StreamPosition } from "../../source/replica-link.ts";
 import { overrideSink, ShardSnapshot } from "../../source/shard-snapshot.ts";
 import { Applier } from "./applier.ts";
-import type { Change, Unit } from "./changes.ts";
 import { recordExpiries } from "./expiry-times.ts";
-import { GroupCounters } from "./group-counters.ts";
-import type { LibraryFollower } from "./libraries.ts";
 import { readOffset, readTimeMs } from "./master-queries.ts";
 import { OffsetTimes } from "./offset-times.ts";
-import { Recopier, type RecopyParts } from "./recopy.ts";
+import { type RepairParts, Repairs } from "./repairs.ts";
 import { Resumption } from "./resumption.ts";
 import { StreamParser } from "./stream-parser.ts";
-import { commandText, Translator, viewsOf } from "./translator.ts";
+import { Translator } from "./translator.ts";
+import { resolveUnknown } from "./unknown-commands.ts";
 
 const SAMPLE_MS = 1000;
 const POLL_MS = 5;
@@ -30,9 +26,8 @@ const RETRY_MS = 100;
 const SMALL_BATCH_BYTES = 1 << 16;
 const MAX_REST_MS = 500;
 
-export interface ShardParts extends RecopyParts {
+export interface ShardParts extends RepairParts {
   readonly sink: KeySink;
-  readonly libraries: LibraryFollower;
 }
 
 /** The replica link, and the history that it reads. */
@@ -45,8 +40,7 @@ export class ShardFollower {
   readonly snapshot: ShardSnapshot;
   readonly #translator: Translator;
   readonly #applier: Applier;
-  readonly #recopier: Recopier;
-  readonly #groups: GroupCounters;
+  readonly #repairs: Repairs;
   readonly #resumption: Resumption;
   #master: MasterLink;
   #times = new OffsetTimes(0);
@@ -56,7 +50,6 @@ export class ShardFollower {
   #position: StreamPosition = { replId: "", offset: 0 };
   /** The target has every write up to this offset. */
   #confirmedOffset = -1;
-  #hasStaleLibraries = false;
   #isClosed = false;
 
   constructor(
@@ -67,8 +60,7 @@ export class ShardFollower {
     this.#master = new MasterLink(shard);
     this.#translator = new Translator(shard, parts.selection, parts.writer.isCluster);
     this.#applier = new Applier(parts);
-    this.#recopier = new Recopier(parts);
-    this.#groups = new GroupCounters(parts.writer, parts.databases);
+    this.#repairs = new Repairs(parts, this.#applier.diverged);
     this.#resumption = new Resumption(shard);
   }
 
@@ -79,6 +71,8 @@ export class ShardFollower {
   /** Passes the snapshot to the sink. */
   async copy(): Promise<void> {
     const { sink, selection, databases, expiries, libraries } = this.parts;
+    // Following is impossible without INFO, so a missing permission must show before the long copy.
+    await this.#master.ask("INFO", "replication");
     this.#times = new OffsetTimes(await readTimeMs(this.#master));
     await this.#resumption.learnNodes(this.#master);
     const wants = (key: SourceKey): boolean => {
@@ -155,66 +149,20 @@ export class ShardFollower {
     const parser = new StreamParser(this.#position.offset);
     await this.parts.writer.flushed();
     for (let batchBytes = Infinity; ;) {
-      const repairMs = await this.#repair();
-      // Without a rest, a large and busy key would keep the source serializing it all the time.
-      if (repairMs > 0 && batchBytes < SMALL_BATCH_BYTES) await this.#pause(Math.min(repairMs, MAX_REST_MS));
-      const commands = (await link.readStream()).flatMap((chunk) => parser.feed(chunk));
       const { replId, offset } = this.#position;
-      const units = commands.flatMap((command) => this.#translator.translate(command) ?? []);
-      const endOffset = units.at(-1)?.endOffset ?? offset;
-      await this.#apply(units, offset);
-      this.#position = { replId, offset: endOffset };
-      batchBytes = endOffset - offset;
+      const recopyMs = await this.#repairs.run(this.#master, this.#position);
+      this.#confirmedOffset = offset;
+      // Without a rest, a large and busy key would keep the source serializing it all the time.
+      if (recopyMs > 0 && batchBytes < SMALL_BATCH_BYTES) await this.#pause(Math.min(recopyMs, MAX_REST_MS));
+      const commands = (await link.readStream()).flatMap((chunk) => parser.feed(chunk));
+      const translated = commands.flatMap((command) => this.#translator.translate(command) ?? []);
+      const units = await resolveUnknown(translated, this.#master, this.#translator);
+      this.#requireOpen();
+      this.#repairs.note(units);
+      await this.#applier.apply(units, this.#times.earliestAfter(offset));
+      this.#position = { replId, offset: units.at(-1)?.endOffset ?? offset };
+      batchBytes = this.#position.offset - offset;
     }
-  }
-
-  async #apply(units: Unit[], startOffset: number): Promise<void> {
-    for (const [i, { changes, endOffset }] of units.entries()) {
-      for (const change of changes) {
-        if (change.type === "libraries") this.#hasStaleLibraries = true;
-        if (change.type === "replay" && change.effect === "claim")
-          this.#groups.markStale({ database: change.database, key: change.outputs[0]! });
-      }
-      if (changes.some(({ type }) => type === "unknown"))
-        units[i] = { changes: await Promise.all(changes.map((change) => this.#resolve(change))), endOffset };
-    }
-    this.#requireOpen();
-    await this.#applier.apply(units, this.#times.earliestAfter(startOffset));
-  }
-
-  /**
-   * Asks the source for the keys of an unknown command. A failure ends the import, because the translator has
-   * already passed the command and cannot resume before it.
-   */
-  async #resolve(change: Change): Promise<Change> {
-    if (change.type !== "unknown") return change;
-    const { database, args } = change;
-    const keys = await this.#master.ask("COMMAND", "GETKEYS", ...viewsOf(args)).catch(ignoreNodeFailure);
-    if (!Array.isArray(keys) || keys.length === 0)
-      throw new OperatorError(
-        `${this.#master.shard.address} ran ${commandText(args, 2)}, which slotmesh does not know, and COMMAND GETKEYS there names no keys to copy instead. Avoid that command, then run the import again.`,
-      );
-    return {
-      type: "recopy",
-      keys: this.#translator.selectWritten(
-        database,
-        keys.map((key) => bytesOf(String(key))),
-      ),
-    };
-  }
-
-  /** Recopies what is stale, which confirms the position. Returns the duration of the recopy. */
-  async #repair(): Promise<number> {
-    const { diverged } = this.#applier;
-    const { replId, offset } = this.#position;
-    const [startedAtMs, isNeeded] = [monotonicMs(), diverged.hasStale];
-    if (isNeeded) await this.#recopier.recopy(diverged, this.#master, replId);
-    await this.#groups.update(this.#master);
-    if (this.#hasStaleLibraries) await this.parts.libraries.update(this.#master);
-    this.#hasStaleLibraries = false;
-    diverged.advance(offset);
-    this.#confirmedOffset = offset;
-    return isNeeded ? monotonicMs() - startedAtMs : 0;
   }
 
   async #sampleRegularly(): Promise<never> {

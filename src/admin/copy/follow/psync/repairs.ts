@@ -1,0 +1,56 @@
+// Reads from the source whatever the replay of one shard's stream has left stale on the target.
+import { monotonicMs } from "../../../../io/clock.ts";
+import type { MasterLink } from "../../source/master-link.ts";
+import type { StreamPosition } from "../../source/replica-link.ts";
+import type { Unit } from "./changes.ts";
+import type { DivergedKeys } from "./diverged-keys.ts";
+import { GroupCounters } from "./group-counters.ts";
+import type { LibraryFollower } from "./libraries.ts";
+import { Recopier, type RecopyParts } from "./recopy.ts";
+
+export interface RepairParts extends RecopyParts {
+  readonly libraries: LibraryFollower;
+}
+
+export class Repairs {
+  readonly #recopier: Recopier;
+  readonly #groups: GroupCounters;
+  #hasStaleLibraries = false;
+
+  constructor(
+    private readonly parts: RepairParts,
+    private readonly diverged: DivergedKeys,
+  ) {
+    this.#recopier = new Recopier(parts);
+    this.#groups = new GroupCounters(parts.writer, parts.databases);
+  }
+
+  /** Records the libraries and consumer groups that the units change. */
+  note(units: readonly Unit[]): void {
+    for (const { changes } of units)
+      for (const change of changes) {
+        if (change.type === "libraries") this.#hasStaleLibraries = true;
+        if (change.type === "replay" && change.effect === "claim")
+          this.#groups.markStale({ database: change.database, key: change.outputs[0]! });
+      }
+  }
+
+  /**
+   * Resolves when the target has every write up to the position. Can be repeated after a failure. Returns the
+   * milliseconds that the recopy of keys took.
+   */
+  async run(master: MasterLink, { replId, offset }: StreamPosition): Promise<number> {
+    const { diverged } = this;
+    let recopyMs = 0;
+    if (diverged.hasStale) {
+      const startedAtMs = monotonicMs();
+      await this.#recopier.recopy(diverged, master, replId);
+      recopyMs = monotonicMs() - startedAtMs;
+    }
+    diverged.advance(offset);
+    await this.#groups.update(master);
+    if (this.#hasStaleLibraries) await this.parts.libraries.update(master);
+    this.#hasStaleLibraries = false;
+    return recopyMs;
+  }
+}
