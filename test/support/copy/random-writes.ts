@@ -99,8 +99,8 @@ export class RandomWrites {
       [1, () => [["MULTI"], ...several(), ["EXEC"]]],
       [1, () => [["EVAL", SCRIPT, 1, key, ...several().flatMap(counted)]]],
     ]);
-    // MULTI is not redirected, so the client must know the slot's owner before.
-    if (requests.length > 1) await client.must("EXISTS", key);
+    // MULTI is not redirected, nor is MSETEX by Valkey 9.1, so the client must know the slot's owner before.
+    if (requests.length > 1 || requests[0]![0] === "MSETEX") await client.must("EXISTS", key);
     await Promise.all(requests.map((request) => client.send(request, key)));
     this.count++;
   }
