@@ -1,0 +1,46 @@
+// Follows under random writes while the target stalls and the source drops the follower's connections.
+import { expect, test } from "bun:test";
+import { fileScope } from "../../../support/cleanup.ts";
+import { differences } from "../../../support/copy/compare.ts";
+import { hasProduct, type ProductName, startDeployment } from "../../../support/copy/deployments.ts";
+import { whileStalled, withFollower } from "../../../support/copy/psync-follow.ts";
+import { RandomWrites } from "../../../support/copy/random-writes.ts";
+import { pickSeeds, seeded } from "../../../support/random.ts";
+import { repetitions, variants } from "../../../support/repetitions.ts";
+
+const PAIRS: readonly (readonly [ProductName, ProductName])[] = [
+  ["redis-7.0", "redis-7.0"],
+  ["slotmesh", "redis"],
+  ["redis", "valkey"],
+  ["valkey", "slotmesh"],
+];
+
+const scope = fileScope();
+
+for (const [from, to] of variants(PAIRS, 0))
+  test.skipIf(!hasProduct(from) || !hasProduct(to))(`from ${from} into a cluster of ${to}`, async () => {
+    const [source, target] = await Promise.all([
+      startDeployment(scope, { product: from }),
+      startDeployment(scope, { product: to, masters: 2 }),
+    ]);
+    const entry = { ...source.target, ...(await source.addUser("follower", "~* &* +@all")) };
+    const dropConnections = (): Promise<unknown> => source.onMasters("CLIENT", "KILL", "USER", "follower");
+    for (const seed of pickSeeds(repetitions(1, 10)))
+      await seeded(async (random) => {
+        await source.empty();
+        const writes = new RandomWrites(source, seed, { hasShortExpiries: random.chance(0.5) });
+        await withFollower(source, target, { entry }, async (follower) => {
+          await follower.catchUp();
+          writes.start();
+          for (let round = 0; round < 3; round++) {
+            await whileStalled(target, () => writes.untilMore(random.below(200)));
+            await writes.untilMore(random.below(50));
+            await dropConnections();
+            if (random.chance(0.5)) await follower.catchUp();
+          }
+          await writes.stop();
+          await follower.catchUp();
+          expect(await differences(source, target)).toEqual([]);
+        });
+      }, seed);
+  });
