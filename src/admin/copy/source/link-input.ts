@@ -44,18 +44,22 @@ export class LinkInput {
       await new Promise<void>((resolve) => (this.#wake = resolve));
       timer.stop();
     }
+    return this.#take();
+  }
+
+  /** Like `next`, but adds the chunks that have already arrived, until it has `wantedBytes`. */
+  async nextBatch(wantedBytes: number): Promise<Uint8Array[]> {
+    const chunks = [await this.next()];
+    for (let size = chunks[0]!.length; size < wantedBytes && this.#unread.length > 0; size += chunks.at(-1)!.length)
+      chunks.push(this.#take());
+    return chunks;
+  }
+
+  #take(): Uint8Array {
     const chunk = this.#unread.shift()!;
     this.#unreadBytes -= chunk.length;
     if (this.#unreadBytes < MAX_UNREAD_BYTES / 2) this.connection.resumeInput();
     return chunk;
-  }
-
-  /** Like `next`, but returns all chunks that have arrived. */
-  async nextAll(): Promise<Uint8Array[]> {
-    const chunks = [await this.next(), ...this.#unread.splice(0)];
-    this.#unreadBytes = 0;
-    this.connection.resumeInput();
-    return chunks;
   }
 
   /** Makes `bytes` the next chunk. */

@@ -174,9 +174,9 @@ export class ReplicaLink {
     }
   }
 
-  /** Returns the next chunks of the command stream: at least one, and about 1 MiB at most. Rejects with LinkLost. */
-  async readStream(): Promise<Uint8Array[]> {
-    const chunks = await this.#input.nextAll();
+  /** Returns the next chunks of the command stream: at least one, and about `wantedBytes` at most. Rejects with LinkLost. */
+  async readStream(wantedBytes: number): Promise<Uint8Array[]> {
+    const chunks = await this.#input.nextBatch(wantedBytes);
     this.#isAwaitingStream = false;
     return chunks;
   }

@@ -22,8 +22,8 @@ import { resolveUnknown } from "./unknown-commands.ts";
 const SAMPLE_MS = 1000;
 const POLL_MS = 5;
 const RETRY_MS = 100;
-/** A smaller batch shows that the follower has caught up. */
-const SMALL_BATCH_BYTES = 1 << 16;
+/** A parsed command takes many times its size. A much smaller batch shows that the follower has caught up. */
+const BATCH_BYTES = 1 << 16;
 const MAX_REST_MS = 500;
 
 export interface ShardParts extends RepairParts {
@@ -153,8 +153,8 @@ export class ShardFollower {
       const recopyMs = await this.#repairs.run(this.#master, this.#position);
       this.#confirmedOffset = offset;
       // Without a rest, a large and busy key would keep the source serializing it all the time.
-      if (recopyMs > 0 && batchBytes < SMALL_BATCH_BYTES) await this.#pause(Math.min(recopyMs, MAX_REST_MS));
-      const commands = (await link.readStream()).flatMap((chunk) => parser.feed(chunk));
+      if (recopyMs > 0 && batchBytes < BATCH_BYTES / 2) await this.#pause(Math.min(recopyMs, MAX_REST_MS));
+      const commands = (await link.readStream(BATCH_BYTES)).flatMap((chunk) => parser.feed(chunk));
       const translated = commands.flatMap((command) => this.#translator.translate(command) ?? []);
       const units = await resolveUnknown(translated, this.#master, this.#translator);
       this.#requireOpen();
