@@ -50,7 +50,11 @@ export class LinkInput {
   /** Like `next`, but adds the chunks that have already arrived, until it has `wantedBytes`. */
   async nextBatch(wantedBytes: number): Promise<Uint8Array[]> {
     const chunks = [await this.next()];
-    for (let size = chunks[0]!.length; size < wantedBytes && this.#unread.length > 0; size += chunks.at(-1)!.length)
+    for (
+      let size = chunks[0]!.length;
+      size < wantedBytes && this.#unread.length > 0;
+      size += chunks.at(-1)!.length
+    )
       chunks.push(this.#take());
     return chunks;
   }

@@ -2,6 +2,7 @@
 import { NodeReplyError } from "../../live-cluster.ts";
 import type { Deployment, Shard } from "../deployment.ts";
 import type { KeySource } from "../model.ts";
+import { LinkLost } from "./link-input.ts";
 import { isTemporary, PsyncRefused, ReplicaLink } from "./replica-link.ts";
 import { fractionOf, ShardSnapshot } from "./shard-snapshot.ts";
 import type { ValueDecoder } from "./values.ts";
@@ -43,7 +44,8 @@ async function allowsPsync({ target }: Shard): Promise<boolean> {
     await link.ask("PSYNC", "?", "probe");
     return true;
   } catch (error) {
-    if (error instanceof PsyncRefused) return false;
+    // A proxy may close the connection at a command that it does not support.
+    if (error instanceof PsyncRefused || error instanceof LinkLost) return false;
     if (link === undefined || !(error instanceof NodeReplyError)) throw error;
     return isTemporary(error.reply) || error.reply.includes("not an integer");
   } finally {

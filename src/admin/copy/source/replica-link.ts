@@ -95,7 +95,7 @@ export class ReplicaLink {
       await this.ask("AUTH", ...(username === undefined ? [] : [username]), password);
     await this.ask("REPLCONF", "capa", "eof", "capa", "psync2", "capa", RDB_CAPABILITY).catch(
       (error: unknown) => {
-        const isDenied = error instanceof NodeReplyError && /^(NOPERM|ERR) /.test(error.reply);
+        const isDenied = error instanceof NodeReplyError && !error.reply.startsWith("NOAUTH ");
         throw isDenied ? new PsyncRefused(error.message) : error;
       },
     );

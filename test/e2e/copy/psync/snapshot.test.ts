@@ -23,6 +23,8 @@ import { variants } from "../../../support/repetitions.ts";
 const scope = fileScope();
 let redis: TestDeployment;
 let target: TestDeployment;
+let writer: TargetWriter;
+let sink: SelectingSink;
 
 beforeAll(async () => {
   const flags = { "enable-debug-command": "yes", rdbcompression: "no" };
@@ -30,6 +32,9 @@ beforeAll(async () => {
     startDeployment(scope, { product: "redis-7.0", flags }),
     startDeployment(scope),
   ]);
+  writer = await TargetWriter.open(await surveyDeployment(target.target));
+  scope.defer(() => writer.close());
+  sink = new SelectingSink(new Selection(), writer);
 });
 
 test.each(variants(PRODUCTS, 3).filter(hasProduct))(
@@ -37,13 +42,11 @@ test.each(variants(PRODUCTS, 3).filter(hasProduct))(
   async (product) => {
     const source = await startDeployment(scope, { product });
     await fillDeployment(source);
-    const writer = await TargetWriter.open(await surveyDeployment(target.target));
-    scope.defer(() => writer.close());
     const keys = psyncSource(await surveyDeployment(source.target), new ValueDecoder());
     for (const isDiskless of ["yes", "no"]) {
       await source.onMasters("CONFIG", "SET", "repl-diskless-sync", isDiskless);
       await target.onMasters("FLUSHALL");
-      await keys.read(new SelectingSink(new Selection(), writer));
+      await keys.read(sink);
       await writer.flushed();
       expect(keys.fraction).toBe(1);
       expect(await differences(source, target)).toEqual([]);
@@ -62,7 +65,6 @@ test("canPsync needs both permissions, and starts no snapshot", async () => {
     const deployment = await surveyDeployment(entry);
     expect(await canPsync(deployment)).toBe(isAllowed);
     if (isAllowed) continue;
-    const sink = new SelectingSink(new Selection(), undefined as never);
     await expect(psyncSource(deployment, new ValueDecoder()).read(sink)).rejects.toBeInstanceOf(PsyncRefused);
   }
   expect(String(await redis.onMasters("INFO", "stats"))).toContain("sync_full:0");
