@@ -6,7 +6,9 @@ import {
   RDB_TYPE_SET,
   RDB_TYPE_ZSET_2,
   RDB_TYPE_HASH_LISTPACK_EX,
+  RDB_TYPE_HASH_LISTPACK_EX_PRE_GA,
   RDB_TYPE_HASH_METADATA,
+  RDB_TYPE_HASH_METADATA_PRE_GA,
   RDB_TYPE_HASH_VALKEY,
 } from "../../assembly/rdb/format.ts";
 import type { RdbValue } from "./reader.ts";
@@ -28,7 +30,9 @@ export const SPLITTABLE_TYPES: ReadonlySet<number> = new Set([
 /** Hashes with expiring fields are always split, because Redis and Valkey have no RDB type for them in common. */
 export const FIELD_EXPIRY_TYPES: ReadonlySet<number> = new Set([
   RDB_TYPE_HASH_LISTPACK_EX,
+  RDB_TYPE_HASH_LISTPACK_EX_PRE_GA,
   RDB_TYPE_HASH_METADATA,
+  RDB_TYPE_HASH_METADATA_PRE_GA,
   RDB_TYPE_HASH_VALKEY,
 ]);
 

@@ -96,6 +96,19 @@ test("splits large values of every encoding that stores a sequence of elements",
   for (const form of forms) expect(decodeAndCompare(payloadOf(form))).toBe("pieces");
 });
 
+test("keeps the field expiries that the release candidates of Redis 7.4 wrote", () => {
+  const atMs = 4e12;
+  const time = Buffer.alloc(8);
+  time.writeBigUInt64BE(BigInt(atMs));
+  const table = [22, 1, 0x81, ...time, ...text("f"), ...text("v")];
+  const integer = [0xf4, ...time.toReversed(), 9];
+  const triples = [23, ...string([23, 0, 0, 0, 3, 0, 0x81, 102, 2, 0x81, 118, 2, ...integer, 255])];
+  for (const form of [table, triples]) {
+    expect(decode(payloadOf(form, 12))).toBe("pieces");
+    expect(peer.must("HPEXPIRETIME", "k", "FIELDS", 1, "f")).toBe(`*1\r\n:${atMs}\r\n`);
+  }
+});
+
 test("drops empty collections, and refuses duplicate elements", () => {
   for (const type of [1, 2, 4, 5, 18]) expect(decode(payloadOf([type, 0]))).toBeUndefined();
   expect(decode(payloadOf([22, 0], 80))).toBeUndefined();
