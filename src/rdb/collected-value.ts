@@ -49,12 +49,14 @@ export class CollectedValue implements RdbValue {
   /**
    * @param createLarge creates the replacement consumer for a value that turns out to be large; undefined if
    * the value cannot be split
+   * @param limitBytes a value is large above this size
    */
   constructor(
     private value: RdbValue,
     private readonly onComplete: (pieces: readonly Uint8Array[]) => void,
     private readonly isWanted: () => boolean,
     private readonly createLarge?: () => RdbValue,
+    private readonly limitBytes = SMALL_VALUE_BYTES,
   ) {}
 
   get needed(): number {
@@ -69,7 +71,7 @@ export class CollectedValue implements RdbValue {
     if (taken > 0) this.#pieces.push(bytes.slice(0, taken));
     this.#length += taken;
     if (this.needed === 0) this.onComplete(this.#pieces);
-    else if (this.createLarge !== undefined && this.#length > SMALL_VALUE_BYTES)
+    else if (this.createLarge !== undefined && this.#length > this.limitBytes)
       this.#switchToLarge(this.createLarge());
     return taken;
   }

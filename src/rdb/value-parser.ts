@@ -73,6 +73,14 @@ export class ValueParser implements RdbValue {
     return yield* this.#lengthFrom(yield* this.byte());
   }
 
+  /** Like `length`, and exact for all 64 bits. */
+  *longLength(): Parse<bigint> {
+    const first = yield* this.byte();
+    return first === RDB_LENGTH_64
+      ? (yield* this.#view(8)).getBigUint64(0)
+      : BigInt(yield* this.#lengthFrom(first));
+  }
+
   *stringHead(): Parse<TextHead | { readonly integer: number }> {
     const first = yield* this.byte();
     if (first >> 6 !== RDB_ENCODED) return { length: yield* this.#lengthFrom(first) };

@@ -12,11 +12,14 @@ export interface SourceKey {
 /** The types whose large values travel in pieces. */
 export type SplittableType = "string" | "list" | "set" | "zset" | "hash";
 
+/** Only a restore also splits streams (see source/stream-pieces.ts). */
+export type PiecesType = SplittableType | "stream";
+
 /** Receives one value in pieces, so that its size does not affect memory usage. */
 export interface PieceSink {
   /**
    * Receives one or more encoded commands that add to the key: APPEND, RPUSH, SADD, ZADD, HSET or HPEXPIREAT.
-   * The sink owns the bytes.
+   * A stream has RESTORE, XADD and XSETID. The sink owns the bytes.
    */
   add(requests: Uint8Array): void;
   /** Completes the value. The sink applies the key's expiry here. */
@@ -37,7 +40,7 @@ export interface KeySink {
   /** Receives a DUMP payload in the oldest RDB version that can hold the value. The sink owns the blocks. */
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void;
   /** Starts a large value, or a hash with field expiries. The value replaces an existing key. */
-  pieces(key: SourceKey, type: SplittableType): PieceSink;
+  pieces(key: SourceKey, type: PiecesType): PieceSink;
   /** @param description names the type, such as "a module's value (type ReJSON-RL)" */
   unsupported(key: SourceKey, description: string): void;
   /** Resolves when the sink can take more. A source awaits it after each chunk of input. Rejects if the sink failed. */

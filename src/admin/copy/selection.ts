@@ -3,7 +3,7 @@ import { Glob } from "../../resp/glob.ts";
 import { keyText } from "../../rdb/errors.ts";
 import { count } from "../counts.ts";
 import { OperatorError } from "../operator-error.ts";
-import type { KeySink, PieceSink, SourceKey, SplittableType } from "./model.ts";
+import type { KeySink, PieceSink, PiecesType, SourceKey } from "./model.ts";
 import { isMarkerKey } from "./target/marker.ts";
 
 export interface SelectionOptions {
@@ -82,7 +82,7 @@ export class SelectingSink implements KeySink {
     this.next.payload(this.#mapped(key), blocks);
   }
 
-  pieces(key: SourceKey, type: SplittableType): PieceSink {
+  pieces(key: SourceKey, type: PiecesType): PieceSink {
     return this.next.pieces(this.#mapped(key), type);
   }
 

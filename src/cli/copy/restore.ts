@@ -1,6 +1,5 @@
 // Implements `slotmesh restore`.
 import { restore } from "../../admin/copy/restore/restore.ts";
-import { ValueDecoder } from "../../admin/copy/source/values.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { readServer } from "../command-line/connection.ts";
 import { readSelection, runCopyCommand } from "./command.ts";
@@ -11,7 +10,6 @@ export function runRestore(args: readonly string[]): Promise<void> {
     const options = {
       path: toUnicode(path),
       entry: readServer(flags, address),
-      decoder: new ValueDecoder(),
       selection: readSelection(flags),
       replaces: flags.has("replace"),
     };

@@ -1,12 +1,14 @@
 // Restores RDB files between slotmesh, Redis and Valkey, and compares the result through ordinary commands.
 import { expect, test } from "bun:test";
+import { fieldsOf, type ReplyValue } from "../../../src/resp/reply-reader.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { differences, readContents } from "../../support/copy/compare.ts";
 import { fillDeployment } from "../../support/copy/data.ts";
 import { hasProduct, PRODUCTS, startDeployment } from "../../support/copy/deployments.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
 import { hasPeer } from "../../support/peers.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { Random } from "../../support/random.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const [cluster, single] = await Promise.all([startDeployment(scope, { masters: 3 }), startDeployment(scope)]);
@@ -68,3 +70,47 @@ test("field expiries are refused before the first write to Redis 7.0", async () 
   await expect(restoring).rejects.toThrow("key session is a hash with field expiries");
   expect(await target.keyCount()).toBe(0);
 });
+
+for (const product of variants(PRODUCTS, 0, 2))
+  test.skipIf(!hasProduct(product))(
+    `a stream in pieces equals a stream in one payload on ${product}`,
+    async () => {
+      const [target] = await Promise.all([startDeployment(scope, { product }), single.empty()]);
+      const run = (request: string) => single.client.must(...request.split(" "));
+      // The stream spans several chunks of the file. Its IDs need 64 bits, and its sequence numbers rise and fall.
+      const idOf = (i: number): string => `${2n ** 63n + BigInt(i)}-${i % 3 === 0 ? 2n ** 64n - 1n : i % 7}`;
+      const random = new Random(1);
+      await Promise.all(
+        Array.from({ length: 1000 }, (_, i) => {
+          const more = i % 5 === 1 ? ["", "", "n", 1] : [];
+          return single.client.must("XADD", "s", idOf(i), "n", -i, "text", random.bytes(300), ...more);
+        }),
+      );
+      await run("XGROUP CREATE s workers 0");
+      await run("XGROUP CREATE s late $");
+      await run("XGROUP CREATECONSUMER s workers idle");
+      await run("XREADGROUP GROUP workers ann COUNT 300 STREAMS s >");
+      await run(`XCLAIM s workers bob 0 ${idOf(200)} RETRYCOUNT 7`);
+      // These entries stay pending.
+      await run("XTRIM s MAXLEN 870");
+      await run(`XDEL s ${idOf(250)} ${idOf(999)}`);
+      await run("PEXPIREAT s 4000000000000");
+      const file = await saveRdb(scope, single);
+
+      const read = async (largeStreamBytes?: number): Promise<unknown[]> => {
+        await target.onMasters("CONFIG", "RESETSTAT");
+        expect(await restoreFile(file, target, { replaces: true, largeStreamBytes })).toMatchObject({
+          ok: true,
+          keys: 1,
+        });
+        const statistics = String(await target.client.must("INFO", "commandstats"));
+        expect(statistics.includes("cmdstat_xadd")).toBe(largeStreamBytes !== undefined);
+        const stream = fieldsOf(
+          (await target.client.must("XINFO", "STREAM", "s", "FULL", "COUNT", 0)) as ReplyValue,
+        );
+        return [...stream].filter(([name]) => !name.startsWith("radix-tree"));
+      };
+      expect(await read(100_000)).toEqual(await read());
+      expect(await target.client.must("XPENDING", "s", "workers", "-", "+", 1000)).toHaveLength(300);
+    },
+  );

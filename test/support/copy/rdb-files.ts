@@ -1,15 +1,12 @@
 // Saves the data of a server as an RDB file, and restores such a file in the test's process.
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
-import { restore, type RestoreReport } from "../../../src/admin/copy/restore/restore.ts";
+import { restore, type RestoreOptions, type RestoreReport } from "../../../src/admin/copy/restore/restore.ts";
 import { Selection, type SelectionOptions } from "../../../src/admin/copy/selection.ts";
-import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
 import type { Scope } from "../cleanup.ts";
 import { tempDir } from "../temp.ts";
 import type { TestDeployment } from "./deployments.ts";
 import { RecordingDialogue } from "./dialogue.ts";
-
-const decoder = new ValueDecoder();
 
 /** Returns the path of a new file. */
 export async function saveRdb(scope: Scope, server: TestDeployment): Promise<string> {
@@ -22,8 +19,12 @@ export async function saveRdb(scope: Scope, server: TestDeployment): Promise<str
 export function restoreFile(
   path: string,
   { target: entry }: TestDeployment,
-  { replaces = false, ...options }: SelectionOptions & { readonly replaces?: boolean } = {},
+  {
+    replaces = false,
+    largeStreamBytes,
+    ...options
+  }: SelectionOptions & Partial<Pick<RestoreOptions, "replaces" | "largeStreamBytes">> = {},
   dialogue = new RecordingDialogue(),
 ): Promise<RestoreReport> {
-  return restore({ path, entry, decoder, selection: new Selection(options), replaces }, dialogue);
+  return restore({ path, entry, selection: new Selection(options), replaces, largeStreamBytes }, dialogue);
 }

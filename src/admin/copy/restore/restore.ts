@@ -11,7 +11,8 @@ import type { KeySource } from "../model.ts";
 import { rateText, withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
 import { openStored } from "../source/stored.ts";
-import type { ValueDecoder } from "../source/values.ts";
+import { StreamSplitter } from "../source/stream-pieces.ts";
+import { ValueDecoder } from "../source/values.ts";
 import { type CountCheck, prepareDestination } from "../target/destination.ts";
 import { RERUN } from "../target/routing/errors.ts";
 import type { TargetWriter } from "../target/writer.ts";
@@ -22,10 +23,11 @@ export interface RestoreOptions {
   /** A backup directory or an RDB file. */
   readonly path: string;
   readonly entry: Target;
-  readonly decoder: ValueDecoder;
   readonly selection: Selection;
   /** True to accept a target that has data. */
   readonly replaces: boolean;
+  /** A larger stream is sent in pieces. Default: 16 MiB. */
+  readonly largeStreamBytes?: number | undefined;
 }
 
 /** After a dry run, the counts are those of the plan. */
@@ -51,12 +53,15 @@ const PARTIAL = `The target may have a part of the keys. To complete the restore
 
 /** Rejects with an OperatorError or a DiskError. */
 export async function restore(options: RestoreOptions, dialogue: Dialogue): Promise<RestoreReport> {
-  const { path, entry, decoder, selection, replaces } = options;
+  const { path, entry, selection, replaces } = options;
   const startedAtMs = monotonicMs();
+  const splitter = new StreamSplitter(options.largeStreamBytes);
+  const decoder = new ValueDecoder(splitter);
   const source = openStored(path, decoder);
   const deployment = await surveyDeployment(entry);
   decoder.adaptTo(deployment);
   const check = await checkSource(source, selection, dialogue);
+  splitter.isMeasuring = false;
   const { needs } = check;
   const fingerprint = `${source.fingerprint} ${selection.fingerprint}`;
   const destination = await prepareDestination(deployment, needs, {

@@ -27,6 +27,7 @@ import { OperatorError } from "../../operator-error.ts";
 import type { Deployment } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { rdbVersionOf } from "../rdb-versions.ts";
+import type { StreamSplitter } from "./stream-pieces.ts";
 import { ValueEngine } from "./value-engine.ts";
 import { collectionPieces, SEQUENCE_TYPES, stringPieces } from "./value-pieces.ts";
 
@@ -49,6 +50,11 @@ export class ValueDecoder extends ValueEngine {
   streamVersion: number = RDB_VERSION;
   readonly #payloads = new PayloadBuilder(this.rdb);
 
+  /** @param splitter without it, a stream of any size is one payload */
+  constructor(private readonly splitter?: StreamSplitter) {
+    super();
+  }
+
   /** Keeps every detail of streams that all masters of the target can read. */
   adaptTo({ shards }: Deployment): void {
     this.streamVersion = Math.min(...shards.map(rdbVersionOf));
@@ -68,15 +74,10 @@ export class ValueDecoder extends ValueEngine {
    * must not feed much more than that at once. `key` must stay valid.
    */
   collection(key: SourceKey, type: number, sink: KeySink): RdbValue {
+    if (STREAM_TYPES.has(type)) return this.#stream(key, type, sink);
     const inPieces = (): RdbValue => collectionPieces(this, key, type, sink);
     if (FIELD_EXPIRY_TYPES.has(type)) return inPieces();
-    // A stream of any size is one payload, because no commands can recreate its consumer groups exactly.
-    const value = this.open(key.key, type, !STREAM_TYPES.has(type));
-    const onComplete = (blocks: readonly Uint8Array[]): void => {
-      value.abandon();
-      if (!value.isEmpty) this.#payload(key, type, blocks, sink);
-    };
-    return new CollectedValue(value, onComplete, always, SEQUENCE_TYPES.has(type) ? inPieces : undefined);
+    return this.#collect(key, type, sink, SEQUENCE_TYPES.has(type) ? inPieces : undefined);
   }
 
   /** Starts skipping a value of any type. `key` must stay valid. */
@@ -87,12 +88,44 @@ export class ValueDecoder extends ValueEngine {
     return discarded(this.open(key, type, false));
   }
 
-  #payload(key: SourceKey, type: number, blocks: readonly Uint8Array[], sink: KeySink): void {
+  #stream(key: SourceKey, type: number, sink: KeySink): RdbValue {
+    const { splitter } = this;
+    // For the oldest type, a server derives the groups' counters from the entries, so both must arrive together.
+    if (splitter === undefined || type === RDB_TYPE_STREAM) return this.#collect(key, type, sink);
+    const inPieces = (): RdbValue =>
+      splitter.open(this, key, type, sink, (blocks) => this.#payload(key, type, blocks));
+    if (splitter.has(key)) return inPieces();
+    return this.#collect(
+      key,
+      type,
+      sink,
+      splitter.isMeasuring ? inPieces : undefined,
+      splitter.thresholdBytes,
+    );
+  }
+
+  /** Passes the value to the sink as one payload, unless it exceeds the limit and `inPieces` takes over. */
+  #collect(
+    key: SourceKey,
+    type: number,
+    sink: KeySink,
+    inPieces?: () => RdbValue,
+    limitBytes?: number,
+  ): RdbValue {
+    const value = this.open(key.key, type, !STREAM_TYPES.has(type));
+    const onComplete = (blocks: readonly Uint8Array[]): void => {
+      value.abandon();
+      if (!value.isEmpty) sink.payload(key, this.#payload(key, type, blocks));
+    };
+    return new CollectedValue(value, onComplete, always, inPieces, limitBytes);
+  }
+
+  #payload(key: SourceKey, type: number, blocks: readonly Uint8Array[]): Uint8Array[] {
     const version = this.rdb.versionOfType(type);
     const newestVersion = STREAM_TYPES.has(type) ? this.streamVersion : RDB_VERSION;
-    if (version > newestVersion)
-      return sink.payload(key, [this.convert(key.key, type, blocks, newestVersion)!]);
-    sink.payload(key, this.#payloads.build(type, blocks, version));
+    return version > newestVersion
+      ? [this.convert(key.key, type, blocks, newestVersion)!]
+      : this.#payloads.build(type, blocks, version);
   }
 
   #dump(key: SourceKey, payload: Uint8Array, sink: KeySink): void {

@@ -6,7 +6,7 @@ import type { Shard } from "../deployment.ts";
 import { CommandCursor } from "./commands.ts";
 import { Libraries } from "./libraries.ts";
 import { isMarkerKey } from "./marker.ts";
-import type { KeySink, PieceSink, SourceKey, SplittableType } from "../model.ts";
+import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
 import { measurePayload, versionOfPayload } from "./payload-size.ts";
 
 /** A server may keep a collection of up to this many elements in a compact encoding. */
@@ -92,7 +92,7 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
     this.#add(key, dataBytes, elements, isList);
   }
 
-  pieces(source: SourceKey, type: SplittableType): PieceSink {
+  pieces(source: SourceKey, type: PiecesType): PieceSink {
     const key = new Uint8Array(source.key);
     let [dataBytes, items, longest] = [0, 0, 0];
     return {
@@ -104,7 +104,8 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
           }
           cursor.nextArgument(); // the key
           for (; cursor.nextArgument(); items++) {
-            dataBytes += storedBytes(cursor);
+            // The entries of a stream usually share their field names, so only the ID and the values count.
+            if (type !== "stream" || cursor.argumentsLeft % 2 === 0) dataBytes += storedBytes(cursor);
             longest = Math.max(longest, cursor.length);
           }
         }
@@ -112,7 +113,7 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
       end: () => {
         // The limit of a bulk also applies to the result of APPEND.
         this.longestBulk = greater(this.longestBulk, key, type === "string" ? dataBytes : longest);
-        if (type === "string" || type === "list")
+        if (type === "string" || type === "list" || type === "stream")
           this.#add({ ...source, key }, dataBytes + items, 0, type === "list");
         else this.#add({ ...source, key }, dataBytes, type === "set" ? items : items / 2);
       },

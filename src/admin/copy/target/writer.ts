@@ -6,7 +6,7 @@ import { encodeRequest, type Part } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import { type Deployment, REPLY_TIMEOUT_MS } from "../deployment.ts";
-import type { KeySink, PieceSink, SourceKey, SplittableType } from "../model.ts";
+import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
 import { TargetClock } from "./clock.ts";
 import { CommandCursor } from "./commands.ts";
 import { copyRequest, encodeRestore, encodeSet, encodeUnlink, expiryText } from "./encoding.ts";
@@ -93,7 +93,7 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     this.#tally.add(key.expireAtMs);
   }
 
-  pieces(source: SourceKey, _type?: SplittableType): PieceSink {
+  pieces(source: SourceKey, _type?: PiecesType): PieceSink {
     if (this.#dropIfExpired(source)) return { add: () => {}, end: () => {} };
     const { database, expireAtMs } = source;
     const key = new Uint8Array(source.key);
