@@ -209,7 +209,8 @@ export function exitAtEnd(code: number): void {
 /** Exits once standard output and standard error are flushed, even if connections are still open. */
 export function exitWhenFlushed(code: number): void {
   exitAtEnd(code);
-  process.stdout.write("", () => process.stderr.write("", () => exit(code)));
+  onFlushed = () => exit(code);
+  if (pendingWrites === 0) onFlushed();
 }
 
 /**
@@ -231,6 +232,9 @@ export function printError(text: string): void {
 export const printWarning = (message: string): void => printError(`slotmesh: warning: ${message}\n`);
 
 const streamsWithErrorHandler = new WeakSet<NodeJS.WriteStream>();
+/** Bun completes an empty write before the earlier writes, so only a count shows that the output is flushed. */
+let pendingWrites = 0;
+let onFlushed: (() => void) | undefined;
 
 /** Writes to a stream and ignores errors: a closed pipe or a full disk must not terminate the process. */
 function write(stream: NodeJS.WriteStream, text: string): void {
@@ -238,5 +242,8 @@ function write(stream: NodeJS.WriteStream, text: string): void {
     streamsWithErrorHandler.add(stream);
     stream.on("error", () => {});
   }
-  stream.write(printableText(text).replaceAll(`${OWN_ESCAPE}[`, "\u001B["));
+  pendingWrites++;
+  stream.write(printableText(text).replaceAll(`${OWN_ESCAPE}[`, "\u001B["), () => {
+    if (--pendingWrites === 0) onFlushed?.();
+  });
 }
