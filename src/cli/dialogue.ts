@@ -36,6 +36,8 @@ export class TerminalDialogue implements Dialogue {
   cleanUp: () => Promise<void> = async () => {};
   /** Handles SIGINT and SIGTERM. */
   onStopSignal: () => void = () => this.interrupt();
+  /** Receives the message of an interruption, before the process exits. */
+  onInterrupt: (message: string) => void = () => {};
   #hasBar = false;
   #printedAtMs = nowMs();
   readonly #print: (text: string) => void;
@@ -53,7 +55,9 @@ export class TerminalDialogue implements Dialogue {
 
   interrupt(): void {
     if (this.interruptMessage === undefined) return;
-    this.printLine(this.interruptMessage());
+    const message = this.interruptMessage();
+    this.printLine(message);
+    this.onInterrupt(message);
     this.interruptMessage = undefined;
     after(CLEANUP_TIMEOUT_MS, () => exit(INTERRUPTED));
     void this.cleanUp().then(() => exit(INTERRUPTED));

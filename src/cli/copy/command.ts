@@ -3,8 +3,9 @@ import { Selection } from "../../admin/copy/selection.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { every } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
-import { exitWhenFlushed, garbageLimiter, print, printError } from "../../io/process.ts";
+import { exit, exitWhenFlushed, garbageLimiter, print, printError } from "../../io/process.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
+import { INTERRUPTED } from "../command-line/commands.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { readConfirmation, TerminalDialogue } from "../dialogue.ts";
 import { provideEngine } from "../engine-build.ts";
@@ -57,12 +58,15 @@ async function start(
   if (!first || !second || more.length > 0) throw usageError(command, "expected two arguments");
   provideEngine("release");
   const dialogue = new TerminalDialogue(readConfirmation(flags), flags.has("json") ? "stderr" : "stdout");
+  if (flags.has("json")) dialogue.onInterrupt = (message) => printJson({ ok: false, error: `Interrupted. ${message}` });
   const limiter = every(GARBAGE_CHECK_MS, garbageLimiter(GARBAGE_SLACK_BYTES));
   try {
     return await run({ flags, words: [first, second], dialogue });
   } finally {
     limiter.stop();
     dialogue.endProgress();
+    // The result is final, but a reader that has stalled must not keep the process alive.
+    dialogue.onStopSignal = () => exit(INTERRUPTED);
   }
 }
 

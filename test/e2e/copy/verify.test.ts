@@ -1,6 +1,8 @@
 // `slotmesh verify` on real servers and files.
 import { afterEach, beforeAll, describe, expect, test } from "bun:test";
+import { once } from "node:events";
 import { copyFileSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { Selection, type SelectionOptions } from "../../../src/admin/copy/selection.ts";
 import { MARKER_NAME } from "../../../src/admin/copy/target/marker.ts";
@@ -8,7 +10,7 @@ import type { VerifyReport } from "../../../src/admin/copy/verify/report.ts";
 import type { Place } from "../../../src/admin/copy/verify/sides.ts";
 import { verify } from "../../../src/admin/copy/verify/verify.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { mustRunCli, reportOf, runCli } from "../../support/copy/cli.ts";
+import { mustRunCli, reportOf, runCli, spawnCli } from "../../support/copy/cli.ts";
 import { fillDeployment, LIBRARIES } from "../../support/copy/data.ts";
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { RecordingDialogue } from "../../support/copy/dialogue.ts";
@@ -259,6 +261,20 @@ describe("the command", () => {
     expect([damaged.code, mistyped.code]).toEqual([1, 1]);
     expect(reportOf(damaged)).toEqual({ ok: false, error: expect.stringContaining("checksum") });
     expect(mistyped.output).toContain("saved.rdbx does not exist");
+  });
+
+  test("--json reports an interruption", async () => {
+    const listener = createServer();
+    await once(listener.listen(0, "127.0.0.1"), "listening");
+    const connected = once(listener, "connection");
+    const silent = String((listener.address() as AddressInfo).port);
+    const child = spawnCli(scope, ["verify", silent, silent, "--json"]);
+    const [socket] = (await connected) as [Socket];
+    socket.on("error", () => {});
+    listener.close();
+    expect((await child.stop("SIGINT")).code).toBe(130);
+    socket.destroy();
+    expect(JSON.parse(await child.stdout)).toEqual({ ok: false, error: expect.stringContaining("incomplete") });
   });
 
   test("uses TLS and a read-only user on each side", async () => {
