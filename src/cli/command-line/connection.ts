@@ -33,7 +33,9 @@ export function readEntry(flags: Flags, address = flags.value("port") ?? "8001")
  * @param prefix "source-" reads only the source's flags, so that the target's password never reaches the source
  */
 export function readServer(flags: Flags, address: string, prefix: Prefix = ""): Target {
-  const url = isUrl(address) ? parseServerUrl(address) : undefined;
+  // `redis://word@host` names the user if the flags supply only the password.
+  const lacksUser = readPassword(flags, prefix) !== "" && !flags.has(`${prefix}user`);
+  const url = isUrl(address) ? parseServerUrl(address, lacksUser ? "username" : "password") : undefined;
   const { host, port } = url ?? parseAddress(toUnicode(address), "127.0.0.1");
   return { host, port, ...readLogin(flags, prefix, url), ...(prefix ? { role: "source" } : {}) };
 }
@@ -45,10 +47,12 @@ export const hasSourceLogin = (flags: Flags): boolean =>
 
 const PASSWORD_VARIABLES = { "": "REDISCLI_AUTH", "source-": "SLOTMESH_SOURCE_AUTH" } as const;
 
+const readPassword = (flags: Flags, prefix: Prefix): string =>
+  flags.value(`${prefix}pass`) ?? fromUnicode(environment(PASSWORD_VARIABLES[prefix]));
+
 function readLogin(flags: Flags, prefix: Prefix, url?: ServerUrl): Omit<Target, "host" | "port"> {
   const username = url?.username ?? flags.text(`${prefix}user`);
-  const password =
-    url?.password ?? flags.value(`${prefix}pass`) ?? fromUnicode(environment(PASSWORD_VARIABLES[prefix]));
+  const password = url?.password ?? readPassword(flags, prefix);
   return {
     username,
     // A `nopass` user also needs AUTH, or the connection would use the default user.

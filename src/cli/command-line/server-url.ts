@@ -6,6 +6,8 @@ import { toUnicode } from "../../resp/byte-text.ts";
 const DEFAULT_PORT = 6379;
 /** The credentials end at the last `@`, so a password needs no escapes except for `%`. */
 const SERVER_URL = /^(?:redis|valkey)(s?):\/\/(?:(.*)@)?(\[[^\]]+\]|[^:/?#]+)(?::(\d+))?(?:\/(\d*))?$/is;
+/** Splits credentials at the first colon, by the meaning that they have without a colon. */
+const CREDENTIALS = { password: /^(?:([^:]*):)?(.*)$/s, username: /^([^:]*):?(.*)$/s } as const;
 
 export interface ServerUrl {
   readonly host: string;
@@ -21,8 +23,9 @@ export const isUrl = (text: string): boolean => text.includes("://");
 /**
  * Throws an OperatorError, which never quotes the URL, because a URL may contain a password.
  * @param text a byte string
+ * @param loneWord the meaning of credentials without a colon. Default: a password, as in redis-cli.
  */
-export function parseServerUrl(text: string): ServerUrl {
+export function parseServerUrl(text: string, loneWord: "password" | "username" = "password"): ServerUrl {
   const [, secure, credentials, host, port = DEFAULT_PORT, database = ""] = SERVER_URL.exec(text) ?? [];
   if (host === undefined || Number(port) === 0 || Number(port) > 65_535)
     throw new OperatorError(
@@ -32,8 +35,7 @@ export function parseServerUrl(text: string): ServerUrl {
     throw new OperatorError(
       `a URL cannot select database ${database}: omit it, and choose databases with --map-db and --skip-db`,
     );
-  // As in redis-cli, credentials without a colon are a password.
-  const [, username, password] = /^(?:([^:]*):)?(.*)$/s.exec(credentials ?? "")!;
+  const [, username, password] = CREDENTIALS[loneWord].exec(credentials ?? "")!;
   return {
     ...parseAddress(`${toUnicode(host)}:${Number(port)}`, ""),
     isTls: secure !== "",

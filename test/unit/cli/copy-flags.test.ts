@@ -63,6 +63,15 @@ describe("readServer", () => {
     expect(server.tls).toBeDefined();
   });
 
+  test.each([
+    ["", undefined, "word"],
+    ["--source-user u", "u", "word"],
+    ["--source-pass p", "word", "p"],
+    ["--source-user u --source-pass p", "u", "word"],
+  ])("completes redis://word@h with the flags '%s'", (flags, username, password) =>
+    expect(readServer(flagsOf(flags), "redis://word@h", "source-")).toMatchObject({ username, password: bytesOf(password) }),
+  );
+
   test("names the source's flags in an error", () =>
     expect(() => readServer(flagsOf("--source-sni h"), "h:1", "source-")).toThrow(
       "--source-sni needs --source-tls",
