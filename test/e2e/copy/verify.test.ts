@@ -154,6 +154,11 @@ test("a key that has expired since the file was saved is no difference", async (
   expect(await differences(file, redis)).toEqual([]);
 });
 
+test("an expiry time above 2^53 ms is equal in a file and on its server", async () => {
+  await redis.client.must("SET", "far", 1, "PXAT", "9000000000000000000");
+  expect(await differences(await saved(redis), redis)).toEqual([]);
+});
+
 test("the marker of an unfinished restore is a difference, with an explanation", async () => {
   await cluster.client.must("SET", MARKER_NAME, "restore");
   expect(await run(redis, cluster)).toMatchObject({

@@ -35,16 +35,16 @@ export class DigestSink implements Omit<KeySink, "unsupported"> {
   }
 
   string(key: SourceKey, value: Uint8Array): void {
-    this.receiver.value(key, digestString(value));
+    this.#onValue(key, digestString(value));
   }
 
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void {
-    this.receiver.value(key, this.payloads.digest(key.key, blocks));
+    this.#onValue(key, this.payloads.digest(key.key, blocks));
   }
 
   pieces(key: SourceKey, type: SplittableType): PieceSink {
     const owned = { ...key, key: new Uint8Array(key.key) };
-    return digestPieces(type, this.periods, (value) => this.receiver.value(owned, value));
+    return digestPieces(type, this.periods, (value) => this.#onValue(owned, value));
   }
 
   async ready(): Promise<void> {
@@ -54,6 +54,12 @@ export class DigestSink implements Omit<KeySink, "unsupported"> {
   /** Stops the source at its next chunk. */
   fail(error: unknown): void {
     this.#failure ??= { error };
+  }
+
+  /** A live source limits an expiry time to the greatest exact number, and a file does not. */
+  #onValue(key: SourceKey, value: ValueDigest): void {
+    const isExact = (key.expireAtMs ?? 0) <= Number.MAX_SAFE_INTEGER;
+    this.receiver.value(isExact ? key : { ...key, expireAtMs: Number.MAX_SAFE_INTEGER }, value);
   }
 
   #hadExpired({ expireAtMs }: SourceKey): boolean {
