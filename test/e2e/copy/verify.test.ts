@@ -14,7 +14,6 @@ import { mustRunCli, reportOf, runCli, spawnCli } from "../../support/copy/cli.t
 import { fillDeployment, LIBRARIES } from "../../support/copy/data.ts";
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { RecordingDialogue } from "../../support/copy/dialogue.ts";
-import { eventually } from "../../support/eventually.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -148,10 +147,29 @@ test("finds one changed field in a hash that is read with HSCAN", async () => {
 });
 
 test("a key that has expired since the file was saved is no difference", async () => {
-  await redis.client.must("SET", "brief", 1, "PX", 300);
+  await redis.client.must("SET", "brief", 1, "PXAT", FUTURE_MS);
   const file = await saved(redis);
-  await eventually(async () => (await redis.client.must("EXISTS", "brief")) === 0);
-  expect(await differences(file, redis)).toEqual([]);
+  await redis.client.must("DEL", "brief");
+  // Moves the expiry time into the past. A checksum of zero is not checked.
+  const bytes = readFileSync(file);
+  bytes.writeBigInt64LE(1000n, bytes.indexOf(new Uint8Array(BigInt64Array.of(BigInt(FUTURE_MS)).buffer)));
+  writeFileSync(file, bytes.fill(0, bytes.length - 8));
+  expect(await run(file, redis)).toMatchObject({ ok: true, notes: [expect.stringMatching(/^A: 1 key with an expiry/)] });
+});
+
+test("a note reveals that two nodes belong to one cluster", async () => {
+  const other = { server: { ...cluster.target, port: cluster.masters[1]!.port } };
+  const report = await verify(placeOf(cluster), other, { selection: new Selection() }, new RecordingDialogue());
+  expect(report).toMatchObject({ ok: true, notes: [expect.stringContaining("the same deployment")] });
+});
+
+test("the verdict is qualified if a side hides its libraries", async () => {
+  await redis.onMasters("FUNCTION", "LOAD", LIBRARIES[0]);
+  const server = { ...redis.target, ...(await redis.addUser("narrow", "~* +@all -function")) };
+  const dialogue = new RecordingDialogue();
+  await verify({ server }, placeOf(cluster), { selection: new Selection() }, dialogue);
+  expect(dialogue.text).toContain("A has 0 keys.\n");
+  expect(dialogue.text).toContain("A and B are equal, as far as the users may read them.");
 });
 
 test("an expiry time above 2^53 ms is equal in a file and on its server", async () => {

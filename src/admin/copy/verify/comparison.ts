@@ -32,6 +32,8 @@ export interface ComparisonOptions {
 
 const perSide = <T>(make: (side: SideName) => T): Record<SideName, T> => ({ A: make("A"), B: make("B") });
 
+const hasLibraries = ({ selection, source }: Side): boolean => selection.includesLibraries && !source.lacksLibraries;
+
 const byName = (x: KeyDifference, y: KeyDifference): number =>
   x.database - y.database || (x.key < y.key ? -1 : 1);
 
@@ -85,7 +87,8 @@ export class Comparison {
     return {
       counts: perSide((side) => ({
         keys: keys[side],
-        libraries: libraries.count(side),
+        expiredKeys: sinks[side].digests.expiredKeys,
+        libraries: hasLibraries(this.sides[side]) ? libraries.count(side) : undefined,
         skippedTypes: sinks[side].skippedTypes,
       })),
       unfinishedSides,
@@ -99,7 +102,7 @@ export class Comparison {
 
   async #compareLibraries(libraries: Libraries): Promise<LibraryDifference[]> {
     const { A, B } = this.sides;
-    if (A.source.lacksLibraries || B.source.lacksLibraries) return [];
+    if (!hasLibraries(A) || !hasLibraries(B)) return [];
     return libraries.differences({
       A: (await A.unevenLibraries?.()) ?? [],
       B: (await B.unevenLibraries?.()) ?? [],

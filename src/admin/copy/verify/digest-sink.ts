@@ -2,7 +2,7 @@
 import type { KeySink, PieceSink, SourceKey, SplittableType } from "../model.ts";
 import type { ValueDigest } from "./model.ts";
 import type { PayloadDigester } from "./payloads.ts";
-import type { Periods } from "./periods.ts";
+import { LAST_PERIOD, type Periods } from "./periods.ts";
 import { digestPieces } from "./pieces.ts";
 import { digestString } from "./strings.ts";
 
@@ -17,6 +17,7 @@ export interface DigestReceiver {
 export class DigestSink implements Omit<KeySink, "unsupported"> {
   /** The number of keys that the source has offered. */
   offeredKeys = 0;
+  readonly #offeredByPeriod = new Float64Array(LAST_PERIOD + 1);
   #failure: { readonly error: unknown } | undefined;
 
   constructor(
@@ -25,8 +26,14 @@ export class DigestSink implements Omit<KeySink, "unsupported"> {
     private readonly receiver: DigestReceiver,
   ) {}
 
+  /** The number of offered keys that may have expired by now. */
+  get expiredKeys(): number {
+    return this.#offeredByPeriod.subarray(0, this.periods.firstUnexpired).reduce((sum, keys) => sum + keys, 0);
+  }
+
   wants(key: SourceKey): boolean {
     this.offeredKeys++;
+    this.#offeredByPeriod[this.periods.of(key.expireAtMs)]!++;
     return !this.#hadExpired(key) && this.receiver.wants?.(key) !== false;
   }
 

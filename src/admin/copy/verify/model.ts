@@ -9,6 +9,8 @@ export type SideName = "A" | "B";
 /** Stored data or a live deployment. */
 export interface Side {
   readonly description: string;
+  /** The node IDs of a cluster's masters, or the address of a single server. Undefined for stored data. */
+  readonly masters?: readonly string[];
   /** The facts that a live source reports are valid after a read. */
   readonly source: KeySource & Partial<ScanSource>;
   readonly selection: Selection;
@@ -56,7 +58,10 @@ export interface LibraryDifference {
 
 export interface SideCounts {
   readonly keys: number;
-  readonly libraries: number;
+  /** The keys that expired before or during the comparison, so that the other side may lack them. */
+  readonly expiredKeys: number;
+  /** Undefined if `--match` leaves the libraries out, or the side does not reveal them. */
+  readonly libraries: number | undefined;
   /** The number of keys that `--skip-unsupported` has left out, by the description of their type. */
   readonly skippedTypes: ReadonlyMap<string, number>;
 }

@@ -42,7 +42,7 @@ export interface VerifyReport {
 export const isEqual = ({ differingKeys, libraries }: Outcome): boolean =>
   differingKeys + libraries.length === 0;
 
-export function sideReport(description: string, { keys, libraries, skippedTypes }: SideCounts): SideReport {
+export function sideReport(description: string, { keys, libraries = 0, skippedTypes }: SideCounts): SideReport {
   const skippedKeys = [...skippedTypes.values()].reduce((sum, skipped) => sum + skipped, 0);
   return { description, keys, libraries, skippedKeys };
 }
@@ -56,7 +56,8 @@ const librariesText = (libraries: number): string =>
 export function countLines({ counts }: Outcome): string[] {
   const lines: string[] = [];
   for (const [side, { keys, libraries, skippedTypes }] of Object.entries(counts)) {
-    lines.push(`${side} has ${count(keys, "key")} and ${librariesText(libraries)}.`);
+    const rest = libraries === undefined ? "" : ` and ${librariesText(libraries)}`;
+    lines.push(`${side} has ${count(keys, "key")}${rest}.`);
     for (const [type, skipped] of skippedTypes)
       lines.push(`Skipped ${count(skipped, "key")} of ${side}: ${type}.`);
   }
@@ -76,7 +77,7 @@ const shownKey = (key: string): string =>
 /** Explains the marker key, and states what the comparison could not cover. */
 export function noteLines(
   sides: Record<SideName, Side>,
-  { unfinishedSides, expiryToleranceMs }: Outcome,
+  { counts, unfinishedSides, expiryToleranceMs }: Outcome,
 ): string[] {
   const notes = unfinishedSides.map(
     (side) =>
@@ -84,6 +85,11 @@ export function noteLines(
   );
   for (const [side, { source }] of Object.entries(sides))
     for (const warning of source.warnings ?? []) notes.push(`${side}: ${warning}`);
+  for (const [side, { expiredKeys }] of Object.entries(counts))
+    if (expiredKeys > 0)
+      notes.push(`${side}: ${count(expiredKeys, "key")} with an expiry time before or around the end of the comparison may be missing on the other side.`);
+  if (sides.A.masters?.some((master) => sides.B.masters?.includes(master)))
+    notes.push("A and B are the same deployment. Any node of a cluster stands for all masters of that cluster.");
   if (expiryToleranceMs > 0)
     notes.push(
       `A server does not allow PEXPIRETIME, so expiry times within ${expiryToleranceMs / 1000} s count as equal.`,
@@ -91,8 +97,9 @@ export function noteLines(
   return notes;
 }
 
-export function verdictLine(outcome: Outcome): string {
-  if (isEqual(outcome)) return "A and B are equal.";
+export function verdictLine({ A, B }: Record<SideName, Side>, outcome: Outcome): string {
+  const isPartial = [A, B].some(({ source }) => (source.warnings?.size ?? 0) > 0);
+  if (isEqual(outcome)) return `A and B are equal${isPartial ? ", as far as the users may read them" : ""}.`;
   const { differingKeys, isCountExact, listedKeys, libraries } = outcome;
   const subjects = [
     ...(differingKeys > 0 ? [`${isCountExact ? "" : "at least "}${count(differingKeys, "key")}`] : []),

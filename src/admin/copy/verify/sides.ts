@@ -25,9 +25,10 @@ export async function openSide(place: Place, selection: Selection, decoder: Valu
   const deployment = await surveyDeployment(place.server);
   return {
     description: deploymentText(deployment),
+    masters: deployment.shards.map(({ nodeId, address }) => nodeId ?? address),
     source: scanSource(deployment, decoder, selection),
     selection,
-    unevenLibraries: async () => (selection.includesLibraries ? await unevenLibraries(deployment) : []),
+    unevenLibraries: () => unevenLibraries(deployment),
     async readKeys(database, keys, sink) {
       const reader = new KeyReader(deployment, decoder);
       try {

@@ -37,7 +37,7 @@ export async function verify(
   const notes = report.noteLines(sides, outcome);
   for (const line of [...report.countLines(outcome), ...report.differenceLines(outcome), ...notes])
     dialogue.printLine(line);
-  dialogue.printLine(report.verdictLine(outcome));
+  dialogue.printLine(report.verdictLine(sides, outcome));
   return {
     ok: report.isEqual(outcome),
     a: report.sideReport(sides.A.description, outcome.counts.A),
