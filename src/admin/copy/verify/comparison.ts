@@ -152,17 +152,23 @@ export class Comparison {
     activity: string,
     receiverOf: (side: SideName) => DigestReceiver,
   ): Promise<Record<SideName, SideSink>> {
-    const { A, B } = this.sides;
+    const unread = new Set(SIDE_NAMES);
+    const read = async (side: SideName): Promise<void> => {
+      await this.sides[side].source.read(sinks[side]);
+      unread.delete(side);
+    };
     const digests = perSide((side) => this.#digestSink(receiverOf(side)));
     const sinks = perSide((side) => new SideSink(this.sides[side].selection, digests[side]));
     await withProgress(
       this.dialogue,
       activity,
-      () => ({
-        keys: Math.max(digests.A.offeredKeys, digests.B.offeredKeys),
-        fraction: (A.source.fraction + B.source.fraction) / 2,
-      }),
-      () => Promise.all([A.source.read(sinks.A), B.source.read(sinks.B)]),
+      () => {
+        // The slower side decides the remaining time.
+        const fractionOf = (side: SideName): number => (unread.has(side) ? this.sides[side].source.fraction : 1);
+        const slower = fractionOf("A") < fractionOf("B") ? "A" : "B";
+        return { keys: digests[slower].offeredKeys, fraction: fractionOf(slower) };
+      },
+      () => Promise.all(SIDE_NAMES.map(read)),
     ).catch((error: unknown) => {
       for (const side of SIDE_NAMES) digests[side].fail(error);
       throw error;
