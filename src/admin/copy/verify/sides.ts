@@ -5,7 +5,7 @@ import { type Deployment, deploymentText, surveyDeployment } from "../deployment
 import { Selection } from "../selection.ts";
 import { KeyReader } from "../source/key-reader.ts";
 import { readLibraries } from "../source/live/libraries.ts";
-import { LiveMasters } from "../source/live/masters.ts";
+import { withLiveMasters } from "../source/live/masters.ts";
 import { scanSource } from "../source/scan.ts";
 import { openStored } from "../source/stored.ts";
 import type { ValueDecoder } from "../source/values.ts";
@@ -41,19 +41,16 @@ export async function openSide(place: Place, selection: Selection, decoder: Valu
   };
 }
 
-/** Masters do not propagate functions to each other, and a scan reports one version of each library. */
+/** Masters do not propagate functions to each other, and a scan does not report which masters have a library. */
 async function unevenLibraries(deployment: Deployment): Promise<string[]> {
   if (!deployment.isCluster) return [];
-  const masters = await LiveMasters.open(deployment);
-  const serving = masters.all.filter(({ shard }) => shard.slots.length > 0);
-  const lists = await Promise.all(serving.map((master) => readLibraries([master]))).finally(() =>
-    masters.close(),
+  const lists = await withLiveMasters(deployment, ({ all }) =>
+    Promise.all(all.filter(({ shard }) => shard.slots.length > 0).map((master) => readLibraries([master]))),
   );
-  const names = new Set(lists.flatMap((list) => Array.from(list?.keys() ?? [])));
-  return [...names].filter((name) => {
-    const versions = lists.map((list) => list?.get(name)?.code).map((code) => code && byteText(code));
-    return new Set(versions).size > 1;
-  });
+  return lists
+    .flatMap((list) => Array.from(list ?? []))
+    .filter(([code]) => lists.some((list) => !list?.has(code)))
+    .map(([, { name }]) => byteText(name));
 }
 
 /** Side B keeps its database numbers. A skipped database counts there if side A maps another database to it. */
