@@ -11,9 +11,10 @@ import type { Place } from "../../../src/admin/copy/verify/sides.ts";
 import { verify } from "../../../src/admin/copy/verify/verify.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { mustRunCli, reportOf, runCli, spawnCli } from "../../support/copy/cli.ts";
-import { fillDeployment, LIBRARIES } from "../../support/copy/data.ts";
+import { fillDeployment, type FillOptions, LIBRARIES } from "../../support/copy/data.ts";
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -70,8 +71,10 @@ beforeAll(async () => {
 
 afterEach(() => Promise.all([cluster.empty(), redis.empty()]));
 
-const fillBoth = (): Promise<Buffer[][]> =>
-  Promise.all([cluster, redis].map((side) => fillDeployment(side, { hasFieldExpiries: false })));
+const SMALL_DATA: FillOptions = { copies: 1, hasLargeValues: false, hasFieldExpiries: false };
+
+const fillBoth = (options: FillOptions = { hasFieldExpiries: false }): Promise<Buffer[][]> =>
+  Promise.all([cluster, redis].map((side) => fillDeployment(side, options)));
 
 describe("data that the same commands have written", () => {
   test("is equal on slotmesh, on Redis 7.0 and in a file", async () => {
@@ -82,7 +85,7 @@ describe("data that the same commands have written", () => {
     expect(await differences(await saved(redis), cluster)).toEqual([]);
   });
 
-  for (const product of ["redis", "valkey"] as const)
+  for (const product of variants(["redis", "valkey"] as const, 0))
     test.skipIf(!hasProduct(product))(`is equal on ${product}, until a field's expiry changes`, async () => {
       const peer = await startDeployment(scope, { product, flags: OTHER_ENCODINGS });
       await Promise.all([cluster, peer].map((side) => fillDeployment(side)));
@@ -101,7 +104,7 @@ describe("data that the same commands have written", () => {
 });
 
 test("names every key and library that differs", async () => {
-  await fillBoth();
+  await fillBoth({ ...SMALL_DATA, hasLargeValues: true });
   const file = await saved(redis);
   await cluster.client.mustAll([
     ["HSET", "hash:0", "element 1", "changed"],
@@ -198,7 +201,7 @@ test("--map-db and --skip-db verify a copy that used them", async () => {
 });
 
 test("a server that denies PEXPIRETIME and FUNCTION is compared as far as possible, with notes", async () => {
-  await fillBoth();
+  await fillBoth(SMALL_DATA);
   await cluster.client.must("PERSIST", "binary:0");
   const login = await redis.addUser("old", "~* +@all -pexpiretime -function");
   const dialogue = new RecordingDialogue();
@@ -259,7 +262,7 @@ describe("the command", () => {
   });
 
   test("compares a backup with a deployment, and refuses the backup once it is truncated", async () => {
-    await fillBoth();
+    await fillBoth(SMALL_DATA);
     const directory = join(tempDir(scope), "backup");
     await mustRunCli(["backup", cluster.address, directory]);
     expect(reportOf(await mustRunCli(["verify", directory, redis.address, "--json"]))).toMatchObject({
@@ -269,7 +272,7 @@ describe("the command", () => {
     expect(await differences(redis, directory)).toEqual(["zset:0: missing in A"]);
 
     const name = readdirSync(directory).find((file) => file.endsWith(".rdb"))!;
-    truncateSync(join(directory, name), 1000);
+    truncateSync(join(directory, name), 50);
     await expect(run(directory, cluster)).rejects.toThrow(name);
   });
 
@@ -304,7 +307,7 @@ describe("the command", () => {
     const start = async (prefix: string, product: "slotmesh" | "redis-7.0") => {
       const tls = new TestCa(tempDir(scope)).issue();
       const side = await startDeployment(scope, { product, tls, password: "of-the-default-user" });
-      await fillDeployment(side, { copies: 1, hasLargeValues: false, hasFieldExpiries: false });
+      await fillDeployment(side, SMALL_DATA);
       const { username, password } = await side.addUser(
         `${prefix}reader`,
         "~* +@read +@connection +function|list",
