@@ -58,7 +58,8 @@ async function start(
   if (!first || !second || more.length > 0) throw usageError(command, "expected two arguments");
   provideEngine("release");
   const dialogue = new TerminalDialogue(readConfirmation(flags), flags.has("json") ? "stderr" : "stdout");
-  if (flags.has("json")) dialogue.onInterrupt = (message) => printJson({ ok: false, error: `Interrupted. ${message}` });
+  if (flags.has("json"))
+    dialogue.onInterrupt = (message) => printJson({ ok: false, error: `Interrupted. ${message}` });
   const limiter = every(GARBAGE_CHECK_MS, garbageLimiter(GARBAGE_SLACK_BYTES));
   try {
     return await run({ flags, words: [first, second], dialogue });

@@ -157,12 +157,20 @@ test("a key that has expired since the file was saved is no difference", async (
   const bytes = readFileSync(file);
   bytes.writeBigInt64LE(1000n, bytes.indexOf(new Uint8Array(BigInt64Array.of(BigInt(FUTURE_MS)).buffer)));
   writeFileSync(file, bytes.fill(0, bytes.length - 8));
-  expect(await run(file, redis)).toMatchObject({ ok: true, notes: [expect.stringMatching(/^A: 1 key with an expiry/)] });
+  expect(await run(file, redis)).toMatchObject({
+    ok: true,
+    notes: [expect.stringMatching(/^A: 1 key with an expiry/)],
+  });
 });
 
 test("a note reveals that two nodes belong to one cluster", async () => {
   const other = { server: { ...cluster.target, port: cluster.masters[1]!.port } };
-  const report = await verify(placeOf(cluster), other, { selection: new Selection() }, new RecordingDialogue());
+  const report = await verify(
+    placeOf(cluster),
+    other,
+    { selection: new Selection() },
+    new RecordingDialogue(),
+  );
   expect(report).toMatchObject({ ok: true, notes: [expect.stringContaining("the same deployment")] });
 });
 
@@ -300,7 +308,10 @@ describe("the command", () => {
     listener.close();
     expect((await child.stop("SIGINT")).code).toBe(130);
     socket.destroy();
-    expect(JSON.parse(await child.stdout)).toEqual({ ok: false, error: expect.stringContaining("incomplete") });
+    expect(JSON.parse(await child.stdout)).toEqual({
+      ok: false,
+      error: expect.stringContaining("incomplete"),
+    });
   });
 
   test("uses TLS and a read-only user on each side", async () => {

@@ -69,7 +69,10 @@ describe("readServer", () => {
     ["--source-pass p", "word", "p"],
     ["--source-user u --source-pass p", "u", "word"],
   ])("completes redis://word@h with the flags '%s'", (flags, username, password) =>
-    expect(readServer(flagsOf(flags), "redis://word@h", "source-")).toMatchObject({ username, password: bytesOf(password) }),
+    expect(readServer(flagsOf(flags), "redis://word@h", "source-")).toMatchObject({
+      username,
+      password: bytesOf(password),
+    }),
   );
 
   test("names the source's flags in an error", () =>

@@ -32,7 +32,8 @@ export interface ComparisonOptions {
 
 const perSide = <T>(make: (side: SideName) => T): Record<SideName, T> => ({ A: make("A"), B: make("B") });
 
-const hasLibraries = ({ selection, source }: Side): boolean => selection.includesLibraries && !source.lacksLibraries;
+const hasLibraries = ({ selection, source }: Side): boolean =>
+  selection.includesLibraries && !source.lacksLibraries;
 
 const byName = (x: KeyDifference, y: KeyDifference): number =>
   x.database - y.database || (x.key < y.key ? -1 : 1);
@@ -164,7 +165,8 @@ export class Comparison {
       activity,
       () => {
         // The slower side decides the remaining time.
-        const fractionOf = (side: SideName): number => (unread.has(side) ? this.sides[side].source.fraction : 1);
+        const fractionOf = (side: SideName): number =>
+          unread.has(side) ? this.sides[side].source.fraction : 1;
         const slower = fractionOf("A") < fractionOf("B") ? "A" : "B";
         return { keys: digests[slower].offeredKeys, fraction: fractionOf(slower) };
       },

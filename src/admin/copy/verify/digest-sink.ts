@@ -28,7 +28,9 @@ export class DigestSink implements Omit<KeySink, "unsupported"> {
 
   /** The number of offered keys that may have expired by now. */
   get expiredKeys(): number {
-    return this.#offeredByPeriod.subarray(0, this.periods.firstUnexpired).reduce((sum, keys) => sum + keys, 0);
+    return this.#offeredByPeriod
+      .subarray(0, this.periods.firstUnexpired)
+      .reduce((sum, keys) => sum + keys, 0);
   }
 
   wants(key: SourceKey): boolean {

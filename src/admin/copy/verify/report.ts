@@ -42,7 +42,10 @@ export interface VerifyReport {
 export const isEqual = ({ differingKeys, libraries }: Outcome): boolean =>
   differingKeys + libraries.length === 0;
 
-export function sideReport(description: string, { keys, libraries = 0, skippedTypes }: SideCounts): SideReport {
+export function sideReport(
+  description: string,
+  { keys, libraries = 0, skippedTypes }: SideCounts,
+): SideReport {
   const skippedKeys = [...skippedTypes.values()].reduce((sum, skipped) => sum + skipped, 0);
   return { description, keys, libraries, skippedKeys };
 }
@@ -87,9 +90,13 @@ export function noteLines(
     for (const warning of source.warnings ?? []) notes.push(`${side}: ${warning}`);
   for (const [side, { expiredKeys }] of Object.entries(counts))
     if (expiredKeys > 0)
-      notes.push(`${side}: ${count(expiredKeys, "key")} with an expiry time before or around the end of the comparison may be missing on the other side.`);
+      notes.push(
+        `${side}: ${count(expiredKeys, "key")} with an expiry time before or around the end of the comparison may be missing on the other side.`,
+      );
   if (sides.A.masters?.some((master) => sides.B.masters?.includes(master)))
-    notes.push("A and B are the same deployment. Any node of a cluster stands for all masters of that cluster.");
+    notes.push(
+      "A and B are the same deployment. Any node of a cluster stands for all masters of that cluster.",
+    );
   if (expiryToleranceMs > 0)
     notes.push(
       `A server does not allow PEXPIRETIME, so expiry times within ${expiryToleranceMs / 1000} s count as equal.`,

@@ -111,7 +111,11 @@ test("what expires during the first pass causes no second pass", async () => {
   ]);
   const b = new ScriptedSide([{ key: "some fields", value: { later: HOUR_MS, kept: undefined } }]);
   a.afterPass = () => (nowMs = 60_000);
-  expect(await compare(a, b, { now: () => nowMs })).toMatchObject({ differingKeys: 0, isCountExact: true, counts: { A: { expiredKeys: 1000 }, B: { expiredKeys: 0 } } });
+  expect(await compare(a, b, { now: () => nowMs })).toMatchObject({
+    differingKeys: 0,
+    isCountExact: true,
+    counts: { A: { expiredKeys: 1000 }, B: { expiredKeys: 0 } },
+  });
   expect(a.passes).toBe(1);
 });
 
