@@ -1,20 +1,17 @@
 // Writes new directories and large files that only the current user can read.
 import { rmdirSync } from "node:fs";
 import { dirname } from "node:path";
-import { attempt, DiskError, exists, makeDirectory, NO_FILE, problemOf, setMode } from "../disk.ts";
+import { attempt, DiskError, exists, makeDirectory, NO_FILE, problemOf } from "../disk.ts";
 import { codeOf, reasonOf } from "../reason.ts";
 import { fs } from "./file-system.ts";
 import { syncDirectory, syncFileInBackground } from "./fsync.ts";
 
 /**
- * Creates a directory durably, or restricts an existing one if this user owns it. Missing parents get the default
- * mode. Returns true if the directory is new. Throws DiskError.
+ * Creates a directory durably. An existing one keeps its mode, because other users may depend on it. Missing parents
+ * get the default mode. Returns true if the directory is new. Throws DiskError.
  */
 export function makePrivateDirectory(path: string): boolean {
-  if (exists(path)) {
-    problemOf(() => setMode(path, 0o700));
-    return false;
-  }
+  if (exists(path)) return false;
   makeDirectory(dirname(path));
   attempt(path, () => syncDirectory(path, () => fs.mkdirSync(path, { recursive: true, mode: 0o700 })));
   return true;

@@ -1,6 +1,7 @@
 // `slotmesh backup`: its files, its failures, and the sources that it supports.
 import { afterEach, expect, mock, spyOn, test } from "bun:test";
 import {
+  chmodSync,
   cpSync,
   existsSync,
   readdirSync,
@@ -105,6 +106,17 @@ test("a directory that is in use is refused", async () => {
   const results = await Promise.allSettled([1, 2].map(() => takeBackup(single.target, directory)));
   expect(results.map(({ status }) => status).toSorted()).toEqual(["fulfilled", "rejected"]);
   expect((await readStrings(directory)).has("a")).toBe(true);
+});
+
+test("an existing directory keeps its mode, and survives a failure", async () => {
+  const directory = tempDir(scope);
+  chmodSync(directory, 0o775);
+  spyOn(ReplicaLink.prototype, "readRdb").mockRejectedValueOnce(new Error("injected"));
+  expect(await failureOf(takeBackup(single.target, directory))).toMatch("injected");
+  expect(readdirSync(directory)).toEqual([]);
+  await takeBackup(single.target, directory);
+  expect(statSync(directory).mode & 0o777).toBe(0o775);
+  expect(statSync(join(directory, "shard-1.rdb")).mode & 0o777).toBe(0o600);
 });
 
 const edit = (path: string, from: string | RegExp, to: string): void =>
