@@ -54,6 +54,7 @@ export class ReplicaFormats {
   versionFor(link: ReplicaLink): number {
     const { config, snapshots } = this.parts;
     if (link.withoutKeys) return RDB_VERSION;
+    if (link.isBackup) return snapshots.oldestVersion(config.value("rdb-dialect"));
     if (link.readsEveryVersion) return snapshots.oldestVersion("redis");
     if (link.valkeyRelease !== undefined) return snapshots.oldestVersion("valkey");
     const dialect = link.isRedis8 ? "redis" : config.value("rdb-dialect");

@@ -81,6 +81,20 @@ test("a single server is saved with all databases, in a file that redis-check-rd
   expect(openStored(file, decoder).description).toContain("no checksum");
 });
 
+test("rdb-dialect decides the format of expiring hash fields", async () => {
+  await single.client.must("HSETEX", "fields", "EX", 100_000, "FIELDS", 1, "a", 1);
+  const headers: string[] = [];
+  for (const dialect of ["valkey", "redis"]) {
+    await single.onMasters("CONFIG", "SET", "rdb-dialect", dialect);
+    const directory = newPath();
+    await takeBackup(single.target, directory);
+    expect((await readStrings(directory)).has("fields")).toBe(true);
+    headers.push(readFileSync(join(directory, "shard-1.rdb"), "latin1").slice(0, 9));
+  }
+  await single.client.must("DEL", "fields");
+  expect(headers).toEqual(["VALKEY080", "REDIS0012"]);
+});
+
 test("a dry run shows the plan and creates nothing", async () => {
   const directory = newPath();
   const { output } = await mustRunCli(["backup", single.address, directory, "--dry-run"]);
