@@ -125,11 +125,11 @@ test("two backups at once both succeed, during BGSAVE and an AOF rewrite", async
     expect((await readStrings(directory)).size).toBe(await cluster.keyCount());
 });
 
-test("in an open slot, the owner's copy of a key wins, and keys that no client can reach are left out", async () => {
+test("in an open slot, the owner's copy of a key wins, and the keys of an interrupted migration are kept", async () => {
   const cluster = await starting;
   await cluster.empty();
   const [source, target] = await Promise.all([cluster.masters[2]!.connect(), cluster.masters[0]!.connect()]);
-  const [open, halfOpen] = tagsFor([16_000, 16_001]);
+  const [open, interrupted] = tagsFor([16_000, 16_001]);
   const expected = new Map<string, string>();
   for (let i = 0; i < 30; i++) {
     const key = `{${open}}${i}`;
@@ -137,15 +137,23 @@ test("in an open slot, the owner's copy of a key wins, and keys that no client c
     expected.set(key, i < 20 ? "owner" : "importer");
   }
   await openSlot(source, target, 16_000);
-  await target.ok("CLUSTER", "SETSLOT", 16_001, "IMPORTING", await idOf(source));
-  for (const key of [...[...expected.keys()].slice(10), `{${halfOpen}}unreachable`])
-    await target.mustAll([["ASKING"], ["SET", key, "importer"]]);
+  for (const key of [...expected.keys()].slice(10)) await target.mustAll([["ASKING"], ["SET", key, "importer"]]);
+  await source.must("SET", `{${interrupted}}moved`, "only copy");
+  expected.set(`{${interrupted}}moved`, "only copy");
+  await openSlot(source, target, 16_001);
+  await moveKeys(source, cluster.masters[0]!.port, 16_001, 1);
+  await source.ok("CLUSTER", "SETSLOT", 16_001, "STABLE");
 
   const directory = join(root, "open");
   await takeBackup(cluster.target, directory);
   expect(await readStrings(directory)).toEqual(expected);
   const withLittleMemory = new StoredBackup(directory, decoder, 500);
   expect(await readStrings(withLittleMemory)).toEqual(expected);
+
+  await openSlot(source, await cluster.masters[1]!.connect(), 16_001);
+  expect(await failureOf(takeBackup(cluster.target, join(root, "contested")))).toMatch(
+    "two masters are importing slot 16001",
+  );
 });
 
 test("after a failover between the hold and the snapshot, the backup comes from the new master", async () => {

@@ -34,7 +34,7 @@ export function readViews({ shards }: Deployment): Promise<NodeView[]> {
 }
 
 /**
- * Returns the slots whose keys count in each master's file. Throws TopologyChanged.
+ * Returns the slots whose keys count in each master's file. Throws TopologyChanged or an OperatorError.
  * @param masters how each shard's master describes itself at its snapshot
  */
 export function assignSlots(shards: readonly Shard[], masters: readonly NodeLine[]): FileSlots[] {
@@ -49,12 +49,25 @@ export function assignSlots(shards: readonly Shard[], masters: readonly NodeLine
     throw new TopologyChanged(
       `slot ${lost.slot} is being migrated to node ${lost.targetId}, which is not a reachable master`,
     );
-  // Clients reach the keys on a target only while both ends have the slot open.
-  return masters.map(({ id, slots, openSlots }) => {
-    const open = new Set(openSlots);
-    const imported = migrating.filter(({ slot, targetId }) => targetId === id && open.has(slot));
-    return { slots, importingSlots: rangesOf(imported.map(({ slot }) => slot)) };
-  });
+  const imports = masters.map(importingSlotsOf);
+  const contested = imports
+    .flat()
+    .toSorted((a, b) => a - b)
+    .find((slot, i, all) => slot === all[i + 1]);
+  if (contested !== undefined)
+    throw new OperatorError(
+      `two masters are importing slot ${contested}, so its keys are ambiguous: run slotmesh doctor ${shards[0]!.address}`,
+    );
+  return masters.map(({ slots }, i) => ({ slots, importingSlots: rangesOf(imports[i]!) }));
+}
+
+/**
+ * A slot counts even if its owner is not migrating it, as after a failover of the owner. The importing master then has
+ * the only copy of the keys that have moved.
+ */
+function importingSlotsOf({ openSlots, migratingSlots }: NodeLine): number[] {
+  const migrating = new Set(migratingSlots.map(({ slot }) => slot));
+  return openSlots.filter((slot) => !migrating.has(slot));
 }
 
 /** Throws TopologyChanged if a master's slots differ. The epoch reveals a slot that has left and returned. */

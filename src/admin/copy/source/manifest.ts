@@ -27,7 +27,7 @@ export interface BackupFile {
   readonly nodeId: string | undefined;
   /** The slots that the master owned. */
   readonly slots: readonly SlotRange[];
-  /** The slots whose owners were migrating them to this master key by key. Both files have keys of these slots. */
+  /** The slots that the master was importing key by key. Their owners' files have keys of these slots too. */
   readonly importingSlots: readonly SlotRange[];
   /** The keys in `slots` and `importingSlots`. Keys of other slots are leftovers that no client could see. */
   readonly keys: KeyCounts;

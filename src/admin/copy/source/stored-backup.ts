@@ -1,4 +1,4 @@
-// Reads a backup directory. It yields exactly the keys that clients could see when the backup was taken.
+// Reads a backup directory. It yields each key once, and leaves out the leftovers of slots that had moved away.
 //
 // A slot that was being migrated key by key has keys in two files. If both have a key, clients saw the owner's
 // copy, because the owner redirects only requests for keys that it lacks.
