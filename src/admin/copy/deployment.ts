@@ -1,13 +1,19 @@
 // Finds the masters of a deployment: a cluster or a single server of slotmesh, Redis or Valkey.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { addRanges, countSlots, emptyBitmap, firstShared } from "../../cluster/bus/slot-bitmap.ts";
+import {
+  addRanges,
+  countSlots,
+  emptyBitmap,
+  firstShared,
+  type SlotRange,
+} from "../../cluster/bus/slot-bitmap.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { connectionHint } from "../connection-hints.ts";
 import { count } from "../counts.ts";
 import { ignoreErrorReply, isAlive, LiveCluster, NodeReplyError } from "../live-cluster.ts";
-import { ALL_SLOTS, type NodeLine, viewOf } from "../node-view.ts";
+import { ALL_SLOTS, countSlots as countRanges, type NodeLine, viewOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 import type { Server } from "../settings/node-settings.ts";
 import { type OpenServer, openServer } from "../settings/servers.ts";
@@ -36,15 +42,22 @@ export interface Deployment {
   readonly entry: Target;
   /** False for a standalone server, and for a slotmesh node that has never joined a cluster. */
   readonly isCluster: boolean;
-  /** The masters, ordered by their first slot. Masters without slots come last. Every slot has one owner. */
+  /** The masters, ordered by their first slot. Masters without slots come last. Every assigned slot has one owner. */
   readonly shards: readonly Shard[];
+}
+
+export interface SurveyOptions {
+  /** True to accept a cluster that works with unassigned slots (`cluster-require-full-coverage no`). Default: false. */
+  readonly allowsUnassigned?: boolean;
 }
 
 /** Such as `127.0.0.1:8001 (slotmesh 0.2.0, 3 masters)`. */
 export function deploymentText({ entry, isCluster, shards }: Deployment): string {
   const products = shards.flatMap(({ product, version }) => (product ? `${product} ${version}` : []));
   const size = isCluster ? count(shards.length, "master") : "single server";
-  return `${entry.host}:${entry.port} (${[...new Set(products), size].join(", ")})`;
+  const unassigned = SLOT_COUNT - shards.reduce((sum, { slots }) => sum + countRanges(slots), 0);
+  const gaps = unassigned > 0 ? [count(unassigned, "unassigned slot")] : [];
+  return `${entry.host}:${entry.port} (${[...new Set(products), size, ...gaps].join(", ")})`;
 }
 
 /** Connects to a server. Rejects with an OperatorError that suggests the flag to correct. */
@@ -60,7 +73,7 @@ function withHint(error: unknown, target: Target): unknown {
 }
 
 /** Rejects with an OperatorError if a slot has no reachable owner. Leaves no connection open. */
-export async function surveyDeployment(entry: Target): Promise<Deployment> {
+export async function surveyDeployment(entry: Target, options: SurveyOptions = {}): Promise<Deployment> {
   const server = await connectServer(entry);
   try {
     const info = await readInfo(server);
@@ -73,7 +86,7 @@ export async function surveyDeployment(entry: Target): Promise<Deployment> {
       migratingSlots: [],
       ...productOf(info),
     };
-    const shards = (await isClusterNode(server, info)) ? await surveyMasters(entry, single) : undefined;
+    const shards = (await isClusterNode(server, info)) ? await surveyMasters(single, options) : undefined;
     return { entry, isCluster: shards !== undefined, shards: shards ?? [single] };
   } finally {
     server.close();
@@ -115,14 +128,19 @@ async function isClusterNode(server: Server, info: Info): Promise<boolean> {
 }
 
 /** Returns undefined for a slotmesh node that serves all slots without a cluster. */
-async function surveyMasters(entry: Target, { product }: Shard): Promise<readonly Shard[] | undefined> {
-  const cluster = await LiveCluster.connect(entry);
+async function surveyMasters(
+  { target, product }: Shard,
+  { allowsUnassigned = false }: SurveyOptions,
+): Promise<readonly Shard[] | undefined> {
+  const cluster = await LiveCluster.connect(target);
   try {
     if (cluster.isAlone && product !== "Redis" && product !== "Valkey") return undefined;
     const deadlineMs = monotonicMs() + AGREEMENT_TIMEOUT_MS;
     for (;;) {
       const shards = await readMasters(cluster);
-      const problem = coverageProblem(shards);
+      let problem = coverageProblem(shards);
+      if (problem !== undefined && allowsUnassigned)
+        problem = coverageProblem(shards, await requiredSlots(cluster, shards));
       if (problem === undefined) return shards.toSorted((a, b) => firstSlotOf(a) - firstSlotOf(b));
       if (monotonicMs() > deadlineMs)
         throw new OperatorError(`${problem}: run slotmesh doctor ${cluster.entry.address}`);
@@ -131,6 +149,16 @@ async function surveyMasters(entry: Target, { product }: Shard): Promise<readonl
   } finally {
     cluster.close();
   }
+}
+
+/** A cluster that is up needs only the slots that some master knows an owner of, even a failed one. */
+async function requiredSlots(cluster: LiveCluster, shards: readonly Shard[]): Promise<readonly SlotRange[]> {
+  const info = await cluster.entry.text("CLUSTER", "INFO").catch(ignoreErrorReply);
+  if (info?.includes("cluster_state:ok") !== true) return [ALL_SLOTS];
+  const nodes = [cluster.entry, ...shards.map(({ nodeId }) => cluster.node(nodeId!))];
+  const lines = (await Promise.all(nodes.map(viewOf))).flatMap((view) => view.nodes);
+  const assigned = lines.flatMap(({ slots }) => slots);
+  return assigned.length === 0 ? [ALL_SLOTS] : assigned;
 }
 
 const firstSlotOf = ({ slots }: Shard): number => slots[0]?.start ?? SLOT_COUNT;
@@ -159,14 +187,19 @@ async function readMaster(cluster: LiveCluster, line: NodeLine): Promise<Shard |
   return { nodeId, address, target, slots, openSlots, migratingSlots, ...productOf(info) };
 }
 
-/** Returns the reason why the shards do not cover every slot exactly once, or undefined if they do. */
-export function coverageProblem(shards: readonly Pick<Shard, "slots">[]): string | undefined {
+/** Describes a slot that two shards have, or the required slots that none has. Otherwise returns undefined. */
+export function coverageProblem(
+  shards: readonly Pick<Shard, "slots">[],
+  required: readonly SlotRange[] = [ALL_SLOTS],
+): string | undefined {
   const covered = emptyBitmap();
   for (const { slots } of shards) {
     const shared = firstShared(covered, slots);
     if (shared !== undefined) return `two masters claim slot ${shared}`;
     addRanges(covered, slots);
   }
-  const missing = SLOT_COUNT - countSlots(covered);
+  const coveredCount = countSlots(covered);
+  addRanges(covered, required);
+  const missing = countSlots(covered) - coveredCount;
   return missing === 0 ? undefined : `no working master serves ${count(missing, "slot")}`;
 }

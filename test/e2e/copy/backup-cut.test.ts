@@ -10,7 +10,9 @@ import { parseView, signatureOf } from "../../../src/admin/node-view.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { decoder, failureOf, readStrings, takeBackup } from "../../support/copy/backups.ts";
+import { mustRunCli } from "../../support/copy/cli.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
+import { RecordingDialogue } from "../../support/copy/dialogue.ts";
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -137,7 +139,8 @@ test("in an open slot, the owner's copy of a key wins, and the keys of an interr
     expected.set(key, i < 20 ? "owner" : "importer");
   }
   await openSlot(source, target, 16_000);
-  for (const key of [...expected.keys()].slice(10)) await target.mustAll([["ASKING"], ["SET", key, "importer"]]);
+  for (const key of [...expected.keys()].slice(10))
+    await target.mustAll([["ASKING"], ["SET", key, "importer"]]);
   await source.must("SET", `{${interrupted}}moved`, "only copy");
   expected.set(`{${interrupted}}moved`, "only copy");
   await openSlot(source, target, 16_001);
@@ -154,6 +157,20 @@ test("in an open slot, the owner's copy of a key wins, and the keys of an interr
   expect(await failureOf(takeBackup(cluster.target, join(root, "contested")))).toMatch(
     "two masters are importing slot 16001",
   );
+});
+
+test("a cluster that works with unassigned slots is backed up, and the plan counts them", async () => {
+  const cluster = await startDeployment(scope, {
+    masters: 1,
+    flags: { "cluster-require-full-coverage": "no" },
+  });
+  await cluster.client.must("SET", FIXED_KEYS[0]!, 1);
+  await cluster.onServers("CLUSTER", "DELSLOTSRANGE", 16_000, 16_009);
+  const [directory, dialogue] = [join(root, "unassigned"), new RecordingDialogue()];
+  await takeBackup(cluster.target, directory, dialogue);
+  expect(dialogue.text).toContain("1 master, 10 unassigned slots");
+  expect([...(await readStrings(directory)).keys()]).toEqual([FIXED_KEYS[0]!]);
+  await mustRunCli(["verify", directory, cluster.address]);
 });
 
 test("after a failover between the hold and the snapshot, the backup comes from the new master", async () => {

@@ -53,7 +53,7 @@ export interface BackupReport {
 export async function backUp(options: BackupOptions, dialogue: Dialogue): Promise<BackupReport> {
   try {
     requireUnused(options.directory);
-    const deployment = await surveyDeployment(options.entry);
+    const deployment = await survey(options);
     const { text, guarantee, expectedKeys } = await planBackup(deployment, options.directory);
     dialogue.printLine(text);
     if (options.isDryRun !== true) return await new Backup(options, dialogue).run(deployment, expectedKeys);
@@ -73,6 +73,9 @@ export async function backUp(options: BackupOptions, dialogue: Dialogue): Promis
     );
   }
 }
+
+const survey = ({ entry }: BackupOptions): Promise<Deployment> =>
+  surveyDeployment(entry, { allowsUnassigned: true });
 
 class Backup {
   readonly #directory: BackupDirectory;
@@ -112,7 +115,7 @@ class Backup {
 
   async #retry(first: Deployment): Promise<Manifest> {
     let deadlineMs = monotonicMs() + START_TIMEOUT_MS;
-    for (let deployment = first; ; deployment = await surveyDeployment(this.options.entry)) {
+    for (let deployment = first; ; deployment = await survey(this.options)) {
       const transfers = this.#transfers;
       try {
         return await this.#attempt(deployment);

@@ -40,7 +40,10 @@ export function readViews({ shards }: Deployment): Promise<NodeView[]> {
 export function assignSlots(shards: readonly Shard[], masters: readonly NodeLine[]): FileSlots[] {
   const replaced = shards.find(({ nodeId }, i) => masters[i]!.id !== nodeId || masters[i]!.masterId);
   if (replaced !== undefined) throw new TopologyChanged(`${replaced.address} is no longer the master`);
-  const problem = coverageProblem(masters);
+  const problem = coverageProblem(
+    masters,
+    shards.flatMap(({ slots }) => slots),
+  );
   if (problem !== undefined)
     throw new TopologyChanged(`${problem}, as during a slot migration or a failover`);
   const migrating = masters.flatMap(({ migratingSlots }) => migratingSlots);

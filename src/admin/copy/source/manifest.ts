@@ -101,7 +101,8 @@ function manifestOf(body: Fields): Manifest {
   if (typeof isCluster !== "boolean") throw invalid("source.isCluster");
   const files = listOf(body.files, "files").map(fileOf);
   if (new Set(files.map(({ name }) => name)).size < files.length) throw invalid("the list of file names");
-  if (coverageProblem(files) !== undefined) throw invalid("the assignment of slots to files");
+  if (files.length === 0 || coverageProblem(files, []) !== undefined)
+    throw invalid("the assignment of slots to files");
   const importing = files.flatMap((file) => file.importingSlots).toSorted((a, b) => a.start - b.start);
   if (importing.some(({ start }, i) => i > 0 && start <= importing[i - 1]!.end))
     throw invalid("importingSlots");

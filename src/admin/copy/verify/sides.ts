@@ -22,7 +22,7 @@ export async function openSide(place: Place, selection: Selection, decoder: Valu
     const source = openStored(place.path, decoder);
     return { description: source.description, source, selection };
   }
-  const deployment = await surveyDeployment(place.server);
+  const deployment = await surveyDeployment(place.server, { allowsUnassigned: true });
   return {
     description: deploymentText(deployment),
     masters: deployment.shards.map(({ nodeId, address }) => nodeId ?? address),

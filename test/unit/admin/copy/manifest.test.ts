@@ -42,7 +42,6 @@ test.each<[Partial<BackupFile>, string]>([
   [{ name: "shard-1.rdb" }, "the list of file names"],
   [{ address: "\u001b[2J" }, "address"],
   [{ slots: [{ start: 99, end: 16_383 }] }, "the assignment of slots to files"],
-  [{ slots: [{ start: 101, end: 16_383 }] }, "the assignment of slots to files"],
   [{ slots: [{ start: 100, end: 16_384 }] }, "a slot range"],
   [{ keys: { first: 1 } }, "a database number"],
   [{ keys: { 0: -1 } }, "a key count"],
