@@ -6,6 +6,7 @@ import { readViews, requireNoFailover } from "../../../src/admin/copy/backup/top
 import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
 import { ReplicaLink } from "../../../src/admin/copy/source/replica-link.ts";
 import { StoredBackup } from "../../../src/admin/copy/source/stored-backup.ts";
+import { LiveCluster, NodeReplyError } from "../../../src/admin/live-cluster.ts";
 import { parseView, signatureOf } from "../../../src/admin/node-view.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
@@ -186,10 +187,12 @@ test("after a failover between the hold and the snapshot, the backup comes from 
     await replica.ok("CLUSTER", "FAILOVER", "TAKEOVER");
     await untilSettled(cluster);
     await replica.must("SET", "after", 1);
+    // The former master replies like this if it needs a full sync.
+    spyOn(LiveCluster, "connect").mockRejectedValueOnce(new NodeReplyError("", "", "LOADING the dataset"));
   });
 
   const directory = join(root, "failover");
-  expect((await takeBackup(cluster.target, directory)).attempts).toBeGreaterThan(1);
+  expect((await takeBackup(cluster.target, directory)).attempts).toBeGreaterThan(2);
   expect([...(await readStrings(directory)).keys()].toSorted()).toEqual(["after", "before"]);
   expect(readdirSync(directory).toSorted()).toEqual(["manifest.json", "shard-1.rdb"]);
   // A master that has not heard of its successor would describe itself like this.

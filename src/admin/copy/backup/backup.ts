@@ -6,6 +6,7 @@ import { DiskError, pathAndReasonOf } from "../../../io/disk.ts";
 import { randomFraction } from "../../../io/random.ts";
 import { count } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
+import { isLoadingError } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { sizeText } from "../../reshard/texts.ts";
 import { type Deployment, surveyDeployment } from "../deployment.ts";
@@ -115,10 +116,10 @@ class Backup {
 
   async #retry(first: Deployment): Promise<Manifest> {
     let deadlineMs = monotonicMs() + START_TIMEOUT_MS;
-    for (let deployment = first; ; deployment = await survey(this.options)) {
+    for (;;) {
       const transfers = this.#transfers;
       try {
-        return await this.#attempt(deployment);
+        return await this.#attempt(this.#attempts++ === 0 ? first : await survey(this.options));
       } catch (error) {
         if (!isTransient(error)) throw error;
         const hasTransferred = this.#transfers > transfers;
@@ -135,7 +136,6 @@ class Backup {
   }
 
   async #attempt(deployment: Deployment): Promise<Manifest> {
-    this.#attempts++;
     const masters = await MasterLinks.open(deployment);
     try {
       const snapshots = await this.#starter.start(masters);
@@ -167,5 +167,9 @@ class Backup {
   }
 }
 
+/** After a failover, the former master may be loading its successor's data. */
 const isTransient = (error: unknown): error is OperatorError =>
-  error instanceof PsyncPostponed || error instanceof TopologyChanged || error instanceof LinkLost;
+  isLoadingError(error) ||
+  error instanceof PsyncPostponed ||
+  error instanceof TopologyChanged ||
+  error instanceof LinkLost;

@@ -113,10 +113,10 @@ export async function requireNoFailover(deployment: Deployment, masters: readonl
 }
 
 /** A replica that is down must not prevent a backup. */
-async function readReachable({ entry }: Deployment, nodes: Iterable<NodeLine>): Promise<NodeView[]> {
+async function readReachable({ shards }: Deployment, nodes: Iterable<NodeLine>): Promise<NodeView[]> {
   const lines = [...nodes];
   if (lines.length === 0) return [];
-  const cluster = await LiveCluster.connect(entry, REPLY_TIMEOUT_MS);
+  const cluster = await LiveCluster.connect(shards[0]!.target, REPLY_TIMEOUT_MS);
   cluster.close();
   const replies = await Promise.all(
     lines.map((line) => cluster.askOnce(line, "CLUSTER", "NODES").catch(ignoreNodeFailure)),
