@@ -5,6 +5,8 @@ import { type History, isOffset, isReplId } from "./history.ts";
 
 /** The longest lease of REPLCONF WRITE-HOLD, which postpones writes until the same client sends PSYNC. */
 export const MAX_HOLD_LEASE_MS = 2000;
+/** The error reply to PSYNC after which a backup asks for a longer lease. */
+export const HOLD_LEASE_EXPIRED = "TRYAGAIN the lease of the write hold has expired";
 
 export interface PsyncRequest {
   /** The replica's replication ID; `?` if it has none. */

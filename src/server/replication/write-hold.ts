@@ -12,6 +12,7 @@ import type { Client } from "../../commands/context.ts";
 import { after, monotonicMs, type Timer } from "../../io/clock.ts";
 import type { SnapshotSource } from "../../rdb/snapshot.ts";
 import { stagingName } from "../../rdb/staging-databases.ts";
+import { HOLD_LEASE_EXPIRED } from "../../replication/psync.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
@@ -25,7 +26,7 @@ const REST_FACTOR = 4;
 const IS_REPLICA = new ReplyError("TRYAGAIN this node is a replica");
 const TOO_SOON = new ReplyError("TRYAGAIN another write hold is active or has just ended");
 const NO_SNAPSHOT = new ReplyError("TRYAGAIN no snapshot can start now, because of full syncs or a script");
-const LEASE_EXPIRED = new ReplyError("TRYAGAIN the lease of the write hold has expired");
+const LEASE_EXPIRED = new ReplyError(HOLD_LEASE_EXPIRED);
 const TOPOLOGY_CHANGED = new ReplyError("TRYAGAIN the slots or the role changed during the write hold");
 
 interface Hold {

@@ -15,7 +15,7 @@ import {
 import * as nodeFs from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
-import { ReplicaLink } from "../../../src/admin/copy/source/replica-link.ts";
+import { PsyncPostponed, ReplicaLink } from "../../../src/admin/copy/source/replica-link.ts";
 import { openStored } from "../../../src/admin/copy/source/stored.ts";
 import { replaceFileSystem } from "../../../src/io/files/file-system.ts";
 import { fileScope } from "../../support/cleanup.ts";
@@ -194,6 +194,29 @@ test.skipIf(!(await canMount(smallDisk)))("a full disk leaves the earlier backup
   expect(await failureOf(fill())).toMatch("No space left on device");
   expect(readdirSync(disk).toSorted()).toEqual(names.toSorted());
   expect((await readStrings(join(disk, "0"))).size).toBe(keys.length);
+});
+
+test("the lease grows only after it has expired", async () => {
+  const { ask, psync } = ReplicaLink.prototype;
+  const leases: unknown[] = [];
+  spyOn(ReplicaLink.prototype, "ask").mockImplementation(async function (this: ReplicaLink, ...request) {
+    const reply = await ask.apply(this, request);
+    if (request[1] === "write-hold" && request[2] !== 0) leases.push(request[2]);
+    return reply;
+  });
+  /** A write completes only when the lease has expired. */
+  const outlastLease = (): Promise<unknown> => single.client.must("SET", "a", "in database 0");
+  spyOn(ReplicaLink.prototype, "psync")
+    .mockImplementationOnce(async () => {
+      await outlastLease();
+      throw new PsyncPostponed("another cause");
+    })
+    .mockImplementationOnce(async function (this: ReplicaLink) {
+      await outlastLease();
+      return psync.call(this);
+    });
+  await takeBackup(single.target, newPath());
+  expect(leases.slice(0, 3)).toEqual([50, 50, 100]);
 });
 
 /** Starts a backup through a relay that drops PSYNC, and waits until the backup is between its hold and its snapshot. */

@@ -1,7 +1,7 @@
 // Starts one snapshot per master. With slotmesh's write hold (server/replication/write-hold.ts), the snapshots are one
 // consistent cut. Other servers are asked at the same time, and start their snapshots when they see fit.
 import { monotonicMs } from "../../../io/clock.ts";
-import { MAX_HOLD_LEASE_MS } from "../../../replication/psync.ts";
+import { HOLD_LEASE_EXPIRED, MAX_HOLD_LEASE_MS } from "../../../replication/psync.ts";
 import { NodeReplyError } from "../../live-cluster.ts";
 import { type NodeLine, parseView } from "../../node-view.ts";
 import { OperatorError } from "../../operator-error.ts";
@@ -102,7 +102,8 @@ export class SnapshotStarter {
       await Promise.all(links.map((link) => link.psync()));
       return lines.map(String);
     } catch (error) {
-      if (monotonicMs() - startedAtMs >= leaseMs) this.#leaseMs = Math.min(MAX_HOLD_LEASE_MS, 2 * leaseMs);
+      if (error instanceof PsyncPostponed && error.message.endsWith(HOLD_LEASE_EXPIRED))
+        this.#leaseMs = Math.min(MAX_HOLD_LEASE_MS, 2 * leaseMs);
       const isPostponed = error instanceof NodeReplyError && isTemporary(error.reply);
       throw isPostponed ? new PsyncPostponed(error.message) : error;
     } finally {
