@@ -16,12 +16,14 @@ import { startDeployment, type TestDeployment } from "../../support/copy/deploym
 import { RecordingDialogue } from "../../support/copy/dialogue.ts";
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 const root = tempDir(scope);
 afterEach(() => mock.restore());
 
+const BACKUP_COUNT = repetitions(30, 100);
 /** Two slots of each of three masters, in the order in which the writer visits them. */
 const SLOTS = [100, 6000, 12_000, 101, 6001, 12_001];
 const TAGS = tagsFor(SLOTS);
@@ -71,7 +73,7 @@ async function moveKeys(source: Client, targetPort: number, slot: number, limit:
 
 const starting = startDeployment(scope, { masters: 3 });
 
-test("each of 100 backups under writes and slot migrations is a consistent cut", async () => {
+test(`each of ${BACKUP_COUNT} backups under writes and slot migrations is a consistent cut`, async () => {
   const cluster = await starting;
   const nodes = await Promise.all(cluster.masters.map((server) => server.connect()));
   await cluster.client.mustAll(FIXED_KEYS.map((key) => ["SET", key, "fixed"]));
@@ -102,7 +104,7 @@ test("each of 100 backups under writes and slot migrations is a consistent cut",
     await untilSettled(cluster);
   };
   try {
-    for (let i = 0; i < 100; i++) {
+    for (let i = 0; i < BACKUP_COUNT; i++) {
       const [directory, acknowledged] = [join(root, `cut-${i}`), written];
       await Promise.all([takeBackup(cluster.target, directory), migrate(Math.floor(i / 5), i % 5)]);
       const values = await readStrings(directory);
