@@ -131,6 +131,7 @@ const LOAD_FLAGS = {
     about:
       "accept a target that has data: overwrite keys and functions of the same name, and keep the others",
   },
+  "skip-memory-check": { about: "only warn if the estimated size of the data exceeds the target's memory" },
   ...CONFIRMATION_FLAGS,
 } as const satisfies Record<string, Flag>;
 

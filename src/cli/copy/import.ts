@@ -14,6 +14,7 @@ export function runImport(args: readonly string[]): Promise<void> {
         target: readServer(flags, words[1]),
         selection: readSelection(flags),
         replaces: flags.has("replace"),
+        skipsMemoryCheck: flags.has("skip-memory-check"),
         method: flags.value("method") as Method | undefined,
         follow: flags.has("follow") ? () => startFollowing(dialogue, flags.has("json")) : undefined,
       },

@@ -12,6 +12,7 @@ export function runRestore(args: readonly string[]): Promise<void> {
       entry: readServer(flags, address),
       selection: readSelection(flags),
       replaces: flags.has("replace"),
+      skipsMemoryCheck: flags.has("skip-memory-check"),
     };
     return restore(options, dialogue);
   });

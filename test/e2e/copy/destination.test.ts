@@ -1,5 +1,5 @@
 // Tests the checks of a target before the first write, the rerun of an interrupted copy, and the count check.
-import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
 import { estimateBytes } from "../../../src/admin/copy/target/checks/capacity.ts";
 import {
@@ -40,9 +40,14 @@ async function prepare(
   return prepareDestination(await surveyDeployment(entry), needs, { ...defaults, ...options });
 }
 
+const writers: TargetWriter[] = [];
+afterEach(() => {
+  for (const writer of writers.splice(0)) writer.close();
+});
+
 async function begin(destination: Destination): Promise<TargetWriter> {
   const writer = await destination.begin();
-  scope.defer(() => writer.close());
+  writers.push(writer);
   return writer;
 }
 
@@ -172,14 +177,15 @@ describe.each(variants(PRODUCTS, 0, 1).filter(hasProduct))("a single %s", (produ
   test("data that fits is accepted, also on a rerun, and data that clearly does not fit is refused", async () => {
     const write = strings(8000, new Uint8Array(1000));
     const needs = needsOf(write);
-    await limitTo(4 * MIB);
+    await limitTo(2 * MIB);
     await server.onMasters("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
     expect(await failureOf(prepare(server.target, needs))).toMatch(
       /does not fit.*maxmemory, and would evict/,
     );
-    expect(await failureOf(prepare(server.target, { ...NOTHING, bytes: 40 * MIB }))).toContain(
-      "does not fit",
-    );
+    const reported = { ...NOTHING, bytes: 40 * MIB };
+    expect(await failureOf(prepare(server.target, reported))).toMatch(/does not fit.*--skip-memory-check/);
+    const { planLines } = await prepare(server.target, reported, { skipsMemoryCheck: true });
+    expect(planLines.join("\n")).toContain("Warning");
     await server.onMasters("CONFIG", "SET", "maxmemory", 0);
     const writer = await begin(await prepare(server.target, needs));
     write(writer);

@@ -14,6 +14,8 @@ export interface ImportOptions {
   readonly selection?: Selection;
   /** True to accept a target that has keys. Default: false. */
   readonly replaces?: boolean;
+  /** True to only warn if the data does not seem to fit. Default: false. */
+  readonly skipsMemoryCheck?: boolean | undefined;
   /** Default: PSYNC if every master of the source allows it. */
   readonly method?: Method | undefined;
   /** Enables following. Called once the first copy is complete. */

@@ -46,7 +46,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const destination = await prepareDestination(
     target,
     { ...needs, reporter: source.shards[0] },
-    { replaces, fingerprint, operation: "import" },
+    { replaces, skipsMemoryCheck: options.skipsMemoryCheck, fingerprint, operation: "import" },
   );
   const ownsTarget = destination.wasEmpty;
   if (tracks && !ownsTarget && needs.keysByDatabase.size > 1) throw new OperatorError(SEVERAL_DATABASES);

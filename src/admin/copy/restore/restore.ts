@@ -28,6 +28,8 @@ export interface RestoreOptions {
   readonly replaces: boolean;
   /** A larger stream is sent in pieces. Default: 16 MiB. */
   readonly largeStreamBytes?: number | undefined;
+  /** True to only warn if the data does not seem to fit. Default: false. */
+  readonly skipsMemoryCheck?: boolean | undefined;
 }
 
 /** After a dry run, the counts are those of the plan. */
@@ -66,6 +68,7 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
   const fingerprint = `${source.fingerprint} ${selection.fingerprint}`;
   const destination = await prepareDestination(deployment, needs, {
     replaces,
+    skipsMemoryCheck: options.skipsMemoryCheck,
     fingerprint,
     operation: "restore",
   });

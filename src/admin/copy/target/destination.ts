@@ -24,6 +24,8 @@ export type { CountCheck, ExpectedKeys };
 
 export interface DestinationOptions {
   readonly replaces: boolean;
+  /** True to only warn if the data does not seem to fit. Default: false. */
+  readonly skipsMemoryCheck?: boolean | undefined;
   /** Identifies the source and the selection. Only a run with the same fingerprint may resume an interrupted run. */
   readonly fingerprint: string;
   readonly operation: "restore" | "import";
@@ -41,7 +43,7 @@ export function prepareDestination(
     const state = await readState(masters, options);
     const lines = [stateLine(state, options)];
     if (!options.replaces && !state.isRerun) await requireNoOtherLibraries(masters, needs);
-    lines.push(...(await checkCapacity(masters, needs, state.keys === 0)));
+    lines.push(...(await checkCapacity(masters, needs, { ...options, isEmpty: state.keys === 0 })));
     return new Destination(deployment, options, state, lines);
   });
 }

@@ -51,14 +51,17 @@ async function mayCompressLists(master: Master): Promise<boolean> {
   return master.product === "slotmesh" || (await readSetting(master, "list-compress-depth")) !== 0;
 }
 
-/**
- * Returns lines for the plan. Rejects with an OperatorError if the source cannot fit.
- * @param isEmpty false if the copy may overwrite keys, and so reuse their memory
- */
+interface CapacityOptions {
+  /** False if the copy may overwrite keys, and so reuse their memory. */
+  readonly isEmpty: boolean;
+  readonly skipsMemoryCheck?: boolean | undefined;
+}
+
+/** Returns lines for the plan. Rejects with an OperatorError if the source cannot fit. */
 export async function checkCapacity(
   masters: readonly Master[],
   needs: Needs,
-  isEmpty: boolean,
+  { isEmpty, skipsMemoryCheck = false }: CapacityOptions,
 ): Promise<string[]> {
   const rooms = await Promise.all(
     masters.map(async (master) => {
@@ -74,10 +77,10 @@ export async function checkCapacity(
   // Without sizes by slot, only the total is certain.
   const isTotalTooLarge = sum(rooms.map(({ low }) => low)) > sum(rooms.map(({ roomBytes }) => roomBytes));
   const full = rooms.find(({ low, roomBytes }) => low > roomBytes);
-  if (full !== undefined && (needs.bySlot !== undefined || isTotalTooLarge))
+  if (!skipsMemoryCheck && full !== undefined && (needs.bySlot !== undefined || isTotalTooLarge))
     throw new OperatorError(
-      `the data does not fit: ${full.master.address} needs at least ${sizeText(full.low)} of memory, but has room for ${sizeText(full.roomBytes)} below its ${limitName(full.memory)}` +
-        `${evicts(full.memory) ? ", and would evict keys" : ""}. Raise that limit, add masters, or select fewer keys with --match.`,
+      `the data does not fit: ${full.master.address} needs an estimated ${sizeText(full.low)} of memory or more, but has room for ${sizeText(full.roomBytes)} below its ${limitName(full.memory)}` +
+        `${evicts(full.memory) ? ", and would evict keys" : ""}. Raise that limit, add masters, or select fewer keys with --match. If the estimate is too high, pass --skip-memory-check.`,
     );
   const lines = rooms
     .filter(({ high, freeBytes }) => high > freeBytes)
