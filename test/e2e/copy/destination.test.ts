@@ -1,5 +1,6 @@
 // Tests the checks of a target before the first write, the rerun of an interrupted copy, and the count check.
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "bun:test";
+import { randomBytes } from "node:crypto";
 import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
 import { estimateBytes } from "../../../src/admin/copy/target/checks/capacity.ts";
 import {
@@ -205,6 +206,23 @@ describe.each(variants(PRODUCTS, 0, 1).filter(hasProduct))("a single %s", (produ
     const [low, high] = estimateBytes(needs, shard!, product === "slotmesh");
     expect(payload.length).toBeLessThan(needs.bytes / 10);
     expect(usedBytes).toBeWithin(low, high);
+  });
+
+  test("a long list is refused only if it does not fit when compressed", async () => {
+    const listOf = (element: () => string): Needs =>
+      needsOf((sink) => {
+        const list = sink.pieces(keyOf("l"), "list");
+        for (let i = 0; i < 200; i++)
+          list.add(encoded(`RPUSH l ${Array.from({ length: 50 }, element).join(" ")}`));
+        list.end();
+      });
+    await limitTo(2 * MIB);
+    const random = listOf(() => randomBytes(750).toString("base64"));
+    expect(await failureOf(prepare(server.target, random))).toContain("does not fit");
+    const repetitive = listOf(() => "x".repeat(1000));
+    expect(await failureOf(prepare(server.target, repetitive))).toContain(
+      product === "slotmesh" ? "no failure" : "does not fit",
+    );
   });
 
   test("a full target stops the writer, and an evicting target fails the count check", async () => {

@@ -2,8 +2,10 @@
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { nowMs } from "../../../io/clock.ts";
 import { slotOf } from "../../../proxy/routing/slots.ts";
+import { joinBytes } from "../../../resp/copies.ts";
 import type { Shard } from "../deployment.ts";
 import { CommandCursor } from "./commands.ts";
+import { Compressibility } from "./compressibility.ts";
 import { Libraries } from "./libraries.ts";
 import { isMarkerKey } from "./marker.ts";
 import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
@@ -21,8 +23,8 @@ export interface SlotUsage {
   readonly dataBytes: Float64Array;
   /** The elements of large sets, sorted sets and hashes. */
   readonly elements: Float64Array;
-  /** The part of `dataBytes` in long lists, which a server may keep compressed. */
-  readonly listBytes: Float64Array;
+  /** The part of `dataBytes` that a server saves if it compresses long lists. */
+  readonly compressibleBytes: Float64Array;
 }
 
 /** The key that has the greatest value of some quantity. */
@@ -58,7 +60,7 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
     keys: new Float64Array(SLOT_COUNT),
     dataBytes: new Float64Array(SLOT_COUNT),
     elements: new Float64Array(SLOT_COUNT),
-    listBytes: new Float64Array(SLOT_COUNT),
+    compressibleBytes: new Float64Array(SLOT_COUNT),
   };
   readonly libraries = new Libraries();
   /** The number of keys, including the expired keys. */
@@ -69,6 +71,7 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
   longestBulk: Extreme | undefined;
   newestPayload: Extreme | undefined;
   readonly #startedAtMs = nowMs();
+  readonly #lists = new Compressibility();
 
   wants({ key }: SourceKey): boolean {
     return !isMarkerKey(key);
@@ -89,14 +92,16 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
     const { dataBytes, elements, isList } = measurePayload(blocks, length);
     this.longestBulk = greater(this.longestBulk, key.key, length);
     this.newestPayload = greater(this.newestPayload, key.key, versionOfPayload(blocks, length));
-    this.#add(key, dataBytes, elements, isList);
+    const isLongList = isList && dataBytes > LIST_END_BYTES;
+    this.#add(key, dataBytes, elements, isLongList ? this.#compressedBytes(blocks) : dataBytes);
   }
 
   pieces(source: SourceKey, type: PiecesType): PieceSink {
     const key = new Uint8Array(source.key);
-    let [dataBytes, items, longest] = [0, 0, 0];
+    let [dataBytes, compressedBytes, items, longest] = [0, 0, 0, 0];
     return {
       add: (requests) => {
+        const earlierBytes = dataBytes;
         for (const cursor = new CommandCursor(requests); cursor.nextCommand();) {
           if (cursor.is("HPEXPIREAT")) {
             this.fieldExpiryKey ??= key;
@@ -109,12 +114,13 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
             longest = Math.max(longest, cursor.length);
           }
         }
+        if (type === "list") compressedBytes += (dataBytes - earlierBytes) * this.#lists.ratioOf(requests);
       },
       end: () => {
         // The limit of a bulk also applies to the result of APPEND.
         this.longestBulk = greater(this.longestBulk, key, type === "string" ? dataBytes : longest);
-        if (type === "string" || type === "list" || type === "stream")
-          this.#add({ ...source, key }, dataBytes + items, 0, type === "list");
+        if (type === "list") this.#add({ ...source, key }, dataBytes + items, 0, compressedBytes);
+        else if (type === "string" || type === "stream") this.#add({ ...source, key }, dataBytes + items, 0);
         else this.#add({ ...source, key }, dataBytes, type === "set" ? items : items / 2);
       },
     };
@@ -124,7 +130,17 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
     return Promise.resolve();
   }
 
-  #add({ database, key, expireAtMs }: SourceKey, valueBytes: number, elements: number, isList = false): void {
+  #compressedBytes(blocks: readonly Uint8Array[]): number {
+    const payload = joinBytes(blocks);
+    return payload.length * this.#lists.ratioOf(payload);
+  }
+
+  #add(
+    { database, key, expireAtMs }: SourceKey,
+    valueBytes: number,
+    elements: number,
+    compressedBytes = valueBytes,
+  ): void {
     this.keys++;
     // The writer selects the database of an expired key too, to remove an older key of that name.
     this.keysByDatabase.set(database, (this.keysByDatabase.get(database) ?? 0) + 1);
@@ -133,7 +149,10 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
     this.bytes += key.length + valueBytes;
     this.bySlot.keys[slot]!++;
     this.bySlot.dataBytes[slot]! += key.length + valueBytes;
-    if (isList) this.bySlot.listBytes[slot]! += Math.max(0, valueBytes - LIST_END_BYTES);
+    this.bySlot.compressibleBytes[slot]! += Math.max(
+      0,
+      valueBytes - Math.max(compressedBytes, LIST_END_BYTES),
+    );
     if (elements > COMPACT_ELEMENTS) this.bySlot.elements[slot]! += elements;
   }
 }

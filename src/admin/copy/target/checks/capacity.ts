@@ -20,8 +20,6 @@ const MEASURED_RANGE = [0.8, 2] as const;
 /** The same for the memory that the source reports, if it runs the target's release, and if it does not. */
 const SAME_RELEASE_RANGE = [0.7, 1.2] as const;
 const OTHER_RELEASE_RANGE = [0.25, 1.5] as const;
-/** The part of a list's bytes that compression can save at best. */
-const BEST_LIST_SAVING = 0.98;
 
 /**
  * Returns the low and the high estimate of the memory that the master's part of the source needs.
@@ -43,7 +41,7 @@ export function estimateBytes(
     sum(slots.map(({ start, end }) => sum(values.subarray(start, end + 1))));
   const { key, element } = OVERHEADS[product ?? "slotmesh"];
   const estimate = own(bySlot.dataBytes) + key * own(bySlot.keys) + element * own(bySlot.elements);
-  const saving = compressesLists ? BEST_LIST_SAVING * own(bySlot.listBytes) : 0;
+  const saving = compressesLists ? own(bySlot.compressibleBytes) : 0;
   return [(estimate - saving) * MEASURED_RANGE[0], estimate * MEASURED_RANGE[1]];
 }
 
