@@ -112,6 +112,29 @@ describe.each(variants(PRODUCTS, 0, 1).filter(hasProduct))("a single %s", (produ
     expect(await failureOf(prepare(server.target))).toContain("not empty");
   });
 
+  test("adding --replace after an interruption accepts the keys of other clients", async () => {
+    const first = await begin(await prepare(server.target));
+    strings(2)(first);
+    await first.flushed();
+    await server.client.must("SET", "other", 1);
+    const destination = await prepare(server.target, NOTHING, { replaces: true });
+    strings(3)(await begin(destination));
+    expect(await destination.finish()).toMatchObject({ ok: true, foundKeys: 4 });
+  });
+
+  test("two simultaneous runs of the same command fail, and a third one succeeds", async () => {
+    const start = async (): Promise<Destination> => {
+      const destination = await prepare(server.target);
+      const writer = await begin(destination);
+      strings(3)(writer);
+      await writer.flushed();
+      return destination;
+    };
+    for (const destination of [await start(), await start()])
+      expect(await failureOf(destination.finish())).toContain("was started again");
+    expect(await (await start()).finish()).toMatchObject({ ok: true, foundKeys: 3 });
+  });
+
   test("a key that appears between the plan and the first write is refused", async () => {
     const destination = await prepare(server.target);
     await server.client.must("SET", "a", 1);
@@ -267,9 +290,10 @@ describe.each(variants(PRODUCTS, 0, 1).filter(hasProduct))("a single %s", (produ
     expect((await destination.finish()).text).toContain("has 4 keys, but should have 3");
   });
 
-  test("a replica is refused, and a master that becomes one fails the copy", async () => {
-    const destination = await prepare(server.target);
+  test("a replica is refused, and a master that is or was one meanwhile fails the copy", async () => {
+    const [destination, failedBack] = [await prepare(server.target), await prepare(server.target)];
     await begin(destination);
+    await begin(failedBack);
     const master = await FakeTarget.start(scope);
     const client = await server.masters[0]!.connect();
     await client.ok("REPLICAOF", "127.0.0.1", master.port);
@@ -279,5 +303,6 @@ describe.each(variants(PRODUCTS, 0, 1).filter(hasProduct))("a single %s", (produ
     } finally {
       await client.ok("REPLICAOF", "NO", "ONE");
     }
+    expect(await failureOf(failedBack.finish())).toContain("has been a replica in the meantime");
   });
 });

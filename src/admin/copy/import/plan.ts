@@ -137,12 +137,11 @@ async function countSelected(
   return counts;
 }
 
-/** Includes `--replace`, so that adding that flag keeps the keys of an interrupted run and of other clients. */
-function fingerprintOf({ source, replaces = false }: ImportOptions, { options }: Selection): string {
+function fingerprintOf({ source }: ImportOptions, { options }: Selection): string {
   const { match, mappedDatabases = [], skippedDatabases = [] } = options;
   const databases = [
     [...mappedDatabases].map(String).toSorted(),
     [...skippedDatabases].map(String).toSorted(),
   ];
-  return JSON.stringify([source.host, source.port, match && byteText(match), databases, replaces]);
+  return JSON.stringify([source.host, source.port, match && byteText(match), databases]);
 }

@@ -1,6 +1,7 @@
 // The target of a restore or an import, from the checks before the first write to the count check after the last.
 import { nowMs } from "../../../io/clock.ts";
 import { digest } from "../../../io/hash.ts";
+import { randomHex } from "../../../io/random.ts";
 import { parseRedirect } from "../../../client/redirect.ts";
 import { count } from "../../counts.ts";
 import { NodeReplyError } from "../../live-cluster.ts";
@@ -18,9 +19,12 @@ import { countKeys, type Master, readEvictions, withMasters } from "./checks/con
 import { checkCount, type CountCheck, type ExpectedKeys } from "./checks/count.ts";
 import { type Marker, MARKER_KEY, markerText, parseMarker } from "./marker.ts";
 import type { Needs } from "./needs.ts";
+import { RERUN } from "./routing/errors.ts";
 import { TargetWriter } from "./writer.ts";
 
 export type { CountCheck, ExpectedKeys };
+
+const RUN_ID_BYTES = 8;
 
 export interface DestinationOptions {
   readonly replaces: boolean;
@@ -98,6 +102,7 @@ export class Destination {
     const keys = expected ?? writer.keys;
     try {
       await writer.confirm();
+      await this.#requireOwnMarker(writer);
       writer.setMarker(undefined);
       await writer.flushed();
       const check = await checkCount(this.deployment, {
@@ -114,6 +119,15 @@ export class Destination {
     } finally {
       writer.close();
     }
+  }
+
+  /** Two simultaneous runs can both add the pieces of a list or a string, which the count check would not notice. */
+  async #requireOwnMarker(writer: TargetWriter): Promise<void> {
+    const [own, found] = [this.state.marker, await writer.readMarker()];
+    if (found?.digest === own.digest && found.runId !== own.runId)
+      throw new OperatorError(
+        `the same ${own.operation} was started again while this one was running, so values may be damaged. Let the other one end, then ${RERUN}.`,
+      );
   }
 
   async #allowRerun(writer: TargetWriter): Promise<void> {
@@ -135,19 +149,20 @@ async function readState(masters: readonly Master[], options: DestinationOptions
   const { operation, fingerprint, replaces } = options;
   const found = await readMarker(masters);
   const keys = (await countKeys(masters)) - Number(found !== undefined);
-  const own = digest("sha256", fingerprint);
-  const isSame = found?.operation === operation && found.digest === own;
-  if (isSame && keys > 0 && (found.wasEmpty || replaces)) return { keys, marker: found, isRerun: true };
+  // Adding --replace starts a new copy, which accepts the keys that other clients have written since.
+  const own = digest("sha256", `${operation} ${replaces} ${fingerprint}`);
+  const runId = randomHex(RUN_ID_BYTES);
+  if (found?.digest === own && keys > 0) return { keys, marker: { ...found, runId }, isRerun: true };
   if (keys > 0 && !replaces) {
     const origin =
-      found === undefined || isSame
+      found === undefined
         ? ""
         : ` An unfinished ${found.operation} with another source or other flags began there at ${timeText(found)}.`;
     throw new OperatorError(
       `the target is not empty: it has ${count(keys, "key")}.${origin} Pass --replace to overwrite keys of the same name and keep the others.`,
     );
   }
-  const marker = { operation, digest: own, wasEmpty: keys <= 0, startedAtMs: nowMs() };
+  const marker = { operation, digest: own, wasEmpty: keys <= 0, startedAtMs: nowMs(), runId };
   return { keys, marker, isRerun: false };
 }
 

@@ -7,23 +7,26 @@ export const MARKER_KEY = bytesOf(MARKER_NAME);
 
 export interface Marker {
   readonly operation: string;
-  /** The SHA-256 of the operation's fingerprint. */
+  /** The SHA-256 of the operation, its source and its flags. */
   readonly digest: string;
   /** True if the target had no keys before the first run. */
   readonly wasEmpty: boolean;
   /** The start of the first run, in Unix milliseconds. */
   readonly startedAtMs: number;
+  /** Distinguishes the runs of the same command. */
+  readonly runId: string;
 }
 
 export const isMarkerKey = (key: Uint8Array): boolean =>
   key.length === MARKER_KEY.length && key.every((byte, i) => byte === MARKER_KEY[i]);
 
-export const markerText = ({ operation, digest, wasEmpty, startedAtMs }: Marker): string =>
-  `${operation} ${digest} ${wasEmpty ? "empty" : "used"} ${startedAtMs}`;
+export const markerText = ({ operation, digest, wasEmpty, startedAtMs, runId }: Marker): string =>
+  `${operation} ${digest} ${wasEmpty ? "empty" : "used"} ${startedAtMs} ${runId}`;
 
 /** Returns undefined unless `markerText` wrote the text. */
 export function parseMarker(text: string): Marker | undefined {
-  const [, operation, digest, state, time] = /^([a-z]+) (\w{64}) (empty|used) (\d{1,15})$/.exec(text) ?? [];
-  if (operation === undefined || digest === undefined) return undefined;
-  return { operation, digest, wasEmpty: state === "empty", startedAtMs: Number(time) };
+  const [, operation, digest, state, time, runId] =
+    /^([a-z]+) (\w{64}) (empty|used) (\d{1,15}) (\w+)$/.exec(text) ?? [];
+  if (operation === undefined || digest === undefined || runId === undefined) return undefined;
+  return { operation, digest, wasEmpty: state === "empty", startedAtMs: Number(time), runId };
 }

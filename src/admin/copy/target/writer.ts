@@ -11,7 +11,7 @@ import { TargetClock } from "./clock.ts";
 import { CommandCursor } from "./commands.ts";
 import { copyRequest, encodeRestore, encodeSet, encodeUnlink, expiryText } from "./encoding.ts";
 import { Libraries } from "./libraries.ts";
-import { isMarkerKey, MARKER_KEY } from "./marker.ts";
+import { isMarkerKey, type Marker, MARKER_KEY, parseMarker } from "./marker.ts";
 import type { OnReplies } from "./routing/batch.ts";
 import { refusalError } from "./routing/errors.ts";
 import { ANY_DATABASE, type MasterLink } from "./routing/master-link.ts";
@@ -173,6 +173,20 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     this.#marker = text;
     if (text === undefined) this.delete(0, MARKER_KEY);
     else this.send(0, this.#slotOf(MARKER_KEY), encodeRequest(["SET", MARKER_KEY, text]), 1);
+  }
+
+  /** Returns the value of the marker key after all earlier writes. */
+  async readMarker(): Promise<Marker | undefined> {
+    let text = "";
+    this.send(
+      0,
+      this.#slotOf(MARKER_KEY),
+      encodeRequest(["GET", MARKER_KEY]),
+      1,
+      ([reply]) => (text = String(reply)),
+    );
+    await this.flushed();
+    return parseMarker(text);
   }
 
   ready(): Promise<void> {
