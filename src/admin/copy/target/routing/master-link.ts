@@ -10,7 +10,7 @@ import { Batch, NO_SLOT, type OnReplies, type Request } from "./batch.ts";
 import { connectionError, missingDatabaseError, silenceError } from "./errors.ts";
 
 export const BATCH_BYTES = 65_536;
-const SPARE_BATCHES = 64;
+const SPARE_BATCHES = 256;
 /** The socket copies what it cannot send at once, so a large value is passed to it in slices. */
 const SLICE_BYTES = 262_144;
 const CONNECT_TIMEOUT_MS = 30_000;
@@ -22,6 +22,8 @@ export const ANY_DATABASE = -1;
 export interface LinkOwner {
   /** True after a failure, and after the links were closed. */
   readonly isStopped: boolean;
+  /** Empty batches for reuse. All links share them, because a source in slot order loads one link after the other. */
+  readonly spareBatches: Batch[];
   /** Returns true if `inspect` must also see the successful requests of the slot. */
   isWatched(slot: number): boolean;
   /** Receives a request with a slot that is watched, or whose replies contain an error. */
@@ -41,7 +43,6 @@ export class MasterLink {
   readonly #client: RespClient<ReplyValue>;
   #open = new Batch(BATCH_BYTES);
   #isSealScheduled = false;
-  readonly #spare: Batch[] = [];
   /** The sealed batches that await replies, oldest first. The first `#sentBatches` are sent or in `#unsent`. */
   readonly #sealed: Batch[] = [];
   #sentBatches = 0;
@@ -83,7 +84,7 @@ export class MasterLink {
     if (database !== this.#database && database !== ANY_DATABASE) this.#select(database);
     if (!this.#open.hasRoom(size)) this.seal();
     if (size > this.#open.bytes.length) {
-      this.#spare.push(this.#open);
+      this.owner.spareBatches.push(this.#open);
       this.#open = new Batch(size);
     }
     if (!this.#isSealScheduled) {
@@ -152,7 +153,7 @@ export class MasterLink {
     if (batch.requests === 0) return;
     if (this.#sealed.length === 0) this.#silentS = 0;
     this.#sealed.push(batch);
-    this.#open = this.#spare.pop() ?? new Batch(BATCH_BYTES);
+    this.#open = this.owner.spareBatches.pop() ?? new Batch(BATCH_BYTES);
     this.owner.addPending(batch.heldBytes);
     this.#pump();
   }
@@ -203,7 +204,8 @@ export class MasterLink {
     for (const resolve of this.#onSettled.get(batch) ?? []) resolve();
     this.#onSettled.delete(batch);
     batch.clear();
-    if (batch.bytes.length === BATCH_BYTES && this.#spare.length < SPARE_BATCHES) this.#spare.push(batch);
+    const { spareBatches } = this.owner;
+    if (batch.bytes.length === BATCH_BYTES && spareBatches.length < SPARE_BATCHES) spareBatches.push(batch);
     this.#pump();
   }
 }

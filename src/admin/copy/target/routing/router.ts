@@ -17,6 +17,7 @@ const READY = Promise.resolve();
 export class Router implements LinkOwner, DetourOwner {
   readonly masters: Masters;
   readonly owners: MasterLink[];
+  readonly spareBatches: Batch[] = [];
   /** Rejects on the first failure. Stays pending after `close`. */
   readonly failure: Promise<never>;
   #rejectFailure!: (error: unknown) => void;
