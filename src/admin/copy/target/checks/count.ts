@@ -82,13 +82,13 @@ function judge(foundKeys: number, evictedKeys: number, options: CountOptions): C
     return failed(
       `${found}, but should have ${expected}. Another client may be writing to it. Find the keys with slotmesh verify`,
     );
-  const remark =
+  const detail =
     mostKeys === undefined
       ? `. It was not empty before, so only the minimum of ${grouped(leastKeys)} was checked`
       : leastKeys === mostKeys
         ? ", as expected"
         : `, within the expected ${expected}${leastKeys < options.expected.least ? " (keys are expiring)" : ""}`;
-  return { ok: true, ...numbers, text: `Count check passed: ${found}${remark}.` };
+  return { ok: true, ...numbers, text: `Count check passed: ${found}${detail}.` };
 }
 
 function rangeText(least: number, most: number | undefined): string {
