@@ -1,4 +1,5 @@
 // Decides which keys of a source are copied or compared, and the target database of each key.
+import { byteText } from "../../resp/byte-text.ts";
 import { Glob } from "../../resp/glob.ts";
 import { keyText } from "../../rdb/errors.ts";
 import { count } from "../counts.ts";
@@ -17,15 +18,17 @@ export interface SelectionOptions {
 }
 
 export class Selection {
+  /** The pattern for keys. Undefined if every key matches. */
+  readonly pattern: Uint8Array | undefined;
+  readonly includesLibraries: boolean;
   readonly #glob: Glob | undefined;
 
   constructor(readonly options: SelectionOptions = {}) {
-    const glob = options.match && new Glob(options.match);
-    this.#glob = glob?.matchesAll === false ? glob : undefined;
-  }
-
-  get includesLibraries(): boolean {
-    return this.#glob === undefined;
+    const text = options.match === undefined ? "*" : byteText(options.match);
+    this.includesLibraries = text === "*";
+    // `**` selects all keys without the libraries. As a glob, it would not match the empty key.
+    this.pattern = /^\*+$/.test(text) ? undefined : options.match;
+    this.#glob = this.pattern && new Glob(this.pattern);
   }
 
   get includesAllKeys(): boolean {

@@ -4,7 +4,7 @@ import { Selection } from "../../../src/admin/copy/selection.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { reportOf, runCli } from "../../support/copy/cli.ts";
 import { differences, readContents } from "../../support/copy/compare.ts";
-import { fillDeployment } from "../../support/copy/data.ts";
+import { fillDeployment, LIBRARIES } from "../../support/copy/data.ts";
 import {
   type DeploymentOptions,
   hasProduct,
@@ -109,6 +109,14 @@ test("a key that the user may not read stops the import, unless --match leaves i
   const selection = new Selection({ match: Buffer.from("open:*") });
   expect((await runImport(redis, single, { ...user, selection })).countCheck.result).toBe("complete");
   expect(await single.client.must("KEYS", "*")).toEqual(["open:1"]);
+});
+
+test("--match '**' copies the empty key too, and no functions", async () => {
+  await redis.client.must("MSET", "", 1, "a", 2);
+  await redis.onMasters("FUNCTION", "LOAD", LIBRARIES[0]);
+  const selection = new Selection({ match: Buffer.from("**") });
+  await runImport(redis, single, { method: "scan", selection });
+  expect(await differences(redis, single)).toEqual(['library "answers" is missing']);
 });
 
 test("an import falls back to SCAN if PSYNC is refused after the plan", async () => {

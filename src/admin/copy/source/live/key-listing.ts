@@ -86,8 +86,11 @@ export class KeyListing {
 
   async *#pagesOf({ link, shard, slots }: Master, database: number): AsyncGenerator<Page, undefined> {
     const recent = new RecentKeys();
-    const { match } = this.selection.options;
-    const filters: Request = [...(match ? ["MATCH", match] : []), ...(this.type ? ["TYPE", this.type] : [])];
+    const { pattern } = this.selection;
+    const filters: Request = [
+      ...(pattern ? ["MATCH", pattern] : []),
+      ...(this.type ? ["TYPE", this.type] : []),
+    ];
     // A node can keep the keys of a slot that it has lost.
     const isOwned = (key: Uint8Array): boolean =>
       shard.nodeId === undefined || hasSlot(slots, slotOf(key, 0, key.length));
