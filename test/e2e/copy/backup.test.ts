@@ -18,6 +18,7 @@ import { join } from "node:path";
 import { PsyncPostponed, ReplicaLink } from "../../../src/admin/copy/source/replica-link.ts";
 import { openStored } from "../../../src/admin/copy/source/stored.ts";
 import { replaceFileSystem } from "../../../src/io/files/file-system.ts";
+import type { Part } from "../../../src/resp/encode.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { decoder, failureOf, readStrings, takeBackup } from "../../support/copy/backups.ts";
 import { mustRunCli, reportOf, runCli, spawnCli } from "../../support/copy/cli.ts";
@@ -199,7 +200,10 @@ test.skipIf(!(await canMount(smallDisk)))("a full disk leaves the earlier backup
 test("the lease grows only after it has expired", async () => {
   const { ask, psync } = ReplicaLink.prototype;
   const leases: unknown[] = [];
-  spyOn(ReplicaLink.prototype, "ask").mockImplementation(async function (this: ReplicaLink, ...request) {
+  spyOn(ReplicaLink.prototype, "ask").mockImplementation(async function (
+    this: ReplicaLink,
+    ...request: Part[]
+  ) {
     const reply = await ask.apply(this, request);
     if (request[1] === "write-hold" && request[2] !== 0) leases.push(request[2]);
     return reply;
