@@ -12,7 +12,7 @@ export interface SourceKey {
 /** The types whose large values travel in pieces. */
 export type SplittableType = "string" | "list" | "set" | "zset" | "hash";
 
-/** Only a restore also splits streams (see source/stream-pieces.ts). */
+/** Only restore and verify also split streams (see source/stream-pieces.ts). */
 export type PiecesType = SplittableType | "stream";
 
 /** Receives one value in pieces, so that its size does not affect memory usage. */

@@ -63,7 +63,7 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
   const deployment = await surveyDeployment(entry);
   decoder.adaptTo(deployment);
   const check = await checkSource(source, selection, dialogue);
-  splitter.isMeasuring = false;
+  splitter.isFirstRead = false;
   const { needs } = check;
   const fingerprint = `${source.fingerprint} ${selection.fingerprint}`;
   const destination = await prepareDestination(deployment, needs, {

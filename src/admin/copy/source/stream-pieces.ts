@@ -2,7 +2,7 @@
 //
 // No command can recreate a consumer group exactly: XCLAIM ignores the pending IDs of deleted entries. The first
 // command therefore restores the stream's skeleton, which has the groups and no entries. XADD and XSETID follow.
-// An RDB has the groups after the entries, so this works only for a source that is read twice:
+// An RDB has the groups after the entries, so that order is possible only for a source that is read twice:
 //
 //   | node count | per node: first ID, listpack | length | last ID | first ID | greatest deleted ID | entries added | groups |
 import { RDB_NODE_PACKED, RDB_TYPE_LIST_QUICKLIST_2 } from "../../../../assembly/rdb/format.ts";
@@ -29,8 +29,8 @@ const nameOf = ({ database, key }: SourceKey): string => `${database} ${byteText
 
 /** Remembers the skeletons of the large streams from the first read of a source, for its later reads. */
 export class StreamSplitter {
-  /** True during the first read. Its pieces lack the skeleton, so they can only be measured. */
-  isMeasuring = true;
+  /** While true, the skeleton is the last piece, so a sink can measure or compare the pieces but not execute them. */
+  isFirstRead = true;
   readonly #skeletons = new Map<string, Uint8Array>();
 
   /** @param thresholdBytes a stream whose RDB encoding is longer is split. Default: 16 MiB. */
@@ -38,7 +38,7 @@ export class StreamSplitter {
 
   /** True if the first read has split this stream. */
   has(key: SourceKey): boolean {
-    return !this.isMeasuring && this.#skeletons.size > 0 && this.#skeletons.has(nameOf(key));
+    return !this.isFirstRead && this.#skeletons.size > 0 && this.#skeletons.has(nameOf(key));
   }
 
   /**
@@ -53,8 +53,9 @@ export class StreamSplitter {
     toPayload: (blocks: readonly Uint8Array[]) => readonly Uint8Array[],
   ): RdbValue {
     const pieces = sink.pieces(key, "stream");
-    if (!this.isMeasuring)
+    const addSkeleton = (): void =>
       pieces.add(encodeRequest(["RESTORE", key.key, 0, this.#skeletons.get(nameOf(key))!]));
+    if (!this.isFirstRead) addSkeleton();
     const skeleton: Uint8Array[] = [];
     const parser = new ValueParser((input) =>
       parseStream(input, engine, key.key, (requests) => pieces.add(requests), skeleton),
@@ -63,7 +64,10 @@ export class StreamSplitter {
     const checked = engine.open(key.key, type, false);
     const end = (): void => {
       checked.abandon();
-      if (this.isMeasuring) this.#skeletons.set(nameOf(key), joinBytes(toPayload(skeleton)));
+      if (this.isFirstRead) {
+        this.#skeletons.set(nameOf(key), joinBytes(toPayload(skeleton)));
+        addSkeleton();
+      }
       pieces.end();
     };
     return {

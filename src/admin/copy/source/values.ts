@@ -99,7 +99,7 @@ export class ValueDecoder extends ValueEngine {
       key,
       type,
       sink,
-      splitter.isMeasuring ? inPieces : undefined,
+      splitter.isFirstRead ? inPieces : undefined,
       splitter.thresholdBytes,
     );
   }

@@ -1,9 +1,9 @@
 // The sink that reduces each value to its digest, in whichever form the value arrives.
-import type { KeySink, PieceSink, SourceKey, SplittableType } from "../model.ts";
+import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
 import type { ValueDigest } from "./model.ts";
 import type { PayloadDigester } from "./payloads.ts";
 import { LAST_PERIOD, type Periods } from "./periods.ts";
-import { digestPieces } from "./pieces.ts";
+import { digestPieces, digestStreamPieces } from "./pieces.ts";
 import { digestString } from "./strings.ts";
 
 /** Byte arrays are valid only during a call. */
@@ -51,9 +51,12 @@ export class DigestSink implements Omit<KeySink, "unsupported"> {
     this.#onValue(key, this.payloads.digest(key.key, blocks));
   }
 
-  pieces(key: SourceKey, type: SplittableType): PieceSink {
+  pieces(key: SourceKey, type: PiecesType): PieceSink {
     const owned = { ...key, key: new Uint8Array(key.key) };
-    return digestPieces(type, this.periods, (value) => this.#onValue(owned, value));
+    const onEnd = (value: ValueDigest): void => this.#onValue(owned, value);
+    return type === "stream"
+      ? digestStreamPieces(owned.key, this.payloads, onEnd)
+      : digestPieces(type, this.periods, onEnd);
   }
 
   async ready(): Promise<void> {

@@ -20,7 +20,7 @@ import { CollectionDigester, type CollectionType } from "./collections.ts";
 import { Digest } from "./digest.ts";
 import type { ValueDigest } from "./model.ts";
 import { RespCursor } from "./resp-cursor.ts";
-import { type Ask, digestStream } from "./streams.ts";
+import { type Ask, digestStream, type StreamBody } from "./streams.ts";
 import { digestString } from "./strings.ts";
 
 /** The only key in the engine. */
@@ -56,11 +56,12 @@ export class PayloadDigester {
   /**
    * Throws an OperatorError if the payload is corrupt. The payload must not have expiring fields.
    * @param name the key, for error messages
+   * @param body completes a payload that is a stream's skeleton
    */
-  digest(name: Uint8Array, blocks: readonly Uint8Array[]): ValueDigest {
+  digest(name: Uint8Array, blocks: readonly Uint8Array[], body?: StreamBody): ValueDigest {
     try {
       // Old RDB files can contain empty collections, which no server loads.
-      return this.#load(name, blocks) ? this.#digestLoaded() : { type: "set", content: undefined };
+      return this.#load(name, blocks) ? this.#digestLoaded(body) : { type: "set", content: undefined };
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error;
       throw new OperatorError(`the value of key ${keyText(name)} is too large to compare`);
@@ -85,14 +86,17 @@ export class PayloadDigester {
     return !value.isEmpty;
   }
 
-  #digestLoaded(): ValueDigest {
+  #digestLoaded(body?: StreamBody): ValueDigest {
     const keys = this.#keys;
     const type = keys.type(KEY);
     const collection = READINGS.get(type);
     if (collection !== undefined) return this.#digestCollection(collection);
     if (type === abi.TYPE_STRING) return digestString(keys.bytesOf(keys.string(KEY)!));
     if (type === abi.TYPE_STREAM)
-      return { type: "stream", content: digestStream(this.#ask, KEY, keys.values.lastId(KEY)) };
+      return {
+        type: "stream",
+        content: digestStream(this.#ask, KEY, body?.lastId ?? keys.values.lastId(KEY), body?.entries),
+      };
     return {
       type: "module",
       content: new Digest().mixNumber(type).mixBytes(this.#rdb.digestOf(keys.copyIn(KEY))),

@@ -1,7 +1,9 @@
 // Computes the digest of a value from the commands that would build it (see `PieceSink`).
 import type { PieceSink, SplittableType } from "../model.ts";
 import { CollectionDigester, type CollectionType, RecentElements } from "./collections.ts";
+import { Digest } from "./digest.ts";
 import type { ValueDigest } from "./model.ts";
+import type { PayloadDigester } from "./payloads.ts";
 import type { Periods } from "./periods.ts";
 import { RespCursor } from "./resp-cursor.ts";
 import { StringDigester } from "./strings.ts";
@@ -19,6 +21,32 @@ export function digestPieces(
 ): PieceSink {
   const digester =
     type === "string" ? appends() : type === "hash" ? new HashCommands(periods) : additions(type);
+  return piecesInto(digester, onEnd);
+}
+
+/** @param name the key, for error messages */
+export function digestStreamPieces(
+  name: Uint8Array,
+  payloads: PayloadDigester,
+  onEnd: (value: ValueDigest) => void,
+): PieceSink {
+  const entries = new Digest();
+  let lastId: Uint8Array;
+  let skeleton: Uint8Array;
+  const run: CommandDigester["run"] = (command, cursor, words) => {
+    const first = cursor.nextBulk().bytes.subarray(cursor.from, cursor.to);
+    if (command === "XSETID") lastId = first;
+    if (command === "XADD") entries.mixBytes(first).mixNumber(words - 1);
+    for (let i = 1; i < words; i++) {
+      const { bytes, from, to } = cursor.nextBulk();
+      if (command === "XADD") entries.mixBytes(bytes, from, to);
+      else if (command === "RESTORE") skeleton = bytes.subarray(from, to);
+    }
+  };
+  return piecesInto({ run, finish: () => payloads.digest(name, [skeleton], { lastId, entries }) }, onEnd);
+}
+
+function piecesInto(digester: CommandDigester, onEnd: (value: ValueDigest) => void): PieceSink {
   return {
     add(requests) {
       for (const cursor = new RespCursor(requests); !cursor.isAtEnd;) {

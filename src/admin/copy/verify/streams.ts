@@ -15,8 +15,19 @@ const PAGE_SIZE = 128;
 /** A range cannot start after this ID. */
 const GREATEST_ID = `${2n ** 64n - 1n}-${2n ** 64n - 1n}`;
 
-export function digestStream(ask: Ask, key: Uint8Array, lastId: Uint8Array): Digest {
-  const digest = new Digest().mixBytes(lastId).mixDigest(digestEntries(ask, key));
+/** The parts of a large stream that its skeleton lacks (see source/stream-pieces.ts). */
+export interface StreamBody {
+  readonly lastId: Uint8Array;
+  readonly entries: Digest;
+}
+
+export function digestStream(
+  ask: Ask,
+  key: Uint8Array,
+  lastId: Uint8Array,
+  entries = digestEntries(ask, key),
+): Digest {
+  const digest = new Digest().mixBytes(lastId).mixDigest(entries);
   // The engine lists groups and consumers by name.
   for (const group of rowsOf(ask(engine.xinfogroups, ["XINFO", "GROUPS", key], 2)).map(fieldsOf)) {
     const name = bytesOfReply(group.get("name"));

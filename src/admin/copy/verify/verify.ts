@@ -2,6 +2,7 @@
 import { monotonicMs } from "../../../io/clock.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import type { Selection } from "../selection.ts";
+import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { Comparison } from "./comparison.ts";
 import * as report from "./report.ts";
@@ -26,7 +27,7 @@ export async function verify(
 ): Promise<report.VerifyReport> {
   const startedAtMs = monotonicMs();
   dialogue.interruptMessage = () => "The comparison is incomplete. Nothing was changed.";
-  const decoder = new ValueDecoder();
+  const decoder = new ValueDecoder(new StreamSplitter());
   const sides = {
     A: await openSide(a, selection, decoder),
     B: await openSide(b, selectionOfB(selection), decoder),

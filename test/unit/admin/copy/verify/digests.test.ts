@@ -1,10 +1,13 @@
 // The digest of a value: equal in every encoding and form, and different after any single change.
 import { expect, test } from "bun:test";
-import type { SplittableType } from "../../../../../src/admin/copy/model.ts";
+import type { KeySink, SplittableType } from "../../../../../src/admin/copy/model.ts";
+import { NO_VALUES } from "../../../../../src/admin/copy/source/key-reader.ts";
+import { StreamSplitter } from "../../../../../src/admin/copy/source/stream-pieces.ts";
+import { ValueDecoder } from "../../../../../src/admin/copy/source/values.ts";
 import type { ValueDigest } from "../../../../../src/admin/copy/verify/model.ts";
 import { PayloadDigester } from "../../../../../src/admin/copy/verify/payloads.ts";
 import { Periods } from "../../../../../src/admin/copy/verify/periods.ts";
-import { digestPieces } from "../../../../../src/admin/copy/verify/pieces.ts";
+import { digestPieces, digestStreamPieces } from "../../../../../src/admin/copy/verify/pieces.ts";
 import { digestString } from "../../../../../src/admin/copy/verify/strings.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../../support/node.ts";
@@ -226,6 +229,23 @@ test("a stream's digest covers entries, groups, consumers and pending entries", 
     "XCLAIM k g ann 0 139-0 RETRYCOUNT 2",
   ];
   expectDistinct([streamWith(), ...changes.map((change) => streamWith(change))]);
+});
+
+test("a stream has the same digest in pieces", () => {
+  const requests = [
+    ...STREAM,
+    ["XDEL", "k", "7-0"],
+    ...[1, 2, 3].map((i) => ["XADD", "k", `200-${i}`, "", i, "text", `${i}`.repeat(40_000)]),
+    ["XSETID", "k", "300-0"],
+  ];
+  const digests: ValueDigest[] = [];
+  const sink: KeySink = {
+    ...NO_VALUES,
+    pieces: ({ key }) => digestStreamPieces(key, payloads, (digest) => digests.push(digest)),
+  };
+  const key = { database: 0, key: Buffer.from("k"), expireAtMs: undefined };
+  new ValueDecoder(new StreamSplitter(0)).dump(key, bulkAfter(expanded, requests, "DUMP"), sink);
+  expect(digests).toEqual([ofPayload(requests)]);
 });
 
 test("a stream's page can end with the greatest ID", () => {
