@@ -49,6 +49,7 @@ test("a truncated, altered or missing file is refused before the first write", a
   await expectRefusal(restoreFile(fileWith(bytes.with(at, 84)), cluster), "Wrong RDB checksum");
   await expectRefusal(restoreFile(fileWith(Buffer.from("SET key value\r\n")), cluster), "not an RDB file");
   await expectRefusal(restoreFile(`${FILE}.absent`, cluster), "saved.rdb.absent does not exist");
+  await expectRefusal(restoreFile("/dev/null", cluster), "/dev/null: Not a regular file");
 });
 
 test("a file that changes after the check fails the restore", async () => {

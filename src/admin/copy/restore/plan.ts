@@ -24,7 +24,7 @@ export function planLines(
   for (const [database, selected] of check.keysByDatabase) {
     const mapped = selection.targetDatabase(database);
     if (mapped !== 0 || database !== 0 || check.keysByDatabase.size > 1)
-      lines.push(`  database ${database} to database ${mapped}: ${count(selected, "key")}`);
+      lines.push(`  database ${database} to database ${mapped}: ${count(selected, "key")} selected`);
   }
   const leftOut = (number: number, reason: string): void => {
     if (number > 0) lines.push(`Leave out ${count(number, "key")}: ${reason}.`);

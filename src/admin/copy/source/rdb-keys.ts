@@ -85,7 +85,10 @@ export class RdbKeys {
 
   #checkTrailer(bytes: Uint8Array): void {
     this.#trailer += byteText(bytes);
-    if (!END_MARKER.test(this.#trailer)) throw new RdbError("unexpected data after the end of the RDB");
+    if (!END_MARKER.test(this.#trailer))
+      throw new RdbError(
+        "unexpected data after the end of the RDB. If this is an AOF, start a server on it and import from that server.",
+      );
   }
 
   #rdbSink(): RdbSink {

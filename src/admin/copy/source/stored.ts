@@ -1,5 +1,12 @@
 // Opens stored data as a source of keys: a backup directory or a single RDB file.
-import { DiskError, exists, InputFile, isFile, pathAndReasonOf } from "../../../io/disk.ts";
+import {
+  DiskError,
+  exists,
+  InputFile,
+  isFile,
+  pathAndReasonOf,
+  refuseSpecialFile,
+} from "../../../io/disk.ts";
 import { RdbError } from "../../../rdb/errors.ts";
 import { parseHeader, RDB_HEADER_BYTES } from "../../../rdb/header.ts";
 import { OperatorError } from "../../operator-error.ts";
@@ -31,6 +38,7 @@ export interface StoredSource extends KeySource {
 export function openStored(path: string, decoder: ValueDecoder): StoredSource {
   try {
     if (!exists(path)) throw new OperatorError(`${path} does not exist`);
+    refuseSpecialFile(path); // a pipe cannot be read twice
     return isFile(path) ? new StoredRdb(path, decoder) : new StoredBackup(path, decoder);
   } catch (error) {
     if (error instanceof RdbError) throw new OperatorError(`${path}: ${error.message}`);
