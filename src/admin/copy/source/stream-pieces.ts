@@ -50,7 +50,7 @@ export class StreamSplitter {
     key: SourceKey,
     type: number,
     sink: KeySink,
-    toPayload: (blocks: readonly Uint8Array[]) => readonly Uint8Array[],
+    toPayload: (value: Uint8Array) => readonly Uint8Array[],
   ): RdbValue {
     const pieces = sink.pieces(key, "stream");
     const addSkeleton = (): void =>
@@ -65,7 +65,7 @@ export class StreamSplitter {
     const end = (): void => {
       checked.abandon();
       if (this.isFirstRead) {
-        this.#skeletons.set(nameOf(key), joinBytes(toPayload(skeleton)));
+        this.#skeletons.set(nameOf(key), joinBytes(toPayload(joinBytes(skeleton))));
         addSkeleton();
       }
       pieces.end();

@@ -93,7 +93,7 @@ export class ValueDecoder extends ValueEngine {
     // For the oldest type, a server derives the groups' counters from the entries, so both must arrive together.
     if (splitter === undefined || type === RDB_TYPE_STREAM) return this.#collect(key, type, sink);
     const inPieces = (): RdbValue =>
-      splitter.open(this, key, type, sink, (blocks) => this.#payload(key, type, blocks));
+      splitter.open(this, key, type, sink, (value) => this.#payload(key, type, [value]));
     if (splitter.has(key)) return inPieces();
     return this.#collect(
       key,

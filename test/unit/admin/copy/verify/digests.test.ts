@@ -11,7 +11,7 @@ import { digestPieces, digestStreamPieces } from "../../../../../src/admin/copy/
 import { digestString } from "../../../../../src/admin/copy/verify/strings.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../../support/node.ts";
-import { type Random, seeded } from "../../../../support/random.ts";
+import { Random, seeded } from "../../../../support/random.ts";
 import { repetitions } from "../../../../support/repetitions.ts";
 import { type Argument, encodeRequest } from "../../../../support/resp.ts";
 
@@ -235,7 +235,7 @@ test("a stream has the same digest in pieces", () => {
   const requests = [
     ...STREAM,
     ["XDEL", "k", "7-0"],
-    ...[1, 2, 3].map((i) => ["XADD", "k", `200-${i}`, "", i, "text", `${i}`.repeat(40_000)]),
+    ...[1, 2, 3].map((i) => ["XADD", "k", `200-${i}`, "", i, "text", new Random(i).bytes(40_000)]),
     ["XSETID", "k", "300-0"],
   ];
   const digests: ValueDigest[] = [];
@@ -244,8 +244,10 @@ test("a stream has the same digest in pieces", () => {
     pieces: ({ key }) => digestStreamPieces(key, payloads, (digest) => digests.push(digest)),
   };
   const key = { database: 0, key: Buffer.from("k"), expireAtMs: undefined };
-  new ValueDecoder(new StreamSplitter(0)).dump(key, bulkAfter(expanded, requests, "DUMP"), sink);
-  expect(digests).toEqual([ofPayload(requests)]);
+  const decoder = new ValueDecoder(new StreamSplitter(0));
+  // The decoder converts the newer RDB type that `compact` writes.
+  for (const peer of [expanded, compact]) decoder.dump(key, bulkAfter(peer, requests, "DUMP"), sink);
+  expect(digests).toEqual(Array(2).fill(ofPayload(requests)));
 });
 
 test("a stream's page can end with the greatest ID", () => {
