@@ -41,7 +41,7 @@ test.each(variants(["node", "deno"] as const, 0))("all four commands run under %
   const run = (args: readonly string[]) => mustRunCli(args, { runtime });
   const contents = await refill(three);
   await passThrough([three, five], contents, tempDir(scope), run);
-  for (const method of ["psync", "scan"]) {
+  for (const method of variants(["psync", "scan"], 0)) {
     await single.empty();
     await run(["import", five.url, single.address, "--method", method, "--yes"]);
     expect(await differences(contents, single)).toEqual([]);
