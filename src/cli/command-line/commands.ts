@@ -383,6 +383,9 @@ export const COMMANDS = {
         choices: ["psync", "scan"],
         about: "how to read the source: psync, or scan with DUMP (default: psync if the source allows it)",
       },
+      prune: {
+        about: "let a rerun or a new scan delete keys that the source lacks, on a target that was empty",
+      },
       ...LOAD_FLAGS,
     },
     exits: { ...RESHARD_EXITS, 0: "the keys were imported and counted" },

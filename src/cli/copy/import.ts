@@ -15,6 +15,7 @@ export function runImport(args: readonly string[]): Promise<void> {
         selection: readSelection(flags),
         replaces: flags.has("replace"),
         skipsMemoryCheck: flags.has("skip-memory-check"),
+        prunes: flags.has("prune"),
         method: flags.value("method") as Method | undefined,
         follow: flags.has("follow") ? () => startFollowing(dialogue, flags.has("json")) : undefined,
       },

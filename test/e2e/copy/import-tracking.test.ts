@@ -2,6 +2,7 @@
 import { beforeAll, beforeEach, expect, test } from "bun:test";
 import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
 import { followWithTracking } from "../../../src/admin/copy/follow/tracking/follower.ts";
+import type { ImportOptions } from "../../../src/admin/copy/import/model.ts";
 import { SelectingSink, Selection } from "../../../src/admin/copy/selection.ts";
 import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
 import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
@@ -15,9 +16,10 @@ import {
   startDeployment,
   type TestDeployment,
 } from "../../support/copy/deployments.ts";
-import { asUser, Following, MANAGED_RULES, READ_ONLY_RULES } from "../../support/copy/imports.ts";
+import { asUser, Following, MANAGED_RULES, READ_ONLY_RULES, runImport } from "../../support/copy/imports.ts";
 import { RandomWrites } from "../../support/copy/random-writes.ts";
 import { eventually } from "../../support/eventually.ts";
+import { freePort } from "../../support/ports.ts";
 import { pickSeed } from "../../support/random.ts";
 import { longTest, repetitions, variants } from "../../support/repetitions.ts";
 
@@ -35,13 +37,14 @@ beforeAll(async () => {
 });
 beforeEach(() => Promise.all([cluster, single, redis].map((each) => each.empty())));
 
+/** It is never safe to switch, unless `quietMs` is given. */
 async function follow(
   source: TestDeployment,
   target: TestDeployment,
   rules = MANAGED_RULES,
-  replaces = false,
+  { quietMs = Infinity, ...options }: Partial<ImportOptions> & { quietMs?: number } = {},
 ): Promise<Following> {
-  const following = new Following(source, target, { ...(await asUser(source, rules)), replaces });
+  const following = new Following(source, target, { ...(await asUser(source, rules)), ...options }, quietMs);
   await following.copied();
   return following;
 }
@@ -83,10 +86,10 @@ test("the catch-up copies what tracking does not report", async () => {
   expect(await differences(redis, single)).toEqual([]);
 });
 
-test.each([["FLUSHDB"], ["SWAPDB 0 1"]])("%s on the source is followed", async (request) => {
+test.each([["FLUSHDB"], ["SWAPDB 0 1"]])("%s on the source is followed with --prune", async (request) => {
   await redis.client.must("MSET", "a", 1, "b", 2);
   await redis.clientOf(1).must("SET", "a", "other");
-  const following = await follow(redis, single);
+  const following = await follow(redis, single, MANAGED_RULES, { prunes: true });
   await redis.onMasters(...request.split(" "));
   await redis.client.must("SET", "c", 3);
   expect((await following.finish()).countCheck.result).toBe("equal");
@@ -113,7 +116,14 @@ test("an overflow of the changed keys leads to a new scan", async () => {
     sink: new SelectingSink(selection, writer),
     decoder: new ValueDecoder(),
   };
-  const follower = followWithTracking({ ...parts, source, target, ownsTarget: true, maxChangedBytes: 100 });
+  const follower = followWithTracking({
+    ...parts,
+    source,
+    target,
+    wasEmpty: true,
+    mayPrune: () => true,
+    maxChangedBytes: 100,
+  });
   try {
     await follower.copied;
     await redis.client.must("DEL", "a", "b", "c");
@@ -126,12 +136,38 @@ test("an overflow of the changed keys leads to a new scan", async () => {
   }
 });
 
-test("a flush of the source never deletes the target's own keys", async () => {
+test.each([
+  ["without --prune", {}],
+  ["once it has been safe to switch", { prunes: true, quietMs: 0 }],
+])("a flush of the source deletes nothing %s", async (_, options) => {
+  await redis.client.must("SET", "copied", 1);
+  const following = await follow(redis, single, MANAGED_RULES, options);
+  if ("quietMs" in options) await following.safe();
   await single.client.must("SET", "own", 1);
-  const following = await follow(redis, single, MANAGED_RULES, true);
   await redis.onMasters("FLUSHALL");
   await expect(following.finish()).rejects.toThrow("the source ran FLUSHALL");
-  expect(await single.client.must("GET", "own")).toBe("1");
+  expect(await single.client.must("MGET", "copied", "own")).toEqual(["1", "1"]);
+});
+
+test("once it has been safe to switch, a rerun is refused", async () => {
+  await redis.client.must("SET", "a", "old");
+  const following = await follow(redis, single, MANAGED_RULES, { prunes: true, quietMs: 0 });
+  await following.safe();
+  await single.client.must("SET", "a", "new");
+  await redis.onMasters("CLIENT", "KILL", "USER", "importer");
+  await expect(following.report).rejects.toThrow("Clients may be using the target");
+  for (const prunes of [false, true])
+    await expect(runImport(redis, single, { prunes })).rejects.toThrow("the target is not empty");
+  expect(await single.client.must("KEYS", "*")).toEqual(["a"]);
+  expect(await single.client.must("GET", "a")).toBe("new");
+});
+
+test("a target that has become a replica is not safe to switch to", async () => {
+  const target = await startDeployment(scope, { product: "redis-7.0" });
+  const following = await follow(redis, target, MANAGED_RULES, { quietMs: 0 });
+  await following.safe();
+  await target.onMasters("REPLICAOF", "127.0.0.1", await freePort());
+  await expect(following.report).rejects.toThrow("has become a replica");
 });
 
 test("a lost connection stops the import", async () => {

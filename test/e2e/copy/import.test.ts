@@ -170,16 +170,54 @@ describe("before the first write, an import refuses", () => {
   });
 });
 
-test("the count check notices a lost key, and the rerun leaves no key that the source has deleted", async () => {
-  await redis.client.must("MSET", "a", 1, "b", 2, "c", 3);
-  const losing = afterCopy(() => runNow(single, "DEL", "b"));
-  await expect(runImport(redis, single, { method: "scan" }, losing)).rejects.toThrow(/count check failed/i);
-  await redis.client.must("DEL", "a");
-  const dialogue = new RecordingDialogue();
-  await runImport(redis, single, {}, dialogue);
-  expect(dialogue.lines[0]).toContain("will be deleted and copied again");
-  expect(await differences(redis, single)).toEqual([]);
-  await expect(runImport(redis, single)).rejects.toThrow("the target is not empty");
+describe("after the count check has noticed a lost key, a rerun", () => {
+  beforeEach(async () => {
+    await redis.client.must("MSET", "a", 1, "b", 2, "c", 3);
+    const losing = afterCopy(() => runNow(single, "DEL", "b"));
+    await expect(runImport(redis, single, { method: "scan" }, losing)).rejects.toThrow(/count check failed/i);
+  });
+
+  test("ends equal, and is the last one", async () => {
+    await redis.client.must("SET", "a", 4);
+    await runImport(redis, single);
+    expect(await differences(redis, single)).toEqual([]);
+    await expect(runImport(redis, single)).rejects.toThrow("the target is not empty");
+  });
+
+  test("deletes a key that the source lacks only with --prune", async () => {
+    await redis.client.must("DEL", "a");
+    await expect(runImport(redis, single)).rejects.toThrow(/has key "?a"?, which the source lacks.*--prune/);
+    expect(await single.client.must("MGET", "a", "c")).toEqual(["1", "3"]);
+    await runImport(redis, single, { prunes: true });
+    expect(await differences(redis, single)).toEqual([]);
+  });
+
+  test("keeps the key of another client, even one that arrives after the plan", async () => {
+    const other = single.clientOf(5);
+    const dialogue = new RecordingDialogue(() => other.must("SET", "a", "own").then(() => true));
+    await expect(runImport(redis, single, {}, dialogue)).rejects.toThrow("which the source lacks");
+    expect((await runImport(redis, single, { replaces: true })).countCheck.result).toBe("complete");
+    await expect(runImport(redis, single, { replaces: true, prunes: true })).rejects.toThrow("--prune needs");
+    expect(await other.must("GET", "a")).toBe("own");
+  });
+});
+
+test("an import does not overwrite a source that hides its identity", async () => {
+  const config = ["CLIENT", "FUNCTION"].map((name) => `rename-command ${name} ""`);
+  const hidden = await startDeployment(scope, { product: "redis-7.0", config });
+  await hidden.client.must("RPUSH", "list", 1, 2, 3);
+  const user = await asUser(hidden, "~* +@all -info");
+  const target = { ...hidden.target, host: "localhost" };
+  await expect(runImport(hidden, hidden, { ...user, target, replaces: true })).rejects.toThrow(
+    "lead to the same data",
+  );
+  expect(await hidden.client.must("KEYS", "*")).toEqual(["list"]);
+
+  const report = await runImport(hidden, single, { ...user, method: "scan" });
+  expect(report).toMatchObject({
+    keys: 1,
+    warnings: [expect.stringContaining("Function libraries are left out")],
+  });
 });
 
 test("the count check reports a source that changed meanwhile", async () => {

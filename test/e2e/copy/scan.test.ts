@@ -4,13 +4,17 @@ import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
 import type { KeySink } from "../../../src/admin/copy/model.ts";
 import { SelectingSink, Selection } from "../../../src/admin/copy/selection.ts";
 import { KeyReader, NO_VALUES } from "../../../src/admin/copy/source/key-reader.ts";
+import { KeyListing } from "../../../src/admin/copy/source/live/key-listing.ts";
+import { withLiveMasters } from "../../../src/admin/copy/source/live/masters.ts";
 import { scanSource } from "../../../src/admin/copy/source/scan.ts";
 import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
 import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
+import { byteText } from "../../../src/resp/byte-text.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { differences } from "../../support/copy/compare.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { asUser, MANAGED_RULES, READ_ONLY_RULES } from "../../support/copy/imports.ts";
+import { FakeTarget } from "../../support/migration/fake-target.ts";
 
 const scope = fileScope();
 const decoder = new ValueDecoder();
@@ -85,20 +89,20 @@ test("PTTL replaces PEXPIRETIME", async () => {
   expect(await target.client.must("TTL", "key")).toBeWithin(9000, 11_000);
 });
 
-test("no key repeats when the hashtable shrinks during the scan", async () => {
-  const fill = "for i = 1, 30000 do redis.call('SET', i, 1) end";
-  const shrink = "for i = 1, 30000 do if i % 500 > 0 then redis.call('DEL', i) end end";
-  await source.onMasters("EVAL", fill, 0);
-  const seen: string[] = [];
-  let shrunk: Promise<unknown> | undefined;
-  const sink: KeySink = {
-    ...NO_VALUES,
-    wants: () => true,
-    string: ({ key }) => void seen.push(Buffer.from(key).toString()),
-    ready: async () => void (await (shrunk ??= source.onMasters("EVAL", shrink, 0))),
+test("a key that SCAN repeats is listed once", async () => {
+  const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
+  const replies: Readonly<Record<string, string>> = {
+    "INFO keyspace": bulk("# Keyspace\r\ndb0:keys=3"),
+    "SCAN 0": `*2\r\n${bulk("1")}*2\r\n${bulk("a")}${bulk("b")}`,
+    "SCAN 1": `*2\r\n${bulk("0")}*2\r\n${bulk("b")}${bulk("c")}`,
   };
-  await scanSource(await surveyDeployment(source.target), decoder).read(sink);
-  expect([seen.length, new Set(seen).size]).toEqual([60, 60]);
+  const { port } = await FakeTarget.start(scope, (request) => replies[request] ?? bulk("cluster_enabled:0"));
+  const listed: string[] = [];
+  await withLiveMasters(await surveyDeployment({ host: "127.0.0.1", port }), async (masters) => {
+    for await (const [page] of new KeyListing(masters).rounds())
+      listed.push(...page!.keys.map((key) => byteText(key)));
+  });
+  expect(listed).toEqual(["a", "b", "c"]);
 });
 
 test("a migration fails a scan, and the key reader follows ASK and MOVED", async () => {

@@ -34,23 +34,37 @@ export class Following {
   #state: FollowStatus["state"] | undefined;
   readonly #stop = Promise.withResolvers<void>();
 
-  constructor(source: TestDeployment, target: TestDeployment, options: Partial<ImportOptions> = {}) {
+  /** @param quietMs Infinity keeps it from ever being safe to switch */
+  constructor(
+    source: TestDeployment,
+    target: TestDeployment,
+    options: Partial<ImportOptions> = {},
+    quietMs = 0,
+  ) {
     const onStatus = ({ state }: FollowStatus): void => void (this.#state = state);
-    const follow = () => ({ onStatus, stopped: this.#stop.promise, quietMs: 0 });
+    const follow = () => ({ onStatus, stopped: this.#stop.promise, quietMs });
     this.report = runImport(source, target, { follow, ...options }, this.dialogue);
     this.report.catch(() => {}); // the test awaits the report later
   }
 
   /** Waits for the end of the first copy. */
-  async copied(): Promise<void> {
-    let hasEnded = false;
-    const ended = this.report.finally(() => (hasEnded = true));
-    await Promise.race([eventually(() => hasEnded || this.#state !== undefined, "the first copy"), ended]);
+  copied(): Promise<void> {
+    return this.#until(() => this.#state !== undefined, "the first copy");
+  }
+
+  safe(): Promise<void> {
+    return this.#until(() => this.#state === "safe", "safe to switch");
   }
 
   /** Like the first Ctrl-C. */
   finish(): Promise<ImportReport> {
     this.#stop.resolve();
     return this.report;
+  }
+
+  async #until(condition: () => boolean, description: string): Promise<void> {
+    let hasEnded = false;
+    const ended = this.report.finally(() => (hasEnded = true));
+    await Promise.race([eventually(() => hasEnded || condition(), description), ended]);
   }
 }

@@ -19,10 +19,14 @@ export interface LoopOptions {
   readonly quietMs?: number | undefined;
 }
 
-/** Resolves once the operator has stopped the loop and the target has all earlier writes. */
+/**
+ * Resolves once the operator has stopped the loop and the target has all earlier writes.
+ * @param beforeSafe runs before each `safe` status. It rejects if the target may have lost writes.
+ */
 export async function followUntilStopped(
   follower: Pick<Follower, "lag" | "catchUp">,
   { onStatus, stopped, quietMs = QUIET_MS }: LoopOptions,
+  beforeSafe: () => Promise<void>,
 ): Promise<void> {
   let isStopped = false;
   void stopped.then(() => (isStopped = true));
@@ -32,6 +36,7 @@ export async function followUntilStopped(
   for (;;) {
     const { behind, unit, writes } = await follower.lag();
     if (writes !== lastWrites) [lastWrites, quietSinceMs, hasCaughtUp] = [writes, monotonicMs(), false];
+    if (hasCaughtUp) await beforeSafe();
     onStatus({ state: hasCaughtUp ? "safe" : "following", behind, unit });
     if (isStopped) return await follower.catchUp();
     // The next poll shows whether the source stayed idle during the catch-up.

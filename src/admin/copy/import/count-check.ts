@@ -5,6 +5,7 @@ import { Selection } from "../selection.ts";
 import { findAbsentKey } from "./absent-keys.ts";
 import { takeCensus, totalKeys } from "./census.ts";
 import type { SideCounts, Sides } from "./model.ts";
+import type { ImportPlan } from "./plan.ts";
 
 export interface SourceWatch {
   /** Returns true if the source may have received writes since the copy, and undefined if that is unknown. */
@@ -20,12 +21,12 @@ export interface Comparison extends SideCounts {
 
 const VERIFY = "Stop the writers, then compare both sides with slotmesh verify.";
 
-/** Call it while the target has its marker key. Rejects with an OperatorError if a key is lost or left over. */
-export async function compareCounts(sides: Sides, watch: SourceWatch): Promise<Comparison> {
-  const { source, target, selection, ownsTarget } = sides;
+/** Call it before `Destination.finish`. Rejects with an OperatorError if a key is lost or left over. */
+export async function compareCounts(sides: ImportPlan, watch: SourceWatch): Promise<Comparison> {
+  const { source, target, selection, wasEmpty, destination } = sides;
   const [from, to] = await Promise.all([takeCensus(source), takeCensus(target)]);
   const sourceKeys = from.isCounted ? totalKeys(from, selection) : null;
-  const targetKeys = to.isCounted ? Math.max(0, totalKeys(to) - 1) : null;
+  const targetKeys = to.isCounted ? Math.max(0, totalKeys(to) - Number(!destination.isReleased)) : null;
   const counts = `The source has ${keysText(sourceKeys)}, and the target has ${keysText(targetKeys)}.`;
   const conclude = (result: SideCounts["result"], remark = ""): Comparison => ({
     sourceKeys,
@@ -39,7 +40,7 @@ export async function compareCounts(sides: Sides, watch: SourceWatch): Promise<C
   );
 
   if (await watch.hasChanged()) return changed;
-  const isComparable = ownsTarget && selection.options.match === undefined && from.isCounted;
+  const isComparable = wasEmpty && selection.options.match === undefined && from.isCounted;
   if (isComparable && sourceKeys === targetKeys) return conclude("equal");
   let difference: string | undefined;
   try {
@@ -50,14 +51,19 @@ export async function compareCounts(sides: Sides, watch: SourceWatch): Promise<C
     }
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;
-    return conclude("unchecked", `The key names could not be compared: ${error.message}`);
+    return conclude(
+      "unchecked",
+      `The key names could not be compared, so keys may be missing: ${error.message}`,
+    );
   }
   if (difference === undefined)
-    return conclude("complete", "The target lacks no selected key that has not expired.");
+    return (await watch.hasChanged())
+      ? changed
+      : conclude("complete", "The target lacks no selected key that has not expired.");
   if ((await watch.hasChanged()) !== false)
     return { ...changed, text: `${changed.text} For example, ${difference}.` };
   throw new OperatorError(
-    `the count check failed: ${difference}. ${counts} Check the target for evictions and other writers, then run the same command again.`,
+    `the count check failed: ${difference}. ${counts} Check the target for evictions and other writers, then import again.`,
   );
 }
 
@@ -69,11 +75,11 @@ async function findDifference({
   target,
   selection,
   decoder,
-  ownsTarget,
+  wasEmpty,
 }: Sides): Promise<string | undefined> {
   const lost = await findAbsentKey(source, target, selection, decoder);
   if (lost !== undefined) return `the target lacks key ${lost}`;
-  if (!ownsTarget || selection.options.mappedDatabases?.size) return undefined;
+  if (!wasEmpty || selection.options.mappedDatabases?.size) return undefined;
   const extra = await findAbsentKey(target, source, new Selection(), decoder);
   return extra && `the target has key ${extra}, which the source lacks`;
 }

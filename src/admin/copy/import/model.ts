@@ -16,6 +16,8 @@ export interface ImportOptions {
   readonly replaces?: boolean;
   /** True to only warn if the data does not seem to fit. Default: false. */
   readonly skipsMemoryCheck?: boolean | undefined;
+  /** True to allow the deletion of keys that the source lacks, on a target that was empty. Default: false. */
+  readonly prunes?: boolean;
   /** Default: PSYNC if every master of the source allows it. */
   readonly method?: Method | undefined;
   /** Enables following. Called once the first copy is complete. */
@@ -29,8 +31,10 @@ export interface Sides {
   readonly target: Deployment;
   readonly selection: Selection;
   readonly decoder: ValueDecoder;
-  /** True if every key of the target comes from this import. */
-  readonly ownsTarget: boolean;
+  /** True if the target was empty before the first run. */
+  readonly wasEmpty: boolean;
+  /** See `ImportOptions`. */
+  readonly prunes: boolean;
 }
 
 export interface SideCounts {

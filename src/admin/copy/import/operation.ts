@@ -8,18 +8,21 @@ import { followWithTracking } from "../follow/tracking/follower.ts";
 import type { KeySource } from "../model.ts";
 import { type Position, rateText, withProgress } from "../progress.ts";
 import { SelectingSink } from "../selection.ts";
-import { KeyListing } from "../source/live/key-listing.ts";
 import { withLiveMasters } from "../source/live/masters.ts";
 import { psyncSource } from "../source/psync.ts";
 import { PsyncRefused } from "../source/replica-link.ts";
 import { scanSource } from "../source/scan.ts";
 import type { CountCheck, ExpectedKeys } from "../target/destination.ts";
-import { isMarkerKey } from "../target/marker.ts";
 import type { TargetWriter } from "../target/writer.ts";
 import { takeCensus } from "./census.ts";
 import { compareCounts, type Comparison } from "./count-check.ts";
 import type { ImportOptions, ImportReport, PlanReport } from "./model.ts";
+import { refuseVisibleMarker } from "./overlap.ts";
 import { type ImportPlan, planImport } from "./plan.ts";
+import { emptyTarget } from "./rerun.ts";
+
+const AFTER_RELEASE =
+  "Clients may be using the target, because it has been safe to switch. A new import therefore needs an empty target or --replace.";
 
 /** Returns only the plan for a dry run. Rejects with an OperatorError, also if the count check fails. */
 export async function importData(
@@ -40,9 +43,15 @@ export async function importData(
   if (!isConfirmed) return report;
   dialogue.interruptMessage = () => "The import is incomplete. Run the same command again to start it over.";
   const writer = await plan.destination.begin();
+  await refuseVisibleMarker(plan, plan.destination).catch((error: unknown) => {
+    writer.close();
+    throw error;
+  });
   try {
     return { ...report, ...(await new ImportRun(plan, options, writer, dialogue).run()) };
   } catch (error) {
+    if (error instanceof OperatorError && plan.destination.isReleased)
+      throw new OperatorError(`${error.message}\n${AFTER_RELEASE}`);
     if (!(error instanceof PsyncRefused) || options.method !== undefined) throw error;
     dialogue.printLine(`Starting over without PSYNC: ${error.message}`);
     await writer.flushed();
@@ -67,7 +76,7 @@ class ImportRun {
 
   async run(): Promise<Omit<ImportReport, keyof PlanReport>> {
     const { plan, options, dialogue } = this;
-    if (plan.emptiesTarget) await this.#emptyTarget();
+    if (plan.emptiesTarget) await emptyTarget(plan, this.writer);
     const { text, ...countCheck } = options.follow
       ? await this.#copyAndFollow(options.follow)
       : await this.#copyOnce();
@@ -78,19 +87,6 @@ class ImportRun {
     ])
       dialogue.printLine(line);
     return { ...this.#firstCopy, unsupportedKeys: Object.fromEntries(this.#sink.skippedTypes), countCheck };
-  }
-
-  /** Unlike FLUSHALL, this keeps the marker, so that a further interruption is harmless. */
-  async #emptyTarget(): Promise<void> {
-    const { plan, writer } = this;
-    await withLiveMasters(plan.target, async (masters) => {
-      for await (const pages of new KeyListing(masters).rounds()) {
-        for (const { database, keys } of pages)
-          for (const key of keys) if (!isMarkerKey(key)) writer.delete(database, key);
-        await writer.ready();
-      }
-    });
-    await writer.flushed();
   }
 
   async #copyOnce(): Promise<Comparison> {
@@ -127,13 +123,22 @@ class ImportRun {
 
   async #copyAndFollow(startLoop: () => LoopOptions): Promise<Comparison> {
     const { plan, writer, dialogue } = this;
-    const options = { ...plan, sink: this.#sink, writer, largeValueBytes: this.options.largeValueBytes };
+    const { destination } = plan;
+    const options = {
+      ...plan,
+      sink: this.#sink,
+      writer,
+      largeValueBytes: this.options.largeValueBytes,
+      mayPrune: () => plan.prunes && !destination.isReleased,
+    };
     const follower = plan.method === "psync" ? followWithPsync(options) : followWithTracking(options);
     const follow = async (): Promise<Comparison> => {
       await this.#showCopy(follower, follower.copied);
       dialogue.interruptMessage = () =>
-        "The target may lack the last writes. Run the same command again to start over.";
-      await followUntilStopped(follower, startLoop());
+        `The target may lack the last writes. ${destination.isReleased ? AFTER_RELEASE : "Run the same command again to start over."}`;
+      await followUntilStopped(follower, startLoop(), () =>
+        writer.confirm().then(() => destination.release()),
+      );
       const { writes } = await follower.lag();
       return await compareCounts(plan, {
         hasChanged: async () => (await follower.lag()).writes !== writes,
@@ -146,10 +151,8 @@ class ImportRun {
     // The number of written keys means nothing after following, so the destination checks only for evictions.
     await this.#finish({ least: 0, most: Infinity });
     const isConclusive = comparison.result === "equal" || comparison.result === "complete";
-    return {
-      ...comparison,
-      text: `Count check ${isConclusive ? "passed" : "inconclusive"}. ${comparison.text}`,
-    };
+    const verdict = isConclusive ? "passed" : "inconclusive: it does not prove that the target is complete";
+    return { ...comparison, text: `Count check ${verdict}. ${comparison.text}` };
   }
 
   /** Shows the progress of the first copy until the target has acknowledged it. */

@@ -1,10 +1,15 @@
 // Refuses an import whose source and target share data. Addresses prove nothing, because a server can have several.
 import { randomHex } from "../../../io/random.ts";
+import { byteText } from "../../../resp/byte-text.ts";
 import { OperatorError } from "../../operator-error.ts";
 import type { Deployment, Shard } from "../deployment.ts";
+import { KeyReader, NO_VALUES } from "../source/key-reader.ts";
 import { readInfo } from "../source/live/databases.ts";
 import { SourceLink } from "../source/live/link.ts";
 import { textOf } from "../source/live/replies.ts";
+import type { Destination } from "../target/destination.ts";
+import { MARKER_KEY } from "../target/marker.ts";
+import type { Sides } from "./model.ts";
 
 interface Identity {
   readonly link: SourceLink;
@@ -33,6 +38,31 @@ export async function refuseOverlap(source: Deployment, target: Deployment): Pro
   } finally {
     for (const link of links) link.close();
   }
+}
+
+/** Detects a proxy, which hides the IDs of its servers. Call it after the marker is stored, before any other write. */
+export async function refuseVisibleMarker(
+  { source, decoder }: Sides,
+  destination: Destination,
+): Promise<void> {
+  const reader = new KeyReader(source, decoder);
+  let found: string | undefined;
+  await reader
+    .read(0, [MARKER_KEY], {
+      ...NO_VALUES,
+      wants: () => true,
+      string: (_, value) => (found = byteText(value)),
+    })
+    .catch((error: unknown) => {
+      // The user may lack access to that key. Any other failure recurs when the source is read.
+      if (!(error instanceof OperatorError)) throw error;
+    })
+    .finally(() => reader.close());
+  if (found !== destination.markerText) return;
+  await destination.release();
+  throw new OperatorError(
+    "a write to the target has appeared on the source, so both addresses lead to the same data. Nothing was copied. Choose another target.",
+  );
 }
 
 async function identityOf({ nodeId, address }: Shard, link: SourceLink): Promise<Identity> {

@@ -19,11 +19,12 @@ import type { Needs } from "../target/needs.ts";
 import { type Census, takeCensus, totalKeys } from "./census.ts";
 import type { ImportOptions, Method, Sides } from "./model.ts";
 import { refuseOverlap } from "./overlap.ts";
+import { checkRerun } from "./rerun.ts";
 
 export interface ImportPlan extends Sides {
   readonly method: Method;
   readonly destination: Destination;
-  /** True if the keys of an interrupted run are deleted first. The source may have deleted some of them since. */
+  /** True if the keys of an interrupted run are deleted first. */
   readonly emptiesTarget: boolean;
   readonly warnings: readonly string[];
   readonly text: string;
@@ -31,7 +32,7 @@ export interface ImportPlan extends Sides {
 
 /** Writes nothing. Rejects with an OperatorError if the import cannot succeed. */
 export async function planImport(options: ImportOptions): Promise<ImportPlan> {
-  const { selection = new Selection(), replaces = false } = options;
+  const { selection = new Selection(), replaces = false, prunes = false } = options;
   const source = await surveyDeployment(options.source);
   const target = await surveyDeployment(options.target);
   await refuseOverlap(source, target);
@@ -42,16 +43,28 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const { needs, isDenied } = await withLiveMasters(source, (masters) =>
     estimateNeeds(masters, census, selection),
   );
-  const fingerprint = fingerprintOf(options, selection);
+  const fingerprint = fingerprintOf(options.source, selection);
   const destination = await prepareDestination(
     target,
     { ...needs, reporter: source.shards[0] },
-    { replaces, skipsMemoryCheck: options.skipsMemoryCheck, fingerprint, operation: "import" },
+    {
+      replaces,
+      resumes: prunes || !replaces,
+      skipsMemoryCheck: options.skipsMemoryCheck,
+      fingerprint,
+      operation: "import",
+    },
   );
-  const ownsTarget = destination.wasEmpty;
-  if (tracks && !ownsTarget && needs.keysByDatabase.size > 1) throw new OperatorError(SEVERAL_DATABASES);
+  const { wasEmpty } = destination;
+  if (prunes && !wasEmpty)
+    throw new OperatorError("--prune needs a target that was empty before the import.");
+  if (tracks && !wasEmpty && needs.keysByDatabase.size > 1) throw new OperatorError(SEVERAL_DATABASES);
+  const decoder = new ValueDecoder();
+  decoder.adaptTo(target);
+  const sides: Sides = { source, target, selection, decoder, wasEmpty, prunes };
+  const emptiesTarget = wasEmpty && destination.isRerun;
+  if (emptiesTarget) await checkRerun(sides);
 
-  const emptiesTarget = ownsTarget && destination.isRerun;
   const denials = [
     ...(isDenied ? [LIBRARIES_DENIED] : []),
     ...(census.hasAllDatabases ? [] : [DATABASES_DENIED]),
@@ -62,30 +75,14 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     `Import ${census.isCounted ? `about ${count(keys, "key")}` : "the keys"} from ${deploymentText(source)} into ${deploymentText(target)}.`,
     `Method: ${reason}. The source's data is not changed.`,
     ...destination.planLines,
-    ...(emptiesTarget
-      ? ["The target was empty before that run. All its keys will be deleted and copied again."]
-      : []),
+    ...(prunes ? ["With --prune, the target's keys that the source lacks may be deleted."] : []),
     options.follow
       ? "After the copy, the source's writes are copied until Ctrl-C."
       : "Writes to the source during the import may be left out. To include them, pass --follow.",
     ...(tracks ? TRACKING_LIMITS : []),
     ...warnings.map((warning) => `Warning: ${warning}`),
   ];
-  const decoder = new ValueDecoder();
-  decoder.adaptTo(target);
-  const text = lines.join("\n");
-  return {
-    source,
-    target,
-    selection,
-    decoder,
-    ownsTarget,
-    method,
-    destination,
-    emptiesTarget,
-    warnings,
-    text,
-  };
+  return { ...sides, method, destination, emptiesTarget, warnings, text: lines.join("\n") };
 }
 
 async function chooseMethod(
@@ -137,11 +134,12 @@ async function countSelected(
   return counts;
 }
 
-function fingerprintOf({ source }: ImportOptions, { options }: Selection): string {
+/** Leaves out `--skip-unsupported`, which an operator adds after a first run has stopped. */
+function fingerprintOf({ host, port }: ImportOptions["source"], { options }: Selection): string {
   const { match, mappedDatabases = [], skippedDatabases = [] } = options;
   const databases = [
     [...mappedDatabases].map(String).toSorted(),
     [...skippedDatabases].map(String).toSorted(),
   ];
-  return JSON.stringify([source.host, source.port, match && byteText(match), databases]);
+  return JSON.stringify([host, port, match && byteText(match), databases]);
 }

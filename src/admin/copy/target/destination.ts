@@ -32,6 +32,8 @@ export interface DestinationOptions {
   readonly skipsMemoryCheck?: boolean | undefined;
   /** Identifies the source and the selection. Only a run with the same fingerprint may resume an interrupted run. */
   readonly fingerprint: string;
+  /** False to treat the keys of an interrupted run like any other keys of the target. Default: true. */
+  readonly resumes?: boolean;
   readonly operation: "restore" | "import";
 }
 
@@ -53,6 +55,7 @@ export function prepareDestination(
 }
 
 export class Destination {
+  #isReleased = false;
   #run: { readonly writer: TargetWriter; readonly evictions: ReadonlyMap<string, number> } | undefined;
 
   constructor(
@@ -73,6 +76,16 @@ export class Destination {
     return this.state.isRerun;
   }
 
+  /** The value of the marker key. */
+  get markerText(): string {
+    return markerText(this.state.marker);
+  }
+
+  /** True once `release` was called. */
+  get isReleased(): boolean {
+    return this.#isReleased;
+  }
+
   /** Stores the marker. The caller must close the writer if it does not reach `finish`. */
   async begin(): Promise<TargetWriter> {
     const evictions = await withMasters(this.deployment, async (masters) => {
@@ -91,6 +104,16 @@ export class Destination {
     writer.setMarker(markerText(this.state.marker));
     await writer.flushed();
     return writer;
+  }
+
+  /** Removes the marker for good, because clients may use the target from now on. A rerun then needs `--replace`. */
+  async release(): Promise<void> {
+    const { writer } = this.#run!;
+    if (this.#isReleased) return;
+    await this.#requireOwnMarker(writer);
+    this.#isReleased = true;
+    writer.setMarker(undefined);
+    await writer.flushed();
   }
 
   /**
@@ -131,6 +154,7 @@ export class Destination {
   }
 
   async #allowRerun(writer: TargetWriter): Promise<void> {
+    if (this.#isReleased) return;
     writer.setMarker(markerText(this.state.marker));
     // The failure that made the rerun necessary is the one to report.
     await writer.flushed().catch(() => {});
@@ -146,13 +170,14 @@ interface State {
 }
 
 async function readState(masters: readonly Master[], options: DestinationOptions): Promise<State> {
-  const { operation, fingerprint, replaces } = options;
+  const { operation, fingerprint, replaces, resumes = true } = options;
   const found = await readMarker(masters);
   const keys = (await countKeys(masters)) - Number(found !== undefined);
   // Adding --replace starts a new copy, which accepts the keys that other clients have written since.
   const own = digest("sha256", `${operation} ${replaces} ${fingerprint}`);
   const runId = randomHex(RUN_ID_BYTES);
-  if (found?.digest === own && keys > 0) return { keys, marker: { ...found, runId }, isRerun: true };
+  if (resumes && found?.digest === own && keys > 0)
+    return { keys, marker: { ...found, runId }, isRerun: true };
   if (keys > 0 && !replaces) {
     const origin =
       found === undefined

@@ -1,6 +1,6 @@
 // When `import --follow` reports that it is safe to switch.
 import { expect, test } from "bun:test";
-import { followUntilStopped } from "../../../../src/admin/copy/follow/loop.ts";
+import { followUntilStopped, type LoopOptions } from "../../../../src/admin/copy/follow/loop.ts";
 import type { Lag } from "../../../../src/admin/copy/follow/model.ts";
 
 /** Returns the states and catch-ups of a loop whose polls see the given write counters. */
@@ -15,17 +15,18 @@ async function eventsOf(counters: number[], quietMs: number): Promise<string[]> 
     },
     catchUp: async () => void events.push("catch-up"),
   };
-  await followUntilStopped(follower, {
+  const options: LoopOptions = {
     onStatus: ({ state }) => events.push(state),
     stopped: stop.promise,
     quietMs,
-  });
+  };
+  await followUntilStopped(follower, options, async () => void events.push("confirm"));
   return events;
 }
 
 test("a write during the catch-up delays the go-ahead, and a later write retracts it", async () => {
   expect((await eventsOf([0, 1, 1, 2], 0)).join(" ")).toBe(
-    "following catch-up following catch-up safe following catch-up",
+    "following catch-up following catch-up confirm safe following catch-up",
   );
 });
 

@@ -5,16 +5,20 @@ import type { Master } from "../../source/live/masters.ts";
 interface Counters {
   /** Counts changes of consumer groups and functions too, but no expirations. A snapshot resets it. */
   readonly changes: number;
+  /** Changes with each snapshot. */
+  readonly saves: string;
   readonly swaps: number;
 }
 
 export interface Activity {
-  readonly hasWrites: boolean;
+  /** Undefined after a snapshot, and until the source has shown that it counts its writes. */
+  readonly hasWrites: boolean | undefined;
   readonly hasSwap: boolean;
 }
 
 export class ActivityProbe {
   #last: readonly Counters[] | undefined;
+  #isCounting = false;
 
   constructor(private readonly masters: readonly Master[]) {}
 
@@ -23,9 +27,11 @@ export class ActivityProbe {
     const current = await Promise.all(this.masters.map(readCounters));
     const last = this.#last ?? current;
     this.#last = current;
-    const hasGrown = (name: keyof Counters): boolean =>
+    this.#isCounting ||= current.some(({ changes }) => changes > 0);
+    const hasGrown = (name: "changes" | "swaps"): boolean =>
       current.some((each, i) => each[name] > last[i]![name]);
-    return { hasWrites: hasGrown("changes"), hasSwap: hasGrown("swaps") };
+    const isReliable = this.#isCounting && current.every(({ saves }, i) => saves === last[i]!.saves);
+    return { hasWrites: hasGrown("changes") || (isReliable ? false : undefined), hasSwap: hasGrown("swaps") };
   }
 }
 
@@ -36,6 +42,7 @@ async function readCounters({ link }: Master): Promise<Counters> {
   ]);
   return {
     changes: Number(persistence.get("rdb_changes_since_last_save") ?? 0),
+    saves: [persistence.get("rdb_saves"), persistence.get("rdb_last_save_time")].join(),
     swaps: Number(/^calls=(\d+)/.exec(commands.get("cmdstat_swapdb") ?? "")?.[1] ?? 0),
   };
 }

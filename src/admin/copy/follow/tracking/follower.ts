@@ -5,6 +5,7 @@ import { OperatorError } from "../../../operator-error.ts";
 import { KeyReader, type ReaderOptions } from "../../source/key-reader.ts";
 import { KeyListing } from "../../source/live/key-listing.ts";
 import { LiveMasters } from "../../source/live/masters.ts";
+import { extraKeyText } from "../extra-keys.ts";
 import type { Follower, Lag } from "../model.ts";
 import { ActivityProbe } from "./activity.ts";
 import { ChangedKeys, type Gap } from "./changed-keys.ts";
@@ -29,6 +30,8 @@ const GAP_TEXTS: Readonly<Record<Gap, string>> = {
 };
 
 export interface TrackingOptions extends MirrorOptions, Pick<ReaderOptions, "largeValueBytes"> {
+  /** Returns true if a new scan may delete the keys that the source lacks. Otherwise such a key stops the follower. */
+  mayPrune(): boolean;
   /** The memory for the names of changed keys. Beyond it, the whole source is read again. Default: 32 MiB. */
   readonly maxChangedBytes?: number;
 }
@@ -53,8 +56,9 @@ class TrackingFollower implements Follower {
   /** The number of changed keys that the running task is copying. */
   #copyingKeys = 0;
   #isRescanning = false;
-  /** Counts the writes that `Mirror.writes` does not. */
-  #otherWrites = 0;
+  /** See `Lag.writes`. */
+  #writes = 0;
+  #mirroredWrites = 0;
 
   constructor(private readonly options: TrackingOptions) {
     const { source, decoder, largeValueBytes, maxChangedBytes } = options;
@@ -77,7 +81,7 @@ class TrackingFollower implements Follower {
     const isIncomplete = this.#isRescanning || this.#changes.gap !== undefined;
     const unscannedKeys = isIncomplete ? Math.max(1, this.#listing?.remainingKeys ?? 0) : 0;
     const behind = this.#changes.size + this.#copyingKeys + unscannedKeys;
-    return { behind, unit: "keys", writes: this.#mirror.writes + this.#otherWrites };
+    return { behind, unit: "keys", writes: this.#writes };
   }
 
   catchUp(): Promise<void> {
@@ -135,16 +139,19 @@ class TrackingFollower implements Follower {
   }
 
   async #rescan(gap: Gap): Promise<void> {
-    if (!this.options.ownsTarget)
-      throw new OperatorError(
-        `${GAP_TEXTS[gap]}. The keys that the source has deleted cannot be told apart from the target's own keys. Import into an empty target.`,
-      );
+    const { mayPrune, writer } = this.options;
     this.#changes.closeGap();
     this.#isRescanning = true;
-    this.#otherWrites++;
-    await this.#mirror.deleteLeftovers();
+    this.#writes++;
+    await this.#mirror.findExtraKeys((database, key) => {
+      if (!mayPrune())
+        throw new OperatorError(
+          `${GAP_TEXTS[gap]}, and ${extraKeyText(key)}. Only an import with --prune deletes such keys, and only until it is safe to switch.`,
+        );
+      writer.delete(database, key);
+    });
     await this.#scan();
-    await this.options.writer.flushed();
+    await writer.flushed();
     this.#isRescanning = false;
   }
 
@@ -157,8 +164,10 @@ class TrackingFollower implements Follower {
 
   async #poll(): Promise<void> {
     const { hasWrites, hasSwap } = await this.#activity.poll();
-    // INFO cannot tell whether a write concerns a selected key.
-    if (hasWrites && this.options.selection.includesAllKeys) this.#otherWrites++;
+    const hasMirrored = this.#mirror.writes > this.#mirroredWrites;
+    this.#mirroredWrites = this.#mirror.writes;
+    // The mirror can mistake an expiration for a write. INFO does not, but it includes keys that are not selected.
+    if (this.options.selection.includesAllKeys ? (hasWrites ?? hasMirrored) : hasMirrored) this.#writes++;
     if (hasSwap) this.#changes.openGap("swap");
     await this.#changes.synchronize();
   }

@@ -5,22 +5,20 @@ import { bytesOf } from "../../../../resp/byte-text.ts";
 import { encodeRequest } from "../../../../resp/encode.ts";
 import { ReplyError } from "../../../../resp/errors.ts";
 import { OperatorError } from "../../../operator-error.ts";
-import type { Deployment } from "../../deployment.ts";
 import type { KeySink } from "../../model.ts";
 import type { KeyReader } from "../../source/key-reader.ts";
 import { readDatabases } from "../../source/live/databases.ts";
-import { KeyListing, type Page } from "../../source/live/key-listing.ts";
+import type { Page } from "../../source/live/key-listing.ts";
 import { type Library, readLibraries } from "../../source/live/libraries.ts";
-import { type LiveMasters, withLiveMasters } from "../../source/live/masters.ts";
-import { isMarkerKey } from "../../target/marker.ts";
+import type { LiveMasters } from "../../source/live/masters.ts";
+import { sweepTarget, type SweptSides } from "../extra-keys.ts";
 import type { FollowOptions } from "../model.ts";
 
 const BATCH_KEYS = 1000;
 
-export interface MirrorOptions extends FollowOptions {
-  readonly target: Deployment;
-  /** True if every key of the target comes from this import, so that any key may be deleted. */
-  readonly ownsTarget: boolean;
+export interface MirrorOptions extends FollowOptions, SweptSides {
+  /** True if the target had no keys before the import. */
+  readonly wasEmpty: boolean;
 }
 
 /** An invalidation names no database, so a key is deleted from each database in which the source lacks it. */
@@ -59,7 +57,7 @@ export class Mirror {
       for (const [targetDatabase, databases] of this.#databases) {
         // If databases are merged, the highest one wins, as in the first copy.
         const sources = [...databases].toSorted((a, b) => b - a);
-        const selected = batch.filter((key) => selection.includes(sources[0]!, key) && !isMarkerKey(key));
+        const selected = batch.filter((key) => selection.includes(sources[0]!, key));
         let missing = selected;
         for (const database of sources) missing = await this.reader.read(database, missing, sink);
         this.writes += selected.length - missing.length;
@@ -70,20 +68,14 @@ export class Mirror {
     await writer.flushed();
   }
 
-  /** Deletes the target's keys that the source lacks. Only for a target that the import owns. */
-  async deleteLeftovers(): Promise<void> {
-    const { target, writer } = this.options;
+  /** Calls `onKey` for each key of the target that the source lacks. */
+  async findExtraKeys(onKey: (database: number, key: Uint8Array) => void): Promise<void> {
+    const { writer } = this.options;
     await writer.flushed();
-    const sweep = async ({ database: targetDatabase, keys }: Page): Promise<void> => {
-      const sources = this.#databases.get(targetDatabase);
-      if (sources === undefined) return;
-      let missing = keys.filter((key) => !isMarkerKey(key));
-      for (const database of sources) missing = await this.reader.missing(database, missing);
-      for (const key of missing) writer.delete(targetDatabase, key);
-      await writer.ready();
-    };
-    await withLiveMasters(target, async (masters) => {
-      for await (const pages of new KeyListing(masters).rounds()) await Promise.all(pages.map(sweep));
+    const databases = [...this.#databases.values()].flatMap((each) => [...each]);
+    await sweepTarget(this.options, databases, ({ database, extraKeys }) => {
+      for (const key of extraKeys) onKey(database, key);
+      return writer.ready();
     });
   }
 
@@ -105,7 +97,7 @@ export class Mirror {
       targetDatabase,
       (this.#databases.get(targetDatabase) ?? new Set<number>()).add(database),
     );
-    if (this.#databases.size > 1 && !this.options.ownsTarget) throw new OperatorError(SEVERAL_DATABASES);
+    if (this.#databases.size > 1 && !this.options.wasEmpty) throw new OperatorError(SEVERAL_DATABASES);
   }
 
   #delete(database: number, key: Uint8Array): void {

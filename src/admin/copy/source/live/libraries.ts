@@ -16,11 +16,10 @@ export interface Library {
  */
 export async function readLibraries(masters: readonly Master[]): Promise<Map<string, Library> | undefined> {
   const libraries = new Map<string, Library>();
-  for (const { link, shard } of masters) {
+  for (const { link } of masters) {
     const reply = await link.reply("FUNCTION", "LIST", "WITHCODE");
-    // Redis has functions since 7.0, so a newer server has disabled the command.
-    if (isUnknownCommand(reply) && !(shard.product === "Redis" && parseInt(shard.version ?? "", 10) >= 7))
-      continue;
+    // FUNCTION and PEXPIRETIME both came with Redis 7.0. A server that lacks only FUNCTION has disabled it.
+    if (isUnknownCommand(reply) && isUnknownCommand(await link.reply("PEXPIRETIME", ""))) continue;
     if (isRefusal(reply)) return undefined;
     for (const library of itemsOf(link.checked("FUNCTION LIST", reply)).map(itemsOf)) {
       const code = bulkOf(fieldOf(library, "library_code"));
