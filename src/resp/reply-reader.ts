@@ -3,6 +3,7 @@
 // finds the end of such a reply.
 import { bytesOf, byteText } from "./byte-text.ts";
 import { ReplyError } from "./errors.ts";
+import { integerAt, NOT_INTEGER } from "./integer.ts";
 import { ReplyScanner } from "./reply-scanner.ts";
 
 /**
@@ -18,6 +19,9 @@ const MAX_LINE_BYTES = 65_536;
 
 const CR = 13;
 const LF = 10;
+const COLON = 58;
+/** The length of the longest integer reply. */
+const INTEGER_BYTES = 23;
 const OK = bytesOf("+OK\r\n");
 const decoder = new TextDecoder();
 type Decode = (bytes: Uint8Array) => string;
@@ -84,6 +88,20 @@ export class ReplyReader {
     for (let i = 0; i < OK.length; i++) if (bytes[at + i] !== OK[i]) return false;
     this.#at += OK.length;
     return true;
+  }
+
+  /** Consumes and returns the next reply if it is a complete integer. Unlike `nextEncoded`, this allocates nothing. */
+  nextInteger(): number | undefined {
+    const bytes = this.#bytes;
+    const at = this.#at;
+    if (this.#scanned > 0 || at === this.#end || bytes[at] !== COLON) return undefined;
+    const lastAt = Math.min(this.#end, at + INTEGER_BYTES) - 1;
+    let end = at + 1;
+    while (end < lastAt && bytes[end] !== CR) end++;
+    const value = end < lastAt && bytes[end + 1] === LF ? integerAt(bytes, at + 1, end) : NOT_INTEGER;
+    if (value === NOT_INTEGER) return undefined;
+    this.#at = end + 2;
+    return value;
   }
 
   /**

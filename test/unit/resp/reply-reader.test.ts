@@ -111,3 +111,16 @@ test("a long reply that arrives in many chunks is not parsed again for each chun
   expect(replies).toEqual([Array(length).fill(12_345), "next"]);
   expect(decoded).toBeLessThan(2 * length);
 });
+
+test("nextInteger consumes only a complete integer", () => {
+  for (const value of [0, -2, Number.MAX_SAFE_INTEGER]) {
+    const reader = new ReplyReader();
+    const results = [...Buffer.from(`:${value}\r\n`)].map((byte) => {
+      reader.feed(Uint8Array.of(byte));
+      return reader.nextInteger();
+    });
+    expect(results).toEqual([...results.slice(1).fill(undefined), value]);
+    reader.feed(Buffer.from("+1\r\n"));
+    expect([reader.nextInteger(), reader.next()]).toEqual([undefined, "1"]);
+  }
+});

@@ -11,6 +11,7 @@ import type { KeySink, SplittableType } from "../model.ts";
 import { KeyRoutes } from "./live/key-routes.ts";
 import { type Dialect, expireAtOf, isSameExpiry, KeyServer, NO_KEY } from "./live/key-server.ts";
 import { isSplittable, LargeValue } from "./live/large-value.ts";
+import type { Request } from "./live/link.ts";
 import { bulkOf, isError } from "./live/replies.ts";
 import type { ValueDecoder } from "./values.ts";
 
@@ -137,9 +138,9 @@ export class KeyReader {
     await sink.ready();
     const command = server.expiryCommand;
     const startedAtMs = monotonicMs();
-    const replies = await server.pipeline(
-      batch.flatMap(({ key }) => [command, "DUMP", command].map((name) => [name, key])),
-    );
+    const requests: Request[] = [];
+    for (const { key } of batch) requests.push([command, key], ["DUMP", key], [command, key]);
+    const replies = await server.pipeline(requests);
     const elapsedMs = monotonicMs() - startedAtMs;
     this.#routes.requireOpen();
     for (const [i, item] of batch.entries()) {

@@ -32,6 +32,9 @@ interface Message {
 }
 
 function readMessage(reader: ReplyReader): Message | undefined {
+  // Four of the five replies about a key are integers.
+  const integer = reader.nextInteger();
+  if (integer !== undefined) return { isPush: false, reply: integer };
   const bytes = reader.nextEncoded();
   return bytes && { isPush: bytes[0] === PUSH, reply: decodeReply(bytes) };
 }
