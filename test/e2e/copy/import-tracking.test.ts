@@ -1,6 +1,7 @@
 // `slotmesh import --follow` for a user denied PSYNC, and the command's status lines and signals.
 import { beforeAll, beforeEach, expect, test } from "bun:test";
 import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
+import type { Follower } from "../../../src/admin/copy/follow/model.ts";
 import { followWithTracking } from "../../../src/admin/copy/follow/tracking/follower.ts";
 import type { ImportOptions } from "../../../src/admin/copy/import/model.ts";
 import { SelectingSink, Selection } from "../../../src/admin/copy/selection.ts";
@@ -103,38 +104,50 @@ test("a read-only user can follow into a new database", async () => {
   expect(await differences(redis, single)).toEqual([]);
 });
 
-test("an overflow of the changed keys leads to a new scan", async () => {
-  await redis.client.must("MSET", "a", 1, "b", 2, "c", 3, "d", 4);
+/** Calls `use` after the first copy from `redis` to `single`, without the plan and the checks of an import. */
+async function withFollower(use: (follower: Follower) => Promise<void>): Promise<void> {
   const [source, target] = await Promise.all([
     surveyDeployment(redis.target),
     surveyDeployment(single.target),
   ]);
   const [selection, writer] = [new Selection(), await TargetWriter.open(target)];
-  const parts = {
-    selection,
-    writer,
-    sink: new SelectingSink(selection, writer),
-    decoder: new ValueDecoder(),
-  };
+  const sink = new SelectingSink(selection, writer);
+  const parts = { source, target, selection, writer, sink, decoder: new ValueDecoder() };
   const follower = followWithTracking({
     ...parts,
-    source,
-    target,
     wasEmpty: true,
     mayPrune: () => true,
     maxChangedBytes: 100,
   });
   try {
     await follower.copied;
-    await redis.client.must("DEL", "a", "b", "c");
-    await redis.client.must("MSET", "d", 5, "e", 6, "f", 7);
-    await follower.catchUp();
-    expect(await differences(redis, single)).toEqual([]);
+    await use(follower);
   } finally {
     follower.close();
     writer.close();
   }
+}
+
+test("an overflow of the changed keys leads to a new scan", async () => {
+  await redis.client.must("MSET", "a", 1, "b", 2, "c", 3, "d", 4);
+  await withFollower(async (follower) => {
+    await redis.client.must("DEL", "a", "b", "c");
+    await redis.client.must("MSET", "d", 5, "e", 6, "f", 7);
+    await follower.catchUp();
+    expect(await differences(redis, single)).toEqual([]);
+  });
 });
+
+test("an expiration is not a write, even if the target still has the key", () =>
+  withFollower(async (follower) => {
+    await redis.client.must("SET", "a", 1, "PX", 300);
+    await follower.catchUp();
+    const { writes } = await follower.lag();
+    await single.client.must("PERSIST", "a");
+    await eventually(async () => (await redis.client.must("EXISTS", "a")) === 0);
+    await follower.catchUp();
+    expect([await single.keyCount(), (await follower.lag()).writes]).toEqual([0, writes]);
+  }));
 
 test.each([
   ["without --prune", {}],

@@ -220,6 +220,12 @@ test("an import does not overwrite a source that hides its identity", async () =
   });
 });
 
+test("a snapshot of the source is not mistaken for a write", async () => {
+  await redis.client.must("SET", "a", 1);
+  const saving = afterCopy(() => runNow(redis, "SAVE"));
+  expect((await runImport(redis, single, { method: "scan" }, saving)).countCheck.result).toBe("equal");
+});
+
 test("the count check reports a source that changed meanwhile", async () => {
   await redis.client.must("SET", "a", 1);
   const report = await runImport(

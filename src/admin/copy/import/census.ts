@@ -13,16 +13,18 @@ export interface Census {
   readonly hasAllDatabases: boolean;
   /** The memory that the keys use. 0 if unknown. */
   readonly datasetBytes: number;
-  /** Changes with every write, eviction and snapshot. Undefined if the user may not run INFO. */
-  readonly revision: string | undefined;
+  /** Undefined if the user may not run INFO. */
+  readonly revision: Revision | undefined;
 }
 
-const REVISION_FIELDS = [
-  "rdb_changes_since_last_save",
-  "rdb_last_save_time",
-  "rdb_saves",
-  "evicted_keys",
-] as const;
+interface Revision {
+  /** The writes and evictions that each master has counted. A snapshot resets the writes. */
+  readonly changes: readonly number[];
+  /** Changes with every snapshot. */
+  readonly saves: string;
+}
+
+const CHANGES = "rdb_changes_since_last_save";
 
 export async function takeCensus({ shards }: Deployment): Promise<Census> {
   const parts = await Promise.all(
@@ -35,14 +37,27 @@ export async function takeCensus({ shards }: Deployment): Promise<Census> {
   const sizes = parts.flatMap(([databases]) => [...databases.keys]);
   for (const [database, size = 0] of sizes) keys.set(database, (keys.get(database) ?? 0) + size);
   const infos = parts.map(([, info]) => info);
-  const revision = infos.flatMap((info) => REVISION_FIELDS.map((field) => info.get(field))).join();
+  const revision: Revision = {
+    changes: infos.map((info) => Number(info.get(CHANGES)) + Number(info.get("evicted_keys") ?? 0)),
+    saves: infos.flatMap((info) => [info.get("rdb_saves"), info.get("rdb_last_save_time")]).join(),
+  };
   return {
     keys,
     isCounted: sizes.every(([, size]) => size !== undefined),
     hasAllDatabases: parts.every(([{ isComplete }]) => isComplete),
     datasetBytes: infos.reduce((sum, info) => sum + Number(info.get("used_memory_dataset") ?? 0), 0),
-    revision: infos.every((info) => info.has(REVISION_FIELDS[0])) ? revision : undefined,
+    revision: infos.every((info) => info.has(CHANGES)) ? revision : undefined,
   };
+}
+
+/** Returns undefined if unknown. A snapshot, such as that of the import's own PSYNC, can hide writes. */
+export function hasChangedBetween(
+  { revision: first }: Census,
+  { revision: last }: Census,
+): boolean | undefined {
+  if (first === undefined || last === undefined) return undefined;
+  if (last.changes.some((changes, i) => changes > first.changes[i]!)) return true;
+  return first.saves === last.saves && first.changes.join() === last.changes.join() ? false : undefined;
 }
 
 /** Returns the keys of the databases that the selection does not skip. */

@@ -14,7 +14,7 @@ import { PsyncRefused } from "../source/replica-link.ts";
 import { scanSource } from "../source/scan.ts";
 import type { CountCheck, ExpectedKeys } from "../target/destination.ts";
 import type { TargetWriter } from "../target/writer.ts";
-import { takeCensus } from "./census.ts";
+import { hasChangedBetween, takeCensus } from "./census.ts";
 import { compareCounts, type Comparison } from "./count-check.ts";
 import type { ImportOptions, ImportReport, PlanReport } from "./model.ts";
 import { refuseVisibleMarker } from "./overlap.ts";
@@ -92,11 +92,10 @@ class ImportRun {
   async #copyOnce(): Promise<Comparison> {
     const { plan, writer } = this;
     const { source } = plan;
-    const { revision } = await takeCensus(source);
+    const before = await takeCensus(source);
     const supersededValues = await (plan.method === "psync" ? this.#readSnapshots() : this.#scan());
     const comparison = await compareCounts(plan, {
-      hasChanged: async () =>
-        revision === undefined ? undefined : revision !== (await takeCensus(source)).revision,
+      hasChanged: async () => hasChangedBetween(before, await takeCensus(source)),
     });
     const check = await this.#finish({ least: writer.keys - supersededValues, most: writer.keys });
     return { ...comparison, text: `${check.text}\n${comparison.text}` };

@@ -59,7 +59,9 @@ export class Applier {
       if (reply instanceof ReplyError || (effect !== "removal" && inputs.some(isDoubtful)))
         this.#markStale(replay, offset);
       for (const atMs of replay.expiries) for (const key of outputs) expiries.add(key, atMs);
-      if (effect !== "removal" || reply !== 0) this.writes++;
+      // A target whose clock is behind still has the key or field that the source has expired.
+      const mayBeExpiry = (key: Uint8Array): boolean => expiries.mayExpireBetween(key, fromMs, toMs);
+      if (effect !== "removal" || (reply !== 0 && !outputs.every(mayBeExpiry))) this.writes++;
     }
   }
 
