@@ -1,4 +1,5 @@
 // Refuses an import whose source and target share data. Addresses prove nothing, because a server can have several.
+import { pause } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";
 import { byteText } from "../../../resp/byte-text.ts";
 import { OperatorError } from "../../operator-error.ts";
@@ -10,6 +11,9 @@ import { textOf } from "../source/live/replies.ts";
 import type { Destination } from "../target/destination.ts";
 import { MARKER_KEY } from "../target/marker.ts";
 import type { Sides } from "./model.ts";
+
+/** The time that the marker gets to reach a replica of the target. */
+const REPLICATION_WAIT_MS = 2000;
 
 interface Identity {
   readonly link: SourceLink;
@@ -45,6 +49,7 @@ export async function refuseVisibleMarker(
   { source, decoder }: Sides,
   destination: Destination,
 ): Promise<void> {
+  if (await isAnonymousReplica(source)) await pause(REPLICATION_WAIT_MS);
   const reader = new KeyReader(source, decoder);
   let found: string | undefined;
   await reader
@@ -62,6 +67,16 @@ export async function refuseVisibleMarker(
   await destination.release();
   throw new OperatorError(
     "a write to the target has appeared on the source, so both addresses lead to the same data. Nothing was copied. Choose another target.",
+  );
+}
+
+/** Without INFO, a replica does not name its master, which may be the target. */
+async function isAnonymousReplica({ entry, isCluster, shards }: Deployment): Promise<boolean> {
+  if (isCluster || shards[0]!.product !== undefined) return false;
+  const link = new SourceLink(entry);
+  const hello = await link.reply("HELLO", 2).finally(() => link.close());
+  return (
+    Array.isArray(hello) && hello.some((item) => item instanceof Uint8Array && byteText(item) === "replica")
   );
 }
 
