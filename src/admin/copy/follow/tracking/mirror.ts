@@ -72,7 +72,7 @@ export class Mirror {
   async findExtraKeys(onKey: (database: number, key: Uint8Array) => void): Promise<void> {
     const { writer } = this.options;
     await writer.flushed();
-    const databases = [...this.#databases.values()].flatMap((each) => [...each]);
+    const databases = [...this.#databases.values()].flatMap((each) => Array.from(each));
     await sweepTarget(this.options, databases, ({ database, extraKeys }) => {
       for (const key of extraKeys) onKey(database, key);
       return writer.ready();
