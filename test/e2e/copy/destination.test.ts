@@ -135,6 +135,14 @@ describe.each(variants(PRODUCTS, 0, 1).filter(hasProduct))("a single %s", (produ
     expect(await (await start()).finish()).toMatchObject({ ok: true, foundKeys: 3 });
   });
 
+  test("a run fails if a later run has finished meanwhile", async () => {
+    const [earlier, later] = [await prepare(server.target), await prepare(server.target)];
+    await begin(earlier);
+    await begin(later);
+    expect(await later.finish()).toMatchObject({ ok: true });
+    expect(await failureOf(earlier.finish())).toContain("has vanished");
+  });
+
   test("a key that appears between the plan and the first write is refused", async () => {
     const destination = await prepare(server.target);
     await server.client.must("SET", "a", 1);

@@ -17,7 +17,7 @@ import {
 import { checkCapacity } from "./checks/capacity.ts";
 import { countKeys, type Master, readEvictions, withMasters } from "./checks/contents.ts";
 import { checkCount, type CountCheck, type ExpectedKeys } from "./checks/count.ts";
-import { type Marker, MARKER_KEY, markerText, parseMarker } from "./marker.ts";
+import { type Marker, MARKER_KEY, MARKER_NAME, markerText, parseMarker } from "./marker.ts";
 import type { Needs } from "./needs.ts";
 import { RERUN } from "./routing/errors.ts";
 import { TargetWriter } from "./writer.ts";
@@ -150,6 +150,11 @@ export class Destination {
     if (found?.digest === own.digest && found.runId !== own.runId)
       throw new OperatorError(
         `the same ${own.operation} was started again while this one was running, so values may be damaged. Let the other one end, then ${RERUN}.`,
+      );
+    // Simultaneous runs with --replace and different sources are harmless, and remove each other's marker.
+    if (found === undefined && !this.#isReleased && (!this.options.replaces || writer.hasAppended))
+      throw new OperatorError(
+        `the key ${MARKER_NAME} has vanished from the target, so keys may be lost or damaged. The target was flushed, has evicted keys, or received another restore or import meanwhile. Remove that cause, then ${RERUN}.`,
       );
   }
 

@@ -23,6 +23,8 @@ import { Tally } from "./tally.ts";
  * errors, as OperatorErrors.
  */
 export class TargetWriter implements Omit<KeySink, "unsupported"> {
+  /** True once a value was written with commands that append, which two simultaneous runs would both apply. */
+  hasAppended = false;
   readonly #tally: Tally;
   readonly #libraries = new Libraries();
   #marker: string | undefined;
@@ -93,8 +95,9 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     this.#tally.add(key.expireAtMs);
   }
 
-  pieces(source: SourceKey, _type?: PiecesType): PieceSink {
+  pieces(source: SourceKey, type: PiecesType): PieceSink {
     if (this.#dropIfExpired(source)) return { add: () => {}, end: () => {} };
+    this.hasAppended ||= type === "list" || type === "string" || type === "stream";
     const { database, expireAtMs } = source;
     const key = new Uint8Array(source.key);
     const slot = this.#slotOf(key);
