@@ -18,7 +18,7 @@ import {
 import type { KeyspaceSink } from "./keyspace-sink.ts";
 import { corruptValue } from "./errors.ts";
 import { payloadFooter } from "./payload.ts";
-import type { RdbKey, RdbSink, RdbValue } from "./reader.ts";
+import type { RdbKey, RdbSink, RdbValue } from "./sink.ts";
 
 /** Placeholder key for a command that creates no key, such as FUNCTION LOAD. */
 const NO_KEY: RdbKey = {

@@ -11,7 +11,7 @@ import {
   RDB_TYPE_HASH_METADATA_PRE_GA,
   RDB_TYPE_HASH_VALKEY,
 } from "../../assembly/rdb/format.ts";
-import type { RdbValue } from "./reader.ts";
+import type { RdbValue } from "./sink.ts";
 
 /**
  * Size limit in bytes. Up to this size, a command is joined into one contiguous buffer and a collection

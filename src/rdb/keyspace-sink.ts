@@ -7,10 +7,10 @@ import type { IncomingValue } from "../engine/incoming.ts";
 import type { Keys } from "../engine/keys.ts";
 import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
+import type { RdbCodec, RdbKey, RdbPiece, RdbSink, RdbValue } from "./sink.ts";
 import { stagingName } from "./staging-databases.ts";
 import { corruptValue, RdbError, UnsupportedDataError } from "./errors.ts";
 import { ParkedKeys } from "./parked-keys.ts";
-import type { RdbCodec, RdbKey, RdbPiece, RdbSink, RdbValue } from "./reader.ts";
 
 export interface KeyspaceParts {
   readonly memory: Memory;

@@ -11,7 +11,7 @@ import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
 import { joinBytes } from "../resp/copies.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
-import type { RdbKey } from "./reader.ts";
+import type { RdbKey } from "./sink.ts";
 
 const SCAN_COUNT = 64;
 const PIECE_BYTES = 16_384;

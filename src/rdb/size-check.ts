@@ -7,7 +7,7 @@ import {
 } from "../../assembly/rdb/format.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { KeyspaceSink } from "./keyspace-sink.ts";
-import type { RdbSink, RdbValue } from "./reader.ts";
+import type { RdbSink, RdbValue } from "./sink.ts";
 
 /** A shorter string may be stored as an integer. */
 const MIN_TEXT_BYTES = 21;

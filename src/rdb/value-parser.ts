@@ -14,7 +14,7 @@ import {
 } from "../../assembly/rdb/format.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { RdbError } from "./errors.ts";
-import type { RdbCodec, RdbValue } from "./reader.ts";
+import type { RdbCodec, RdbValue } from "./sink.ts";
 
 /** Yields the number of bytes that it needs to continue. */
 export type Parse<T = void> = Generator<number, T, void>;

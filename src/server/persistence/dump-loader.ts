@@ -2,6 +2,7 @@
 import type { Rdb } from "../../engine/rdb.ts";
 import { nowMs } from "../../io/clock.ts";
 import { DiskError, exists, InputFile } from "../../io/disk.ts";
+import type { RdbKey } from "../../rdb/sink.ts";
 import { isOffset, isReplId } from "../../replication/history.ts";
 import {
   codecOf,
@@ -12,7 +13,7 @@ import {
 } from "../../rdb/keyspace-sink.ts";
 import { stagingDatabase } from "../../rdb/staging-databases.ts";
 import { RdbError } from "../../rdb/errors.ts";
-import { RdbReader, type RdbKey } from "../../rdb/reader.ts";
+import { RdbReader } from "../../rdb/reader.ts";
 import { STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
 import type { Config } from "../../config/config.ts";
 import { cannotLoad, describeDataError, isDataError } from "./load-errors.ts";

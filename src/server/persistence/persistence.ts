@@ -4,7 +4,7 @@ import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { absolute, DiskError, exists, removeLarge } from "../../io/disk.ts";
 import { keyText, RdbError } from "../../rdb/errors.ts";
-import type { RdbKey } from "../../rdb/reader.ts";
+import type { RdbKey } from "../../rdb/sink.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
 import { SNAPSHOT_ABORTED } from "../../resp/errors.ts";
 import type { Conditions } from "../base/conditions.ts";

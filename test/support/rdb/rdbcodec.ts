@@ -1,6 +1,6 @@
 // Simple reference implementations of CRC-64 and LZF decompression. Tests use them to check the optimized
 // implementations in the engine and the RDB reader.
-import type { RdbCodec } from "../../../src/rdb/reader.ts";
+import type { RdbCodec } from "../../../src/rdb/sink.ts";
 
 const POLYNOMIAL = 0x95ac9329ac4bc9b5n;
 const TABLE = Array.from({ length: 256 }, (_, byte) => {

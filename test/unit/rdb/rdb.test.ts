@@ -5,7 +5,8 @@ import { Memory } from "../../../src/engine/memory.ts";
 import { Rdb } from "../../../src/engine/rdb.ts";
 import { codecOf } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbError } from "../../../src/rdb/errors.ts";
-import { type RdbKey, RdbReader, type RdbSink } from "../../../src/rdb/reader.ts";
+import { RdbReader } from "../../../src/rdb/reader.ts";
+import type { RdbKey, RdbSink } from "../../../src/rdb/sink.ts";
 import { rdbLength, RdbWriter } from "../../../src/rdb/writer.ts";
 import { plainCodec, plainCrc64 } from "../../support/rdb/rdbcodec.ts";
 

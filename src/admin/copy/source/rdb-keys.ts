@@ -2,7 +2,8 @@
 import { EXPORTED_DATABASE, IMPORTING_DATABASE, SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { SMALL_VALUE_BYTES } from "../../../rdb/collected-value.ts";
 import { RdbError } from "../../../rdb/errors.ts";
-import { type RdbKey, RdbReader, type RdbSink, type RdbValue } from "../../../rdb/reader.ts";
+import { RdbReader } from "../../../rdb/reader.ts";
+import type { RdbKey, RdbSink, RdbValue } from "../../../rdb/sink.ts";
 import { skipModuleFields } from "../../../rdb/skipped-values.ts";
 import { type Parse, type TextHead, ValueParser } from "../../../rdb/value-parser.ts";
 import { bytesOf, byteText } from "../../../resp/byte-text.ts";

@@ -7,7 +7,7 @@
 //   | node count | per node: first ID, listpack | length | last ID | first ID | greatest deleted ID | entries added | groups |
 import { RDB_NODE_PACKED, RDB_TYPE_LIST_QUICKLIST_2 } from "../../../../assembly/rdb/format.ts";
 import { corruptValue } from "../../../rdb/errors.ts";
-import type { RdbValue } from "../../../rdb/reader.ts";
+import type { RdbValue } from "../../../rdb/sink.ts";
 import { type Parse, ValueParser } from "../../../rdb/value-parser.ts";
 import { rdbLength } from "../../../rdb/writer.ts";
 import { byteText } from "../../../resp/byte-text.ts";

@@ -7,7 +7,7 @@ import { Rdb } from "../../../engine/rdb.ts";
 import { randomFraction, randomWords } from "../../../io/random.ts";
 import { corruptValue } from "../../../rdb/errors.ts";
 import { codecOf } from "../../../rdb/keyspace-sink.ts";
-import type { RdbCodec } from "../../../rdb/reader.ts";
+import type { RdbCodec } from "../../../rdb/sink.ts";
 
 /** Conversions use a staging database, which leaves the regular databases to other users of the engine. */
 const SCRATCH_DATABASE = abi.IMPORTING_DATABASE;

@@ -14,7 +14,7 @@ import {
 import { SMALL_VALUE_BYTES } from "../../../rdb/collected-value.ts";
 import { corruptValue } from "../../../rdb/errors.ts";
 import { LzfStream } from "../../../rdb/lzf-stream.ts";
-import type { RdbValue } from "../../../rdb/reader.ts";
+import type { RdbValue } from "../../../rdb/sink.ts";
 import { type Parse, type TextHead, ValueParser } from "../../../rdb/value-parser.ts";
 import { rdbLength } from "../../../rdb/writer.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";

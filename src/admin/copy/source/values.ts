@@ -16,7 +16,7 @@ import type { IncomingValue } from "../../../engine/incoming.ts";
 import { CollectedValue, FIELD_EXPIRY_TYPES, SMALL_VALUE_BYTES } from "../../../rdb/collected-value.ts";
 import { corruptValue, keyText, RdbError } from "../../../rdb/errors.ts";
 import { PayloadBuilder, payloadVersion } from "../../../rdb/payload.ts";
-import type { RdbValue } from "../../../rdb/reader.ts";
+import type { RdbValue } from "../../../rdb/sink.ts";
 import { skipArray, skipModuleValue } from "../../../rdb/skipped-values.ts";
 import { isExtendedValue, isUnsupportedType, unsupportedName } from "../../../rdb/unsupported.ts";
 import { type Parse, ValueParser } from "../../../rdb/value-parser.ts";
