@@ -19,7 +19,7 @@ const RELEASES: Readonly<Record<Product, readonly (readonly [release: string, rd
   Valkey: [["7.2", RDB_VERSION_SHARED]],
 };
 
-export const isAtLeast = (version: string, release: string): boolean =>
+const isAtLeast = (version: string, release: string): boolean =>
   version.localeCompare(release, "en", { numeric: true }) >= 0;
 
 /** Returns a version in Redis's numbering. Assumes Redis 7.0 for an unknown server. */

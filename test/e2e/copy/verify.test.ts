@@ -256,7 +256,7 @@ describe("the command", () => {
     ]);
   });
 
-  test("--json tells binary keys apart", async () => {
+  test("--json distinguishes binary keys", async () => {
     for (const key of ["\xff", "\\xff", "\xc3\xbf"])
       await redis.client.must("SET", Buffer.from(key, "latin1"), 1);
     const result = await runCli(["verify", await saved(redis), cluster.address, "--json"]);

@@ -1,8 +1,8 @@
 // Takes backups in the test's process, and reads them.
 import { backUp, type BackupReport } from "../../../src/admin/copy/backup/backup.ts";
 import type { KeySource } from "../../../src/admin/copy/model.ts";
-import { nameSink } from "../../../src/admin/copy/source/file-keys.ts";
-import { openStored } from "../../../src/admin/copy/source/stored.ts";
+import { nameSink } from "../../../src/admin/copy/source/stored/file-keys.ts";
+import { openStored } from "../../../src/admin/copy/source/stored/open.ts";
 import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
 import type { Target } from "../../../src/client/resp-client.ts";
 import { RecordingDialogue } from "./dialogue.ts";

@@ -1,5 +1,5 @@
 // `slotmesh backup`: saves one RDB file per master and a manifest, and repeats an attempt that a failover or a slot
-// migration has spoiled.
+// migration has invalidated.
 import type { Target } from "../../../client/resp-client.ts";
 import { monotonicMs, nowMs, pause } from "../../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../../io/disk.ts";
@@ -12,8 +12,8 @@ import { sizeText } from "../../reshard/texts.ts";
 import { type Deployment, surveyDeployment } from "../deployment.ts";
 import { type Position, rateText, withProgress } from "../progress.ts";
 import { LinkLost } from "../source/link-input.ts";
-import { type Guarantee, type Manifest, totalKeys } from "../source/manifest.ts";
 import { PsyncPostponed, PsyncRefused } from "../source/replica-link.ts";
+import { type Guarantee, type Manifest, totalKeys } from "../source/stored/manifest.ts";
 import type { ValueDecoder } from "../source/values.ts";
 import { BackupDirectory, requireUnused } from "./directory.ts";
 import { Downloader } from "./download.ts";
@@ -47,7 +47,7 @@ export interface BackupReport {
   /** An upper bound for the longest time that a master held its writes. 0 without a write hold. */
   readonly pauseMs: number;
   readonly attempts: number;
-  readonly durationMs: number;
+  readonly elapsedMs: number;
 }
 
 /** Rejects with an OperatorError or a DiskError, and then leaves no file behind. */
@@ -58,7 +58,7 @@ export async function backUp(options: BackupOptions, dialogue: Dialogue): Promis
     const { text, guarantee, expectedKeys } = await planBackup(deployment, options.directory);
     dialogue.printLine(text);
     if (options.isDryRun !== true) return await new Backup(options, dialogue).run(deployment, expectedKeys);
-    const nothing = { sizeBytes: 0, files: [], pauseMs: 0, attempts: 0, durationMs: 0 };
+    const nothing = { sizeBytes: 0, files: [], pauseMs: 0, attempts: 0, elapsedMs: 0 };
     return {
       ok: true,
       dryRun: true,
@@ -151,17 +151,17 @@ class Backup {
     }
   }
 
-  #report({ files, guarantee }: Manifest, durationMs: number): BackupReport {
+  #report({ files, guarantee }: Manifest, elapsedMs: number): BackupReport {
     const { directory } = this.options;
     const keys = files.reduce((sum, file) => sum + totalKeys(file.keys), 0);
     const sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0);
     const pauseMs = Math.ceil(this.#starter.pauseMs * 10) / 10;
     const paused = pauseMs === 0 ? "Writes were not paused" : `Writes paused for at most ${pauseMs} ms`;
     this.dialogue.printLine(
-      `Backed up ${rateText(keys, durationMs)}: ${sizeText(sizeBytes)} in ${directory}.`,
+      `Backed up ${rateText(keys, elapsedMs)}: ${sizeText(sizeBytes)} in ${directory}.`,
     );
     this.dialogue.printLine(`The backup is ${guaranteeText(guarantee, files.length)}. ${paused}.`);
-    const effort = { pauseMs, attempts: this.#attempts, durationMs: Math.round(durationMs) };
+    const effort = { pauseMs, attempts: this.#attempts, elapsedMs: Math.round(elapsedMs) };
     const names = files.map(({ name }) => name);
     return { ok: true, dryRun: false, directory, guarantee, keys, sizeBytes, files: names, ...effort };
   }

@@ -8,7 +8,7 @@ import {
   renameDurably,
 } from "../../../io/files/private-output.ts";
 import { OperatorError } from "../../operator-error.ts";
-import { formatManifest, type Manifest, MANIFEST_NAME } from "../source/manifest.ts";
+import { formatManifest, type Manifest, MANIFEST_NAME } from "../source/stored/manifest.ts";
 
 /** Becomes the manifest. It is created first and exclusively, so two backups cannot share a directory. */
 const DRAFT_NAME = "incomplete";

@@ -5,7 +5,7 @@ import { ignoreErrorReply } from "../../live-cluster.ts";
 import { countSlots } from "../../node-view.ts";
 import { columns } from "../../table.ts";
 import { connectServer, type Deployment, deploymentText, type Shard } from "../deployment.ts";
-import type { Guarantee } from "../source/manifest.ts";
+import type { Guarantee } from "../source/stored/manifest.ts";
 import { fileNameOf } from "./download.ts";
 import { MasterLinks, requireNoOpenSlot } from "./snapshots.ts";
 

@@ -1,13 +1,13 @@
 // Starts one snapshot per master. With slotmesh's write hold (server/replication/write-hold.ts), the snapshots are one
-// consistent cut. Other servers are asked at the same time, and start their snapshots when they see fit.
+// consistent cut. Other servers receive PSYNC at the same time, but each chooses when its snapshot starts.
 import { monotonicMs } from "../../../io/clock.ts";
 import { HOLD_LEASE_EXPIRED, MAX_HOLD_LEASE_MS } from "../../../replication/psync.ts";
 import { NodeReplyError } from "../../live-cluster.ts";
 import { type NodeLine, parseView } from "../../node-view.ts";
 import { OperatorError } from "../../operator-error.ts";
 import type { Deployment } from "../deployment.ts";
-import type { Guarantee } from "../source/manifest.ts";
 import { isTemporary, PsyncPostponed, PsyncRefused, ReplicaLink } from "../source/replica-link.ts";
+import type { Guarantee } from "../source/stored/manifest.ts";
 import {
   assignSlots,
   type FileSlots,

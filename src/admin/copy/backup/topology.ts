@@ -16,9 +16,9 @@ import {
   REPLY_TIMEOUT_MS,
   type Shard,
 } from "../deployment.ts";
-import type { BackupFile } from "../source/manifest.ts";
+import type { BackupFile } from "../source/stored/manifest.ts";
 
-/** A failover or a slot migration has spoiled this attempt. Another attempt may succeed. */
+/** A failover or a slot migration has invalidated this attempt. Another attempt may succeed. */
 export class TopologyChanged extends OperatorError {}
 
 export type FileSlots = Pick<BackupFile, "slots" | "importingSlots">;

@@ -4,7 +4,7 @@ import { OperatorError } from "../../operator-error.ts";
 import { Selection } from "../selection.ts";
 import { findAbsentKey } from "./absent-keys.ts";
 import { takeCensus, totalKeys } from "./census.ts";
-import type { SideCounts, Sides } from "./model.ts";
+import type { ImportCounts, Sides } from "./model.ts";
 import type { ImportPlan } from "./plan.ts";
 
 export interface SourceWatch {
@@ -14,7 +14,7 @@ export interface SourceWatch {
   catchUp?(): Promise<void>;
 }
 
-export interface Comparison extends SideCounts {
+export interface CountComparison extends ImportCounts {
   /** One line for the operator. */
   readonly text: string;
 }
@@ -22,17 +22,17 @@ export interface Comparison extends SideCounts {
 const VERIFY = "Stop the writers, then compare both sides with slotmesh verify.";
 
 /** Call it before `Destination.finish`. Rejects with an OperatorError if a key is lost or left over. */
-export async function compareCounts(sides: ImportPlan, watch: SourceWatch): Promise<Comparison> {
+export async function compareCounts(sides: ImportPlan, watch: SourceWatch): Promise<CountComparison> {
   const { source, target, selection, wasEmpty, destination } = sides;
   const [from, to] = await Promise.all([takeCensus(source), takeCensus(target)]);
   const sourceKeys = from.isCounted ? totalKeys(from, selection) : null;
   const targetKeys = to.isCounted ? Math.max(0, totalKeys(to) - Number(!destination.isReleased)) : null;
   const counts = `The source has ${keysText(sourceKeys)}, and the target has ${keysText(targetKeys)}.`;
-  const conclude = (result: SideCounts["result"], remark = ""): Comparison => ({
+  const conclude = (result: ImportCounts["result"], detail = ""): CountComparison => ({
     sourceKeys,
     targetKeys,
     result,
-    text: `${counts} ${remark}`.trimEnd(),
+    text: `${counts} ${detail}`.trimEnd(),
   });
   const changed = conclude(
     "source-changed",

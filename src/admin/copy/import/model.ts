@@ -37,7 +37,7 @@ export interface Sides {
   readonly prunes: boolean;
 }
 
-export interface SideCounts {
+export interface ImportCounts {
   /** The keys in the selected databases, whatever `--match` selects. Null if the user may not count them. */
   readonly sourceKeys: number | null;
   readonly targetKeys: number | null;
@@ -69,5 +69,5 @@ export interface ImportReport extends PlanReport {
   readonly unsupportedKeys: Readonly<Record<string, number>>;
   /** The duration of the first copy. */
   readonly elapsedMs: number;
-  readonly countCheck: SideCounts;
+  readonly countCheck: ImportCounts;
 }

@@ -15,7 +15,7 @@ import { scanSource } from "../source/scan.ts";
 import type { CountCheck, ExpectedKeys } from "../target/destination.ts";
 import type { TargetWriter } from "../target/writer.ts";
 import { hasChangedBetween, takeCensus } from "./census.ts";
-import { compareCounts, type Comparison } from "./count-check.ts";
+import { compareCounts, type CountComparison } from "./count-check.ts";
 import type { ImportOptions, ImportReport, PlanReport } from "./model.ts";
 import { refuseVisibleMarker } from "./overlap.ts";
 import { type ImportPlan, planImport } from "./plan.ts";
@@ -89,7 +89,7 @@ class ImportRun {
     return { ...this.#firstCopy, unsupportedKeys: Object.fromEntries(this.#sink.skippedTypes), countCheck };
   }
 
-  async #copyOnce(): Promise<Comparison> {
+  async #copyOnce(): Promise<CountComparison> {
     const { plan, writer } = this;
     const { source } = plan;
     const before = await takeCensus(source);
@@ -120,7 +120,7 @@ class ImportRun {
     });
   }
 
-  async #copyAndFollow(startLoop: () => LoopOptions): Promise<Comparison> {
+  async #copyAndFollow(startLoop: () => LoopOptions): Promise<CountComparison> {
     const { plan, writer, dialogue } = this;
     const { destination } = plan;
     const options = {
@@ -131,7 +131,7 @@ class ImportRun {
       mayPrune: () => plan.prunes && !destination.isReleased,
     };
     const follower = plan.method === "psync" ? followWithPsync(options) : followWithTracking(options);
-    const follow = async (): Promise<Comparison> => {
+    const follow = async (): Promise<CountComparison> => {
       await this.#showCopy(follower, follower.copied);
       dialogue.interruptMessage = () =>
         `The target may lack the last writes. ${destination.isReleased ? AFTER_RELEASE : "Run the same command again to start over."}`;

@@ -120,7 +120,7 @@ async function estimateNeeds(
   return { needs: { keysByDatabase, bytes, libraries }, isDenied: found === undefined };
 }
 
-/** Lists the keys if the census does not tell which databases have selected keys. */
+/** Lists the keys if the census does not show which databases have selected keys. */
 async function countSelected(
   masters: LiveMasters,
   census: Census,

@@ -1,11 +1,11 @@
 // Detects keys that would overwrite each other because `--map-db` merges their databases. Memory usage is bounded:
-// a table holds 64-bit hashes of the names, and more keys than fit take several passes over the source.
+// a table stores 64-bit hashes of the names. If the hashes do not fit, the source is read several times.
 import { randomWords } from "../../../io/random.ts";
 import { keyText } from "../../../rdb/errors.ts";
 import { OperatorError } from "../../operator-error.ts";
 import type { KeySource, SourceKey } from "../model.ts";
 import type { Selection } from "../selection.ts";
-import { nameSink } from "../source/file-keys.ts";
+import { nameSink } from "../source/stored/file-keys.ts";
 
 /** The table then takes 64 MB. */
 const KEYS_PER_PASS = 5_000_000;

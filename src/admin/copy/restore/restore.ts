@@ -10,7 +10,7 @@ import { surveyDeployment } from "../deployment.ts";
 import type { KeySource } from "../model.ts";
 import { rateText, withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
-import { openStored } from "../source/stored.ts";
+import { openStored } from "../source/stored/open.ts";
 import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { type CountCheck, prepareDestination } from "../target/destination.ts";

@@ -3,7 +3,7 @@ import type { Dialogue } from "../../dialogue.ts";
 import type { SourceKey } from "../model.ts";
 import { withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
-import type { StoredSource } from "../source/stored.ts";
+import type { StoredSource } from "../source/stored/open.ts";
 import { NeedsSink } from "../target/needs.ts";
 import { CollisionSearch } from "./collisions.ts";
 

@@ -169,7 +169,7 @@ export class KeyReader {
     const outcome = await this.#routes.withOwnLink(item.target, (link) =>
       new LargeValue(new KeyServer(link, database, isAsking, this.#dialect), item.key, type).read(sink),
     );
-    // The key may also turn out to be deleted, which takes one more value.
+    // One for this value, and one for the empty value that the sink receives if the key turns out to be deleted.
     if (outcome !== "intact") this.supersededValues += 2;
     item.piecewiseReads = [...item.piecewiseReads, type];
     // Like SCAN, HSCAN returns every element that exists throughout. Indexes and offsets have no such guarantee.

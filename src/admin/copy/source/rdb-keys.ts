@@ -1,5 +1,6 @@
 // Parses a streamed RDB, from a file or from a full sync, and passes its keys to a KeySink.
 import { EXPORTED_DATABASE, IMPORTING_DATABASE, SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { slotOf } from "../../../proxy/routing/slots.ts";
 import { SMALL_VALUE_BYTES } from "../../../rdb/collected-value.ts";
 import { RdbError } from "../../../rdb/errors.ts";
 import { RdbReader } from "../../../rdb/reader.ts";
@@ -15,40 +16,25 @@ import { asOperatorError, type ValueDecoder } from "./values.ts";
 /** `redis-cli --rdb -` leaves the end marker of a diskless transfer, 40 hexadecimal digits, after the RDB. */
 const END_MARKER = /^[0-9a-f]{0,40}$/;
 
-export interface RdbKeysOptions {
-  /** The size of the input, if known. A false length in a damaged file then fails before it is buffered. */
-  readonly sizeBytes?: number;
-  /**
-   * Decides about a key of an atomic slot migration, which clients of the server could not see. If it returns
-   * true, the key is read like any other; slotmesh's staged keys belong to database 0. Default: such keys are
-   * skipped without a call of `wants`.
-   */
-  readonly keepsStaged?: (key: Uint8Array, slot: number, stage: "importing" | "exported") => boolean;
-}
-
 /** All methods throw an OperatorError that names the input, or the sink's error. */
 export class RdbKeys {
-  /** The AUX fields read so far. Of a repeated field, the last value. */
-  readonly aux = new Map<string, string>();
   readonly #reader: RdbReader;
   /** 1 for each slot that Valkey was importing. Undefined if there is none. */
   #importedSlots: Uint8Array | undefined;
   #trailer = "";
 
-  /** @param name the input as errors call it, such as a path */
+  /**
+   * @param name the input as errors call it, such as a path
+   * @param sizeBytes the size of the input, if known. A false length in a damaged file then fails before it is buffered.
+   */
   constructor(
     private readonly decoder: ValueDecoder,
     private readonly sink: KeySink,
     private readonly name: string,
-    private readonly options: RdbKeysOptions = {},
+    sizeBytes?: number,
   ) {
     this.#reader = new RdbReader(this.#rdbSink(), decoder.codec, true, (rest) => this.#checkTrailer(rest));
-    if (options.sizeBytes !== undefined) this.#reader.expect(options.sizeBytes);
-  }
-
-  /** True once the RDB has ended and its checksum has been verified. */
-  get isDone(): boolean {
-    return this.#reader.done;
+    if (sizeBytes !== undefined) this.#reader.expect(sizeBytes);
   }
 
   /**
@@ -95,23 +81,20 @@ export class RdbKeys {
   #rdbSink(): RdbSink {
     const { decoder, sink } = this;
     return {
-      aux: (name, value) => void this.aux.set(name, value),
+      aux: () => {},
       library: (code) => sink.library(code),
-      string: (rdbKey, value) => {
-        const key = this.#wanted(rdbKey);
-        if (key !== undefined) sink.string(key, value);
+      string: (key, value) => {
+        if (this.#isWanted(key)) sink.string(key, value);
       },
       text: (rdbKey, length) => this.#largeString(rdbKey, { length }),
       packedText: (rdbKey, packedLength, length) => this.#largeString(rdbKey, { length, packedLength }),
       collection: (rdbKey, type) => {
-        const owned = ownedKey(rdbKey);
-        const key = this.#wanted(owned);
-        return key === undefined ? decoder.skip(owned.key, type) : decoder.collection(key, type, sink);
+        const key = ownedKey(rdbKey);
+        return this.#isWanted(key) ? decoder.collection(key, type, sink) : decoder.skip(key.key, type);
       },
-      unsupported: (rdbKey, type, description) => {
-        const key = this.#wanted(rdbKey);
-        if (key !== undefined) sink.unsupported(key, description);
-        return decoder.skip(rdbKey.key.slice(), type);
+      unsupported: (key, type, description) => {
+        if (this.#isWanted(key)) sink.unsupported(key, description);
+        return decoder.skip(key.key.slice(), type);
       },
       moduleAux: (typeName) => new ValueParser((input) => this.#moduleAux(input, typeName)),
       slotImport: (first, last) =>
@@ -119,26 +102,17 @@ export class RdbKeys {
     };
   }
 
-  /** Returns the key as the sink receives it, or undefined if it is skipped. */
-  #wanted(key: SourceKey): SourceKey | undefined {
-    const { database } = key;
-    const isInStaging = database === IMPORTING_DATABASE || database === EXPORTED_DATABASE;
-    if (isInStaging || this.#importedSlots !== undefined) {
-      const slot = this.decoder.memory.slotOf(this.decoder.keys.copyIn(key.key));
-      const isStaged = isInStaging || this.#importedSlots?.[slot] === 1;
-      const stage = database === EXPORTED_DATABASE ? "exported" : "importing";
-      if (isStaged && this.options.keepsStaged?.(key.key, slot, stage) !== true) return undefined;
-    }
-    const visible = isInStaging ? { ...key, database: 0 } : key;
-    return this.sink.wants(visible) ? visible : undefined;
+  /** Skips the keys of an atomic slot migration, which clients of the server could not see, without asking the sink. */
+  #isWanted(key: SourceKey): boolean {
+    if (key.database === IMPORTING_DATABASE || key.database === EXPORTED_DATABASE) return false;
+    return this.#importedSlots?.[slotOf(key.key, 0, key.key.length)] !== 1 && this.sink.wants(key);
   }
 
   #largeString(rdbKey: RdbKey, head: TextHead): RdbValue {
-    const key = this.#wanted(ownedKey(rdbKey));
+    const key = ownedKey(rdbKey);
+    const isWanted = this.#isWanted(key);
     return new ValueParser((input) =>
-      key === undefined
-        ? input.stream(head.packedLength ?? head.length)
-        : stringPieces(input, key, head, this.sink),
+      isWanted ? stringPieces(input, key, head, this.sink) : input.stream(head.packedLength ?? head.length),
     );
   }
 

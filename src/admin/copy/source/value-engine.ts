@@ -42,7 +42,7 @@ export class ValueEngine {
    * @param isKept false to use constant memory, at the price of not detecting duplicate elements
    */
   open(key: Uint8Array, type: number, isKept: boolean): IncomingValue {
-    // No background task frees the values that earlier calls have discarded.
+    // Outside a node, no background task frees discarded values, so free them here.
     while (this.keys.reclaim.release(RELEASE_BUDGET));
     return this.rdb.incoming(SCRATCH_KEY, type, 0, isKept, () => {
       throw corruptValue(key);

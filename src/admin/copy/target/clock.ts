@@ -1,6 +1,6 @@
 // Bounds the time on the target's masters, whose clocks decide when a key expires.
 import { nowMs } from "../../../io/clock.ts";
-import type { MasterLink } from "./routing/master-link.ts";
+import type { TargetLink } from "./routing/target-link.ts";
 
 /** The assumed error of a clock that the user may not read. */
 const UNKNOWN_SKEW_MS = 600_000;
@@ -12,7 +12,7 @@ export class TargetClock {
     private readonly greatestOffsetMs: number,
   ) {}
 
-  static async read(links: readonly MasterLink[]): Promise<TargetClock> {
+  static async read(links: readonly TargetLink[]): Promise<TargetClock> {
     const offsets = (await Promise.all(links.map(offsetRange))).flat();
     return new TargetClock(Math.min(...offsets), Math.max(...offsets));
   }
@@ -26,7 +26,7 @@ export class TargetClock {
   }
 }
 
-async function offsetRange(link: MasterLink): Promise<readonly [number, number]> {
+async function offsetRange(link: TargetLink): Promise<readonly [number, number]> {
   const sentAtMs = nowMs();
   const reply = await link.ask("TIME");
   const timeMs = Array.isArray(reply) ? Number(reply[0]) * 1000 + Number(reply[1]) / 1000 : NaN;

@@ -14,8 +14,8 @@ import { Libraries } from "./libraries.ts";
 import { isMarkerKey, type Marker, MARKER_KEY, parseMarker } from "./marker.ts";
 import type { OnReplies } from "./routing/batch.ts";
 import { refusalError } from "./routing/errors.ts";
-import { ANY_DATABASE, type MasterLink } from "./routing/master-link.ts";
 import { Router } from "./routing/router.ts";
+import { ANY_DATABASE, type TargetLink } from "./routing/target-link.ts";
 import { Tally } from "./tally.ts";
 
 /**
@@ -232,10 +232,10 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
   }
 }
 
-const loadLibrary = (link: MasterLink, code: Uint8Array): void =>
+const loadLibrary = (link: TargetLink, code: Uint8Array): void =>
   sendChecked(link, ANY_DATABASE, encodeRequest(["FUNCTION", "LOAD", "REPLACE", code]));
 
-function sendChecked(link: MasterLink, database: number, request: Uint8Array): void {
+function sendChecked(link: TargetLink, database: number, request: Uint8Array): void {
   link.send(database, request, 1, ([reply]) => {
     // A master that has given away its last slot has become a replica. `confirm` detects a failover.
     if (reply instanceof ReplyError && !reply.message.startsWith("READONLY "))

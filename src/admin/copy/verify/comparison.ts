@@ -9,7 +9,7 @@ import { MARKER_NAME } from "../target/marker.ts";
 import { bucketOf, Buckets } from "./buckets.ts";
 import { Candidates } from "./candidates.ts";
 import { type DigestReceiver, DigestSink } from "./digest-sink.ts";
-import { Libraries } from "./libraries.ts";
+import { LibraryVersions } from "./libraries.ts";
 import type { KeyDifference, LibraryDifference, Outcome, Side, SideName } from "./model.ts";
 import { PayloadDigester } from "./payloads.ts";
 import { Periods } from "./periods.ts";
@@ -55,7 +55,7 @@ export class Comparison {
   async run(): Promise<Outcome> {
     const { limit, passBudgetBytes = PASS_BUDGET_BYTES } = this.options;
     const buckets = new Buckets(this.#periods, this.#toleranceMs);
-    const libraries = new Libraries();
+    const libraries = new LibraryVersions();
     const keys = perSide(() => 0);
     const sinks = await this.#readSides("comparing", (side) => ({
       library: (code) => libraries.add(side, code),
@@ -101,7 +101,7 @@ export class Comparison {
     };
   }
 
-  async #compareLibraries(libraries: Libraries): Promise<LibraryDifference[]> {
+  async #compareLibraries(libraries: LibraryVersions): Promise<LibraryDifference[]> {
     const { A, B } = this.sides;
     if (!hasLibraries(A) || !hasLibraries(B)) return [];
     return libraries.differences({

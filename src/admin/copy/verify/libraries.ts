@@ -6,7 +6,7 @@ import type { LibraryDifference, SideName } from "./model.ts";
 /** Matches the name in a library's first line, such as `#!lua name=mylib`. */
 const NAME = /^[^\n]*?name=["']?(\w+)/i;
 
-export class Libraries {
+export class LibraryVersions {
   /** The digests of each library's code, by name. The files of a backup can have different versions. */
   readonly #versions: Record<SideName, Map<string, Set<string>>> = { A: new Map(), B: new Map() };
 

@@ -7,7 +7,7 @@ import { KeyReader } from "../source/key-reader.ts";
 import { readLibraries } from "../source/live/libraries.ts";
 import { withLiveMasters } from "../source/live/masters.ts";
 import { scanSource } from "../source/scan.ts";
-import { openStored } from "../source/stored.ts";
+import { openStored } from "../source/stored/open.ts";
 import type { ValueDecoder } from "../source/values.ts";
 import type { Side } from "./model.ts";
 

@@ -5,7 +5,7 @@ import {
   formatManifest,
   type Manifest,
   parseManifest,
-} from "../../../../src/admin/copy/source/manifest.ts";
+} from "../../../../src/admin/copy/source/stored/manifest.ts";
 
 const fileOf = (name: string, start: number, end: number): BackupFile => ({
   name,

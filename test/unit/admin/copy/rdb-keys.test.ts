@@ -2,11 +2,10 @@
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { RdbKeys, type RdbKeysOptions } from "../../../../src/admin/copy/source/rdb-keys.ts";
+import { RdbKeys } from "../../../../src/admin/copy/source/rdb-keys.ts";
 import { ValueDecoder } from "../../../../src/admin/copy/source/values.ts";
 import { OperatorError } from "../../../../src/admin/operator-error.ts";
 import { slotOfKey } from "../../../../src/embed/placement.ts";
-import { byteText } from "../../../../src/resp/byte-text.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { ReplayingSink } from "../../../support/copy/replaying-sink.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";
@@ -37,9 +36,9 @@ function read(
   file: Uint8Array,
   chunkBytes: number,
   sink = new ReplayingSink(peer),
-  options?: RdbKeysOptions,
+  sizeBytes?: number,
 ): ReplayingSink {
-  const keys = new RdbKeys(decoder, sink, "input.rdb", options);
+  const keys = new RdbKeys(decoder, sink, "input.rdb", sizeBytes);
   for (let at = 0; at < file.length; at += chunkBytes) {
     const chunk = Buffer.from(file.subarray(at, at + chunkBytes));
     keys.feed(chunk);
@@ -127,7 +126,7 @@ test("streams large strings and collections of two files at once", () => {
   });
   const sinks = [new ReplayingSink(peer), new ReplayingSink(source)];
   const readers = sinks.map((sink) => new RdbKeys(decoder, sink, "input.rdb"));
-  for (let at = 0; readers.some(({ isDone }) => !isDone); at += 4099)
+  for (let at = 0; files.some(({ file }) => at < file.length); at += 4099)
     for (const [i, reader] of readers.entries()) reader.feed(files[i]!.file.subarray(at, at + 4099));
   for (const [i, sink] of sinks.entries()) {
     expect(sink.peer.must("DEBUG", "DIGEST")).toBe(files[i]!.digest);
@@ -189,7 +188,7 @@ describe("unsupported data", () => {
   });
 });
 
-test("skips the keys of atomic slot migrations, unless the caller keeps them", () => {
+test("skips the keys of atomic slot migrations", () => {
   const staging = (name: string): number[] => [254, 0, 250, ...text("slotmesh-database"), ...text(name)];
   const slot = length(slotOfKey("in"));
   const files = [
@@ -203,14 +202,5 @@ test("skips the keys of atomic slot migrations, unless the caller keeps them", (
     ),
     rdbOf("VALKEY080", [243, ...text("job"), 1, ...slot, ...slot], stringEntry("k"), stringEntry("in")),
   ];
-  const staged: string[] = [];
-  const keepsStaged: RdbKeysOptions["keepsStaged"] = (key, keySlot, stage) => {
-    staged.push(`${byteText(key)} ${stage}`);
-    return keySlot === slotOfKey("in");
-  };
-  for (const file of files) {
-    expect(read(file, 1).asked).toEqual(["0:k"]);
-    expect(read(file, 1, undefined, { keepsStaged }).asked).toEqual(["0:k", "0:in"]);
-  }
-  expect(staged).toEqual(["in importing", "out exported", "in importing"]);
+  for (const file of files) expect(read(file, 1).asked).toEqual(["0:k"]);
 });

@@ -6,7 +6,7 @@ import type { Deployment } from "../../deployment.ts";
 import { SourceLink } from "../../source/live/link.ts";
 import { isError, type Reply } from "../../source/live/replies.ts";
 
-/** The memory for the names that wait to be copied. It holds about 300 000 short names. */
+/** The memory for the names that wait to be copied. About 300 000 short names fit. */
 const MAX_BYTES = 33_554_432;
 const ENTRY_OVERHEAD_BYTES = 80;
 

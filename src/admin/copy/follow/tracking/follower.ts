@@ -12,7 +12,7 @@ import { ChangedKeys, type Gap } from "./changed-keys.ts";
 import { Mirror, type MirrorOptions } from "./mirror.ts";
 
 const HEALTH_CHECK_MS = 1000;
-/** The follower gives up if the set of changed keys overflows during so many scans in a row. */
+/** The follower fails if the set of changed keys overflows in more than this number of consecutive scans. */
 const MAX_OVERFLOWS = 3;
 
 /** The limits that the plan states. */
@@ -44,7 +44,7 @@ class TrackingFollower implements Follower {
   readonly #changes: ChangedKeys;
   readonly #reader: KeyReader;
   readonly #timer: Timer;
-  /** These three are set by the first task. */
+  /** The first task sets the masters, the mirror and the probe. */
   #masters: LiveMasters | undefined;
   #mirror!: Mirror;
   #activity!: ActivityProbe;

@@ -57,7 +57,8 @@ export class LiveMasters {
     try {
       const states = await Promise.all(this.all.map(stateOf));
       const first = (this.#first ??= states);
-      // Epochs reveal a slot that has moved away and back. Equal epochs change by themselves, however.
+      // Epochs reveal a slot that has moved away and back. If two masters had the same epoch, one
+      // increments it to resolve the collision, so a change proves nothing.
       const changed = this.all.find((_, i) => states[i] !== first[i]);
       if (changed && new Set(first).size === first.length)
         throw changeError(changed, "changed its role or slots");

@@ -60,7 +60,7 @@ export async function requirePermissions(master: Master, needs: Needs): Promise<
     ["SET", MARKER_KEY, "", "INVALID"],
     ["GET", MARKER_KEY],
   ];
-  // Only a measured source is known to consist of strings.
+  // RESTORE is needed unless a first pass has shown that the source has no DUMP payloads.
   if (needs.bySlot === undefined || needs.newestPayload !== undefined)
     probes.push(["RESTORE", MARKER_KEY, "invalid", ""]);
   if ((needs.libraries?.size ?? 0) > 0) probes.push(["FUNCTION", "LOAD", "REPLACE", ""]);

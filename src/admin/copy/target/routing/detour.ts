@@ -17,8 +17,8 @@ import { OperatorError } from "../../../operator-error.ts";
 import { CommandCursor } from "../commands.ts";
 import { Batch, type Request } from "./batch.ts";
 import { isNodeError, refusalError, requestText, RERUN } from "./errors.ts";
-import type { LinkOwner, MasterLink } from "./master-link.ts";
-import type { Masters } from "./masters.ts";
+import type { LinkOwner, TargetLink } from "./target-link.ts";
+import type { TargetMasters } from "./target-masters.ts";
 
 const ASKING = encodeRequest(["ASKING"]);
 /** Nodes can redirect to each other until gossip arrives. After this many attempts, a pause precedes each attempt. */
@@ -28,9 +28,9 @@ const RETRY_MS = 20;
 const ENTRY_BYTES = 512;
 
 export interface DetourOwner extends Pick<LinkOwner, "addPending" | "wait"> {
-  readonly masters: Masters;
+  readonly masters: TargetMasters;
   /** The link of each slot's master. */
-  readonly owners: MasterLink[];
+  readonly owners: TargetLink[];
   readonly timeoutMs: number;
 }
 
@@ -42,7 +42,7 @@ export class Detour {
 
   constructor(private readonly router: DetourOwner) {}
 
-  /** Like `MasterLink.reserve`, for a request that waits. */
+  /** Like `TargetLink.reserve`, for a request that waits. */
   reserve(size: number, tailBytes: number): Batch {
     const batch = new Batch(size);
     this.#waiting.push(batch);
@@ -57,7 +57,7 @@ export class Detour {
   }
 
   /** Throws an OperatorError if the applied request has overtaken a refused request for one of its keys. */
-  checkApplied(link: MasterLink, request: Request): void {
+  checkApplied(link: TargetLink, request: Request): void {
     if (possibleKeys(request).some((key) => this.#refusedKeys.has(key)))
       throw new OperatorError(
         `${link.address} applied ${requestText(request.bytes)} before an earlier command that it had redirected, because slot ${request.slot} is migrating. Let the migration end, then ${RERUN}.`,
@@ -70,7 +70,7 @@ export class Detour {
   }
 
   /** @param onEmpty called synchronously after the last request, so that no new request can be left behind */
-  async run(refusing: MasterLink, onEmpty: () => void): Promise<void> {
+  async run(refusing: TargetLink, onEmpty: () => void): Promise<void> {
     await refusing.settled();
     for (const request of this.#refused.splice(0)) {
       await this.#deliver(request);
@@ -88,7 +88,7 @@ export class Detour {
   async #deliver(request: Request): Promise<void> {
     const { masters, owners, timeoutMs } = this.router;
     const deadlineMs = monotonicMs() + timeoutMs;
-    let asked: MasterLink | undefined;
+    let asked: TargetLink | undefined;
     for (let attempt = 1; ; attempt++) {
       const link = asked ?? owners[request.slot]!;
       const replies = await this.#send(link, request, asked !== undefined);
@@ -104,7 +104,7 @@ export class Detour {
     }
   }
 
-  async #send(link: MasterLink, request: Request, isAsking: boolean): Promise<readonly ReplyValue[]> {
+  async #send(link: TargetLink, request: Request, isAsking: boolean): Promise<readonly ReplyValue[]> {
     const { database, commands } = request;
     const bytes = isAsking ? joinBytes([ASKING, request.bytes]) : request.bytes;
     const replies = await this.router.wait<readonly ReplyValue[]>((resolve) =>
@@ -125,7 +125,7 @@ export function refusalOf(replies: readonly ReplyValue[]): string | undefined {
 }
 
 /** Passes on the final replies. Throws an OperatorError for an error that the request's sender cannot handle. */
-export function complete(link: MasterLink, request: Request, replies: readonly ReplyValue[]): void {
+export function complete(link: TargetLink, request: Request, replies: readonly ReplyValue[]): void {
   const { bytes, onReplies } = request;
   for (const reply of replies.flat())
     if (reply instanceof ReplyError && (onReplies === undefined || isNodeError(reply.message)))

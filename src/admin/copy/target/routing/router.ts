@@ -7,16 +7,16 @@ import { OperatorError } from "../../../operator-error.ts";
 import type { Deployment } from "../../deployment.ts";
 import type { Batch, Request } from "./batch.ts";
 import { complete, Detour, type DetourOwner, refusalOf } from "./detour.ts";
-import { BATCH_BYTES, type LinkOwner, type MasterLink } from "./master-link.ts";
-import { Masters } from "./masters.ts";
+import { BATCH_BYTES, type LinkOwner, type TargetLink } from "./target-link.ts";
+import { TargetMasters } from "./target-masters.ts";
 
 /** `ready` waits above this many unanswered bytes, plus two batches per master. */
 const WINDOW_BYTES = 2 ** 21;
 const READY = Promise.resolve();
 
 export class Router implements LinkOwner, DetourOwner {
-  readonly masters: Masters;
-  readonly owners: MasterLink[];
+  readonly masters: TargetMasters;
+  readonly owners: TargetLink[];
   readonly spareBatches: Batch[] = [];
   /** Rejects on the first failure. Stays pending after `close`. */
   readonly failure: Promise<never>;
@@ -37,7 +37,7 @@ export class Router implements LinkOwner, DetourOwner {
       this.#rejectFailure = reject;
     });
     this.failure.catch(() => {}); // `ready` and `flushed` report the same error
-    this.masters = new Masters(deployment, this);
+    this.masters = new TargetMasters(deployment, this);
     this.owners = Array.from({ length: SLOT_COUNT }, () => this.masters.links[0]!);
     for (const [index, { slots }] of deployment.shards.entries())
       for (const { start, end } of slots) this.owners.fill(this.masters.links[index]!, start, end + 1);
@@ -109,7 +109,7 @@ export class Router implements LinkOwner, DetourOwner {
     return this.#detours.size > 0 && this.#detours.has(slot);
   }
 
-  inspect(link: MasterLink, request: Request, replies: readonly ReplyValue[]): void {
+  inspect(link: TargetLink, request: Request, replies: readonly ReplyValue[]): void {
     if (this.deployment.isCluster && refusalOf(replies) !== undefined)
       return (this.#detours.get(request.slot) ?? this.#startDetour(link, request.slot)).addRefused(request);
     complete(link, request, replies);
@@ -120,7 +120,7 @@ export class Router implements LinkOwner, DetourOwner {
     return this.#pendingBytes < WINDOW_BYTES + 2 * BATCH_BYTES * this.masters.links.length;
   }
 
-  #startDetour(link: MasterLink, slot: number): Detour {
+  #startDetour(link: TargetLink, slot: number): Detour {
     const detour = new Detour(this);
     this.#detours.set(slot, detour);
     detour.run(link, () => this.#detours.delete(slot)).catch((error: unknown) => this.fail(error));

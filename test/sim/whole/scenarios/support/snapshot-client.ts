@@ -1,6 +1,6 @@
 // A client that takes a snapshot as `slotmesh backup` does, one protocol step at a time.
-import { nameSink } from "../../../../../src/admin/copy/source/file-keys.ts";
 import { RdbKeys } from "../../../../../src/admin/copy/source/rdb-keys.ts";
+import { nameSink } from "../../../../../src/admin/copy/source/stored/file-keys.ts";
 import { ValueDecoder } from "../../../../../src/admin/copy/source/values.ts";
 import { encodeRequest } from "../../../../support/resp.ts";
 import type { Socket } from "../../../io/network.ts";
@@ -48,7 +48,7 @@ export class SnapshotClient {
     const [, , rdb] = await this.#take(/^\$EOF:(\w{40})\r\n(.*)\1$/s);
     const names: string[] = [];
     const sink = nameSink(({ key }) => names.push(Buffer.from(key).toString()));
-    const keys = new RdbKeys(decoder, sink, "the snapshot", { keepsStaged: () => true });
+    const keys = new RdbKeys(decoder, sink, "the snapshot");
     keys.feed(Buffer.from(rdb!, "latin1"));
     keys.finish();
     return names.toSorted();

@@ -6,15 +6,15 @@ import {
   isFile,
   pathAndReasonOf,
   refuseSpecialFile,
-} from "../../../io/disk.ts";
-import { RdbError } from "../../../rdb/errors.ts";
-import { parseHeader, RDB_HEADER_BYTES } from "../../../rdb/header.ts";
-import { OperatorError } from "../../operator-error.ts";
-import { sizeText } from "../../reshard/texts.ts";
-import type { KeySink, KeySource } from "../model.ts";
+} from "../../../../io/disk.ts";
+import { RdbError } from "../../../../rdb/errors.ts";
+import { parseHeader, RDB_HEADER_BYTES } from "../../../../rdb/header.ts";
+import { OperatorError } from "../../../operator-error.ts";
+import { sizeText } from "../../../reshard/texts.ts";
+import type { KeySink, KeySource } from "../../model.ts";
+import type { ValueDecoder } from "../values.ts";
+import { StoredBackup } from "./backup.ts";
 import { readRdbFile } from "./rdb-file.ts";
-import { StoredBackup } from "./stored-backup.ts";
-import type { ValueDecoder } from "./values.ts";
 
 /** The first RDB version that ends with a checksum. */
 const CHECKSUM_VERSION = 5;
@@ -28,8 +28,6 @@ export interface StoredSource extends KeySource {
   /** The path and a summary, such as `dump.rdb (RDB version 10, 1.2 GiB)`. */
   readonly description: string;
   readonly sizeBytes: number;
-  /** The memory of the servers that wrote the files. Undefined before a read, or if a file does not record it. */
-  readonly usedMemoryBytes: number | undefined;
   /** Identifies the content, wherever it is stored. Valid after a read. */
   readonly fingerprint: string;
 }
@@ -49,7 +47,6 @@ export function openStored(path: string, decoder: ValueDecoder): StoredSource {
 class StoredRdb implements StoredSource {
   readonly description: string;
   readonly sizeBytes: number;
-  usedMemoryBytes: number | undefined;
   fingerprint = "";
   #readBytes = 0;
   readonly #stamp: string;
@@ -81,10 +78,9 @@ class StoredRdb implements StoredSource {
     this.#readBytes = 0;
     // A server replaces its file with every save. The stamp shows that before the sink receives any key.
     if (this.#readStamp() !== this.#stamp) throw this.#changed();
-    const facts = await readRdbFile(this.path, this.decoder, sink, (bytes) => (this.#readBytes += bytes));
-    if (this.fingerprint !== "" && facts.sha256 !== this.fingerprint) throw this.#changed();
-    this.fingerprint = facts.sha256;
-    this.usedMemoryBytes = facts.usedMemoryBytes;
+    const sha256 = await readRdbFile(this.path, this.decoder, sink, (bytes) => (this.#readBytes += bytes));
+    if (this.fingerprint !== "" && sha256 !== this.fingerprint) throw this.#changed();
+    this.fingerprint = sha256;
   }
 
   #readStamp(): string {

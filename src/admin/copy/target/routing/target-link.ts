@@ -27,7 +27,7 @@ export interface LinkOwner {
   /** Returns true if `inspect` must also see the successful requests of the slot. */
   isWatched(slot: number): boolean;
   /** Receives a request with a slot that is watched, or whose replies contain an error. */
-  inspect(link: MasterLink, request: Request, replies: readonly ReplyValue[]): void;
+  inspect(link: TargetLink, request: Request, replies: readonly ReplyValue[]): void;
   /** Reports a change of the memory that unanswered requests occupy. */
   addPending(bytes: number): void;
   fail(error: unknown): void;
@@ -35,10 +35,10 @@ export interface LinkOwner {
   wait<T>(start: (resolve: (value: T) => void) => void): Promise<T>;
 }
 
-export const hasError = (reply: ReplyValue): boolean =>
+const hasError = (reply: ReplyValue): boolean =>
   reply instanceof ReplyError || (Array.isArray(reply) && reply.some(hasError));
 
-export class MasterLink {
+export class TargetLink {
   readonly address: string;
   readonly #client: RespClient<ReplyValue>;
   #open = new Batch(BATCH_BYTES);

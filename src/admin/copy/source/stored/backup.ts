@@ -3,20 +3,20 @@
 // A slot that was being migrated key by key has keys in two files. If both have a key, clients saw the owner's
 // copy, because the owner redirects only requests for keys that it lacks.
 import { join } from "node:path";
-import { exists, readText, refuseSpecialFile, sizeOf } from "../../../io/disk.ts";
-import { crc32a } from "../../../io/hash.ts";
-import { byteText } from "../../../resp/byte-text.ts";
-import { count, grouped } from "../../counts.ts";
-import { OperatorError } from "../../operator-error.ts";
-import { sizeText } from "../../reshard/texts.ts";
-import type { KeySink, SourceKey } from "../model.ts";
+import { exists, readText, refuseSpecialFile, sizeOf } from "../../../../io/disk.ts";
+import { crc32a } from "../../../../io/hash.ts";
+import { byteText } from "../../../../resp/byte-text.ts";
+import { count, grouped } from "../../../counts.ts";
+import { OperatorError } from "../../../operator-error.ts";
+import { sizeText } from "../../../reshard/texts.ts";
+import type { KeySink, SourceKey } from "../../model.ts";
 import { filteredSink, inSlots, KeyCounter, type KeyFilter, nameSink } from "./file-keys.ts";
 import { type BackupFile, type Manifest, MANIFEST_NAME, parseManifest, totalKeys } from "./manifest.ts";
+import type { StoredSource } from "./open.ts";
+import type { ValueDecoder } from "../values.ts";
 import { readRdbFile } from "./rdb-file.ts";
-import type { StoredSource } from "./stored.ts";
-import type { ValueDecoder } from "./values.ts";
 
-/** Memory for the names of the owners' keys in open slots. More names take more passes over the files. */
+/** Memory for the key names of migrating slots. If the names need more, the files are read several times. */
 const NAME_BUDGET_BYTES = 32 << 20;
 /** The estimated cost of a string in a Set, beyond its characters. */
 const NAME_OVERHEAD_BYTES = 96;
@@ -29,7 +29,6 @@ export class StoredBackup implements StoredSource {
   readonly description: string;
   readonly sizeBytes: number;
   readonly fingerprint: string;
-  usedMemoryBytes: number | undefined;
   #readBytes = 0;
 
   /** Throws an OperatorError or a DiskError. */
@@ -61,7 +60,6 @@ export class StoredBackup implements StoredSource {
     const owners = new Set<BackupFile>();
     const importers = new Set<BackupFile>();
     let nameBytes = 0;
-    let usedMemoryBytes = 0;
     for (const file of files) {
       const counter = new KeyCounter(file);
       const accepts: KeyFilter = (key) => {
@@ -73,13 +71,12 @@ export class StoredBackup implements StoredSource {
         }
         return kind === "owned";
       };
-      usedMemoryBytes += (await this.#readFile(file, filteredSink(sink, accepts))) ?? NaN;
+      await this.#readFile(file, filteredSink(sink, accepts));
       if (!counter.matches(file.keys)) {
         const [found, expected] = [totalKeys(counter.counts), totalKeys(file.keys)];
         throw this.#damaged(file, `has other keys than the manifest lists (${found} and ${expected})`);
       }
     }
-    this.usedMemoryBytes = usedMemoryBytes || undefined;
     const passes = importers.size === 0 ? 0 : Math.max(1, Math.ceil(nameBytes / this.nameBudgetBytes));
     for (let pass = 0; pass < passes; pass++) {
       const isDue: KeyFilter = (key) => isOpen(key) && crc32a(key.key, 0, key.key.length) % passes === pass;
@@ -107,13 +104,10 @@ export class StoredBackup implements StoredSource {
     }
   }
 
-  /** Returns the memory that the file's server used, if the file records it. */
-  async #readFile(file: BackupFile, sink: KeySink): Promise<number | undefined> {
+  async #readFile(file: BackupFile, sink: KeySink): Promise<void> {
     const path = join(this.directory, file.name);
-    const facts = await readRdbFile(path, this.decoder, sink, (bytes) => (this.#readBytes += bytes));
-    if (facts.sha256 !== file.sha256)
-      throw this.#damaged(file, "does not match its checksum in the manifest");
-    return facts.usedMemoryBytes;
+    const sha256 = await readRdbFile(path, this.decoder, sink, (bytes) => (this.#readBytes += bytes));
+    if (sha256 !== file.sha256) throw this.#damaged(file, "does not match its checksum in the manifest");
   }
 
   #checkSizes(): void {

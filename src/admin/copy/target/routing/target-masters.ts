@@ -9,21 +9,21 @@ import { isAlive } from "../../../live-cluster.ts";
 import { type NodeView, parseView } from "../../../node-view.ts";
 import type { Deployment } from "../../deployment.ts";
 import { failoverError, refusalError } from "./errors.ts";
-import { type LinkOwner, MasterLink } from "./master-link.ts";
+import { type LinkOwner, TargetLink } from "./target-link.ts";
 
-export class Masters {
+export class TargetMasters {
   /** One link per master. The first links belong to the deployment's shards, in their order. */
-  readonly links: MasterLink[] = [];
+  readonly links: TargetLink[] = [];
   /** Called with the link of a master that the deployment did not have, before the link's first write. */
-  onJoined: (link: MasterLink) => void = () => {};
-  readonly #byAddress = new Map<string, Promise<MasterLink>>();
-  readonly #byId = new Map<string, MasterLink>();
+  onJoined: (link: TargetLink) => void = () => {};
+  readonly #byAddress = new Map<string, Promise<TargetLink>>();
+  readonly #byId = new Map<string, TargetLink>();
   /** Includes the links that are still being identified. */
-  readonly #opened = new Set<MasterLink>();
+  readonly #opened = new Set<TargetLink>();
   /** The nodes that were replicas at the start. */
   readonly #replicaIds = new Set<string>();
   /** A promotion changes `master_replid2`, which reveals a failover that a second failover has undone. */
-  readonly #histories = new Map<MasterLink, string | undefined>();
+  readonly #histories = new Map<TargetLink, string | undefined>();
 
   constructor(
     private readonly deployment: Deployment,
@@ -37,7 +37,7 @@ export class Masters {
     }
   }
 
-  get opened(): ReadonlySet<MasterLink> {
+  get opened(): ReadonlySet<TargetLink> {
     return this.#opened;
   }
 
@@ -51,7 +51,7 @@ export class Masters {
   }
 
   /** Returns the link for the address of a redirect. Rejects if the node is a promoted replica. */
-  linkTo(host: string, port: number): Promise<MasterLink> {
+  linkTo(host: string, port: number): Promise<TargetLink> {
     const address = `${host}:${port}`;
     const link = this.#byAddress.get(address) ?? this.#adopt({ ...this.deployment.entry, host, port });
     this.#byAddress.set(address, link);
@@ -63,7 +63,7 @@ export class Masters {
     await Promise.all(this.links.map((link) => this.#confirmLink(link)));
   }
 
-  async #confirmLink(link: MasterLink): Promise<void> {
+  async #confirmLink(link: TargetLink): Promise<void> {
     if (this.#histories.has(link)) {
       const history = await historyOf(link);
       if (history !== undefined && history !== this.#histories.get(link) && (await isMaster(link)))
@@ -90,7 +90,7 @@ export class Masters {
     }
   }
 
-  async #adopt(target: Target): Promise<MasterLink> {
+  async #adopt(target: Target): Promise<TargetLink> {
     const link = this.#connect(target);
     const view = await viewOf(link);
     this.#checkView(view);
@@ -107,15 +107,15 @@ export class Masters {
     return link;
   }
 
-  #connect(target: Target): MasterLink {
-    const link = new MasterLink(target, this.owner);
+  #connect(target: Target): TargetLink {
+    const link = new TargetLink(target, this.owner);
     this.#opened.add(link);
     if (this.owner.isStopped) link.close();
     return link;
   }
 }
 
-async function viewOf(link: MasterLink): Promise<NodeView> {
+async function viewOf(link: TargetLink): Promise<NodeView> {
   const request = ["CLUSTER", "NODES"];
   const reply = await link.ask(...request);
   if (reply instanceof ReplyError) throw refusalError(link.address, encodeRequest(request), reply.message);
@@ -123,11 +123,11 @@ async function viewOf(link: MasterLink): Promise<NodeView> {
 }
 
 /** Returns undefined if the node has never been promoted, or if it denies INFO. */
-async function historyOf(link: MasterLink): Promise<string | undefined> {
+async function historyOf(link: TargetLink): Promise<string | undefined> {
   const id = infoFields(String(await link.ask("INFO", "replication"))).get("master_replid2");
   return id === undefined || /^0+$/.test(id) ? undefined : id;
 }
 
 /** Unlike ROLE and INFO, HELLO needs no permission. */
-const isMaster = async (link: MasterLink): Promise<boolean> =>
+const isMaster = async (link: TargetLink): Promise<boolean> =>
   fieldsOf(await link.ask("HELLO", 2)).get("role") !== "replica";

@@ -1,9 +1,9 @@
 // Selects and counts the keys in the RDB file of one master.
-import { SLOT_COUNT } from "../../../../assembly/abi.ts";
-import { addRanges, emptyBitmap, hasSlot, type SlotRange } from "../../../cluster/bus/slot-bitmap.ts";
-import { slotOf } from "../../../proxy/routing/slots.ts";
-import { countSlots } from "../../node-view.ts";
-import type { KeySink, SourceKey } from "../model.ts";
+import { SLOT_COUNT } from "../../../../../assembly/abi.ts";
+import { addRanges, emptyBitmap, hasSlot, type SlotRange } from "../../../../cluster/bus/slot-bitmap.ts";
+import { slotOf } from "../../../../proxy/routing/slots.ts";
+import { countSlots } from "../../../node-view.ts";
+import type { KeySink, SourceKey } from "../../model.ts";
 import type { BackupFile, KeyCounts } from "./manifest.ts";
 
 export type KeyFilter = (key: SourceKey) => boolean;
