@@ -8,12 +8,15 @@ import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
 import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
 import type { Target } from "../../../src/client/resp-client.ts";
 import type { TestDeployment } from "./deployments.ts";
+import type { Request } from "./keyed-client.ts";
 
 const decoder = new ValueDecoder();
 
 export interface TestFollowOptions extends SelectionOptions {
   /** Default: the source's default user. */
   readonly entry?: Target;
+  /** Writes that the target receives before the first copy. */
+  readonly targetWrites?: readonly Request[];
   /** Awaited after each chunk of the snapshot. */
   readonly afterChunk?: () => Promise<void>;
 }
@@ -25,7 +28,9 @@ export async function withFollower(
   options: TestFollowOptions,
   use: (follower: Follower) => Promise<void>,
 ): Promise<void> {
+  const { targetWrites = [] } = options;
   await target.empty();
+  await target.client.mustAll(targetWrites);
   const [from, to] = await Promise.all([
     surveyDeployment(options.entry ?? source.target),
     surveyDeployment(target.target),
@@ -36,7 +41,14 @@ export async function withFollower(
   const sink = overrideSink(new SelectingSink(selection, writer), {
     ready: () => writer.ready().then(options.afterChunk),
   });
-  const follower = followWithPsync({ source: from, decoder, selection, sink, writer });
+  const follower = followWithPsync({
+    source: from,
+    decoder,
+    selection,
+    sink,
+    writer,
+    hasOtherKeys: targetWrites.length > 0,
+  });
   try {
     await use(follower);
   } finally {

@@ -128,6 +128,7 @@ class ImportRun {
       sink: this.#sink,
       writer,
       largeValueBytes: this.options.largeValueBytes,
+      hasOtherKeys: !destination.wasEmpty,
       mayPrune: () => plan.prunes && !destination.isReleased,
     };
     const follower = plan.method === "psync" ? followWithPsync(options) : followWithTracking(options);

@@ -102,6 +102,44 @@ test("recopies a key after an error reply of the target", () =>
     await expectEqual(follower);
   }));
 
+test("replaces a key that only the target has when the source creates it, and never reads such a key", async () => {
+  const names = ["counter", "setnx", "{t}renamed", "{t}copied"];
+  const targetWrites = [
+    ...names.map((name) => ["SET", name, 40]),
+    ["RPUSH", "list", "old"],
+    ["HSET", "hash", "old", 1],
+    ["SADD", "{t}kept", "old"],
+  ];
+  await withFollower(source, target, { targetWrites }, async (follower) => {
+    await follower.catchUp();
+    await run(
+      "INCR counter",
+      "SETNX setnx new",
+      "RPUSH list new",
+      "MULTI",
+      "HSET hash a 1",
+      "HSET hash b 2",
+      "EXEC",
+    );
+    await run(
+      "SET {t}a new",
+      "COPY {t}a {t}copied",
+      "SET {t}b new",
+      "RENAMENX {t}b {t}renamed",
+      "SADD {t}set new",
+    );
+    await follower.catchUp();
+    await run("SUNIONSTORE {t}set {t}set {t}kept");
+    await follower.catchUp();
+    expect(await differences(source, target)).toEqual(['db0 "{t}kept" is unexpected']);
+
+    await run("CONFIG RESETSTAT", "INCR counter", "RPUSH list newer");
+    await follower.catchUp();
+    expect(await client.text("INFO", "commandstats")).not.toContain("cmdstat_dump");
+    expect(await target.client.must("LRANGE", "list", 0, -1)).toEqual(["new", "newer"]);
+  });
+});
+
 test("copies the result of RESTORE and of SORT BY", () =>
   withFollower(source, target, {}, async (follower) => {
     await follower.copied;

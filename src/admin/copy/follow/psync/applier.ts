@@ -12,6 +12,7 @@ import type { Change, Replay, Unit } from "./changes.ts";
 import type { Databases } from "./databases.ts";
 import { DivergedKeys } from "./diverged-keys.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
+import type { OverwrittenKeys } from "./overwritten-keys.ts";
 
 /** Covers the drift of the clocks, and hash fields that a master still changes just after their expiry. */
 const CLOCK_MARGIN_MS = 2000;
@@ -20,6 +21,7 @@ export interface ApplierParts {
   readonly writer: Pick<TargetWriter, "send" | "flushed" | "clock">;
   readonly databases: Databases;
   readonly expiries: ExpiryFilter;
+  readonly overwritten: OverwrittenKeys;
 }
 
 interface Sent {
@@ -69,6 +71,7 @@ export class Applier {
     if (change.type === "replay" && this.#canReplay(change, offset)) {
       const entry: Sent = { replay: change, offset };
       sent.push(entry);
+      for (const key of change.outputs) this.parts.overwritten.add(change.database, key);
       return this.#send(change, change.request, 1, ([reply]) => (entry.reply = reply!));
     }
     if (change.type === "replay") this.#markStale(change, offset);
@@ -110,8 +113,11 @@ export class Applier {
   }
 
   #canReplay({ database, inputs, outputs }: Replay, offset: number): boolean {
-    const hasDiverged = (key: Uint8Array): boolean => this.diverged.has(database, key, offset);
-    return !inputs.some(hasDiverged) && !outputs.some(hasDiverged);
+    // A command without inputs, such as a plain SET or DEL, overwrites whatever the target has.
+    const isInStep = (key: Uint8Array): boolean =>
+      !this.diverged.has(database, key, offset) &&
+      (inputs.length === 0 || this.parts.overwritten.recall(database, key));
+    return inputs.every(isInStep) && outputs.every(isInStep);
   }
 
   #markStale({ database, outputs }: Replay, offset: number): void {

@@ -5,17 +5,24 @@ import type { Follower, FollowOptions } from "../model.ts";
 import { Databases } from "./databases.ts";
 import { ExpiryFilter } from "./expiry-filter.ts";
 import { LibraryFollower } from "./libraries.ts";
+import { OverwrittenKeys } from "./overwritten-keys.ts";
 import { ShardFollower, type ShardParts } from "./shard-follower.ts";
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
 
+export interface PsyncFollowOptions extends FollowOptions {
+  /** True if the target has keys before the first copy. */
+  readonly hasOtherKeys: boolean;
+}
+
 /** Starts at once. A shard's stream is applied as soon as its own snapshot is complete. */
-export function followWithPsync(options: FollowOptions): Follower {
+export function followWithPsync(options: PsyncFollowOptions): Follower {
   const { source, selection, writer } = options;
   const parts: ShardParts = {
     ...options,
     databases: new Databases(selection),
     expiries: new ExpiryFilter(),
+    overwritten: new OverwrittenKeys(options.hasOtherKeys),
     libraries: new LibraryFollower(writer),
   };
   const shards = shardsWithSlots(source).map((shard) => new ShardFollower(shard, parts));

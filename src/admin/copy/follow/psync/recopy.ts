@@ -10,6 +10,7 @@ import type { DivergedKeys } from "./diverged-keys.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
 import { recordExpiries } from "./expiry-times.ts";
 import { type KeyState, readKey } from "./master-queries.ts";
+import type { OverwrittenKeys } from "./overwritten-keys.ts";
 
 /** Each of these values is in memory as a whole. */
 const KEYS_IN_FLIGHT = 32;
@@ -20,13 +21,15 @@ export interface RecopyParts {
   readonly writer: TargetWriter;
   readonly databases: Databases;
   readonly expiries: ExpiryFilter;
+  readonly overwritten: OverwrittenKeys;
 }
 
 export class Recopier {
   readonly #sink: KeySink;
 
   constructor(private readonly parts: RecopyParts) {
-    this.#sink = recordExpiries(new SelectingSink(parts.selection, parts.writer), parts.expiries);
+    const { selection, writer, expiries, overwritten } = parts;
+    this.#sink = overwritten.recordLarge(recordExpiries(new SelectingSink(selection, writer), expiries));
   }
 
   /** Resolves when the target has the stale keys. After a failure, the remaining keys are still stale. */
@@ -38,6 +41,7 @@ export class Recopier {
       for (const [i, state] of states.entries()) {
         this.#write(names[i]!, state);
         diverged.markCopied(names[i]!, state.offset);
+        this.parts.overwritten.add(names[i]!.database, names[i]!.key);
       }
       await this.#sink.ready();
     }

@@ -70,7 +70,7 @@ export class ShardFollower {
 
   /** Passes the snapshot to the sink. */
   async copy(): Promise<void> {
-    const { sink, selection, databases, expiries, libraries } = this.parts;
+    const { sink, selection, databases, expiries, libraries, overwritten } = this.parts;
     // Following is impossible without INFO, so a missing permission must show before the long copy.
     await this.#master.ask("INFO", "replication");
     this.#times = new OffsetTimes(await readTimeMs(this.#master));
@@ -84,7 +84,7 @@ export class ShardFollower {
       sink.library(code);
     };
     const { link, position } = await this.snapshot.read(
-      recordExpiries(overrideSink(sink, { wants, library }), expiries),
+      overwritten.recordLarge(recordExpiries(overrideSink(sink, { wants, library }), expiries)),
     );
     this.#attach(link, position);
   }

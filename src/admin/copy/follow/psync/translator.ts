@@ -127,9 +127,11 @@ export class Translator {
     const found = this.#found;
     const keys = Array.from({ length: found.count }, (_, n) => args.view(found.position(n)));
     const outputs = keys.filter((_, n) => !found.flags(n).includes("RO"));
-    // The flags of SET ignore the options that read the key, such as XX and KEEPTTL.
+    // The key flags ignore the condition of SETNX, and the options of SET that read the key, such as XX and KEEPTTL.
     const reads = (n: number): boolean =>
-      row.fullName === "set" ? args.count !== (args.is(3, "PXAT") ? 5 : 3) : !found.flags(n).includes("OW");
+      row.fullName === "set"
+        ? args.count !== (args.is(3, "PXAT") ? 5 : 3)
+        : row.fullName === "setnx" || !found.flags(n).includes("OW");
     return { keys, inputs: keys.filter((_, n) => reads(n)), outputs: outputs.length > 0 ? outputs : keys };
   }
 
