@@ -17,6 +17,7 @@ export interface TestFollowOptions extends SelectionOptions {
   readonly entry?: Target;
   /** Writes that the target receives before the first copy. */
   readonly targetWrites?: readonly Request[];
+  readonly largeValueBytes?: number;
   /** Awaited after each chunk of the snapshot. */
   readonly afterChunk?: () => Promise<void>;
 }
@@ -28,7 +29,7 @@ export async function withFollower(
   options: TestFollowOptions,
   use: (follower: Follower) => Promise<void>,
 ): Promise<void> {
-  const { targetWrites = [] } = options;
+  const { targetWrites = [], largeValueBytes } = options;
   await target.empty();
   await target.client.mustAll(targetWrites);
   const [from, to] = await Promise.all([
@@ -47,6 +48,7 @@ export async function withFollower(
     selection,
     sink,
     writer,
+    largeValueBytes,
     hasOtherKeys: targetWrites.length > 0,
   });
   try {

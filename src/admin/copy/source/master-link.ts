@@ -47,7 +47,6 @@ export class MasterLink {
   /** Returns the undecoded reply, which may have any size. */
   askEncoded(...request: readonly Part[]): Promise<Uint8Array> {
     const { address } = this.shard;
-    if (this.#isClosed) return Promise.reject(new LinkLost(`the connection to ${address} was closed`));
     return new Promise((resolve, reject) =>
       this.#connected().ask(
         request,
@@ -83,12 +82,18 @@ export class MasterLink {
     return myself.configEpoch;
   }
 
+  /** Throws LinkLost after `close`. */
+  requireOpen(): void {
+    if (this.#isClosed) throw new LinkLost(`the connection to ${this.shard.address} was closed`);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#client?.close();
   }
 
   #connected(): RespClient<Uint8Array> {
+    this.requireOpen();
     if (this.#client?.isClosed === false) return this.#client;
     return (this.#client = new RespClient(this.shard.target, {
       read: (reader) => reader.nextEncoded(),

@@ -140,6 +140,22 @@ test("replaces a key that only the target has when the source creates it, and ne
   });
 });
 
+test("recopies a large value in pieces, and applies the writes during that read once", () =>
+  withFollower(source, target, { largeValueBytes: 1000 }, async (follower) => {
+    await follower.catchUp();
+    await client.must("RPUSH", "a", ...Array.from({ length: 2000 }, (_, i) => `element ${i}`));
+    await run("CONFIG RESETSTAT", "RENAME a b");
+    let isReading = true;
+    const caughtUp = follower.catchUp().finally(() => (isReading = false));
+    await Promise.all([
+      caughtUp,
+      eventually(async () => (await run("LPUSH b first", "RPUSH b last"), !isReading)),
+    ]);
+    await follower.catchUp();
+    expect(await client.text("INFO", "commandstats")).toContain("cmdstat_lrange");
+    await expectEqual(follower);
+  }));
+
 test("copies the result of RESTORE and of SORT BY", () =>
   withFollower(source, target, {}, async (follower) => {
     await follower.copied;

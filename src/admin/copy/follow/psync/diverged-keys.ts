@@ -11,10 +11,16 @@ function nameOf(id: string): KeyName {
   return { database: Number(id.slice(0, space)), key: bytesOf(id.slice(space + 1)) };
 }
 
+/** The replication offsets before and after the read of a key. They are equal for a DUMP. */
+interface Read {
+  readonly fromOffset: number;
+  readonly toOffset: number;
+}
+
 export class DivergedKeys {
   readonly #stale = new Set<string>();
-  /** The replication offset at which each key was read, in ascending order. */
-  readonly #ahead = new Map<string, number>();
+  /** Ordered by offset. */
+  readonly #ahead = new Map<string, Read>();
 
   get hasStale(): boolean {
     return this.#stale.size > 0;
@@ -28,27 +34,27 @@ export class DivergedKeys {
   has(database: number, key: Uint8Array, offset: number): boolean {
     if (this.#stale.size + this.#ahead.size === 0) return false;
     const id = idOf(database, key);
-    return this.#stale.has(id) || this.#includes(id, offset);
+    return this.#stale.has(id) || offset <= (this.#ahead.get(id)?.toOffset ?? -1);
   }
 
   /** Records that the target lacks the effect of the command that ends at `offset`, unless a recopy included it. */
   markStale(database: number, key: Uint8Array, offset: number): void {
     const id = idOf(database, key);
-    if (!this.#includes(id, offset)) this.#stale.add(id);
+    if (offset > (this.#ahead.get(id)?.fromOffset ?? -1)) this.#stale.add(id);
   }
 
-  /** Records that the target receives the value that the key had at `offset`. */
-  markCopied({ database, key }: KeyName, offset: number): void {
+  /** Records that the target receives the value that the key had between the offsets. */
+  markCopied({ database, key }: KeyName, fromOffset: number, toOffset = fromOffset): void {
     const id = idOf(database, key);
     this.#stale.delete(id);
     this.#ahead.delete(id);
-    this.#ahead.set(id, offset);
+    this.#ahead.set(id, { fromOffset, toOffset });
   }
 
   /** Forgets the recopies that the stream has reached. */
   advance(offset: number): void {
-    for (const [id, copiedAt] of this.#ahead) {
-      if (copiedAt > offset) return;
+    for (const [id, { toOffset }] of this.#ahead) {
+      if (toOffset > offset) return;
       this.#ahead.delete(id);
     }
   }
@@ -57,9 +63,5 @@ export class DivergedKeys {
   distrustRecopies(): void {
     for (const id of this.#ahead.keys()) this.#stale.add(id);
     this.#ahead.clear();
-  }
-
-  #includes(id: string, offset: number): boolean {
-    return offset <= (this.#ahead.get(id) ?? -1);
   }
 }

@@ -13,6 +13,8 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, each)
 export interface PsyncFollowOptions extends FollowOptions {
   /** True if the target has keys before the first copy. */
   readonly hasOtherKeys: boolean;
+  /** See `RecopyParts`. */
+  readonly largeValueBytes?: number | undefined;
 }
 
 /** Starts at once. A shard's stream is applied as soon as its own snapshot is complete. */

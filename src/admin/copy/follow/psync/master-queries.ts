@@ -6,10 +6,13 @@ import { readReply, type ReplyValue } from "../../../../resp/reply-reader.ts";
 import { ReplyScanner } from "../../../../resp/reply-scanner.ts";
 import { nowMs } from "../../../../io/clock.ts";
 import { ignoreErrorReply } from "../../../live-cluster.ts";
+import { expireAtOf } from "../../source/live/key-server.ts";
 import { MasterChanged, type MasterLink } from "../../source/master-link.ts";
 import type { KeyName } from "./changes.ts";
 
 const LF = 10;
+/** The default of 5 samples can overlook the large elements of a collection. */
+const SIZE_SAMPLES = 100;
 
 export interface KeyState {
   /** The DUMP payload. Undefined if the key does not exist. */
@@ -44,30 +47,37 @@ export async function inDatabase<T>(master: MasterLink, database: number, ask: (
   )[1];
 }
 
+/** Estimates the memory of a value. Returns undefined if MEMORY USAGE is denied. Calls can be pipelined. */
+export async function readSizeBytes(
+  master: MasterLink,
+  { database, key }: KeyName,
+): Promise<number | undefined> {
+  const ask = (): Promise<ReplyValue> => master.ask("MEMORY", "USAGE", key, "SAMPLES", SIZE_SAMPLES);
+  return await inDatabase(master, database, ask).then(Number, ignoreErrorReply);
+}
+
 /** Reads a key and the replication offset in one transaction. Calls can be pipelined. */
 export async function readKey(
   master: MasterLink,
   replId: string,
   { database, key }: KeyName,
 ): Promise<KeyState> {
-  const hasExpireTime = !(
-    Number.parseInt(master.shard.version ?? "") < 7 && master.shard.product === "Redis"
-  );
+  const { product, version = "" } = master.shard;
+  const expiryCommand = product === "Redis" && Number.parseInt(version) < 7 ? "PTTL" : "PEXPIRETIME";
   const replies = await inDatabase(master, database, () =>
     Promise.all([
       master.askEncoded("MULTI"),
       master.askEncoded("INFO", "replication"),
-      master.askEncoded(hasExpireTime ? "PEXPIRETIME" : "PTTL", key),
+      master.askEncoded(expiryCommand, key),
       master.askEncoded("DUMP", key),
       master.askEncoded("EXEC"),
     ]),
   );
   const [info, expiry, dump] = itemsOf(replies[4], master);
-  const time = Number(readReply(expiry!));
   const isMissing = byteText(dump!, 0, 3) === "$-1";
   return {
     payload: isMissing ? undefined : dump!.subarray(dump!.indexOf(LF) + 1, -2),
-    expireAtMs: time < 0 ? undefined : time + (hasExpireTime ? 0 : nowMs()),
+    expireAtMs: expireAtOf(expiryCommand, Number(readReply(expiry!))),
     offset: offsetIn(readReply(info!), master, replId),
   };
 }

@@ -1,7 +1,10 @@
-// Replaces keys on the target with their current values on the source.
+// Replaces keys on the target with their current values on the source, in a bounded amount of memory.
 import type { KeySink } from "../../model.ts";
 import { type Selection, SelectingSink } from "../../selection.ts";
+import { KeyReader } from "../../source/key-reader.ts";
+import { isSplittable } from "../../source/live/large-value.ts";
 import type { MasterLink } from "../../source/master-link.ts";
+import { overrideSink } from "../../source/shard-snapshot.ts";
 import type { ValueDecoder } from "../../source/values.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 import type { KeyName } from "./changes.ts";
@@ -9,11 +12,14 @@ import type { Databases } from "./databases.ts";
 import type { DivergedKeys } from "./diverged-keys.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
 import { recordExpiries } from "./expiry-times.ts";
-import { type KeyState, readKey } from "./master-queries.ts";
+import { inDatabase, type KeyState, readKey, readOffset, readSizeBytes } from "./master-queries.ts";
 import type { OverwrittenKeys } from "./overwritten-keys.ts";
 
-/** Each of these values is in memory as a whole. */
-const KEYS_IN_FLIGHT = 32;
+const BATCH_KEYS = 256;
+/** The estimated size of the values that one pipeline reads. */
+const BATCH_BYTES = 2_097_152;
+/** Only a DUMP has an exact offset, so a busy key should be read in one piece if memory allows it. */
+const MAX_DUMP_BYTES = 33_554_432;
 
 export interface RecopyParts {
   readonly decoder: ValueDecoder;
@@ -22,30 +28,75 @@ export interface RecopyParts {
   readonly databases: Databases;
   readonly expiries: ExpiryFilter;
   readonly overwritten: OverwrittenKeys;
+  /** A value with a larger estimated size is read in pieces. Default: 32 MiB. */
+  readonly largeValueBytes?: number | undefined;
 }
 
 export class Recopier {
   readonly #sink: KeySink;
 
-  constructor(private readonly parts: RecopyParts) {
+  constructor(
+    private readonly parts: RecopyParts,
+    private readonly diverged: DivergedKeys,
+  ) {
     const { selection, writer, expiries, overwritten } = parts;
     this.#sink = overwritten.recordLarge(recordExpiries(new SelectingSink(selection, writer), expiries));
   }
 
   /** Resolves when the target has the stale keys. After a failure, the remaining keys are still stale. */
-  async recopy(diverged: DivergedKeys, master: MasterLink, replId: string): Promise<void> {
-    const { stale } = diverged;
-    for (let first = 0; first < stale.length; first += KEYS_IN_FLIGHT) {
-      const names = stale.slice(first, first + KEYS_IN_FLIGHT);
-      const states = await Promise.all(names.map((name) => readKey(master, replId, name)));
-      for (const [i, state] of states.entries()) {
-        this.#write(names[i]!, state);
-        diverged.markCopied(names[i]!, state.offset);
-        this.parts.overwritten.add(names[i]!.database, names[i]!.key);
-      }
-      await this.#sink.ready();
-    }
+  async recopy(master: MasterLink, replId: string): Promise<void> {
+    const { stale } = this.diverged;
+    for (let first = 0; first < stale.length; first += BATCH_KEYS)
+      await this.#recopyPage(master, replId, stale.slice(first, first + BATCH_KEYS));
     await this.parts.writer.flushed();
+  }
+
+  async #recopyPage(master: MasterLink, replId: string, names: readonly KeyName[]): Promise<void> {
+    const { largeValueBytes = MAX_DUMP_BYTES } = this.parts;
+    const sizes = await Promise.all(names.map((name) => readSizeBytes(master, name)));
+    let [batch, batchBytes]: [KeyName[], number] = [[], 0];
+    for (const [i, name] of names.entries()) {
+      const sizeBytes = sizes[i] ?? BATCH_BYTES;
+      if (sizeBytes > largeValueBytes && (await this.#readInPieces(master, replId, name))) continue;
+      batch.push(name);
+      batchBytes += sizeBytes;
+      if (batchBytes < BATCH_BYTES) continue;
+      await this.#dump(master, replId, batch);
+      [batch, batchBytes] = [[], 0];
+    }
+    if (batch.length > 0) await this.#dump(master, replId, batch);
+  }
+
+  async #dump(master: MasterLink, replId: string, names: readonly KeyName[]): Promise<void> {
+    const states = await Promise.all(names.map((name) => readKey(master, replId, name)));
+    for (const [i, state] of states.entries()) {
+      this.#write(names[i]!, state);
+      this.#markCopied(names[i]!, state.offset);
+    }
+    await this.#sink.ready();
+  }
+
+  /**
+   * Returns false if the value's type cannot be split. A write during the read may tear the value, but that write is
+   * then in the stream, and makes the key stale again.
+   */
+  async #readInPieces(master: MasterLink, replId: string, name: KeyName): Promise<boolean> {
+    const { databases, decoder, writer, largeValueBytes } = this.parts;
+    const { database, key } = name;
+    if (!isSplittable(await inDatabase(master, database, () => master.ask("TYPE", key)))) return false;
+    const fromOffset = await readOffset(master, replId);
+    writer.delete(databases.targetOf(database), key);
+    const server = { entry: master.shard.target, isCluster: false, shards: [] };
+    const reader = new KeyReader(server, decoder, { largeValueBytes, toleratesChanges: true });
+    const ready = (): Promise<void> => this.#sink.ready().then(() => master.requireOpen());
+    await reader.read(database, [key], overrideSink(this.#sink, { ready })).finally(() => reader.close());
+    this.#markCopied(name, fromOffset, await readOffset(master, replId));
+    return true;
+  }
+
+  #markCopied(name: KeyName, fromOffset: number, toOffset?: number): void {
+    this.diverged.markCopied(name, fromOffset, toOffset);
+    this.parts.overwritten.add(name.database, name.key);
   }
 
   #write({ database, key }: KeyName, { payload, expireAtMs }: KeyState): void {

@@ -21,7 +21,7 @@ export class Repairs {
     private readonly parts: RepairParts,
     private readonly diverged: DivergedKeys,
   ) {
-    this.#recopier = new Recopier(parts);
+    this.#recopier = new Recopier(parts, diverged);
     this.#groups = new GroupCounters(parts.writer, parts.databases);
   }
 
@@ -44,7 +44,7 @@ export class Repairs {
     let recopyMs = 0;
     if (diverged.hasStale) {
       const startedAtMs = monotonicMs();
-      await this.#recopier.recopy(diverged, master, replId);
+      await this.#recopier.recopy(master, replId);
       recopyMs = monotonicMs() - startedAtMs;
     }
     diverged.advance(offset);

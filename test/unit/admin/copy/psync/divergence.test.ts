@@ -44,6 +44,17 @@ test("a recopied key skips exactly the commands that the recopy included", () =>
   expect(diverged.hasStale).toBe(true);
 });
 
+test("a write during a read in pieces is not replayed, and makes the key stale again", () => {
+  const diverged = new DivergedKeys();
+  diverged.markCopied({ database: 0, key }, 50, 60);
+  diverged.advance(59);
+  expect([diverged.has(0, key, 60), diverged.has(0, key, 61)]).toEqual([true, false]);
+  diverged.markStale(0, key, 50);
+  expect(diverged.hasStale).toBe(false);
+  diverged.markStale(0, key, 51);
+  expect(diverged.hasStale).toBe(true);
+});
+
 test("after a failover, only the recopies that are ahead of the stream are repeated", () => {
   const diverged = new DivergedKeys();
   diverged.markCopied({ database: 0, key }, 50);
