@@ -1,6 +1,7 @@
-// Computes the digest of a stream: its entries, its last ID, and its consumer groups with their last delivered IDs,
-// consumers and pending entries. The digest leaves out what a correct copy need not preserve: the times of deliveries
-// and consumers, the counters that older RDB versions lack, and the layout of the nodes.
+// Computes the digest of a stream: its entries, its last ID, and its consumer groups with their last delivered IDs
+// and pending entries. The digest leaves out what a correct copy need not preserve: the times of deliveries, the counters
+// that older RDB versions lack, the layout of the nodes, and consumers without pending entries, which not every server
+// replicates.
 import { type EngineCommand, engine } from "../../../engine/exports.ts";
 import type { Word } from "../../../engine/inner.ts";
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
@@ -28,11 +29,11 @@ export function digestStream(
   entries = digestEntries(ask, key),
 ): Digest {
   const digest = new Digest().mixBytes(lastId).mixDigest(entries);
-  // The engine lists groups and consumers by name.
+  // The engine lists groups by name.
   for (const group of rowsOf(ask(engine.xinfogroups, ["XINFO", "GROUPS", key], 2)).map(fieldsOf)) {
     const name = bytesOfReply(group.get("name"));
     digest.mixBytes(name).mixBytes(bytesOfReply(group.get("last-delivered-id")));
-    digest.mixDigest(digestConsumers(ask, key, name)).mixDigest(digestPending(ask, key, name));
+    digest.mixDigest(digestPending(ask, key, name));
   }
   return digest;
 }
@@ -55,16 +56,6 @@ function digestEntries(ask: Ask, key: Uint8Array): Digest {
     }
     return lastId;
   });
-  return digest;
-}
-
-/** Skips the consumer with the empty name, which owns the entries released by XNACK in older RDB versions. */
-function digestConsumers(ask: Ask, key: Uint8Array, group: Uint8Array): Digest {
-  const digest = new Digest();
-  for (const consumer of rowsOf(ask(engine.xinfoconsumers, ["XINFO", "CONSUMERS", key, group], 2))) {
-    const name = bytesOfReply(fieldsOf(consumer).get("name"));
-    if (name.length > 0) digest.mixBytes(name);
-  }
   return digest;
 }
 

@@ -201,9 +201,10 @@ const STREAM: readonly Request[] = [
 const streamWith = (...changes: string[]): ValueDigest =>
   ofPayload([...STREAM, ...changes.map((change) => change.split(" "))]);
 
-test("a stream's digest ignores its layout, times and counters", () => {
+test("a stream's digest ignores its layout, times, counters and idle consumers", () => {
   const digest = streamWith();
   expect(ofPayload(STREAM, expanded)).toEqual(digest);
+  expect(streamWith("XGROUP DELCONSUMER k g bob")).toEqual(digest);
   expect(streamWith("XCLAIM k g ann 0 139-0 TIME 1234 JUSTID")).toEqual(digest);
   expect(streamWith("XGROUP SETID k g 140-0 ENTRIESREAD 7", "XSETID k 150-0 ENTRIESADDED 999")).toEqual(
     digest,
@@ -223,7 +224,7 @@ test("a stream's digest covers entries, groups, consumers and pending entries", 
     "XGROUP CREATE k h 0",
     "XGROUP CREATE k i 0",
     "XGROUP SETID k g 141-0",
-    "XGROUP DELCONSUMER k g bob",
+    "XGROUP DELCONSUMER k g ann",
     "XACK k g 139-0",
     "XCLAIM k g bob 0 139-0 JUSTID",
     "XCLAIM k g ann 0 139-0 RETRYCOUNT 2",
