@@ -3,6 +3,7 @@ import { byteText } from "../../../resp/byte-text.ts";
 import { count } from "../../counts.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
+import { requireFollowable } from "../follow/psync/requirements.ts";
 import { requireTracking } from "../follow/tracking/changed-keys.ts";
 import { TRACKING_LIMITS } from "../follow/tracking/follower.ts";
 import { SEVERAL_DATABASES } from "../follow/tracking/mirror.ts";
@@ -39,6 +40,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const { method, reason } = await chooseMethod(source, options.method);
   const tracks = options.follow !== undefined && method === "scan";
   if (tracks) await requireTracking(source);
+  else if (options.follow !== undefined) await requireFollowable(source);
   const census = await takeCensus(source);
   const { needs, isDenied } = await withLiveMasters(source, (masters) =>
     estimateNeeds(masters, census, selection),

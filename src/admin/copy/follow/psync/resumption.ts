@@ -8,6 +8,7 @@ import type { Shard } from "../../deployment.ts";
 import { LinkLost } from "../../source/link-input.ts";
 import { MasterLink } from "../../source/master-link.ts";
 import { PsyncPostponed, ReplicaLink, type StreamPosition } from "../../source/replica-link.ts";
+import { requireMasterRole } from "./requirements.ts";
 
 /** Long enough for a failover with the default `cluster-node-timeout`. */
 const TIMEOUT_MS = 60_000;
@@ -63,7 +64,10 @@ export class Resumption {
   async #attempt(shard: Shard, from: StreamPosition, loss: LinkLost): Promise<Resumed> {
     if (this.#isClosed) throw loss;
     const master = (this.#opened = new MasterLink(shard));
-    await master.checkSlots().finally(() => master.close());
+    await master
+      .checkSlots()
+      .then(() => requireMasterRole(master))
+      .finally(() => master.close());
     const link = (this.#opened = await ReplicaLink.open(shard.target));
     if (this.#isClosed) throw loss;
     const position = await link.psync(from);

@@ -71,8 +71,6 @@ export class ShardFollower {
   /** Passes the snapshot to the sink. */
   async copy(): Promise<void> {
     const { sink, selection, databases, expiries, libraries, overwritten } = this.parts;
-    // Following is impossible without INFO, so a missing permission must show before the long copy.
-    await this.#master.ask("INFO", "replication");
     this.#times = new OffsetTimes(await readTimeMs(this.#master));
     await this.#resumption.learnNodes(this.#master);
     const wants = (key: SourceKey): boolean => {
