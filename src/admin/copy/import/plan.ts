@@ -1,6 +1,7 @@
 // Surveys both sides of an import, chooses the method, and runs every check that precedes the first write.
 import { byteText } from "../../../resp/byte-text.ts";
 import { count } from "../../counts.ts";
+import { NodeReplyError } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
 import { requireFollowable } from "../follow/psync/requirements.ts";
@@ -43,7 +44,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   else if (options.follow !== undefined) await requireFollowable(source);
   const census = await takeCensus(source);
   const { needs, isDenied } = await withLiveMasters(source, (masters) =>
-    estimateNeeds(masters, census, selection),
+    estimateNeeds(masters, census, selection, method),
   );
   const fingerprint = fingerprintOf(options.source, selection);
   const destination = await prepareDestination(
@@ -105,10 +106,16 @@ async function estimateNeeds(
   masters: LiveMasters,
   census: Census,
   selection: Selection,
+  method: Method,
 ): Promise<{ needs: Needs; isDenied: boolean }> {
   const keysByDatabase = new Map<number, number>();
   let selectedKeys = 0;
-  for (const [database, keys] of await countSelected(masters, census, selection)) {
+  const counts = await countSelected(masters, census, selection).catch((error: unknown) => {
+    // The user of a replica may run nothing but PSYNC. The target then refuses a database when its first key arrives.
+    if (method === "psync" && error instanceof NodeReplyError && error.reply.startsWith("NOPERM ")) return [];
+    throw error;
+  });
+  for (const [database, keys] of counts) {
     const targetDatabase = selection.targetDatabase(database);
     if (targetDatabase === undefined) continue;
     keysByDatabase.set(targetDatabase, (keysByDatabase.get(targetDatabase) ?? 0) + keys);

@@ -1,6 +1,7 @@
 // Reads snapshots with PSYNC: both kinds of transfer, backpressure, TLS and permissions.
 import { beforeAll, expect, test } from "bun:test";
 import { surveyDeployment } from "../../../../src/admin/copy/deployment.ts";
+import { requireFollowable } from "../../../../src/admin/copy/follow/psync/requirements.ts";
 import { SelectingSink, Selection } from "../../../../src/admin/copy/selection.ts";
 import { canPsync, psyncSource } from "../../../../src/admin/copy/source/psync.ts";
 import { PsyncRefused, ReplicaLink } from "../../../../src/admin/copy/source/replica-link.ts";
@@ -15,6 +16,7 @@ import {
   startDeployment,
   type TestDeployment,
 } from "../../../support/copy/deployments.ts";
+import { asUser, Following, runImport } from "../../../support/copy/imports.ts";
 import { withFollower } from "../../../support/copy/psync-follow.ts";
 import { RandomWrites } from "../../../support/copy/random-writes.ts";
 import { pickSeed } from "../../../support/random.ts";
@@ -70,10 +72,31 @@ test("canPsync needs both permissions, and starts no snapshot", async () => {
   expect(String(await redis.onMasters("INFO", "stats"))).toContain("sync_full:0");
 });
 
+test("the user of a replica can import, and is refused before the first write of --follow", async () => {
+  await Promise.all([redis.empty(), target.empty()]);
+  await redis.clientOf(3).must("SET", "key", "value");
+  const user = await asUser(redis, "+psync +replconf +ping");
+  await expect(new Following(redis, target, user).report).rejects.toThrow(
+    "denies INFO, PEXPIRETIME, DUMP, MULTI, EXEC",
+  );
+  expect(await target.keyCount()).toBe(0);
+  expect(await runImport(redis, target, user)).toMatchObject({ method: "psync", keys: 1 });
+  expect(await differences(redis, target)).toEqual([]);
+});
+
+test("refuses to follow a replica", async () => {
+  const replica = await startDeployment(scope, { product: "redis-7.0" });
+  await replica.onServers("REPLICAOF", "127.0.0.1", redis.port);
+  const refusal = requireFollowable(await surveyDeployment(replica.target));
+  await expect(refusal).rejects.toThrow(`Use its master ${redis.address}`);
+  await replica.onServers("REPLICAOF", "NO", "ONE");
+});
+
 test("follows as a user with only the documented permissions, after a disk-based snapshot", async () => {
   const rules = "%R~* +psync +replconf +info +time +select +multi +exec +dump +pexpiretime +xinfo|groups";
   const entry = { ...redis.target, ...(await redis.addUser("follower", rules)) };
   await redis.onMasters("CONFIG", "SET", "repl-diskless-sync", "no");
+  await requireFollowable(await surveyDeployment(entry));
   const writes = new RandomWrites(redis, pickSeed(), { databases: [0, 1] });
   await withFollower(redis, target, { entry }, async (follower) => {
     await follower.copied;
