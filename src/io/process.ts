@@ -127,13 +127,19 @@ export function releaseStartupMemory(): void {
 export function garbageLimiter(slackBytes: number): () => void {
   const { Bun } = globalThis as { readonly Bun?: { gc(isSynchronous: boolean): void } };
   let smallestBytes = Infinity;
+  // Only `heapTotal` includes the objects since the last collection. They count half, because minor collections
+  // usually free them at a lower cost.
+  const heapBytes = (): number => {
+    const { heapUsed, heapTotal } = process.memoryUsage();
+    return heapUsed + heapTotal / 2;
+  };
   return () => {
     if (Bun === undefined) return;
-    const { heapUsed } = process.memoryUsage();
-    smallestBytes = Math.min(smallestBytes, heapUsed);
-    if (heapUsed - smallestBytes < slackBytes) return;
+    const sizeBytes = heapBytes();
+    smallestBytes = Math.min(smallestBytes, sizeBytes);
+    if (sizeBytes - smallestBytes < slackBytes) return;
     Bun.gc(true);
-    smallestBytes = process.memoryUsage().heapUsed;
+    smallestBytes = heapBytes();
   };
 }
 
