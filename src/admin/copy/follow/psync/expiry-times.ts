@@ -4,8 +4,8 @@ import type { Row } from "../../../../commands/table.ts";
 import type { Args } from "../../../../engine/args.ts";
 import type { KeySink, PieceSink, SourceKey } from "../../model.ts";
 import { overrideSink } from "../../source/shard-snapshot.ts";
+import { CommandCursor } from "../../target/commands.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
-import { StreamParser } from "./stream-parser.ts";
 
 /** Where a command has its expiry time: as its second argument, or after an option such as PXAT. */
 type Form = "absolute" | "other" | "option" | undefined;
@@ -46,17 +46,16 @@ export function recordExpiries(sink: KeySink, filter: ExpiryFilter): KeySink {
     wants,
     pieces: (key, type) => {
       const pieces = sink.pieces(key, type);
-      return type === "hash" ? recordFieldExpiries(pieces, filter) : pieces;
+      return type === "hash" ? recordFieldExpiries(pieces, new Uint8Array(key.key), filter) : pieces;
     },
   });
 }
 
-function recordFieldExpiries(pieces: PieceSink, filter: ExpiryFilter): PieceSink {
+function recordFieldExpiries(pieces: PieceSink, key: Uint8Array, filter: ExpiryFilter): PieceSink {
   return {
     add(requests) {
-      if (Buffer.from(requests.buffer, requests.byteOffset, requests.length).includes("HPEXPIREAT"))
-        for (const { args } of new StreamParser(0).feed(requests))
-          if (args.is(0, "HPEXPIREAT")) filter.add(args.view(1), Number(args.latin1(2)));
+      for (const cursor = new CommandCursor(requests); cursor.nextCommand();)
+        if (cursor.is("HPEXPIREAT")) filter.add(key, cursor.readFieldExpiryMs());
       pieces.add(requests);
     },
     end: () => pieces.end(),

@@ -64,10 +64,9 @@ export class Resumption {
   async #attempt(shard: Shard, from: StreamPosition, loss: LinkLost): Promise<Resumed> {
     if (this.#isClosed) throw loss;
     const master = (this.#opened = new MasterLink(shard));
-    await master
-      .checkSlots()
-      .then(() => requireMasterRole(master))
-      .finally(() => master.close());
+    await (shard.nodeId === undefined ? requireMasterRole(master) : master.checkSlots()).finally(() =>
+      master.close(),
+    );
     const link = (this.#opened = await ReplicaLink.open(shard.target));
     if (this.#isClosed) throw loss;
     const position = await link.psync(from);
