@@ -20,7 +20,8 @@ const scope = fileScope();
 for (const [from, to] of variants(PAIRS, 0))
   test.skipIf(!hasProduct(from) || !hasProduct(to))(`from ${from} into a cluster of ${to}`, async () => {
     const [source, target] = await Promise.all([
-      startDeployment(scope, { product: from }),
+      // The writes continue however long the target stalls, and the backlog must keep them all.
+      startDeployment(scope, { product: from, flags: { "repl-backlog-size": "200mb" } }),
       startDeployment(scope, { product: to, masters: 2 }),
     ]);
     const entry = { ...source.target, ...(await source.addUser("follower", "~* &* +@all")) };
@@ -32,7 +33,7 @@ for (const [from, to] of variants(PAIRS, 0))
         await withFollower(source, target, { entry }, async (follower) => {
           await follower.catchUp();
           writes.start();
-          for (let round = 0; round < 3; round++) {
+          for (let round = 0; round < repetitions(2, 3); round++) {
             await whileStalled(target, () => writes.untilMore(random.below(200)));
             await writes.untilMore(random.below(50));
             await dropConnections();

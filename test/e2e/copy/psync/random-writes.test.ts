@@ -14,11 +14,22 @@ import { RandomWrites } from "../../../support/copy/random-writes.ts";
 import { pickSeed, pickSeeds, seeded } from "../../../support/random.ts";
 import { repetitions, variants } from "../../../support/repetitions.ts";
 
+/** The other files of this folder follow slotmesh in the default run. */
+const SOURCES = variants(PRODUCTS, 1, 2, 3)
+  .filter(hasProduct)
+  .flatMap((product) => ["standalone", "clustered"].map((kind) => [product, kind] as const));
+
 const scope = fileScope();
+const sources = new Map<string, TestDeployment>();
 let cluster: TestDeployment;
 
 beforeAll(async () => {
-  cluster = await startDeployment(scope, { masters: 2 });
+  // A new cluster is idle for seconds before it is ok, so all start together.
+  const starts = SOURCES.map(async ([product, kind]) => {
+    const size = kind === "clustered" && { masters: repetitions(2, 3) };
+    sources.set(`${product} ${kind}`, await startDeployment(scope, { product, ...size }));
+  });
+  [cluster] = await Promise.all([startDeployment(scope, { masters: 2 }), ...starts]);
 });
 
 async function followRandomWrites(
@@ -36,11 +47,11 @@ async function followRandomWrites(
       writes.start();
       await withFollower(source, target, {}, async (follower) => {
         await follower.copied;
-        await writes.untilMore(500);
+        await writes.untilMore(repetitions(300, 500));
         await writes.stop();
         await follower.catchUp();
         expect(await differences(source, target)).toEqual([]);
-        await expiringWrites.run(500);
+        await expiringWrites.run(repetitions(300, 500));
         await expiringWrites.stop();
         await follower.catchUp();
         expect(await differences(source, target)).toEqual([]);
@@ -48,23 +59,16 @@ async function followRandomWrites(
     }, seed);
 }
 
-for (const product of PRODUCTS)
-  for (const masters of product === "slotmesh" ? variants([undefined, 3], 0) : [undefined, 3])
-    test.skipIf(!hasProduct(product))(`${product}, ${masters ? "clustered" : "standalone"}`, async () => {
-      const source = await startDeployment(scope, { product, ...(masters && { masters }) });
-      await followRandomWrites(source, cluster);
-    });
+test.each(SOURCES)("%s, %s", (product, kind) =>
+  followRandomWrites(sources.get(`${product} ${kind}`)!, cluster),
+);
 
-test("several databases, into a single server", async () => {
-  const [source, target] = await Promise.all([
-    startDeployment(scope, { product: "redis-7.0" }),
-    startDeployment(scope),
-  ]);
-  await followRandomWrites(source, target, [0, 3]);
-});
+test("several databases, into a single server", async () =>
+  followRandomWrites(sources.get("redis-7.0 standalone")!, await startDeployment(scope), [0, 3]));
 
 test("import --follow ends equal after SIGINT", async () => {
-  const source = await startDeployment(scope, { product: "redis-7.0" });
+  const source = sources.get("redis-7.0 standalone")!;
+  await source.empty();
   const writes = new RandomWrites(source, pickSeed());
   await cluster.empty();
   writes.start();

@@ -61,8 +61,10 @@ test.each(products(0))(
 );
 
 test.each(products(0))("follows the promoted replica after a failover of %s", async (product) => {
-  const source = await startDeployment(scope, { product, masters: 1, replicas: 1 });
-  const writes = new RandomWrites(source, pickSeed());
+  // After a stalled failover, a PING or an expiry of the old master would put the follower ahead of the new master.
+  const flags = { "repl-ping-replica-period": 3600, "repl-timeout": 7200 };
+  const source = await startDeployment(scope, { product, masters: 1, replicas: 1, flags });
+  const writes = new RandomWrites(source, pickSeed(), { hasShortExpiries: false });
   const replica = await source.replicas[0]!.connect();
   await withFollower(source, target, {}, async (follower) => {
     await follower.copied;
