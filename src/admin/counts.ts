@@ -1,4 +1,4 @@
-// Formats counts for command-line output.
+// Adds up counts, and formats them for command-line output.
 
 /** Formats a number with thousands separators: `273,107`. */
 export const { format: grouped } = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
@@ -12,3 +12,18 @@ export function count(value: number, noun: string): string {
 export function countOf(part: number, whole: number, noun: string): string {
   return `${grouped(part)} of ${count(whole, noun)}`;
 }
+
+export function sum(values: Iterable<number>): number {
+  let total = 0;
+  for (const value of values) total += value;
+  return total;
+}
+
+/** Adds to the count of a key. An absent key starts at 0. */
+export function addCount<Key>(counts: Map<Key, number>, key: Key, increase = 1): void {
+  counts.set(key, (counts.get(key) ?? 0) + increase);
+}
+
+/** Such as `2 function libraries`. */
+export const librariesText = (libraries: number): string =>
+  `${grouped(libraries)} function ${libraries === 1 ? "library" : "libraries"}`;

@@ -2,7 +2,7 @@
 import { nowMs, pause } from "../io/clock.ts";
 import { byteText } from "../resp/byte-text.ts";
 import type { Part } from "../resp/encode.ts";
-import { ReplyError } from "../resp/errors.ts";
+import { ReplyError, withoutArguments } from "../resp/errors.ts";
 import { printableLine } from "../resp/printable.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import { type ClientOptions, type Failure, RespClient, type Target } from "./resp-client.ts";
@@ -17,8 +17,7 @@ export class ReplyTimeout extends Error {}
 const replyError = (text: string): ReplyError => new ReplyError(printableLine(text));
 
 function errorOf({ kind, reason, cause }: Failure, { host, port }: Target): unknown {
-  // A server on which AUTH is renamed quotes the password in its error.
-  if (kind === "auth") return replyError(reason.replace(/, with args beginning with:.*/s, ""));
+  if (kind === "auth") return replyError(withoutArguments(reason));
   if (kind === "timeout") return new ReplyTimeout(reason);
   return cause ?? new Error(kind === "closed" ? `${host}:${port} closed the connection` : reason);
 }

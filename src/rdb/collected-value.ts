@@ -4,6 +4,11 @@ import {
   RDB_TYPE_HASH,
   RDB_TYPE_LIST_QUICKLIST_2,
   RDB_TYPE_SET,
+  RDB_TYPE_STREAM,
+  RDB_TYPE_STREAM_2,
+  RDB_TYPE_STREAM_3,
+  RDB_TYPE_STREAM_4,
+  RDB_TYPE_STREAM_5,
   RDB_TYPE_ZSET_2,
   RDB_TYPE_HASH_LISTPACK_EX,
   RDB_TYPE_HASH_LISTPACK_EX_PRE_GA,
@@ -25,6 +30,14 @@ export const SPLITTABLE_TYPES: ReadonlySet<number> = new Set([
   RDB_TYPE_LIST_QUICKLIST_2,
   RDB_TYPE_SET,
   RDB_TYPE_ZSET_2,
+]);
+
+export const STREAM_TYPES: ReadonlySet<number> = new Set([
+  RDB_TYPE_STREAM,
+  RDB_TYPE_STREAM_2,
+  RDB_TYPE_STREAM_3,
+  RDB_TYPE_STREAM_4,
+  RDB_TYPE_STREAM_5,
 ]);
 
 /** Hashes with expiring fields are always split, because Redis and Valkey have no RDB type for them in common. */

@@ -572,3 +572,10 @@ export const subscribedModeError = (name: string): ReplyError =>
   new ReplyError(
     `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
   );
+
+/**
+ * Removes the arguments that a server quotes in its error for an unknown command. They can be values, or the password
+ * on a server that has renamed AUTH.
+ */
+export const withoutArguments = (error: string): string =>
+  error.replace(/, with args beginning with:.*/s, "");

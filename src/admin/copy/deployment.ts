@@ -55,7 +55,7 @@ export interface SurveyOptions {
 export function deploymentText({ entry, isCluster, shards }: Deployment): string {
   const products = shards.flatMap(({ product, version }) => (product ? `${product} ${version}` : []));
   const size = isCluster ? count(shards.length, "master") : "single server";
-  const unassigned = SLOT_COUNT - shards.reduce((sum, { slots }) => sum + countRanges(slots), 0);
+  const unassigned = SLOT_COUNT - countRanges(shards.flatMap(({ slots }) => slots));
   const gaps = unassigned > 0 ? [count(unassigned, "unassigned slot")] : [];
   return `${entry.host}:${entry.port} (${[...new Set(products), size, ...gaps].join(", ")})`;
 }

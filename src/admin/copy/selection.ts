@@ -2,7 +2,7 @@
 import { byteText } from "../../resp/byte-text.ts";
 import { Glob } from "../../resp/glob.ts";
 import { keyText } from "../../rdb/errors.ts";
-import { count } from "../counts.ts";
+import { addCount, count } from "../counts.ts";
 import { OperatorError } from "../operator-error.ts";
 import type { KeySink, PieceSink, PiecesType, SourceKey } from "./model.ts";
 import { isMarkerKey } from "./target/marker.ts";
@@ -94,7 +94,7 @@ export class SelectingSink implements KeySink {
       throw new OperatorError(
         `key ${keyText(key)} is ${description}, which slotmesh does not support. Pass --skip-unsupported to leave out such keys.`,
       );
-    this.skippedTypes.set(description, (this.skippedTypes.get(description) ?? 0) + 1);
+    addCount(this.skippedTypes, description);
   }
 
   ready(): Promise<void> {

@@ -1,7 +1,7 @@
 // `slotmesh verify` on real servers and files.
 import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { once } from "node:events";
-import { copyFileSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { Selection, type SelectionOptions } from "../../../src/admin/copy/selection.ts";
@@ -14,6 +14,7 @@ import { mustRunCli, reportOf, runCli, spawnCli } from "../../support/copy/cli.t
 import { fillDeployment, type FillOptions, LIBRARIES } from "../../support/copy/data.ts";
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { saveRdb } from "../../support/copy/rdb-files.ts";
 import { variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
@@ -51,14 +52,6 @@ async function differences(a: Subject, b: Subject, options?: SelectionOptions): 
   return lines;
 }
 
-/** Returns the path of a new RDB file with a single server's data. */
-async function saved(server: TestDeployment): Promise<string> {
-  const path = join(tempDir(scope), "saved.rdb");
-  await server.onMasters("SAVE");
-  copyFileSync(join(server.masters[0]!.dir, "dump.rdb"), path);
-  return path;
-}
-
 let cluster: TestDeployment;
 let redis: TestDeployment;
 
@@ -82,14 +75,14 @@ describe("data that the same commands have written", () => {
     await cluster.client.must("PFCOUNT", "sparse-hll:0");
     const counts = { keys: keys!.length, libraries: LIBRARIES.length };
     expect(await run(cluster, redis)).toMatchObject({ ok: true, a: counts, b: counts, notes: [] });
-    expect(await differences(await saved(redis), cluster)).toEqual([]);
+    expect(await differences(await saveRdb(scope, redis), cluster)).toEqual([]);
   });
 
   for (const product of variants(["redis", "valkey"] as const, 0))
     test.skipIf(!hasProduct(product))(`is equal on ${product}, until a field's expiry changes`, async () => {
       const peer = await startDeployment(scope, { product, flags: OTHER_ENCODINGS });
       await Promise.all([cluster, peer].map((side) => fillDeployment(side)));
-      const file = await saved(peer);
+      const file = await saveRdb(scope, peer);
       expect(await differences(peer, cluster)).toEqual([]);
       expect(await differences(cluster, file)).toEqual([]);
 
@@ -99,13 +92,13 @@ describe("data that the same commands have written", () => {
       ]);
       const expected = ["expiring-fields:0: expiry", "expiring-table:0: expiry"];
       expect(await differences(peer, cluster)).toEqual(expected);
-      expect(await differences(file, await saved(peer))).toEqual(expected);
+      expect(await differences(file, await saveRdb(scope, peer))).toEqual(expected);
     });
 });
 
 test("names every key and library that differs", async () => {
   await fillBoth({ ...SMALL_DATA, hasLargeValues: true });
-  const file = await saved(redis);
+  const file = await saveRdb(scope, redis);
   await cluster.client.mustAll([
     ["HSET", "hash:0", "element 1", "changed"],
     ["HSET", "large-hash:0", "element 1001", "changed"],
@@ -142,7 +135,7 @@ test("finds a library that one master of side B lacks", async () => {
 test("finds one changed field in a hash that is read with HSCAN", async () => {
   const pairs = Array.from({ length: 5000 }, (_, i) => [i, String(i).padEnd(1200, "x")]).flat();
   for (const { client } of [cluster, redis]) await client.must("HSET", "huge", ...pairs);
-  const file = await saved(redis);
+  const file = await saveRdb(scope, redis);
   expect(await differences(file, cluster)).toEqual([]);
   await redis.client.must("HSET", "huge", 4321, "4321".padEnd(1200, "y"));
   expect(await differences(cluster, redis)).toEqual(["huge: value"]);
@@ -151,7 +144,7 @@ test("finds one changed field in a hash that is read with HSCAN", async () => {
 
 test("a key that has expired since the file was saved is no difference", async () => {
   await redis.client.must("SET", "brief", 1, "PXAT", FUTURE_MS);
-  const file = await saved(redis);
+  const file = await saveRdb(scope, redis);
   await redis.client.must("DEL", "brief");
   // Moves the expiry time into the past. A checksum of zero is not checked.
   const bytes = readFileSync(file);
@@ -185,7 +178,7 @@ test("the verdict is qualified if a side hides its libraries", async () => {
 
 test("an expiry time above 2^53 ms is equal in a file and on its server", async () => {
   await redis.client.must("SET", "far", 1, "PXAT", "9000000000000000000");
-  expect(await differences(await saved(redis), redis)).toEqual([]);
+  expect(await differences(await saveRdb(scope, redis), redis)).toEqual([]);
 });
 
 test("the marker of an unfinished restore is a difference, with an explanation", async () => {
@@ -259,7 +252,7 @@ describe("the command", () => {
   test("--json distinguishes binary keys", async () => {
     for (const key of ["\xff", "\\xff", "\xc3\xbf"])
       await redis.client.must("SET", Buffer.from(key, "latin1"), 1);
-    const result = await runCli(["verify", await saved(redis), cluster.address, "--json"]);
+    const result = await runCli(["verify", await saveRdb(scope, redis), cluster.address, "--json"]);
     expect(result.code).toBe(1);
     expect(JSON.parse(result.stdout)).toMatchObject({
       ok: false,
@@ -286,7 +279,7 @@ describe("the command", () => {
 
   test("refuses a damaged file and a mistyped path", async () => {
     await redis.client.must("SET", "key", "original");
-    const file = await saved(redis);
+    const file = await saveRdb(scope, redis);
     writeFileSync(file, readFileSync(file, "latin1").replace("original", "tampered"), "latin1");
     const [damaged, mistyped] = await Promise.all([
       runCli(["verify", file, file, "--json"]),

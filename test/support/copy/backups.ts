@@ -1,7 +1,7 @@
 // Takes backups in the test's process, and reads them.
 import { backUp, type BackupReport } from "../../../src/admin/copy/backup/backup.ts";
 import type { KeySource } from "../../../src/admin/copy/model.ts";
-import { nameSink } from "../../../src/admin/copy/source/stored/file-keys.ts";
+import { NO_VALUES } from "../../../src/admin/copy/sinks.ts";
 import { openStored } from "../../../src/admin/copy/source/stored/open.ts";
 import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
 import type { Target } from "../../../src/client/resp-client.ts";
@@ -26,7 +26,7 @@ export async function readStrings(source: KeySource | string): Promise<Map<strin
   const nameOf = ({ database, key }: { database: number; key: Uint8Array }): string =>
     (database === 0 ? "" : `db${database} `) + textOf(key);
   await (typeof source === "string" ? openStored(source, decoder) : source).read({
-    ...nameSink(() => {}),
+    ...NO_VALUES,
     wants: (key) => {
       if (values.has(nameOf(key))) throw new Error(`the source yields ${nameOf(key)} twice`);
       values.set(nameOf(key), "");

@@ -4,7 +4,7 @@ import type { Target } from "../../../client/resp-client.ts";
 import { monotonicMs, nowMs, pause } from "../../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../../io/disk.ts";
 import { randomFraction } from "../../../io/random.ts";
-import { count } from "../../counts.ts";
+import { count, sum } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import { isLoadingError } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
@@ -13,7 +13,7 @@ import { type Deployment, surveyDeployment } from "../deployment.ts";
 import { type Position, rateText, withProgress } from "../progress.ts";
 import { LinkLost } from "../source/link-input.ts";
 import { PsyncPostponed, PsyncRefused } from "../source/replica-link.ts";
-import { type Guarantee, type Manifest, totalKeys } from "../source/stored/manifest.ts";
+import type { Guarantee, Manifest } from "../source/stored/manifest.ts";
 import type { ValueDecoder } from "../source/values.ts";
 import { BackupDirectory, requireUnused } from "./directory.ts";
 import { Downloader } from "./download.ts";
@@ -153,8 +153,8 @@ class Backup {
 
   #report({ files, guarantee }: Manifest, elapsedMs: number): BackupReport {
     const { directory } = this.options;
-    const keys = files.reduce((sum, file) => sum + totalKeys(file.keys), 0);
-    const sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0);
+    const keys = sum(files.flatMap((file) => Object.values(file.keys)));
+    const sizeBytes = sum(files.map((file) => file.sizeBytes));
     const pauseMs = Math.ceil(this.#starter.pauseMs * 10) / 10;
     const paused = pauseMs === 0 ? "Writes were not paused" : `Writes paused for at most ${pauseMs} ms`;
     this.dialogue.printLine(

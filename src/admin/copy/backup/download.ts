@@ -1,9 +1,10 @@
 // Writes the snapshots of all masters to files, and measures each file for the manifest.
 import { Sha256 } from "../../../io/hash.ts";
 import type { Shard } from "../deployment.ts";
+import { nameSink } from "../sinks.ts";
 import { RdbKeys } from "../source/rdb-keys.ts";
 import type { ReplicaLink } from "../source/replica-link.ts";
-import { KeyCounter, nameSink } from "../source/stored/file-keys.ts";
+import { KeyCounter } from "../source/stored/file-keys.ts";
 import type { BackupFile } from "../source/stored/manifest.ts";
 import type { ValueDecoder } from "../source/values.ts";
 import type { BackupDirectory } from "./directory.ts";

@@ -1,10 +1,9 @@
 // The plan of a backup: its files, their expected keys, and the guarantee that the servers can give.
-import { infoFields } from "../../../resp/info-fields.ts";
-import { count } from "../../counts.ts";
-import { ignoreErrorReply } from "../../live-cluster.ts";
+import { count, sum } from "../../counts.ts";
 import { countSlots } from "../../node-view.ts";
 import { columns } from "../../table.ts";
-import { connectServer, type Deployment, deploymentText, type Shard } from "../deployment.ts";
+import { readKeyCount, withMasters } from "../connected-masters.ts";
+import { type Deployment, deploymentText } from "../deployment.ts";
 import type { Guarantee } from "../source/stored/manifest.ts";
 import { fileNameOf } from "./download.ts";
 import { MasterLinks, requireNoOpenSlot } from "./snapshots.ts";
@@ -22,7 +21,7 @@ export async function planBackup(deployment: Deployment, path: string): Promise<
   const masters = await MasterLinks.open(deployment);
   masters.close();
   if (!masters.canHold) requireNoOpenSlot(shards);
-  const keys = await Promise.all(shards.map(countKeys));
+  const keys = await withMasters(deployment, (all) => Promise.all(all.map(readKeyCount)));
   const rows = shards.map(({ address, slots }, i) => [
     fileNameOf(i),
     address,
@@ -34,7 +33,7 @@ export async function planBackup(deployment: Deployment, path: string): Promise<
     ...columns(rows, 2),
     `Guarantee: ${guaranteeText(masters.guarantee, shards.length)}.`,
   ];
-  const expectedKeys = keys.reduce((sum: number, each = 0) => sum + each, 0);
+  const expectedKeys = sum(keys.map((each) => each ?? 0));
   return { text: lines.join("\n"), guarantee: masters.guarantee, expectedKeys };
 }
 
@@ -42,12 +41,4 @@ export function guaranteeText(guarantee: Guarantee, shardCount: number): string 
   if (guarantee === "per-shard")
     return "one point in time per shard, not a consistent cut across shards, because these servers have no write hold";
   return shardCount === 1 ? "one point in time" : "one consistent cut across all shards";
-}
-
-async function countKeys({ target }: Shard): Promise<number | undefined> {
-  const server = await connectServer(target);
-  const info = await server.ask("INFO", "keyspace").catch(ignoreErrorReply).finally(server.close);
-  if (info === undefined) return undefined;
-  const databases = [...infoFields(String(info)).values()];
-  return databases.reduce((sum, fields) => sum + Number(/^keys=(\d+)/.exec(fields)?.[1] ?? 0), 0);
 }

@@ -9,13 +9,8 @@ import {
 import { ignoreNodeFailure, isAlive, LiveCluster } from "../../live-cluster.ts";
 import { type NodeLine, type NodeView, parseView } from "../../node-view.ts";
 import { OperatorError } from "../../operator-error.ts";
-import {
-  connectServer,
-  coverageProblem,
-  type Deployment,
-  REPLY_TIMEOUT_MS,
-  type Shard,
-} from "../deployment.ts";
+import { withMasters } from "../connected-masters.ts";
+import { coverageProblem, type Deployment, REPLY_TIMEOUT_MS, type Shard } from "../deployment.ts";
 import type { BackupFile } from "../source/stored/manifest.ts";
 
 /** A failover or a slot migration has invalidated this attempt. Another attempt may succeed. */
@@ -24,12 +19,9 @@ export class TopologyChanged extends OperatorError {}
 export type FileSlots = Pick<BackupFile, "slots" | "importingSlots">;
 
 /** Returns each master's view, in the order of the shards. */
-export function readViews({ shards }: Deployment): Promise<NodeView[]> {
-  return Promise.all(
-    shards.map(async ({ target }) => {
-      const server = await connectServer(target);
-      return parseView(String(await server.ask("CLUSTER", "NODES").finally(server.close)));
-    }),
+export function readViews(deployment: Deployment): Promise<NodeView[]> {
+  return withMasters(deployment, (masters) =>
+    Promise.all(masters.map(async (master) => parseView(String(await master.ask("CLUSTER", "NODES"))))),
   );
 }
 

@@ -1,4 +1,5 @@
 // Counts the keys of a live deployment with INFO or DBSIZE.
+import { addCount, sum } from "../../counts.ts";
 import type { Deployment } from "../deployment.ts";
 import { Selection } from "../selection.ts";
 import { readDatabases, readInfo } from "../source/live/databases.ts";
@@ -35,7 +36,7 @@ export async function takeCensus({ shards }: Deployment): Promise<Census> {
   );
   const keys = new Map<number, number>();
   const sizes = parts.flatMap(([databases]) => [...databases.keys]);
-  for (const [database, size = 0] of sizes) keys.set(database, (keys.get(database) ?? 0) + size);
+  for (const [database, size = 0] of sizes) addCount(keys, database, size);
   const infos = parts.map(([, info]) => info);
   const revision: Revision = {
     changes: infos.map((info) => Number(info.get(CHANGES)) + Number(info.get("evicted_keys") ?? 0)),
@@ -45,7 +46,7 @@ export async function takeCensus({ shards }: Deployment): Promise<Census> {
     keys,
     isCounted: sizes.every(([, size]) => size !== undefined),
     hasAllDatabases: parts.every(([{ isComplete }]) => isComplete),
-    datasetBytes: infos.reduce((sum, info) => sum + Number(info.get("used_memory_dataset") ?? 0), 0),
+    datasetBytes: sum(infos.map((info) => Number(info.get("used_memory_dataset") ?? 0))),
     revision: infos.every((info) => info.has(CHANGES)) ? revision : undefined,
   };
 }
@@ -63,5 +64,5 @@ export function hasChangedBetween(
 /** Returns the keys of the databases that the selection does not skip. */
 export function totalKeys({ keys }: Census, selection = new Selection()): number {
   const selected = [...keys].filter(([database]) => selection.targetDatabase(database) !== undefined);
-  return selected.reduce((sum, [, size]) => sum + size, 0);
+  return sum(selected.map(([, size]) => size));
 }

@@ -1,6 +1,6 @@
 // Surveys both sides of an import, chooses the method, and runs every check that precedes the first write.
 import { byteText } from "../../../resp/byte-text.ts";
-import { count } from "../../counts.ts";
+import { addCount, count, sum } from "../../counts.ts";
 import { NodeReplyError } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
@@ -73,7 +73,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     ...(census.hasAllDatabases ? [] : [DATABASES_DENIED]),
   ];
   const warnings = method === "scan" ? denials : [];
-  const keys = [...needs.keysByDatabase.values()].reduce((sum, each) => sum + each, 0);
+  const keys = sum(needs.keysByDatabase.values());
   const lines = [
     `Import ${census.isCounted ? `about ${count(keys, "key")}` : "the keys"} from ${deploymentText(source)} into ${deploymentText(target)}.`,
     `Method: ${reason}. The source's data is not changed.`,
@@ -109,7 +109,6 @@ async function estimateNeeds(
   method: Method,
 ): Promise<{ needs: Needs; isDenied: boolean }> {
   const keysByDatabase = new Map<number, number>();
-  let selectedKeys = 0;
   const counts = await countSelected(masters, census, selection).catch((error: unknown) => {
     // The user of a replica may run nothing but PSYNC. The target then refuses a database when its first key arrives.
     if (method === "psync" && error instanceof NodeReplyError && error.reply.startsWith("NOPERM ")) return [];
@@ -117,10 +116,9 @@ async function estimateNeeds(
   });
   for (const [database, keys] of counts) {
     const targetDatabase = selection.targetDatabase(database);
-    if (targetDatabase === undefined) continue;
-    keysByDatabase.set(targetDatabase, (keysByDatabase.get(targetDatabase) ?? 0) + keys);
-    selectedKeys += keys;
+    if (targetDatabase !== undefined) addCount(keysByDatabase, targetDatabase, keys);
   }
+  const selectedKeys = sum(keysByDatabase.values());
   // The selected keys can be much smaller than the average, and an estimate that is too high refuses the import.
   const bytes = selectedKeys > 0 && selectedKeys >= totalKeys(census) ? census.datasetBytes : 0;
   const found = selection.includesLibraries ? await readLibraries(masters.all) : [];
@@ -138,8 +136,7 @@ async function countSelected(
   if (census.isCounted && selection.options.match === undefined) return census.keys;
   const counts = new Map<number, number>();
   for await (const pages of new KeyListing(masters, selection).rounds())
-    for (const { database, keys } of pages)
-      if (keys.length > 0) counts.set(database, (counts.get(database) ?? 0) + keys.length);
+    for (const { database, keys } of pages) if (keys.length > 0) addCount(counts, database, keys.length);
   return counts;
 }
 

@@ -2,10 +2,11 @@
 // a table stores 64-bit hashes of the names. If the hashes do not fit, the source is read several times.
 import { randomWords } from "../../../io/random.ts";
 import { keyText } from "../../../rdb/errors.ts";
+import { sum } from "../../counts.ts";
 import { OperatorError } from "../../operator-error.ts";
 import type { KeySource, SourceKey } from "../model.ts";
 import type { Selection } from "../selection.ts";
-import { nameSink } from "../source/stored/file-keys.ts";
+import { nameSink } from "../sinks.ts";
 
 /** The table then takes 64 MB. */
 const KEYS_PER_PASS = 5_000_000;
@@ -36,7 +37,7 @@ export class CollisionSearch {
       (_, i) => targets.indexOf(targets[i]) !== targets.lastIndexOf(targets[i]),
     );
     this.#merged = new Set(merged);
-    this.#mergedKeys = merged.reduce((sum, database) => sum + keysByDatabase.get(database)!, 0);
+    this.#mergedKeys = sum(merged.map((database) => keysByDatabase.get(database)!));
     this.passes = Math.ceil(this.#mergedKeys / keysPerPass);
   }
 

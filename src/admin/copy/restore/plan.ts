@@ -1,12 +1,9 @@
 // Formats the plan of a restore.
-import { count } from "../../counts.ts";
+import { count, librariesText } from "../../counts.ts";
 import { sizeText } from "../../reshard/texts.ts";
 import { type Deployment, deploymentText } from "../deployment.ts";
 import type { Selection } from "../selection.ts";
 import type { SourceCheck } from "./source-check.ts";
-
-export const librariesText = (libraries: number): string =>
-  `${libraries} function ${libraries === 1 ? "library" : "libraries"}`;
 
 export function planLines(
   source: string,

@@ -3,7 +3,7 @@
 import type { Target } from "../../../client/resp-client.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../../io/disk.ts";
-import { count } from "../../counts.ts";
+import { count, librariesText } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { surveyDeployment } from "../deployment.ts";
@@ -16,7 +16,7 @@ import { ValueDecoder } from "../source/values.ts";
 import { type CountCheck, prepareDestination } from "../target/destination.ts";
 import { RERUN } from "../target/routing/errors.ts";
 import type { TargetWriter } from "../target/writer.ts";
-import { librariesText, planLines } from "./plan.ts";
+import { planLines } from "./plan.ts";
 import { checkSource } from "./source-check.ts";
 
 export interface RestoreOptions {

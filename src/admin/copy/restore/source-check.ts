@@ -1,4 +1,5 @@
 // The first pass of a restore, which reads the whole source and writes nothing.
+import { addCount } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import type { SourceKey } from "../model.ts";
 import { withProgress } from "../progress.ts";
@@ -26,7 +27,7 @@ export class SourceCheck extends SelectingSink {
   override wants(key: SourceKey): boolean {
     this.sourceKeys++;
     const isWanted = super.wants(key);
-    if (isWanted) this.keysByDatabase.set(key.database, (this.keysByDatabase.get(key.database) ?? 0) + 1);
+    if (isWanted) addCount(this.keysByDatabase, key.database);
     else this.unselectedKeys++;
     return isWanted;
   }

@@ -8,6 +8,7 @@ import type { ReplyError } from "../../../resp/errors.ts";
 import { OperatorError } from "../../operator-error.ts";
 import type { Deployment } from "../deployment.ts";
 import type { KeySink, SplittableType } from "../model.ts";
+import { NO_VALUES } from "../sinks.ts";
 import { KeyRoutes } from "./live/key-routes.ts";
 import { type Dialect, expireAtOf, isSameExpiry, KeyServer, NO_KEY } from "./live/key-server.ts";
 import { isSplittable, LargeValue } from "./live/large-value.ts";
@@ -218,16 +219,3 @@ function groupsOf(items: readonly Item[]): Item[][] {
   }
   return groups;
 }
-
-const ignore = (): void => {};
-
-/** A sink that wants no key. */
-export const NO_VALUES: KeySink = {
-  wants: () => false,
-  library: ignore,
-  string: ignore,
-  payload: ignore,
-  pieces: () => ({ add: ignore, end: ignore }),
-  unsupported: ignore,
-  ready: async () => {},
-};

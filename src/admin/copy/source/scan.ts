@@ -5,7 +5,7 @@ import { Selection } from "../selection.ts";
 import { KeyReader, type ReaderOptions } from "./key-reader.ts";
 import { KeyListing } from "./live/key-listing.ts";
 import { LIBRARIES_DENIED, readLibraries } from "./live/libraries.ts";
-import { LiveMasters } from "./live/masters.ts";
+import { type LiveMasters, withLiveMasters } from "./live/masters.ts";
 import type { ValueDecoder } from "./values.ts";
 
 export const DATABASES_DENIED =
@@ -66,12 +66,10 @@ export function scanSource(
     },
     async read(sink: KeySink): Promise<void> {
       listing = undefined;
-      const masters = await LiveMasters.open(deployment);
       const keyReader = (reader = new KeyReader(deployment, decoder, options));
-      await readAll(masters, keyReader, sink).finally(() => {
-        keyReader.close();
-        masters.close();
-      });
+      await withLiveMasters(deployment, (masters) => readAll(masters, keyReader, sink)).finally(() =>
+        keyReader.close(),
+      );
     },
   };
 }

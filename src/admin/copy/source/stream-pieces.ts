@@ -14,7 +14,7 @@ import { byteText } from "../../../resp/byte-text.ts";
 import { joinBytes } from "../../../resp/copies.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import type { KeySink, SourceKey } from "../model.ts";
-import { CommandCursor } from "../target/commands.ts";
+import { CommandCursor } from "../resp-cursor.ts";
 import type { ValueEngine } from "./value-engine.ts";
 
 // The flags of an entry in a node.
@@ -136,7 +136,7 @@ function listpackElements(engine: ValueEngine, key: Uint8Array, listpack: Uint8A
  *   entry: | flags | ID minus the node's first ID | values, or a count with fields and values | element count |
  */
 function entryRequests(key: Uint8Array, [ms, sequence]: StreamId, elements: CommandCursor): Uint8Array[] {
-  const next = (): Uint8Array => (elements.nextArgument(), elements.argument);
+  const next = (): Uint8Array => (elements.nextArgument(), elements.bulk());
   const nextNumber = (): number => Number(byteText(next()));
   const plusNext = (base: bigint): bigint => BigInt.asUintN(64, base + BigInt(byteText(next())));
   const requests: Uint8Array[] = [];

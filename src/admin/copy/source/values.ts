@@ -5,15 +5,16 @@ import {
   RDB_TYPE_ARRAY,
   RDB_TYPE_MODULE,
   RDB_TYPE_STREAM,
-  RDB_TYPE_STREAM_2,
-  RDB_TYPE_STREAM_3,
-  RDB_TYPE_STREAM_4,
-  RDB_TYPE_STREAM_5,
   RDB_TYPE_STRING,
   RDB_VERSION,
 } from "../../../../assembly/rdb/format.ts";
 import type { IncomingValue } from "../../../engine/incoming.ts";
-import { CollectedValue, FIELD_EXPIRY_TYPES, SMALL_VALUE_BYTES } from "../../../rdb/collected-value.ts";
+import {
+  CollectedValue,
+  FIELD_EXPIRY_TYPES,
+  SMALL_VALUE_BYTES,
+  STREAM_TYPES,
+} from "../../../rdb/collected-value.ts";
 import { corruptValue, keyText, RdbError } from "../../../rdb/errors.ts";
 import { PayloadBuilder, payloadVersion } from "../../../rdb/payload.ts";
 import type { RdbValue } from "../../../rdb/sink.ts";
@@ -30,14 +31,6 @@ import { rdbVersionOf } from "../rdb-versions.ts";
 import type { StreamSplitter } from "./stream-pieces.ts";
 import { ValueEngine } from "./value-engine.ts";
 import { collectionPieces, SEQUENCE_TYPES, stringPieces } from "./value-pieces.ts";
-
-const STREAM_TYPES: ReadonlySet<number> = new Set([
-  RDB_TYPE_STREAM,
-  RDB_TYPE_STREAM_2,
-  RDB_TYPE_STREAM_3,
-  RDB_TYPE_STREAM_4,
-  RDB_TYPE_STREAM_5,
-]);
 
 const always = (): boolean => true;
 

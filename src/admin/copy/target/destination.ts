@@ -6,6 +6,7 @@ import { parseRedirect } from "../../../client/redirect.ts";
 import { count } from "../../counts.ts";
 import { NodeReplyError } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
+import { type ConnectedMaster, withMasters } from "../connected-masters.ts";
 import type { Deployment } from "../deployment.ts";
 import {
   differingLibraries,
@@ -15,7 +16,7 @@ import {
   requireValueSupport,
 } from "./checks/abilities.ts";
 import { checkCapacity } from "./checks/capacity.ts";
-import { countKeys, type Master, readEvictions, withMasters } from "./checks/contents.ts";
+import { countKeys, readEvictions } from "./checks/contents.ts";
 import { checkCount, type CountCheck, type ExpectedKeys } from "./checks/count.ts";
 import { type Marker, MARKER_KEY, MARKER_NAME, markerText, parseMarker } from "./marker.ts";
 import type { Needs } from "./needs.ts";
@@ -174,7 +175,7 @@ interface State {
   readonly isRerun: boolean;
 }
 
-async function readState(masters: readonly Master[], options: DestinationOptions): Promise<State> {
+async function readState(masters: readonly ConnectedMaster[], options: DestinationOptions): Promise<State> {
   const { operation, fingerprint, replaces, resumes = true } = options;
   const found = await readMarker(masters);
   const keys = (await countKeys(masters)) - Number(found !== undefined);
@@ -197,8 +198,8 @@ async function readState(masters: readonly Master[], options: DestinationOptions
 }
 
 /** Asks every master, because the marker's slot may be migrating. */
-async function readMarker(masters: readonly Master[]): Promise<Marker | undefined> {
-  const read = async (master: Master): Promise<Marker | undefined> => {
+async function readMarker(masters: readonly ConnectedMaster[]): Promise<Marker | undefined> {
+  const read = async (master: ConnectedMaster): Promise<Marker | undefined> => {
     if (master.openSlots.length > 0) await master.ask("ASKING");
     const reply = await master.ask("GET", MARKER_KEY).catch((error: unknown) => {
       if (error instanceof NodeReplyError && parseRedirect(error.reply) !== undefined) return null;
@@ -219,7 +220,7 @@ function stateLine({ keys, marker, isRerun }: State, { operation }: DestinationO
   return `The target has ${count(keys, "key")}.${cause} Keys and function libraries of the same name will be overwritten.`;
 }
 
-async function requireNoOtherLibraries(masters: readonly Master[], needs: Needs): Promise<void> {
+async function requireNoOtherLibraries(masters: readonly ConnectedMaster[], needs: Needs): Promise<void> {
   const names = new Set(
     (await Promise.all(masters.map((master) => differingLibraries(master, needs)))).flat(),
   );

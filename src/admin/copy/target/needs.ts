@@ -3,8 +3,9 @@ import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { nowMs } from "../../../io/clock.ts";
 import { slotOf } from "../../../proxy/routing/slots.ts";
 import { joinBytes } from "../../../resp/copies.ts";
+import { addCount } from "../../counts.ts";
 import type { Shard } from "../deployment.ts";
-import { CommandCursor } from "./commands.ts";
+import { CommandCursor } from "../resp-cursor.ts";
 import { Compressibility } from "./compressibility.ts";
 import { Libraries } from "./libraries.ts";
 import { isMarkerKey } from "./marker.ts";
@@ -111,7 +112,7 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
           for (; cursor.nextArgument(); items++) {
             // The entries of a stream usually share their field names, so only the ID and the values count.
             if (type !== "stream" || cursor.argumentsLeft % 2 === 0) dataBytes += storedBytes(cursor);
-            longest = Math.max(longest, cursor.length);
+            longest = Math.max(longest, cursor.to - cursor.from);
           }
         }
         if (type === "list") compressedBytes += (dataBytes - earlierBytes) * this.#lists.ratioOf(requests);
@@ -143,7 +144,7 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
   ): void {
     this.keys++;
     // The writer selects the database of an expired key too, to remove an older key of that name.
-    this.keysByDatabase.set(database, (this.keysByDatabase.get(database) ?? 0) + 1);
+    addCount(this.keysByDatabase, database);
     if (expireAtMs !== undefined && expireAtMs < this.#startedAtMs) return void this.expiredKeys++;
     const slot = slotOf(key, 0, key.length);
     this.bytes += key.length + valueBytes;
@@ -163,9 +164,10 @@ const greater = (known: Extreme | undefined, key: Uint8Array, value: number): Ex
 const MAX_NUMBER_LENGTH = 24;
 
 /** A number is stored in binary form, in about half of its length. */
-function storedBytes({ bytes, start, length }: CommandCursor): number {
-  const last = bytes[start + length - 1]!;
-  const first = bytes[start]!;
+function storedBytes({ bytes, from, to }: CommandCursor): number {
+  const length = to - from;
+  const last = bytes[to - 1]!;
+  const first = bytes[from]!;
   const isNumeric = length <= MAX_NUMBER_LENGTH && isDigit(last) && (isDigit(first) || first === MINUS);
   return isNumeric ? length / 2 : length;
 }

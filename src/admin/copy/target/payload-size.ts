@@ -14,15 +14,11 @@ import {
   RDB_TYPE_SET,
   RDB_TYPE_SET_INTSET,
   RDB_TYPE_SET_LISTPACK,
-  RDB_TYPE_STREAM,
-  RDB_TYPE_STREAM_2,
-  RDB_TYPE_STREAM_3,
-  RDB_TYPE_STREAM_4,
-  RDB_TYPE_STREAM_5,
   RDB_TYPE_STRING,
   RDB_TYPE_ZSET_2,
   RDB_TYPE_ZSET_LISTPACK,
 } from "../../../../assembly/rdb/format.ts";
+import { STREAM_TYPES } from "../../../rdb/collected-value.ts";
 
 export interface ValueSize {
   /** The uncompressed bytes. */
@@ -43,20 +39,13 @@ const SINGLE_STRING_TYPES: ReadonlySet<number> = new Set([
   RDB_TYPE_ZSET_LISTPACK,
 ]);
 const HASHTABLE_TYPES: ReadonlySet<number> = new Set([RDB_TYPE_SET, RDB_TYPE_HASH, RDB_TYPE_ZSET_2]);
-const STREAM_TYPES = [
-  RDB_TYPE_STREAM,
-  RDB_TYPE_STREAM_2,
-  RDB_TYPE_STREAM_3,
-  RDB_TYPE_STREAM_4,
-  RDB_TYPE_STREAM_5,
-];
 const ENTRIES = new Map<number, readonly Part[]>([
   [RDB_TYPE_LIST, ["string"]],
   [RDB_TYPE_SET, ["string"]],
   [RDB_TYPE_HASH, ["string", "string"]],
   [RDB_TYPE_ZSET_2, ["string", "score"]],
   [RDB_TYPE_LIST_QUICKLIST_2, ["length", "string"]],
-  ...STREAM_TYPES.map((type) => [type, ["string", "string"]] as const),
+  ...Array.from(STREAM_TYPES, (type) => [type, ["string", "string"]] as const),
 ]);
 
 /** Bytes that it cannot interpret, such as consumer groups, count as they are. */

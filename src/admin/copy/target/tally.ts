@@ -1,4 +1,5 @@
 // Counts the written keys, and bounds how many of them have expired at a given time, in constant memory.
+import { sum } from "../../counts.ts";
 
 /** A bucket is about 1% wider than the bucket before it. The first buckets are 11 ms wide. */
 const BUCKETS_PER_DOUBLING = 64;
@@ -22,7 +23,7 @@ export class Tally {
 
   /** Returns an upper bound of the number of written keys that have expired at the time. */
   mayHaveExpired(atMs: number): number {
-    return this.#expiries.subarray(0, this.#bucketOf(atMs) + 1).reduce((sum, keys) => sum + keys, 0);
+    return sum(this.#expiries.subarray(0, this.#bucketOf(atMs) + 1));
   }
 
   #bucketOf(atMs: number): number {

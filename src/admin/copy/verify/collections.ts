@@ -1,9 +1,9 @@
 // Computes the digest of a list, set, sorted set or hash from its elements. Only a list's order matters.
 import type { SplittableType } from "../model.ts";
+import type { RespCursor } from "../resp-cursor.ts";
 import { Digest } from "./digest.ts";
 import type { ExpiringFields, ValueDigest } from "./model.ts";
 import type { Periods } from "./periods.ts";
-import type { RespCursor } from "./resp-cursor.ts";
 
 export type CollectionType = Exclude<SplittableType, "string">;
 

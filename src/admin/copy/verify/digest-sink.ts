@@ -1,4 +1,5 @@
 // The sink that reduces each value to its digest, in whichever form the value arrives.
+import { sum } from "../../counts.ts";
 import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
 import type { ValueDigest } from "./model.ts";
 import type { PayloadDigester } from "./payloads.ts";
@@ -28,9 +29,7 @@ export class DigestSink implements Omit<KeySink, "unsupported"> {
 
   /** The number of offered keys that may have expired by now. */
   get expiredKeys(): number {
-    return this.#offeredByPeriod
-      .subarray(0, this.periods.firstUnexpired)
-      .reduce((sum, keys) => sum + keys, 0);
+    return sum(this.#offeredByPeriod.subarray(0, this.periods.firstUnexpired));
   }
 
   wants(key: SourceKey): boolean {

@@ -16,10 +16,10 @@ import { bytesOf } from "../../../resp/byte-text.ts";
 import { joinBytes } from "../../../resp/copies.ts";
 import { OUT_OF_MEMORY } from "../../../resp/errors.ts";
 import { OperatorError } from "../../operator-error.ts";
+import { RespCursor } from "../resp-cursor.ts";
 import { CollectionDigester, type CollectionType } from "./collections.ts";
 import { Digest } from "./digest.ts";
 import type { ValueDigest } from "./model.ts";
-import { RespCursor } from "./resp-cursor.ts";
 import { type Ask, digestStream, type StreamBody } from "./streams.ts";
 import { digestString } from "./strings.ts";
 

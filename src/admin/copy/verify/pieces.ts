@@ -1,11 +1,11 @@
 // Computes the digest of a value from the commands that would build it (see `PieceSink`).
 import type { PieceSink, SplittableType } from "../model.ts";
+import { RespCursor } from "../resp-cursor.ts";
 import { CollectionDigester, type CollectionType, RecentElements } from "./collections.ts";
 import { Digest } from "./digest.ts";
 import type { ValueDigest } from "./model.ts";
 import type { PayloadDigester } from "./payloads.ts";
 import type { Periods } from "./periods.ts";
-import { RespCursor } from "./resp-cursor.ts";
 import { StringDigester } from "./strings.ts";
 
 interface CommandDigester {
@@ -34,7 +34,7 @@ export function digestStreamPieces(
   let lastId: Uint8Array;
   let skeleton: Uint8Array;
   const run: CommandDigester["run"] = (command, cursor, words) => {
-    const first = cursor.nextBulk().bytes.subarray(cursor.from, cursor.to);
+    const first = cursor.nextBulk().bulk();
     if (command === "XSETID") lastId = first;
     if (command === "XADD") entries.mixBytes(first).mixNumber(words - 1);
     for (let i = 1; i < words; i++) {
@@ -62,7 +62,7 @@ function piecesInto(digester: CommandDigester, onEnd: (value: ValueDigest) => vo
 function appends(): CommandDigester {
   const string = new StringDigester();
   return {
-    run: (_, cursor) => string.append(cursor.nextBulk().bytes.subarray(cursor.from, cursor.to)),
+    run: (_, cursor) => string.append(cursor.nextBulk().bulk()),
     finish: () => string.finish(),
   };
 }

@@ -1,6 +1,6 @@
 // Presents the outcome of `verify`, as a report for `--json` and as text.
 import { quoteIfNeeded } from "../../../resp/words.ts";
-import { count, grouped } from "../../counts.ts";
+import { count, librariesText, sum } from "../../counts.ts";
 import { escapeBytes } from "../../keys/key-text.ts";
 import { columns } from "../../table.ts";
 import { MARKER_NAME } from "../target/marker.ts";
@@ -46,15 +46,11 @@ export function sideReport(
   description: string,
   { keys, libraries = 0, skippedTypes }: SideCounts,
 ): SideReport {
-  const skippedKeys = [...skippedTypes.values()].reduce((sum, skipped) => sum + skipped, 0);
-  return { description, keys, libraries, skippedKeys };
+  return { description, keys, libraries, skippedKeys: sum(skippedTypes.values()) };
 }
 
 export const differencesReport = ({ listedKeys }: Outcome): VerifyReport["differences"] =>
   listedKeys.map((difference) => ({ ...difference, key: escapeBytes(difference.key) }));
-
-const librariesText = (libraries: number): string =>
-  `${grouped(libraries)} function ${libraries === 1 ? "library" : "libraries"}`;
 
 export function countLines({ counts }: Outcome): string[] {
   const lines: string[] = [];

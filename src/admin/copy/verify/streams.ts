@@ -6,8 +6,8 @@ import { type EngineCommand, engine } from "../../../engine/exports.ts";
 import type { Word } from "../../../engine/inner.ts";
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import { fieldsOf, ReplyReader, type ReplyValue } from "../../../resp/reply-reader.ts";
+import { RespCursor } from "../resp-cursor.ts";
 import { Digest } from "./digest.ts";
-import { RespCursor } from "./resp-cursor.ts";
 
 /** Runs a command in the engine. The reply is valid until the next call. */
 export type Ask = (command: EngineCommand, words: readonly Word[], keyAt: number) => Uint8Array;

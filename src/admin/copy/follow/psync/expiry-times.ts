@@ -3,8 +3,8 @@ import { commandTable } from "../../../../commands/families.ts";
 import type { Row } from "../../../../commands/table.ts";
 import type { Args } from "../../../../engine/args.ts";
 import type { KeySink, PieceSink, SourceKey } from "../../model.ts";
+import { CommandCursor } from "../../resp-cursor.ts";
 import { overrideSink } from "../../source/shard-snapshot.ts";
-import { CommandCursor } from "../../target/commands.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
 
 /** Where a command has its expiry time: as its second argument, or after an option such as PXAT. */

@@ -11,6 +11,7 @@ import { readDatabases } from "../../source/live/databases.ts";
 import type { Page } from "../../source/live/key-listing.ts";
 import { type Library, readLibraries } from "../../source/live/libraries.ts";
 import type { LiveMasters } from "../../source/live/masters.ts";
+import { overrideSink } from "../../source/shard-snapshot.ts";
 import { sweepTarget, type SweptSides } from "../extra-keys.ts";
 import type { FollowOptions } from "../model.ts";
 
@@ -117,16 +118,10 @@ export class Mirror {
 
 /** A key that now has a skipped type must not keep its earlier value on the target. */
 function replacingSink({ sink, selection, writer }: FollowOptions): KeySink {
-  return {
-    wants: (key) => sink.wants(key),
-    library: (code) => sink.library(code),
-    string: (key, value) => sink.string(key, value),
-    payload: (key, blocks) => sink.payload(key, blocks),
-    pieces: (key, type) => sink.pieces(key, type),
-    ready: () => sink.ready(),
+  return overrideSink(sink, {
     unsupported(key, description) {
       sink.unsupported(key, description);
       writer.delete(selection.targetDatabase(key.database)!, key.key);
     },
-  };
+  });
 }

@@ -1,5 +1,6 @@
 // Finds the databases of a live server that have keys, also for a user who may not run INFO.
 import { infoFields } from "../../../../resp/info-fields.ts";
+import { parseKeyspace } from "../../connected-masters.ts";
 import type { SourceLink } from "./link.ts";
 import { isError, isRefusal, textOf } from "./replies.ts";
 
@@ -13,18 +14,19 @@ export interface Databases {
   readonly isComplete: boolean;
 }
 
-/** Returns no fields if the server denies INFO. */
-export async function readInfo(link: SourceLink, section: string): Promise<ReadonlyMap<string, string>> {
+/** Returns "" if the server denies INFO. */
+async function readInfoText(link: SourceLink, section: string): Promise<string> {
   const reply = await link.reply("INFO", section);
-  return infoFields(isRefusal(reply) ? "" : textOf(link.checked("INFO", reply)));
+  return isRefusal(reply) ? "" : textOf(link.checked("INFO", reply));
 }
 
+/** Returns no fields if the server denies INFO. */
+export const readInfo = async (link: SourceLink, section: string): Promise<ReadonlyMap<string, string>> =>
+  infoFields(await readInfoText(link, section));
+
 export async function readDatabases(link: SourceLink): Promise<Databases> {
-  const reply = await link.reply("INFO", "keyspace");
-  const text = isRefusal(reply) ? "" : textOf(link.checked("INFO", reply));
-  if (!/^# Keyspace/im.test(text)) return await probeDatabases(link);
-  const lines = Array.from(text.matchAll(/^db(\d+):keys=([1-9]\d*)/gm));
-  return { keys: new Map(lines.map((line) => [Number(line[1]), Number(line[2])])), isComplete: true };
+  const keys = parseKeyspace(await readInfoText(link, "keyspace"));
+  return keys === undefined ? await probeDatabases(link) : { keys, isComplete: true };
 }
 
 async function probeDatabases(link: SourceLink): Promise<Databases> {

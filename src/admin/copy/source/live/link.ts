@@ -3,6 +3,7 @@ import { type Failure, RespClient, type Target } from "../../../../client/resp-c
 import { every, monotonicMs, type Timer } from "../../../../io/clock.ts";
 import { joinBytes } from "../../../../resp/copies.ts";
 import type { Part } from "../../../../resp/encode.ts";
+import { withoutArguments } from "../../../../resp/errors.ts";
 import { printableLine } from "../../../../resp/printable.ts";
 import type { ReplyReader } from "../../../../resp/reply-reader.ts";
 import { RequestWriter } from "../../../../resp/request-writer.ts";
@@ -136,8 +137,7 @@ export class SourceLink {
 
   #reasonOf({ kind, reason }: Failure): string {
     if (kind === "closed") return `${reason}. Check the server, then run the command again.`;
-    // A server on which AUTH is renamed quotes the password in its error.
-    const text = printableLine(reason.replace(/, with args beginning with:.*/s, ""));
+    const text = printableLine(withoutArguments(reason));
     return text + connectionHint(text, this.target);
   }
 

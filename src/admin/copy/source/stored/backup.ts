@@ -6,12 +6,13 @@ import { join } from "node:path";
 import { exists, readText, refuseSpecialFile, sizeOf } from "../../../../io/disk.ts";
 import { crc32a } from "../../../../io/hash.ts";
 import { byteText } from "../../../../resp/byte-text.ts";
-import { count, grouped } from "../../../counts.ts";
+import { count, grouped, sum } from "../../../counts.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import { sizeText } from "../../../reshard/texts.ts";
 import type { KeySink, SourceKey } from "../../model.ts";
-import { filteredSink, inSlots, KeyCounter, type KeyFilter, nameSink } from "./file-keys.ts";
-import { type BackupFile, type Manifest, MANIFEST_NAME, parseManifest, totalKeys } from "./manifest.ts";
+import { nameSink } from "../../sinks.ts";
+import { filteredSink, inSlots, KeyCounter, type KeyFilter } from "./file-keys.ts";
+import { type BackupFile, type Manifest, MANIFEST_NAME, parseManifest } from "./manifest.ts";
 import type { StoredSource } from "./open.ts";
 import type { ValueDecoder } from "../values.ts";
 import { readRdbFile } from "./rdb-file.ts";
@@ -41,7 +42,7 @@ export class StoredBackup implements StoredSource {
     const { createdAt, files, guarantee, source } = manifest;
     this.manifest = manifest;
     this.fingerprint = checksum;
-    this.sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0);
+    this.sizeBytes = sum(files.map((file) => file.sizeBytes));
     const size = `${count(files.length, "file")}, ${sizeText(this.sizeBytes)}`;
     const kind = guarantee === "consistent-cut" ? "one consistent cut" : "one snapshot per shard";
     this.description = `${directory} (backup of ${source.address} at ${createdAt}, ${size}, ${kind})`;
@@ -73,7 +74,7 @@ export class StoredBackup implements StoredSource {
       };
       await this.#readFile(file, filteredSink(sink, accepts));
       if (!counter.matches(file.keys)) {
-        const [found, expected] = [totalKeys(counter.counts), totalKeys(file.keys)];
+        const [found, expected] = [counter.counts, file.keys].map((counts) => sum(Object.values(counts)));
         throw this.#damaged(file, `has other keys than the manifest lists (${found} and ${expected})`);
       }
     }

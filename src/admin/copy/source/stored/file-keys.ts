@@ -4,6 +4,7 @@ import { addRanges, emptyBitmap, hasSlot, type SlotRange } from "../../../../clu
 import { slotOf } from "../../../../proxy/routing/slots.ts";
 import { countSlots } from "../../../node-view.ts";
 import type { KeySink, SourceKey } from "../../model.ts";
+import { overrideSink } from "../shard-snapshot.ts";
 import type { BackupFile, KeyCounts } from "./manifest.ts";
 
 export type KeyFilter = (key: SourceKey) => boolean;
@@ -42,28 +43,5 @@ export class KeyCounter {
 }
 
 /** Returns a sink that passes on the keys that the filter accepts. */
-export function filteredSink(next: KeySink, accepts: KeyFilter): KeySink {
-  return {
-    wants: (key) => accepts(key) && next.wants(key),
-    library: (code) => next.library(code),
-    string: (key, value) => next.string(key, value),
-    payload: (key, blocks) => next.payload(key, blocks),
-    pieces: (key, type) => next.pieces(key, type),
-    unsupported: (key, description) => next.unsupported(key, description),
-    ready: () => next.ready(),
-  };
-}
-
-/** Returns a sink that sees the name of each key, and skips all values. */
-export function nameSink(visit: (key: SourceKey) => void): KeySink {
-  const ignore = (): void => {};
-  return {
-    wants: (key) => (visit(key), false),
-    library: ignore,
-    string: ignore,
-    payload: ignore,
-    pieces: () => ({ add: ignore, end: ignore }),
-    unsupported: ignore,
-    ready: () => Promise.resolve(),
-  };
-}
+export const filteredSink = (next: KeySink, accepts: KeyFilter): KeySink =>
+  overrideSink(next, { wants: (key) => accepts(key) && next.wants(key) });

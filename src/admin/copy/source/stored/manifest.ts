@@ -49,8 +49,6 @@ export interface Manifest {
   readonly files: readonly BackupFile[];
 }
 
-export const totalKeys = (counts: KeyCounts): number => Object.values(counts).reduce((a, b) => a + b, 0);
-
 /** Covers every field and their order, but not the white space. It detects damage and edits, not forgery. */
 const checksumOf = (body: object): string => digest("sha256", JSON.stringify(body));
 

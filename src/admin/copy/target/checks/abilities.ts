@@ -2,31 +2,33 @@
 // reads, or has invalid arguments.
 import { keyText } from "../../../../rdb/errors.ts";
 import type { Part } from "../../../../resp/encode.ts";
+import { withoutArguments } from "../../../../resp/errors.ts";
 import { fieldsOf } from "../../../../resp/reply-reader.ts";
 import { count } from "../../../counts.ts";
 import { ignoreErrorReply, NodeReplyError } from "../../../live-cluster.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import { sizeText } from "../../../reshard/texts.ts";
+import type { ConnectedMaster } from "../../connected-masters.ts";
 import { rdbVersionOf } from "../../rdb-versions.ts";
 import { WITHOUT_LIBRARIES } from "../libraries.ts";
 import { MARKER_KEY, MARKER_NAME } from "../marker.ts";
 import type { Needs } from "../needs.ts";
-import { type Master, readSection, readSetting } from "./contents.ts";
+import { readSection, readSetting } from "./contents.ts";
 
 /** Returns the error reply to a request, or "" if it succeeds. */
-async function errorOf(master: Master, ...request: readonly Part[]): Promise<string> {
+async function errorOf(master: ConnectedMaster, ...request: readonly Part[]): Promise<string> {
   try {
     await master.ask(...request);
     return "";
   } catch (error) {
-    if (error instanceof NodeReplyError) return error.reply.replace(/, with args beginning with:.*/s, "");
+    if (error instanceof NodeReplyError) return withoutArguments(error.reply);
     throw error;
   }
 }
 
 const isDenial = (error: string): boolean => /^(NOPERM|ERR unknown (sub)?command)/.test(error);
 
-export async function requireMaster(master: Master): Promise<void> {
+export async function requireMaster(master: ConnectedMaster): Promise<void> {
   const hello = fieldsOf(await master.ask("HELLO", 2).catch(ignoreErrorReply));
   const replication = await readSection(master, "replication");
   if (hello.get("role") !== "replica" && replication.get("role") !== "slave") return;
@@ -35,7 +37,7 @@ export async function requireMaster(master: Master): Promise<void> {
   throw new OperatorError(`${master.address} is a replica. Name its master${named} as the target.`);
 }
 
-export async function requireDatabases(master: Master, { keysByDatabase }: Needs): Promise<void> {
+export async function requireDatabases(master: ConnectedMaster, { keysByDatabase }: Needs): Promise<void> {
   const missing: (readonly [number, number])[] = [];
   let reason = "";
   for (const [database, keys] of [...keysByDatabase].toSorted(([a], [b]) => a - b)) {
@@ -55,7 +57,7 @@ export async function requireDatabases(master: Master, { keysByDatabase }: Needs
 }
 
 /** A server checks permissions before it checks the slot, so any master can answer for any key. */
-export async function requirePermissions(master: Master, needs: Needs): Promise<void> {
+export async function requirePermissions(master: ConnectedMaster, needs: Needs): Promise<void> {
   const probes: (readonly Part[])[] = [
     ["SET", MARKER_KEY, "", "INVALID"],
     ["GET", MARKER_KEY],
@@ -73,7 +75,7 @@ export async function requirePermissions(master: Master, needs: Needs): Promise<
   }
 }
 
-export async function requireValueSupport(master: Master, needs: Needs): Promise<void> {
+export async function requireValueSupport(master: ConnectedMaster, needs: Needs): Promise<void> {
   const { fieldExpiryKey, newestPayload, longestBulk } = needs;
   const server =
     master.product === undefined ? master.address : `${master.address} (${master.product} ${master.version})`;
@@ -101,7 +103,7 @@ export async function requireValueSupport(master: Master, needs: Needs): Promise
 }
 
 /** Returns the names of the source's libraries that the master has with other code. */
-export async function differingLibraries(master: Master, { libraries }: Needs): Promise<string[]> {
+export async function differingLibraries(master: ConnectedMaster, { libraries }: Needs): Promise<string[]> {
   if (libraries === undefined || libraries.size === 0) return [];
   const reply = await master.askBytes("FUNCTION", "LIST", "WITHCODE").catch((error: unknown) => {
     if (error instanceof NodeReplyError)

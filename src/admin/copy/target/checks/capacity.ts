@@ -1,13 +1,15 @@
 // Compares the memory that a source needs with the limits of the target's masters. Only an estimate is possible, so a
 // copy is refused if even the low estimate does not fit, and gets a warning if the high estimate does not.
 import { SLOT_COUNT } from "../../../../../assembly/abi.ts";
+import { sum } from "../../../counts.ts";
 import { countSlots } from "../../../node-view.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import { type NodeMemory, readMemory } from "../../../reshard/memory/node-memory.ts";
 import { sizeText } from "../../../reshard/texts.ts";
+import type { ConnectedMaster } from "../../connected-masters.ts";
 import type { Product } from "../../deployment.ts";
 import type { Needs } from "../needs.ts";
-import { type Master, readSetting, sum } from "./contents.ts";
+import { readSetting } from "./contents.ts";
 
 /** The bytes that a server needs per key and per element of a large collection, in addition to the data. */
 const OVERHEADS: Readonly<Record<Product, { readonly key: number; readonly element: number }>> = {
@@ -27,7 +29,7 @@ const OTHER_RELEASE_RANGE = [0.25, 1.5] as const;
  */
 export function estimateBytes(
   { bytes, reporter, bySlot }: Needs,
-  { slots, product, version }: Pick<Master, "slots" | "product" | "version">,
+  { slots, product, version }: Pick<ConnectedMaster, "slots" | "product" | "version">,
   compressesLists: boolean,
 ): readonly [number, number] {
   if (bySlot === undefined) {
@@ -45,7 +47,7 @@ export function estimateBytes(
   return [(estimate - saving) * MEASURED_RANGE[0], estimate * MEASURED_RANGE[1]];
 }
 
-async function mayCompressLists(master: Master): Promise<boolean> {
+async function mayCompressLists(master: ConnectedMaster): Promise<boolean> {
   return master.product === "slotmesh" || (await readSetting(master, "list-compress-depth")) !== 0;
 }
 
@@ -57,7 +59,7 @@ interface CapacityOptions {
 
 /** Returns lines for the plan. Rejects with an OperatorError if the source cannot fit. */
 export async function checkCapacity(
-  masters: readonly Master[],
+  masters: readonly ConnectedMaster[],
   needs: Needs,
   { isEmpty, skipsMemoryCheck = false }: CapacityOptions,
 ): Promise<string[]> {

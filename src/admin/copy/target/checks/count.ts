@@ -1,9 +1,10 @@
 // The check with which a restore or an import ends: the target must have as many keys as were written to it.
 import { monotonicMs, pause } from "../../../../io/clock.ts";
-import { count, grouped } from "../../../counts.ts";
+import { count, grouped, sum } from "../../../counts.ts";
+import { withMasters } from "../../connected-masters.ts";
 import { type Deployment, surveyDeployment } from "../../deployment.ts";
 import { RERUN } from "../routing/errors.ts";
-import { countKeys, readEvictions, sum, withMasters } from "./contents.ts";
+import { countKeys, readEvictions } from "./contents.ts";
 
 const RETRY_MS = 100;
 /** During a slot migration, a key can be counted twice or not at all. A mismatch must last for this many counts. */

@@ -14,7 +14,7 @@ import { encodeRequest } from "../../../../resp/encode.ts";
 import { ReplyError } from "../../../../resp/errors.ts";
 import type { ReplyValue } from "../../../../resp/reply-reader.ts";
 import { OperatorError } from "../../../operator-error.ts";
-import { CommandCursor } from "../commands.ts";
+import { CommandCursor } from "../../resp-cursor.ts";
 import { Batch, type Request } from "./batch.ts";
 import { isNodeError, refusalError, requestText, RERUN } from "./errors.ts";
 import type { LinkOwner, TargetLink } from "./target-link.ts";
@@ -145,10 +145,9 @@ function possibleKeys({ bytes }: Request): string[] {
   const keys: string[] = [];
   const cursor = new CommandCursor(bytes);
   while (cursor.nextCommand()) {
-    const onlyKey = ONLY_KEYS.get(cursor.text.toLowerCase()) ?? 0;
+    const onlyKey = ONLY_KEYS.get(cursor.text().toLowerCase()) ?? 0;
     for (let index = 1; cursor.nextArgument(); index++)
-      if (onlyKey === 0 || index === onlyKey)
-        keys.push(byteText(cursor.argument.subarray(0, COMPARED_BYTES)));
+      if (onlyKey === 0 || index === onlyKey) keys.push(byteText(cursor.bulk().subarray(0, COMPARED_BYTES)));
   }
   return keys;
 }

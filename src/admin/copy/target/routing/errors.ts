@@ -2,11 +2,12 @@
 import { withoutSecret } from "../../../../client/redirect.ts";
 import type { Failure, Target } from "../../../../client/resp-client.ts";
 import { keyText } from "../../../../rdb/errors.ts";
+import { withoutArguments } from "../../../../resp/errors.ts";
 import { printableLine } from "../../../../resp/printable.ts";
 import { connectionHint } from "../../../connection-hints.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import { sizeText } from "../../../reshard/texts.ts";
-import { CommandCursor } from "../commands.ts";
+import { CommandCursor } from "../../resp-cursor.ts";
 import type { Batch } from "./batch.ts";
 
 export const RERUN = "run the same command again";
@@ -55,8 +56,8 @@ export function requestText(bytes: Uint8Array): string {
 }
 
 function commandText(cursor: CommandCursor): string {
-  const name = printableLine(cursor.text);
-  return cursor.nextArgument() ? `${name} ${keyText(cursor.argument)}` : name;
+  const name = printableLine(cursor.text());
+  return cursor.nextArgument() ? `${name} ${keyText(cursor.bulk())}` : name;
 }
 
 export function refusalError(address: string, request: Uint8Array, error: string): OperatorError {
@@ -87,8 +88,7 @@ export function connectionError(
   unanswered: readonly Batch[],
 ): OperatorError {
   const address = `${target.host}:${target.port}`;
-  // A server on which AUTH is renamed quotes the password in its error.
-  const cause = printableLine(reason.replace(/, with args beginning with:.*/s, ""));
+  const cause = printableLine(withoutArguments(reason));
   if (kind === "connect" || kind === "auth")
     return new OperatorError(`cannot connect to ${address}: ${cause}${connectionHint(cause, target)}`);
   const large = unanswered.find(({ heldBytes }) => heldBytes > SAFE_REQUEST_BYTES);

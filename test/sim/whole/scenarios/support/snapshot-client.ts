@@ -1,6 +1,6 @@
 // A client that takes a snapshot as `slotmesh backup` does, one protocol step at a time.
+import { nameSink } from "../../../../../src/admin/copy/sinks.ts";
 import { RdbKeys } from "../../../../../src/admin/copy/source/rdb-keys.ts";
-import { nameSink } from "../../../../../src/admin/copy/source/stored/file-keys.ts";
 import { ValueDecoder } from "../../../../../src/admin/copy/source/values.ts";
 import { encodeRequest } from "../../../../support/resp.ts";
 import type { Socket } from "../../../io/network.ts";

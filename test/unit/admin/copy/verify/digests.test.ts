@@ -1,7 +1,7 @@
 // The digest of a value: equal in every encoding and form, and different after any single change.
 import { expect, test } from "bun:test";
 import type { KeySink, SplittableType } from "../../../../../src/admin/copy/model.ts";
-import { NO_VALUES } from "../../../../../src/admin/copy/source/key-reader.ts";
+import { NO_VALUES } from "../../../../../src/admin/copy/sinks.ts";
 import { StreamSplitter } from "../../../../../src/admin/copy/source/stream-pieces.ts";
 import { ValueDecoder } from "../../../../../src/admin/copy/source/values.ts";
 import type { ValueDigest } from "../../../../../src/admin/copy/verify/model.ts";
