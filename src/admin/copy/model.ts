@@ -1,5 +1,6 @@
 // The pipeline that backup, restore, import and verify share: a source yields keys, and a sink receives them.
 // Sources are in source/. The main sink, in target/, routes the keys by slot to a deployment.
+import { byteText } from "../../resp/byte-text.ts";
 
 /** A key without its value. */
 export interface SourceKey {
@@ -8,6 +9,9 @@ export interface SourceKey {
   /** Unix milliseconds. Undefined if the key does not expire. */
   readonly expireAtMs: number | undefined;
 }
+
+/** Returns a string that identifies the key among all databases. */
+export const qualifiedName = ({ database, key }: SourceKey): string => `${database} ${byteText(key)}`;
 
 /** The types whose large values travel in pieces. */
 export type SplittableType = "string" | "list" | "set" | "zset" | "hash";

@@ -9,7 +9,7 @@ import type { Selection } from "../selection.ts";
 import { NO_VALUES } from "../sinks.ts";
 import { KeyReader } from "../source/key-reader.ts";
 import { KeyListing, type Page } from "../source/live/key-listing.ts";
-import { LiveMasters } from "../source/live/masters.ts";
+import { withLiveMasters } from "../source/live/masters.ts";
 import type { ValueDecoder } from "../source/values.ts";
 import { isMarkerKey } from "../target/marker.ts";
 
@@ -26,7 +26,6 @@ export async function findAbsentKey(
   selection: Selection,
   decoder: ValueDecoder,
 ): Promise<string | undefined> {
-  const masters = await LiveMasters.open(from);
   const [here, there] = [
     new KeyReader(from, decoder, { toleratesChanges: true }),
     new KeyReader(to, decoder),
@@ -37,15 +36,13 @@ export async function findAbsentKey(
     const data = keys.filter((key) => !isMarkerKey(key));
     await here.read(database, await there.missing(selection.targetDatabase(database)!, data), sink);
   };
-  try {
+  await withLiveMasters(from, async (masters) => {
     for await (const pages of new KeyListing(masters, selection).rounds()) {
       await Promise.all(pages.map(check));
       if (absentKey !== undefined) break;
     }
-    return absentKey;
-  } finally {
-    for (const each of [masters, here, there]) each.close();
-  }
+  }).finally(() => [here, there].forEach((reader) => reader.close()));
+  return absentKey;
 }
 
 /** Returns a sink that reports the keys that cannot vanish by themselves soon. */

@@ -13,7 +13,7 @@ import { rdbLength } from "../../../rdb/writer.ts";
 import { byteText } from "../../../resp/byte-text.ts";
 import { joinBytes } from "../../../resp/copies.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
-import type { KeySink, SourceKey } from "../model.ts";
+import { type KeySink, qualifiedName, type SourceKey } from "../model.ts";
 import { CommandCursor } from "../resp-cursor.ts";
 import type { ValueEngine } from "./value-engine.ts";
 
@@ -25,7 +25,6 @@ type StreamId = readonly [ms: bigint, sequence: bigint];
 
 const idText = ([ms, sequence]: StreamId): string => `${ms}-${sequence}`;
 const isAfter = (a: StreamId, b: StreamId): boolean => (a[0] === b[0] ? a[1] > b[1] : a[0] > b[0]);
-const nameOf = ({ database, key }: SourceKey): string => `${database} ${byteText(key)}`;
 
 /** Remembers the skeletons of the large streams from the first read of a source, for its later reads. */
 export class StreamSplitter {
@@ -38,7 +37,7 @@ export class StreamSplitter {
 
   /** True if the first read has split this stream. */
   has(key: SourceKey): boolean {
-    return !this.isFirstRead && this.#skeletons.size > 0 && this.#skeletons.has(nameOf(key));
+    return !this.isFirstRead && this.#skeletons.size > 0 && this.#skeletons.has(qualifiedName(key));
   }
 
   /**
@@ -54,7 +53,7 @@ export class StreamSplitter {
   ): RdbValue {
     const pieces = sink.pieces(key, "stream");
     const addSkeleton = (): void =>
-      pieces.add(encodeRequest(["RESTORE", key.key, 0, this.#skeletons.get(nameOf(key))!]));
+      pieces.add(encodeRequest(["RESTORE", key.key, 0, this.#skeletons.get(qualifiedName(key))!]));
     if (!this.isFirstRead) addSkeleton();
     const skeleton: Uint8Array[] = [];
     const parser = new ValueParser((input) =>
@@ -65,7 +64,7 @@ export class StreamSplitter {
     const end = (): void => {
       checked.abandon();
       if (this.isFirstRead) {
-        this.#skeletons.set(nameOf(key), joinBytes(toPayload(joinBytes(skeleton))));
+        this.#skeletons.set(qualifiedName(key), joinBytes(toPayload(joinBytes(skeleton))));
         addSkeleton();
       }
       pieces.end();

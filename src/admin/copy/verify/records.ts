@@ -41,14 +41,14 @@ export function compareRecords(
 const fieldsFrom = (firstPeriod: number, { fieldsByPeriod }: KeyRecord): ExpiringFields[] =>
   Array.from(fieldsByPeriod ?? []).flatMap(([period, fields]) => (period >= firstPeriod ? [fields] : []));
 
-const sum = (digests: readonly (Digest | undefined)[]): Digest =>
+const sumOfDigests = (digests: readonly (Digest | undefined)[]): Digest =>
   digests.reduce<Digest>(
     (total, digest) => (digest === undefined ? total : total.add(digest)),
     Digest.zero(),
   );
 
 const contentOf = (record: KeyRecord, firstPeriod: number): Digest =>
-  sum([record.content, ...fieldsFrom(firstPeriod, record).map(({ content }) => content)]);
+  sumOfDigests([record.content, ...fieldsFrom(firstPeriod, record).map(({ content }) => content)]);
 
 const expiriesOf = (record: KeyRecord, firstPeriod: number): Digest =>
-  sum(fieldsFrom(firstPeriod, record).map(({ expiries }) => expiries));
+  sumOfDigests(fieldsFrom(firstPeriod, record).map(({ expiries }) => expiries));

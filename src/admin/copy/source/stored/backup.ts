@@ -5,11 +5,10 @@
 import { join } from "node:path";
 import { exists, readText, refuseSpecialFile, sizeOf } from "../../../../io/disk.ts";
 import { crc32a } from "../../../../io/hash.ts";
-import { byteText } from "../../../../resp/byte-text.ts";
 import { count, grouped, sum } from "../../../counts.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import { sizeText } from "../../../reshard/texts.ts";
-import type { KeySink, SourceKey } from "../../model.ts";
+import { type KeySink, qualifiedName, type SourceKey } from "../../model.ts";
 import { nameSink } from "../../sinks.ts";
 import { filteredSink, inSlots, KeyCounter, type KeyFilter } from "./file-keys.ts";
 import { type BackupFile, type Manifest, MANIFEST_NAME, parseManifest } from "./manifest.ts";
@@ -22,8 +21,6 @@ const NAME_BUDGET_BYTES = 32 << 20;
 /** The estimated cost of a string in a Set, beyond its characters. */
 const NAME_OVERHEAD_BYTES = 96;
 const MAX_MANIFEST_BYTES = 64 << 20;
-
-const nameOf = ({ database, key }: SourceKey): string => `${database} ${byteText(key)}`;
 
 export class StoredBackup implements StoredSource {
   readonly manifest: Manifest;
@@ -95,12 +92,14 @@ export class StoredBackup implements StoredSource {
     const ownedNames = new Set<string>();
     for (const file of owners) {
       const isOwned = inSlots(file.slots);
-      const collect = (key: SourceKey): unknown => isDue(key) && isOwned(key) && ownedNames.add(nameOf(key));
+      const collect = (key: SourceKey): unknown =>
+        isDue(key) && isOwned(key) && ownedNames.add(qualifiedName(key));
       await this.#readFile(file, nameSink(collect));
     }
     for (const file of importers) {
       const isImported = inSlots(file.importingSlots);
-      const accepts: KeyFilter = (key) => isDue(key) && isImported(key) && !ownedNames.has(nameOf(key));
+      const accepts: KeyFilter = (key) =>
+        isDue(key) && isImported(key) && !ownedNames.has(qualifiedName(key));
       await this.#readFile(file, { ...filteredSink(sink, accepts), library: () => {} });
     }
   }
