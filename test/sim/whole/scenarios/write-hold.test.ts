@@ -67,22 +67,22 @@ scenario("a hold ends with its connection, or on request, and leaves CLIENT PAUS
   (await hold(sim, server)).close();
   expect(await timeWrite(sim, server)).toBeLessThan(50);
   await sim.sleep(500);
-  const holder = server.connect();
-  await holder.must(...HOLD, LONG_LEASE_MS);
+  const holdingClient = server.connect();
+  await holdingClient.must(...HOLD, LONG_LEASE_MS);
   await server.must("CLIENT", "UNPAUSE");
   const write = timeWrite(sim, server);
   await sim.sleep(100);
   await server.must("CLIENT", "PAUSE", 300, "WRITE");
-  await holder.must(...HOLD, 0);
+  await holdingClient.must(...HOLD, 0);
   expect(await write).toBeWithin(380, 500);
 });
 
 scenario("repeated holds leave most of the time to writes", async (sim) => {
   const server = await startStandalone(sim, 1);
-  const holders = [server.connect(), server.connect()];
+  const holdingClients = [server.connect(), server.connect()];
   const endAtMs = sim.nowMs + 5000;
-  const repeating = holders.map(async (holder) => {
-    for (; sim.nowMs < endAtMs; await sim.sleep(10)) void (await holder.call(...HOLD, 200));
+  const repeating = holdingClients.map(async (holdingClient) => {
+    for (; sim.nowMs < endAtMs; await sim.sleep(10)) void (await holdingClient.call(...HOLD, 200));
   });
   let postponedMs = 0;
   for (; sim.nowMs < endAtMs; await sim.sleep(20)) {
