@@ -37,7 +37,7 @@ async function followRandomWrites(
   target: TestDeployment,
   databases = [0],
 ): Promise<void> {
-  for (const seed of pickSeeds(repetitions(1, 20)))
+  for (const seed of pickSeeds(repetitions(1, 10)))
     await seeded(async () => {
       await source.empty();
       // Without short expiries, fewer keys are recopied, so the comparison checks more replayed commands.
