@@ -59,6 +59,12 @@ export class Selection {
   }
 }
 
+/** The error for a key that exists in two databases that `--map-db` merges. */
+export const collisionError = (key: Uint8Array, database: number, target: number): OperatorError =>
+  new OperatorError(
+    `key ${keyText(key)} exists in database ${database} and in another database that also goes to database ${target}, so one value would be lost. Leave out one of them with --skip-db, or map them to different databases.`,
+  );
+
 /** Passes the selected keys on, with their target databases. Never calls the next sink's `unsupported`. */
 export class SelectingSink implements KeySink {
   /** The number of skipped keys, by the description of their unsupported type. */

@@ -154,6 +154,19 @@ describe("before the first write, an import refuses", () => {
     expect(await cluster.keyCount()).toBe(2);
   });
 
+  test("databases that --map-db merges, if they share a selected key", async () => {
+    await redis.client.must("MSET", "a", 0, "shared", 0);
+    await redis.clientOf(2).must("MSET", "b", 2, "shared", 2);
+    const mappedDatabases = new Map([[2, 0]]);
+    const selection = new Selection({ mappedDatabases });
+    await expect(runImport(redis, single, { selection })).rejects.toThrow(/key shared .* would be lost/);
+    expect(await single.keyCount()).toBe(0);
+    await runImport(redis, single, {
+      selection: new Selection({ mappedDatabases, match: Buffer.from("?") }),
+    });
+    expect(await single.keyCount()).toBe(2);
+  });
+
   test("its own source under another address, also without INFO", async () => {
     const otherNode = { ...cluster.target, port: cluster.masters[1]!.port };
     await expect(runImport(cluster, cluster, { target: otherNode })).rejects.toThrow("the same server");

@@ -19,6 +19,7 @@ import { type Destination, prepareDestination } from "../target/destination.ts";
 import { Libraries } from "../target/libraries.ts";
 import type { Needs } from "../target/needs.ts";
 import { type Census, takeCensus, totalKeys } from "./census.ts";
+import { refuseSharedKeys } from "./merged-keys.ts";
 import type { ImportOptions, Method, Sides } from "./model.ts";
 import { refuseOverlap } from "./overlap.ts";
 import { checkRerun } from "./rerun.ts";
@@ -65,6 +66,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const decoder = new ValueDecoder();
   decoder.adaptTo(target);
   const sides: Sides = { source, target, selection, decoder, wasEmpty, prunes };
+  await refuseSharedKeys(sides, [...census.keys.keys()]);
   const emptiesTarget = wasEmpty && destination.isRerun;
   if (emptiesTarget) await checkRerun(sides);
 

@@ -1,11 +1,10 @@
 // Detects keys that would overwrite each other because `--map-db` merges their databases. Memory usage is bounded:
 // a table stores 64-bit hashes of the names. If the hashes do not fit, the source is read several times.
 import { randomWords } from "../../../io/random.ts";
-import { keyText } from "../../../rdb/errors.ts";
 import { sum } from "../../counts.ts";
 import { OperatorError } from "../../operator-error.ts";
 import type { KeySource, SourceKey } from "../model.ts";
-import type { Selection } from "../selection.ts";
+import { collisionError, type Selection } from "../selection.ts";
 import { nameSink } from "../sinks.ts";
 
 /** The table then takes 64 MB. */
@@ -57,9 +56,7 @@ export class CollisionSearch {
       if (high % this.passes !== this.#pass) return;
       this.keys++;
       if (!hashes.add(hashOf(key, lowSeed + target, 0xc2b2ae35), high))
-        throw new OperatorError(
-          `key ${keyText(key)} exists in database ${database} and in another database that also goes to database ${target}, so one value would be lost. Leave out one of them with --skip-db, or map them to different databases.`,
-        );
+        throw collisionError(key, database, target);
     };
     for (; this.#pass < this.passes; this.#pass++) {
       hashes.clear();
