@@ -267,10 +267,12 @@ describe.each(variants(PRODUCTS, 0, 1).filter(hasProduct))("a single %s", (produ
       async () => !(await server.client.must("CLIENT", "LIST"))!.toString().includes("cmd=set "),
     );
     await server.empty();
-    await server.onMasters("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "allkeys-random");
+    // The marker has no expiry, so this policy never evicts it.
+    await server.onMasters("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "volatile-random");
     const destination = await prepare(server.target);
     const second = await begin(destination);
-    write(second);
+    for (let i = 0; i < 8000; i++)
+      second.string(keyOf(`key:${i}`, Date.now() + 3_600_000), new Uint8Array(1000));
     await second.flushed();
     await limitTo(-5 * MIB);
     await eventually(async () => (await server.keyCount()) < 8000);
