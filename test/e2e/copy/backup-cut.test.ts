@@ -10,12 +10,14 @@ import { LiveCluster, NodeReplyError } from "../../../src/admin/live-cluster.ts"
 import { parseView, signatureOf } from "../../../src/admin/node-view.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
+import { untilReplicating } from "../../support/cluster.ts";
 import { decoder, failureOf, readStrings, takeBackup } from "../../support/copy/backups.ts";
 import { mustRunCli } from "../../support/copy/cli.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { RecordingDialogue } from "../../support/copy/dialogue.ts";
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
+import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -50,16 +52,6 @@ function untilSettled(cluster: TestDeployment): Promise<true> {
 }
 
 const idOf = (node: Client): Promise<string> => node.text("CLUSTER", "MYID");
-
-/** Repeats the request, because a stall of the machine can abort a migration. A node refuses it during a migration. */
-async function migrateAtomically(source: Client, target: Client, slot: number): Promise<void> {
-  const targetId = await idOf(target);
-  await eventually(async () => {
-    void (await source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", targetId));
-    const { myself } = parseView(await source.text("CLUSTER", "NODES"));
-    return myself.slots.every(({ start, end }) => slot < start || slot > end);
-  }, `slot ${slot} has left`);
-}
 
 async function openSlot(source: Client, target: Client, slot: number): Promise<void> {
   await target.ok("CLUSTER", "SETSLOT", slot, "IMPORTING", await idOf(source));
@@ -197,6 +189,7 @@ test("after a failover between the hold and the snapshot, the backup comes from 
   expect((await takeBackup(cluster.target, directory)).attempts).toBeGreaterThan(2);
   expect([...(await readStrings(directory)).keys()].toSorted()).toEqual(["after", "before"]);
   expect(readdirSync(directory).toSorted()).toEqual(["manifest.json", "shard-1.rdb"]);
+  await untilReplicating([cluster.port]);
   // A master that has not heard of its successor would describe itself like this.
   expect(await failureOf(requireNoFailover(deployment, masters))).toMatch("has taken over slots of");
 });

@@ -3,7 +3,7 @@ import { beforeAll, expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import type { Target } from "../../../src/client/resp-client.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { info, nodesOf } from "../../support/cluster.ts";
+import { info } from "../../support/cluster.ts";
 import { mustRunCli, reportOf } from "../../support/copy/cli.ts";
 import { differences, readContents } from "../../support/copy/compare.ts";
 import { fillDeployment } from "../../support/copy/data.ts";
@@ -14,7 +14,7 @@ import { eventually } from "../../support/eventually.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { parseSteps, type Step, Terminal } from "../../support/install/transcript.ts";
 import { slotOf, tagsFor } from "../../support/load/slots.ts";
-import { migrateSlots } from "../../support/migration/atomic-migration.ts";
+import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
 import { run } from "../../support/process.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { ROOT } from "../../support/servers.ts";
@@ -143,9 +143,7 @@ async function writeHistory(): Promise<void> {
   // The later import must not bring back the old value of a slot that has left.
   const moved = tagsFor([8001])[0]!;
   await cluster.client.must("SET", moved, "before the migration");
-  const nodes = await nodesOf(second!.port);
-  const lineOf = (port: number) => nodes.find((line) => line.port === port)!;
-  await migrateSlots(lineOf(second!.port), [slotOf(moved)], lineOf(first!.port).id);
+  await migrateAtomically(await second!.connect(), await first!.connect(), slotOf(moved));
   await cluster.client.must("SET", moved, "after the migration");
 }
 

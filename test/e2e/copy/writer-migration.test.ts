@@ -6,6 +6,7 @@ import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
 import { ALL_SLOTS } from "../../../src/admin/node-view.ts";
 import { bytesOf } from "../../../src/resp/byte-text.ts";
 import { fileScope } from "../../support/cleanup.ts";
+import { untilReplicating } from "../../support/cluster.ts";
 import {
   hasProduct,
   PRODUCTS,
@@ -13,8 +14,8 @@ import {
   type TestDeployment,
 } from "../../support/copy/deployments.ts";
 import { encoded, failureOf, keyOf, libraryOf } from "../../support/copy/source-keys.ts";
-import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
+import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
 import { variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
@@ -87,8 +88,7 @@ describe.each(variants(PRODUCTS, 0))("%s", (product) => {
       writer.string(keyOf("a"), bytesOf("v"));
       await writer.flushed();
       await (await target.replicas[0]!.connect()).ok("CLUSTER", "FAILOVER", "TAKEOVER");
-      const former = await target.masters[0]!.connect();
-      await eventually(async () => (await former.text("INFO", "replication")).includes("role:slave"));
+      await untilReplicating([target.port]);
       expect(await failureOf(destination.finish())).toContain("A failover can lose acknowledged writes");
     },
   );
@@ -104,13 +104,7 @@ describe("a cluster with TLS and a password", () => {
 
   test("a list keeps its order through an atomic migration", async () => {
     const [from, to] = await Promise.all(target.masters.map((master) => master.connect()));
-    const toId = await to!.text("CLUSTER", "MYID");
-    await loadDuring(target, [
-      async () => {
-        await from!.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", SLOT, SLOT, "NODE", toId);
-        await eventually(async () => JSON.stringify(await from!.ask("LLEN", LIST)).includes("MOVED"));
-      },
-    ]);
+    await loadDuring(target, [() => migrateAtomically(from!, to!, SLOT)]);
   });
 
   test("the writer follows MOVED to a master that it did not know", async () => {

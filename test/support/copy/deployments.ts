@@ -1,6 +1,7 @@
 // Starts the sources and targets of copies: a single server or a cluster of slotmesh, Redis or Valkey.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { Target } from "../../../src/client/resp-client.ts";
+import { restoreWallClock } from "../../../src/io/clock.ts";
 import { TlsContext } from "../../../src/io/tls/context.ts";
 import type { Scope } from "../cleanup.ts";
 import { Client, type ConnectOptions } from "../client.ts";
@@ -161,6 +162,8 @@ export async function startDeployment(
   scope: Scope,
   options: DeploymentOptions = {},
 ): Promise<TestDeployment> {
+  // An earlier test file may have advanced this process's clock, which a copy compares with the servers' clocks.
+  restoreWallClock();
   const { masters: masterCount = 1, replicas: replicasPerMaster = 0 } = options;
   const servers = await Promise.all(
     Array.from({ length: masterCount * (1 + replicasPerMaster) }, (_, i) =>

@@ -115,7 +115,7 @@ function withConsumer(request: Request): Request[] {
 }
 
 /** HLEN counts expired fields until they are deleted. */
-function untilFieldsDeleted(client: KeyedClient, key: Buffer): Promise<true> {
+export function untilFieldsDeleted(client: KeyedClient, key: Buffer): Promise<true> {
   return eventually(async () => {
     const fields = (await client.must("HKEYS", key)) as readonly unknown[];
     return fields.length === (await client.must("HLEN", key));

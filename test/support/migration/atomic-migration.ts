@@ -1,5 +1,6 @@
 // Helpers for atomic slot migration: send CLUSTER MIGRATESLOTS to the source node and poll until the job
 // ends.
+import { parseView } from "../../../src/admin/node-view.ts";
 import type { NodeLine } from "../cluster.ts";
 import { Client } from "../client.ts";
 import { eventually } from "../eventually.ts";
@@ -70,4 +71,14 @@ export async function migrateSlots(
   } finally {
     client.close();
   }
+}
+
+/** Repeats the request, because a stall of the machine can abort a migration. A node refuses it during a migration. */
+export async function migrateAtomically(source: Client, target: Client, slot: number): Promise<void> {
+  const targetId = await target.text("CLUSTER", "MYID");
+  await eventually(async () => {
+    void (await source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", targetId));
+    const { myself } = parseView(await source.text("CLUSTER", "NODES"));
+    return myself.slots.every(({ start, end }) => slot < start || slot > end);
+  }, `slot ${slot} has left`);
 }

@@ -6,6 +6,7 @@ import type { Client } from "../../../support/client.ts";
 import { differences } from "../../../support/copy/compare.ts";
 import { hasProduct, startDeployment, type TestDeployment } from "../../../support/copy/deployments.ts";
 import { whileStalled, withFollower } from "../../../support/copy/psync-follow.ts";
+import { untilFieldsDeleted } from "../../../support/copy/random-writes.ts";
 import { eventually } from "../../../support/eventually.ts";
 import type { Argument } from "../../../support/resp.ts";
 
@@ -87,6 +88,8 @@ test("keeps keys and fields of the snapshot whose expiry was removed during the 
   const afterChunk = async (): Promise<void> => {
     await run("PERSIST key", "HPERSIST hash FIELDS 1 f");
     await untilPassed(atMs);
+    // After a stall, HPERSIST has come too late.
+    await untilFieldsDeleted(source.client, Buffer.from("hash"));
   };
   await withFollower(source, target, { afterChunk }, expectEqual);
 });
