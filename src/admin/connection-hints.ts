@@ -8,14 +8,17 @@ export function connectionHint(message: string, target: Target): string {
   return hint.replaceAll("--", "--source-").replace("REDISCLI_AUTH", "the URL or SLOTMESH_SOURCE_AUTH");
 }
 
-function hintFor(message: string, { tls, password }: Target): string {
+function hintFor(message: string, { tls, password, tlsAdvice }: Target): string {
   if (/\b(NOAUTH|WRONGPASS)\b/.test(message))
     return ` (${password === undefined ? "set" : "check"} the password in REDISCLI_AUTH, and the user in --user)`;
   const isClosed = /closed the connection|no connection to/.test(message);
   if (tls === undefined)
-    return isClosed || /RESP2|TLS/.test(message) ? " (if the port uses TLS, pass --tls)" : "";
+    return isClosed || /RESP2|TLS/.test(message)
+      ? ` (if the port uses TLS, ${tlsAdvice ?? "pass --tls"})`
+      : "";
   if (message.includes("signed by an unknown CA")) return " (pass the cluster's CA with --cacert)";
-  if (/does not speak TLS|timed out/.test(message)) return " (if the port does not use TLS, omit --tls)";
+  if (/does not speak TLS|timed out/.test(message))
+    return ` (if the port does not use TLS, ${tlsAdvice ?? "omit --tls"})`;
   const mayNeedCertificate = isClosed || message.includes("client certificate");
   return mayNeedCertificate ? " (check the client certificate in --cert and --key)" : "";
 }

@@ -16,6 +16,8 @@ export interface Target extends Endpoint {
   readonly password?: Part | undefined;
   /** Marks the source of a copy. Error messages then name the source's flags, such as `--source-user`. */
   readonly role?: "source";
+  /** How the operator switches TLS on or off for this server, if passing or omitting `--tls` is not the way. */
+  readonly tlsAdvice?: string | undefined;
 }
 
 export interface Failure {

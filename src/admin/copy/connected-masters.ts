@@ -1,4 +1,5 @@
 // Short-lived connections to all masters of a deployment, for the queries before and after a copy.
+import { infoFields } from "../../resp/info-fields.ts";
 import { sum } from "../counts.ts";
 import { ignoreErrorReply } from "../live-cluster.ts";
 import type { OpenServer } from "../settings/servers.ts";
@@ -31,4 +32,13 @@ export function parseKeyspace(text: string): ReadonlyMap<number, number> | undef
 export async function readKeyCount(server: OpenServer): Promise<number | undefined> {
   const keys = parseKeyspace(String(await server.ask("INFO", "keyspace").catch(ignoreErrorReply)));
   return keys && sum(keys.values());
+}
+
+/** Returns the memory that the keys of a deployment use. A master that denies INFO counts as 0. */
+export function readDatasetBytes(deployment: Deployment): Promise<number> {
+  const read = async (master: OpenServer): Promise<number> => {
+    const info = infoFields(String(await master.ask("INFO", "memory").catch(ignoreErrorReply)));
+    return Number(info.get("used_memory_dataset") ?? 0);
+  };
+  return withMasters(deployment, async (masters) => sum(await Promise.all(masters.map(read))));
 }

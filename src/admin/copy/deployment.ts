@@ -68,7 +68,9 @@ export function connectServer(target: Target): Promise<OpenServer> {
 }
 
 function withHint(error: unknown, target: Target): unknown {
-  if (error instanceof OperatorError) error.message += connectionHint(error.message, target);
+  if (!(error instanceof OperatorError)) return error;
+  // Some reasons start with the address, which the message already has.
+  error.message = error.message.replace(/^(\S+): (?=\1 )/, "") + connectionHint(error.message, target);
   return error;
 }
 

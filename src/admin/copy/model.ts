@@ -57,3 +57,5 @@ export interface KeySource {
   /** Passes all libraries and keys to the sink. Rejects with an OperatorError. */
   read(sink: KeySink): Promise<void>;
 }
+
+export const warningLine = (warning: string): string => `Warning: ${warning}`;

@@ -57,6 +57,22 @@ export class Selection {
     if (isMarkerKey(key)) return false;
     return this.targetDatabase(database) !== undefined && this.#glob?.matches(key) !== false;
   }
+
+  /** Returns the line of a plan that names the mapped and skipped databases, if there are any. */
+  databaseLines(): string[] {
+    const { mappedDatabases = [], skippedDatabases = [] } = this.options;
+    const parts = [
+      ...Array.from(mappedDatabases, ([from, to]) => `${from} goes to ${to}`),
+      ...Array.from(skippedDatabases, (database) => `${database} is skipped`),
+    ];
+    return parts.length === 0 ? [] : [`Databases: ${parts.join(", ")}.`];
+  }
+
+  /** Returns a warning if the pattern has selected nothing. */
+  matchWarnings(selectedKeys: number): string[] {
+    if (this.pattern === undefined || selectedKeys > 0) return [];
+    return [`--match ${keyText(this.pattern)} selects no key. Check the pattern.`];
+  }
 }
 
 /** The error for a key that exists in two databases that `--map-db` merges. */
@@ -69,6 +85,8 @@ export const collisionError = (key: Uint8Array, database: number, target: number
 export class SelectingSink implements KeySink {
   /** The number of skipped keys, by the description of their unsupported type. */
   readonly skippedTypes = new Map<string, number>();
+  /** True if the source has the marker key of an unfinished restore or import. */
+  isUnfinished = false;
 
   constructor(
     private readonly selection: Selection,
@@ -76,7 +94,9 @@ export class SelectingSink implements KeySink {
   ) {}
 
   wants(key: SourceKey): boolean {
-    return this.selection.includes(key.database, key.key) && this.next.wants(this.#mapped(key));
+    if (this.selection.includes(key.database, key.key)) return this.next.wants(this.#mapped(key));
+    this.isUnfinished ||= isMarkerKey(key.key);
+    return false;
   }
 
   library(code: Uint8Array): void {

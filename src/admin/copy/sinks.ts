@@ -1,4 +1,4 @@
-// Sinks for callers that need few or none of the values of a source.
+// Builds sinks that ignore the values of a source, or that wrap another sink.
 import type { KeySink, SourceKey } from "./model.ts";
 
 const ignore = (): void => {};
@@ -19,3 +19,49 @@ export const nameSink = (visit: (key: SourceKey) => void): KeySink => ({
   ...NO_VALUES,
   wants: (key) => (visit(key), false),
 });
+
+/** Returns a sink that passes every call to `sink`, except for the methods in `overrides`. */
+export function overrideSink(sink: KeySink, overrides: Partial<KeySink>): KeySink {
+  return {
+    wants: (key) => sink.wants(key),
+    library: (code) => sink.library(code),
+    string: (key, value) => sink.string(key, value),
+    payload: (key, blocks) => sink.payload(key, blocks),
+    pieces: (key, type) => sink.pieces(key, type),
+    unsupported: (key, description) => sink.unsupported(key, description),
+    ready: () => sink.ready(),
+    ...overrides,
+  };
+}
+
+/** Measures what a source passes to `sink`, which forwards every call. */
+export class Meter {
+  /** The keys that the source has offered, wanted or not. */
+  keys = 0;
+  /** The size of the wanted keys and their values, as they travel. */
+  bytes = 0;
+  readonly sink: KeySink;
+
+  constructor(next: KeySink) {
+    this.sink = overrideSink(next, {
+      wants: (key) => (this.keys++, next.wants(key)),
+      string: (key, value) => {
+        this.bytes += key.key.length + value.length;
+        next.string(key, value);
+      },
+      payload: (key, blocks) => {
+        this.bytes += key.key.length;
+        for (const block of blocks) this.bytes += block.length;
+        next.payload(key, blocks);
+      },
+      pieces: (key, type) => {
+        const pieces = next.pieces(key, type);
+        const add = (requests: Uint8Array): void => {
+          this.bytes += requests.length;
+          pieces.add(requests);
+        };
+        return { add, end: () => pieces.end() };
+      },
+    });
+  }
+}

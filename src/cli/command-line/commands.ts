@@ -391,8 +391,8 @@ export const COMMANDS = {
     exits: { ...RESHARD_EXITS, 0: "the keys were imported and counted" },
   },
   verify: {
-    summary: "compare the values and expiries of two deployments, backups or RDB files",
-    synopsis: "source target [--match pattern]",
+    summary: "compare the values and expiries of A and B: deployments, backups or RDB files",
+    synopsis: "A B [--match pattern]",
     flags: {
       ...COPY_FLAGS,
       ...SOURCE_FLAGS,

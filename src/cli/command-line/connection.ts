@@ -37,7 +37,13 @@ export function readServer(flags: Flags, address: string, prefix: Prefix = ""): 
   const lacksUser = readPassword(flags, prefix) !== "" && !flags.has(`${prefix}user`);
   const url = isUrl(address) ? parseServerUrl(address, lacksUser ? "username" : "password") : undefined;
   const { host, port } = url ?? parseAddress(toUnicode(address), "127.0.0.1");
-  return { host, port, ...readLogin(flags, prefix, url), ...(prefix ? { role: "source" } : {}) };
+  const tlsAdvice = url && tlsAdviceFor(url, flags.has(`${prefix}tls`));
+  return { host, port, ...readLogin(flags, prefix, url), tlsAdvice, ...(prefix ? { role: "source" } : {}) };
+}
+
+function tlsAdviceFor({ isTls }: ServerUrl, hasFlag: boolean): string | undefined {
+  if (hasFlag) return isTls ? "use redis:// and omit --tls" : undefined;
+  return isTls ? "use redis:// instead of rediss://" : "use rediss:// instead of redis://";
 }
 
 /** Returns true if any flag or environment variable configures the connection to the source. */

@@ -9,12 +9,11 @@ import { INTERRUPTED } from "../command-line/commands.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { readConfirmation, TerminalDialogue } from "../dialogue.ts";
 import { provideEngine } from "../engine-build.ts";
+import { type CopyCommand, mixUpOf } from "./arguments.ts";
 
 /** Pipelined requests outlive minor garbage collections, so their garbage would dominate the resident memory. */
 const GARBAGE_SLACK_BYTES = 24 * 2 ** 20;
 const GARBAGE_CHECK_MS = 100;
-
-export type CopyCommand = "backup" | "restore" | "import" | "verify";
 
 export interface CopyContext {
   readonly flags: Flags;
@@ -56,13 +55,17 @@ async function start(
   const flags = new Flags(command, args);
   const [first, second, ...more] = flags.words;
   if (!first || !second || more.length > 0) throw usageError(command, "expected two arguments");
+  const mixUp = mixUpOf(command, first, second);
+  if (mixUp !== undefined) throw usageError(command, mixUp);
   provideEngine("release");
   const dialogue = new TerminalDialogue(readConfirmation(flags), flags.has("json") ? "stderr" : "stdout");
   if (flags.has("json"))
     dialogue.onInterrupt = (message) => printJson({ ok: false, error: `Interrupted. ${message}` });
   const limiter = every(GARBAGE_CHECK_MS, garbageLimiter(GARBAGE_SLACK_BYTES));
   try {
-    return await run({ flags, words: [first, second], dialogue });
+    const report = await run({ flags, words: [first, second], dialogue });
+    if (flags.has("dry-run")) dialogue.printLine("Dry run: nothing was changed.");
+    return report;
   } finally {
     limiter.stop();
     dialogue.endProgress();

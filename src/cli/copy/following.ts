@@ -4,6 +4,7 @@ import { count } from "../../admin/counts.ts";
 import { sizeText } from "../../admin/reshard/texts.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { SAME_SIGNAL_MS } from "../../io/process.ts";
+import { terminalWidth } from "../../io/terminal.ts";
 import type { TerminalDialogue } from "../dialogue.ts";
 import { printJson } from "./command.ts";
 
@@ -12,9 +13,10 @@ const STATUS_INTERVAL_MS = 10_000;
 
 export function startFollowing(dialogue: TerminalDialogue, isJson: boolean): LoopOptions {
   const stopped = takeOverSignals(dialogue);
-  dialogue.printLine(
-    "Following the source. To switch, first stop its writers, then wait for the go-ahead here.",
-  );
+  // A script may wait for the words "safe to switch", so only a terminal gets them in advance.
+  const signal =
+    terminalWidth() === undefined ? "until switching is reported as safe" : 'for "safe to switch"';
+  dialogue.printLine(`Following the source. To switch, first stop its writers, then wait ${signal}.`);
   let last: { readonly state: FollowStatus["state"]; readonly atMs: number } | undefined;
   const onStatus = (status: FollowStatus): void => {
     const { state, behind, unit } = status;

@@ -7,26 +7,36 @@ import { toUnicode } from "../../resp/byte-text.ts";
 import { hasSourceLogin, readServer } from "../command-line/connection.ts";
 import type { Flags } from "../command-line/flags.ts";
 import { isUrl } from "../command-line/server-url.ts";
+import { isServer } from "./arguments.ts";
 import { readSelection, runCopyCommand } from "./command.ts";
-
-/** A port, `host:port`, or credentials without a scheme, which `readServer` refuses without quoting them. */
-const ADDRESS = /^(?:[^/]*:)?\d+$|:.*@/;
 
 /** @param args the arguments after `verify`, as byte strings (one character per byte) */
 export function runVerify(args: readonly string[]): Promise<void> {
   return runCopyCommand("verify", args, ({ flags, words: [first, second], dialogue }) => {
-    const a = readPlace(flags, first, hasSourceLogin(flags) || isUrl(first) ? "source-" : "");
-    const b = readPlace(flags, second, "");
+    const [a, b] = readPlaces(flags, first, second);
     return verify(a, b, { selection: readSelection(flags), limit: readLimit(flags) }, dialogue);
   });
 }
 
-/** An existing path wins over an address. */
+/** Side A uses the login of side B, unless it has its own. */
+export function readPlaces(flags: Flags, first: string, second: string): [Place, Place] {
+  const isShared = !hasSourceLogin(flags) && !isUrl(first);
+  const [a, b] = [readPlace(flags, first, isShared ? "" : "source-"), readPlace(flags, second, "")];
+  if (!isShared || !("server" in a && "server" in b)) return [a, b];
+  // Passing or omitting --tls would also change the other side.
+  const [forA, forB] = flags.has("tls")
+    ? ["write A as a redis:// URL", "pass --source-tls instead of --tls"]
+    : ["write A as a rediss:// URL", "write B as a rediss:// URL"];
+  return [
+    { server: { ...a.server, tlsAdvice: forA } },
+    { server: { ...b.server, tlsAdvice: b.server.tlsAdvice ?? forB } },
+  ];
+}
+
 function readPlace(flags: Flags, word: string, prefix: "" | "source-"): Place {
+  if (isServer(word)) return { server: readServer(flags, word, prefix) };
   const path = toUnicode(word);
-  // A URL must not reach the file system, whose errors would quote the password.
-  if (!isUrl(word) && exists(path)) return { path };
-  if (isUrl(word) || ADDRESS.test(word)) return { server: readServer(flags, word, prefix) };
+  if (exists(path)) return { path };
   throw new OperatorError(`${path} does not exist: name a backup directory, an RDB file, host:port or a URL`);
 }
 

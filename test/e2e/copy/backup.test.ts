@@ -99,7 +99,9 @@ test("rdb-dialect decides the format of expiring hash fields", async () => {
 test("a dry run shows the plan and creates nothing", async () => {
   const directory = newPath();
   const { output } = await mustRunCli(["backup", single.address, directory, "--dry-run"]);
-  expect(output).toMatch(/shard-1\.rdb .* \d keys\nGuarantee: one point in time\./);
+  expect(output).toMatch(
+    /shard-1\.rdb .* \d keys\nGuarantee: one point in time\.\nDry run: nothing was changed/,
+  );
   expect(existsSync(directory)).toBe(false);
 });
 
@@ -123,6 +125,11 @@ test("a directory that is in use is refused", async () => {
   expect((await readStrings(directory)).has("a")).toBe(true);
 });
 
+test("the manifest or the parent of a backup is refused with the path to use", () => {
+  expect(() => openStored(join(intact, "manifest.json"), decoder)).toThrow(`Name its directory: ${intact}`);
+  expect(() => openStored(root, decoder)).toThrow("contains backups. Name one of them");
+});
+
 test("an existing directory keeps its mode, and survives a failure", async () => {
   const directory = tempDir(scope);
   chmodSync(directory, 0o775);
@@ -140,7 +147,10 @@ const edit = (path: string, from: string | RegExp, to: string): void =>
 const DAMAGES: Readonly<Record<string, readonly [(at: (name: string) => string) => void, RegExp]>> = {
   "a truncated file": [(at) => truncateSync(at("shard-2.rdb"), 100), /shard-2\.rdb is truncated/],
   "a missing file": [(at) => rmSync(at("shard-2.rdb")), /shard-2\.rdb is missing/],
-  "an altered file": [(at) => edit(at("shard-2.rdb"), "ctime", "mtime"), /shard-2\.rdb.*checksum/],
+  "an altered file": [
+    (at) => edit(at("shard-2.rdb"), "ctime", "mtime"),
+    /shard-2\.rdb.*checksum\. The backup is damaged/,
+  ],
   "an altered file without an RDB checksum": [
     (at) => edit(at("shard-2.rdb"), /.{8}$/s, "\0".repeat(8)),
     /shard-2\.rdb does not match its checksum in the manifest/,
@@ -247,7 +257,7 @@ test("a stopped or killed backup leaves writes running, and does not look comple
   await single.client.must("SET", "a", "in database 0");
   await child.stop("SIGKILL");
   await single.client.must("SET", "a", "in database 0");
-  expect(() => openStored(directory, decoder)).toThrow("not a complete backup");
+  expect(() => openStored(directory, decoder)).toThrow("is an incomplete backup");
   const again = await runCli(["backup", single.address, directory]);
   expect([again.code, again.output]).toEqual([1, expect.stringContaining("contains an incomplete backup")]);
 });
@@ -280,7 +290,7 @@ for (const product of variants(["redis-7.0", "redis", "valkey"] as const, 0)) {
     const report = await takeBackup(source.target, directory, dialogue);
     expect(report).toMatchObject({ guarantee: "per-shard", keys: length, pauseMs: 0 });
     expect(dialogue.text).toContain("not a consistent cut");
-    expect(openStored(directory, decoder).description).toContain("one snapshot per shard");
+    expect(openStored(directory, decoder).description).toContain("one point in time per shard");
     expect((await readStrings(directory)).size).toBe(length);
 
     // A migration that begins during a backup spoils that attempt, and the open slot prevents the next one.

@@ -1,6 +1,7 @@
 // `slotmesh import` without --follow: both methods, narrow users, refusals, reruns and the count check.
 import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { Selection } from "../../../src/admin/copy/selection.ts";
+import { MARKER_NAME, UNFINISHED_SOURCE } from "../../../src/admin/copy/target/marker.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { reportOf, runCli } from "../../support/copy/cli.ts";
 import { differences, readContents } from "../../support/copy/compare.ts";
@@ -169,7 +170,9 @@ describe("before the first write, an import refuses", () => {
 
   test("its own source under another address, also without INFO", async () => {
     const otherNode = { ...cluster.target, port: cluster.masters[1]!.port };
-    await expect(runImport(cluster, cluster, { target: otherNode })).rejects.toThrow("the same server");
+    await expect(runImport(cluster, cluster, { target: otherNode })).rejects.toThrow(
+      `:${otherNode.port} belong to the same cluster`,
+    );
     const target = { ...redis.target, host: "localhost" };
     for (const rules of [MANAGED_RULES, READ_ONLY_RULES])
       await expect(runImport(redis, redis, { ...(await asUser(redis, rules)), target })).rejects.toThrow(
@@ -278,4 +281,13 @@ test("the command uses TLS and another user on each side, and prints JSON", asyn
   expect(result.code).toBe(0);
   expect(result.output).not.toContain("secret-of");
   expect(await differences(from.server, to.server)).toEqual([]);
+});
+
+test("a pattern that selects no key and an unfinished source are warnings", async () => {
+  await single.client.must("SET", MARKER_NAME, "any");
+  const dialogue = new RecordingDialogue();
+  const selection = new Selection({ match: Buffer.from("nope*"), skippedDatabases: new Set([2]) });
+  const { warnings } = await runImport(single, cluster, { selection }, dialogue);
+  expect(warnings).toEqual([expect.stringContaining("selects no key"), UNFINISHED_SOURCE]);
+  expect(dialogue.lines[0]).toMatch(/Databases: 2 is skipped.*selects no key/s);
 });

@@ -3,6 +3,9 @@ import { beforeEach, describe, expect, test } from "bun:test";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
+import { backUp } from "../../../src/admin/copy/backup/backup.ts";
+import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
+import { MARKER_NAME, UNFINISHED_SOURCE } from "../../../src/admin/copy/target/marker.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { mustRunCli, reportOf, runCli, spawnCli } from "../../support/copy/cli.ts";
 import { differences, readContents } from "../../support/copy/compare.ts";
@@ -52,6 +55,19 @@ test("a truncated, altered or missing file is refused before the first write", a
   await expectRefusal(restoreFile("/dev/null", cluster), "/dev/null: Not a regular file");
 });
 
+test("a pattern that selects no key is a warning", async () => {
+  const { warnings } = await restoreFile(FILE, cluster, { match: Buffer.from("nope*") });
+  expect(warnings).toEqual([expect.stringContaining("selects no key")]);
+});
+
+test("a backup of an unfinished copy warns, and so does its restore", async () => {
+  await single.client.must("SET", MARKER_NAME, "any");
+  const options = { entry: single.target, directory: tempDir(scope), decoder: new ValueDecoder() };
+  const warnings = [UNFINISHED_SOURCE];
+  expect(await backUp(options, new RecordingDialogue())).toMatchObject({ warnings });
+  expect(await restoreFile(options.directory, cluster)).toMatchObject({ warnings, unselectedKeys: 0 });
+});
+
 test("a file that changes after the check fails the restore", async () => {
   const path = rdbWith(stringRecord("k", "1"));
   const replacedBy = (other: string): RecordingDialogue =>
@@ -98,7 +114,9 @@ describe("other databases", () => {
   test("stop a restore into a cluster, unless they are mapped or skipped", async () => {
     await expectRefusal(restoreFile(path, cluster), "--skip-db 3,5");
     const args = ["restore", path, cluster.address, "--map-db", "3=0", "--skip-db", "5", "--yes"];
-    expect((await mustRunCli(args)).stdout).toContain("database 3 to database 0: 1 key");
+    expect((await mustRunCli(args)).stdout).toMatch(
+      /3 goes to 0, 5 is skipped.*database 3 to database 0: 1 key/s,
+    );
     expect([await cluster.client.must("GET", "a"), await cluster.client.must("GET", "b")]).toEqual([
       "v",
       "v",

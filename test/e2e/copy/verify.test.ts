@@ -326,3 +326,10 @@ describe("the command", () => {
     await mustRunCli(["verify", b.address, b.address, ...b.args]);
   });
 });
+
+test("a pattern that selects no key on either side is noted", async () => {
+  await redis.client.must("SET", "key", "value");
+  const notesOf = async (match: string) => (await run(cluster, redis, { match: Buffer.from(match) })).notes;
+  expect(await notesOf("nope*")).toEqual([expect.stringContaining("selects no key")]);
+  expect(await notesOf("k*")).toEqual([]);
+});

@@ -3,7 +3,7 @@ import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
 import type { Follower } from "../../../src/admin/copy/follow/model.ts";
 import { followWithPsync } from "../../../src/admin/copy/follow/psync/follower.ts";
 import { SelectingSink, Selection, type SelectionOptions } from "../../../src/admin/copy/selection.ts";
-import { overrideSink } from "../../../src/admin/copy/source/shard-snapshot.ts";
+import { overrideSink } from "../../../src/admin/copy/sinks.ts";
 import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
 import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
 import type { Target } from "../../../src/client/resp-client.ts";

@@ -1,9 +1,12 @@
 // The URLs, login flags and selection flags of the commands that copy data.
 import { describe, expect, test } from "bun:test";
+import { connectionHint } from "../../../src/admin/connection-hints.ts";
 import { readServer } from "../../../src/cli/command-line/connection.ts";
 import { Flags } from "../../../src/cli/command-line/flags.ts";
 import { parseServerUrl } from "../../../src/cli/command-line/server-url.ts";
+import { mixUpOf } from "../../../src/cli/copy/arguments.ts";
 import { readSelection } from "../../../src/cli/copy/command.ts";
+import { readPlaces } from "../../../src/cli/copy/verify.ts";
 import { bytesOf } from "../../../src/resp/byte-text.ts";
 
 const flagsOf = (text: string): Flags => new Flags("import", text.split(" ").filter(Boolean));
@@ -106,4 +109,31 @@ describe("readSelection", () => {
     ["--map-db 1=0 --skip-db 1", "both mapped and skipped"],
     ["--match a --match b", "only one pattern"],
   ])("rejects %s", (text, message) => expect(() => readSelection(flagsOf(text))).toThrow(message));
+});
+
+test.each([
+  ["rediss://h", "1", "", "use redis:// instead of rediss://"],
+  ["redis://h", "1", "", "use rediss:// instead of redis://"],
+  ["2", "1", "--source-tls", "omit --source-tls"],
+  ["2", "1", "--tls", "write A as a redis:// URL"],
+])("the TLS hint for %s %s %s changes only the first side", (first, second, flags, advice) => {
+  const [a] = readPlaces(flagsOf(flags), first, second);
+  expect("server" in a && connectionHint("does not speak TLS", a.server)).toContain(advice);
+});
+
+describe("mixUpOf", () => {
+  test.each([
+    ["restore", "redis://:secret@h", "8001", "use slotmesh import"],
+    ["restore", "8001", "some/dir", "the backup comes first"],
+    ["import", "some/dir", "redis://:secret@h", "use slotmesh restore"],
+    ["import", "redis://:secret@h", "some/dir", "use slotmesh backup"],
+    ["backup", "some/dir", "8001", "the server comes first"],
+    ["backup", "8001", "redis://:secret@h", "use slotmesh import"],
+  ] as const)("explains %s %s %s", (command, first, second, advice) => {
+    expect(mixUpOf(command, first, second)).toContain(advice);
+    expect(mixUpOf(command, first, second)).not.toContain("secret");
+  });
+
+  test("accepts a new directory whose name is a number", () =>
+    expect(mixUpOf("backup", "8001", "2027")).toBeUndefined());
 });

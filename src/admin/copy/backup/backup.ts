@@ -10,14 +10,16 @@ import { isLoadingError } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { sizeText } from "../../reshard/texts.ts";
 import { type Deployment, surveyDeployment } from "../deployment.ts";
-import { type Position, rateText, withProgress } from "../progress.ts";
+import { warningLine } from "../model.ts";
+import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";
 import { LinkLost } from "../source/link-input.ts";
 import { PsyncPostponed, PsyncRefused } from "../source/replica-link.ts";
 import type { Guarantee, Manifest } from "../source/stored/manifest.ts";
 import type { ValueDecoder } from "../source/values.ts";
+import { UNFINISHED_SOURCE } from "../target/marker.ts";
 import { BackupDirectory, requireUnused } from "./directory.ts";
 import { Downloader } from "./download.ts";
-import { guaranteeText, planBackup } from "./plan.ts";
+import { type BackupPlan, guaranteeText, planBackup } from "./plan.ts";
 import { MasterLinks, SnapshotStarter } from "./snapshots.ts";
 import { TopologyChanged } from "./topology.ts";
 
@@ -47,6 +49,7 @@ export interface BackupReport {
   /** An upper bound for the longest time that a master held its writes. 0 without a write hold. */
   readonly pauseMs: number;
   readonly attempts: number;
+  readonly warnings: readonly string[];
   readonly elapsedMs: number;
 }
 
@@ -55,16 +58,16 @@ export async function backUp(options: BackupOptions, dialogue: Dialogue): Promis
   try {
     requireUnused(options.directory);
     const deployment = await survey(options);
-    const { text, guarantee, expectedKeys } = await planBackup(deployment, options.directory);
-    dialogue.printLine(text);
-    if (options.isDryRun !== true) return await new Backup(options, dialogue).run(deployment, expectedKeys);
-    const nothing = { sizeBytes: 0, files: [], pauseMs: 0, attempts: 0, elapsedMs: 0 };
+    const plan = await planBackup(deployment, options.directory);
+    dialogue.printLine(plan.text);
+    if (options.isDryRun !== true) return await new Backup(options, plan, dialogue).run(deployment);
+    const nothing = { sizeBytes: 0, files: [], pauseMs: 0, attempts: 0, warnings: [], elapsedMs: 0 };
     return {
       ok: true,
       dryRun: true,
       directory: options.directory,
-      guarantee,
-      keys: expectedKeys,
+      guarantee: plan.guarantee,
+      keys: plan.expectedKeys,
       ...nothing,
     };
   } catch (error) {
@@ -87,20 +90,23 @@ class Backup {
 
   constructor(
     private readonly options: BackupOptions,
+    private readonly plan: BackupPlan,
     private readonly dialogue: Dialogue,
   ) {
     this.#directory = new BackupDirectory(options.directory);
     this.#downloader = new Downloader(this.#directory, options.decoder);
   }
 
-  async run(deployment: Deployment, expectedKeys: number): Promise<BackupReport> {
+  async run(deployment: Deployment): Promise<BackupReport> {
     const { dialogue } = this;
     const startedAtMs = monotonicMs();
     dialogue.interruptMessage = () => "The backup was interrupted, and its files are removed.";
     dialogue.cleanUp = async () => this.#directory.discard();
     const position = (): Position => {
-      const { keys } = this.#downloader;
-      return { keys, fraction: expectedKeys === 0 ? 0 : keys / expectedKeys };
+      const { keys, bytes } = this.#downloader;
+      const { expectedKeys, datasetBytes } = this.plan;
+      const fraction = blendedFraction(keys / (expectedKeys || Infinity), { keys, bytes }, datasetBytes);
+      return { keys, bytes, fraction, obstacle: bytes === 0 ? AWAITING_SNAPSHOT : undefined };
     };
     try {
       const manifest = await withProgress(dialogue, "backing up", position, () => this.#retry(deployment));
@@ -128,7 +134,7 @@ class Backup {
           throw new OperatorError(
             `no backup after ${count(this.#attempts, "attempt")}. The last one failed: ${error.message}`,
           );
-        this.dialogue.printLine(`Trying again: ${error.message}`);
+        this.dialogue.printLine(`Trying again: ${withoutAdvice(error.message)}`);
       }
       // Random delays separate two backups that have each held some of the masters.
       await pause(Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 1.5 ** this.#attempts) * (0.5 + randomFraction()));
@@ -157,15 +163,36 @@ class Backup {
     const sizeBytes = sum(files.map((file) => file.sizeBytes));
     const pauseMs = Math.ceil(this.#starter.pauseMs * 10) / 10;
     const paused = pauseMs === 0 ? "Writes were not paused" : `Writes paused for at most ${pauseMs} ms`;
-    this.dialogue.printLine(
-      `Backed up ${rateText(keys, elapsedMs)}: ${sizeText(sizeBytes)} in ${directory}.`,
-    );
-    this.dialogue.printLine(`The backup is ${guaranteeText(guarantee, files.length)}. ${paused}.`);
+    const warnings = this.#downloader.isUnfinished ? [UNFINISHED_SOURCE] : [];
+    const lines = [
+      `Backed up ${rateText({ keys, bytes: sizeBytes }, elapsedMs)}.`,
+      `The backup is in ${directory}. ${paused}.`,
+      // A later attempt can meet other masters than the plan did.
+      ...(guarantee === this.plan.guarantee
+        ? []
+        : [`The guarantee has changed: ${guaranteeText(guarantee, files.length)}.`]),
+      ...warnings.map(warningLine),
+    ];
+    for (const line of lines) this.dialogue.printLine(line);
     const effort = { pauseMs, attempts: this.#attempts, elapsedMs: Math.round(elapsedMs) };
     const names = files.map(({ name }) => name);
-    return { ok: true, dryRun: false, directory, guarantee, keys, sizeBytes, files: names, ...effort };
+    return {
+      ok: true,
+      dryRun: false,
+      directory,
+      guarantee,
+      keys,
+      sizeBytes,
+      files: names,
+      warnings,
+      ...effort,
+    };
   }
 }
+
+/** Advice follows the cause, as further sentences or as a connection hint in parentheses. */
+export const withoutAdvice = (message: string): string =>
+  message.replace(/(\. [A-Z]| \((if|check) the ).*/s, "");
 
 /** After a failover, the former master may be loading its successor's data. */
 const isTransient = (error: unknown): error is OperatorError =>

@@ -8,10 +8,8 @@ import {
   renameDurably,
 } from "../../../io/files/private-output.ts";
 import { OperatorError } from "../../operator-error.ts";
-import { formatManifest, type Manifest, MANIFEST_NAME } from "../source/stored/manifest.ts";
+import { DRAFT_NAME, formatManifest, type Manifest, MANIFEST_NAME } from "../source/stored/manifest.ts";
 
-/** Becomes the manifest. It is created first and exclusively, so two backups cannot share a directory. */
-const DRAFT_NAME = "incomplete";
 /** The root of a file system has this entry. */
 const LOST_AND_FOUND = "lost+found";
 

@@ -7,6 +7,7 @@ import type { ReplicaLink } from "../source/replica-link.ts";
 import { KeyCounter } from "../source/stored/file-keys.ts";
 import type { BackupFile } from "../source/stored/manifest.ts";
 import type { ValueDecoder } from "../source/values.ts";
+import { isMarkerKey } from "../target/marker.ts";
 import type { BackupDirectory } from "./directory.ts";
 import type { MasterLinks, Snapshots } from "./snapshots.ts";
 import type { FileSlots } from "./topology.ts";
@@ -14,8 +15,11 @@ import type { FileSlots } from "./topology.ts";
 export const fileNameOf = (shardIndex: number): string => `shard-${shardIndex + 1}.rdb`;
 
 export class Downloader {
-  /** The keys that the current attempt has received. */
+  /** The keys and bytes that the current attempt has received. */
   keys = 0;
+  bytes = 0;
+  /** True if the current attempt has received the marker key of an unfinished restore or import. */
+  isUnfinished = false;
 
   constructor(
     private readonly directory: BackupDirectory,
@@ -24,7 +28,8 @@ export class Downloader {
 
   /** Resolves when all files are on disk and the snapshots are confirmed. After a failure, no file remains. */
   async run(masters: MasterLinks, snapshots: Snapshots): Promise<BackupFile[]> {
-    this.keys = 0;
+    this.keys = this.bytes = 0;
+    this.isUnfinished = false;
     const { shards } = masters.deployment;
     const downloads = masters.links.map(async (link, i) => {
       await snapshots.untilStarted(link);
@@ -48,11 +53,14 @@ export class Downloader {
     const hash = new Sha256();
     const counter = new KeyCounter(slots);
     const sink = nameSink((key) => {
-      if (counter.add(key) !== "leftover") this.keys++;
+      if (counter.add(key) === "leftover") return;
+      this.keys++;
+      this.isUnfinished ||= isMarkerKey(key.key);
     });
     const keys = new RdbKeys(this.decoder, sink, `the snapshot of ${link.address}`);
     try {
       await link.readRdb((bytes) => {
+        this.bytes += bytes.length;
         file.write(bytes);
         hash.add(bytes);
         keys.feed(bytes);

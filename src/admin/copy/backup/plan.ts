@@ -2,7 +2,7 @@
 import { count, sum } from "../../counts.ts";
 import { countSlots } from "../../node-view.ts";
 import { columns } from "../../table.ts";
-import { readKeyCount, withMasters } from "../connected-masters.ts";
+import { readDatasetBytes, readKeyCount, withMasters } from "../connected-masters.ts";
 import { type Deployment, deploymentText } from "../deployment.ts";
 import type { Guarantee } from "../source/stored/manifest.ts";
 import { fileNameOf } from "./download.ts";
@@ -13,6 +13,8 @@ export interface BackupPlan {
   readonly guarantee: Guarantee;
   /** 0 if the user may not run INFO. */
   readonly expectedKeys: number;
+  /** See `readDatasetBytes`. */
+  readonly datasetBytes: number;
 }
 
 /** Pauses nothing and starts no snapshot. Rejects with an OperatorError if a backup cannot succeed. */
@@ -34,7 +36,8 @@ export async function planBackup(deployment: Deployment, path: string): Promise<
     `Guarantee: ${guaranteeText(masters.guarantee, shards.length)}.`,
   ];
   const expectedKeys = sum(keys.map((each) => each ?? 0));
-  return { text: lines.join("\n"), guarantee: masters.guarantee, expectedKeys };
+  const datasetBytes = await readDatasetBytes(deployment);
+  return { text: lines.join("\n"), guarantee: masters.guarantee, expectedKeys, datasetBytes };
 }
 
 export function guaranteeText(guarantee: Guarantee, shardCount: number): string {

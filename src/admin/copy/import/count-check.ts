@@ -15,7 +15,7 @@ export interface SourceWatch {
 }
 
 export interface CountComparison extends ImportCounts {
-  /** One line for the operator. */
+  /** One line for the operator, without the count of the target. */
   readonly text: string;
 }
 
@@ -32,7 +32,7 @@ export async function compareCounts(sides: ImportPlan, watch: SourceWatch): Prom
     sourceKeys,
     targetKeys,
     result,
-    text: `${counts} ${detail}`.trimEnd(),
+    text: `The source has ${keysText(sourceKeys)}. ${detail}`.trimEnd(),
   });
   const changed = conclude(
     "source-changed",
@@ -67,7 +67,7 @@ export async function compareCounts(sides: ImportPlan, watch: SourceWatch): Prom
   );
 }
 
-const keysText = (keys: number | null): string =>
+export const keysText = (keys: number | null): string =>
   keys === null ? "an unknown number of keys" : count(keys, "key");
 
 async function findDifference({

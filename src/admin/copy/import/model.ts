@@ -43,7 +43,7 @@ export interface ImportCounts {
   readonly targetKeys: number | null;
   /**
    * - `equal`: the counts are equal.
-   * - `complete`: the counts differ or cannot be compared, but the target lacks no selected key.
+   * - `complete`: the counts alone prove nothing, but the target lacks no selected key.
    * - `source-changed`: the source may have received writes after the copy, so its count proves nothing.
    * - `unchecked`: the counts differ or cannot be compared, and a side did not allow a comparison of the key names.
    */
@@ -57,7 +57,7 @@ export interface PlanReport {
   readonly target: string;
   readonly method: Method;
   readonly follow: boolean;
-  /** Sentences about data that is left out. */
+  /** Sentences about data that is left out or may be incomplete. */
   readonly warnings: readonly string[];
 }
 

@@ -1,21 +1,24 @@
 // Imports a live deployment into another: plan, first copy, optional following, and count check.
 import { monotonicMs } from "../../../io/clock.ts";
+import { sum } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { followUntilStopped, type LoopOptions } from "../follow/loop.ts";
 import { followWithPsync } from "../follow/psync/follower.ts";
 import { followWithTracking } from "../follow/tracking/follower.ts";
-import type { KeySource } from "../model.ts";
-import { type Position, rateText, withProgress } from "../progress.ts";
+import { type KeySource, warningLine } from "../model.ts";
+import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";
 import { SelectingSink } from "../selection.ts";
+import { Meter } from "../sinks.ts";
 import { withLiveMasters } from "../source/live/masters.ts";
 import { psyncSource } from "../source/psync.ts";
 import { PsyncRefused } from "../source/replica-link.ts";
 import { scanSource } from "../source/scan.ts";
 import type { CountCheck, ExpectedKeys } from "../target/destination.ts";
+import { UNFINISHED_SOURCE } from "../target/marker.ts";
 import type { TargetWriter } from "../target/writer.ts";
 import { hasChangedBetween, takeCensus } from "./census.ts";
-import { compareCounts, type CountComparison } from "./count-check.ts";
+import { compareCounts, type CountComparison, keysText } from "./count-check.ts";
 import type { ImportOptions, ImportReport, PlanReport } from "./model.ts";
 import { refuseVisibleMarker } from "./overlap.ts";
 import { type ImportPlan, planImport } from "./plan.ts";
@@ -63,6 +66,7 @@ export async function importData(
 
 class ImportRun {
   readonly #sink: SelectingSink;
+  readonly #meter: Meter;
   #firstCopy = { keys: 0, libraries: 0, elapsedMs: 0 };
 
   constructor(
@@ -72,21 +76,33 @@ class ImportRun {
     private readonly dialogue: Dialogue,
   ) {
     this.#sink = new SelectingSink(plan.selection, writer);
+    this.#meter = new Meter(this.#sink);
   }
 
-  async run(): Promise<Omit<ImportReport, keyof PlanReport>> {
+  async run(): Promise<Omit<ImportReport, Exclude<keyof PlanReport, "warnings">>> {
     const { plan, options, dialogue } = this;
     if (plan.emptiesTarget) await emptyTarget(plan, this.writer);
     const { text, ...countCheck } = options.follow
       ? await this.#copyAndFollow(options.follow)
       : await this.#copyOnce();
-    for (const line of [
-      text,
-      ...this.#sink.skippedLines(),
-      ...plan.warnings.map((each) => `Warning: ${each}`),
-    ])
+    const warnings = this.#warnings();
+    for (const line of [text, ...this.#sink.skippedLines(), ...warnings.map(warningLine)])
       dialogue.printLine(line);
-    return { ...this.#firstCopy, unsupportedKeys: Object.fromEntries(this.#sink.skippedTypes), countCheck };
+    return {
+      ...this.#firstCopy,
+      unsupportedKeys: Object.fromEntries(this.#sink.skippedTypes),
+      warnings,
+      countCheck,
+    };
+  }
+
+  /** The plan cannot warn of a pattern without matches if the source denies SCAN. */
+  #warnings(): string[] {
+    const { plan, writer } = this;
+    const selectedKeys = writer.keys + writer.expiredKeys + sum(this.#sink.skippedTypes.values());
+    const warnings = new Set([...plan.warnings, ...plan.selection.matchWarnings(selectedKeys)]);
+    if (this.#sink.isUnfinished) warnings.add(UNFINISHED_SOURCE);
+    return [...warnings];
   }
 
   async #copyOnce(): Promise<CountComparison> {
@@ -105,7 +121,7 @@ class ImportRun {
   async #scan(): Promise<number> {
     const { source, decoder, selection } = this.plan;
     const keys = scanSource(source, decoder, selection, { largeValueBytes: this.options.largeValueBytes });
-    await this.#showCopy(keys, keys.read(this.#sink));
+    await this.#showCopy(keys, keys.read(this.#meter.sink));
     return keys.supersededValues;
   }
 
@@ -114,7 +130,7 @@ class ImportRun {
     const { source, decoder } = this.plan;
     return withLiveMasters(source, async (masters) => {
       const keys = psyncSource(source, decoder);
-      await this.#showCopy(keys, keys.read(this.#sink));
+      await this.#showCopy(keys, keys.read(this.#meter.sink));
       await masters.check();
       return 0 as const;
     });
@@ -125,7 +141,7 @@ class ImportRun {
     const { destination } = plan;
     const options = {
       ...plan,
-      sink: this.#sink,
+      sink: this.#meter.sink,
       writer,
       largeValueBytes: this.options.largeValueBytes,
       hasOtherKeys: !destination.wasEmpty,
@@ -152,18 +168,27 @@ class ImportRun {
     await this.#finish({ least: 0, most: Infinity });
     const isConclusive = comparison.result === "equal" || comparison.result === "complete";
     const verdict = isConclusive ? "passed" : "inconclusive: it does not prove that the target is complete";
-    return { ...comparison, text: `Count check ${verdict}. ${comparison.text}` };
+    return {
+      ...comparison,
+      text: `Count check ${verdict}. The target has ${keysText(comparison.targetKeys)}. ${comparison.text}`,
+    };
   }
 
   /** Shows the progress of the first copy until the target has acknowledged it. */
   async #showCopy(source: Pick<KeySource, "fraction">, copied: Promise<void>): Promise<void> {
-    const { writer, dialogue } = this;
+    const { plan, writer, dialogue } = this;
+    const meter = this.#meter;
     const startedAtMs = monotonicMs();
-    const position = (): Position => ({ keys: writer.keys, fraction: source.fraction });
+    const position = (): Position => ({
+      keys: writer.keys,
+      bytes: meter.bytes,
+      fraction: blendedFraction(source.fraction, meter, plan.datasetBytes),
+      obstacle: plan.method === "psync" && meter.keys === 0 ? AWAITING_SNAPSHOT : undefined,
+    });
     await withProgress(dialogue, "importing", position, () => copied.then(() => writer.flushed()));
     const elapsedMs = Math.round(monotonicMs() - startedAtMs);
     this.#firstCopy = { keys: writer.keys, libraries: writer.libraries, elapsedMs };
-    dialogue.printLine(`Imported ${rateText(writer.keys, elapsedMs)}.`);
+    dialogue.printLine(`Imported ${rateText(position(), elapsedMs)}.`);
   }
 
   async #finish(expected: ExpectedKeys): Promise<CountCheck> {

@@ -1,4 +1,5 @@
 // Refuses an import whose source and target share data. Addresses prove nothing, because a server can have several.
+import { addressText } from "../../../client/address.ts";
 import { pause } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";
 import { byteText } from "../../../resp/byte-text.ts";
@@ -35,14 +36,20 @@ export async function refuseOverlap(source: Deployment, target: Deployment): Pro
       Promise.all(target.shards.map(identify)),
     ]);
     for (const from of sources)
-      for (const to of targets)
-        if (await isSameData(from, to))
-          throw new OperatorError(
-            `the source ${from.link.address} and the target ${to.link.address} are the same server, or one replicates the other. Choose another target.`,
-          );
+      for (const to of targets) if (await isSameData(from, to)) throw overlapError(source, target);
   } finally {
     for (const link of links) link.close();
   }
+}
+
+function overlapError(source: Deployment, target: Deployment): OperatorError {
+  const relation =
+    source.isCluster && target.isCluster
+      ? "belong to the same cluster"
+      : "are the same server, or one replicates the other";
+  return new OperatorError(
+    `the source ${addressText(source.entry)} and the target ${addressText(target.entry)} ${relation}. Choose another target.`,
+  );
 }
 
 /** Detects a proxy, which hides the IDs of its servers. Call it after the marker is stored, before any other write. */

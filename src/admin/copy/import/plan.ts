@@ -8,6 +8,7 @@ import { requireFollowable } from "../follow/psync/requirements.ts";
 import { requireTracking } from "../follow/tracking/changed-keys.ts";
 import { TRACKING_LIMITS } from "../follow/tracking/follower.ts";
 import { SEVERAL_DATABASES } from "../follow/tracking/mirror.ts";
+import { warningLine } from "../model.ts";
 import { Selection } from "../selection.ts";
 import { KeyListing } from "../source/live/key-listing.ts";
 import { LIBRARIES_DENIED, readLibraries } from "../source/live/libraries.ts";
@@ -29,6 +30,8 @@ export interface ImportPlan extends Sides {
   readonly destination: Destination;
   /** True if the keys of an interrupted run are deleted first. */
   readonly emptiesTarget: boolean;
+  /** The memory that the selected keys use on the source. 0 if unknown. */
+  readonly datasetBytes: number;
   readonly warnings: readonly string[];
   readonly text: string;
 }
@@ -44,7 +47,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   if (tracks) await requireTracking(source);
   else if (options.follow !== undefined) await requireFollowable(source);
   const census = await takeCensus(source);
-  const { needs, isDenied } = await withLiveMasters(source, (masters) =>
+  const { needs, isDenied, isListed } = await withLiveMasters(source, (masters) =>
     estimateNeeds(masters, census, selection, method),
   );
   const fingerprint = fingerprintOf(options.source, selection);
@@ -74,20 +77,32 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     ...(isDenied ? [LIBRARIES_DENIED] : []),
     ...(census.hasAllDatabases ? [] : [DATABASES_DENIED]),
   ];
-  const warnings = method === "scan" ? denials : [];
   const keys = sum(needs.keysByDatabase.values());
+  const warnings = [
+    ...(method === "scan" ? denials : []),
+    ...(isListed ? selection.matchWarnings(keys) : []),
+  ];
   const lines = [
     `Import ${census.isCounted ? `about ${count(keys, "key")}` : "the keys"} from ${deploymentText(source)} into ${deploymentText(target)}.`,
     `Method: ${reason}. The source's data is not changed.`,
+    ...selection.databaseLines(),
     ...destination.planLines,
     ...(prunes ? ["With --prune, the target's keys that the source lacks may be deleted."] : []),
     options.follow
       ? "After the copy, the source's writes are copied until Ctrl-C."
       : "Writes to the source during the import may be left out. To include them, pass --follow.",
     ...(tracks ? TRACKING_LIMITS : []),
-    ...warnings.map((warning) => `Warning: ${warning}`),
+    ...warnings.map(warningLine),
   ];
-  return { ...sides, method, destination, emptiesTarget, warnings, text: lines.join("\n") };
+  return {
+    ...sides,
+    method,
+    destination,
+    emptiesTarget,
+    datasetBytes: needs.bytes,
+    warnings,
+    text: lines.join("\n"),
+  };
 }
 
 async function chooseMethod(
@@ -103,20 +118,21 @@ async function chooseMethod(
   );
 }
 
-/** `isDenied` is true if the source denies FUNCTION LIST. */
+/** `isDenied` is true if the source denies FUNCTION LIST. `isListed` is false if it denies the listing of its keys. */
 async function estimateNeeds(
   masters: LiveMasters,
   census: Census,
   selection: Selection,
   method: Method,
-): Promise<{ needs: Needs; isDenied: boolean }> {
+): Promise<{ needs: Needs; isDenied: boolean; isListed: boolean }> {
   const keysByDatabase = new Map<number, number>();
   const counts = await countSelected(masters, census, selection).catch((error: unknown) => {
     // The user of a replica may run nothing but PSYNC. The target then refuses a database when its first key arrives.
-    if (method === "psync" && error instanceof NodeReplyError && error.reply.startsWith("NOPERM ")) return [];
+    if (method === "psync" && error instanceof NodeReplyError && error.reply.startsWith("NOPERM "))
+      return undefined;
     throw error;
   });
-  for (const [database, keys] of counts) {
+  for (const [database, keys] of counts ?? []) {
     const targetDatabase = selection.targetDatabase(database);
     if (targetDatabase !== undefined) addCount(keysByDatabase, targetDatabase, keys);
   }
@@ -126,7 +142,11 @@ async function estimateNeeds(
   const found = selection.includesLibraries ? await readLibraries(masters.all) : [];
   const libraries = new Libraries();
   for (const { code } of found?.values() ?? []) libraries.add(code);
-  return { needs: { keysByDatabase, bytes, libraries }, isDenied: found === undefined };
+  return {
+    needs: { keysByDatabase, bytes, libraries },
+    isDenied: found === undefined,
+    isListed: counts !== undefined,
+  };
 }
 
 /** Lists the keys if the census does not show which databases have selected keys. */

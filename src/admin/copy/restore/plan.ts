@@ -17,6 +17,7 @@ export function planLines(
     `Source: ${source}`,
     `Target: ${deploymentText(target)}`,
     `Restore ${count(keys - expiredKeys, "key")} (${sizeText(bytes)})${functions}.`,
+    ...selection.databaseLines(),
   ];
   for (const [database, selected] of check.keysByDatabase) {
     const mapped = selection.targetDatabase(database);

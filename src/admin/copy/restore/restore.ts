@@ -7,7 +7,7 @@ import { count, librariesText } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { surveyDeployment } from "../deployment.ts";
-import type { KeySource } from "../model.ts";
+import { type KeySource, warningLine } from "../model.ts";
 import { rateText, withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
 import { openStored } from "../source/stored/open.ts";
@@ -17,7 +17,7 @@ import { type CountCheck, prepareDestination } from "../target/destination.ts";
 import { RERUN } from "../target/routing/errors.ts";
 import type { TargetWriter } from "../target/writer.ts";
 import { planLines } from "./plan.ts";
-import { checkSource } from "./source-check.ts";
+import { checkSource, sourceWarnings } from "./source-check.ts";
 
 export interface RestoreOptions {
   /** A backup directory or an RDB file. */
@@ -45,6 +45,7 @@ export interface RestoreReport {
   readonly unselectedKeys: number;
   /** The keys that `--skip-unsupported` has left out, by the description of their type. */
   readonly unsupportedKeys: Readonly<Record<string, number>>;
+  readonly warnings: readonly string[];
   /** Absent after a dry run. */
   readonly countCheck?: CountCheck;
   /** Excludes the wait for the confirmation. */
@@ -72,6 +73,7 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
     fingerprint,
     operation: "restore",
   });
+  const warnings = sourceWarnings(check, selection);
   const planned: RestoreReport = {
     ok: true,
     dryRun: true,
@@ -80,15 +82,20 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
     expiredKeys: needs.expiredKeys,
     unselectedKeys: check.unselectedKeys,
     unsupportedKeys: Object.fromEntries(check.skippedTypes),
+    warnings,
     elapsedMs: Math.round(monotonicMs() - startedAtMs),
   };
-  const plan = [...planLines(source.description, deployment, selection, check), ...destination.planLines];
+  const plan = [
+    ...planLines(source.description, deployment, selection, check),
+    ...destination.planLines,
+    ...warnings.map(warningLine),
+  ];
   if (!(await dialogue.confirm(plan.join("\n"), "Restore these keys?"))) return planned;
 
   const confirmedAtMs = monotonicMs();
   dialogue.interruptMessage = () => `The restore was interrupted. ${PARTIAL}`;
   const writer = await destination.begin();
-  await load(source, selection, writer, dialogue);
+  await load(source, needs.bytes, selection, writer, dialogue);
   // The target's clock decides which keys have expired. The first pass, not the writer, supplies the total.
   const countCheck = await destination.finish(needs.keys - writer.expiredKeys);
   dialogue.interruptMessage = undefined;
@@ -96,10 +103,11 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
   const { keys, libraries, expiredKeys } = writer;
   const elapsedMs = planned.elapsedMs + Math.round(monotonicMs() - confirmedAtMs);
   dialogue.printLine(
-    `Restored ${rateText(keys, elapsedMs)}${libraries > 0 ? `, and ${librariesText(libraries)}` : ""}.`,
+    `Restored ${rateText({ keys, bytes: needs.bytes }, elapsedMs)}${libraries > 0 ? `, and ${librariesText(libraries)}` : ""}.`,
   );
   if (expiredKeys > 0) dialogue.printLine(`Skipped ${count(expiredKeys, "key")} that had expired.`);
-  for (const line of [...check.skippedLines(), countCheck.text]) dialogue.printLine(line);
+  for (const line of [...check.skippedLines(), countCheck.text, ...warnings.map(warningLine)])
+    dialogue.printLine(line);
   return {
     ...planned,
     ok: countCheck.ok,
@@ -115,11 +123,16 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
 /** The second pass. Closes the writer if it fails. */
 async function load(
   source: KeySource,
+  plannedBytes: number,
   selection: Selection,
   writer: TargetWriter,
   dialogue: Dialogue,
 ): Promise<void> {
-  const position = () => ({ keys: writer.keys, fraction: source.fraction });
+  const position = () => ({
+    keys: writer.keys,
+    bytes: source.fraction * plannedBytes,
+    fraction: source.fraction,
+  });
   try {
     await withProgress(dialogue, "restoring", position, async () => {
       await source.read(new SelectingSink(selection, writer));

@@ -1,10 +1,11 @@
 // The first pass of a restore, which reads the whole source and writes nothing.
-import { addCount } from "../../counts.ts";
+import { addCount, sum } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import type { SourceKey } from "../model.ts";
 import { withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
 import type { StoredSource } from "../source/stored/open.ts";
+import { isMarkerKey, UNFINISHED_SOURCE } from "../target/marker.ts";
 import { NeedsSink } from "../target/needs.ts";
 import { CollisionSearch } from "./collisions.ts";
 
@@ -28,10 +29,15 @@ export class SourceCheck extends SelectingSink {
     this.sourceKeys++;
     const isWanted = super.wants(key);
     if (isWanted) addCount(this.keysByDatabase, key.database);
-    else this.unselectedKeys++;
+    else if (!isMarkerKey(key.key)) this.unselectedKeys++;
     return isWanted;
   }
 }
+
+export const sourceWarnings = (check: SourceCheck, selection: Selection): string[] => [
+  ...(check.isUnfinished ? [UNFINISHED_SOURCE] : []),
+  ...selection.matchWarnings(sum(check.keysByDatabase.values())),
+];
 
 /** Rejects if the source is damaged, has unsupported data, or has keys that would overwrite each other. */
 export async function checkSource(
@@ -40,7 +46,11 @@ export async function checkSource(
   dialogue: Dialogue,
 ): Promise<SourceCheck> {
   const check = new SourceCheck(selection, new NeedsSink());
-  const position = () => ({ keys: check.sourceKeys, fraction: source.fraction });
+  const position = () => ({
+    keys: check.sourceKeys,
+    bytes: source.fraction * source.sizeBytes,
+    fraction: source.fraction,
+  });
   await withProgress(dialogue, "checking", position, () => source.read(check));
   const search = new CollisionSearch(source, selection, check.keysByDatabase);
   await withProgress(

@@ -8,6 +8,7 @@ import { ignoreErrorReply } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
 import type { Shard } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";
+import { overrideSink } from "../sinks.ts";
 import { MasterChanged, MasterLink, migrationError } from "./master-link.ts";
 import { RdbKeys } from "./rdb-keys.ts";
 import { type LinkOptions, ReplicaLink, type StreamPosition } from "./replica-link.ts";
@@ -21,20 +22,6 @@ export function ownershipOf({ nodeId, slots }: Shard): (key: Uint8Array) => bool
   const owned = emptyBitmap();
   addRanges(owned, slots);
   return (key) => hasSlot(owned, slotOf(key, 0, key.length));
-}
-
-/** Returns a sink that passes every call to `sink`, except for the methods in `overrides`. */
-export function overrideSink(sink: KeySink, overrides: Partial<KeySink>): KeySink {
-  return {
-    wants: (key) => sink.wants(key),
-    library: (code) => sink.library(code),
-    string: (key, value) => sink.string(key, value),
-    payload: (key, blocks) => sink.payload(key, blocks),
-    pieces: (key, type) => sink.pieces(key, type),
-    unsupported: (key, description) => sink.unsupported(key, description),
-    ready: () => sink.ready(),
-    ...overrides,
-  };
 }
 
 /** The completed part of several snapshots, from 0 to 1. */

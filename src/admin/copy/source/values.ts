@@ -179,5 +179,7 @@ function discarded(value: IncomingValue): RdbValue {
 export function asOperatorError(error: unknown, subject: string): unknown {
   if (error === OUT_OF_MEMORY)
     return new OperatorError(`cannot read ${subject}: a value is too large to decode`);
-  return error instanceof RdbError ? new OperatorError(`cannot read ${subject}: ${error.message}`) : error;
+  return error instanceof RdbError
+    ? new OperatorError(`cannot read ${subject}: ${error.message}`, { cause: error })
+    : error;
 }

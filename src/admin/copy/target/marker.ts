@@ -5,6 +5,8 @@ import { bytesOf } from "../../../resp/byte-text.ts";
 export const MARKER_NAME = "__slotmesh_unfinished_copy__";
 export const MARKER_KEY = bytesOf(MARKER_NAME);
 
+export const UNFINISHED_SOURCE = `The data is probably incomplete: it has the key ${MARKER_NAME}, which marks a restore or import that had not finished.`;
+
 export interface Marker {
   readonly operation: string;
   /** The SHA-256 of the operation, its source and its flags. */

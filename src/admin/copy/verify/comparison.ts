@@ -3,8 +3,9 @@
 // are fetched once more from each live side, because the scans have read them at different moments.
 import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Dialogue } from "../../dialogue.ts";
-import { withProgress } from "../progress.ts";
+import { blendedFraction, type Position, withProgress } from "../progress.ts";
 import { SelectingSink } from "../selection.ts";
+import { Meter } from "../sinks.ts";
 import { MARKER_NAME } from "../target/marker.ts";
 import { bucketOf, Buckets } from "./buckets.ts";
 import { Candidates } from "./candidates.ts";
@@ -155,22 +156,28 @@ export class Comparison {
   ): Promise<Record<SideName, SideSink>> {
     const unread = new Set(SIDE_NAMES);
     const read = async (side: SideName): Promise<void> => {
-      await this.sides[side].source.read(sinks[side]);
+      await this.sides[side].source.read(meters[side].sink);
       unread.delete(side);
     };
-    const digests = perSide((side) => this.#digestSink(receiverOf(side)));
+    const receivers = perSide(receiverOf);
+    const digests = perSide((side) => this.#digestSink(receivers[side]));
     const sinks = perSide((side) => new SideSink(this.sides[side].selection, digests[side]));
-    await withProgress(
-      this.dialogue,
-      activity,
-      () => {
-        // The slower side decides the remaining time.
-        const fractionOf = (side: SideName): number =>
-          unread.has(side) ? this.sides[side].source.fraction : 1;
-        const slower = fractionOf("A") < fractionOf("B") ? "A" : "B";
-        return { keys: digests[slower].offeredKeys, fraction: fractionOf(slower) };
-      },
-      () => Promise.all(SIDE_NAMES.map(read)),
+    const meters = perSide((side) => new Meter(sinks[side]));
+    const positionOf = (side: SideName): Position => {
+      const { source, datasetBytes = 0 } = this.sides[side];
+      const { keys, bytes } = meters[side];
+      const expectedBytes = receivers[side].wants === undefined ? datasetBytes : 0;
+      const fraction = unread.has(side)
+        ? blendedFraction(source.fraction, { keys, bytes }, expectedBytes)
+        : 1;
+      return { keys, bytes, fraction };
+    };
+    const slowerPosition = (): Position => {
+      const { A, B } = perSide(positionOf);
+      return A.fraction < B.fraction ? A : B;
+    };
+    await withProgress(this.dialogue, activity, slowerPosition, () =>
+      Promise.all(SIDE_NAMES.map(read)),
     ).catch((error: unknown) => {
       for (const side of SIDE_NAMES) digests[side].fail(error);
       throw error;

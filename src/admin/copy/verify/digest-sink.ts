@@ -16,8 +16,6 @@ export interface DigestReceiver {
 }
 
 export class DigestSink implements Omit<KeySink, "unsupported"> {
-  /** The number of keys that the source has offered. */
-  offeredKeys = 0;
   readonly #offeredByPeriod = new Float64Array(LAST_PERIOD + 1);
   #failure: { readonly error: unknown } | undefined;
 
@@ -33,7 +31,6 @@ export class DigestSink implements Omit<KeySink, "unsupported"> {
   }
 
   wants(key: SourceKey): boolean {
-    this.offeredKeys++;
     this.#offeredByPeriod[this.periods.of(key.expireAtMs)]!++;
     return !this.#hadExpired(key) && this.receiver.wants?.(key) !== false;
   }

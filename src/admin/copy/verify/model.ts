@@ -14,6 +14,8 @@ export interface Side {
   /** The facts that a live source reports are valid after a read. */
   readonly source: KeySource & Partial<ScanSource>;
   readonly selection: Selection;
+  /** The memory that the selected keys of a live side use, if known. */
+  readonly datasetBytes?: number;
   /** Passes the current values of some keys to the sink. Undefined for stored data. */
   readonly readKeys?: (database: number, keys: readonly Uint8Array[], sink: KeySink) => Promise<void>;
   /** Returns the libraries that some masters lack or have with other code. Undefined for stored data. */

@@ -73,6 +73,12 @@ export function differenceLines({ listedKeys, libraries }: Outcome): string[] {
 const shownKey = (key: string): string =>
   quoteIfNeeded(key.slice(0, MAX_SHOWN_KEY_BYTES)) + (key.length > MAX_SHOWN_KEY_BYTES ? "…" : "");
 
+function matchWarnings({ selection }: Side, { A, B }: Outcome["counts"]): string[] {
+  return selection.matchWarnings(
+    sum([A, B].flatMap((side) => [side.keys, side.expiredKeys, ...side.skippedTypes.values()])),
+  );
+}
+
 /** Explains the marker key, and states what the comparison could not cover. */
 export function noteLines(
   sides: Record<SideName, Side>,
@@ -97,11 +103,12 @@ export function noteLines(
     notes.push(
       `A server does not allow PEXPIRETIME, so expiry times within ${expiryToleranceMs / 1000} s count as equal.`,
     );
-  return notes;
+  return [...notes, ...matchWarnings(sides.A, counts)];
 }
 
 export function verdictLine({ A, B }: Record<SideName, Side>, outcome: Outcome): string {
   const isPartial = [A, B].some(({ source }) => (source.warnings?.size ?? 0) > 0);
+  if (isEqual(outcome) && matchWarnings(A, outcome.counts).length > 0) return "Nothing was compared.";
   if (isEqual(outcome)) return `A and B are equal${isPartial ? ", as far as the users may read them" : ""}.`;
   const { differingKeys, isCountExact, listedKeys, libraries } = outcome;
   const subjects = [

@@ -1,14 +1,11 @@
 // Selects the keys of one side, and notes what the comparison must know about the side apart from its keys.
 import type { SourceKey } from "../model.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
-import { isMarkerKey } from "../target/marker.ts";
 import type { DigestSink } from "./digest-sink.ts";
 
 export class SideSink extends SelectingSink {
   /** The side's databases that have keys, before `--map-db`. */
   readonly databases = new Set<number>();
-  /** True if the side has the marker key of an unfinished restore or import. */
-  isUnfinished = false;
 
   constructor(
     selection: Selection,
@@ -19,8 +16,6 @@ export class SideSink extends SelectingSink {
 
   override wants(key: SourceKey): boolean {
     this.databases.add(key.database);
-    if (!isMarkerKey(key.key)) return super.wants(key);
-    this.isUnfinished = true;
-    return false;
+    return super.wants(key);
   }
 }

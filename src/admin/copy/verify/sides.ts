@@ -1,6 +1,7 @@
 // Opens a side of the comparison: stored data, or a live deployment, which is read with SCAN and DUMP.
 import type { Target } from "../../../client/resp-client.ts";
 import { byteText } from "../../../resp/byte-text.ts";
+import { readDatasetBytes } from "../connected-masters.ts";
 import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
 import { Selection } from "../selection.ts";
 import { KeyReader } from "../source/key-reader.ts";
@@ -28,6 +29,7 @@ export async function openSide(place: Place, selection: Selection, decoder: Valu
     masters: deployment.shards.map(({ nodeId, address }) => nodeId ?? address),
     source: scanSource(deployment, decoder, selection),
     selection,
+    datasetBytes: selection.includesAllKeys ? await readDatasetBytes(deployment) : 0,
     unevenLibraries: () => unevenLibraries(deployment),
     async readKeys(database, keys, sink) {
       const reader = new KeyReader(deployment, decoder);

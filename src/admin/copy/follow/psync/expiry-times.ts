@@ -4,7 +4,7 @@ import type { Row } from "../../../../commands/table.ts";
 import type { Args } from "../../../../engine/args.ts";
 import type { KeySink, PieceSink, SourceKey } from "../../model.ts";
 import { CommandCursor } from "../../resp-cursor.ts";
-import { overrideSink } from "../../source/shard-snapshot.ts";
+import { overrideSink } from "../../sinks.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
 
 /** Where a command has its expiry time: as its second argument, or after an option such as PXAT. */

@@ -1,4 +1,5 @@
 // Follows a source as a replica does: a snapshot of each master, and then its replication stream.
+import { sum } from "../../../counts.ts";
 import { shardsWithSlots } from "../../source/psync.ts";
 import { fractionOf } from "../../source/shard-snapshot.ts";
 import type { Follower, FollowOptions } from "../model.ts";
@@ -7,8 +8,6 @@ import { ExpiryFilter } from "./expiry-filter.ts";
 import { LibraryFollower } from "./libraries.ts";
 import { OverwrittenKeys } from "./overwritten-keys.ts";
 import { ShardFollower, type ShardParts } from "./shard-follower.ts";
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
 
 export interface PsyncFollowOptions extends FollowOptions {
   /** True if the target has keys before the first copy. */

@@ -4,7 +4,7 @@
 // values. A command is therefore replayed only on keys that are known to be overwritten, and other keys are recopied.
 // A forgotten key costs one needless recopy.
 import type { KeySink, SourceKey } from "../../model.ts";
-import { overrideSink } from "../../source/shard-snapshot.ts";
+import { overrideSink } from "../../sinks.ts";
 import { idOf } from "./diverged-keys.ts";
 
 const GENERATION_BYTES = 8_388_608;

@@ -4,7 +4,7 @@ import { type Selection, SelectingSink } from "../../selection.ts";
 import { KeyReader } from "../../source/key-reader.ts";
 import { isSplittable } from "../../source/live/large-value.ts";
 import type { MasterLink } from "../../source/master-link.ts";
-import { overrideSink } from "../../source/shard-snapshot.ts";
+import { overrideSink } from "../../sinks.ts";
 import type { ValueDecoder } from "../../source/values.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 import type { KeyName } from "./changes.ts";

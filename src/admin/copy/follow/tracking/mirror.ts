@@ -11,7 +11,7 @@ import { readDatabases } from "../../source/live/databases.ts";
 import type { Page } from "../../source/live/key-listing.ts";
 import { type Library, readLibraries } from "../../source/live/libraries.ts";
 import type { LiveMasters } from "../../source/live/masters.ts";
-import { overrideSink } from "../../source/shard-snapshot.ts";
+import { overrideSink } from "../../sinks.ts";
 import { sweepTarget, type SweptSides } from "../extra-keys.ts";
 import type { FollowOptions } from "../model.ts";
 

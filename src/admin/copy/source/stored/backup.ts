@@ -3,15 +3,23 @@
 // A slot that was being migrated key by key has keys in two files. If both have a key, clients saw the owner's
 // copy, because the owner redirects only requests for keys that it lacks.
 import { join } from "node:path";
-import { exists, readText, refuseSpecialFile, sizeOf } from "../../../../io/disk.ts";
+import {
+  exists,
+  listDirectory,
+  problemOf,
+  readText,
+  refuseSpecialFile,
+  sizeOf,
+} from "../../../../io/disk.ts";
 import { crc32a } from "../../../../io/hash.ts";
+import { RdbError } from "../../../../rdb/errors.ts";
 import { count, grouped, sum } from "../../../counts.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import { sizeText } from "../../../reshard/texts.ts";
 import { type KeySink, qualifiedName, type SourceKey } from "../../model.ts";
 import { nameSink } from "../../sinks.ts";
 import { filteredSink, inSlots, KeyCounter, type KeyFilter } from "./file-keys.ts";
-import { type BackupFile, type Manifest, MANIFEST_NAME, parseManifest } from "./manifest.ts";
+import { type BackupFile, DRAFT_NAME, type Manifest, MANIFEST_NAME, parseManifest } from "./manifest.ts";
 import type { StoredSource } from "./open.ts";
 import type { ValueDecoder } from "../values.ts";
 import { readRdbFile } from "./rdb-file.ts";
@@ -21,6 +29,11 @@ const NAME_BUDGET_BYTES = 32 << 20;
 /** The estimated cost of a string in a Set, beyond its characters. */
 const NAME_OVERHEAD_BYTES = 96;
 const MAX_MANIFEST_BYTES = 64 << 20;
+const DAMAGED = "The backup is damaged: copy it again, or use another one.";
+const GUARANTEE_TEXTS = {
+  "consistent-cut": "one consistent cut",
+  "per-shard": "one point in time per shard",
+};
 
 export class StoredBackup implements StoredSource {
   readonly manifest: Manifest;
@@ -41,7 +54,7 @@ export class StoredBackup implements StoredSource {
     this.fingerprint = checksum;
     this.sizeBytes = sum(files.map((file) => file.sizeBytes));
     const size = `${count(files.length, "file")}, ${sizeText(this.sizeBytes)}`;
-    const kind = guarantee === "consistent-cut" ? "one consistent cut" : "one snapshot per shard";
+    const kind = files.length === 1 ? "one point in time" : GUARANTEE_TEXTS[guarantee];
     this.description = `${directory} (backup of ${source.address} at ${createdAt}, ${size}, ${kind})`;
     this.#checkSizes();
   }
@@ -106,7 +119,9 @@ export class StoredBackup implements StoredSource {
 
   async #readFile(file: BackupFile, sink: KeySink): Promise<void> {
     const path = join(this.directory, file.name);
-    const sha256 = await readRdbFile(path, this.decoder, sink, (bytes) => (this.#readBytes += bytes));
+    const sha256 = await readRdbFile(path, this.decoder, sink, (bytes) => (this.#readBytes += bytes)).catch(
+      explainDamage,
+    );
     if (sha256 !== file.sha256) throw this.#damaged(file, "does not match its checksum in the manifest");
   }
 
@@ -122,18 +137,34 @@ export class StoredBackup implements StoredSource {
   }
 
   #damaged({ name }: BackupFile, problem: string): OperatorError {
-    return new OperatorError(
-      `${join(this.directory, name)} ${problem}. The backup is damaged: copy it again, or use another one.`,
-    );
+    return new OperatorError(`${join(this.directory, name)} ${problem}. ${DAMAGED}`);
   }
+}
+
+/** The backup has parsed each file while it wrote it, so a file that cannot be parsed was altered. */
+function explainDamage(error: unknown): never {
+  if (!(error instanceof OperatorError && error.cause instanceof RdbError)) throw error;
+  throw new OperatorError(`${error.message.replace(/\.$/, "")}. ${DAMAGED}`);
+}
+
+function explainNoManifest(directory: string): string {
+  const names = listDirectory(directory);
+  if (names.includes(DRAFT_NAME))
+    return "is an incomplete backup, which is still running or was killed. Wait for it, or use another one.";
+  const child = names.toSorted().findLast((name) => hasManifest(join(directory, name)));
+  if (child !== undefined)
+    return `is not a backup, but contains backups. Name one of them, such as ${join(directory, child)}.`;
+  return `is not a complete backup: it has no ${MANIFEST_NAME}. To read an RDB file, name the file itself.`;
+}
+
+/** Returns false for a directory that cannot be read, such as lost+found. */
+function hasManifest(directory: string): boolean {
+  return problemOf(() => sizeOf(join(directory, MANIFEST_NAME))) === undefined;
 }
 
 function readManifest(directory: string): ReturnType<typeof parseManifest> {
   const path = join(directory, MANIFEST_NAME);
-  if (!exists(path))
-    throw new OperatorError(
-      `${directory} is not a complete backup: it has no ${MANIFEST_NAME}. To read an RDB file, name the file itself.`,
-    );
+  if (!exists(path)) throw new OperatorError(`${directory} ${explainNoManifest(directory)}`);
   refuseSpecialFile(path);
   if (sizeOf(path) > MAX_MANIFEST_BYTES) throw new OperatorError(`${path} is too large for a manifest`);
   return parseManifest(readText(path), path);

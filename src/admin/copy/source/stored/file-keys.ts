@@ -4,7 +4,7 @@ import { addRanges, emptyBitmap, hasSlot, type SlotRange } from "../../../../clu
 import { slotOf } from "../../../../proxy/routing/slots.ts";
 import { countSlots } from "../../../node-view.ts";
 import type { KeySink, SourceKey } from "../../model.ts";
-import { overrideSink } from "../shard-snapshot.ts";
+import { overrideSink } from "../../sinks.ts";
 import type { BackupFile, KeyCounts } from "./manifest.ts";
 
 export type KeyFilter = (key: SourceKey) => boolean;

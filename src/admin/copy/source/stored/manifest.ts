@@ -7,6 +7,8 @@ import { OperatorError } from "../../../operator-error.ts";
 import { coverageProblem } from "../../deployment.ts";
 
 export const MANIFEST_NAME = "manifest.json";
+/** Becomes the manifest. It is created first and exclusively, so two backups cannot share a directory. */
+export const DRAFT_NAME = "incomplete";
 const FORMAT = "slotmesh-backup";
 const FORMAT_VERSION = 1;
 

@@ -1,4 +1,5 @@
 // Opens stored data as a source of keys: a backup directory or a single RDB file.
+import { basename, dirname } from "node:path";
 import {
   DiskError,
   exists,
@@ -14,6 +15,7 @@ import { sizeText } from "../../../reshard/texts.ts";
 import type { KeySink, KeySource } from "../../model.ts";
 import type { ValueDecoder } from "../values.ts";
 import { StoredBackup } from "./backup.ts";
+import { MANIFEST_NAME } from "./manifest.ts";
 import { readRdbFile } from "./rdb-file.ts";
 
 /** The first RDB version that ends with a checksum. */
@@ -36,6 +38,8 @@ export interface StoredSource extends KeySource {
 export function openStored(path: string, decoder: ValueDecoder): StoredSource {
   try {
     if (!exists(path)) throw new OperatorError(`${path} does not exist`);
+    if (basename(path) === MANIFEST_NAME)
+      throw new OperatorError(`${path} is only a part of a backup. Name its directory: ${dirname(path)}`);
     refuseSpecialFile(path); // a pipe cannot be read twice
     return isFile(path) ? new StoredRdb(path, decoder) : new StoredBackup(path, decoder);
   } catch (error) {

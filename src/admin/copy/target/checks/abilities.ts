@@ -83,7 +83,7 @@ export async function requireValueSupport(master: ConnectedMaster, needs: Needs)
     const error = await errorOf(master, "HPEXPIREAT", MARKER_KEY, "invalid", "FIELDS", 1, "");
     if (isDenial(error))
       throw new OperatorError(
-        `key ${keyText(fieldExpiryKey)} is a hash with field expiries, which ${server} cannot store (${error}). Use slotmesh, Redis 7.4 or Valkey 9 as the target, or leave out such keys with --match.`,
+        `key ${keyText(fieldExpiryKey)} is a hash with field expiries, which ${server} cannot store (${error}). Use slotmesh, Redis 7.4 or Valkey 9 as the target, or select only other keys with --match.`,
       );
   }
   if (
@@ -92,7 +92,7 @@ export async function requireValueSupport(master: ConnectedMaster, needs: Needs)
     newestPayload.value > rdbVersionOf(master)
   )
     throw new OperatorError(
-      `key ${keyText(newestPayload.key)} needs RDB version ${newestPayload.value}, which ${server} cannot read. Use a newer target, or leave out such keys with --match.`,
+      `key ${keyText(newestPayload.key)} needs RDB version ${newestPayload.value}, which ${server} cannot read. Use a newer target, or select only other keys with --match.`,
     );
   const name = "proto-max-bulk-len";
   const limit = await readSetting(master, name);

@@ -1,0 +1,37 @@
+// Distinguishes servers from paths among the arguments of the copy commands, and explains a mix-up.
+import { exists } from "../../io/disk.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
+import { isUrl } from "../command-line/server-url.ts";
+
+export type CopyCommand = "backup" | "restore" | "import" | "verify";
+
+/** A port, `host:port`, or credentials without a scheme, which `readServer` refuses without quoting them. */
+const ADDRESS = /^(?:[^/]*:)?\d+$|:.*@/;
+
+const USE_IMPORT = "to copy from one server to another, use slotmesh import";
+
+/** An existing path wins over an address. A URL must not reach the file system, whose errors would quote the password. */
+export const isServer = (word: string): boolean =>
+  isUrl(word) || (ADDRESS.test(word) && !exists(toUnicode(word)));
+
+const isPath = (word: string): boolean =>
+  !isUrl(word) && !ADDRESS.test(word) && (/\/|\.rdb$/.test(word) || exists(toUnicode(word)));
+
+/** Returns advice if the arguments are swapped or suit another command. It quotes neither, since a URL may have a password. */
+export function mixUpOf(command: CopyCommand, first: string, second: string): string | undefined {
+  if (command === "backup") {
+    if (isPath(first) && isServer(second))
+      return "the server comes first: slotmesh backup host:port directory";
+    if (isUrl(second)) return `the second argument must be a directory; ${USE_IMPORT}`;
+  }
+  if (command === "restore" && isServer(first))
+    return isPath(second)
+      ? "the backup comes first: slotmesh restore directory|file.rdb host:port"
+      : `the first argument must be an existing backup or RDB file; ${USE_IMPORT}`;
+  if (command === "import") {
+    if (isPath(first))
+      return "the source must be a server; to load a backup or an RDB file, use slotmesh restore";
+    if (isPath(second)) return "the target must be a server; to save the data in files, use slotmesh backup";
+  }
+  return undefined;
+}
