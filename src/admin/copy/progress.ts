@@ -52,23 +52,29 @@ function ratesText({ keys, bytes }: Amount, elapsedMs: number): string {
 
 /** Turns the successive positions of one activity into progress lines. */
 export class ProgressEstimator {
-  readonly #samples = [{ elapsedMs: 0, fraction: 0 }];
+  readonly #samples: { readonly elapsedMs: number; readonly fraction: number }[] = [];
+  /** The end of the last obstacle. The rates exclude the wait. */
+  #startedAtMs = 0;
   #advancedAtMs = 0;
 
   constructor(private readonly activity: string) {}
 
   next(position: Position, elapsedMs: number): Progress {
+    if (position.obstacle !== undefined) {
+      this.#startedAtMs = elapsedMs;
+      return { fraction: 0, text: `${this.activity}: ${position.obstacle}` };
+    }
     const fraction = Math.min(1, Math.max(0, position.fraction));
     const leftMs = this.#estimateLeftMs(fraction, elapsedMs);
     const left = leftMs === undefined ? "" : `, ${duration(Math.ceil(leftMs / 1000))} left`;
     // The remaining time precedes the rates, because a narrow terminal cuts off the end.
-    const state = position.obstacle ?? `${amountText(position)}${left}, ${ratesText(position, elapsedMs)}`;
+    const state = `${amountText(position)}${left}, ${ratesText(position, elapsedMs - this.#startedAtMs)}`;
     return { fraction: Math.min(MAX_FRACTION, fraction), text: `${this.activity}: ${state}` };
   }
 
   #estimateLeftMs(fraction: number, elapsedMs: number): number | undefined {
     const samples = this.#samples;
-    if (fraction > samples.at(-1)!.fraction) this.#advancedAtMs = elapsedMs;
+    if (fraction > (samples.at(-1)?.fraction ?? 0)) this.#advancedAtMs = elapsedMs;
     samples.push({ elapsedMs, fraction });
     while (elapsedMs - samples[0]!.elapsedMs > PACE_WINDOW_MS) samples.shift();
     const first = samples[0]!;

@@ -8,7 +8,6 @@ import { count, sum } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import { isLoadingError } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
-import { sizeText } from "../../reshard/texts.ts";
 import { type Deployment, surveyDeployment } from "../deployment.ts";
 import { warningLine } from "../model.ts";
 import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";

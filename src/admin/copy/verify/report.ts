@@ -74,9 +74,9 @@ const shownKey = (key: string): string =>
   quoteIfNeeded(key.slice(0, MAX_SHOWN_KEY_BYTES)) + (key.length > MAX_SHOWN_KEY_BYTES ? "…" : "");
 
 function matchWarnings({ selection }: Side, { A, B }: Outcome["counts"]): string[] {
-  return selection.matchWarnings(
-    sum([A, B].flatMap((side) => [side.keys, side.expiredKeys, ...side.skippedTypes.values()])),
-  );
+  const selected = (side: SideCounts): number =>
+    side.keys + side.expiredKeys + sum(side.skippedTypes.values());
+  return selection.matchWarnings(selected(A) + selected(B));
 }
 
 /** Explains the marker key, and states what the comparison could not cover. */

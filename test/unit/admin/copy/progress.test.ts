@@ -15,8 +15,8 @@ test("shows keys, bytes, their rates and the remaining time", () =>
   expect(after(0.125, 0.25).text).toBe("copying: 60 keys (6.0 KiB), 6 s left, 30 keys/s, 3.0 KiB/s"));
 
 test("omits the remaining time while nothing advances", () => {
-  expect(after(0.9, 0.9).text).toContain("left");
-  expect(after(0.9, 0.9, 0.9).text).not.toContain("left");
+  expect(after(0.8, 0.9, 0.9).text).toContain("left");
+  expect(after(0.8, 0.9, 0.9, 0.9).text).not.toContain("left");
 });
 
 test("estimates from the recent pace", () =>
@@ -24,12 +24,14 @@ test("estimates from the recent pace", () =>
 
 test("never shows unfinished work as complete", () => {
   expect(after(1).fraction).toBeLessThan(1);
-  expect(after(1).text).not.toContain("left");
+  expect(after(0.5, 1).text).not.toContain("left");
 });
 
-test("names an obstacle instead of zeros", () => {
+test("names an obstacle instead of zeros, and leaves the wait out of the rates", () => {
   const position = { keys: 0, fraction: 0, obstacle: "waiting" };
-  expect(new ProgressEstimator("copying").next(position, 1000).text).toBe("copying: waiting");
+  const estimator = new ProgressEstimator("copying");
+  expect(estimator.next(position, 5000).text).toBe("copying: waiting");
+  expect(estimator.next({ keys: 7, fraction: 0.5 }, 6000).text).toBe("copying: 7 keys, 7 keys/s");
 });
 
 test("the bytes of a large key advance the fraction, if the size of the data is known", () => {
