@@ -104,6 +104,20 @@ test("a read-only user can follow into a new database", async () => {
   expect(await differences(redis, single)).toEqual([]);
 });
 
+test("a write to a skipped database never deletes a key that only the target has", async () => {
+  await redis.client.must("SET", "copied", 1);
+  await single.client.must("SET", "own", 1);
+  const options = { replaces: true, selection: new Selection({ skippedDatabases: new Set([1]) }) };
+  const following = await follow(redis, single, MANAGED_RULES, options);
+  await redis.clientOf(1).must("SET", "own", 2);
+  const outcome = await following.finish().catch(String);
+  expect(await single.client.must("GET", "own")).toBe("1");
+  expect(outcome).toContain("several databases");
+  await single.client.must("DEL", "copied");
+  await expect(follow(redis, single, MANAGED_RULES, options)).rejects.toThrow("several databases");
+  expect(await single.client.must("EXISTS", "copied")).toBe(0);
+});
+
 /** Calls `use` after the first copy from `redis` to `single`, without the plan and the checks of an import. */
 async function withFollower(use: (follower: Follower) => Promise<void>): Promise<void> {
   const [source, target] = await Promise.all([

@@ -65,7 +65,9 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const { wasEmpty } = destination;
   if (prunes && !wasEmpty)
     throw new OperatorError("--prune needs a target that was empty before the import.");
-  if (tracks && !wasEmpty && needs.keysByDatabase.size > 1) throw new OperatorError(SEVERAL_DATABASES);
+  // All skipped databases count as one.
+  const targetDatabases = new Set(Array.from(census.keys.keys(), (each) => selection.targetDatabase(each)));
+  if (tracks && !wasEmpty && targetDatabases.size > 1) throw new OperatorError(SEVERAL_DATABASES);
   const decoder = new ValueDecoder();
   decoder.adaptTo(target);
   const sides: Sides = { source, target, selection, decoder, wasEmpty, prunes };

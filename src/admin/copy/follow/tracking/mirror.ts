@@ -22,15 +22,19 @@ export interface MirrorOptions extends FollowOptions, SweptSides {
   readonly wasEmpty: boolean;
 }
 
-/** An invalidation names no database, so a key is deleted from each database in which the source lacks it. */
+/**
+ * An invalidation names no database, so a key is deleted from each database in which the source lacks it. That also
+ * happens after a write to a skipped database.
+ */
 export const SEVERAL_DATABASES =
-  "without PSYNC, --follow cannot copy several databases into a target that has other keys, because it could delete them. Use an empty target, or choose one database with --skip-db.";
+  "without PSYNC, --follow cannot copy a source with several databases into a target that has other keys, because it could delete them. Use an empty target, allow PSYNC, or import without --follow.";
 
 export class Mirror {
   /** The number of keys that `copyChanged` has overwritten or deleted. An expired key is already gone. */
   writes = 0;
   /** The source databases that have had keys, by target database. */
   readonly #databases = new Map<number, Set<number>>();
+  #hasSkippedDatabase = false;
   #libraries: ReadonlyMap<string, Library> = new Map();
 
   constructor(
@@ -93,12 +97,10 @@ export class Mirror {
 
   #addDatabase(database: number): void {
     const targetDatabase = this.options.selection.targetDatabase(database);
-    if (targetDatabase === undefined) return;
-    this.#databases.set(
-      targetDatabase,
-      (this.#databases.get(targetDatabase) ?? new Set<number>()).add(database),
-    );
-    if (this.#databases.size > 1 && !this.options.wasEmpty) throw new OperatorError(SEVERAL_DATABASES);
+    if (targetDatabase === undefined) this.#hasSkippedDatabase = true;
+    else this.#databases.set(targetDatabase, new Set(this.#databases.get(targetDatabase)).add(database));
+    if (!this.options.wasEmpty && this.#databases.size + Number(this.#hasSkippedDatabase) > 1)
+      throw new OperatorError(SEVERAL_DATABASES);
   }
 
   #delete(database: number, key: Uint8Array): void {
