@@ -9,6 +9,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
@@ -144,6 +145,11 @@ test("an existing directory keeps its mode, and survives a failure", async () =>
 const edit = (path: string, from: string | RegExp, to: string): void =>
   writeFileSync(path, readFileSync(path, "latin1").replace(from, to), "latin1");
 
+function linkToIntact(at: (name: string) => string, name: string): void {
+  rmSync(at(name));
+  symlinkSync(join(intact, name), at(name));
+}
+
 const DAMAGES: Readonly<Record<string, readonly [(at: (name: string) => string) => void, RegExp]>> = {
   "a truncated file": [(at) => truncateSync(at("shard-2.rdb"), 100), /shard-2\.rdb is truncated/],
   "a missing file": [(at) => rmSync(at("shard-2.rdb")), /shard-2\.rdb is missing/],
@@ -163,6 +169,8 @@ const DAMAGES: Readonly<Record<string, readonly [(at: (name: string) => string) 
     },
     /shard-1\.rdb .*The backup is damaged/,
   ],
+  "a link to another backup's file": [(at) => linkToIntact(at, "shard-2.rdb"), /leads out of the backup/],
+  "a link to another manifest": [(at) => linkToIntact(at, "manifest.json"), /leads out of the backup/],
   "an edited manifest": [(at) => edit(at("manifest.json"), '"0-8191"', '"0-8190"'), /edited or damaged/],
   "a truncated manifest": [(at) => truncateSync(at("manifest.json"), 100), /not valid JSON/],
   "a missing manifest": [(at) => rmSync(at("manifest.json")), /not a complete backup/],

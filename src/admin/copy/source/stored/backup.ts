@@ -2,12 +2,13 @@
 //
 // A slot that was being migrated key by key has keys in two files. If both have a key, clients saw the owner's
 // copy, because the owner redirects only requests for keys that it lacks.
-import { join } from "node:path";
+import { join, relative, sep } from "node:path";
 import {
   exists,
   listDirectory,
   problemOf,
   readText,
+  realPath,
   refuseSpecialFile,
   sizeOf,
 } from "../../../../io/disk.ts";
@@ -129,6 +130,7 @@ export class StoredBackup implements StoredSource {
     for (const file of this.manifest.files) {
       const path = join(this.directory, file.name);
       if (!exists(path)) throw this.#damaged(file, "is missing");
+      requireInside(this.directory, path);
       const sizeBytes = sizeOf(path);
       if (sizeBytes === file.sizeBytes) continue;
       const sizes = `has ${count(sizeBytes, "byte")}, and the manifest lists ${grouped(file.sizeBytes)}`;
@@ -162,9 +164,18 @@ function hasManifest(directory: string): boolean {
   return problemOf(() => sizeOf(join(directory, MANIFEST_NAME))) === undefined;
 }
 
+/** A backup from an untrusted place could otherwise link to the files of another backup on this machine. */
+function requireInside(directory: string, path: string): void {
+  if (relative(realPath(directory), realPath(path)).split(sep)[0] === "..")
+    throw new OperatorError(
+      `${path} is a symbolic link that leads out of the backup. Copy the file into the directory.`,
+    );
+}
+
 function readManifest(directory: string): ReturnType<typeof parseManifest> {
   const path = join(directory, MANIFEST_NAME);
   if (!exists(path)) throw new OperatorError(`${directory} ${explainNoManifest(directory)}`);
+  requireInside(directory, path);
   refuseSpecialFile(path);
   if (sizeOf(path) > MAX_MANIFEST_BYTES) throw new OperatorError(`${path} is too large for a manifest`);
   return parseManifest(readText(path), path);
