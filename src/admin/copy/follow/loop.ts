@@ -34,8 +34,9 @@ export async function followUntilStopped(
   let quietSinceMs = 0;
   let hasCaughtUp = false;
   for (;;) {
-    const { behind, unit, writes } = await follower.lag();
-    if (writes !== lastWrites) [lastWrites, quietSinceMs, hasCaughtUp] = [writes, monotonicMs(), false];
+    const { behind, unit, writes, isStalled } = await follower.lag();
+    if (writes !== lastWrites || isStalled)
+      [lastWrites, quietSinceMs, hasCaughtUp] = [writes, monotonicMs(), false];
     if (hasCaughtUp) await beforeSafe();
     onStatus({ state: hasCaughtUp ? "safe" : "following", behind, unit });
     if (isStopped) return await follower.catchUp();

@@ -21,6 +21,8 @@ export interface Lag {
   readonly unit: "bytes" | "keys";
   /** A counter that grows with the source's writes. It stays constant on an idle source, so PINGs do not count. */
   readonly writes: number;
+  /** True if the follower is not receiving or applying the source's writes, so that `writes` may be too low. */
+  readonly isStalled?: boolean;
 }
 
 export interface Follower {

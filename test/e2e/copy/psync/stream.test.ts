@@ -226,6 +226,16 @@ test("reports the lag, and counts neither messages nor expiries as writes", () =
     expect((await follower.lag()).writes).toBe(1);
   }));
 
+test("reports a stall, during which it cannot count the source's writes", () =>
+  withFollower(source, target, {}, async (follower) => {
+    await follower.catchUp();
+    await whileStalled(target, async () => {
+      await run("SET a 1");
+      await eventually(async () => (await follower.lag()).isStalled === true, "the stall");
+    });
+    await eventually(async () => (await follower.lag()).isStalled === false, "the end of the stall");
+  }));
+
 test("never satisfies WAIT", () =>
   withFollower(source, target, {}, async (follower) => {
     await follower.copied;

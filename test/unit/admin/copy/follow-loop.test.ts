@@ -4,14 +4,14 @@ import { followUntilStopped, type LoopOptions } from "../../../../src/admin/copy
 import type { Lag } from "../../../../src/admin/copy/follow/model.ts";
 
 /** Returns the states and catch-ups of a loop whose polls see the given write counters. */
-async function eventsOf(counters: number[], quietMs: number): Promise<string[]> {
+async function eventsOf(counters: number[], quietMs: number, isStalled = false): Promise<string[]> {
   const events: string[] = [];
   const stop = Promise.withResolvers<void>();
   const follower = {
     async lag(): Promise<Lag> {
       if (counters.length === 1) stop.resolve();
       await Promise.resolve();
-      return { behind: 0, unit: "keys", writes: counters.shift()! };
+      return { behind: 0, unit: "keys", writes: counters.shift()!, isStalled };
     },
     catchUp: async () => void events.push("catch-up"),
   };
@@ -32,4 +32,9 @@ test("a write during the catch-up delays the go-ahead, and a later write retract
 
 test("no lag is not enough before the quiet time has passed", async () => {
   expect(await eventsOf([0, 0], Infinity)).toEqual(["following", "following", "catch-up"]);
+});
+
+test("a stalled follower cannot know that the source is idle", async () => {
+  expect(await eventsOf([0, 0], 0)).toContain("safe");
+  expect(await eventsOf([0, 0], 0, true)).not.toContain("safe");
 });

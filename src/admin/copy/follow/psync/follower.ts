@@ -62,7 +62,8 @@ export function followWithPsync(options: PsyncFollowOptions): Follower {
     async lag() {
       const behind = sum(await guarded(shards.map((shard) => shard.behindBytes())));
       if (firstError !== undefined) throw firstError.error;
-      return { behind, unit: "bytes", writes: sum(shards.map(({ writes }) => writes)) };
+      const isStalled = shards.some((shard) => shard.isStalled);
+      return { behind, unit: "bytes", writes: sum(shards.map(({ writes }) => writes)), isStalled };
     },
     async catchUp() {
       await guarded(shards.map((shard) => shard.catchUp()));

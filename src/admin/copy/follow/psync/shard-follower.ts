@@ -1,7 +1,7 @@
 // Copies one shard of the source, and then applies its replication stream.
 //
 //   snapshot -> streaming <-> resuming (partial resync, after a failover with the promoted replica)
-import { pause } from "../../../../io/clock.ts";
+import { monotonicMs, pause } from "../../../../io/clock.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import type { Shard } from "../../deployment.ts";
 import type { KeySink, SourceKey } from "../../model.ts";
@@ -26,6 +26,8 @@ const RETRY_MS = 100;
 /** A parsed command takes many times its size. A much smaller batch shows that the follower has caught up. */
 const BATCH_BYTES = 1 << 16;
 const MAX_REST_MS = 500;
+/** An idle source also sends PINGs and expirations, but they are applied within this time. */
+const STALL_MS = 1000;
 
 export interface ShardParts extends RepairParts {
   readonly sink: KeySink;
@@ -51,6 +53,8 @@ export class ShardFollower {
   #position: StreamPosition = { replId: "", offset: 0 };
   /** The target has every write up to this offset. */
   #confirmedOffset = -1;
+  /** The oldest sample of the master's offset that the target had not reached. */
+  #awaited = { offset: -1, sinceMs: 0 };
   #isClosed = false;
 
   constructor(
@@ -67,6 +71,14 @@ export class ShardFollower {
 
   get writes(): number {
     return this.#applier.writes;
+  }
+
+  /** See `Lag.isStalled`. */
+  get isStalled(): boolean {
+    const { offset, sinceMs } = this.#awaited;
+    return (
+      this.#stream === undefined || (offset > this.#confirmedOffset && monotonicMs() - sinceMs > STALL_MS)
+    );
   }
 
   /** Passes the snapshot to the sink. */
@@ -124,6 +136,7 @@ export class ShardFollower {
     this.#requireOpen();
     this.#stream = { link, replId: position.replId };
     this.#position = position;
+    this.#awaited = { offset: -1, sinceMs: 0 }; // a promoted replica may never reach the old master's offset
   }
 
   async #applyAndResume(): Promise<never> {
@@ -183,6 +196,7 @@ export class ShardFollower {
       ]);
       if (stream !== this.#stream) return undefined;
       this.#times.add({ offset, timeMs });
+      if (this.#awaited.offset <= this.#confirmedOffset) this.#awaited = { offset, sinceMs: monotonicMs() };
       return offset;
     } catch (error) {
       if (!(error instanceof LinkLost)) throw error;
