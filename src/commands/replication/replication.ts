@@ -31,6 +31,7 @@ const ADDRESS_LIMIT = 256;
 const HOLD_NOT_ALLOWED = new ReplyError(
   "ERR REPLCONF WRITE-HOLD is not allowed in a transaction or on a replication link",
 );
+const HOLD_NEEDS_PSYNC = new ReplyError("ERR REPLCONF WRITE-HOLD needs PSYNC, which is renamed or disabled");
 
 const LARGEST_PORT = 65535;
 const VERSION = /^(\d{1,3})\.\d{1,3}\.\d{1,3}$/;
@@ -55,7 +56,8 @@ export function replconf(ctx: Context, args: Args, reply: Reply): void {
 /** A lease of 0 releases the client's hold. Only a user who may take the snapshot may hold writes for it. */
 function holdWrites({ client, server }: Context, leaseMs: number, reply: Reply): void {
   if (leaseMs < 0 || leaseMs > MAX_HOLD_LEASE_MS) throw outOfRange(0, MAX_HOLD_LEASE_MS);
-  const row = server.table.named("psync")!;
+  const row = server.table.named("psync");
+  if (row?.fullName !== "psync") throw HOLD_NEEDS_PSYNC;
   if (!client.user.rules.selectors.some(({ commands }) => commands.allowed[row.id] === 1))
     throw requestDenied({ reason: "command", index: 0 }, row);
   if (client.cannotBlock || client.kind !== "normal") throw HOLD_NOT_ALLOWED;

@@ -191,3 +191,10 @@ scenario("a snapshot keeps the keys of a slot that is exported while it runs", a
   expect(snapshots.isEmpty).toBe(false);
   expect(await client.keys()).toEqual(stored.toSorted());
 });
+
+for (const name of ['""', "hidden"])
+  scenario(`a hold is refused after rename-command psync ${name}`, async (sim) => {
+    const server = await startStandalone(sim, 1, { "rename-command": `psync ${name}` });
+    expect(await server.must(...HOLD, LONG_LEASE_MS).catch(String)).toContain("needs PSYNC");
+    expect(await timeWrite(sim, server)).toBeLessThan(100);
+  });
