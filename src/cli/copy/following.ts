@@ -26,7 +26,9 @@ export function startFollowing(dialogue: TerminalDialogue, isJson: boolean): Loo
         "It is safe to switch if the writers are stopped: the target has every write. Press Ctrl-C to finish, then start the clients on the target.",
       );
     else if (hasChanged && last !== undefined)
-      dialogue.printLine("Do not switch yet: the source is receiving writes again, or the import has stalled.");
+      dialogue.printLine(
+        "Do not switch yet: the source is receiving writes again, or the import has stalled.",
+      );
     const isDue = hasChanged || monotonicMs() - last!.atMs >= STATUS_INTERVAL_MS;
     if (!dialogue.showOnTerminal(statusText(status)) && isDue) dialogue.printLine(statusText(status));
     if (!isDue) return;

@@ -236,6 +236,16 @@ test("reports a stall, during which it cannot count the source's writes", () =>
     await eventually(async () => (await follower.lag()).isStalled === false, "the end of the stall");
   }));
 
+test("counts a removal as a write even if its key is recopied", async () => {
+  await run("HSET hash a 1 b 2");
+  await withFollower(source, target, { targetWrites: [["SET", "own", 1]] }, async (follower) => {
+    await follower.catchUp();
+    await run("HDEL hash a");
+    await follower.catchUp();
+    expect((await follower.lag()).writes).toBe(1);
+  });
+});
+
 test("never satisfies WAIT", () =>
   withFollower(source, target, {}, async (follower) => {
     await follower.copied;

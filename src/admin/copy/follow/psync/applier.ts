@@ -77,7 +77,8 @@ export class Applier {
     if (change.type === "replay") this.#markStale(change, offset);
     if (change.type === "recopy")
       for (const { database, key } of change.keys) this.diverged.markStale(database, key, offset);
-    if (change.type !== "replay" || change.effect !== "removal") this.writes++;
+    const isRemoval = change.type === "replay" && change.effect === "removal";
+    if (!isRemoval || !change.outputs.every((key) => this.parts.expiries.mayExpire(key))) this.writes++;
   }
 
   #isAtomic(changes: readonly Change[], offset: number): changes is readonly Replay[] {
