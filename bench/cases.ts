@@ -156,7 +156,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   copy: {
     run: copy,
-    seconds: 420,
+    seconds: 570,
     topic: "backup, restore, import and verify",
     needs: ["redis-server", "redis-cli"],
   },

@@ -57,6 +57,7 @@ async function setUp(scope: Scope, keys: number): Promise<Setup> {
 interface Cost {
   readonly seconds: number;
   readonly peakMib: number;
+  readonly output: string;
 }
 
 /** Runs a command to its end. Samples VmHWM, because `getrusage` would include the memory of this process. */
@@ -75,7 +76,7 @@ async function costOf(command: readonly string[]): Promise<Cost> {
   const { code, output } = await child.exited;
   clearInterval(sampler);
   if (code !== 0) throw new Error(`${command.join(" ")} exited with ${code}:\n${output.slice(-2000)}`);
-  return { seconds: (performance.now() - beginMs) / 1000, peakMib: peakKib / 1024 };
+  return { seconds: (performance.now() - beginMs) / 1000, peakMib: peakKib / 1024, output };
 }
 
 const tool = (...args: readonly string[]): Promise<Cost> => costOf([...slotmesh("bun"), ...args]);
@@ -127,12 +128,14 @@ async function pauses(setup: Setup, rounds: number, figures: Figures): Promise<T
   await restore(setup);
   const backups = BACKUPS_PER_MASTER * rounds;
   const found: Record<"with" | "without", Waits[]> = { with: [], without: [] };
+  const holdsMs: number[] = [];
   for (const [index, { port }] of setup.cluster.masters.entries()) {
     const [tag] = tagsFor([Math.floor(((index + 0.5) * 16_384) / MASTERS)]);
     const request = `SET {${tag}} 1`;
     const beginMs = performance.now();
     const repeat = async (): Promise<void> => {
-      for (let i = 0; i < backups; i++) await backUp(setup);
+      for (let i = 0; i < backups; i++)
+        holdsMs.push(Number(/paused for at most ([\d.]+) ms/.exec((await backUp(setup)).output)![1]));
     };
     found.with.push(await waitsDuring(port, repeat, request));
     const elapsedMs = performance.now() - beginMs;
@@ -143,9 +146,11 @@ async function pauses(setup: Setup, rounds: number, figures: Figures): Promise<T
     figures[`${name} backups: longest write ms`] = worstMs;
     return [`${name} backups`, worstMs.toFixed(1), Math.max(...waits.map((one) => one.p999Ms)).toFixed(2)];
   });
+  const longestHoldMs = Math.max(...holdsMs);
+  figures["longest write hold ms"] = longestHoldMs;
   return {
     title: `write latency during ${backups * MASTERS} backups of ${compact(setup.keys)} keys`,
-    note: "in ms; one client sends SET in a loop, to each master in turn, and then for the same time without backups",
+    note: `in ms; one client sends SET in a loop, to each master in turn, and then for the same time without backups; the backups reported write holds of ${median(holdsMs)} ms (median) and ${longestHoldMs} ms (longest)`,
     columns: ["", "longest", "p99.9"],
     rows,
   };
