@@ -118,6 +118,15 @@ test("a write to a skipped database never deletes a key that only the target has
   expect(await single.client.must("EXISTS", "copied")).toBe(0);
 });
 
+test("a write that would merge two databases stops the import, and overwrites nothing", async () => {
+  await redis.client.must("SET", "shared", 0);
+  const selection = new Selection({ mappedDatabases: new Map([[1, 0]]) });
+  const following = await follow(redis, single, MANAGED_RULES, { selection });
+  await redis.clientOf(1).must("SET", "shared", 1);
+  expect(await following.finish().catch(String)).toContain("cannot merge");
+  expect(await single.client.must("GET", "shared")).toBe("0");
+});
+
 /** Calls `use` after the first copy from `redis` to `single`, without the plan and the checks of an import. */
 async function withFollower(use: (follower: Follower) => Promise<void>): Promise<void> {
   const [source, target] = await Promise.all([

@@ -161,6 +161,10 @@ describe("before the first write, an import refuses", () => {
     const mappedDatabases = new Map([[2, 0]]);
     const selection = new Selection({ mappedDatabases });
     await expect(runImport(redis, single, { selection })).rejects.toThrow(/key shared .* would be lost/);
+    for (const rules of ["-@all +psync +replconf", "-@all +psync +replconf +info +select"])
+      await expect(runImport(redis, single, { ...(await asUser(redis, rules)), selection })).rejects.toThrow(
+        "may not search",
+      );
     expect(await single.keyCount()).toBe(0);
     await runImport(redis, single, {
       selection: new Selection({ mappedDatabases, match: Buffer.from("?") }),

@@ -1,20 +1,22 @@
 // Refuses an import in which `--map-db` merges databases that share a key. A live source can look keys up, so unlike
 // restore/collisions.ts, the search needs no table of names.
 import { NodeReplyError } from "../../live-cluster.ts";
+import { OperatorError } from "../../operator-error.ts";
 import { collisionError, Selection } from "../selection.ts";
 import { KeyReader } from "../source/key-reader.ts";
 import { KeyListing, type Page } from "../source/live/key-listing.ts";
 import { withLiveMasters } from "../source/live/masters.ts";
+import type { Census } from "./census.ts";
 import type { Sides } from "./model.ts";
 
-/**
- * Rejects with an OperatorError that names a shared key. Checks nothing if the source denies SCAN.
- * @param databases the databases of the source that may have keys
- */
-export async function refuseSharedKeys(
-  { source, selection, decoder }: Sides,
-  databases: readonly number[],
-): Promise<void> {
+const SEARCH_DENIED =
+  "--map-db may merge databases, and the source's user may not search them for a shared key. Allow ~* +@read +select, or pass --skip-db for one of the databases.";
+
+/** Rejects with an OperatorError if there is a shared key, or if the source does not allow the search. */
+export async function refuseSharedKeys({ source, selection, decoder }: Sides, census: Census): Promise<void> {
+  // If the source hides its databases, any database of a mapping may have keys.
+  const hidden = census.hasAllDatabases ? [] : [...(selection.options.mappedDatabases ?? [])].flat();
+  const databases = [...new Set([...census.keys.keys(), ...hidden])];
   const lowerMergedWith = (database: number): number[] => {
     const target = selection.targetDatabase(database);
     return databases.filter(
@@ -23,6 +25,7 @@ export async function refuseSharedKeys(
   };
   const skippedDatabases = new Set(databases.filter((database) => lowerMergedWith(database).length === 0));
   if (skippedDatabases.size === databases.length) return;
+  if (!census.hasAllDatabases) throw new OperatorError(SEARCH_DENIED);
   const reader = new KeyReader(source, decoder);
   const check = async ({ database, keys }: Page): Promise<void> => {
     for (const other of lowerMergedWith(database)) {
@@ -37,8 +40,8 @@ export async function refuseSharedKeys(
       for await (const pages of listing.rounds()) await Promise.all(pages.map(check));
     });
   } catch (error) {
-    // A user who may run only PSYNC can still import.
-    if (!(error instanceof NodeReplyError && error.reply.startsWith("NOPERM "))) throw error;
+    const isDenied = error instanceof NodeReplyError && error.reply.startsWith("NOPERM ");
+    throw isDenied ? new OperatorError(SEARCH_DENIED) : error;
   } finally {
     reader.close();
   }

@@ -71,7 +71,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const decoder = new ValueDecoder();
   decoder.adaptTo(target);
   const sides: Sides = { source, target, selection, decoder, wasEmpty, prunes };
-  await refuseSharedKeys(sides, [...census.keys.keys()]);
+  await refuseSharedKeys(sides, census);
   const emptiesTarget = wasEmpty && destination.isRerun;
   if (emptiesTarget) await checkRerun(sides);
 

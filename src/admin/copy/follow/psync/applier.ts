@@ -9,7 +9,7 @@ import { ReplyError } from "../../../../resp/errors.ts";
 import type { ReplyValue } from "../../../../resp/reply-reader.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 import type { Change, Replay, Unit } from "./changes.ts";
-import type { Databases } from "./databases.ts";
+import type { Databases } from "../databases.ts";
 import { DivergedKeys } from "./diverged-keys.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
 import type { OverwrittenKeys } from "./overwritten-keys.ts";

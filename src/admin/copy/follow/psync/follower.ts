@@ -3,7 +3,7 @@ import { sum } from "../../../counts.ts";
 import { shardsWithSlots } from "../../source/psync.ts";
 import { fractionOf } from "../../source/shard-snapshot.ts";
 import type { Follower, FollowOptions } from "../model.ts";
-import { Databases } from "./databases.ts";
+import { Databases } from "../databases.ts";
 import { ExpiryFilter } from "./expiry-filter.ts";
 import { LibraryFollower } from "./libraries.ts";
 import { OverwrittenKeys } from "./overwritten-keys.ts";

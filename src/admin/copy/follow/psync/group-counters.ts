@@ -11,7 +11,7 @@ import type { Shard } from "../../deployment.ts";
 import type { MasterLink } from "../../source/master-link.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 import type { KeyName } from "./changes.ts";
-import type { Databases } from "./databases.ts";
+import type { Databases } from "../databases.ts";
 import { idOf } from "./diverged-keys.ts";
 import { inDatabase } from "./master-queries.ts";
 

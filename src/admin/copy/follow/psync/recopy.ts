@@ -8,7 +8,7 @@ import { overrideSink } from "../../sinks.ts";
 import type { ValueDecoder } from "../../source/values.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 import type { KeyName } from "./changes.ts";
-import type { Databases } from "./databases.ts";
+import type { Databases } from "../databases.ts";
 import type { DivergedKeys } from "./diverged-keys.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
 import { recordExpiries } from "./expiry-times.ts";

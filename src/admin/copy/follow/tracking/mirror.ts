@@ -12,6 +12,7 @@ import type { Page } from "../../source/live/key-listing.ts";
 import { type Library, readLibraries } from "../../source/live/libraries.ts";
 import type { LiveMasters } from "../../source/live/masters.ts";
 import { overrideSink } from "../../sinks.ts";
+import { Databases } from "../databases.ts";
 import { sweepTarget, type SweptSides } from "../extra-keys.ts";
 import type { FollowOptions } from "../model.ts";
 
@@ -32,8 +33,8 @@ export const SEVERAL_DATABASES =
 export class Mirror {
   /** The number of keys that `copyChanged` has overwritten or deleted. An expired key is already gone. */
   writes = 0;
-  /** The source databases that have had keys, by target database. */
-  readonly #databases = new Map<number, Set<number>>();
+  /** The source databases that have had keys. */
+  readonly #databases: Databases;
   #hasSkippedDatabase = false;
   #libraries: ReadonlyMap<string, Library> = new Map();
 
@@ -41,7 +42,9 @@ export class Mirror {
     private readonly options: MirrorOptions,
     private readonly masters: LiveMasters,
     private readonly reader: KeyReader,
-  ) {}
+  ) {
+    this.#databases = new Databases(options.selection);
+  }
 
   async copyPages(pages: readonly Page[]): Promise<void> {
     for (const { database } of pages) this.#addDatabase(database);
@@ -59,12 +62,9 @@ export class Mirror {
       for (const database of keys.keys()) this.#addDatabase(database);
     for (let at = 0; at < names.length; at += BATCH_KEYS) {
       const batch = names.slice(at, at + BATCH_KEYS).map(bytesOf);
-      for (const [targetDatabase, databases] of this.#databases) {
-        // If databases are merged, the highest one wins, as in the first copy.
-        const sources = [...databases].toSorted((a, b) => b - a);
-        const selected = batch.filter((key) => selection.includes(sources[0]!, key));
-        let missing = selected;
-        for (const database of sources) missing = await this.reader.read(database, missing, sink);
+      for (const [targetDatabase, database] of this.#databases.sources) {
+        const selected = batch.filter((key) => selection.includes(database, key));
+        const missing = await this.reader.read(database, selected, sink);
         this.writes += selected.length - missing.length;
         for (const key of missing) this.#delete(targetDatabase, key);
       }
@@ -77,8 +77,7 @@ export class Mirror {
   async findExtraKeys(onKey: (database: number, key: Uint8Array) => void): Promise<void> {
     const { writer } = this.options;
     await writer.flushed();
-    const databases = [...this.#databases.values()].flatMap((each) => Array.from(each));
-    await sweepTarget(this.options, databases, ({ database, extraKeys }) => {
+    await sweepTarget(this.options, [...this.#databases.sources.values()], ({ database, extraKeys }) => {
       for (const key of extraKeys) onKey(database, key);
       return writer.ready();
     });
@@ -96,10 +95,9 @@ export class Mirror {
   }
 
   #addDatabase(database: number): void {
-    const targetDatabase = this.options.selection.targetDatabase(database);
-    if (targetDatabase === undefined) this.#hasSkippedDatabase = true;
-    else this.#databases.set(targetDatabase, new Set(this.#databases.get(targetDatabase)).add(database));
-    if (!this.options.wasEmpty && this.#databases.size + Number(this.#hasSkippedDatabase) > 1)
+    if (this.options.selection.targetDatabase(database) === undefined) this.#hasSkippedDatabase = true;
+    else this.#databases.targetOf(database);
+    if (!this.options.wasEmpty && this.#databases.sources.size + Number(this.#hasSkippedDatabase) > 1)
       throw new OperatorError(SEVERAL_DATABASES);
   }
 

@@ -1,14 +1,18 @@
 // Maps the source's databases to the target's while following.
-import { OperatorError } from "../../../operator-error.ts";
-import type { Selection } from "../../selection.ts";
+import { OperatorError } from "../../operator-error.ts";
+import type { Selection } from "../selection.ts";
 
 export class Databases {
-  /** By target database: the source database whose keys it has received. */
   readonly #sources = new Map<number, number>();
 
   constructor(private readonly selection: Selection) {}
 
-  /** Throws an OperatorError if two databases with keys would be merged: their commands would affect each other. */
+  /** The source database of each target database so far. */
+  get sources(): ReadonlyMap<number, number> {
+    return this.#sources;
+  }
+
+  /** Throws an OperatorError if two databases with keys would be merged: their writes would affect each other. */
   targetOf(database: number): number {
     const target = this.selection.targetDatabase(database)!;
     const other = this.#sources.get(target);
