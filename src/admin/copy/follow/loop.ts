@@ -1,10 +1,12 @@
 // Watches a follower after the first copy, and decides when it is safe to switch the clients to the target.
-import { monotonicMs, pause } from "../../../io/clock.ts";
+import { after, monotonicMs, pause } from "../../../io/clock.ts";
 import type { Follower, Lag } from "./model.ts";
 
 const POLL_MS = 250;
 /** The source counts as idle after this time without a write. */
 const QUIET_MS = 1500;
+/** If a side takes longer to answer a poll, the source may have received writes unnoticed. */
+const SLOW_POLL_MS = 2000;
 
 export interface FollowStatus extends Pick<Lag, "behind" | "unit"> {
   /** `safe`: the target has all writes, and the source has been idle for a moment. */
@@ -33,12 +35,22 @@ export async function followUntilStopped(
   let lastWrites: number | undefined;
   let quietSinceMs = 0;
   let hasCaughtUp = false;
-  for (;;) {
+  let status: FollowStatus | undefined;
+  const distrust = (): void => void ([quietSinceMs, hasCaughtUp] = [monotonicMs(), false]);
+  const poll = async (): Promise<void> => {
     const { behind, unit, writes, isStalled } = await follower.lag();
-    if (writes !== lastWrites || isStalled)
-      [lastWrites, quietSinceMs, hasCaughtUp] = [writes, monotonicMs(), false];
+    if (writes !== lastWrites || isStalled) distrust();
+    lastWrites = writes;
     if (hasCaughtUp) await beforeSafe();
-    onStatus({ state: hasCaughtUp ? "safe" : "following", behind, unit });
+    onStatus((status = { state: hasCaughtUp ? "safe" : "following", behind, unit }));
+  };
+  const retract = (): void => {
+    distrust();
+    if (status?.state === "safe") onStatus((status = { ...status, state: "following" }));
+  };
+  for (;;) {
+    const timer = after(SLOW_POLL_MS, retract);
+    await poll().finally(() => timer.stop());
     if (isStopped) return await follower.catchUp();
     // The next poll shows whether the source stayed idle during the catch-up.
     if (!hasCaughtUp && monotonicMs() - quietSinceMs >= quietMs) {

@@ -237,7 +237,7 @@ test("reports a stall, during which it cannot count the source's writes", () =>
   }));
 
 test("counts a removal as a write even if its key is recopied", async () => {
-  await run("HSET hash a 1 b 2");
+  await run("HSET hash a 1 b 2", "EXPIRE hash 100000");
   await withFollower(source, target, { targetWrites: [["SET", "own", 1]] }, async (follower) => {
     await follower.catchUp();
     await run("HDEL hash a");

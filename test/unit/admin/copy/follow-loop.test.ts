@@ -38,3 +38,19 @@ test("a stalled follower cannot know that the source is idle", async () => {
   expect(await eventsOf([0, 0], 0)).toContain("safe");
   expect(await eventsOf([0, 0], 0, true)).not.toContain("safe");
 });
+
+test("a target that stops answering retracts the go-ahead", async () => {
+  const states: string[] = [];
+  const retracted = Promise.withResolvers<void>();
+  const follower = {
+    lag: async (): Promise<Lag> => ({ behind: 0, unit: "keys", writes: 0, isStalled: false }),
+    catchUp: async () => {},
+  };
+  const onStatus: LoopOptions["onStatus"] = ({ state }) => {
+    if (states.push(state) === 3) retracted.resolve();
+  };
+  await followUntilStopped(follower, { onStatus, stopped: retracted.promise, quietMs: 0 }, async () => {
+    if (states.includes("safe")) await retracted.promise;
+  });
+  expect(states).toEqual(["following", "safe", "following", "following"]);
+});

@@ -46,7 +46,7 @@ export class Applier {
     const sent: Sent[] = [];
     for (const { changes, endOffset } of units) {
       if (this.#isAtomic(changes, endOffset)) this.#sendAtomically(changes, endOffset, sent);
-      else for (const change of changes) this.#applyOne(change, endOffset, sent);
+      else for (const change of changes) this.#applyOne(change, endOffset, sinceMs, sent);
     }
     if (sent.length === 0) return;
     await writer.flushed();
@@ -67,7 +67,7 @@ export class Applier {
     }
   }
 
-  #applyOne(change: Change, offset: number, sent: Sent[]): void {
+  #applyOne(change: Change, offset: number, sinceMs: number, sent: Sent[]): void {
     if (change.type === "replay" && this.#canReplay(change, offset)) {
       const entry: Sent = { replay: change, offset };
       sent.push(entry);
@@ -78,7 +78,12 @@ export class Applier {
     if (change.type === "recopy")
       for (const { database, key } of change.keys) this.diverged.markStale(database, key, offset);
     const isRemoval = change.type === "replay" && change.effect === "removal";
-    if (!isRemoval || !change.outputs.every((key) => this.parts.expiries.mayExpire(key))) this.writes++;
+    if (!isRemoval || !change.outputs.every((key) => this.#mayExpireSince(sinceMs, key))) this.writes++;
+  }
+
+  #mayExpireSince(sinceMs: number, key: Uint8Array): boolean {
+    const { expiries, writer } = this.parts;
+    return expiries.mayExpireBetween(key, sinceMs - CLOCK_MARGIN_MS, writer.clock.latestMs + CLOCK_MARGIN_MS);
   }
 
   #isAtomic(changes: readonly Change[], offset: number): changes is readonly Replay[] {
