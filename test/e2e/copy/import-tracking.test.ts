@@ -115,6 +115,9 @@ test("a write to a skipped database never deletes a key that only the target has
   expect(outcome).toContain("several databases");
   await single.client.must("DEL", "copied");
   await expect(follow(redis, single, MANAGED_RULES, options)).rejects.toThrow("several databases");
+  await expect(follow(redis, single, `${MANAGED_RULES} -info -select`, options)).rejects.toThrow(
+    "may have several databases",
+  );
   expect(await single.client.must("EXISTS", "copied")).toBe(0);
 });
 

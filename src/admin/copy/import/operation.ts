@@ -139,6 +139,7 @@ class ImportRun {
   async #copyAndFollow(startLoop: () => LoopOptions): Promise<CountComparison> {
     const { plan, writer, dialogue } = this;
     const { destination } = plan;
+    writer.hasAppended = true;
     const options = {
       ...plan,
       sink: this.#meter.sink,

@@ -68,6 +68,10 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   // All skipped databases count as one.
   const targetDatabases = new Set(Array.from(census.keys.keys(), (each) => selection.targetDatabase(each)));
   if (tracks && !wasEmpty && targetDatabases.size > 1) throw new OperatorError(SEVERAL_DATABASES);
+  if (tracks && !wasEmpty && !census.hasAllDatabases && !source.isCluster)
+    throw new OperatorError(
+      `the source denies INFO and SELECT, so it may have several databases, and ${SEVERAL_DATABASES}`,
+    );
   const decoder = new ValueDecoder();
   decoder.adaptTo(target);
   const sides: Sides = { source, target, selection, decoder, wasEmpty, prunes };

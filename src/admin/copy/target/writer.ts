@@ -23,7 +23,7 @@ import { Tally } from "./tally.ts";
  * errors, as OperatorErrors.
  */
 export class TargetWriter implements Omit<KeySink, "unsupported"> {
-  /** True once a value was written with commands that append, which two simultaneous runs would both apply. */
+  /** True if the run sends commands that append or increment, which two simultaneous runs would both apply. */
   hasAppended = false;
   readonly #tally: Tally;
   readonly #libraries = new Libraries();
