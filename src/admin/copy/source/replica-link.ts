@@ -11,7 +11,7 @@ import { PayloadReader } from "../../../replication/payload.ts";
 import { parsePsyncReply } from "../../../replication/psync.ts";
 import { RDB_CAPABILITY, VALKEY_FORMAT_RELEASE } from "../../../replication/rdb-support.ts";
 import { encodeRequest, type Part } from "../../../resp/encode.ts";
-import { ReplyError } from "../../../resp/errors.ts";
+import { ReplyError, withoutArguments } from "../../../resp/errors.ts";
 import { printableLine } from "../../../resp/printable.ts";
 import { ReplyReader, type ReplyValue } from "../../../resp/reply-reader.ts";
 import { connectionHint } from "../../connection-hints.ts";
@@ -222,5 +222,4 @@ export const isTemporary = (reply: string): boolean =>
   /^(LOADING|NOMASTERLINK|MASTERDOWN|BUSY|TRYAGAIN) /.test(reply);
 
 /** A server on which AUTH is renamed quotes the password in its error. */
-export const errorText = (reply: string): string =>
-  printableLine(reply.replace(/, with args beginning with:.*/s, ""));
+export const errorText = (reply: string): string => printableLine(withoutArguments(reply));

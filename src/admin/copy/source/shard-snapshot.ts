@@ -4,8 +4,10 @@
 // The slots are therefore checked right before and after that moment. Later migrations do not matter.
 import { addRanges, emptyBitmap, hasSlot } from "../../../cluster/bus/slot-bitmap.ts";
 import { slotOf } from "../../../proxy/routing/slots.ts";
+import { sum } from "../../counts.ts";
 import { ignoreErrorReply } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
+import { parseKeyspace } from "../connected-masters.ts";
 import type { Shard } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { overrideSink } from "../sinks.ts";
@@ -27,8 +29,8 @@ export function ownershipOf({ nodeId, slots }: Shard): (key: Uint8Array) => bool
 /** The completed part of several snapshots, from 0 to 1. */
 export function fractionOf(snapshots: readonly ShardSnapshot[]): number {
   const weightOf = ({ expectedKeys }: ShardSnapshot): number => Math.max(1, expectedKeys);
-  const total = snapshots.reduce((sum, each) => sum + weightOf(each), 0);
-  return snapshots.reduce((sum, each) => sum + (each.fraction * weightOf(each)) / total, 0);
+  const total = sum(snapshots.map(weightOf));
+  return sum(snapshots.map((each) => (each.fraction * weightOf(each)) / total));
 }
 
 export class ShardSnapshot {
@@ -94,7 +96,7 @@ export class ShardSnapshot {
   /** A new configEpoch may mean that a slot has left and returned, so the snapshot is requested again. */
   async #start(): Promise<{ readonly link: ReplicaLink; readonly position: StreamPosition }> {
     const keyspace = String(await this.#master.ask("INFO", "keyspace").catch(ignoreErrorReply));
-    for (const [, keys] of keyspace.matchAll(/^db\d+:keys=(\d+)/gm)) this.expectedKeys += Number(keys);
+    this.expectedKeys = sum(parseKeyspace(keyspace)?.values() ?? []);
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       const configEpoch = await this.#master.checkSlots();
       const link = (this.#link = await ReplicaLink.open(this.shard.target, this.options));

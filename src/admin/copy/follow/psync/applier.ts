@@ -50,20 +50,19 @@ export class Applier {
     }
     if (sent.length === 0) return;
     await writer.flushed();
-    const [fromMs, toMs] = [sinceMs - CLOCK_MARGIN_MS, writer.clock.latestMs + CLOCK_MARGIN_MS];
+    const mayHaveExpired = this.#expiryTest(sinceMs);
     // In order, so that a wrong result makes the results of later commands stale too.
     for (const { replay, offset, reply } of sent) {
       const { database, inputs, outputs, effect } = replay;
       const isDoubtful = (key: Uint8Array): boolean =>
         this.diverged.has(database, key, offset) ||
-        (effect === "transfer" ? expiries.mayExpire(key) : expiries.mayExpireBetween(key, fromMs, toMs));
+        (effect === "transfer" ? expiries.mayExpire(key) : mayHaveExpired(key));
       // A removal has the right result even if the target has expired a part of its input.
       if (reply instanceof ReplyError || (effect !== "removal" && inputs.some(isDoubtful)))
         this.#markStale(replay, offset);
       for (const atMs of replay.expiries) for (const key of outputs) expiries.add(key, atMs);
       // A target whose clock is behind still has the key or field that the source has expired.
-      const mayBeExpiry = (key: Uint8Array): boolean => expiries.mayExpireBetween(key, fromMs, toMs);
-      if (effect !== "removal" || (reply !== 0 && !outputs.every(mayBeExpiry))) this.writes++;
+      if (effect !== "removal" || (reply !== 0 && !outputs.every(mayHaveExpired))) this.writes++;
     }
   }
 
@@ -78,12 +77,14 @@ export class Applier {
     if (change.type === "recopy")
       for (const { database, key } of change.keys) this.diverged.markStale(database, key, offset);
     const isRemoval = change.type === "replay" && change.effect === "removal";
-    if (!isRemoval || !change.outputs.every((key) => this.#mayExpireSince(sinceMs, key))) this.writes++;
+    if (!isRemoval || !change.outputs.every(this.#expiryTest(sinceMs))) this.writes++;
   }
 
-  #mayExpireSince(sinceMs: number, key: Uint8Array): boolean {
+  /** Returns a predicate for the keys that may have an expiry time between `sinceMs` and now. */
+  #expiryTest(sinceMs: number): (key: Uint8Array) => boolean {
     const { expiries, writer } = this.parts;
-    return expiries.mayExpireBetween(key, sinceMs - CLOCK_MARGIN_MS, writer.clock.latestMs + CLOCK_MARGIN_MS);
+    const [fromMs, toMs] = [sinceMs - CLOCK_MARGIN_MS, writer.clock.latestMs + CLOCK_MARGIN_MS];
+    return (key) => expiries.mayExpireBetween(key, fromMs, toMs);
   }
 
   #isAtomic(changes: readonly Change[], offset: number): changes is readonly Replay[] {

@@ -13,7 +13,6 @@ import type { Shard } from "../../deployment.ts";
 import type { Selection } from "../../selection.ts";
 import { migrationError } from "../../source/master-link.ts";
 import { ownershipOf } from "../../source/shard-snapshot.ts";
-import { isMarkerKey } from "../../target/marker.ts";
 import type { Change, KeyName, Replay, Unit } from "./changes.ts";
 import { expiriesOf } from "./expiry-times.ts";
 import { omitsGroupCounters } from "./group-counters.ts";
@@ -76,7 +75,7 @@ export class Translator {
     const foreign = keys.find((key) => !this.#owns(key));
     if (foreign !== undefined)
       throw migrationError(`${this.shard.address} wrote key ${keyText(foreign)} of another master's slot`);
-    return keys.filter((key) => this.#isSelected(database, key)).map((key) => ({ database, key }));
+    return keys.filter((key) => this.selection.includes(database, key)).map((key) => ({ database, key }));
   }
 
   #changesOf({ args, encoded }: StreamCommand): readonly Change[] {
@@ -110,7 +109,7 @@ export class Translator {
       expiries !== undefined &&
       isRepeatable(row) &&
       !(effect === "transfer" && this.#hasClaims) &&
-      keys.every((key) => this.#slotOf(key) === slot && this.#isSelected(database, key));
+      keys.every((key) => this.#slotOf(key) === slot && this.selection.includes(database, key));
     if (!canReplay) return recopy(written);
     return [{ type: "replay", database, slot, request, inputs, outputs, expiries, effect }];
   }
@@ -189,10 +188,6 @@ export class Translator {
     const words = indexesFrom(args, 2).map((at) => args.latin1(at));
     if (fullName === "cluster|syncslots" && parsePeerRecord(words)?.type === "progress") return;
     throw migrationError(`${this.shard.address} ran ${commandText(args)}`);
-  }
-
-  #isSelected(database: number, key: Uint8Array): boolean {
-    return this.selection.includes(database, key) && !isMarkerKey(key);
   }
 
   #isSkipped(database: number | undefined): boolean {

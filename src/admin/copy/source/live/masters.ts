@@ -1,11 +1,12 @@
 // Keeps a connection to each master of a live deployment, and detects a slot migration, a failover or a restart.
 // Each of these moves keys to a server that a scan may have passed already.
-import { addRanges, emptyBitmap, rangeText } from "../../../../cluster/bus/slot-bitmap.ts";
+import { addRanges, emptyBitmap } from "../../../../cluster/bus/slot-bitmap.ts";
 import type { SlotBitmap } from "../../../../cluster/bus/message.ts";
 import { every, type Timer } from "../../../../io/clock.ts";
 import { parseView } from "../../../node-view.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import type { Deployment, Shard } from "../../deployment.ts";
+import { slotsText } from "../master-link.ts";
 import { readInfo } from "./databases.ts";
 import { SourceLink } from "./link.ts";
 import { textOf } from "./replies.ts";
@@ -18,8 +19,6 @@ export interface Master {
   readonly slots: SlotBitmap;
   readonly link: SourceLink;
 }
-
-const slotsText = ({ slots }: Pick<Shard, "slots">): string => slots.map(rangeText).join();
 
 export class LiveMasters {
   readonly all: readonly Master[];
@@ -90,7 +89,8 @@ async function stateOf(master: Master): Promise<string> {
   if (myself.id !== shard.nodeId || myself.masterId !== undefined)
     throw changeError(master, "is no longer the master of its shard");
   if (myself.openSlots.length > 0) throw changeError(master, `is migrating slot ${myself.openSlots[0]}`);
-  if (slotsText(myself) !== slotsText(shard)) throw changeError(master, "has gained or lost slots");
+  if (slotsText(myself.slots) !== slotsText(shard.slots))
+    throw changeError(master, "has gained or lost slots");
   return String(myself.configEpoch);
 }
 
