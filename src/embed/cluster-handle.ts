@@ -24,8 +24,8 @@ import {
 } from "./validation/arguments.ts";
 import type { Cluster } from "./cluster.ts";
 import { addressOf, asHook, createHandle, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
-import type { EmbeddedNode } from "./node.ts";
-import { READY_TIMEOUT_MS } from "./readiness.ts";
+import type { EmbeddedNode } from "./nodes/node.ts";
+import { READY_TIMEOUT_MS } from "./nodes/readiness.ts";
 
 const CONDITIONS: readonly ClusterCondition[] = ["ok", "failed over", "resharded"];
 const LAST_SLOT = 16_383;

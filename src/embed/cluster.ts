@@ -23,9 +23,9 @@ import type { Member } from "./cluster-handle.ts";
 import { Conditions } from "./conditions.ts";
 import { fill } from "./fill.ts";
 import { ClusterNetwork } from "./network.ts";
-import type { EmbeddedNode } from "./node.ts";
+import type { EmbeddedNode } from "./nodes/node.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";
-import { type UnmetCondition, READY_TIMEOUT_MS, pollUntilMet } from "./readiness.ts";
+import { type UnmetCondition, READY_TIMEOUT_MS, pollUntilMet } from "./nodes/readiness.ts";
 import { ClusterReset } from "./reset.ts";
 import { requireCapacity } from "./reshard-capacity.ts";
 

@@ -4,8 +4,8 @@ import type { NodeId } from "../cluster/bus/message.ts";
 import { bitmapsEqual, isSubset } from "../cluster/bus/slot-bitmap.ts";
 import { type ClusterNode, isReplica, isSuspectedOrFailed } from "../cluster/node.ts";
 import type { ClusterCondition } from "./api.ts";
-import type { EmbeddedNode } from "./node.ts";
-import { type UnmetCondition, checkNodeHealth } from "./readiness.ts";
+import type { EmbeddedNode } from "./nodes/node.ts";
+import { type UnmetCondition, checkNodeHealth } from "./nodes/readiness.ts";
 
 export class Conditions {
   /**

@@ -8,7 +8,7 @@ import type { FaultRequest } from "../http/protocol.ts";
 import { nowMs, Sequence } from "../io/clock.ts";
 import type { Member } from "./cluster-handle.ts";
 import type { Cluster } from "./cluster.ts";
-import type { EmbeddedNode } from "./node.ts";
+import type { EmbeddedNode } from "./nodes/node.ts";
 
 /** Time allowed for the automatic failover of a stopped master, before a takeover is forced. */
 const FAILOVER_TIMEOUT_MS = 30_000;

@@ -1,8 +1,8 @@
 // Implements `cluster.fill()`. The keys are written with ordinary SET commands, so they are replicated and
 // persisted.
 import { CommandLink } from "../client/command-link.ts";
-import type { EmbeddedNode } from "./node.ts";
-import { READY_TIMEOUT_MS } from "./readiness.ts";
+import type { EmbeddedNode } from "./nodes/node.ts";
+import { READY_TIMEOUT_MS } from "./nodes/readiness.ts";
 
 /** Maximum number of requests in flight. */
 const BATCH = 10_000;

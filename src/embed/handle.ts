@@ -17,8 +17,8 @@ import {
   readString,
   typeOf,
 } from "./validation/arguments.ts";
-import { clock } from "./clock.ts";
-import type { EmbeddedNode } from "./node.ts";
+import { clock } from "./nodes/clock.ts";
+import type { EmbeddedNode } from "./nodes/node.ts";
 
 /** Bun, Deno and Node call this method in `console.log`. Without it they print `[Getter]` for live properties. */
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");

@@ -19,17 +19,17 @@ import type {
   ServerOptions,
 } from "./api.ts";
 import { ArgumentError } from "./validation/arguments.ts";
-import { resumeClock, withClock } from "./clock.ts";
+import { resumeClock, withClock } from "./nodes/clock.ts";
 import { createClusterHandle, createMember, type Member } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";
 import { addressOf, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
-import { certificatesFor, makeWorkDirectory, startNode } from "./node-start.ts";
-import { untilStopped, type EmbeddedNode } from "./node.ts";
-import { type Members, startMembers, startUnjoinedNode } from "./members.ts";
-import { READY_TIMEOUT_MS, untilHealthy } from "./readiness.ts";
+import { certificatesFor, makeWorkDirectory, startNode } from "./nodes/node-start.ts";
+import { untilStopped, type EmbeddedNode } from "./nodes/node.ts";
+import { type Members, startMembers, startUnjoinedNode } from "./nodes/members.ts";
+import { READY_TIMEOUT_MS, untilHealthy } from "./nodes/readiness.ts";
 import { startSentinelDeployment } from "./sentinels.ts";
-import { readClusterOptions, readSentinelsOptions, readServerOptions } from "./validation/start-options.ts";
-import { withPeerAccess } from "./users.ts";
+import { readClusterOptions, readSentinelsOptions, readServerOptions } from "./start-options.ts";
+import { withPeerAccess } from "./nodes/users.ts";
 
 export { StartError } from "../io/serving/start-error.ts";
 export type * from "./api.ts";

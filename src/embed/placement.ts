@@ -3,7 +3,7 @@
 // the nodes themselves eventually will.
 import type { ClusterNode } from "../cluster/node.ts";
 import { slotOf } from "../proxy/routing/slots.ts";
-import type { EmbeddedNode } from "./node.ts";
+import type { EmbeddedNode } from "./nodes/node.ts";
 
 const encoder = new TextEncoder();
 

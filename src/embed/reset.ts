@@ -21,10 +21,10 @@ import {
   type Settings,
   settingsOf,
   unblockClients,
-} from "./node-reset.ts";
-import type { EmbeddedNode } from "./node.ts";
-import { READY_TIMEOUT_MS } from "./readiness.ts";
-import { UsersSnapshot } from "./users.ts";
+} from "./nodes/node-reset.ts";
+import type { EmbeddedNode } from "./nodes/node.ts";
+import { READY_TIMEOUT_MS } from "./nodes/readiness.ts";
+import { UsersSnapshot } from "./nodes/users.ts";
 
 /** If the cluster is not healthy within this time after an in-place reset, all nodes are restarted. */
 const IN_PLACE_TIMEOUT_MS = 10_000;

@@ -4,7 +4,7 @@ import { LiveCluster } from "../admin/live-cluster.ts";
 import { OperatorError } from "../admin/operator-error.ts";
 import { Capacity, CapacityError } from "../admin/reshard/memory/capacity.ts";
 import { MemorySum } from "../server/base/memory-sum.ts";
-import type { EmbeddedNode } from "./node.ts";
+import type { EmbeddedNode } from "./nodes/node.ts";
 
 /** Rejects with an Error if the slots do not fit the target or its replicas. The migration reports other errors. */
 export async function requireCapacity(

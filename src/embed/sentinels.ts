@@ -8,8 +8,8 @@ import { masterName, sentinelFile } from "../admin/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
 import type { EmbeddedSentinels, SentinelsOptions, WatchedMaster } from "./api.ts";
 import { addressOf, createHandle, createNodeHandle, nodeMethods } from "./handle.ts";
-import { type SharedOptions, startNode, startSentinelNode } from "./node-start.ts";
-import type { EmbeddedNode } from "./node.ts";
+import { type SharedOptions, startNode, startSentinelNode } from "./nodes/node-start.ts";
+import type { EmbeddedNode } from "./nodes/node.ts";
 
 const POLL_INTERVAL_MS = 5;
 

@@ -1,15 +1,15 @@
 // The ACL users of embedded nodes: the `users` option, the library's own login, and restoring users on `reset`.
-import { parseUser } from "../acl/acl-file.ts";
-import { RuleError } from "../acl/rule-error.ts";
-import { DEFAULT_USER, type Users } from "../acl/users.ts";
-import { environment } from "../admin/users/definitions.ts";
-import { configuredPeerLogin, defaultLogin, isAccepted, type Login } from "../admin/users/login.ts";
-import type { Config } from "../config/config.ts";
-import type { Line } from "../config/lines.ts";
-import { randomHex } from "../io/random.ts";
-import { fromUnicode, toUnicode } from "../resp/byte-text.ts";
-import type { AclUsers, Directives } from "./api.ts";
-import { ArgumentError, typeOf } from "./validation/arguments.ts";
+import { parseUser } from "../../acl/acl-file.ts";
+import { RuleError } from "../../acl/rule-error.ts";
+import { DEFAULT_USER, type Users } from "../../acl/users.ts";
+import { environment } from "../../admin/users/definitions.ts";
+import { configuredPeerLogin, defaultLogin, isAccepted, type Login } from "../../admin/users/login.ts";
+import type { Config } from "../../config/config.ts";
+import type { Line } from "../../config/lines.ts";
+import { randomHex } from "../../io/random.ts";
+import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import type { AclUsers, Directives } from "../api.ts";
+import { ArgumentError, typeOf } from "../validation/arguments.ts";
 
 const INTERNAL_USER = "slotmesh-internal";
 const PASSWORD_BYTES = 32;

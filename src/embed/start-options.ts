@@ -1,7 +1,7 @@
 // Validates the options of `startServer`, `startCluster` and `startSentinels`. An invalid option causes an
 // ArgumentError, or a warning if it can be ignored.
-import { findDirective } from "../../config/directives.ts";
-import type { ClusterOptions, Directives, OnCrash, SentinelsOptions, ServerOptions } from "../api.ts";
+import { findDirective } from "../config/directives.ts";
+import type { ClusterOptions, Directives, OnCrash, SentinelsOptions, ServerOptions } from "./api.ts";
 import {
   ArgumentError,
   describe,
@@ -14,9 +14,9 @@ import {
   readOptionalOptions,
   readString,
   readTimeout,
-} from "./arguments.ts";
-import { MANAGED_DIRECTIVES } from "../tls.ts";
-import { readUsers } from "../users.ts";
+} from "./validation/arguments.ts";
+import { MANAGED_DIRECTIVES } from "./nodes/tls.ts";
+import { readUsers } from "./nodes/users.ts";
 
 const MAX_COUNT = 1000;
 

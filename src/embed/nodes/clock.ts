@@ -1,10 +1,10 @@
 // The clock that all embedded nodes of a process share. Tests can advance it.
-import { advance, ensureAhead, restoreWallClock } from "../io/clock.ts";
-import { exists, listDirectory, problemOf, realPath } from "../io/disk.ts";
-import { replaceTime } from "../io/time/real-time.ts";
-import type { Node } from "../server/node.ts";
-import type { EmbeddedClock } from "./api.ts";
-import { readAmount } from "./validation/arguments.ts";
+import { advance, ensureAhead, restoreWallClock } from "../../io/clock.ts";
+import { exists, listDirectory, problemOf, realPath } from "../../io/disk.ts";
+import { replaceTime } from "../../io/time/real-time.ts";
+import type { Node } from "../../server/node.ts";
+import type { EmbeddedClock } from "../api.ts";
+import { readAmount } from "../validation/arguments.ts";
 import { createRealClocks } from "./real-clocks.ts";
 
 export const clock: EmbeddedClock = {

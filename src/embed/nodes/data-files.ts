@@ -1,7 +1,7 @@
 // Checks for and removes the RDB snapshot and AOF files from which an embedded node loads its keys when it
 // restarts. The methods throw DiskError if a file operation fails.
-import { absolute, exists, listDirectory, remove } from "../io/disk.ts";
-import type { Node } from "../server/node.ts";
+import { absolute, exists, listDirectory, remove } from "../../io/disk.ts";
+import type { Node } from "../../server/node.ts";
 
 export class DataFiles {
   /** Empty if `dbfilename` is empty. */

@@ -4,10 +4,10 @@ import {
   listenerDirectives,
   type LocalCertificates,
   provideCertificates,
-} from "../admin/local-tls.ts";
-import { directoryOf, exists, readText } from "../io/disk.ts";
-import { type DevCertificates, writeDevCertificates } from "../io/tls/dev-certificates.ts";
-import type { Directives, TlsAccess } from "./api.ts";
+} from "../../admin/local-tls.ts";
+import { directoryOf, exists, readText } from "../../io/disk.ts";
+import { type DevCertificates, writeDevCertificates } from "../../io/tls/dev-certificates.ts";
+import type { Directives, TlsAccess } from "../api.ts";
 
 /** Directives that conflict with `tls: true`. */
 export const MANAGED_DIRECTIVES: ReadonlySet<string> = new Set([

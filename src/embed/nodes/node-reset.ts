@@ -1,12 +1,12 @@
 // Resets a running node to its initial state without restarting it, so that idle clients stay connected. The
 // functions access the node directly instead of sending commands, because a test may have made it reject
 // commands, for example with `requirepass`, `maxclients` or `min-replicas-to-write`.
-import { after, untilSoon } from "../io/clock.ts";
-import { ReplyError } from "../resp/errors.ts";
-import type { ClientConnection } from "../server/connections/client.ts";
-import type { Config } from "../config/config.ts";
-import { DIRECTIVES, type Name } from "../config/directives.ts";
-import type { Node } from "../server/node.ts";
+import { after, untilSoon } from "../../io/clock.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { ClientConnection } from "../../server/connections/client.ts";
+import type { Config } from "../../config/config.ts";
+import { DIRECTIVES, type Name } from "../../config/directives.ts";
+import type { Node } from "../../server/node.ts";
 import type { UsersSnapshot } from "./users.ts";
 
 /** The value of each directive, as CONFIG GET shows it. */

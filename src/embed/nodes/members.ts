@@ -1,17 +1,17 @@
 // Starts the nodes of an embedded cluster (a cluster that runs in the caller's process). All nodes are
 // constructed before the first node starts. The nodes of a new cluster get generated nodes.conf files that
 // already list all nodes and slots, so they need no CLUSTER MEET.
-import { absolute, exists, isVersionOf, listDirectory, remove, replaceFile } from "../io/disk.ts";
-import { randomFraction } from "../io/random.ts";
-import { BUS_OFFSET } from "../cluster/options.ts";
-import { dropSpareMemories, prepareMemories } from "../engine/instances.ts";
-import { reachableHost } from "../admin/node-address.ts";
-import { newNodesConfs } from "../admin/new-cluster.ts";
-import { listenOnAll } from "../io/serving/listen.ts";
-import type { Config } from "../config/config.ts";
-import { PortInUseError } from "../io/serving/start-error.ts";
-import type { Node } from "../server/node.ts";
-import type { ClusterOptions, Directives } from "./api.ts";
+import { absolute, exists, isVersionOf, listDirectory, remove, replaceFile } from "../../io/disk.ts";
+import { randomFraction } from "../../io/random.ts";
+import { BUS_OFFSET } from "../../cluster/options.ts";
+import { dropSpareMemories, prepareMemories } from "../../engine/instances.ts";
+import { reachableHost } from "../../admin/node-address.ts";
+import { newNodesConfs } from "../../admin/new-cluster.ts";
+import { listenOnAll } from "../../io/serving/listen.ts";
+import type { Config } from "../../config/config.ts";
+import { PortInUseError } from "../../io/serving/start-error.ts";
+import type { Node } from "../../server/node.ts";
+import type { ClusterOptions, Directives } from "../api.ts";
 import {
   MAX_PORT_ATTEMPTS,
   configOf,

@@ -1,20 +1,20 @@
 // Manages the lifecycle of one embedded node (a node that runs in the caller's process): start, stop,
 // restart, kill and pause.
-import { pause, Sequence } from "../io/clock.ts";
-import { makeDirectory, removeDirectory } from "../io/disk.ts";
-import type { FaultDomain } from "../io/fault-domain.ts";
-import { printError } from "../io/process.ts";
-import { StartError } from "../io/serving/start-error.ts";
-import { socketsReleased } from "../io/sockets.ts";
-import { writeBatch } from "../io/output/write-batch.ts";
-import { reachableHost } from "../admin/node-address.ts";
-import { credentialsOf, type Login } from "../admin/users/login.ts";
-import { formatAddress } from "../io/serving/addresses.ts";
-import type { Target } from "../client/resp-client.ts";
-import type { Cluster } from "../server/cluster/cluster.ts";
-import { logStartupError } from "../server/lifecycle/startup-errors.ts";
-import type { Node } from "../server/node.ts";
-import type { OnCrash } from "./api.ts";
+import { pause, Sequence } from "../../io/clock.ts";
+import { makeDirectory, removeDirectory } from "../../io/disk.ts";
+import type { FaultDomain } from "../../io/fault-domain.ts";
+import { printError } from "../../io/process.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { socketsReleased } from "../../io/sockets.ts";
+import { writeBatch } from "../../io/output/write-batch.ts";
+import { reachableHost } from "../../admin/node-address.ts";
+import { credentialsOf, type Login } from "../../admin/users/login.ts";
+import { formatAddress } from "../../io/serving/addresses.ts";
+import type { Target } from "../../client/resp-client.ts";
+import type { Cluster } from "../../server/cluster/cluster.ts";
+import { logStartupError } from "../../server/lifecycle/startup-errors.ts";
+import type { Node } from "../../server/node.ts";
+import type { OnCrash } from "../api.ts";
 import { resumeClock, trackNode } from "./clock.ts";
 import { DataFiles } from "./data-files.ts";
 import { librariesOf } from "./node-reset.ts";

@@ -6,9 +6,9 @@ import {
   isReplica,
   isSuspectedOrFailed,
   type ClusterNode,
-} from "../cluster/node.ts";
-import { after, pause, processMs } from "../io/clock.ts";
-import type { NodeId } from "../cluster/bus/message.ts";
+} from "../../cluster/node.ts";
+import { after, pause, processMs } from "../../io/clock.ts";
+import type { NodeId } from "../../cluster/bus/message.ts";
 import type { EmbeddedNode } from "./node.ts";
 
 /** Default timeout for connecting to a node and for waiting on a cluster condition. */

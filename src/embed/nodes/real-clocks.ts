@@ -3,8 +3,8 @@
 // Only embedded nodes (nodes in the caller's process) therefore use these clocks.
 import { performance } from "node:perf_hooks";
 import { runInNewContext } from "node:vm";
-import { runtimeName } from "../io/runtime.ts";
-import { areBunTimersFake, type Clocks, wallMs } from "../io/time/real-time.ts";
+import { runtimeName } from "../../io/runtime.ts";
+import { areBunTimersFake, type Clocks, wallMs } from "../../io/time/real-time.ts";
 
 export function createRealClocks(): Clocks {
   // Jest and Vitest replace the global `performance`, but not the one in `node:perf_hooks`.

@@ -6,23 +6,23 @@ import {
   makeTemporaryDirectory,
   pathAndReasonOf,
   readByteText,
-} from "../io/disk.ts";
-import { expand } from "../io/glob.ts";
-import { randomFraction } from "../io/random.ts";
-import { fromUnicode } from "../resp/byte-text.ts";
-import { reachableHost } from "../admin/node-address.ts";
-import { Config } from "../config/config.ts";
-import { FatalConfigError, type Line } from "../config/lines.ts";
-import { applyLines } from "../config/parse.ts";
-import { PortInUseError, StartError } from "../io/serving/start-error.ts";
-import { configure } from "../config/start.ts";
-import { Node } from "../server/node.ts";
-import type { AclUsers, Directives, DirectiveValue, ServerOptions } from "./api.ts";
+} from "../../io/disk.ts";
+import { expand } from "../../io/glob.ts";
+import { randomFraction } from "../../io/random.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+import { reachableHost } from "../../admin/node-address.ts";
+import { Config } from "../../config/config.ts";
+import { FatalConfigError, type Line } from "../../config/lines.ts";
+import { applyLines } from "../../config/parse.ts";
+import { PortInUseError, StartError } from "../../io/serving/start-error.ts";
+import { configure } from "../../config/start.ts";
+import { Node } from "../../server/node.ts";
+import type { AclUsers, Directives, DirectiveValue, ServerOptions } from "../api.ts";
 import { resumeClock } from "./clock.ts";
 import { EmbeddedNode } from "./node.ts";
 import { EmbeddedTls } from "./tls.ts";
 import { userLines } from "./users.ts";
-import { warn } from "./validation/warnings.ts";
+import { warn } from "../validation/warnings.ts";
 
 /** The options that all nodes of a handle share. */
 export interface SharedOptions extends Pick<ServerOptions, "config" | "users" | "onCrash"> {
@@ -81,7 +81,7 @@ export async function startSentinelNode(
   file: string,
   { certificates, onCrash }: SharedOptions,
 ): Promise<EmbeddedNode> {
-  const role = await import("../server/sentinel/role.ts");
+  const role = await import("../../server/sentinel/role.ts");
   return await startOnFreePort(undefined, (port) => {
     const own = { port, dir, logfile: "node.log", bind: "127.0.0.1" };
     const directives = Object.entries(certificates?.directives(port, own) ?? own);
