@@ -123,6 +123,15 @@ export interface RestartOptions {
   readonly keepData?: boolean | undefined;
 }
 
+/** An argument of `command`. A string is sent as UTF-8. */
+export type CommandArgument = string | number | bigint | Uint8Array;
+
+/**
+ * A RESP2 reply. A string is decoded as UTF-8, and is a Uint8Array if it is not valid UTF-8. An integer is a
+ * bigint if a number cannot represent it exactly. An error inside an array is an Error.
+ */
+export type CommandReply = string | number | bigint | Uint8Array | null | Error | CommandReply[];
+
 /**
  * An embedded node with methods for fault injection. Clients and other nodes see the same effects as if the
  * node had its own process.
@@ -136,6 +145,11 @@ export interface BreakableNode {
   readonly url: string;
   /** Absolute path of the node's directory, which contains `node.log`. */
   readonly dir: string;
+  /**
+   * Runs one request on this node, and resolves with its reply. Rejects with an Error that has the text of an
+   * error reply, including a redirect, or if the node is stopped or paused.
+   */
+  command(name: string, ...args: CommandArgument[]): Promise<CommandReply>;
   /**
    * Stops the node immediately, like `kill -9`. Data that is not in its files is lost. Does nothing if the
    * node is not running.
@@ -205,12 +219,54 @@ export interface EmbeddedClock {
    * that this process has used: unless the directory was emptied, a start in it advances the shared clock again.
    */
   advance(ms: number): Promise<void>;
+  /** Returns the clock to real time, while the nodes keep running. */
+  reset(): Promise<void>;
+}
+
+/** Options for `rest`. */
+export interface RestOptions {
+  /** The ACL user whose permissions the token has. Default: the default user. */
+  readonly username?: string | undefined;
+  /** The password of that user. Default: the value of `requirepass`, if any. */
+  readonly password?: string | undefined;
+  /** Restricts the token to commands that only read. Default: false. */
+  readonly readOnly?: boolean | undefined;
+}
+
+/** The address of an Upstash HTTP API, in the form of the options of `@upstash/redis`. */
+export interface RestEndpoint {
+  /** `http://127.0.0.1:port`. */
+  readonly url: string;
+  /** The bearer token. */
+  readonly token: string;
+}
+
+/** The members that a server, a cluster and a Sentinel set have in common. */
+export interface EmbeddedDeployment extends TlsAccess {
+  /** The clock of all embedded nodes, which tests can advance. */
+  readonly clock: EmbeddedClock;
+  /**
+   * Runs one request on the master that owns its keys, and resolves with its reply:
+   * `await cluster.command("SET", "key", "value")`. Commands such as `DBSIZE`, `KEYS` and `CONFIG SET` cover the
+   * whole cluster. Rejects with an Error that has the text of an error reply.
+   */
+  command(name: string, ...args: CommandArgument[]): Promise<CommandReply>;
+  /**
+   * Serves Upstash's HTTP API on a free loopback port until `stop`: `new Redis(await server.rest())`. Calls with
+   * the same options resolve to the same URL and token. Rejects with an Error if the user cannot log in, or after
+   * `stop`.
+   */
+  rest(options?: RestOptions): Promise<RestEndpoint>;
+  /**
+   * Serves the dashboard on a free loopback port until `stop`, and resolves to its URL. Later calls resolve to
+   * the same URL. The URL contains the access token, which permits running commands and injecting faults.
+   * Rejects with an Error after `stop`.
+   */
+  dashboard(): Promise<string>;
 }
 
 /** A single server that runs in this process. Returned by `startServer`. */
-export interface EmbeddedServer extends BreakableNode, TlsAccess {
-  /** The clock of all embedded nodes, which tests can advance. */
-  readonly clock: EmbeddedClock;
+export interface EmbeddedServer extends BreakableNode, EmbeddedDeployment {
   /** `port` as an array, for code that accepts either a server or a cluster. */
   readonly ports: [number];
   /**
@@ -363,9 +419,7 @@ export interface SlotMove {
 export type ClusterPredicate = (cluster: EmbeddedCluster) => boolean | Promise<boolean>;
 
 /** A cluster that runs in this process. Returned by `startCluster`. */
-export interface EmbeddedCluster extends TlsAccess {
-  /** The clock of all embedded nodes, which tests can advance. */
-  readonly clock: EmbeddedClock;
+export interface EmbeddedCluster extends EmbeddedDeployment {
   /** Host address of all nodes. */
   readonly host: string;
   /**
@@ -468,12 +522,6 @@ export interface EmbeddedCluster extends TlsAccess {
    */
   events(): AsyncIterableIterator<ClusterEvent>;
   /**
-   * Serves the dashboard on a free loopback port until the cluster stops, and resolves to its URL. Later calls
-   * resolve to the same URL. The URL contains the access token, which permits reading keys and injecting faults.
-   * Rejects with an Error if the cluster is stopped.
-   */
-  dashboard(): Promise<string>;
-  /**
    * Stops all nodes permanently, and removes the directory if it is temporary. Nodes save a snapshot first if
    * the `save` directive has save points. Rejects with an Error if data could not be saved. The nodes stop in
    * that case too.
@@ -548,9 +596,7 @@ export interface WatchedMaster extends BreakableNode {
  * Sentinels and the masters and replicas that they monitor, all in this process. Returned by
  * `startSentinels`.
  */
-export interface EmbeddedSentinels extends TlsAccess {
-  /** The clock of all embedded nodes, which tests can advance. */
-  readonly clock: EmbeddedClock;
+export interface EmbeddedSentinels extends EmbeddedDeployment {
   /**
    * The sentinels. Each has `host` and `port`, so the array can be passed to a client library:
    * `new Redis({ sentinels, name: "mymaster" })`.

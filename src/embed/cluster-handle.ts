@@ -26,6 +26,7 @@ import type { Cluster } from "./cluster.ts";
 import { addressOf, asHook, createHandle, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { READY_TIMEOUT_MS } from "./nodes/readiness.ts";
+import { sharedMethods } from "./shared-methods.ts";
 
 const CONDITIONS: readonly ClusterCondition[] = ["ok", "failed over", "resharded"];
 const LAST_SLOT = 16_383;
@@ -123,7 +124,7 @@ export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefi
     delay: (from, to, ms) => cluster.network.delay(from, to, ms),
     drop: (rate) => cluster.network.drop(rate),
     events: () => cluster.events(),
-    dashboard: () => cluster.dashboard(),
+    ...sharedMethods({ kind: "cluster", cluster }, cluster.services),
     stop: () => cluster.stop(),
   };
   const handle: EmbeddedCluster = createRootHandle(Object.assign(state, access), methods);

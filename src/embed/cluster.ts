@@ -7,7 +7,6 @@ import { removeDirectory } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
 import { CommandLink, withLink } from "../client/command-link.ts";
 import { copyFunctions } from "../admin/functions.ts";
-import type { Dashboard } from "../http/dashboard.ts";
 import type { Part } from "../resp/encode.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import type {
@@ -28,15 +27,16 @@ import { masterOfSlot, slotOfKey } from "./placement.ts";
 import { type UnmetCondition, READY_TIMEOUT_MS, pollUntilMet } from "./nodes/readiness.ts";
 import { ClusterReset } from "./reset.ts";
 import { requireCapacity } from "./reshard-capacity.ts";
+import { Services } from "./services.ts";
 
 export class Cluster {
   /** The public `nodes` array. It mirrors `members`, but is a separate array because callers may sort it. */
   readonly handles: ClusterMember[];
+  readonly services = new Services(() => this.#requireStarted());
   readonly #conditions: Conditions;
   readonly #network = new ClusterNetwork(() => this.members);
   readonly #reset: ClusterReset;
   readonly #resets = new Sequence();
-  #dashboard: Promise<Dashboard> | undefined;
   #resetCount = 0;
   #isStopped = false;
 
@@ -189,20 +189,10 @@ export class Cluster {
     );
   }
 
-  async dashboard(): Promise<string> {
-    const { startDashboard } = await import("./dashboard.ts");
-    this.#requireStarted();
-    this.#dashboard ??= startDashboard(this).catch((error: unknown) => {
-      this.#dashboard = undefined; // a later call tries again
-      throw error;
-    });
-    return (await this.#dashboard).url;
-  }
-
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.heal(); // otherwise injected network faults would keep connections from closing
-    if (this.#dashboard !== undefined) await (await this.#dashboard.catch(() => undefined))?.stop();
+    await this.services.stop();
     await this.end();
   }
 

@@ -8,12 +8,15 @@ import type { FaultRequest } from "../http/protocol.ts";
 import { nowMs, Sequence } from "../io/clock.ts";
 import type { Member } from "./cluster-handle.ts";
 import type { Cluster } from "./cluster.ts";
+import type { Deployment } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 
 /** Time allowed for the automatic failover of a stopped master, before a takeover is forced. */
 const FAILOVER_TIMEOUT_MS = 30_000;
 
-export function startDashboard(cluster: Cluster): Promise<Dashboard> {
+export function startDashboard(deployment: Deployment): Promise<Dashboard> {
+  if (deployment.kind !== "cluster") throw new Error("dashboard() supports only a cluster yet");
+  const { cluster } = deployment;
   const { members } = cluster;
   const faults = new Sequence();
   const targetOf = ({ host, port }: NodeAddress): Target => ({

@@ -17,6 +17,7 @@ import {
   readString,
   typeOf,
 } from "./validation/arguments.ts";
+import { runCommandOn } from "./command.ts";
 import { clock } from "./nodes/clock.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 
@@ -66,6 +67,7 @@ export const addressOf = ({ host, port, url, dir }: EmbeddedNode): Address => ({
 export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Address> {
   const faults = (): RequestFaults => node.running.layers.execution.faults;
   return {
+    command: (...request) => runCommandOn(node, request),
     kill: () => node.kill(),
     stop: () => node.stop(),
     restart: asHook(async (options) => {

@@ -22,12 +22,13 @@ import { ArgumentError } from "./validation/arguments.ts";
 import { resumeClock, withClock } from "./nodes/clock.ts";
 import { createClusterHandle, createMember, type Member } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";
-import { addressOf, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
+import { rethrowWithPath } from "./handle.ts";
 import { certificatesFor, makeWorkDirectory, startNode } from "./nodes/node-start.ts";
 import { untilStopped, type EmbeddedNode } from "./nodes/node.ts";
 import { type Members, startMembers, startUnjoinedNode } from "./nodes/members.ts";
 import { READY_TIMEOUT_MS, untilHealthy } from "./nodes/readiness.ts";
-import { startSentinelDeployment } from "./sentinels.ts";
+import { createSentinelsHandle, startSentinelDeployment } from "./sentinels.ts";
+import { createServerHandle } from "./server-handle.ts";
 import { readClusterOptions, readSentinelsOptions, readServerOptions } from "./start-options.ts";
 import { withPeerAccess } from "./nodes/users.ts";
 
@@ -78,8 +79,7 @@ async function launchServer(options: ServerOptions): Promise<EmbeddedServer> {
       options.timeoutMs ?? READY_TIMEOUT_MS,
     );
     link.close();
-    const state = { ...addressOf(node), ports: [node.port] satisfies [number], ...certificates?.access };
-    return createRootHandle(state, nodeMethods(node));
+    return createServerHandle(node, certificates?.access);
   } catch (error) {
     await node?.close();
     if (isTemporary) removeDirectory(dir);
@@ -133,7 +133,7 @@ async function launchSentinels(options: SentinelsOptions): Promise<EmbeddedSenti
     const shape = { masters, replicas, sentinels, timeoutMs };
     const certificates = await certificatesFor(options, dir);
     const watched = await startSentinelDeployment(nodes, dirs, { ...options, ...shape, certificates });
-    return createRootHandle({ ...watched, ...certificates?.access }, { stop });
+    return createSentinelsHandle(watched, certificates?.access, stop);
   } catch (error) {
     await stop().catch(() => {}); // report the start error, not a cleanup error
     throw error;

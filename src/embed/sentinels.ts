@@ -6,10 +6,13 @@ import { nowMs, pause } from "../io/clock.ts";
 import { CommandLink, withLink, withLinks } from "../client/command-link.ts";
 import { masterName, sentinelFile } from "../admin/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
-import type { EmbeddedSentinels, SentinelsOptions, WatchedMaster } from "./api.ts";
-import { addressOf, createHandle, createNodeHandle, nodeMethods } from "./handle.ts";
+import type { EmbeddedSentinels, SentinelsOptions, TlsAccess, WatchedMaster } from "./api.ts";
+import type { Deployment, WatchedShard } from "./deployment.ts";
+import { addressOf, createHandle, createNodeHandle, createRootHandle, nodeMethods } from "./handle.ts";
 import { type SharedOptions, startNode, startSentinelNode } from "./nodes/node-start.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
+import { Services } from "./services.ts";
+import { sharedMethods } from "./shared-methods.ts";
 
 const POLL_INTERVAL_MS = 5;
 
@@ -21,11 +24,10 @@ interface ResolvedOptions {
   readonly timeoutMs: number;
 }
 
-function createMasterHandle(
-  name: string,
-  node: EmbeddedNode,
-  replicas: readonly EmbeddedNode[],
-): WatchedMaster {
+type SentinelSet = Extract<Deployment, { kind: "sentinels" }>;
+
+function createMasterHandle({ name, nodes }: WatchedShard): WatchedMaster {
+  const [node, replicas] = [nodes[0]!, nodes.slice(1)];
   const state = {
     name,
     ...addressOf(node),
@@ -44,7 +46,7 @@ export async function startSentinelDeployment(
   nodes: EmbeddedNode[],
   dirs: readonly string[],
   options: SentinelsOptions & SharedOptions & ResolvedOptions,
-): Promise<Pick<EmbeddedSentinels, "masters" | "sentinels">> {
+): Promise<SentinelSet> {
   const { masters, replicas, sentinels: count, timeoutMs, config, port } = options;
   const deadlineMs = nowMs() + timeoutMs;
   const start = async (i: number, master?: EmbeddedNode): Promise<EmbeddedNode> => {
@@ -89,10 +91,30 @@ export async function startSentinelDeployment(
   await withLinks(openings, (links) => untilSentinelsReady(links, names, replicas, deadlineMs - nowMs()));
   const replicasOf = (master: number): EmbeddedNode[] =>
     replicaNodes.filter((_, i) => i % masters === master);
-  return {
-    sentinels: sentinels.map(createNodeHandle),
-    masters: masterNodes.map((node, i) => createMasterHandle(masterName(i), node, replicasOf(i))),
+  const shards = masterNodes.map((node, i) => ({ name: masterName(i), nodes: [node, ...replicasOf(i)] }));
+  return { kind: "sentinels", sentinels, shards };
+}
+
+/** @param end stops all nodes */
+export function createSentinelsHandle(
+  set: SentinelSet,
+  access: TlsAccess | undefined,
+  end: () => Promise<void>,
+): EmbeddedSentinels {
+  let isStopped = false;
+  const services = new Services(() => {
+    if (isStopped) throw new Error("the sentinels were stopped");
+  });
+  const stop = async (): Promise<void> => {
+    isStopped = true;
+    await services.stop();
+    await end();
   };
+  const state = {
+    sentinels: set.sentinels.map(createNodeHandle),
+    masters: set.shards.map(createMasterHandle),
+  };
+  return createRootHandle({ ...state, ...access }, { ...sharedMethods(set, services), stop });
 }
 
 async function untilLinked(node: EmbeddedNode, deadlineMs: number): Promise<void> {

@@ -11,6 +11,9 @@ export const clock: EmbeddedClock = {
   async advance(ms) {
     await advance(readAmount("ms", ms));
   },
+  async reset() {
+    setClockBack();
+  },
 };
 
 /** Nodes that were started. The references are weak, so that the memory of a stopped node can be freed. */

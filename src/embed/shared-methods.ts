@@ -1,0 +1,23 @@
+// The methods that the handles of a server, a cluster and a Sentinel set have in common. The HTTP servers are
+// imported on first use, because most tests need none.
+import type { EmbeddedDeployment } from "./api.ts";
+import { runCommand } from "./command.ts";
+import type { Deployment } from "./deployment.ts";
+import type { Services } from "./services.ts";
+
+export function sharedMethods(
+  deployment: Deployment,
+  services: Services,
+): Pick<EmbeddedDeployment, "command" | "dashboard" | "rest"> {
+  return {
+    command: (...request) => runCommand(deployment, request),
+    async dashboard() {
+      const { startDashboard } = await import("./dashboard.ts");
+      return (await services.open("dashboard", () => startDashboard(deployment))).url;
+    },
+    async rest(options) {
+      const { openRest } = await import("./rest.ts");
+      return await openRest(deployment, services, options);
+    },
+  };
+}
