@@ -1,6 +1,6 @@
 // Builds the release artifacts. The WebAssembly modules and the dashboard's page are embedded in each of them.
 // - `bun run build` writes dist/ for the npm package: the library as an ES module and as CommonJS, its type
-//   declarations, and the CLI.
+//   declarations, the Vitest entry, and the CLI.
 // - `bun run build:exe [file]` writes a standalone executable that needs no runtime. Default: build/slotmesh.
 import {
   chmodSync,
@@ -19,6 +19,7 @@ import { moduleFile } from "../engine/wasm-files.ts";
 import { readPageFiles } from "../http/page-files.ts";
 import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
 import { buildPage } from "./page.ts";
+import { buildVitestEntry } from "./vitest-entry.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const DIST = `${ROOT}dist`;
@@ -169,6 +170,7 @@ async function buildPackage(): Promise<void> {
   }
   removeSourceText(`${fresh}/${SHARED_FILE}.map`);
   writeEntryFiles(fresh);
+  await buildVitestEntry(fresh);
   writeFileSync(`${fresh}/${NOTICES_FILE}`, thirdPartyNotices(inputs, "package"));
   // api.ts is self-contained, so it serves as the declaration file unchanged.
   for (const types of ["index.d.ts", "index.d.cts"])
