@@ -15,6 +15,7 @@ export const FLAGS = [
   "allow-stale",
   "no-cluster",
   "allow-cross-slot-keys",
+  "allow-key-locking", // Upstash's flag. It has no effect, because a script already runs alone.
 ] as const;
 export type ScriptFlag = (typeof FLAGS)[number];
 
