@@ -1,7 +1,13 @@
 // Adds up counts, and formats them for command-line output.
 
+/** Created on first use, because the first `Intl` object of a process takes tens of milliseconds. */
+let wholeNumbers: Intl.NumberFormat | undefined;
+
 /** Formats a number with thousands separators: `273,107`. */
-export const { format: grouped } = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
+export function grouped(value: number): string {
+  wholeNumbers ??= new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
+  return wholeNumbers.format(value);
+}
 
 /** Formats a count with its noun: `273,107 keys`, `1 key`. */
 export function count(value: number, noun: string): string {

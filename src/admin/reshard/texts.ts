@@ -5,8 +5,13 @@ import type { Progress } from "../dialogue.ts";
 import { columns } from "../table.ts";
 import { type Master, type SlotMove, slotsAfter, sumOf } from "./slot-plan.ts";
 
+let collator: Intl.Collator | undefined;
+
 /** Compares numerically, so that 9000 sorts before 10000. */
-export const byNumber = new Intl.Collator("en", { numeric: true });
+export const byNumber = {
+  compare: (a: string, b: string): number =>
+    (collator ??= new Intl.Collator("en", { numeric: true })).compare(a, b),
+};
 
 const MAX_RANGES_SHOWN = 6;
 
