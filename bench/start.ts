@@ -1,4 +1,5 @@
-// Benchmark: startup time of a single server, a multi-process cluster and an in-process cluster.
+// Benchmark: startup time of a single server, a multi-process cluster and an in-process cluster, and of the
+// library under Node.
 import { type ClusterOptions, startCluster } from "../src/embed/index.ts";
 import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
@@ -7,6 +8,7 @@ import { freePort, freePortRun } from "../test/support/ports.ts";
 import { spawn } from "../test/support/process.ts";
 import { MAIN, redisCli } from "../test/support/servers.ts";
 import { tempDir } from "../test/support/temp.ts";
+import { compareFirstStarts } from "./first-start.ts";
 import { type Findings, median, type Options } from "./report.ts";
 
 const SHAPE = { masters: 3, replicas: 1 };
@@ -54,7 +56,8 @@ const CASES = [
   ["startCluster() of 60 nodes, in step", embedded({ masters: 30, replicas: 1 })],
 ] as const;
 
-export async function run({ rounds }: Options): Promise<Findings> {
+export async function run(options: Options): Promise<Findings> {
+  const { rounds } = options;
   const figures: Record<string, number> = {};
   const rows: (string | number)[][] = [];
   for (const [name, start] of CASES) {
@@ -74,7 +77,10 @@ export async function run({ rounds }: Options): Promise<Findings> {
   }
   const note = `${rounds} starts each; the cluster's figure includes a redis-cli --cluster check, some 50 ms`;
   return {
-    tables: [{ title: "startup time, ms", note, columns: ["", "least", "median", "most"], rows }],
+    tables: [
+      { title: "startup time, ms", note, columns: ["", "least", "median", "most"], rows },
+      compareFirstStarts(options, figures),
+    ],
     figures,
   };
 }

@@ -1,0 +1,81 @@
+// Benchmark: what every test file pays under Node for loading the library and starting its first server,
+// compared with ioredis-mock.
+import { execFileSync } from "node:child_process";
+import { ROOT } from "../test/support/servers.ts";
+import { median, type Options, pairedRatio, type Table, times } from "./report.ts";
+
+/** One start is short and noisy, so a round has several. */
+const STARTS_PER_ROUND = 3;
+
+/** Milliseconds since just before the library was loaded. */
+interface Sample {
+  readonly loadedMs: number;
+  readonly readyMs: number;
+  /** CPU time of all threads until ready. */
+  readonly cpuMs: number;
+}
+
+const FORMATS = [
+  { name: "ES module", type: "module", load: "await import" },
+  { name: "CommonJS", type: "commonjs", load: "require" },
+] as const;
+type Format = (typeof FORMATS)[number];
+
+/** `start` is JavaScript that uses `library` and sets `stop`. */
+const SUBJECTS = [
+  {
+    name: "ioredis-mock",
+    start:
+      "const redis = new (library.default ?? library)(); await redis.ping(); stop = () => redis.disconnect();",
+  },
+  { name: "slotmesh", start: "const server = await library.startServer(); stop = () => server.stop();" },
+] as const;
+type Subject = (typeof SUBJECTS)[number];
+
+/** Measures one start in a new process. In the checkout, Node resolves `slotmesh` to dist/. */
+function measure({ type, load }: Format, { name, start }: Subject): Sample {
+  const program = `(async () => {
+    const [cpuAtStart, startedAtMs] = [process.cpuUsage(), performance.now()];
+    const library = ${load}("${name}");
+    const loadedMs = performance.now() - startedAtMs;
+    let stop;
+    ${start}
+    const readyMs = performance.now() - startedAtMs;
+    const { user, system } = process.cpuUsage(cpuAtStart);
+    await stop();
+    console.log(JSON.stringify({ loadedMs, readyMs, cpuMs: (user + system) / 1000 }));
+  })();`;
+  const args = [`--input-type=${type}`, "--eval", program];
+  return JSON.parse(execFileSync("node", args, { cwd: ROOT, encoding: "utf8" })) as Sample;
+}
+
+export function compareFirstStarts({ isQuick, rounds }: Options, figures: Record<string, number>): Table {
+  execFileSync(process.execPath, ["run", "build"], { cwd: ROOT, stdio: ["ignore", "ignore", "inherit"] });
+  const starts = isQuick ? 1 : rounds * STARTS_PER_ROUND;
+  const rows = FORMATS.flatMap((format) => {
+    const pairs = Array.from({ length: starts }, () => SUBJECTS.map((subject) => measure(format, subject)));
+    const valuesOf = (subject: number, field: keyof Sample): number[] =>
+      pairs.map((pair) => pair[subject]![field]);
+    return SUBJECTS.map(({ name }, i) => {
+      const title = `${name}, ${format.name}`;
+      const shareOfMock = (field: keyof Sample): number =>
+        pairedRatio(valuesOf(i, field), valuesOf(0, field));
+      const medianMs = (field: keyof Sample): number => Math.round(median(valuesOf(i, field)));
+      figures[`${title}: load and first start under Node, ms`] = medianMs("readyMs");
+      return [
+        title,
+        medianMs("loadedMs"),
+        medianMs("readyMs"),
+        times(shareOfMock("readyMs")),
+        medianMs("cpuMs"),
+        times(shareOfMock("cpuMs")),
+      ];
+    });
+  });
+  return {
+    title: "loading the library and starting the first server under Node, ms",
+    note: `medians of ${starts} alternating starts, each in a new process; the ratios are multiples of ioredis-mock's time, so lower is better`,
+    columns: ["", "loaded", "ready", "ratio", "CPU time", "ratio"],
+    rows,
+  };
+}
