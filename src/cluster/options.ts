@@ -1,5 +1,6 @@
 // Configuration of the cluster state machine, and the interface through which it queries the keyspace.
 
+import type { NodeAddress } from "./node.ts";
 import type { Interest } from "./bus/interest.ts";
 import type { ClientAttributes } from "./bus/message.ts";
 
@@ -98,6 +99,8 @@ export const electionMs = ({ nodeTimeoutMs }: ClusterOptions): number =>
 export interface KeyspaceView {
   countKeysInSlot(slot: number): number;
   isEmpty(): boolean;
+  /** Returns false if a MEET from this peer must not end solo mode now. Default: true. */
+  admitsPeer?(peer: NodeAddress): boolean;
   /** Returns the slots whose keys the master has announced, in the replication stream, that it will delete. */
   staleSlots?(): ReadonlySet<number>;
   /**

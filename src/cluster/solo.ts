@@ -1,6 +1,7 @@
-// Solo mode: a node that has never met another node and owns no slot serves every key. Solo mode ends when
-// the node joins a cluster. The node then "settles" the slots that contain keys, so that no key is lost. To
-// "claim" a slot is to announce ownership of it.
+// Solo mode: a node that has never met another node and owns no slot serves every key, in all its
+// databases (see server/cluster/solo-databases.ts). Solo mode ends when the node joins a cluster. The node
+// then "settles" the slots that contain keys, so that no key is lost. To "claim" a slot is to announce
+// ownership of it.
 //
 // 1. If the node knows no other node, it claims those slots.
 // 2. Otherwise it first waits for the other nodes' claims. It then claims the slots that are still
@@ -32,6 +33,13 @@ export function isAlone(state: ClusterState): boolean {
     state.currentEpoch === 0 &&
     state.myself.configEpoch === 0
   );
+}
+
+/** Explains why a solo node with keys in these databases, which do not include 0, cannot join a cluster. */
+export function otherDatabasesText(databases: readonly number[]): string {
+  const subject =
+    databases.length === 1 ? `database ${databases[0]} has` : `databases ${databases.join(", ")} have`;
+  return `${subject} keys, and a cluster has only database 0. Move the keys to database 0 with MOVE, or to another server with MIGRATE`;
 }
 
 /**

@@ -20,7 +20,7 @@ import type { Migration, Restores, SlotMigrations } from "./migration.ts";
 import type { Administration, SlotStats } from "./administration.ts";
 import type { HotKeys } from "./hot-keys.ts";
 import type { PermissionCheck } from "./permissions.ts";
-import type { Databases } from "./databases.ts";
+import type { Databases, DatabaseScope } from "./databases.ts";
 import type { Scripting, Functions } from "./scripts.ts";
 import type { CommandTable } from "./table.ts";
 import type { PubSub, Subscriptions } from "./subscriptions.ts";
@@ -213,8 +213,7 @@ export interface Server {
    * cluster.
    */
   readonly requiresSameSlot: boolean;
-  /** The number of databases. In cluster mode clients use only database 0. */
-  readonly databaseCount: number;
+  readonly databaseScope: DatabaseScope;
   readonly acl: AccessControl;
   readonly replication: Replication;
   readonly tracking: Tracking;

@@ -1,5 +1,18 @@
 // The interface through which command handlers flush, swap and reload whole databases.
 
+/** Which databases a node offers. */
+export interface DatabaseScope {
+  /** The `databases` directive. */
+  readonly count: number;
+  /** True on a standalone server and on a solo node. A cluster member has only database 0. */
+  hasAll: boolean;
+  /**
+   * True if a client, a data file or the replication stream may refer to a database other than 0. Set it
+   * before any use of such a database.
+   */
+  hasUsedOthers: boolean;
+}
+
 /** Options of DEBUG RELOAD. */
 export interface ReloadRequest {
   /** True to delete all keys before loading. Otherwise the file's keys are added to the existing ones. */
@@ -15,7 +28,7 @@ export interface Databases {
    * which is at least 1.
    */
   flush(database?: number): number;
-  /** Deletes the keys of a slot in database 0. Propagates the deletions as DEL, which every replica understands. */
+  /** Deletes the keys of a slot in every database. Propagates the deletions as DEL, which every replica understands. */
   flushSlot(slot: number): void;
   /** Swaps the contents of two databases. */
   swap(a: number, b: number): void;

@@ -137,6 +137,8 @@ export interface Command {
    * promoted already, and a new configEpoch of this node would take the slots back and lose the replica's writes.
    */
   readonly waitsForFailover?: true;
+  /** The command changes the client's database. */
+  readonly selectsDatabase?: true;
   /** How `compat-version 8` changes the command: scripts may call it, or it fails when memory is full. */
   readonly inRedis8?: "scriptable" | "denyoom";
   /** The command does not clear the client's ASKING flag, even if it is rejected. */

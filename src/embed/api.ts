@@ -280,8 +280,9 @@ export interface EmbeddedServer extends BreakableNode, EmbeddedDeployment {
 }
 
 /**
- * Starts a single server that serves all keys, in this process. Cluster mode is on by default, so `SELECT`
- * and `replicaof` need `config: { "cluster-enabled": false }`. Resolves when the server accepts connections.
+ * Starts a single server that serves all keys, in this process. The server has 16 databases. Cluster mode is
+ * on by default, so `replicaof` needs `config: { "cluster-enabled": false }`. Resolves when the server accepts
+ * connections.
  * Rejects with a StartError if an option is invalid, the port is in use or the directory is unusable.
  */
 export declare function startServer(options?: ServerOptions): Promise<EmbeddedServer>;

@@ -22,6 +22,8 @@ export interface KeyspaceParts {
    * database. Default: false.
    */
   readonly clusterEnabled?: boolean;
+  /** Called when the RDB turns out to contain a database other than 0, even if its keys are skipped. */
+  onOtherDatabase?(): void;
 }
 
 const NO_EXPIRY = {};
@@ -110,7 +112,7 @@ export class KeyspaceSink implements RdbSink {
     return {
       take: (fileDatabase, from, version) => {
         const database = options.database ?? fileDatabase;
-        if (!canStoreKeys(parts, database)) return from;
+        if (!admitDatabase(parts, database)) return from;
         const rest = { ptr: ptr + from, length: length - from };
         const { taken, count } = parts.rdb.loadKeys(rest, database, liveFromMs, version);
         this.keys += count;
@@ -165,13 +167,17 @@ export class KeyspaceSink implements RdbSink {
   }
 
   #shouldKeep(keyInfo: RdbKey): boolean {
-    if (!canStoreKeys(this.parts, keyInfo.database)) throw databaseRangeError(this.parts, keyInfo.database);
+    if (!admitDatabase(this.parts, keyInfo.database)) throw databaseRangeError(this.parts, keyInfo.database);
     return this.options.shouldKeep?.(keyInfo) ?? true;
   }
 }
 
-function canStoreKeys(parts: KeyspaceParts, database: number): boolean {
-  return stagingName(database) !== undefined || isDatabase(parts, database);
+/** Returns false if this server lacks the database. Otherwise reports the use of a database other than 0. */
+function admitDatabase(parts: KeyspaceParts, database: number): boolean {
+  if (database === 0 || stagingName(database) !== undefined) return true;
+  if (!isDatabase(parts, database)) return false;
+  parts.onOtherDatabase?.();
+  return true;
 }
 
 /** Returns the error for a database index that this server does not have. */
@@ -180,7 +186,9 @@ export function databaseRangeError(
   database: number,
 ): RdbError {
   const cause =
-    clusterEnabled === true ? "other databases need 'cluster-enabled no'" : "see the 'databases' directive";
+    clusterEnabled === true && loadedDatabases === 1
+      ? "other databases need a solo node or 'cluster-enabled no'"
+      : "see the 'databases' directive";
   return new UnsupportedDataError(
     `database ${database} is out of range: this server has ${loadedDatabases} (${cause})`,
   );

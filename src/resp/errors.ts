@@ -48,6 +48,9 @@ export const DATABASE_OUT_OF_RANGE = fixed("ERR DB index is out of range");
 export const INVALID_FIRST_DATABASE = fixed("ERR invalid first DB index");
 export const INVALID_SECOND_DATABASE = fixed("ERR invalid second DB index");
 export const SELECT_IN_CLUSTER = fixed("ERR SELECT is not allowed in cluster mode");
+export const DATABASE_UNAVAILABLE = fixed(
+  "ERR The selected database is no longer available: this node is now in cluster mode, which has only database 0. Send SELECT 0 to continue",
+);
 export const COPY_IN_CLUSTER = fixed("ERR Copying to another database is not allowed in cluster mode");
 export const MOVE_IN_CLUSTER = fixed("ERR MOVE is not allowed in cluster mode");
 export const SWAPDB_IN_CLUSTER = fixed("ERR SWAPDB is not allowed in cluster mode");

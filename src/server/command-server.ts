@@ -23,7 +23,7 @@ interface LowerLayers {
 }
 
 export function createCommandServer(lower: LowerLayers, { admin }: IntrospectionLayer): Server {
-  const { config, memory, role, table } = lower.base;
+  const { config, databaseScope, memory, role, table } = lower.base;
   const { acl } = lower.access;
   const { blocking, pubsub, tracking } = lower.pubsub;
   const { functions, hotKeys, restores, router, scripting, transactions } = lower.execution;
@@ -51,7 +51,7 @@ export function createCommandServer(lower: LowerLayers, { admin }: Introspection
     slotStats,
     admin,
     clusterEnabled: config.flag("cluster-enabled"),
-    databaseCount: config.number("databases"),
+    databaseScope,
     get compatVersion() {
       return config.compatVersion;
     },

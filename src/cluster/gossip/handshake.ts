@@ -52,11 +52,13 @@ export function startMeet(step: StepContext, ip: string, port: number, busPort: 
 
 /**
  * Handles a PING or MEET from an unknown peer.
- * @returns false when the packet must stay unanswered because too many handshakes are in progress
+ * @returns false when the packet must stay unanswered: too many handshakes are in progress, or this solo node
+ * cannot join a cluster now
  */
 export function admitPeer(step: StepContext, link: Link, header: Header, type: "ping" | "meet"): boolean {
   const { state } = step;
   const address = senderAddress(link, header);
+  if (type === "meet" && state.solo && step.keyspace.admitsPeer?.(address) === false) return false;
   // A PING starts a handshake only if its sender is in `expectedPeers`, by id or by address. An address is
   // stored when this node's own MEET has timed out. The first PING from that address replaces the address
   // with the sender's id.

@@ -306,6 +306,7 @@ export const connectionFamily = family("connection", [
     syntax: "index:integer",
     summary: "Switches this connection to another database.",
     allowedInReplicationStream: true,
+    selectsDatabase: true,
     run: select,
   },
 ]);

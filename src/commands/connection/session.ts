@@ -16,7 +16,6 @@ import { REDIS_VERSIONS } from "../../resp/compatibility.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { intAt, redactAfter } from "../arguments.ts";
 import { parseClientName } from "./clients.ts";
-import { clusterModeError } from "../cluster-mode.ts";
 import type { Context } from "../context.ts";
 
 export function ping({ client }: Context, args: Args, reply: Reply): void {
@@ -130,8 +129,10 @@ export function reset(ctx: Context, _args: Args, reply: Reply): void {
 
 export function select(ctx: Context, args: Args, reply: Reply): void {
   const index = intAt(args, 1);
-  if (ctx.server.clusterEnabled && index !== 0) throw clusterModeError(ctx.server, SELECT_IN_CLUSTER);
-  if (index < 0 || index >= ctx.server.databaseCount) throw DATABASE_OUT_OF_RANGE;
+  const scope = ctx.server.databaseScope;
+  if (!scope.hasAll && index !== 0) throw SELECT_IN_CLUSTER;
+  if (index < 0 || index >= scope.count) throw DATABASE_OUT_OF_RANGE;
+  if (index !== 0) scope.hasUsedOthers = true;
   ctx.client.database = index;
   reply.ok();
 }

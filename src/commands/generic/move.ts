@@ -8,6 +8,7 @@ import {
 } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { LOOKUP_READ } from "../../engine/keys.ts";
+import { stagingName } from "../../rdb/staging-databases.ts";
 import {
   COPY_IN_CLUSTER,
   DATABASE_OUT_OF_RANGE,
@@ -15,13 +16,13 @@ import {
   INVALID_SECOND_DATABASE,
   MOVE_IN_CLUSTER,
   NO_SUCH_KEY,
+  type ReplyError,
   SAME_OBJECT,
   SWAPDB_IN_CLUSTER,
   SYNTAX,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { intAt } from "../arguments.ts";
-import { clusterModeError } from "../cluster-mode.ts";
 import type { Context } from "../context.ts";
 
 function isSame(args: Args, a: number, b: number): boolean {
@@ -56,14 +57,20 @@ export function renamenx(ctx: Context, args: Args, reply: Reply): void {
 }
 
 function isDatabase({ server }: Context, index: number): boolean {
-  const count = server.clusterEnabled && server.compatVersion === "8" ? 1 : server.databaseCount;
-  return index >= 0 && index < count;
+  const { count, hasAll } = server.databaseScope;
+  return index >= 0 && index < (!hasAll && server.compatVersion === "8" ? 1 : count);
 }
 
 function databaseAt(ctx: Context, args: Args, index: number): number {
   const database = intAt(args, index);
   if (!isDatabase(ctx, database)) throw DATABASE_OUT_OF_RANGE;
   return database;
+}
+
+/** Throws `refusal` on a cluster member. */
+function useOtherDatabases({ server: { databaseScope } }: Context, refusal: ReplyError): void {
+  if (!databaseScope.hasAll) throw refusal;
+  databaseScope.hasUsedOthers = true;
 }
 
 export function copy(ctx: Context, args: Args, reply: Reply): void {
@@ -75,13 +82,10 @@ export function copy(ctx: Context, args: Args, reply: Reply): void {
     else if (args.is(i, "DB") && i + 1 < args.count) named = databaseAt(ctx, args, ++i);
     else throw SYNTAX;
   }
-  const { clusterEnabled } = ctx.server;
-  if (clusterEnabled && named !== undefined && named !== 0)
-    throw clusterModeError(ctx.server, COPY_IN_CLUSTER);
-  // Cluster mode allows only `DB 0`, which is treated as the client's current database. That is normally
-  // database 0. During an atomic slot migration, however, the target node replays the source node's writes in
-  // a temporary database. The copy must stay in that database until the target node owns the slot.
-  const target = clusterEnabled || named === undefined ? here : named;
+  if (named !== undefined && named !== 0) useOtherDatabases(ctx, COPY_IN_CLUSTER);
+  // During an atomic slot migration, the target node replays the source node's writes in a staging database.
+  // A copy to `DB 0` must stay in that database until the target node owns the slot.
+  const target = named === undefined || stagingName(here) !== undefined ? here : named;
   if (target === here && isSame(args, 1, 2)) throw SAME_OBJECT;
   const from = args.at(1);
   const to = args.at(2);
@@ -94,7 +98,7 @@ export function copy(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function move(ctx: Context, args: Args, reply: Reply): void {
-  if (ctx.server.clusterEnabled) throw clusterModeError(ctx.server, MOVE_IN_CLUSTER);
+  useOtherDatabases(ctx, MOVE_IN_CLUSTER);
   const target = databaseAt(ctx, args, 2);
   if (target === ctx.client.database) throw SAME_OBJECT;
   const key = args.at(1);
@@ -107,7 +111,7 @@ export function move(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function swapdb(ctx: Context, args: Args, reply: Reply): void {
-  if (ctx.server.clusterEnabled) throw clusterModeError(ctx.server, SWAPDB_IN_CLUSTER);
+  useOtherDatabases(ctx, SWAPDB_IN_CLUSTER);
   const a = intAt(args, 1, INVALID_FIRST_DATABASE);
   const b = intAt(args, 2, INVALID_SECOND_DATABASE);
   if (!isDatabase(ctx, a) || !isDatabase(ctx, b)) throw DATABASE_OUT_OF_RANGE;

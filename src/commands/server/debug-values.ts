@@ -103,7 +103,7 @@ export function quicklist(ctx: Context, args: Args, reply: Reply): void {
 
 export function databaseTable(ctx: Context, args: Args, reply: Reply): void {
   const database = intAt(args, 2);
-  if (database < 0 || database >= ctx.server.databaseCount) throw DEBUG_DATABASE_OUT_OF_RANGE;
+  if (database < 0 || database >= ctx.server.databaseScope.count) throw DEBUG_DATABASE_OUT_OF_RANGE;
   reply.verbatim("txt", describeTable(ctx.keys.inspection.tableShape(database)));
 }
 

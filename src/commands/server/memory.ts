@@ -61,7 +61,7 @@ function writeField(reply: Reply, [name, value, kind]: StatField): void {
 }
 
 function databasesInUse(ctx: Context): { index: number; size: number }[] {
-  const all = Array.from({ length: ctx.server.databaseCount }, (_, index) => index);
+  const all = Array.from({ length: ctx.server.databaseScope.count }, (_, index) => index);
   return all.map((index) => ({ index, size: ctx.keys.databases.size(index) })).filter(({ size }) => size > 0);
 }
 

@@ -23,6 +23,8 @@ export const NEEDS_AUTH = 1;
 export const NEEDS_UNSUBSCRIBED = 2048;
 /** Closed for a replication or AOF stream, which may contain only writes and stream commands. */
 export const NEEDS_NORMAL_CLIENT = 8192;
+/** Closed for a client that had a database other than 0 selected when the node joined a cluster. */
+export const NEEDS_DATABASE = 4194304;
 /** Closed for a client that follows redirects. Needed by reads and by writes, respectively. */
 const NEEDS_MASTER_TO_READ = 524288;
 export const NEEDS_MASTER_TO_WRITE = 1048576;
@@ -106,7 +108,9 @@ export class Gates {
       (command.failsOnDiskError === true ? NEEDS_DISK : 0) |
       (command.waitsForFailover === true ? NEEDS_NO_FAILOVER : 0) |
       (command.isIncremental === true ? NEEDS_PREPARATION : 0) |
-      (command.runs === undefined ? 0 : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_ACKS) |
+      (command.runs === undefined
+        ? 0
+        : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_ACKS | NEEDS_DATABASE) |
       (command.whileSubscribed === true ? 0 : NEEDS_UNSUBSCRIBED) |
       (command.allowedInReplicationStream === true || (this.table.flags[id]! & REPLICATED_FLAGS) !== 0
         ? 0
@@ -119,13 +123,13 @@ function needsOf(flags: number): number {
   const writes = (flags & flagBit.write) !== 0;
   return (
     ((flags & flagBit.no_auth) === 0 ? NEEDS_AUTH : 0) |
-    ((flags & flagBit.protected) !== 0 ? NEEDS_PERMISSION : 0) |
+    ((flags & flagBit.protected) !== 0 ? NEEDS_PERMISSION | NEEDS_DATABASE : 0) |
     ((flags & flagBit.denyoom) !== 0 ? NEEDS_MEMORY : 0) |
     NEEDS_EVICTION |
     (writes ? NEEDS_MASTER_TO_WRITE : 0) |
     ((flags & flagBit.readonly) !== 0 ? NEEDS_MASTER_TO_READ : 0) |
     (writes ? NEEDS_WRITABLE | NEEDS_SNAPSHOT | NEEDS_DISK | NEEDS_KEYS_NOT_IN_FLIGHT : 0) |
-    (writes || (flags & flagBit.readonly) !== 0 ? NEEDS_ACKS : 0) |
+    (writes || (flags & flagBit.readonly) !== 0 ? NEEDS_ACKS | NEEDS_DATABASE : 0) |
     ((flags & flagBit.stale) === 0 ? NEEDS_FRESH : 0) |
     ((flags & flagBit.loading) === 0 ? NEEDS_LOADED : 0) |
     (writes || (flags & flagBit.may_replicate) !== 0 ? NEEDS_WRITES_UNPAUSED : 0) |

@@ -1,4 +1,5 @@
 // Builds the base layer: the engine, the logs, statistics, and the state that decides which requests may run.
+import type { DatabaseScope } from "../../commands/databases.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Config } from "../../config/config.ts";
 import { renameCommands } from "../../config/renamed-commands.ts";
@@ -41,6 +42,7 @@ export interface BaseLayer {
   readonly reply: Reply;
   readonly args: Args;
   readonly keys: Keys;
+  readonly databaseScope: DatabaseScope;
   readonly rdb: Rdb;
   readonly mutations: MutationLog;
   readonly backlog: Backlog;
@@ -96,6 +98,7 @@ export function createBase(config: Config, commands: CommandTable, isDurable: bo
     reply,
     args,
     keys,
+    databaseScope: { count: config.number("databases"), hasAll: true, hasUsedOthers: false },
     rdb,
     mutations,
     backlog,

@@ -7,10 +7,11 @@ import { FLAG_MYSELF, type NodeId } from "../../cluster/bus/message.ts";
 import { isBarredFromFailover, isMaster } from "../../cluster/node.ts";
 import { formatNodesConf, NodesConfError, parseNodesConf, type NodesConf } from "../../cluster/nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView } from "../../cluster/options.ts";
-import { saveFailedError, type Answer, type ClusterRequest } from "../../cluster/requests/request.ts";
+import { refuse, saveFailedError, type Answer, type ClusterRequest } from "../../cluster/requests/request.ts";
 import { refusalText, routeBlocked, type BlockedRequest } from "../../cluster/route.ts";
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
 import type { ClusterApi } from "../../commands/context.ts";
+import { ConfigError } from "../../config/kinds.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
 import { resolveInBackground } from "../../io/dns.ts";
@@ -34,6 +35,7 @@ import type { Log } from "../../io/serving/log.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { SlotEffects } from "./slot-effects.ts";
+import type { SoloDatabases } from "./solo-databases.ts";
 import type { NodePubSub, SlotOwnership } from "../pubsub/pubsub.ts";
 import { SlotRouting, type SlotRoutingParts } from "./slot-routing.ts";
 
@@ -44,6 +46,7 @@ interface ClusterParts extends SlotRoutingParts {
   readonly log: Log;
   readonly role: NodeRole;
   readonly slotEffects: SlotEffects;
+  readonly soloDatabases: SoloDatabases;
   readonly effects: ClusterEffects;
   readonly pubsub: NodePubSub;
   /** False if nodes.conf need not outlive the process. */
@@ -83,6 +86,7 @@ export class Cluster implements ClusterApi {
     const keyspace: KeyspaceView = {
       countKeysInSlot: (slot) => keys.slots.countInSlot(slot, 0),
       isEmpty: () => keys.databases.size(0) === 0,
+      admitsPeer: (peer) => parts.soloDatabases.admitsPeer(peer),
       staleSlots: () => parts.slotEffects.staleSlots,
       isDurable: () => config.flag("appendonly"),
       replicationOffset: () => parts.backlog.end,
@@ -91,6 +95,7 @@ export class Cluster implements ClusterApi {
     const saved = this.#readSaved();
     const options = (): ClusterOptions => clusterOptionsOf(config, this.#busPortNumber);
     this.#machine = createMachine(saved, randomFraction, options(), keyspace, nowMs());
+    parts.soloDatabases.update(this.state);
     this.routing = new SlotRouting(parts, this.#machine.state, this.#machine.serveHere);
     const signer = { sign: hmac, isSame: isSameSecret, randomBytes };
     const transport = new SignedTransport(
@@ -111,6 +116,10 @@ export class Cluster implements ClusterApi {
       this.bus.renewLinks();
     });
     config.watch("cluster-link-sendbuf-limit", (bytes) => (this.bus.sendLimitBytes = bytes));
+    config.onChange("cluster-solo", (isOn) => {
+      const obstacle = isOn ? undefined : parts.soloDatabases.prepare();
+      if (obstacle !== undefined) throw new ConfigError(`this node must stay in solo mode: ${obstacle}`);
+    });
     for (const name of OPTION_DIRECTIVES) {
       config.onChange(name, () => this.bus.feed({ type: "configured", options: options() }));
     }
@@ -189,6 +198,8 @@ export class Cluster implements ClusterApi {
   }
 
   ask(request: ClusterRequest): Answer {
+    const obstacle = this.parts.soloDatabases.prepareFor(request);
+    if (obstacle !== undefined) return refuse(obstacle);
     // The disk may have recovered, so do not make the client wait for the next retry.
     if (this.#saveError !== undefined && request.type !== "publish") this.#save();
     if (this.isSaved && request.type !== "publish") this.parts.slotEffects.retryDeletions(this);
@@ -283,6 +294,9 @@ export class Cluster implements ClusterApi {
   }
 
   #beforeTick(): ReplicationFacts {
+    this.parts.soloDatabases.meetWaitingPeers(({ ip, port, busPort }) =>
+      this.ask({ type: "meet", ip, port, busPort }),
+    );
     const reason = this.#saveWhenDue();
     if (reason !== undefined) this.bus.feed({ type: "saveFailed", reason, ofStep: false });
     if (this.isSaved) this.parts.slotEffects.retryDeletions(this);

@@ -14,6 +14,7 @@ import type { NodeReplication } from "../replication/replication.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { ClusterView, SlotEffects } from "./slot-effects.ts";
+import type { SoloDatabases } from "./solo-databases.ts";
 
 interface EffectParts {
   readonly cron: Cron;
@@ -28,6 +29,7 @@ interface EffectParts {
   readonly scripting: NodeScripting;
   readonly slotEffects: SlotEffects;
   readonly slotMigrations: NodeSlotMigrations;
+  readonly soloDatabases: SoloDatabases;
 }
 
 export class ClusterEffects {
@@ -47,6 +49,7 @@ export class ClusterEffects {
       case "disownSlotKeys":
         return slotEffects.disown(effect.slots);
       case "routesChanged":
+        this.parts.soloDatabases.update(cluster.state);
         replication.writeHold.routesChanged();
         return slotEffects.routesChanged(cluster);
       case "replicateFrom":

@@ -14,6 +14,7 @@ import { Cluster } from "./cluster.ts";
 import { ClusterEffects } from "./effects.ts";
 import { SlotEffects } from "./slot-effects.ts";
 import { NodeSlotStats } from "./slot-stats.ts";
+import { SoloDatabases } from "./solo-databases.ts";
 
 interface LowerLayers {
   readonly base: BaseLayer;
@@ -31,17 +32,18 @@ export interface ClusterLayer {
   readonly cluster: Cluster | undefined;
   readonly disownedKeys: SlotKeyInvalidator;
   readonly slotStats: NodeSlotStats;
+  readonly soloDatabases: SoloDatabases;
 }
 
 /** Throws a StartError if nodes.conf is in use or invalid. */
 export function createCluster(lower: LowerLayers): ClusterLayer {
   const { backlog, config, directory, domain, isDurable, keys, links, log } = lower.base;
-  const { memory, reply, role, stats, table } = lower.base;
+  const { conditions, databaseScope, memory, reply, role, stats, table } = lower.base;
   const { clients, tls } = lower.connections;
   const { changes, cron, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, pubsub } = lower.pubsub;
   const { dispatcher, observer, router, scripting } = lower.execution;
-  const { aof, databases } = lower.persistence;
+  const { aof, databases, persistence } = lower.persistence;
   const { replication } = lower.replication;
   const { exportTracker, importStaging, migration, slotDeletions, slotMigrations } = lower.migration;
   const { master, state } = replication;
@@ -62,6 +64,18 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
     slotMigrations,
     slotStats,
   });
+  const soloDatabases = new SoloDatabases({
+    blockedClients,
+    clients,
+    conditions,
+    databaseScope,
+    frame,
+    keys,
+    log,
+    persistence,
+    scripting,
+    state,
+  });
   const effects = new ClusterEffects({
     cron,
     databases,
@@ -75,6 +89,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
     scripting,
     slotEffects,
     slotMigrations,
+    soloDatabases,
   });
   const openCluster = (): Cluster =>
     new Cluster({
@@ -89,6 +104,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
       pubsub,
       role,
       slotEffects,
+      soloDatabases,
       table,
       tls,
     });
@@ -117,5 +133,5 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   links.connect(aof, "bus", cluster?.bus);
   links.connect(state, "cluster", cluster);
   links.connect(slotMigrations, "cluster", cluster);
-  return { cluster, disownedKeys, slotStats };
+  return { cluster, disownedKeys, slotStats, soloDatabases };
 }

@@ -10,6 +10,8 @@ export class Transaction {
   /** Slot of the first key; -1 if there is no key. */
   slot = -1;
   isCrossSlot = false;
+  /** SELECT is queued. */
+  selectsDatabase = false;
   /** A request was rejected, so EXEC will fail. */
   isAborted = false;
   isExecuting = false;

@@ -7,6 +7,7 @@ import type { Slice } from "../../resp/reply.ts";
 import {
   NEEDS_ACKS,
   NEEDS_AUTH,
+  NEEDS_DATABASE,
   NEEDS_DISK,
   NEEDS_EVICTION,
   NEEDS_FRESH,
@@ -53,7 +54,7 @@ interface InFlightGuard {
 }
 
 interface AdmissionParts extends Parts<
-  "table" | "config" | "conditions" | "clients" | "eviction" | "tracking"
+  "table" | "config" | "conditions" | "databaseScope" | "clients" | "eviction" | "tracking"
 > {
   readonly scripting: { readonly busy: ReplyError | undefined };
   readonly router: Router;
@@ -76,6 +77,17 @@ export class Admission {
     if ((needs & NEEDS_NORMAL_CLIENT & client.closedGates) !== 0) return errors.NOT_IN_STREAM;
     if ((needs & NEEDS_PERMISSION) !== 0 && !this.#isPermitted(client)) return this.#notPermittedError(id);
     if ((needs & NEEDS_AUTH & client.closedGates) !== 0) return errors.NO_AUTH;
+    return (needs & NEEDS_DATABASE & client.closedGates) === 0 ? undefined : this.#checkDatabase(client);
+  }
+
+  /** Opens the client's gate again after SELECT 0, or after the node has returned to solo mode. */
+  #checkDatabase(client: ClientConnection): ReplyError | undefined {
+    const { databaseScope } = this.parts;
+    if (client.database !== 0) {
+      if (!databaseScope.hasAll) return errors.DATABASE_UNAVAILABLE;
+      databaseScope.hasUsedOthers = true;
+    }
+    client.setGate(NEEDS_DATABASE, false);
     return undefined;
   }
 

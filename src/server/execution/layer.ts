@@ -222,7 +222,8 @@ function createChecks(
   { declared, scripting }: Scripts,
   runRequests: (client: ClientConnection) => void,
 ): Checks {
-  const { args, conditions, config, gates, keys, links, memory, rdb, requests, table } = lower.base;
+  const { args, conditions, config, databaseScope, gates, keys, links, memory, rdb, requests, table } =
+    lower.base;
   const { clients, logs } = lower.connections;
   const { changes, eviction, feed } = lower.writes;
   const { tracking } = lower.pubsub;
@@ -247,6 +248,7 @@ function createChecks(
     clients,
     conditions,
     config,
+    databaseScope,
     eviction,
     faults,
     restores,

@@ -5,6 +5,7 @@ import { UNKNOWN } from "../../commands/table.ts";
 import { NOT_IN_TRANSACTION, OUT_OF_MEMORY } from "../../resp/errors.ts";
 import {
   NEEDS_AUTH,
+  NEEDS_DATABASE,
   NEEDS_NORMAL_CLIENT,
   NEEDS_PERMISSION,
   NEEDS_SCRIPT_FLAGS,
@@ -24,7 +25,8 @@ import type { NodeTransactions } from "./transactions.ts";
 import type { Parts } from "./parts.ts";
 
 const QUEUED = new TextEncoder().encode("+QUEUED\r\n");
-const PRE_ROUTING_GATES = NEEDS_AUTH | NEEDS_PERMISSION | NEEDS_NORMAL_CLIENT | NEEDS_SCRIPT_FLAGS;
+const PRE_ROUTING_GATES =
+  NEEDS_AUTH | NEEDS_PERMISSION | NEEDS_NORMAL_CLIENT | NEEDS_SCRIPT_FLAGS | NEEDS_DATABASE;
 
 interface ProcessorParts extends Parts<
   "acl" | "table" | "args" | "replies" | "reply" | "output" | "gates" | "memoryCeiling"

@@ -1,7 +1,6 @@
 // The internal client that replays the master's stream or the AOF. It skips admission and gets no replies. A
 // command that cannot run on this server stops the replay, because the data would diverge. A syntax error does
 // not: Redis and Valkey propagate some valid requests in a malformed form, and skip those themselves.
-import { withClusterModeHint } from "../../commands/cluster-mode.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { keyText, TOO_MUCH_DATA } from "../../rdb/errors.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
@@ -28,10 +27,6 @@ const FATAL_ERRORS: ReadonlyMap<string, string> = new Map([
   [OUT_OF_MEMORY.message, TOO_MUCH_DATA],
   [DATABASE_OUT_OF_RANGE.message, NO_DATABASE],
   [SELECT_IN_CLUSTER.message, NO_DATABASE],
-  [
-    withClusterModeHint(SELECT_IN_CLUSTER.message),
-    `${NO_DATABASE} (multiple databases require 'cluster-enabled no')`,
-  ],
   [NOT_IN_STREAM.message, "a command that is not a write"],
   [PAYLOAD_REJECTED.message, UNREADABLE_PAYLOAD],
   [PAYLOAD_DAMAGED.message, UNREADABLE_PAYLOAD],

@@ -124,13 +124,14 @@ export class NodeTransactions implements Transactions {
 
   /** Queues the current request, unless EXEC is bound to fail. Returns false if memory runs out. */
   queue(client: ClientConnection, transaction: Transaction, id: number): boolean {
-    const { gates, args, declared, router } = this.parts;
+    const { gates, args, declared, router, table } = this.parts;
     const { decoder } = client;
     if (transaction.isAborted || client.isDirty) return true;
     if (!transaction.queue.add(decoder, args, client.isMaster)) return false;
     transaction.streamBytes += decoder.at - decoder.start;
     const flags = declared.of(id);
     transaction.addRequirements(gates.needsWith(id, flags) & ~NEEDS_TRACKING, flags);
+    transaction.selectsDatabase ||= table.rows[id]!.command.selectsDatabase === true;
     router.addSlotsTo(id, transaction);
     return true;
   }

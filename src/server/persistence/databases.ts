@@ -1,6 +1,12 @@
 // Flushes, swaps and replaces whole databases, and notifies everything that depends on their keys: tracking,
 // watching and blocked clients, running snapshots and the AOF.
-import { EVENT_DEL, EXPIRED_ALIVE, IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
+import {
+  DATABASE_COUNT,
+  EVENT_DEL,
+  EXPIRED_ALIVE,
+  IMPORTING_DATABASE,
+  EXPORTED_DATABASE,
+} from "../../../assembly/abi.ts";
 import type { Databases, ReloadRequest } from "../../commands/databases.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { NodeFunctions } from "../execution/scripting/functions.ts";
@@ -62,10 +68,14 @@ export class NodeDatabases implements Databases {
   }
 
   flushSlot(slot: number): void {
+    for (let database = 0; database < DATABASE_COUNT; database++) this.#flushSlotIn(database, slot);
+  }
+
+  #flushSlotIn(database: number, slot: number): void {
     const { changes, keys, memory, snapshots } = this.parts;
-    const count = keys.slots.countInSlot(slot, 0);
+    const count = keys.slots.countInSlot(slot, database);
     if (count === 0) return;
-    memory.database = 0;
+    memory.database = database;
     memory.slot = slot;
     const records: Uint8Array[] = [];
     if (changes.isLogged || !snapshots.isEmpty || memory.isEventEnabled(EVENT_DEL)) {
@@ -73,12 +83,12 @@ export class NodeDatabases implements Databases {
       keys.slots.keysInSlot(slot, count, (key) => names.push(memory.copy(key)));
       for (const key of names) snapshots.prepare(key, true);
       memory.withExpired(EXPIRED_ALIVE, () => {
-        for (const key of names) if (keys.delete(key)) changes.notify(0, EVENT_DEL, key);
+        for (const key of names) if (keys.delete(key)) changes.notify(database, EVENT_DEL, key);
       });
       for (let at = 0; at < count && changes.isLogged; at += KEYS_PER_RECORD)
         records.push(encodeRequest(["DEL", ...names.slice(at, at + KEYS_PER_RECORD)]));
     } else keys.slots.flushSlot(slot); // nothing needs the key names
-    changes.propagateEncoded(0, records);
+    changes.propagateEncoded(database, records);
     changes.changed(count - 1);
   }
 

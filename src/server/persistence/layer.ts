@@ -36,15 +36,22 @@ export interface PersistenceLayer {
 
 export function createPersistence(lower: LowerLayers): PersistenceLayer {
   const { conditions, config, directory, gates, isDurable, keys, latencyMonitor, links } = lower.base;
-  const { log, memory, rdb, role, stats, status } = lower.base;
+  const { databaseScope, log, memory, rdb, role, stats, status } = lower.base;
   const { clients, logs, replyBarrier } = lower.connections;
   const { changes, frame, pauses } = lower.writes;
   const { blocking, tracking } = lower.pubsub;
   const { admission, dispatcher, functions, router, scripting, transactions } = lower.execution;
 
-  const clusterEnabled = config.flag("cluster-enabled");
-  const loadedDatabases = clusterEnabled ? 1 : config.number("databases");
-  const keyspace = { clusterEnabled, keys, loadedDatabases, memory, rdb };
+  const keyspace: KeyspaceParts = {
+    clusterEnabled: config.flag("cluster-enabled"),
+    keys,
+    memory,
+    rdb,
+    get loadedDatabases() {
+      return databaseScope.hasAll ? databaseScope.count : 1;
+    },
+    onOtherDatabase: () => void (databaseScope.hasUsedOthers = true),
+  };
   const snapshots = new Snapshots({ blocking, frame, gates, keys, rdb, router });
   const dataDirectory = new DataDirectory(config, conditions, directory, isDurable);
   const snapshotFile: SnapshotFileParts = {

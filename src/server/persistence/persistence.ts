@@ -150,6 +150,19 @@ export class NodePersistence implements Persistence {
     return true;
   }
 
+  /**
+   * Synchronously replaces the files that a restart may load with the current dataset. Creates no RDB file
+   * unless one is being written or must supersede an outdated AOF. Logs the cause of a failure.
+   */
+  rewriteFiles(): boolean {
+    const { aof } = this.parts;
+    if ((aof.state !== "off" || aof.isRewriting) && !aof.rewriter.runBlocking()) return false;
+    const isNeeded = this.isSaving || exists(this.path) || aof.staleFingerprint !== undefined;
+    if (this.path === "" || !isNeeded) return true;
+    this.abandonSave();
+    return this.save(false);
+  }
+
   scheduleSave(): void {
     this.#isScheduled = true;
   }

@@ -286,14 +286,16 @@ describe("an RDB file that cannot be loaded aborts startup and is left unchanged
     }
   });
 
-  test("keys outside database 0 in cluster mode", async () => {
+  test("keys outside database 0 on a node that is not in solo mode", async () => {
     const server = await slotmesh({ save: "1000 1" }, tempDir(scope));
     const client = await server.connect();
     await client.ok("SELECT", 3);
     await client.ok("SET", "a", "b");
     await server.stop();
     const port = String(await freePort());
-    const result = await run([process.execPath, MAIN, "server", "--port", port], { cwd: server.dir });
+    const result = await run([process.execPath, MAIN, "server", "--port", port, "--cluster-solo", "no"], {
+      cwd: server.dir,
+    });
     expect(result.code).toBe(1);
     expect(result.output).toContain("database 3 is out of range: this server has 1 (");
   });

@@ -13,14 +13,7 @@ setDefaultTimeout(120_000);
 
 const scope = fileScope();
 const HINT = "'cluster-enabled no'";
-const STANDALONE_ONLY = [
-  "SELECT 1",
-  "REPLICAOF NO ONE",
-  "SLAVEOF NO ONE",
-  "MOVE a 1",
-  "SWAPDB 0 1",
-  "COPY a b DB 1",
-];
+const STANDALONE_ONLY = ["REPLICAOF NO ONE", "SLAVEOF NO ONE"];
 
 const errorOf = async (client: Client, request: string): Promise<string> =>
   (await client.reply(...request.split(" "))).raw.toString().trim();
@@ -42,30 +35,14 @@ test("standalone-only commands suggest the directive until the node joins a clus
     expect(error).toContain(HINT);
   }
   await ownAllSlots(server);
-  expect(await errorOf(client, "SELECT 1")).toBe("-ERR SELECT is not allowed in cluster mode");
+  expect(await errorOf(client, "REPLICAOF NO ONE")).toBe("-ERR REPLICAOF not allowed in cluster mode.");
 });
 
 test("with an explicit cluster-enabled yes, the error is the same as in Redis", async () => {
   const client = await (await startSlotmesh(scope, { "cluster-enabled": "yes" })).connect();
-  expect(await errorOf(client, "SELECT 1")).toBe("-ERR SELECT is not allowed in cluster mode");
+  expect(await errorOf(client, "REPLICAOF NO ONE")).toBe("-ERR REPLICAOF not allowed in cluster mode.");
 });
 
 test("the startup error for replicaof suggests the directive", async () => {
   expect(await failedStart(tempDir(scope), "--replicaof", "127.0.0.1", "1")).toContain(HINT);
 });
-
-test.each(["no", "yes"])(
-  "the startup error for data in a second database suggests the directive, with appendonly %s",
-  async (appendonly) => {
-    const flags = { "cluster-enabled": "no", appendonly, save: "1000 1" };
-    const server = await startSlotmesh(scope, flags);
-    const client = await server.connect();
-    await client.ok("SELECT", 1);
-    await client.ok("SET", "key", "value");
-    await server.stop();
-    expect(await failedStart(server.dir, "--appendonly", appendonly)).toContain(HINT);
-    const again = await (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
-    await again.ok("SELECT", 1);
-    expect(await again.ask("GET", "key")).toBe("value");
-  },
-);

@@ -183,7 +183,11 @@ export class InProcess {
       client: this.client as Client,
       server: {
         clusterEnabled: options.clusterEnabled ?? false,
-        databaseCount: abi.DATABASE_COUNT,
+        databaseScope: {
+          count: abi.DATABASE_COUNT,
+          hasAll: options.clusterEnabled !== true,
+          hasUsedOthers: false,
+        },
         keepsExpired: options.keepsExpired ?? false,
         table: commandTable,
         tracking: { start: () => {}, stop: () => {} },

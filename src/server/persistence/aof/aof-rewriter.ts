@@ -56,25 +56,47 @@ export class AofRewriter {
 
   /** Logs the cause and returns false if the rewrite cannot start. */
   start(): boolean {
-    const { log, changes } = this.parts;
-    this.isScheduled = false;
+    const { log } = this.parts;
     try {
-      this.files.prepare(this.rotation.state === "on");
-      changes.handleEvents();
-      changes.flush();
-      const increment = this.rotation.beginIncrement();
-      this.count++;
-      const { base, file } = this.rotation.beginBase();
-      const rewrite = { file, base, increment, rdbFilesStarted: this.rdbSaves.filesStarted };
+      const rewrite = this.#begin();
       this.#running = rewrite;
       log.notice("Background append only file rewriting started");
-      file.write((problem) => this.#onEnded(rewrite, problem));
+      rewrite.file.write((problem) => this.#onEnded(rewrite, problem));
       return true;
     } catch (error) {
       log.warn(`Can't rewrite append only file in background: ${dataErrorText(error)}`);
       this.#onFailed(dataErrorText(error));
       return false;
     }
+  }
+
+  /** Rewrites the AOF synchronously, in place of any running rewrite. Logs the cause of a failure. */
+  runBlocking(): boolean {
+    this.abandon();
+    try {
+      const { base, file, increment } = this.#begin();
+      file.writeBlocking();
+      this.rotation.replaceBase(base, increment);
+    } catch (error) {
+      this.parts.log.warn(`Can't rewrite append only file: ${dataErrorText(error)}`);
+      this.#onFailed(dataErrorText(error));
+      return false;
+    }
+    this.lastSucceeded = true;
+    this.retries.reset();
+    return true;
+  }
+
+  /** Takes the snapshot for a new base, and logs later changes to a new increment. Throws disk and memory errors. */
+  #begin(): Rewrite {
+    const { changes } = this.parts;
+    this.isScheduled = false;
+    this.files.prepare(this.rotation.state === "on");
+    changes.handleEvents();
+    changes.flush();
+    const increment = this.rotation.beginIncrement();
+    this.count++;
+    return { ...this.rotation.beginBase(), increment, rdbFilesStarted: this.rdbSaves.filesStarted };
   }
 
   /** Starts a scheduled or automatic rewrite. */
