@@ -146,8 +146,9 @@ export interface BreakableNode {
   /** Absolute path of the node's directory, which contains `node.log`. */
   readonly dir: string;
   /**
-   * Runs one request on this node, and resolves with its reply. Rejects with an Error that has the text of an
-   * error reply, including a redirect, or if the node is stopped or paused.
+   * Runs one request on this node, and resolves with its reply. A replica serves reads of its master's keys.
+   * Rejects with an Error that has the text of an error reply, including a redirect, or if the node is stopped or
+   * paused. Otherwise like `command` of a cluster.
    */
   command(name: string, ...args: CommandArgument[]): Promise<CommandReply>;
   /**
@@ -247,8 +248,14 @@ export interface EmbeddedDeployment extends TlsAccess {
   readonly clock: EmbeddedClock;
   /**
    * Runs one request on the master that owns its keys, and resolves with its reply:
-   * `await cluster.command("SET", "key", "value")`. Commands such as `DBSIZE`, `KEYS` and `CONFIG SET` cover the
-   * whole cluster. Rejects with an Error that has the text of an error reply.
+   * `await cluster.command("SET", "key", "value")`. Commands such as `MGET`, `DBSIZE`, `SCAN` and `CONFIG SET`
+   * cover the whole cluster; other commands without keys run on one master. A Sentinel set uses the current
+   * master of `mymaster`.
+   *
+   * The request has all permissions and uses database 0. `failOn`, `slowOn` and `CLIENT PAUSE` apply to it. Calls
+   * run in order, but a blocked or paused request does not delay later calls. Rejects with an Error that has the text of an
+   * error reply. Also rejects if a node that it needs is stopped or paused, and for a command that changes the state
+   * of a connection, such as `SELECT`, `MULTI` or `SUBSCRIBE`.
    */
   command(name: string, ...args: CommandArgument[]): Promise<CommandReply>;
   /**

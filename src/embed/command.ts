@@ -1,12 +1,54 @@
-// Implements `handle.command()`.
+// Implements `command()`: validates a request, and runs the requests of one handle in the order of the calls. The
+// code that routes and sends them is imported on first use, to keep it out of the start time.
+import { processMs, Sequence, untilSoon } from "../io/clock.ts";
+import { encodeRequest, type Part } from "../resp/encode.ts";
 import type { CommandReply } from "./api.ts";
 import type { Deployment } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
+import type * as Routing from "./requests/routing.ts";
+import { invalid, readString, typeOf } from "./validation/arguments.ts";
 
-export function runCommand(_deployment: Deployment, _request: readonly unknown[]): Promise<CommandReply> {
-  return Promise.reject(new Error("command() is not supported yet"));
+/** Requests need no I/O, so a long series of them would starve the event loop. It yields after this time. */
+const TIME_SLICE_MS = 2;
+
+const queues = new WeakMap<Deployment | EmbeddedNode, Sequence>();
+let routing: Promise<typeof Routing> | undefined;
+let yieldedAtMs = 0;
+
+export const runCommand = (deployment: Deployment, request: readonly unknown[]): Promise<CommandReply> =>
+  enqueue(deployment, request);
+
+export const runCommandOn = (node: EmbeddedNode, request: readonly unknown[]): Promise<CommandReply> =>
+  enqueue(node, request);
+
+async function enqueue(
+  target: Deployment | EmbeddedNode,
+  [name, ...args]: readonly unknown[],
+): Promise<CommandReply> {
+  const request = encodeRequest([readString("the command name", name), ...args.map(readArgument)]);
+  const queue = queues.get(target) ?? new Sequence();
+  queues.set(target, queue);
+  return await new Promise((resolve, reject) => {
+    const run = async (): Promise<void> => {
+      const { send } = await (routing ??= import("./requests/routing.ts"));
+      if (processMs() - yieldedAtMs > TIME_SLICE_MS) {
+        await untilSoon();
+        yieldedAtMs = processMs();
+      }
+      await new Promise<void>((runNext) => {
+        void send(target, request, runNext).then(resolve, reject).finally(runNext);
+      });
+    };
+    queue.run(run).catch(reject);
+  });
 }
 
-export function runCommandOn(_node: EmbeddedNode, _request: readonly unknown[]): Promise<CommandReply> {
-  return Promise.reject(new Error("command() is not supported yet"));
+function readArgument(value: unknown, index: number): Part {
+  if (typeof value === "string" || typeOf(value) === "Uint8Array") return value as Part;
+  if (typeof value === "bigint" || (typeof value === "number" && !Number.isNaN(value))) return String(value);
+  throw invalid(
+    `argument ${index + 1} of the command`,
+    "a string, a number, a bigint or a Uint8Array",
+    value,
+  );
 }

@@ -74,6 +74,13 @@ export class EmbeddedNode {
     return this.node;
   }
 
+  /** Like `running`, but also throws an Error if the node is paused and would not reply. */
+  get responsive(): Node {
+    if (this.running.domain.isPaused)
+      throw new Error(`the node on port ${this.port} is paused: resume it first`);
+    return this.node;
+  }
+
   /** The node's cluster state, which stays readable after the node has stopped. */
   get cluster(): Cluster {
     return this.node.cluster!;
@@ -119,9 +126,7 @@ export class EmbeddedNode {
 
   /** Like `clientSettings`, but throws an Error if the node is stopped or paused and would not reply. */
   get target(): Target {
-    if (this.running.domain.isPaused)
-      throw new Error(`the node on port ${this.port} is paused: resume it first`);
-    return this.clientSettings;
+    return { ...this.clientSettings, port: this.responsive.port };
   }
 
   /** The address and credentials for a client connection. */

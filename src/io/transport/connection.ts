@@ -508,24 +508,30 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   }
 }
 
+const nothing = (): void => {};
+
 /**
- * Returns a dummy connection for commands that are replayed from a file. It receives nothing and discards all
- * output.
+ * Returns a connection without a socket, for commands that come from a file or from this process. It receives
+ * nothing.
+ * @param onOutput must copy the bytes that it keeps. Default: discard all output.
+ * @param onClose also called when the fault domain ends
  */
-export function unconnected(): Connection {
-  const nothing = (): void => {};
+export function unconnected(onOutput: (bytes: Uint8Array) => void = nothing, onClose = nothing): Connection {
   return new Connection({
     data: undefined,
     remoteAddress: "",
     remotePort: 0,
     localAddress: "",
     localPort: 0,
-    write: (_bytes, _from, length) => length,
+    write(bytes, from, length) {
+      onOutput(bytes.subarray(from, from + length));
+      return length;
+    },
     pause: nothing,
     resume: nothing,
-    shutdown: nothing,
-    end: nothing,
-    terminate: nothing,
+    shutdown: onClose,
+    end: onClose,
+    terminate: onClose,
     setKeepAlive: nothing,
   });
 }

@@ -97,9 +97,7 @@ export class Clients implements ClientHost {
       return undefined; // no graceful close: a rejected peer must not keep a file descriptor
     }
     connection.keepAlive(config.number("tcp-keepalive"));
-    const client = this.#add(connection);
-    this.#applyLimits(client);
-    client.setGate(NEEDS_ACKS, this.parts.replyBarrier.acks.hasCondition);
+    const client = this.#addNormal(connection);
     const name = this.#certifiedName(connection);
     if (name !== undefined && this.certificateUser(connection) === undefined)
       this.certificateUnmatched.emit(client, name);
@@ -130,6 +128,13 @@ export class Clients implements ClientHost {
     client.isMaster = true;
     client.logIn(this.users.superuser);
     client.decoder.bulkLimit = Infinity;
+    return client;
+  }
+
+  /** Creates a client with all permissions, even above `maxclients`, for the program that embeds the node. */
+  adoptSuperuser(connection: Connection): ClientConnection {
+    const client = this.#addNormal(connection);
+    client.logIn(this.users.superuser);
     return client;
   }
 
@@ -211,6 +216,13 @@ export class Clients implements ClientHost {
     const output = new ClientOutput(this.parts.replyBarrier);
     const client = new ClientConnection(++this.#lastId, connection, output, this, nowMs());
     this.#all.set(client.id, client);
+    return client;
+  }
+
+  #addNormal(connection: Connection): ClientConnection {
+    const client = this.#add(connection);
+    this.#applyLimits(client);
+    client.setGate(NEEDS_ACKS, this.parts.replyBarrier.acks.hasCondition);
     return client;
   }
 

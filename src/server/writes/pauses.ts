@@ -35,6 +35,10 @@ export class Pauses {
 
   constructor(private readonly parts: PausesParts) {}
 
+  has(purpose: PausePurpose): boolean {
+    return this.#active.has(purpose);
+  }
+
   get areWritesPaused(): boolean {
     return this.#active.size > 0;
   }

@@ -50,7 +50,7 @@ test("closed clients do not accumulate in the tracking table", () => {
 
 test("a monitoring port closes the oldest of 129 open connections", () => {
   const limit = new ConnectionLimit();
-  const connections = Array.from({ length: 130 }, unconnected);
+  const connections = Array.from({ length: 130 }, () => unconnected());
   connections[5]!.close();
   for (const connection of connections) {
     scope.defer(() => connection.close());

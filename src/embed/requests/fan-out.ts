@@ -1,0 +1,100 @@
+// Runs a request without keys on a cluster. The command's tips decide whether it runs on all nodes, on all masters
+// or on one master.
+import { slotRanges } from "../../cluster/bus/slot-bitmap.ts";
+import { isReplica } from "../../cluster/node.ts";
+import type { Row } from "../../commands/table.ts";
+import type { Merge } from "../../proxy/routing/merge.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import { INVALID_CURSOR } from "../../resp/errors.ts";
+import type { CommandReply } from "../api.ts";
+import type { EmbeddedNode } from "../nodes/node.ts";
+import { masterOfSlot } from "../placement.ts";
+import { decodeReply, mergeReplies } from "./reply.ts";
+import type { Request } from "./request.ts";
+
+/** How the replies are merged. "least" is the smallest count, and "found" is the first reply that is not null. */
+type Combination = Merge | "least" | "found";
+
+const BY_TIP: Readonly<Record<string, Combination>> = {
+  "response_policy:agg_sum": "sum",
+  "response_policy:agg_min": "least",
+  "response_policy:agg_logical_and": "every",
+  "response_policy:all_succeeded": "any",
+  "response_policy:one_succeeded": "first success",
+};
+const BY_NAME: Readonly<Record<string, Combination>> = {
+  keys: "joined",
+  randomkey: "found",
+  "slowlog|get": "joined",
+  "commandlog|get": "joined",
+};
+/** These commands change state that is not replicated. The table has Redis 7.0's tips, which omit them. */
+const ON_ALL_NODES = /^(acl\|(setuser|deluser|load|save)|config\|(resetstat|rewrite))$/;
+
+export async function runWithoutKeys(
+  request: Request,
+  nodes: readonly EmbeddedNode[],
+): Promise<CommandReply> {
+  if (request.row?.fullName === "scan") return await scanAll(request, shardMastersOf(nodes));
+  const plan = request.row && planOf(request.row);
+  if (plan === undefined) return decodeReply(await request.runOn(anyMasterOf(nodes)));
+  const targets = plan.hasReplicas ? nodes.filter(({ isRunning }) => isRunning) : shardMastersOf(nodes);
+  for (const node of targets) void node.responsive; // fail before the request runs anywhere
+  const replies = await Promise.all(targets.map((node) => request.runOn(node)));
+  switch (plan.combination) {
+    case "found":
+      return replies.map(decodeReply).find((reply) => reply !== null) ?? null;
+    case "least":
+      return replies.map(decodeReply).reduce(least);
+    default:
+      return mergeReplies(replies, plan.combination);
+  }
+}
+
+function planOf({ command, fullName }: Row): { combination: Combination; hasReplicas: boolean } | undefined {
+  if (ON_ALL_NODES.test(fullName)) return { combination: "any", hasReplicas: true };
+  const { tips = [] } = command;
+  const combination = BY_NAME[fullName] ?? tips.map((tip) => BY_TIP[tip]).find((each) => each !== undefined);
+  if (combination === undefined || command.keys?.length) return undefined;
+  return { combination, hasReplicas: tips.includes("request_policy:all_nodes") };
+}
+
+const least = (a: CommandReply, b: CommandReply): CommandReply =>
+  Array.isArray(a) && Array.isArray(b)
+    ? a.map((each, i) => least(each, b[i]!))
+    : Math.min(Number(a), Number(b));
+
+/** Runs a whole iteration in one call, so that no cursor has to survive a failover or a migration. */
+async function scanAll(request: Request, masters: readonly EmbeddedNode[]): Promise<CommandReply> {
+  const { args } = request;
+  if (args.latin1(1) !== "0") throw INVALID_CURSOR;
+  const options = Array.from({ length: args.count - 2 }, (_, i) => args.view(i + 2));
+  const pages: CommandReply[][] = [];
+  for (const master of masters) {
+    let cursor = "0";
+    do {
+      const reply = await request.runOn(master, {}, encodeRequest([args.view(0), cursor, ...options]));
+      [cursor, pages[pages.length]] = decodeReply(reply) as [string, CommandReply[]];
+    } while (cursor !== "0");
+  }
+  return ["0", pages.flat()];
+}
+
+/** Returns the masters. Includes a stopped master that owns slots, because a result would be partial without it. */
+function shardMastersOf(nodes: readonly EmbeddedNode[]): readonly EmbeddedNode[] {
+  return nodes.filter(({ cluster, isRunning }) => {
+    const { myself } = cluster.state;
+    if (isReplica(myself)) return false;
+    if (myself.slotCount === 0) return isRunning;
+    // A master may not know yet that it was failed over.
+    for (const { start, end } of slotRanges(myself.slots))
+      for (let slot = start; slot <= end; slot++)
+        if ((masterOfSlot(slot, nodes)?.id ?? myself.id) === myself.id) return true;
+    return false;
+  });
+}
+
+function anyMasterOf(nodes: readonly EmbeddedNode[]): EmbeddedNode {
+  const masters = shardMastersOf(nodes);
+  return masters.find(({ isRunning, domain }) => isRunning && !domain.isPaused) ?? masters[0] ?? nodes[0]!;
+}

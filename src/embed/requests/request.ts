@@ -1,0 +1,60 @@
+// A request of `command()`, with its row of the command table.
+import type { CommandTable, Row } from "../../commands/table.ts";
+import type { Args } from "../../engine/args.ts";
+import { decodeRequest } from "../../proxy/request-table.ts";
+import type { EmbeddedNode } from "../nodes/node.ts";
+import { type ClientFlags, exchange } from "./local-client.ts";
+
+/** Commands that set or need the state of a connection. */
+const STATEFUL = new Set([
+  ..."select auth hello reset quit asking readonly readwrite monitor sync psync replconf".split(" "),
+  ..."multi exec discard watch unwatch script|debug".split(" "),
+  ..."subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe".split(" "),
+  ..."reply tracking caching setname setinfo capa no-evict no-touch"
+    .split(" ")
+    .map((name) => `client|${name}`),
+]);
+
+export class Request {
+  readonly args: Args;
+  readonly table: CommandTable;
+  /** Undefined for an unknown command or a wrong number of arguments, which any node rejects. */
+  readonly row: Row | undefined;
+
+  /**
+   * Throws an Error if the command concerns the state of a connection.
+   * @param node a running node, whose command names apply
+   * @param runNext lets the next call run before this request has its reply
+   */
+  constructor(
+    readonly encoded: Uint8Array,
+    node: EmbeddedNode,
+    private readonly runNext: () => void,
+  ) {
+    const args = (this.args = decodeRequest(encoded));
+    const table = (this.table = node.running.layers.base.table);
+    const row = table.rows[table.resolveArgs(args)];
+    this.row = row !== undefined && table.acceptsCount(row.id, args.count) ? row : undefined;
+    if (row !== undefined && STATEFUL.has(row.fullName))
+      throw new Error(
+        `command() does not support ${row.fullName.replace("|", " ").toUpperCase()}, because it keeps no ` +
+          "connection state between calls: use a client library",
+      );
+  }
+
+  /** Runs the request, or one part of it, on a node. Resolves with the encoded reply. */
+  runOn(node: EmbeddedNode, flags?: ClientFlags, encoded = this.encoded): Promise<Uint8Array> {
+    const { reply, isWaiting } = exchange(node, encoded, flags);
+    // Only a later call may be able to end the wait: LPUSH, CLIENT UNPAUSE or SCRIPT KILL.
+    if (isWaiting && this.#mayWaitForCall(node)) this.runNext();
+    return reply;
+  }
+
+  #mayWaitForCall({ running }: EmbeddedNode): boolean {
+    if (this.row === undefined) return false;
+    const { command, fullName } = this.row;
+    if (command.flags.includes("blocking") || fullName.startsWith("wait")) return true;
+    const { pauses } = running.layers.writes;
+    return pauses.has("script") || pauses.has("operator");
+  }
+}

@@ -1,0 +1,152 @@
+// Tests `command()` of a server, a cluster, a Sentinel set and their nodes.
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
+import { type EmbeddedCluster, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
+import { eventually } from "../../support/eventually.ts";
+
+describe("a server", () => {
+  test("converts arguments and replies without loss", async () => {
+    await using server = await startServer();
+    const { command } = server;
+    const binary = Uint8Array.of(0, 255, 13, 10);
+    expect(await command("MSET", "", "\uFEFFé", binary, binary, "n", 2n ** 53n)).toBe("OK");
+    expect(await command("MGET", "", binary, "missing")).toEqual(["\uFEFFé", binary, null]);
+    expect(await command("INCR", "n")).toBe(2n ** 53n + 1n);
+    expect(await command("ZADD", "z", -Infinity, "a", 1.5, "b")).toBe(2);
+    const nested = (await command("EVAL", "return {1, redis.error_reply('MY error')}", 0)) as unknown[];
+    expect(nested[1]).toBeInstanceOf(Error);
+    const large = "x".repeat(3_000_000);
+    await command("SET", "large", large);
+    expect((await command("GET", "large")) === large).toBe(true);
+    await expect(command("LPOP", "n")).rejects.toThrow(/^WRONGTYPE/);
+    await expect(command("SET k v")).rejects.toThrow("unknown command");
+    await expect(command("SET", "k", undefined as never)).rejects.toThrow(
+      "argument 2 of the command must be",
+    );
+    await expect(command(["GET"] as never)).rejects.toThrow("the command name must be");
+    for (const [name, ...args] of ["select 1", "MULTI", "SUBSCRIBE a", "CLIENT REPLY OFF"].map((r) =>
+      r.split(" "),
+    ))
+      await expect(command(name!, ...args)).rejects.toThrow("keeps no connection state");
+  });
+
+  test("needs no access, and follows renamed commands", async () => {
+    const config = { "rename-command": ["multi", "begin"] };
+    await using server = await startServer({ tls: true, users: { default: "off" }, config });
+    await server.command("CONFIG", "SET", "maxclients", 1, "requirepass", "secret");
+    expect(await server.command("EVAL", "return redis.call('INCR', 'n')", 0)).toBe(1);
+    expect(await server.command("INFO", "clients")).toContain("connected_clients:1\r");
+    await expect(server.command("BEGIN")).rejects.toThrow("does not support MULTI");
+  });
+
+  test("runs calls in order, but does not wait for a blocked or paused one", async () => {
+    await using server = await startServer();
+    server.slowOn({ command: "incr", ms: 5, times: 1 });
+    const counts = Array.from({ length: 10_000 }, (_, i) => i + 1);
+    expect(await Promise.all(counts.map(() => server.command("INCR", "n")))).toEqual(counts);
+    const popped = server.command("BLPOP", "list", 0);
+    await server.command("CLIENT", "PAUSE", 600_000, "WRITE");
+    const pushed = server.command("RPUSH", "list", "a");
+    await server.command("CLIENT", "UNPAUSE");
+    expect(await Promise.all([popped, pushed])).toEqual([["list", "a"], 1]);
+    setTimeout(() => void server.command("SET", "late", 1), 1);
+    while ((await server.command("GET", "late")) === null); // must not starve the timer
+  });
+
+  test.each(["stop", "kill"] as const)("%s ends a blocked call", async (end) => {
+    await using server = await startServer();
+    const outcome = server.command("BLPOP", "list", 0).catch(String);
+    await server.command("PING");
+    server.pause();
+    await expect(server.command("PING")).rejects.toThrow("is paused");
+    await server[end]();
+    expect(await outcome).toContain("before it replied");
+    await expect(server.command("PING")).rejects.toThrow("is not running");
+    await server.restart();
+    expect(await server.command("PING")).toBe("PONG");
+  });
+});
+
+describe("a cluster", () => {
+  let cluster: EmbeddedCluster;
+  beforeAll(async () => {
+    cluster = await startCluster({ config: { "cluster-node-timeout": 60_000 } });
+  });
+  beforeEach(() => cluster.reset());
+  afterAll(() => cluster.stop());
+
+  test("covers all shards", async () => {
+    const { command, nodes } = cluster;
+    expect(await command("RANDOMKEY")).toBeNull();
+    await command("SET", "a", 0);
+    expect(await command("RANDOMKEY")).toBe("a");
+    expect(await command("MSET", "a", 1, "b", 2, "c", 3)).toBe("OK");
+    expect(await command("MGET", "c", "x", "a", "b")).toEqual(["3", null, "1", "2"]);
+    expect(await command("WAIT", 1, 0)).toBe(1);
+    expect(await cluster.replicaOf("a")!.command("GET", "a")).toBe("1");
+    await expect(cluster.ownerOf("b").command("GET", "a")).rejects.toThrow(/^MOVED/);
+    await expect(command("MSETNX", "a", 1, "b", 2)).rejects.toThrow(/^CROSSSLOT/);
+    await expect(command("MSET", "a", 1, "b")).rejects.toThrow("wrong number of arguments");
+    expect(await command("KEYS", "*")).toEqual(["b", "c", "a"]);
+    expect(await command("SCAN", 0, "COUNT", 1, "MATCH", "[ab]")).toEqual(["0", ["b", "a"]]);
+    await expect(command("SCAN", 7)).rejects.toThrow("invalid cursor");
+    expect(await command("DEL", "a", "b", "x")).toBe(2);
+    await cluster.fill(100);
+    expect(await command("DBSIZE")).toBe(101);
+    await command("FLUSHALL");
+    expect(await command("DBSIZE")).toBe(0);
+
+    await command("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 7 end)");
+    for (const key of ["a", "b", "c"]) expect(await command("FCALL", "f", 1, key)).toBe(7);
+    const digest = (await command("SCRIPT", "LOAD", "return 1")) as string;
+    await command("CONFIG", "SET", "hz", 11);
+    await command("ACL", "SETUSER", "app", "on");
+    for (const node of nodes) {
+      expect(await node.command("SCRIPT", "EXISTS", digest)).toEqual([1]);
+      expect(await node.command("CONFIG", "GET", "hz")).toEqual(["hz", "11"]);
+      expect(await node.command("ACL", "USERS")).toContain("app");
+    }
+  });
+
+  test("finds the keys of a slot that is half migrated", async () => {
+    const [source, target] = [cluster.ownerOf("a"), cluster.ownerOf("b")];
+    const slot = (await cluster.command("CLUSTER", "KEYSLOT", "a")) as number;
+    await cluster.command("MSET", "{a}1", 1, "{a}2", 2);
+    await target.command("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
+    await source.command("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+    const migrate = (key: string): Promise<unknown> =>
+      source.command("MIGRATE", target.host, target.port, key, 0, 60_000);
+    await migrate("{a}1");
+    expect(await cluster.command("GET", "{a}1")).toBe("1");
+    expect(await cluster.command("MGET", "{a}1", "{a}2")).toEqual(["1", "2"]);
+    source.failOn({ command: "rename", error: "TRYAGAIN later", times: 2 });
+    await migrate("{a}2");
+    expect(await cluster.command("RENAME", "{a}1", "{a}2")).toBe("OK");
+  });
+
+  test("refuses a partial result, and follows a failover", async () => {
+    await cluster.command("MSET", "a", 1, "b", 2);
+    await cluster.until("ok");
+    const [master, replica] = [cluster.ownerOf("b"), cluster.replicaOf("b")!];
+    await master.kill();
+    for (const [name, ...args] of [["GET", "b"], ["DBSIZE"], ["DEL", "a", "b"]])
+      await expect(cluster.command(name!, ...args)).rejects.toThrow(`port ${master.port} is not running`);
+    expect(await cluster.command("ECHO", "hello")).toBe("hello");
+    await replica.command("CLUSTER", "FAILOVER", "TAKEOVER");
+    expect(await cluster.command("MGET", "a", "b")).toEqual(["1", "2"]);
+    expect(await cluster.command("DBSIZE")).toBe(2);
+  });
+});
+
+test("a Sentinel set uses the current master", async () => {
+  await using set = await startSentinels({ sentinels: 1, downAfterMs: 60_000 });
+  const [sentinel, replica] = [set.sentinels[0]!, set.masters[0]!.replicas[0]!];
+  await set.command("SET", "k", "old");
+  await set.command("WAIT", 1, 0);
+  await eventually(() => sentinel.command("SENTINEL", "FAILOVER", "mymaster"), "the failover starts");
+  await eventually(async () => {
+    const address = (await sentinel.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")) as string[];
+    return address[1] === String(replica.port);
+  }, "the replica is promoted");
+  expect(await set.command("GETSET", "k", "new")).toBe("old");
+  expect(await replica.command("GET", "k")).toBe("new");
+});
