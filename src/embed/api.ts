@@ -107,8 +107,8 @@ export interface RequestPattern {
    */
   readonly key?: string | RegExp | undefined;
   /**
-   * Number of matching requests to affect, at least 1. Default: all of them, until the node stops or its
-   * cluster is `reset`.
+   * Number of matching requests to affect, at least 1. Default: all of them, until the node stops or
+   * `reset` is called.
    */
   readonly times?: number | undefined;
 }
@@ -270,6 +270,28 @@ export interface EmbeddedDeployment extends TlsAccess {
    * Rejects with an Error after `stop`.
    */
   dashboard(): Promise<string>;
+  /**
+   * Returns the nodes to the state of a fresh start, for the next test. Deletes the keys of all databases and the
+   * function libraries, undoes `CONFIG SET`, changes to users and injected faults, and clears statistics and
+   * `ACL LOG`. Blocking commands time out. Clients of masters and replicas that use Pub/Sub, `MONITOR`,
+   * `CLIENT TRACKING`, `MULTI` or `WATCH` are disconnected. Cached scripts are kept, because clients remember which
+   * ones they have loaded. A server that started as a replica keeps its master's data. The clock is not changed.
+   *
+   * Idle clients normally stay connected. In the following cases, `reset` restarts all nodes in their initial roles,
+   * which disconnects every client:
+   * - A node or a sentinel has stopped, or a failover or `REPLICAOF` has changed a role.
+   * - Slots have moved, or nodes were added or removed.
+   * - A sentinel's configuration has changed, for example by `SENTINEL SET`, `MONITOR` or `REMOVE`.
+   * - A script is still running, or a client has written to a replica.
+   * - `CONFIG SET` has changed a node's address, its directory, or the password that it started with.
+   * - The default user has changed, and started disabled or with a password.
+   *
+   * Rejects with an Error if the nodes do not become healthy again, or after the `stop` of a cluster or a Sentinel
+   * set. A stopped server starts again.
+   */
+  reset(options?: ResetOptions): Promise<void>;
+  /** The form for a test hook: `afterEach(server.reset)`. Ignores the argument that the runner passes. */
+  reset(): Promise<void>;
 }
 
 /** A single server that runs in this process. Returned by `startServer`. */
@@ -398,7 +420,7 @@ export type ClusterEvent =
 export interface ResetOptions {
   /**
    * Only deletes the keys and undoes injected faults and topology changes. Keeps function libraries, `CONFIG SET`,
-   * users, statistics, subscriptions and blocked commands. If the nodes have to restart, only function libraries
+   * `SENTINEL SET`, users, statistics, subscriptions and blocked commands. If the nodes have to restart, only function libraries
    * and cached scripts are kept. Default: false.
    */
   readonly keepSetup?: boolean | undefined;
@@ -462,25 +484,6 @@ export interface EmbeddedCluster extends EmbeddedDeployment {
    * over the masters by slot. Resolves with the key names. Rejects with an Error if a write fails.
    */
   fill(count: number): Promise<readonly string[]>;
-  /**
-   * Returns the cluster to the state of a fresh start, for the next test. Deletes keys and function
-   * libraries, undoes `CONFIG SET`, changes to users and injected faults, and clears statistics and
-   * `ACL LOG`. Blocking commands time out. Clients that use Pub/Sub, `MONITOR`, `CLIENT TRACKING`,
-   * `MULTI` or `WATCH` are disconnected. Cached scripts are kept, because clients remember which ones they have loaded.
-   *
-   * Idle clients normally stay connected. In the following cases, `reset` restarts all nodes, which disconnects every
-   * client:
-   * - A node has stopped, or a failover has occurred.
-   * - Slots have moved, or nodes were added or removed.
-   * - A script is still running.
-   * - `CONFIG SET` has changed a node's address, its directory, or the password that it started with.
-   * - The default user has changed, and started disabled or with a password.
-   *
-   * Rejects with an Error if the cluster was stopped, or does not become healthy again.
-   */
-  reset(options?: ResetOptions): Promise<void>;
-  /** The form for a test hook: `afterEach(cluster.reset)`. Ignores the argument that the runner passes. */
-  reset(): Promise<void>;
   /**
    * Starts a new node and adds it to the cluster. Resolves with the node when all running nodes know it. By
    * then, a new master has the cluster's function libraries, and a new replica has finished its full sync.

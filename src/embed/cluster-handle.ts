@@ -13,7 +13,6 @@ import type {
 import {
   ArgumentError,
   invalid,
-  readHookFlag,
   readInteger,
   readNumber,
   readObject,
@@ -23,7 +22,7 @@ import {
   typeOf,
 } from "./validation/arguments.ts";
 import type { Cluster } from "./cluster.ts";
-import { addressOf, asHook, createHandle, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
+import { addressOf, createHandle, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { READY_TIMEOUT_MS } from "./nodes/readiness.ts";
 import { sharedMethods } from "./shared-methods.ts";
@@ -101,9 +100,7 @@ export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefi
       cluster.fill(
         readNumber("count", count, `a number from 0 to ${MAX_KEYS}`, (n) => n >= 0 && n <= MAX_KEYS),
       ),
-    reset: asHook(async (options) =>
-      cluster.reset(readHookFlag("reset", options, "keepSetup")).catch(rethrowWithPath),
-    ),
+    ...cluster.state.methods,
     addNode: async (options = {}) => {
       const { replicaOf } = readOptionalOptions("addNode", options, ["replicaOf"]);
       return cluster

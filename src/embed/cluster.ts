@@ -1,6 +1,5 @@
 // An embedded cluster, which runs in the caller's process. Implements the operations behind the public
 // `EmbeddedCluster` handle.
-import { Sequence } from "../io/clock.ts";
 import { bitmapOf, isSubset, rangeWords, slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import { type ClusterNode, isReplica } from "../cluster/node.ts";
 import { removeDirectory } from "../io/disk.ts";
@@ -25,18 +24,18 @@ import { ClusterNetwork } from "./network.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";
 import { type UnmetCondition, READY_TIMEOUT_MS, pollUntilMet } from "./nodes/readiness.ts";
-import { ClusterReset } from "./reset.ts";
 import { requireCapacity } from "./reshard-capacity.ts";
 import { Services } from "./services.ts";
+import { ClusterTopology } from "./state/cluster-topology.ts";
+import { State } from "./state/state.ts";
 
 export class Cluster {
   /** The public `nodes` array. It mirrors `members`, but is a separate array because callers may sort it. */
   readonly handles: ClusterMember[];
   readonly services = new Services(() => this.#requireStarted());
+  readonly state: State;
   readonly #conditions: Conditions;
   readonly #network = new ClusterNetwork(() => this.members);
-  readonly #reset: ClusterReset;
-  readonly #resets = new Sequence();
   #resetCount = 0;
   #isStopped = false;
 
@@ -50,7 +49,7 @@ export class Cluster {
     private readonly end: () => Promise<void>,
   ) {
     this.#conditions = new Conditions(() => this.members.map(({ node }) => node));
-    this.#reset = new ClusterReset(members, this.#conditions, (ms) => this.#untilCondition("ok", ms));
+    this.state = new State(new ClusterTopology(members, this.#conditions, (reset) => this.#reset(reset)));
     this.handles = members.map(({ handle }) => handle);
   }
 
@@ -106,19 +105,16 @@ export class Cluster {
     return fill(count, (key) => this.ownerOf(key));
   }
 
-  reset(keepsSetup: boolean): Promise<void> {
-    return this.#resets.run(async () => {
-      this.#requireStarted();
-      this.#resetCount++;
-      this.heal();
-      await this.#reset.run(keepsSetup).finally(() => this.#updateHandles());
-      this.#conditions.forgetFailovers();
-    });
+  async #reset(resetNodes: () => Promise<void>): Promise<void> {
+    this.#resetCount++;
+    this.heal();
+    await resetNodes().finally(() => this.#updateHandles());
+    this.#conditions.forgetFailovers();
   }
 
   /** @param master the master that the new node replicates; undefined adds a master without slots */
   async addNode(master: EmbeddedNode | undefined): Promise<ClusterMember> {
-    const resetCount = await this.#resets.run(async () => this.#resetCount); // waits for a reset in progress
+    const resetCount = await this.state.inTurn(async () => this.#resetCount); // waits for a reset in progress
     this.#requireStarted();
     if (master !== undefined && isReplica(master.cluster.state.myself))
       throw new Error(`port ${master.port} is a replica: replicaOf must be a master`);
@@ -191,6 +187,7 @@ export class Cluster {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.state.stop();
     this.heal(); // otherwise injected network faults would keep connections from closing
     await this.services.stop();
     await this.end();

@@ -13,6 +13,8 @@ import { type SharedOptions, startNode, startSentinelNode } from "./nodes/node-s
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { Services } from "./services.ts";
 import { sharedMethods } from "./shared-methods.ts";
+import { SentinelTopology } from "./state/sentinel-topology.ts";
+import { State } from "./state/state.ts";
 
 const POLL_INTERVAL_MS = 5;
 
@@ -105,16 +107,21 @@ export function createSentinelsHandle(
   const services = new Services(() => {
     if (isStopped) throw new Error("the sentinels were stopped");
   });
+  const state = new State(new SentinelTopology(set.sentinels, set.shards));
   const stop = async (): Promise<void> => {
     isStopped = true;
+    state.stop();
     await services.stop();
     await end();
   };
-  const state = {
+  const properties = {
     sentinels: set.sentinels.map(createNodeHandle),
     masters: set.shards.map(createMasterHandle),
   };
-  return createRootHandle({ ...state, ...access }, { ...sharedMethods(set, services), stop });
+  return createRootHandle(
+    { ...properties, ...access },
+    { ...sharedMethods(set, services), ...state.methods, stop },
+  );
 }
 
 async function untilLinked(node: EmbeddedNode, deadlineMs: number): Promise<void> {

@@ -33,10 +33,11 @@ const MAX_UNBLOCK_ROUNDS = 100;
  * a write is delayed until replicas have acknowledged the write, and those replicas may be down.
  */
 const REPLY_TIMEOUT_MS = 1000;
-const WAS_RESET = new ReplyError("ERR the cluster was reset");
+/** The name that a sentinel gives to its connections. */
+const SENTINEL_CLIENT = /^sentinel-[0-9a-f]{8}-(cmd|pubsub)$/;
 
 export function settingsOf(config: Config): Settings {
-  // `replicaof` is skipped, because the cluster sets it when roles change.
+  // `replicaof` is skipped, because it belongs to the topology.
   const names = (Object.keys(DIRECTIVES) as Name[]).filter((name) => name !== "replicaof");
   return new Map(names.map((name) => [name, config.text(name)]));
 }
@@ -82,15 +83,15 @@ export async function unblockClients(node: Node): Promise<void> {
 
 /**
  * Replies to all pending requests before the node is killed, so that clients have nothing to resend. Blocked
- * requests that cannot time out, such as a script, get an error. Resolves when all replies are written,
+ * requests that cannot time out, such as a script, get the error `reason`. Resolves when all replies are written,
  * including replies that wait for an fsync or for replicas. Resolves after `REPLY_TIMEOUT_MS` at the latest.
  */
-export async function finishRequests(node: Node): Promise<void> {
+export async function finishRequests(node: Node, reason: string): Promise<void> {
   const written: Promise<void>[] = [];
   inDomain(node, () => {
     for (const client of node.clients.all()) {
       if (client.isMaster || client.kind === "replica") continue;
-      node.layers.pubsub.blockedClients.unblockWithError(client, WAS_RESET);
+      node.layers.pubsub.blockedClients.unblockWithError(client, new ReplyError(`ERR ${reason}`));
       written.push(new Promise((resolve) => client.connection.output.afterAll(resolve)));
     }
   });
@@ -104,9 +105,11 @@ export async function finishRequests(node: Node): Promise<void> {
 }
 
 /** Returns true if the node is running a script, shutting down, or in a manual failover. */
-export function isBusy({ layers, shutdown, cluster }: Node): boolean {
+export function isBusy({ layers, shutdown, cluster, replication }: Node): boolean {
   const { scripting } = layers.execution;
-  return scripting.busy !== undefined || shutdown.isInProgress || cluster!.state.manual.phase !== "idle";
+  const isFailingOver =
+    cluster === undefined ? replication.failover.isRunning : cluster.state.manual.phase !== "idle";
+  return scripting.busy !== undefined || shutdown.isInProgress || isFailingOver;
 }
 
 /** Undoes CONFIG SET. Returns false if that requires a restart. */
@@ -130,7 +133,7 @@ export function restoreUsers(node: Node, users: UsersSnapshot): void {
 /**
  * Disconnects clients that have subscriptions, a transaction or similar connection state. A client library
  * notices a disconnect, as after a restart, but would not notice state that was dropped silently.
- * @param memberPorts ports of the cluster's nodes; replicas on other ports are disconnected too
+ * @param memberPorts ports of the handle's nodes; replicas on other ports are disconnected too
  */
 export function disconnectStatefulClients(node: Node, memberPorts: readonly number[]): void {
   inDomain(node, () => {
@@ -148,7 +151,7 @@ export function disconnectStatefulClients(node: Node, memberPorts: readonly numb
 }
 
 function isStateful(client: ClientConnection): boolean {
-  if (client.isMaster || client.kind === "replica") return false;
+  if (client.isMaster || client.kind === "replica" || SENTINEL_CLIENT.test(client.name)) return false;
   return (
     client.subscriptions !== undefined ||
     client.transaction !== undefined ||

@@ -95,3 +95,26 @@ const isHealthyPeer = (node: ClusterNode): boolean =>
   !isInHandshake(node) &&
   !isSuspectedOrFailed(node) &&
   (isMaster(node) || node.replicationOffset > 0);
+
+/** Returns the first unmet condition among the items. */
+export function firstUnmet<T>(items: readonly T[], check: (item: T) => UnmetCondition): UnmetCondition {
+  return items.map(check).find((unmet) => unmet !== undefined);
+}
+
+/** Returns a check that is met once the replicas have applied everything that their masters have logged by now. */
+export function createCatchUpCheck(
+  shards: readonly { readonly master: EmbeddedNode; readonly replicas: readonly EmbeddedNode[] }[],
+): () => UnmetCondition {
+  const targets = shards.map((shard) => ({ ...shard, offset: shard.master.running.replication.offset }));
+  return () =>
+    firstUnmet(targets, ({ master, replicas, offset }) => {
+      const { history } = master.running.replication.state;
+      const lagging = replicas.find(({ running: { replication } }) => {
+        const isLinked = replication.replica.machine.isOnline;
+        return (
+          !isLinked || replication.state.history.replId !== history.replId || replication.offset < offset
+        );
+      });
+      return lagging && `port ${lagging.port} has not caught up with its master`;
+    });
+}

@@ -1,0 +1,90 @@
+// The topology of an embedded cluster. A reset restarts the nodes with their initial nodes.conf.
+import { slotRanges } from "../../cluster/bus/slot-bitmap.ts";
+import { isReplica } from "../../cluster/node.ts";
+import { removeDirectory } from "../../io/disk.ts";
+import type { Member } from "../cluster-handle.ts";
+import type { Conditions } from "../conditions.ts";
+import type { EmbeddedNode } from "../nodes/node.ts";
+import type { UnmetCondition } from "../nodes/readiness.ts";
+import type { Shard, Topology } from "./topology.ts";
+
+export class ClusterTopology implements Topology {
+  readonly name = "cluster";
+  /** The nodes.conf of each initial node. */
+  readonly #nodesConfs: ReadonlyMap<EmbeddedNode, string>;
+  #views = "";
+  #epochs = "";
+
+  /**
+   * @param members the cluster's own member array, not a copy; a reset removes the nodes that were added
+   * after startup
+   */
+  constructor(
+    private readonly members: Member[],
+    private readonly conditions: Conditions,
+    readonly aroundReset: (reset: () => Promise<void>) => Promise<void>,
+  ) {
+    this.#nodesConfs = new Map(members.map(({ node }) => [node, node.cluster.nodesConf]));
+  }
+
+  get nodes(): readonly EmbeddedNode[] {
+    return this.members.map(({ node }) => node);
+  }
+
+  isIntact(): boolean {
+    return this.conditions.checkNoMigration() === undefined && this.#describeViews() === this.#views;
+  }
+
+  hasChangedSetup(): boolean {
+    return this.#describeEpochs() !== this.#epochs;
+  }
+
+  async startAgain(): Promise<void> {
+    for (const { node } of this.members.splice(this.#nodesConfs.size)) {
+      await node.close();
+      removeDirectory(node.dir);
+    }
+    await Promise.all(
+      Array.from(this.#nodesConfs, ([node, nodesConf]) =>
+        node.restartAfter(() => {
+          node.files.removeMaintainedData();
+          node.cluster.rewind(nodesConf);
+        }),
+      ),
+    );
+  }
+
+  createReadyCheck(): () => UnmetCondition {
+    return this.conditions.createCheck("ok");
+  }
+
+  markInitial(): void {
+    this.#views = this.#describeViews();
+    this.#epochs = this.#describeEpochs();
+  }
+
+  shards(): readonly Shard[] | string {
+    return [];
+  }
+
+  #describeViews(): string {
+    return this.nodes.map(describeView).join("\n");
+  }
+
+  #describeEpochs(): string {
+    return this.nodes.map(describeEpoch).join();
+  }
+}
+
+/** Serializes a node's view of its cluster for comparison: the known nodes with their masters and slots. */
+export function describeView({ cluster: { state } }: EmbeddedNode): string {
+  const known = [...state.nodes.values()].map(({ id, masterId, slots }) =>
+    JSON.stringify([id, masterId, slotRanges(slots)]),
+  );
+  return [state.solo, ...known.toSorted()].join();
+}
+
+/** Serializes a master's own configEpoch for comparison. */
+export function describeEpoch({ cluster: { state } }: EmbeddedNode): string {
+  return isReplica(state.myself) ? "" : String(state.myself.configEpoch);
+}

@@ -1,0 +1,128 @@
+// Implements `reset()`, which returns a server, a cluster or a Sentinel set to its initial state. If possible,
+// the nodes are reset in place (without a restart), which takes milliseconds and keeps idle clients connected.
+// Otherwise all nodes restart in their initial roles.
+import { pause } from "../../io/clock.ts";
+import type { Node } from "../../server/node.ts";
+import {
+  disconnectStatefulClients,
+  finishRequests,
+  flushData,
+  isBusy,
+  loadScripts,
+  releaseRequests,
+  resetStatistics,
+  restoreDebugSettings,
+  restoreSettings,
+  restoreUsers,
+  unblockClients,
+} from "../nodes/node-reset.ts";
+import type { EmbeddedNode } from "../nodes/node.ts";
+import { pollUntilMet, READY_TIMEOUT_MS } from "../nodes/readiness.ts";
+import type { Setup } from "./setup.ts";
+import type { Topology } from "./topology.ts";
+
+/** If the nodes are not healthy within this time after an in-place reset, they are restarted. */
+const IN_PLACE_TIMEOUT_MS = 10_000;
+
+/** One call of `reset`. */
+export class Reset {
+  /**
+   * @param initial the setup of each initial node at startup
+   * @param keepsSetup true to undo only writes to keys, injected faults and topology changes
+   * @param requireStarted throws an Error once the handle has been stopped
+   */
+  constructor(
+    private readonly topology: Topology,
+    private readonly initial: ReadonlyMap<EmbeddedNode, Setup>,
+    private readonly keepsSetup: boolean,
+    private readonly requireStarted: () => void,
+  ) {}
+
+  async run(): Promise<void> {
+    for (const node of this.#all) node.resume();
+    for (const node of running(this.#all)) releaseRequests(node);
+    await pause(1); // let postponed and in-flight requests run before the data is deleted
+    this.requireStarted();
+    if (!this.keepsSetup) await Promise.all(this.#running.map(unblockClients));
+    if (!(await this.#resetInPlace())) await this.#resetByRestart();
+    if (this.keepsSetup) return;
+    for (const node of this.topology.nodes) node.files.removeUnmaintainedSnapshot();
+    for (const node of this.#running) resetStatistics(node);
+  }
+
+  /** @returns false if the nodes have to restart */
+  async #resetInPlace(): Promise<boolean> {
+    if (!this.#isIntact) return false;
+    if (!this.keepsSetup && !this.#undoSetup()) return false;
+    for (const node of this.#running) this.#flush(node, this.keepsSetup ? undefined : []);
+    try {
+      await this.#untilReady(IN_PLACE_TIMEOUT_MS);
+    } catch {
+      return false;
+    }
+    return this.#isIntact; // check again: an election that was in progress may have changed the topology
+  }
+
+  /** @returns false if the nodes have to restart */
+  #undoSetup(): boolean {
+    const initial = [...this.initial];
+    if (this.topology.hasChangedSetup()) return false;
+    if (initial.some(([node, { users }]) => users.needsRestart(node.running.layers.access.acl.users)))
+      return false;
+    if (!initial.every(([node, { settings }]) => restoreSettings(node.running, settings))) return false;
+    const ports = this.topology.nodes.map(({ port }) => port);
+    for (const [{ running: node }, { users }] of initial) {
+      disconnectStatefulClients(node, ports);
+      restoreUsers(node, users);
+      restoreDebugSettings(node);
+    }
+    return true;
+  }
+
+  async #resetByRestart(): Promise<void> {
+    const { keepsSetup, topology } = this;
+    if (keepsSetup) await Promise.all(this.#running.map(unblockClients));
+    const states = [...this.initial].map(([node, { users }]) => ({ node, users, ...node.code }));
+    await Promise.all(this.#running.map((node) => finishRequests(node, `the ${topology.name} was reset`)));
+    this.requireStarted();
+    await Promise.all(this.#all.map((node) => node.halt()));
+    this.requireStarted();
+    await topology.startAgain();
+    for (const { node, users, libraries, scripts } of states) {
+      if (!keepsSetup) restoreUsers(node.running, users);
+      this.#flush(node.running, keepsSetup ? libraries : []);
+      loadScripts(node.running, scripts);
+    }
+    await this.#untilReady(READY_TIMEOUT_MS);
+    topology.markInitial();
+  }
+
+  #flush(node: Node, libraries: readonly Uint8Array[] | undefined): void {
+    if (this.topology.hasForeignMaster !== true) flushData(node, libraries);
+  }
+
+  #untilReady(timeoutMs: number): Promise<void> {
+    const check = this.topology.createReadyCheck();
+    const failure = `timed out after ${timeoutMs} ms waiting for "ok"`;
+    return pollUntilMet(() => (this.requireStarted(), check()), timeoutMs, failure);
+  }
+
+  get #all(): readonly EmbeddedNode[] {
+    return [...(this.topology.sentinels ?? []), ...this.topology.nodes];
+  }
+
+  /** The running masters and replicas. */
+  get #running(): readonly Node[] {
+    return running(this.topology.nodes);
+  }
+
+  /** True if all nodes are running, no long operation is in progress, and the topology is the initial one. */
+  get #isIntact(): boolean {
+    const isIdle = (node: EmbeddedNode): boolean =>
+      node.isRunning && !node.isChanging && !isBusy(node.running);
+    return this.#all.every(isIdle) && this.topology.isIntact();
+  }
+}
+
+const running = (nodes: readonly EmbeddedNode[]): readonly Node[] =>
+  nodes.filter(({ isRunning }) => isRunning).map((node) => node.running);

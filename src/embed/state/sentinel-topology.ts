@@ -1,0 +1,149 @@
+// The topology of a Sentinel set. A reset restarts the servers in their initial roles, and then the sentinels with
+// the configuration files that they had saved when the set became ready.
+import { readByteText, replaceFile } from "../../io/disk.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { writeLines } from "../../sentinel/configuration.ts";
+import type { Master } from "../../sentinel/instance.ts";
+import { isConnected } from "../../sentinel/link.ts";
+import type { SentinelState } from "../../sentinel/state.ts";
+import type { WatchedShard } from "../deployment.ts";
+import type { EmbeddedNode } from "../nodes/node.ts";
+import {
+  createCatchUpCheck,
+  firstUnmet,
+  pollUntilMet,
+  READY_TIMEOUT_MS,
+  type UnmetCondition,
+} from "../nodes/readiness.ts";
+import type { Shard, Topology } from "./topology.ts";
+
+/** The lines of a sentinel's file that describe the topology. The other lines are setup. */
+const TOPOLOGY_LINE = /^(known-|config-epoch|leader-epoch|current-epoch)/;
+
+export class SentinelTopology implements Topology {
+  readonly name = "Sentinel set";
+  readonly nodes: readonly EmbeddedNode[];
+  readonly #files: readonly { sentinel: EmbeddedNode; path: string; bytes: Uint8Array }[];
+  #roles = "";
+  #setup = "";
+
+  constructor(
+    readonly sentinels: readonly EmbeddedNode[],
+    private readonly watched: readonly WatchedShard[],
+  ) {
+    this.nodes = watched.flatMap(({ nodes }) => nodes);
+    this.#files = sentinels.map((sentinel) => {
+      const path = sentinel.running.config.file!;
+      return { sentinel, path, bytes: bytesOf(readByteText(path)) };
+    });
+  }
+
+  isIntact(): boolean {
+    const hasOwnWrites = ({ running }: EmbeddedNode): boolean =>
+      running.replication.state.mayDifferFromStream;
+    return (
+      !this.nodes.some(hasOwnWrites) &&
+      this.#checkNoFailover() === undefined &&
+      this.#describeRoles() === this.#roles
+    );
+  }
+
+  hasChangedSetup(): boolean {
+    return this.#describeSetup() !== this.#setup;
+  }
+
+  /** The sentinels start last, so that their first INFO finds the replicas linked. The second is a second later. */
+  async startAgain(): Promise<void> {
+    const restart = (node: EmbeddedNode): Promise<void> =>
+      node.restartAfter(() => node.files.removeMaintainedData());
+    await Promise.all(this.watched.map(({ nodes }) => restart(nodes[0]!)));
+    await Promise.all(this.watched.flatMap(({ nodes }) => nodes.slice(1).map(restart)));
+    await pollUntilMet(this.#createSyncCheck(), READY_TIMEOUT_MS, "the replicas did not sync in time");
+    await Promise.all(
+      this.#files.map(({ sentinel, path, bytes }) =>
+        sentinel.restartAfter(() => replaceFile(path, bytes, false)),
+      ),
+    );
+  }
+
+  createReadyCheck(): () => UnmetCondition {
+    const checkSync = this.#createSyncCheck();
+    return () => checkSync() ?? firstUnmet(this.sentinels, (sentinel) => this.#checkView(sentinel));
+  }
+
+  markInitial(): void {
+    this.#roles = this.#describeRoles();
+    this.#setup = this.#describeSetup();
+  }
+
+  shards(): readonly Shard[] | string {
+    return [];
+  }
+
+  #createSyncCheck(): () => UnmetCondition {
+    return createCatchUpCheck(
+      this.watched.map(({ nodes }) => ({ master: nodes[0]!, replicas: nodes.slice(1) })),
+    );
+  }
+
+  /** Checks that a sentinel sees the initial masters, and all nodes as healthy. */
+  #checkView(sentinel: EmbeddedNode): UnmetCondition {
+    return firstUnmet(this.watched, ({ name, nodes }) => {
+      const master = stateOf(sentinel).masters.get(name);
+      const isReady =
+        master?.address.port === nodes[0]!.port &&
+        master.replicas.size >= nodes.length - 1 &&
+        master.sentinels.size >= this.sentinels.length - 1 &&
+        isHealthy(master);
+      return isReady ? undefined : `sentinel ${sentinel.port} does not see all nodes of ${name} as healthy`;
+    });
+  }
+
+  #checkNoFailover(): UnmetCondition {
+    const masters = this.sentinels.flatMap((each) =>
+      each.isRunning ? [...stateOf(each).masters.values()] : [],
+    );
+    const changing = masters.find(({ failover }) => failover.phase !== "none");
+    return changing && `a failover of ${changing.name} is in progress`;
+  }
+
+  /** Serializes the master of each server, and the instances and epochs that each sentinel knows. */
+  #describeRoles(): string {
+    const views = this.sentinels
+      .map(stateOf)
+      .map((state) => [
+        Array.from(state.masters.values(), ({ name, address }) => [name, address]),
+        linesOf(state).filter((line) => TOPOLOGY_LINE.test(line)),
+      ]);
+    return JSON.stringify([this.nodes.map(({ running }) => running.config.text("replicaof")), views]);
+  }
+
+  /** Serializes what SENTINEL SET, CONFIG SET, DEBUG and SIMULATE-FAILURE and ACL SETUSER change on a sentinel. */
+  #describeSetup(): string {
+    return JSON.stringify(
+      this.sentinels.map((sentinel) => {
+        const state = stateOf(sentinel);
+        const users = sentinel.running.layers.access.acl.users.all();
+        const rules = users.map((user) => [user.name, user.rules.describe()]);
+        return [linesOf(state), state.timings, [...state.crashes], rules];
+      }),
+    );
+  }
+}
+
+const stateOf = ({ running }: EmbeddedNode): SentinelState => running.layers.sentinel!.state;
+
+/** Sorted, because the order of the instances is that of their discovery. */
+const linesOf = (state: SentinelState): readonly string[] =>
+  writeLines(state)
+    .map((words) => words.join(" "))
+    .toSorted();
+
+function isHealthy(master: Master): boolean {
+  const replicas = [...master.replicas.values()];
+  return (
+    [master, ...replicas, ...master.sentinels.values()].every((each) => !each.isDown && isConnected(each)) &&
+    master.infoAtMs > 0 &&
+    replicas.every(({ isLinkedToMaster }) => isLinkedToMaster)
+  );
+}
