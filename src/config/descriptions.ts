@@ -51,7 +51,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "syslog-enabled": NO_SYSLOG,
   "syslog-ident": NO_SYSLOG,
   "syslog-facility": NO_SYSLOG,
-  databases: "number of databases for SELECT, at most 16; cluster mode has only database 0",
+  databases: "number of databases for SELECT, at most 16; a cluster member has only database 0",
   dir: "working directory for data files and other relative paths",
   "always-show-logo": "slotmesh prints no logo",
   "set-proc-title": "set the process title that ps shows",
@@ -186,7 +186,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
 
   "cluster-enabled": "run in cluster mode",
   "cluster-host-state": "set by `slotmesh host`, which shares its state with the other hosts through it",
-  "cluster-solo": "let a node without peers or slots serve all keys, including cross-slot commands",
+  "cluster-solo":
+    "let a node without peers or slots serve all keys and databases, including cross-slot commands",
   "cluster-config-file": "file in which the node saves the cluster state",
   "cluster-node-timeout": "milliseconds that a node may be unreachable before it is considered failing",
   "cluster-port": "port of the cluster bus; 0 = port + 10000",
@@ -226,7 +227,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "cluster-link-sendbuf-limit":
     "maximum send buffer size of a cluster bus link before the link is closed; 0 = no limit",
   "cluster-blacklist-ttl": "CLUSTER FORGET always bans a node for 60 seconds",
-  "cluster-databases": "cluster mode has only database 0",
+  "cluster-databases": "a cluster member has only database 0",
   "cluster-slot-migration-log-max-len":
     "maximum number of finished slot migration jobs to keep in the history",
 

@@ -21,7 +21,9 @@ const PROBE_STEP_MS = 50;
 export function select(client: ProxyClient, args: Args): void {
   const database = intAt(args, 1);
   if (database < 0) throw DATABASE_OUT_OF_RANGE;
-  if (client.shardSet.redirects !== undefined && database !== 0) throw SELECT_IN_CLUSTER;
+  // The only node of a cluster may be a solo node, which has other databases. The probe below finds out.
+  const { redirects, shards } = client.shardSet;
+  if (redirects !== undefined && shards.length > 1 && database !== 0) throw SELECT_IN_CLUSTER;
   const { databases, set } = client.pool;
   const pendingReply = client.reserveReply();
   if (database === 0 || databases.has(database)) return switchDatabase(client, database, pendingReply);

@@ -2,6 +2,7 @@
 // slots or as a replica. If the node is already a member, for example after an interrupted run, only the
 // remaining steps are performed.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { otherDatabasesText } from "../../cluster/solo.ts";
 import { pause } from "../../io/clock.ts";
 import { resolveHost } from "../../io/dns.ts";
 import { copyFunctions } from "../functions.ts";
@@ -39,6 +40,7 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   const before = await surveyCluster(cluster, dialogue);
   const isNew = !before.nodes.some(({ id }) => id === node.id);
   if (isNew) await requireEmpty(node);
+  if (cluster.isAlone) await requireOnlyDatabaseZero(cluster.entry);
   const users = isNew ? await planUserCopy(cluster.entry, node, replicaOf !== undefined) : NO_COPY;
   cluster.add(node);
   const survey = isNew ? await surveyWithNode(before, node) : before;
@@ -108,6 +110,14 @@ async function requireEmpty(node: LiveNode): Promise<void> {
     throw new OperatorError(
       `${node.address} ${problem}: check the address, or start a new node in an empty directory`,
     );
+}
+
+/** A solo node would refuse to join, but only after the new node has received users and functions. */
+async function requireOnlyDatabaseZero(node: LiveNode): Promise<void> {
+  const keyspace = await node.text("INFO", "keyspace");
+  const databases = Array.from(keyspace.matchAll(/^db([1-9]\d*):/gm), ([, number]) => Number(number));
+  if (databases.length > 0)
+    throw new OperatorError(`${node.address} cannot join a cluster: ${otherDatabasesText(databases)}`);
 }
 
 /** Returns the survey as it will be once the new node has joined. */
