@@ -1,4 +1,4 @@
-/** A request that the dashboard refuses. The message is sent to the client. */
+/** A request that an HTTP server refuses. The message is sent to the client. */
 export class HttpError extends Error {
   constructor(
     readonly status: number,

@@ -16,7 +16,7 @@ export class Backpressure {
   /** A link of this client that has queued more than `BACKPRESSURE_BYTES` of requests. */
   slowLink: Link | undefined;
 
-  isNeeded(pendingCount: number, client: Connection): boolean {
+  isNeeded(pendingCount: number, client: Pick<Connection, "queuedBytes">): boolean {
     // Only a reply triggers the next check, and other clients may keep the shard busy indefinitely.
     if (pendingCount === 0 || (this.slowLink?.queuedBytes ?? 0) <= BACKPRESSURE_BYTES)
       this.slowLink = undefined;

@@ -5,7 +5,7 @@ import type { ClientKind } from "../commands/context.ts";
 import { notFound, wrongArity } from "../commands/refusal.ts";
 import { UNKNOWN } from "../commands/table.ts";
 import { nowMs } from "../io/clock.ts";
-import { type Connection, type ConnectionHandler, openSockets } from "../io/sockets.ts";
+import { type ConnectionHandler, openSockets } from "../io/sockets.ts";
 import { Decoder, MALFORMED, REQUEST } from "../resp/decoder.ts";
 import { encodeRequest } from "../resp/encode.ts";
 import { NO_AUTH, ReplyError, subscribedModeError, TOO_MANY_CLIENTS } from "../resp/errors.ts";
@@ -14,6 +14,7 @@ import { formatClientAddress, formatServerAddress } from "../io/serving/addresse
 import { resetUser } from "./access/authentication.ts";
 import { refusalOf } from "./access/permissions.ts";
 import { Backpressure, BACKPRESSURE_BYTES } from "./backpressure.ts";
+import type { ClientSocket } from "./client-socket.ts";
 import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
 import { sendIfAllowed, split } from "./fan-out.ts";
 import { ProxyInput } from "./input.ts";
@@ -81,18 +82,22 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
 
   constructor(
     readonly id: number,
-    readonly connection: Connection,
+    readonly connection: ClientSocket,
     readonly pool: Pool,
     readonly certificateUser: User | undefined,
+    profile: ConnectionProfile = { protocol: 2, database: pool.settings.database },
   ) {
     resetUser(this);
     this.#set = pool.set;
-    this.profile = { protocol: 2, database: pool.settings.database };
+    this.profile = profile;
     this.links = this.#set.linksOf(this.profile, id);
     this.#outbox = new Outbox(connection, () => this.#pendingReplies.count > 0);
     this.#input = new ProxyInput(pool.requests, this.decoder);
     this.transaction = new Transaction(this);
   }
+
+  /** Receives the shard's reply to each command that a transaction queues. */
+  onQueued?(reply: Uint8Array): void;
 
   received(chunk: Uint8Array): void {
     if (this.blockedRequest !== undefined && this.connection.probeEof()) return this.ended();

@@ -102,7 +102,7 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
 const onAllShards = (merge: Merge): LocalHandler =>
   outsideTransaction((client) => sendToAllShards(client, merge, true));
 
-const forwardToFirstShard: LocalHandler = (client) => {
+export const forwardToFirstShard: LocalHandler = (client) => {
   if (client.transaction.isOpen) client.transaction.add(undefined);
   else client.forward(0, client.reserveReply());
 };

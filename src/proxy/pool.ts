@@ -45,6 +45,8 @@ export class Pool {
   commands: ProxyCommands = knownCommands;
   set: ShardSet;
   readonly hub: PubSubHub;
+  /** Called when the mapping of keys to shards changes. */
+  readonly topologyListeners = new Set<() => void>([() => this.hub.reroute(this.set)]);
   readonly requests = new RequestTable();
   readonly args = new Args(this.requests);
   /** The databases that all shards are known to have. */
@@ -157,7 +159,7 @@ export class Pool {
 
   #createShardSet(settings: PoolSettings): ShardSet {
     const Shards = settings.cluster.length === 0 ? FixedShards : ClusterShards;
-    return new Shards(settings, this.log, () => this.hub.reroute(this.set));
+    return new Shards(settings, this.log, () => this.topologyListeners.forEach((listener) => listener()));
   }
 
   stop(): void {
@@ -270,7 +272,7 @@ function canKeepShards(before: PoolSettings, next: PoolSettings): boolean {
 }
 
 /** Waits for the shards' addresses, but with a timeout, because discovery may never succeed. */
-async function waitUntilLocated(set: ShardSet): Promise<void> {
+export async function waitUntilLocated(set: ShardSet): Promise<void> {
   for (const endMs = monotonicMs() + LOCATE_TIMEOUT_MS; !set.isLocated && monotonicMs() < endMs;)
     await pause(POLL_INTERVAL_MS);
 }

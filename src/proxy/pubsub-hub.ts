@@ -2,19 +2,31 @@
 // its clients. A pattern may match channels on any shard. A topic is a channel, pattern or shard channel; a
 // feed is the subscriber connection to one shard.
 import { withoutSecret } from "../client/redirect.ts";
-import { after } from "../io/clock.ts";
+import { after, type Timer } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
-import type { ProxyClient } from "./client.ts";
+import type { ConnectionProfile, ShardLogin } from "./shards/link.ts";
 import { SubscriberLink, type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 import { bulksOf, errorText, isError } from "./shards/reply-collector.ts";
 import type { Shard } from "./shards/shard.ts";
 
+export interface Subscriber {
+  readonly profile: ConnectionProfile;
+  push(message: Uint8Array): void;
+}
+
+/** For a hub that subscribes as another user than the pool's. */
+interface HubOwner {
+  readonly login: ShardLogin;
+  /** Called whenever a feed fails, also after its subscriptions were confirmed. */
+  onFeedFailed(error: ReplyError): void;
+}
+
 interface Topic {
   readonly kind: TopicKind;
   readonly name: string;
-  readonly clients: Set<ProxyClient>;
+  readonly clients: Set<Subscriber>;
   feeds: readonly SubscriberLink[];
   /** The feeds that have not confirmed the subscription yet. */
   readonly unconfirmed: Set<SubscriberLink>;
@@ -46,8 +58,12 @@ const PUSH = ">".charCodeAt(0);
 export class PubSubHub {
   readonly #feeds = new Map<Shard, SubscriberLink>();
   readonly #topics = new Map<string, Topic>();
+  readonly #timeouts = new Set<Timer>();
 
-  constructor(private set: ShardSet) {}
+  constructor(
+    private set: ShardSet,
+    private readonly owner?: HubOwner,
+  ) {}
 
   /** Moves subscriptions after a topology change. Subscribes on the new shard before leaving the old one. */
   reroute(set: ShardSet): void {
@@ -67,7 +83,7 @@ export class PubSubHub {
 
   /** @param done called once the subscription is active, or with an error */
   subscribe(
-    client: ProxyClient,
+    client: Subscriber,
     kind: TopicKind,
     name: string,
     done: (error: ReplyError | undefined) => void,
@@ -91,14 +107,19 @@ export class PubSubHub {
     if (topic.unconfirmed.size === 0) return done(undefined);
     topic.waiting.push(done);
     const { timeoutMs } = this.set.settings;
-    if (timeoutMs > 0) after(timeoutMs, () => this.#checkTimeout(topic, done, timeoutMs));
+    if (timeoutMs === 0) return;
+    const timer = after(timeoutMs, () => {
+      this.#timeouts.delete(timer);
+      this.#checkTimeout(topic, done, timeoutMs);
+    });
+    this.#timeouts.add(timer);
   }
 
   #checkTimeout({ waiting, unconfirmed }: Topic, done: Topic["waiting"][number], limitMs: number): void {
     if (waiting.includes(done)) for (const feed of unconfirmed) feed.abort(`no reply within ${limitMs} ms`);
   }
 
-  unsubscribe(client: ProxyClient, kind: TopicKind, name: string): void {
+  unsubscribe(client: Subscriber, kind: TopicKind, name: string): void {
     const topic = this.#topics.get(`${kind} ${name}`);
     if (topic === undefined || !topic.clients.delete(client) || topic.clients.size > 0) return;
     this.#topics.delete(`${kind} ${name}`);
@@ -108,6 +129,7 @@ export class PubSubHub {
   close(): void {
     for (const feed of this.#feeds.values()) feed.close();
     this.#feeds.clear();
+    for (const timer of this.#timeouts) timer.stop();
   }
 
   #feedOf(shard: Shard): SubscriberLink {
@@ -117,6 +139,7 @@ export class PubSubHub {
       shard,
       (message) => this.#onMessage(feed, message),
       (reason) => this.#onFeedFailed(feed, new ReplyError(reason)),
+      this.owner?.login,
     );
     this.#feeds.set(shard, feed);
     return feed;
@@ -185,6 +208,7 @@ export class PubSubHub {
     for (const topic of this.#topics.values()) {
       if (topic.unconfirmed.has(feed)) resolveWaiting(topic, error);
     }
+    this.owner?.onFeedFailed(error);
   }
 }
 

@@ -128,12 +128,14 @@ interface Moved {
  * has keys on two masters.
  */
 async function movedKeys(
-  { shardSet }: ProxyClient,
+  { shardSet, profile }: ProxyClient,
   slots: SlotHistory<Shard>,
   stop: SlotScanPosition,
   count: number,
 ): Promise<Moved> {
   const { shards, redirects } = shardSet;
+  // The pool's user lists the keys, so a client with its own login must first prove that it may scan.
+  if (profile.login !== undefined) await queryOn(shards[0]!.link(profile, 0), ["SCAN", 0, "COUNT", 1]);
   const masters = await Promise.all(shards.map(fetchMasterSlots));
   const owners: (MasterSlots | undefined)[] = Array.from({ length: SLOT_COUNT });
   for (const master of masters) for (const slot of master.local.served) owners[slot] = master;
@@ -212,9 +214,12 @@ async function filterByType(
   return keys.filter((_, i) => types[i] === type);
 }
 
+const query = (shard: Shard, ...request: readonly Part[]): Promise<Uint8Array> =>
+  queryOn(shard.link(DEFAULT_PROFILE, 0), request);
+
 /** Rejects with a ReplyError on an error reply. */
-async function query(shard: Shard, ...request: readonly Part[]): Promise<Uint8Array> {
-  const reply = await sendRequest(shard.link(DEFAULT_PROFILE, 0), encodeRequest(request));
+async function queryOn(link: Link, request: readonly Part[]): Promise<Uint8Array> {
+  const reply = await sendRequest(link, encodeRequest(request));
   if (isError(reply)) throw new ReplyError(errorText(reply));
   return reply;
 }

@@ -215,17 +215,20 @@ class TransactionAttempt {
     const { redirects } = this.client.shardSet;
     this.#redirect = undefined;
     link.send(ignoreReply, MULTI);
+    const readsReplies = redirects !== undefined || this.client.onQueued !== undefined;
     for (const bytes of this.requests)
-      link.send(
-        redirects === undefined ? ignoreReply : new ReplyCollector((reply) => this.#checkRedirect(reply)),
-        bytes,
-      );
+      link.send(readsReplies ? new ReplyCollector((reply) => this.#onQueued(reply)) : ignoreReply, bytes);
     link.send(
       redirects === undefined
         ? this.receiver
         : new ReplyCollector((reply) => this.#onExecReply(reply, link, redirects)),
       EXEC,
     );
+  }
+
+  #onQueued(reply: Uint8Array): void {
+    this.#checkRedirect(reply);
+    if (this.#redirect === undefined) this.client.onQueued?.(reply);
   }
 
   #checkRedirect(reply: Uint8Array): void {

@@ -7,11 +7,19 @@ export function isLocal({ path, remoteAddress }: Pick<Connection, "path" | "remo
 }
 
 /** The `addr` field of CLIENT LIST. */
-export const formatClientAddress = ({ path, remoteAddress, remotePort }: Connection): string =>
+export const formatClientAddress = ({
+  path,
+  remoteAddress,
+  remotePort,
+}: Pick<Connection, "path" | "remoteAddress" | "remotePort">): string =>
   path === undefined ? formatAddress(remoteAddress, remotePort) : `${path}:0`;
 
 /** The `laddr` field of CLIENT LIST. */
-export const formatServerAddress = ({ path, localAddress, localPort }: Connection): string =>
+export const formatServerAddress = ({
+  path,
+  localAddress,
+  localPort,
+}: Pick<Connection, "path" | "localAddress" | "localPort">): string =>
   path === undefined ? formatAddress(localAddress, localPort) : `${path}:0`;
 
 /** Returns `ip:port`, with an IPv6 address in brackets. */

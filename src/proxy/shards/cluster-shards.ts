@@ -1,6 +1,6 @@
 // The shards of a Redis Cluster, discovered with CLUSTER SLOTS. The proxy's clients need no cluster support.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { after, monotonicMs, nowMs } from "../../io/clock.ts";
+import { after, monotonicMs, nowMs, type Timer } from "../../io/clock.ts";
 import { readSlots, type SlotOwners, slotOf } from "../routing/slots.ts";
 import type { SlotHistory } from "../routing/slot-scan.ts";
 import { encodeRequest } from "../../resp/encode.ts";
@@ -13,7 +13,7 @@ import { RETIRED_MS } from "./fixed-shards.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE, type Link } from "./link.ts";
 import type { Links, Redirects, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
-import { Shard } from "./shard.ts";
+import { keyOf, Shard } from "./shard.ts";
 import { ReplyCollector } from "./reply-collector.ts";
 
 /** The slot map is refreshed periodically and after a redirect or failure, but at a limited rate. */
@@ -46,6 +46,8 @@ export class ClusterShards implements ShardSet, Redirects {
    */
   readonly #unassigned: Shard;
   readonly #links = new Map<string, Links>();
+  /** The removed nodes whose pending requests may still complete, and the timers that close them. */
+  readonly #retired = new Map<Shard, Timer>();
   readonly #clock = new ShardClock(() => this.#tick());
   #refreshedAtMs = -Infinity;
   #isRefreshing = false;
@@ -92,7 +94,7 @@ export class ClusterShards implements ShardSet, Redirects {
 
   linksOf(profile: ConnectionProfile, n: number): Links {
     const connectionIndex = n % this.settings.connectionCount;
-    const key = `${profile.protocol} ${profile.database} ${connectionIndex} ${this.settings.readFrom === "any" ? n % 3 : 0}`;
+    const key = `${keyOf(profile)} ${connectionIndex} ${this.settings.readFrom === "any" ? n % 3 : 0}`;
     const known = this.#links.get(key);
     if (known !== undefined) return known;
     const linkTo = (node: Shard): Link => node.link(profile, connectionIndex);
@@ -105,6 +107,11 @@ export class ClusterShards implements ShardSet, Redirects {
     const links = { writes, reads, all: this.shards.map(linkTo) };
     this.#links.set(key, links);
     return links;
+  }
+
+  release(profile: ConnectionProfile): void {
+    for (const node of this.#destinations) node.release(profile);
+    for (const key of this.#links.keys()) if (key.startsWith(`${keyOf(profile)} `)) this.#links.delete(key);
   }
 
   followRedirect(error: string): { readonly shard: Shard; readonly isAsking: boolean } | undefined {
@@ -125,6 +132,7 @@ export class ClusterShards implements ShardSet, Redirects {
     this.#hasStopped = true;
     this.#clock.stop();
     for (const node of this.#destinations) node.close();
+    for (const node of this.#retired.keys()) this.#closeRetired(node);
   }
 
   #tick(): void {
@@ -219,8 +227,17 @@ export class ClusterShards implements ShardSet, Redirects {
       if (used.has(node)) continue;
       this.#nodes.delete(name);
       node.retire();
-      after(RETIRED_MS, () => node.close());
+      this.#retired.set(
+        node,
+        after(RETIRED_MS, () => this.#closeRetired(node)),
+      );
     }
+  }
+
+  #closeRetired(node: Shard): void {
+    this.#retired.get(node)?.stop();
+    this.#retired.delete(node);
+    node.close();
   }
 
   #applySlots(ranges: readonly SlotOwners[]): void {

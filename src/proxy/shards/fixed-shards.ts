@@ -69,6 +69,10 @@ export class FixedShards implements ShardSet {
     return { all, writes: all, reads: all };
   }
 
+  release(profile: ConnectionProfile): void {
+    for (const shard of this.shards) shard.release(profile);
+  }
+
   retire(): void {
     this.#discovery?.stop();
     for (const shard of this.shards) shard.retire();

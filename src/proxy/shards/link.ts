@@ -27,12 +27,24 @@ export function deliverReply(receiver: ReplyReceiver, reply: Uint8Array): void {
   receiver.take(reply, 0, reply.length, true);
 }
 
+/** Credentials that replace those of the pool. Without a password, the connection sends no AUTH. */
+export interface ShardLogin {
+  /** Only profiles with the same ID share connections. */
+  readonly id: number;
+  readonly username: string | undefined;
+  readonly password: string | undefined;
+}
+
+/** A connection attempt failed, so the request was not sent. */
+export class UnreachableError extends ReplyError {}
+
 /** The state of a connection. Only clients with the same profile can share connections. */
 export interface ConnectionProfile {
   readonly protocol: 2 | 3;
   readonly database: number;
   /** Send READONLY, so that cluster replicas serve reads. */
   readonly readsReplicas?: true;
+  readonly login?: ShardLogin;
 }
 
 export const DEFAULT_PROFILE: ConnectionProfile = { protocol: 2, database: 0 };
@@ -214,7 +226,7 @@ export class Link {
       this.#counts.failed++;
       this.destination.onFailure();
       if (reason instanceof TlsError) this.destination.logHandshakeFailure(reason.message);
-      this.#failConnect(this.#error(fromUnicode(reasonOf(reason))));
+      this.#failConnect(new UnreachableError(this.#error(fromUnicode(reasonOf(reason))).message));
     });
     connectTo({ ...address, ...connectOptions }, this.destination.connectTimeoutMs).then(opened, refused);
     return undefined;
@@ -265,7 +277,7 @@ export class Link {
 
   #handshakeRequests(): readonly (readonly Part[])[] {
     const { protocol, database, readsReplicas } = this.profile;
-    const { username, password } = this.destination.connectOptions;
+    const { username, password } = this.profile.login ?? this.destination.connectOptions;
     return [
       ...(password === undefined ? [] : [["AUTH", ...(username === undefined ? [] : [username]), password]]),
       ...(protocol === 3 ? [["HELLO", 3]] : []),

@@ -34,7 +34,7 @@ export class Outbox {
    * @param maxBytes the maximum buffer size, at least `LONG_BYTES`
    */
   constructor(
-    private readonly connection: Connection,
+    private readonly connection: Pick<Connection, "write">,
     private readonly expectsMore: () => boolean,
     private readonly maxBytes = LONG_BYTES,
   ) {}

@@ -32,6 +32,8 @@ export interface ShardSet {
   shardAt(partition: number): Shard;
   /** @param n selects one of the shared connections; any non-negative integer */
   linksOf(profile: ConnectionProfile, n: number): Links;
+  /** Closes the shared connections of a profile that no client will use again. */
+  release(profile: ConnectionProfile): void;
   /** Undefined unless the shards form a cluster. */
   readonly redirects: Redirects | undefined;
   /** Undefined unless the shards form a cluster. */

@@ -17,6 +17,9 @@ const DEMOTION_GRACE_MS = 1000;
 /** Any request can cause a handshake, so failures are logged at a limited rate. */
 const HANDSHAKE_LOG_INTERVAL_MS = 10_000;
 
+export const keyOf = ({ protocol, database, readsReplicas, login }: ConnectionProfile): string =>
+  `${protocol} ${database} ${readsReplicas} ${login?.id}`;
+
 export class Shard implements Destination {
   readonly name: string;
   address: Address | undefined;
@@ -67,13 +70,19 @@ export class Shard implements Destination {
    * @param n selects one of the links; any non-negative integer
    */
   link(profile: ConnectionProfile, n: number): Link {
-    const key = `${profile.protocol} ${profile.database} ${profile.readsReplicas}`;
+    const key = keyOf(profile);
     let links = this.#sharedLinks.get(key);
     if (links === undefined) {
       links = Array.from({ length: this.pool.connectionCount }, () => new Link(this, profile, this.nowMs));
       this.#sharedLinks.set(key, links);
     }
     return links[n % links.length]!;
+  }
+
+  /** Closes the shared links of a profile that no client will use again. */
+  release(profile: ConnectionProfile): void {
+    for (const link of this.#sharedLinks.get(keyOf(profile)) ?? []) link.retire();
+    this.#sharedLinks.delete(keyOf(profile));
   }
 
   /** Returns a link for a single client, which must release it with `closeDedicatedLink`. */

@@ -4,6 +4,7 @@ import { type Failure, RespClient } from "../../client/resp-client.ts";
 import { after, type Timer } from "../../io/clock.ts";
 import { TlsError } from "../../io/tls/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
+import type { ShardLogin } from "./link.ts";
 import { withoutArguments } from "./reply-collector.ts";
 import type { Shard } from "./shard.ts";
 
@@ -43,6 +44,7 @@ export class SubscriberLink {
     private readonly shard: Shard,
     private readonly onMessage: (message: Uint8Array) => void,
     private readonly onFailure: (error: string) => void,
+    private readonly login?: ShardLogin,
   ) {
     shard.masterChangeListeners.add(this.#reconnect);
   }
@@ -81,7 +83,7 @@ export class SubscriberLink {
     if (this.#isClosed || TOPIC_KINDS.every((kind) => this.#subscriptions[kind].size === 0)) return;
     const { address, connectOptions } = this.shard;
     if (address === undefined) return this.abort("its address is unknown");
-    const target = { ...address, ...connectOptions };
+    const target = { ...address, ...connectOptions, ...this.login };
     const client: RespClient<Uint8Array> = new RespClient(target, {
       read: (reader) => reader.nextEncoded(),
       connectTimeoutMs: CONNECT_TIMEOUT_MS,

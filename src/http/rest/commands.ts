@@ -1,0 +1,88 @@
+// Decides which commands the HTTP API accepts, and adapts the proxy's routes to it.
+import { flagBit } from "../../commands/flags.ts";
+import { type CommandTable, type Row, UNKNOWN } from "../../commands/table.ts";
+import type { ProxyCommands } from "../../proxy/commands.ts";
+import { forwardToFirstShard, type LocalHandler } from "../../proxy/local-commands.ts";
+import { lowerAscii } from "../../resp/ascii.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { Words } from "./json-request.ts";
+
+const STATEFUL = "it depends on the state of a connection, which requests do not keep";
+
+/** Requests share their connections to the servers, so none of these commands may reach a server. */
+const REFUSALS: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    [STATEFUL]:
+      "asking client cluster|syncslots debug hello psync quit readonly readwrite replconf reset script|debug " +
+      "select sync unwatch wait waitaof watch",
+    "use the token from ACL RESTTOKEN": "auth",
+    "send the transaction to /multi-exec": "discard exec multi",
+    "use /subscribe/CHANNEL or /psubscribe/PATTERN":
+      "psubscribe punsubscribe ssubscribe subscribe sunsubscribe unsubscribe",
+    "use /monitor": "monitor",
+  }).flatMap(([reason, names]) => names.split(" ").map((name) => [name, reason] as const)),
+);
+
+/** Client libraries announce themselves with this command. The proxy's handler answers it. */
+const SET_INFO = "client|setinfo";
+
+/** Commands without the `readonly` flag that a read-only token may run. */
+const HARMLESS: ReadonlySet<string> = new Set(["echo", "ping", "script|exists", "time", SET_INFO]);
+
+/** In a cluster, one master answers these commands. */
+const ANY_MASTER =
+  /^(echo|ping|info|lolwut|acl\|(whoami|cat|genpass|getuser|list|users)|config\|get|module\|list|function\|(list|dump|stats)|cluster\|(info|keyslot|nodes|shards|slots))$/;
+
+/** Returns undefined for an unknown command or subcommand. */
+export function rowOf(table: CommandTable, [name = "", subcommand]: Words): Row | undefined {
+  const row = table.named(name);
+  if (row === undefined || row.container !== undefined) return undefined;
+  return row.subcommands.length === 0 || subcommand === undefined
+    ? row
+    : table.named(`${name}|${subcommand}`);
+}
+
+export const isRestToken = ([name = "", subcommand = ""]: Words): boolean =>
+  lowerAscii(name) === "acl" && lowerAscii(subcommand) === "resttoken";
+
+export const readOnlyError = (name: string): ReplyError =>
+  new ReplyError(`NOPERM this read-only token has no permissions to run the '${name}' command`);
+
+export function refusalOf(table: CommandTable, row: Row, isReadOnly: boolean): ReplyError | undefined {
+  const { id, fullName, container } = row;
+  const reason = REFUSALS.get(fullName) ?? (container && REFUSALS.get(container.fullName));
+  if (reason !== undefined && fullName !== SET_INFO)
+    return new ReplyError(`ERR the HTTP API does not support '${fullName}': ${reason}`);
+  if (!isReadOnly || HARMLESS.has(fullName)) return undefined;
+  const access = table.flags[id]! & (flagBit.readonly | flagBit.write | flagBit.admin);
+  return access === flagBit.readonly ? undefined : readOnlyError(fullName);
+}
+
+/** A single server receives every command unchanged, also inside a transaction. */
+export function forOneServer(commands: ProxyCommands): ProxyCommands {
+  const { table, routes, localHandlers } = commands;
+  const kept = ["multi", "exec", SET_INFO].map((name) => table.named(name)?.id ?? UNKNOWN);
+  return {
+    ...commands,
+    routes: { ...routes, of: table.rows.map(() => ({ type: "whole" })) },
+    localHandlers: localHandlers.map((handler, id) => (kept.includes(id) ? handler : undefined)),
+  };
+}
+
+export function forCluster(commands: ProxyCommands): ProxyCommands {
+  const { table, routes, localHandlers } = commands;
+  const handlerOf = ({ id, fullName }: Row): LocalHandler | undefined => {
+    const handler = localHandlers[id];
+    if (ANY_MASTER.test(fullName)) return forwardToFirstShard;
+    if (fullName === "publish")
+      return (client, args) =>
+        client.transaction.isOpen ? client.transaction.add(undefined) : handler!(client, args);
+    if (!fullName.startsWith("acl|") && (handler !== undefined || routes.of[id]!.type !== "refused"))
+      return handler;
+    const error = new ReplyError(
+      `ERR '${fullName}' applies to one node of the cluster: send it directly to that node`,
+    );
+    return (client) => client.transaction.abortWith(error);
+  };
+  return { ...commands, localHandlers: table.rows.map(handlerOf) };
+}

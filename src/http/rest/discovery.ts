@@ -1,0 +1,95 @@
+// Finds out what kind of deployment is behind the HTTP API, and describes it as a pool of the proxy.
+import { addressText } from "../../client/address.ts";
+import { CommandLink, isErrorReply, withLink } from "../../client/command-link.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { DEFAULT_USER, unrestrictedRules } from "../../acl/users.ts";
+import { reasonOf } from "../../io/reason.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import type { PoolSettings } from "../../proxy/config/settings.ts";
+import type { OutboundTls } from "../../proxy/config/tls.ts";
+import { ACL_ENVIRONMENT } from "../../proxy/config/users.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { fieldsOf } from "../../resp/reply-reader.ts";
+import type { Credentials, Limits, RestBackend, ServerAccess } from "./options.ts";
+
+export const QUERY_TIMEOUT_MS = 10_000;
+
+/** A named user without a password accepts any password, but AUTH requires one. */
+export const passwordOf = ({ username, password }: Credentials): string | undefined =>
+  password || (username === undefined ? undefined : "nopass");
+
+export const openLink = (target: Target): Promise<CommandLink> =>
+  CommandLink.open(target, QUERY_TIMEOUT_MS, QUERY_TIMEOUT_MS);
+
+/** Asks the first server that answers. Rejects with a StartError. */
+export async function detectCluster(backend: RestBackend): Promise<boolean> {
+  const { addresses, username, tls, tlsServerName } = backend;
+  const access = { username, password: passwordOf(backend), tls, tlsServerName };
+  const failures: string[] = [];
+  for (const address of addresses) {
+    try {
+      return await withLink(openLink({ ...address, ...access }), hasSlots);
+    } catch (error) {
+      failures.push(`cannot use ${addressText(address)}: ${reasonOf(error)}`);
+    }
+  }
+  throw new StartError(failures.join("; "));
+}
+
+/** A solo node runs in cluster mode, but has no slots and serves all keys. */
+async function hasSlots(link: CommandLink): Promise<boolean> {
+  try {
+    const slots = await link.ask("CLUSTER", "SLOTS");
+    return Array.isArray(slots) && slots.length > 0;
+  } catch (error) {
+    if (!(error instanceof ReplyError) || isErrorReply(error, "NOAUTH")) throw error;
+    const mode = fieldsOf(await link.ask("HELLO", 2)).get("mode"); // needs no permission
+    if (mode === "standalone") return false;
+    if (mode === "sentinel")
+      throw new Error("it is a sentinel, so the name of a master is required", { cause: error });
+    throw new Error(`a node in cluster mode must permit CLUSTER SLOTS (+cluster|slots): ${error.message}`, {
+      cause: error,
+    });
+  }
+}
+
+const outboundTls = ({ tls, tlsServerName }: ServerAccess = {}): OutboundTls | undefined =>
+  tls && { group: "redis_tls", settings: {}, context: tls, serverName: tlsServerName };
+
+/** The pool never listens, and leaves permissions to the servers. */
+export function poolSettings(backend: RestBackend, isCluster: boolean, limits: Limits): PoolSettings {
+  const { addresses, sentinel } = backend;
+  const address = sentinel === undefined ? addresses[0] : undefined;
+  return {
+    name: "rest",
+    listen: { host: "", port: 0, mode: 0, backlog: 0, isShared: false },
+    spread: { hash: "fnv1a_64", distribution: "modula", hashTag: "" },
+    shards: isCluster ? [] : [{ name: sentinel?.masterName ?? addressText(address!), weight: 1, address }],
+    sentinels: sentinel === undefined ? [] : addresses,
+    sentinelUser: sentinel?.username ?? "",
+    sentinelPassword: passwordOf(sentinel ?? {}) ?? "",
+    cluster: isCluster ? addresses : [],
+    readFrom: "master",
+    user: backend.username ?? "",
+    password: passwordOf(backend) ?? "",
+    users: new Map([[DEFAULT_USER, unrestrictedRules(ACL_ENVIRONMENT, "")]]),
+    database: backend.database ?? 0,
+    workerCount: 1,
+    statsPort: 0,
+    maxClients: 0,
+    inputLimitBytes: Infinity,
+    outputLimitBytes: limits.maxReplyBytes,
+    timeoutMs: limits.replyTimeoutMs,
+    preconnects: false,
+    keepsAlive: false,
+    connectionCount: 1,
+    ejectsShards: false,
+    failureLimit: 1,
+    retryAfterMs: 0,
+    fansOut: true,
+    compatVersion: "7.0",
+    listenerTls: undefined,
+    shardTls: outboundTls(backend),
+    sentinelTls: outboundTls(sentinel),
+  };
+}

@@ -1,0 +1,83 @@
+// Runs the steps of a pipeline or a transaction. The results are RESP replies in a byte string.
+import { ReplyError } from "../../resp/errors.ts";
+import { errorLine } from "../../resp/reply.ts";
+import { type Backend, isCluster } from "./backend.ts";
+import type { RequestStep, Step } from "./planner.ts";
+import type { PoolClient } from "./pool-client.ts";
+import { arrayText } from "./resp-text.ts";
+
+const MULTI = arrayText(["MULTI"]);
+const EXEC = arrayText(["EXEC"]);
+/** The proxy's replies before that to EXEC. */
+const ACCEPTED = /\+(?:OK|QUEUED)\r\n/y;
+
+/** Resolves to one reply per step. */
+export async function runPipeline(client: PoolClient, steps: readonly Step[]): Promise<string> {
+  let replies = "";
+  for (let at = 0; at < steps.length;) {
+    const step = steps[at]!;
+    const end = step.kind === "request" ? endOfBatch(steps, at, isCluster(client.pool)) : at + 1;
+    if (step.kind === "refusal") replies += errorLine(step.error.message);
+    else if (step.kind === "extension") replies += await step.run(client).catch(errorReply);
+    else replies += await client.run(textOf(steps.slice(at, end) as RequestStep[]), end - at);
+    at = end;
+  }
+  return replies;
+}
+
+/**
+ * Returns the end of the requests that can be sent together. In a cluster, a redirected request can be overtaken
+ * by a later one, so a batch contains only commands for different single keys.
+ */
+function endOfBatch(steps: readonly Step[], from: number, canRedirect: boolean): number {
+  const keys = canRedirect ? new Set<string>() : undefined;
+  for (let at = from; ; at++) {
+    const step = steps[at];
+    if (step?.kind !== "request") return at;
+    if (keys === undefined) continue;
+    if (step.key === undefined || keys.has(step.key)) return Math.max(at, from + 1);
+    keys.add(step.key);
+  }
+}
+
+function textOf(requests: readonly RequestStep[]): string {
+  let text = "";
+  for (const request of requests) text += request.text;
+  return text;
+}
+
+function errorReply(error: unknown): string {
+  if (error instanceof ReplyError) return errorLine(error.message);
+  throw error;
+}
+
+const discarded = (reason: string): string =>
+  errorLine(`EXECABORT Transaction discarded because of: ${reason}`);
+
+/** Resolves to the reply to EXEC. If the transaction is discarded, the error names the cause. */
+export async function runTransaction(
+  client: PoolClient,
+  steps: readonly Step[],
+  backend: Backend,
+): Promise<string> {
+  const requests: RequestStep[] = [];
+  for (const step of steps) {
+    if (step.kind === "refusal") return discarded(step.error.message);
+    if (step.kind === "extension")
+      return discarded(`ERR this form of '${step.name}' cannot run in a transaction`);
+    requests.push(step);
+  }
+  // If the user may not run MULTI, the commands that follow it would run one by one.
+  const permission = await backend.probe(client.profile, ["MULTI"], ["EXEC"]);
+  if (permission.startsWith("-NOPERM")) return permission;
+  client.queueError = undefined;
+  const replies = await client.run(MULTI + textOf(requests) + EXEC, requests.length + 2);
+  let at = 0;
+  for (ACCEPTED.lastIndex = 0; ACCEPTED.test(replies);) at = ACCEPTED.lastIndex;
+  if (replies[at] !== "-") return replies.slice(at);
+  const error = replies.slice(at + 1, replies.indexOf("\r\n", at));
+  if (error.startsWith("EXECABORT "))
+    return client.queueError === undefined ? errorLine(error) : discarded(client.queueError);
+  const isLast = at + errorLine(error).length === replies.length;
+  return isLast ? errorLine(error) : discarded(error);
+}

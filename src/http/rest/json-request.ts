@@ -1,0 +1,118 @@
+// Reads commands from a JSON body. `JSON.parse` does not fit: it rounds 64-bit integers, and it would build a
+// deeply nested or overlong body before any limit applies.
+import { isUtf8 } from "node:buffer";
+import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { HttpError } from "../http-error.ts";
+
+/** The name and the arguments of a command, as byte strings. */
+export type Words = readonly string[];
+/** An error replaces a command that cannot run. The other commands of its pipeline still run. */
+export type Command = Words | ReplyError;
+
+const EMPTY_COMMAND = new ReplyError("ERR empty command");
+const NULL_ARGUMENT = new ReplyError("ERR null args are not supported");
+
+/** A string without escapes. */
+const PLAIN_STRING = /"[ !#-[\]-\xff]*"/y;
+const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
+
+/** @param body a byte string. Throws an HttpError. */
+export function parseCommand(body: string): Command {
+  const reader = new JsonReader(body);
+  const command = reader.command();
+  reader.end();
+  return command;
+}
+
+/** Like `parseCommand`, for an array of commands. */
+export function parseCommands(body: string, maxCount: number): readonly Command[] {
+  const reader = new JsonReader(body);
+  const commands: Command[] = [];
+  for (let hasMore = reader.openArray(); hasMore; hasMore = reader.nextElement())
+    if (commands.push(reader.command()) > maxCount)
+      throw new HttpError(413, `ERR max pipeline length exceeded: the limit is ${maxCount} commands`);
+  reader.end();
+  if (commands.length === 0) throw new HttpError(400, "ERR empty pipeline request");
+  return commands;
+}
+
+class JsonReader {
+  #at = 0;
+
+  constructor(private readonly text: string) {
+    if (/[\x80-\xff]/.test(text) && !isUtf8(bytesOf(text)))
+      throw new HttpError(400, "ERR failed to parse the body: it is not valid UTF-8");
+  }
+
+  command(): Command {
+    const words: string[] = [];
+    let hasNull = false;
+    for (let hasMore = this.openArray(); hasMore; hasMore = this.nextElement()) {
+      const word = this.#peek() === '"' ? this.#string() : this.#literal();
+      if (word === undefined) hasNull = true;
+      else words.push(word);
+    }
+    if (hasNull) return NULL_ARGUMENT;
+    return words.length === 0 ? EMPTY_COMMAND : words;
+  }
+
+  /** Returns true if the array has an element. */
+  openArray(): boolean {
+    if (!this.#skip("[")) this.#fail("an array");
+    return !this.#skip("]");
+  }
+
+  /** Returns false at the end of the array. */
+  nextElement(): boolean {
+    if (this.#skip(",")) return true;
+    return this.#skip("]") ? false : this.#fail("',' or ']'");
+  }
+
+  end(): void {
+    if (this.#peek() !== undefined) this.#fail("the end");
+  }
+
+  /** Returns a number or a boolean as it is written, and undefined for null. */
+  #literal(): string | undefined {
+    const from = this.#at;
+    LITERAL.lastIndex = from;
+    if (!LITERAL.test(this.text)) this.#fail("a string, a number or a boolean");
+    const word = this.text.slice(from, (this.#at = LITERAL.lastIndex));
+    return word === "null" ? undefined : word;
+  }
+
+  #string(): string {
+    const { text } = this;
+    const from = this.#at;
+    PLAIN_STRING.lastIndex = from;
+    if (PLAIN_STRING.test(text)) return text.slice(from + 1, (this.#at = PLAIN_STRING.lastIndex) - 1);
+    let end = from + 1;
+    while (end < text.length && text[end] !== '"') end += text[end] === "\\" ? 2 : 1;
+    try {
+      const word = fromUnicode(JSON.parse(toUnicode(text.slice(from, end + 1))) as string);
+      this.#at = end + 1;
+      return word;
+    } catch {
+      return this.#fail("a valid string");
+    }
+  }
+
+  /** Returns the next character after any white space. */
+  #peek(): string | undefined {
+    for (; ; this.#at++) {
+      const next = this.text[this.#at];
+      if (next !== " " && next !== "\n" && next !== "\r" && next !== "\t") return next;
+    }
+  }
+
+  #skip(character: string): boolean {
+    if (this.#peek() !== character) return false;
+    this.#at++;
+    return true;
+  }
+
+  #fail(expected: string): never {
+    throw new HttpError(400, `ERR failed to parse the body: expected ${expected} at byte ${this.#at}`);
+  }
+}

@@ -1,0 +1,96 @@
+// Turns the commands of a request into steps: a request for the pool, an extension, or a refusal.
+import { flagBit } from "../../commands/flags.ts";
+import type { Row } from "../../commands/table.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { type Backend, isCluster } from "./backend.ts";
+import { isRestToken, readOnlyError, refusalOf, rowOf } from "./commands.ts";
+import { clusterPubSub, type Extension, loadRewritten, restToken, scanWithType } from "./extensions.ts";
+import type { Command, Words } from "./json-request.ts";
+import { hasKeyLockingFlag, KeyLockingScripts } from "./key-locking.ts";
+import { arrayText } from "./resp-text.ts";
+import type { Tokens } from "./tokens.ts";
+
+export interface RequestStep {
+  readonly kind: "request";
+  readonly text: string;
+  /** Undefined unless the command has exactly one key. */
+  readonly key: string | undefined;
+  readonly isBlocking: boolean;
+}
+
+export type Step =
+  | RequestStep
+  | { readonly kind: "extension"; readonly name: string; readonly run: Extension }
+  | { readonly kind: "refusal"; readonly error: ReplyError };
+
+const refusal = (error: ReplyError): Step => ({ kind: "refusal", error });
+
+export class Planner {
+  readonly #scripts = new KeyLockingScripts();
+
+  constructor(
+    private readonly backend: Backend,
+    private readonly tokens: Tokens,
+  ) {}
+
+  /** Returns a promise only in the rare cases that need a fact from a server. */
+  plan(command: Command, isReadOnly: boolean): Step | Promise<Step> {
+    if (command instanceof ReplyError) return refusal(command);
+    const row = rowOf(this.backend.pool.commands.table, command);
+    return row === undefined
+      ? this.#planUnknown(command, isReadOnly)
+      : this.#planKnown(row, command, isReadOnly);
+  }
+
+  /** A command that no table describes is never forwarded: it could be a renamed SELECT, or a write. */
+  async #planUnknown(words: Words, isReadOnly: boolean): Promise<Step> {
+    if (isRestToken(words)) {
+      const name = "acl|resttoken";
+      return isReadOnly
+        ? refusal(readOnlyError(name))
+        : { kind: "extension", name, run: restToken(this.tokens, words) };
+    }
+    const failure = await this.backend.learnCommands();
+    const { table } = this.backend.pool.commands;
+    const row = rowOf(table, words);
+    if (row !== undefined) return this.#planKnown(row, words, isReadOnly);
+    const name = words.slice(0, table.named(words[0]!)?.subcommands.length ? 2 : 1).join(" ");
+    const cause = failure === undefined ? "" : `, and the server's commands cannot be listed: ${failure}`;
+    return refusal(new ReplyError(`ERR unknown command '${name.slice(0, 128)}'${cause}`));
+  }
+
+  #planKnown(row: Row, words: Words, isReadOnly: boolean): Step | Promise<Step> {
+    const { pool } = this.backend;
+    const name = row.fullName;
+    const error = refusalOf(pool.commands.table, row, isReadOnly);
+    if (error !== undefined) return refusal(error);
+    if (hasKeyLockingFlag(name, words)) return this.#planKeyLocking(row, words);
+    const run =
+      name === "scan"
+        ? scanWithType(words)
+        : row.group === "pubsub" && isCluster(pool)
+          ? clusterPubSub(name, words)
+          : undefined;
+    if (run !== undefined) return { kind: "extension", name, run };
+    return this.#request(row, this.#scripts.translateShas(name, words));
+  }
+
+  async #planKeyLocking({ fullName: name }: Row, words: Words): Promise<Step> {
+    const sent = (await this.backend.isSlotmesh()) ? words : this.#scripts.removeFlag(name, words);
+    if (name === "script|load" && sent !== words)
+      return { kind: "extension", name, run: loadRewritten(words, sent) };
+    return { kind: "request", text: arrayText(sent), key: undefined, isBlocking: false };
+  }
+
+  #request({ id }: Row, words: Words): Step {
+    const { table, routes } = this.backend.pool.commands;
+    const keyAt = routes.onlyKey[id]!;
+    const isBlocking = (table.flags[id]! & flagBit.blocking) !== 0;
+    return {
+      kind: "request",
+      text: arrayText(words),
+      key: keyAt === 0 ? undefined : words[keyAt],
+      isBlocking,
+    };
+  }
+}

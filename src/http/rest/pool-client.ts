@@ -1,0 +1,151 @@
+// A client of the proxy's pool inside this process. It receives its requests from an HTTP connection.
+import { after } from "../../io/clock.ts";
+import type { Connection } from "../../io/sockets.ts";
+import type { ClientSocket } from "../../proxy/client-socket.ts";
+import { ProxyClient } from "../../proxy/client.ts";
+import type { PendingReply } from "../../proxy/pending-reply.ts";
+import type { Pool } from "../../proxy/pool.ts";
+import { type Link, type ReplyReceiver, UnreachableError } from "../../proxy/shards/link.ts";
+import { isError } from "../../proxy/shards/reply-collector.ts";
+import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import { HttpError } from "../http-error.ts";
+import type { LoginProfile } from "./backend.ts";
+
+/** After a failover, the slot map names the old master until its next refresh. */
+const RELOCATE_INTERVAL_MS = 150;
+const MAX_RELOCATIONS = 10;
+
+/** Stands in for a socket. The replies bypass it. */
+class InnerSocket implements ClientSocket {
+  readonly path = undefined;
+  readonly localAddress = "";
+  readonly localPort = 0;
+  readonly remoteAddress: string;
+  readonly remotePort: number;
+  readonly queuedBytes = 0;
+  isClosed = false;
+  onClosed = (): void => {};
+
+  constructor(private readonly http: Connection) {
+    this.remoteAddress = http.remoteAddress;
+    this.remotePort = http.remotePort;
+  }
+
+  probeEof(): boolean {
+    return this.http.probeEof();
+  }
+
+  pauseInput(): void {}
+  resumeInput(): void {}
+  write(): void {}
+
+  close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.onClosed();
+  }
+
+  finish(): void {
+    this.close();
+  }
+
+  abort(): void {
+    this.close();
+  }
+}
+
+export class PoolClient extends ProxyClient {
+  /** The size of the replies to the current HTTP request. */
+  replyBytes = 0;
+  /** The first error with which a server has refused to queue a command of the current transaction. */
+  queueError: string | undefined;
+  #replies = "";
+  #missingCount = 0;
+  #resolve: ((replies: string) => void) | undefined;
+  #reject: ((error: HttpError) => void) | undefined;
+
+  constructor(http: Connection, pool: Pool, profile: LoginProfile) {
+    const socket = new InnerSocket(http);
+    super(profile.login.id, socket, pool, undefined, profile);
+    socket.onClosed = () => {
+      this.closed();
+      this.#reject?.(this.#closeReason());
+    };
+  }
+
+  /**
+   * Runs encoded requests, and resolves to their replies. Both are byte strings. Rejects with an HttpError if
+   * this client closes. Calls must not overlap.
+   */
+  run(requests: string, count: number): Promise<string> {
+    return new Promise((resolve, reject) => {
+      if (this.isDisconnected) return reject(this.#closeReason());
+      this.#missingCount = count;
+      this.#resolve = resolve;
+      this.#reject = reject;
+      this.received(bytesOf(requests));
+    });
+  }
+
+  #closeReason(): HttpError {
+    const limit = this.pool.settings.outputLimitBytes;
+    return this.replyBytes + this.bufferedReplyBytes > limit
+      ? new HttpError(
+          413,
+          `ERR max reply size exceeded: the limit is ${limit} bytes; commands have been executed`,
+        )
+      : new HttpError(503, "ERR the connection was lost; commands may have been executed");
+  }
+
+  override send(bytes: Uint8Array, from: number, to: number): void {
+    if (this.isDisconnected) return;
+    this.replyBytes += to - from;
+    if (this.replyBytes > this.pool.settings.outputLimitBytes) this.close();
+    else this.#replies += byteText(bytes, from, to);
+  }
+
+  override onReplyComplete(pendingReply: PendingReply): void {
+    super.onReplyComplete(pendingReply);
+    if (--this.#missingCount > 0) return;
+    this.#resolve?.(this.#replies);
+    this.#replies = "";
+    this.#resolve = this.#reject = undefined;
+  }
+
+  override onQueued(reply: Uint8Array): void {
+    if (isError(reply)) this.queueError ??= byteText(reply, 1, reply.length - 2);
+  }
+
+  /** In a cluster, the requests of one `run` are independent of each other, so a retry breaks no order. */
+  override createRetryGuard(): () => boolean {
+    return () => !this.isDisconnected;
+  }
+
+  /** If a master of a cluster is unreachable, also tries the next owner of the slot. */
+  override sendOn(
+    links: readonly Link[],
+    index: number,
+    receiver: ReplyReceiver,
+    bytes: Uint8Array,
+    from = 0,
+    to = bytes.length,
+  ): void {
+    const set = this.shardSet;
+    if (set.redirects === undefined || links === this.links.all)
+      return super.sendOn(links, index, receiver, bytes, from, to);
+    const request = bytes.slice(from, to);
+    let relocations = 0;
+    const relocating: ReplyReceiver = {
+      take: (reply, start, end, isLast) => receiver.take(reply, start, end, isLast),
+      fail: (error) => {
+        if (!(error instanceof UnreachableError) || ++relocations > MAX_RELOCATIONS)
+          return receiver.fail(error);
+        after(RELOCATE_INTERVAL_MS, () => {
+          if (!this.isDisconnected)
+            super.sendOn(set.linksOf(this.profile, this.id).writes, index, relocating, request);
+        });
+      },
+    };
+    super.sendOn(links, index, relocating, request);
+  }
+}

@@ -1,0 +1,169 @@
+// Serves the requests of one HTTP connection: authenticates each, and runs its commands or opens its stream.
+import type { Connection } from "../../io/sockets.ts";
+import { lowerAscii } from "../../resp/ascii.ts";
+import { HttpError } from "../http-error.ts";
+import type { Backend, LoginProfile } from "./backend.ts";
+import { readOnlyError } from "./commands.ts";
+import { corsHeaders, preflightResponse } from "./cors.ts";
+import { runPipeline, runTransaction } from "./execution.ts";
+import { type Endpoint, formatOf, responseOf } from "./formats.ts";
+import { type Command, parseCommand, parseCommands, type Words } from "./json-request.ts";
+import type { Limits } from "./options.ts";
+import type { Planner, Step } from "./planner.ts";
+import { PoolClient } from "./pool-client.ts";
+import { EventStream } from "./streams.ts";
+import type { Login, Tokens } from "./tokens.ts";
+import { parseUrl, type RequestUrl } from "./url.ts";
+import { HttpConnection, type RequestHandler } from "./wire/connection.ts";
+import type { RequestHead } from "./wire/head.ts";
+import type { Response } from "./wire/response.ts";
+
+const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "POST", "PUT"]);
+/**
+ * A server closes the connection of a request that exceeds `proto-max-bulk-len` or `client-query-buffer-limit`,
+ * which are at least 1 MiB. A request that comes close gets connections of its own.
+ */
+const MAX_SHARED_BYTES = 524_288;
+
+/** The state that the sessions of a server share. */
+export interface SessionContext {
+  readonly backend: Backend;
+  readonly tokens: Tokens;
+  readonly planner: Planner;
+  readonly limits: Limits;
+  readonly origins: readonly string[];
+  readonly sessions: Set<Session>;
+  /** The sessions that have not presented a valid token yet, oldest first. */
+  readonly anonymous: Set<Session>;
+  readonly blocked: Set<Session>;
+  readonly streams: Map<Session, EventStream>;
+  syncToken: number;
+}
+
+export class Session implements RequestHandler {
+  readonly http: HttpConnection;
+  extraHeaders = "";
+  #url!: RequestUrl;
+  #login: Login | undefined;
+  #client: PoolClient | undefined;
+
+  constructor(
+    readonly socket: Connection,
+    private readonly context: SessionContext,
+  ) {
+    this.http = new HttpConnection(socket, context.limits, this);
+    context.sessions.add(this);
+    context.anonymous.add(this);
+  }
+
+  get needsLiveClient(): boolean {
+    return this.context.blocked.has(this) || this.context.streams.has(this);
+  }
+
+  onClosed(): void {
+    const { sessions, anonymous, streams } = this.context;
+    sessions.delete(this);
+    anonymous.delete(this);
+    streams.get(this)?.close();
+    this.#client?.close();
+  }
+
+  onHead(head: RequestHead): void {
+    const { origins, tokens, anonymous } = this.context;
+    this.extraHeaders = ""; // for the refusal of an origin
+    this.extraHeaders = corsHeaders(head, origins);
+    if (head.method === "OPTIONS" && head.bodyBytes === 0) return;
+    if (!METHODS.has(head.method)) throw new HttpError(405, "ERR the method must be GET, HEAD, POST or PUT");
+    this.#url = parseUrl(head.target);
+    const token =
+      /^bearer +(.+)/i.exec(head.headers.get("authorization") ?? "")?.[1] ?? this.#url.token ?? "";
+    if (this.#login?.hasToken(token) === true) return;
+    this.#login = tokens.find(token);
+    if (this.#login === undefined) throw new HttpError(401, "WRONGPASS invalid or missing auth token");
+    anonymous.delete(this);
+  }
+
+  async onRequest(head: RequestHead, body: string): Promise<Response | undefined> {
+    if (head.method === "OPTIONS") return preflightResponse(head);
+    const { planner, limits } = this.context;
+    const login = this.#login!;
+    if (login.needsCheck && !(await login.isAccepted()))
+      throw new HttpError(401, "WRONGPASS the server no longer accepts the user and password of this token");
+    const { segments, parameters } = this.#url;
+    const name = lowerAscii(segments[0] ?? "");
+    if (name === "subscribe" || name === "psubscribe" || name === "monitor") {
+      if (head.method === "HEAD") throw new HttpError(405, "ERR a stream requires GET or POST");
+      return await this.#stream(login, name, segments.slice(1));
+    }
+    const format = formatOf(head);
+    const endpoint = name === "pipeline" || name === "multi-exec" ? name : "command";
+    let commands: readonly Command[];
+    if (endpoint !== "command") commands = parseCommands(body, limits.maxPipelineLength);
+    else if (segments.length === 0) commands = [parseCommand(body)];
+    else commands = [[...segments, ...(body === "" ? [] : [body]), ...parameters]];
+    const steps: Step[] = [];
+    for (const command of commands) {
+      const step = planner.plan(command, login.isReadOnly);
+      steps.push(step instanceof Promise ? await step : step);
+    }
+    const replies = await this.#run(login, endpoint, steps, body.length);
+    return responseOf(replies, endpoint, format, ++this.context.syncToken);
+  }
+
+  async #run(login: Login, endpoint: Endpoint, steps: readonly Step[], bodyBytes: number): Promise<string> {
+    const { backend, blocked, limits } = this.context;
+    const isTransaction = endpoint === "multi-exec";
+    const canBlock = !isTransaction && steps.some((step) => step.kind === "request" && step.isBlocking);
+    if (canBlock && blocked.size >= limits.maxBlockedRequests)
+      throw new HttpError(429, `ERR too many blocked requests: the limit is ${limits.maxBlockedRequests}`);
+    const ownProfile = bodyBytes > MAX_SHARED_BYTES ? backend.createProfile(login.profile.login) : undefined;
+    const client = this.#clientFor(ownProfile ?? login.profile);
+    if (canBlock) blocked.add(this);
+    try {
+      return await (isTransaction ? runTransaction(client, steps, backend) : runPipeline(client, steps));
+    } finally {
+      if (canBlock) blocked.delete(this);
+      if (ownProfile !== undefined) {
+        client.close();
+        backend.release(ownProfile);
+      }
+    }
+  }
+
+  #clientFor(profile: LoginProfile): PoolClient {
+    this.#requireOpen();
+    const { pool } = this.context.backend;
+    let client = this.#client;
+    if (client?.profile !== profile || client.pool !== pool || client.isDisconnected) {
+      client?.close();
+      client = this.#client = new PoolClient(this.socket, pool, profile);
+    }
+    client.replyBytes = 0;
+    return client;
+  }
+
+  /** The client may have left while its request waited for a check. */
+  #requireOpen(): void {
+    if (this.socket.isClosed) throw new HttpError(503, "ERR the connection was closed");
+  }
+
+  async #stream(
+    login: Login,
+    verb: "subscribe" | "psubscribe" | "monitor",
+    names: Words,
+  ): Promise<undefined> {
+    const { backend, streams, limits } = this.context;
+    this.#requireOpen();
+    if (verb === "monitor" && login.isReadOnly) throw new HttpError(400, readOnlyError(verb).message);
+    if (verb !== "monitor" && (names.length === 0 || names.length > limits.maxPipelineLength))
+      throw new HttpError(400, `ERR /${verb} requires 1 to ${limits.maxPipelineLength} names in the path`);
+    if (streams.size >= limits.maxStreams)
+      throw new HttpError(429, `ERR too many open streams: the limit is ${limits.maxStreams}`);
+    const stream = new EventStream(this.http, backend.pool, login, () => streams.delete(this));
+    streams.set(this, stream);
+    if (verb === "monitor") stream.monitor();
+    else stream.subscribe(verb === "subscribe" ? "channel" : "pattern", names);
+    await stream.started;
+    return undefined;
+  }
+}

@@ -1,0 +1,133 @@
+// Serves /subscribe, /psubscribe and /monitor as server-sent events. Each stream has its own connections, which
+// authenticate as the token's user, so a server's refusal concerns only that stream.
+import { RespClient } from "../../client/resp-client.ts";
+import { processMs } from "../../io/clock.ts";
+import type { Pool } from "../../proxy/pool.ts";
+import { PubSubHub } from "../../proxy/pubsub-hub.ts";
+import { bulksOf, errorText, isError } from "../../proxy/shards/reply-collector.ts";
+import { VERBS } from "../../proxy/shards/subscriber-link.ts";
+import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { HttpError } from "../http-error.ts";
+import { QUERY_TIMEOUT_MS } from "./discovery.ts";
+import type { Words } from "./json-request.ts";
+import type { Login } from "./tokens.ts";
+import type { HttpConnection } from "./wire/connection.ts";
+
+/** Clients and reverse proxies close a response that stays silent. */
+const HEARTBEAT_MS = 15_000;
+
+/** Upstash's client takes every line for an event, so a line break must not start another `data:` line. */
+const eventOf = (data: string): string => `data: ${data.replaceAll("\r", "\\r").replaceAll("\n", "\\n")}\n\n`;
+
+export class EventStream {
+  /** Resolves once the response has begun. Rejects with an HttpError if the stream ends before that. */
+  readonly started: Promise<void>;
+  #onStarted!: () => void;
+  #onRefused!: (error: HttpError) => void;
+  /** The events that wait for the remaining confirmations. Undefined once the response has begun. */
+  #early: string[] | undefined = [];
+  #unconfirmedCount = 0;
+  #heartbeatAtMs = processMs() + HEARTBEAT_MS;
+  #isClosed = false;
+  readonly #cleanups: (() => void)[] = [];
+
+  constructor(
+    private readonly http: HttpConnection,
+    private readonly pool: Pool,
+    private readonly login: Login,
+    onClosed: () => void,
+  ) {
+    this.#cleanups.push(onClosed);
+    this.started = new Promise((resolve, reject) => {
+      this.#onStarted = resolve;
+      this.#onRefused = reject;
+    });
+  }
+
+  /** The subscriptions continue after a restart or a failover. Messages in the meantime are lost. */
+  subscribe(kind: "channel" | "pattern", names: Words): void {
+    const { pool } = this;
+    const { profile } = this.login;
+    const hub = new PubSubHub(pool.set, {
+      login: profile.login,
+      onFeedFailed: ({ message }) => void (/^(NOPERM|NOAUTH|WRONGPASS)/.test(message) && this.#end(message)),
+    });
+    const reroute = (): void => hub.reroute(pool.set);
+    pool.topologyListeners.add(reroute);
+    this.#cleanups.push(() => {
+      pool.topologyListeners.delete(reroute);
+      hub.close();
+    });
+    const subscriber = { profile, push: (message: Uint8Array) => this.#emit(bulksOf(message).join(",")) };
+    const distinct = [...new Set(names)];
+    this.#unconfirmedCount = distinct.length;
+    for (const [i, name] of distinct.entries())
+      hub.subscribe(subscriber, kind, name, (error) => {
+        if (error !== undefined) return this.#end(error.message);
+        this.#emit(`${VERBS[kind][0]},${name},${i + 1}`);
+        this.#confirm();
+      });
+  }
+
+  /** Monitors every current master, until one of them closes the connection. */
+  monitor(): void {
+    const { shards } = this.pool.set;
+    this.#unconfirmedCount = shards.length;
+    this.#emit('"OK"');
+    for (const { address, connectOptions } of shards) {
+      const client = new RespClient<Uint8Array>(
+        { ...address!, ...connectOptions, ...this.login.profile.login },
+        {
+          read: (reader) => reader.nextEncoded(),
+          connectTimeoutMs: QUERY_TIMEOUT_MS,
+          onReply: (reply) => {
+            const line = errorText(reply);
+            if (isError(reply)) this.#end(line);
+            else if (line === "OK") this.#confirm();
+            else this.#emit(line);
+          },
+          closed: ({ reason }) => this.#end(`ERR ${fromUnicode(reason)}`),
+        },
+      );
+      client.request("MONITOR");
+      this.#cleanups.push(() => client.close());
+    }
+  }
+
+  /** Called periodically. */
+  tick(): void {
+    this.login.isAccepted().then(
+      (isAccepted) => isAccepted || this.#end("WRONGPASS the server no longer accepts the token's login"),
+      () => this.close(),
+    );
+    if (this.#early !== undefined || processMs() < this.#heartbeatAtMs) return;
+    this.#heartbeatAtMs = processMs() + HEARTBEAT_MS;
+    this.http.writeStream(":\n\n");
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const cleanup of this.#cleanups.splice(0)) cleanup();
+  }
+
+  #confirm(): void {
+    if (--this.#unconfirmedCount !== 0 || this.#isClosed) return;
+    this.http.startStream();
+    this.http.writeStream(this.#early!.join(""));
+    this.#early = undefined;
+    this.#onStarted();
+  }
+
+  #emit(data: string): void {
+    if (this.#early === undefined) this.http.writeStream(eventOf(data));
+    else this.#early.push(eventOf(data));
+  }
+
+  #end(error: string): void {
+    if (this.#isClosed) return;
+    this.close();
+    if (this.#early !== undefined) return this.#onRefused(new HttpError(400, toUnicode(error)));
+    this.http.writeStream(`event: error\n${eventOf(error)}`);
+    this.http.writeStream("");
+  }
+}
