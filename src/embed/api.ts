@@ -215,13 +215,20 @@ export interface EmbeddedClock {
    * `ms` is longer, the clock first jumps by the excess, as if the machine had been suspended. Resolves when
    * the clock has reached the new time. Rejects with an Error unless `ms` is a finite number of 0 or more.
    *
-   * `reset` and `restart` do not set the clock back. The clock returns to real time when `startServer`,
-   * `startCluster` or `startSentinels` is called while no node is running. Time never goes back for a directory
-   * that this process has used: unless the directory was emptied, a start in it advances the shared clock again.
+   * A handle's `reset` and `restart` do not set the clock back; `clock.reset` does. The clock also returns to real
+   * time when `startServer`, `startCluster` or `startSentinels` is called while no node is running. In that case,
+   * time does not go back for a directory that this process has used: unless the directory was emptied, a start in
+   * it advances the shared clock again.
    */
   advance(ms: number): Promise<void>;
-  /** Returns the clock to real time, while the nodes keep running. */
+  /**
+   * Returns the clock to real time, after any `advance` in progress. The nodes keep running, and their timeouts
+   * are not affected. Stored expiry times and stream IDs do not change, so a key that was written while the clock
+   * was ahead lives that much longer.
+   */
   reset(): Promise<void>;
+  /** Returns the nodes' time in Unix milliseconds: `vi.setSystemTime(server.clock.now())`. */
+  now(): number;
 }
 
 /** Options for `rest`. */

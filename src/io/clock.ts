@@ -16,11 +16,22 @@ import {
 let aheadMs = 0;
 /** Milliseconds that `advance` has added to the wall clock since `restoreWallClock`. */
 let wallAheadMs = 0;
+/** Milliseconds by which `steadyMs` is ahead of the wall clock. */
+let setBackMs = 0;
 
 /** Returns the wall-clock time in Unix milliseconds. */
 export function nowMs(): number {
   return wallMs() + wallAheadMs;
 }
+
+/**
+ * Like `nowMs`, but unaffected by `restoreWallClock`. Use it for the timeouts of a running node, and `nowMs` for
+ * expiry and for times that clients compare with their own clock. The two differ only in a test's process.
+ */
+export const steadyMs = (): number => nowMs() + setBackMs;
+
+/** Converts a time of `nowMs` to a time of `steadyMs`. */
+export const toSteadyMs = (atMs: number): number => atMs + setBackMs;
 
 /** Returns the wall-clock time in Unix microseconds. */
 export function nowUs(): number {
@@ -181,12 +192,18 @@ function skip(ms: number): void {
 
 /**
  * Undoes `advance` for the wall clock, and returns the milliseconds by which that clock was ahead. The monotonic
- * clock stays ahead, because pending timers depend on it.
+ * clock and `steadyMs` stay ahead, because pending timers and timeouts depend on them.
  */
 export function restoreWallClock(): number {
   const ms = wallAheadMs;
   wallAheadMs = 0;
+  setBackMs += ms;
   return ms;
+}
+
+/** Makes `steadyMs` equal to the wall clock again. No node may be running. */
+export function restoreSteadyClock(): void {
+  setBackMs = 0;
 }
 
 /** Moves the clocks forward in one jump, unless the wall clock is already `ms` or more ahead of real time. */

@@ -1,10 +1,10 @@
 // A set of deadlines for operations that rarely time out. All deadlines share one timer, which is set for the
 // earliest deadline. An operation that finishes in time costs only one insertion into the set and one
 // deletion; the timer is not cancelled.
-import { after, nowMs, type Timer } from "./clock.ts";
+import { after, steadyMs, type Timer } from "./clock.ts";
 
 export interface Deadline {
-  /** The deadline, in Unix milliseconds. */
+  /** The deadline, as a time of `steadyMs`. */
   readonly dueAtMs: number;
   /** Called when the deadline has passed. The deadline has already been removed from the set. */
   overdue(): void;
@@ -32,12 +32,12 @@ export class Deadlines {
   #set(atMs: number): void {
     this.#timer?.stop();
     this.#firesAtMs = atMs;
-    this.#timer = after(Math.max(0, atMs - nowMs()), () => this.#expireDue());
+    this.#timer = after(Math.max(0, atMs - steadyMs()), () => this.#expireDue());
   }
 
   #expireDue(): void {
     this.#firesAtMs = Infinity;
-    const now = nowMs();
+    const now = steadyMs();
     const due = [...this.#waits].filter(({ dueAtMs }) => dueAtMs <= now);
     for (const wait of due) if (this.#waits.delete(wait)) wait.overdue();
     let earliestMs = Infinity;

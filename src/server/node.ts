@@ -182,6 +182,13 @@ export class Node {
     this.layers.lifecycle.stop();
   }
 
+  /** Adjusts the stored wall-clock times after `restoreWallClock`. Most timeouts use `steadyMs`, and need nothing. */
+  onClockSetBack(ms: number): void {
+    this.memory.nowMs -= ms;
+    this.persistence.savedAtMs -= ms;
+    this.clients.onClockSetBack(ms);
+  }
+
   simulateCrash(): void {
     this.layers.base.status.simulateCrash();
   }

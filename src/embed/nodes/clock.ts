@@ -1,5 +1,5 @@
-// The clock that all embedded nodes of a process share. Tests can advance it.
-import { advance, ensureAhead, restoreWallClock } from "../../io/clock.ts";
+// The clock that all embedded nodes of a process share. Tests can advance it, and return it to real time.
+import { advance, ensureAhead, nowMs, restoreSteadyClock, restoreWallClock } from "../../io/clock.ts";
 import { exists, listDirectory, problemOf, realPath } from "../../io/disk.ts";
 import { replaceTime } from "../../io/time/real-time.ts";
 import type { Node } from "../../server/node.ts";
@@ -7,14 +7,37 @@ import type { EmbeddedClock } from "../api.ts";
 import { readAmount } from "../validation/arguments.ts";
 import { createRealClocks } from "./real-clocks.ts";
 
+/** The calls of `advance` and of `reset` that are in progress. A call waits for earlier calls of the other kind. */
+const advances = new Set<Promise<void>>();
+const resets = new Set<Promise<void>>();
+
 export const clock: EmbeddedClock = {
+  now: () => Math.floor(nowMs()),
   async advance(ms) {
-    await advance(readAmount("ms", ms));
+    const amountMs = readAmount("ms", ms);
+    await runAfter(resets, advances, () => advance(amountMs));
   },
-  async reset() {
-    setClockBack();
-  },
+  reset: () => runAfter(advances, resets, resetClock),
 };
+
+/** Runs `work` once the `earlier` calls have ended, or at once if there are none. Lists it in `own` meanwhile. */
+function runAfter(
+  earlier: ReadonlySet<Promise<void>>,
+  own: Set<Promise<void>>,
+  work: () => Promise<void>,
+): Promise<void> {
+  const done = (earlier.size === 0 ? work() : Promise.allSettled(earlier).then(work)).finally(() =>
+    own.delete(done),
+  );
+  own.add(done);
+  return done;
+}
+
+async function resetClock(): Promise<void> {
+  const aheadMs = restoreWallClock();
+  for (const node of started) node.deref()?.onClockSetBack(aheadMs);
+  for (const path of aheadMsByDirectory.keys()) aheadMsByDirectory.set(path, 0);
+}
 
 /** Nodes that were started. The references are weak, so that the memory of a stopped node can be freed. */
 const started = new Set<WeakRef<Node>>();
@@ -61,6 +84,7 @@ export async function withClock<Handle>(launch: () => Promise<Handle>): Promise<
 
 function setClockBack(): void {
   const aheadMs = restoreWallClock();
+  restoreSteadyClock();
   for (const [path, earlierMs] of aheadMsByDirectory) {
     aheadMsByDirectory.set(path, Math.max(earlierMs, aheadMs));
     problemOf(() => {

@@ -31,6 +31,8 @@ const SCRIPTS_DENIED = new ReplyError(
 /** The interface through which command handlers access the sentinel. */
 export interface SentinelApi {
   readonly state: SentinelState;
+  /** The current time on the clock of `state`. */
+  readonly nowMs: number;
   /**
    * Runs `action` in the sentinel's state machine, and executes the resulting effects (saving the
    * configuration, sending requests) before returning. Afterwards, `state.isSaved` is true if the changes are
@@ -64,27 +66,27 @@ function pairs(reply: Reply, fields: Fields): void {
   }
 }
 
-function instances({ state }: SentinelApi, reply: Reply, all: readonly Instance[], nowMs: number): void {
+function instances({ state, nowMs }: SentinelApi, reply: Reply, all: readonly Instance[]): void {
   reply.array(all.length);
   for (const instance of all) pairs(reply, fieldsOf(state, instance, nowMs));
 }
 
-export function masters(sentinel: SentinelApi, _args: Args, reply: Reply, ctx: Context): void {
-  instances(sentinel, reply, [...sentinel.state.masters.values()], ctx.nowMs);
+export function masters(sentinel: SentinelApi, _args: Args, reply: Reply): void {
+  instances(sentinel, reply, [...sentinel.state.masters.values()]);
 }
 
-export function describe(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
-  pairs(reply, fieldsOf(sentinel.state, masterAt(sentinel, args), ctx.nowMs));
+export function describe(sentinel: SentinelApi, args: Args, reply: Reply): void {
+  pairs(reply, fieldsOf(sentinel.state, masterAt(sentinel, args), sentinel.nowMs));
 }
 
-export function replicas(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
+export function replicas(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const all = [...masterAt(sentinel, args).replicas.values()];
   const announced = all.filter(({ isAnnounced }) => isAnnounced);
-  instances(sentinel, reply, announced, ctx.nowMs);
+  instances(sentinel, reply, announced);
 }
 
-export function sentinels(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
-  instances(sentinel, reply, [...masterAt(sentinel, args).sentinels.values()], ctx.nowMs);
+export function sentinels(sentinel: SentinelApi, args: Args, reply: Reply): void {
+  instances(sentinel, reply, [...masterAt(sentinel, args).sentinels.values()]);
 }
 
 export function addressByName(sentinel: SentinelApi, args: Args, reply: Reply): void {
@@ -217,7 +219,7 @@ function configSet(sentinel: SentinelApi, args: Args, reply: Reply): void {
   replyIfSaved(sentinel, reply);
 }
 
-export function infoCache(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
+export function infoCache(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const { state } = sentinel;
   const names = Array.from({ length: args.count - 2 }, (_, i) => args.latin1(i + 2));
   const all = [...state.masters.values()].filter(({ name }) => names.length === 0 || names.includes(name));
@@ -228,14 +230,14 @@ export function infoCache(sentinel: SentinelApi, args: Args, reply: Reply, ctx: 
     reply.array(servers.length);
     for (const { info, infoAtMs } of servers) {
       reply.array(2);
-      reply.integer(infoAtMs === 0 ? 0 : ctx.nowMs - infoAtMs);
+      reply.integer(infoAtMs === 0 ? 0 : sentinel.nowMs - infoAtMs);
       if (info === undefined) reply.null();
       else reply.bulk(info);
     }
   }
 }
 
-export function pendingScripts(sentinel: SentinelApi, _args: Args, reply: Reply, ctx: Context): void {
+export function pendingScripts(sentinel: SentinelApi, _args: Args, reply: Reply): void {
   const { jobs } = sentinel.state.scripts;
   reply.array(jobs.length);
   for (const { command, running, dueAtMs, tries } of jobs) {
@@ -245,8 +247,8 @@ export function pendingScripts(sentinel: SentinelApi, _args: Args, reply: Reply,
     for (const word of command) text(reply, word);
     const time: Fields =
       running === undefined
-        ? [["run-delay", Math.max(0, dueAtMs - ctx.nowMs)]]
-        : [["run-time", ctx.nowMs - running.sinceMs]];
+        ? [["run-delay", Math.max(0, dueAtMs - sentinel.nowMs)]]
+        : [["run-time", sentinel.nowMs - running.sinceMs]];
     const rest: Fields = [
       ["flags", running === undefined ? "scheduled" : "running"],
       ["pid", running?.pid ?? 0],

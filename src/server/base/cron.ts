@@ -3,7 +3,7 @@
 import type { CommandTable } from "../../commands/table.ts";
 import type { Config } from "../../config/config.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { every, nowMs, type Timer } from "../../io/clock.ts";
+import { every, steadyMs, type Timer } from "../../io/clock.ts";
 import { type BackgroundTask, BackgroundTasks, type Frame } from "./background-tasks.ts";
 import { IdleDetector } from "./idle-detector.ts";
 import type { Stats } from "./stats.ts";
@@ -51,7 +51,7 @@ export class Cron {
     this.run();
     this.parts.config.watch("hz", (hz) => {
       this.#timer?.stop();
-      this.#timer = every(1000 / hz, () => this.tick(nowMs()));
+      this.#timer = every(1000 / hz, () => this.tick(steadyMs()));
     });
   }
 

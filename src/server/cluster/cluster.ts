@@ -12,7 +12,7 @@ import { refusalText, routeBlocked, type BlockedRequest } from "../../cluster/ro
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
 import type { ClusterApi } from "../../commands/context.ts";
 import { ConfigError } from "../../config/kinds.ts";
-import { monotonicMs, nowMs } from "../../io/clock.ts";
+import { monotonicMs, steadyMs } from "../../io/clock.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
 import { resolveInBackground } from "../../io/dns.ts";
 import { contained } from "../../io/fault-domain.ts";
@@ -94,7 +94,7 @@ export class Cluster implements ClusterApi {
     };
     const saved = this.#readSaved();
     const options = (): ClusterOptions => clusterOptionsOf(config, this.#busPortNumber);
-    this.#machine = createMachine(saved, randomFraction, options(), keyspace, nowMs());
+    this.#machine = createMachine(saved, randomFraction, options(), keyspace, steadyMs());
     parts.soloDatabases.update(this.state);
     this.routing = new SlotRouting(parts, this.#machine.state, this.#machine.serveHere);
     const signer = { sign: hmac, isSame: isSameSecret, randomBytes };
@@ -138,7 +138,7 @@ export class Cluster implements ClusterApi {
   /** Throws StartError if nodes.conf cannot be written. If `isLoading`, `loaded` must follow. */
   start(isLoading: boolean): void {
     if (isLoading) this.bus.feed({ type: "loading" });
-    const error = this.bus.perform(this.#machine.start(nowMs()));
+    const error = this.bus.perform(this.#machine.start(steadyMs()));
     if (error !== undefined) throw new StartError(`can't update cluster config file ${this.#path}: ${error}`);
     this.#busPort.start(() => this.#beforeTick());
   }
@@ -205,7 +205,7 @@ export class Cluster implements ClusterApi {
     if (this.isSaved && request.type !== "publish") this.parts.slotEffects.retryDeletions(this);
     // After these requests the node may soon serve any slot, so no deletion may remain pending.
     if (request.type === "replicate" || request.type === "reset") this.parts.slotEffects.finishDeletions();
-    const { answer, effects } = this.#machine.ask(request, nowMs());
+    const { answer, effects } = this.#machine.ask(request, steadyMs());
     const error = this.bus.perform(effects);
     return error === undefined ? answer : saveFailedError(error);
   }

@@ -3,7 +3,7 @@ import { type ClusterBus, TICK_MS } from "../../cluster/bus/bus.ts";
 import type { SignedTransport } from "../../cluster/bus/signed/transport.ts";
 import type { ReplicationFacts } from "../../cluster/state.ts";
 import type { BusConnection, BusConnectionUser, Transport } from "../../cluster/bus/transport.ts";
-import { every, nowMs, soon, type Timer } from "../../io/clock.ts";
+import { every, soon, steadyMs, type Timer } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { isRefused, openSockets, type Listener } from "../../io/sockets.ts";
 import { listenOnAll } from "../../io/serving/listen.ts";
@@ -20,7 +20,7 @@ const MIN_UNKNOWN_PEERS = 4;
 type Connect = (ip: string, port: number, timeoutMs: number) => Promise<BusConnection>;
 
 export const busSockets = (connect: Connect): Transport => ({
-  nowMs,
+  nowMs: steadyMs,
   soon,
   connect: (ip, port, done) => {
     const opened = contained((connection: BusConnection) => done(connection));

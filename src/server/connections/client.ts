@@ -150,7 +150,7 @@ export class ClientConnection implements Client, ConnectionHandler {
     readonly connection: Connection,
     readonly output: ClientOutput,
     private readonly host: ClientHost,
-    readonly createdAtMs: number,
+    public createdAtMs: number,
   ) {
     connection.output = output;
     this.user = host.users.default;

@@ -186,6 +186,15 @@ export class Clients implements ClientHost {
     for (const client of this.#all.values()) client.replyPeakBytes = 0;
   }
 
+  /** Keeps the ages and idle times of the clients when the wall clock was set back by `ms`. */
+  onClockSetBack(ms: number): void {
+    this.#peakResetAtMs -= ms;
+    for (const client of this.#all.values()) {
+      client.createdAtMs -= ms;
+      client.lastActiveAtMs -= ms;
+    }
+  }
+
   retryPostponed(): void {
     for (const client of this.#all.values()) client.processBufferedInput();
   }

@@ -4,7 +4,7 @@
 // 3. Pause writes and wait for MIGRATE transfers (their keys would exist twice) and for lagging replicas.
 // 4. Save the final snapshot. If that fails, the node keeps running, because it has the only copy.
 import type { ShutdownRequest } from "../../commands/administration.ts";
-import { every, nowMs, soon, type Timer } from "../../io/clock.ts";
+import { every, soon, steadyMs, type Timer } from "../../io/clock.ts";
 import type { Config } from "../../config/config.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { Emitter } from "../base/emitter.ts";
@@ -107,12 +107,12 @@ export class Shutdown {
 
   #awaitFailover(request: ShutdownRequest, callbacks: ShutdownCallback[]): void {
     const { parts } = this;
-    const untilMs = nowMs() + parts.config.number("shutdown-timeout") * 1000;
+    const untilMs = steadyMs() + parts.config.number("shutdown-timeout") * 1000;
     const failsOver =
       request.failover === true || (!request.now && parts.config.flag("auto-failover-on-shutdown"));
     const failover = failsOver ? ShutdownFailover.begin(parts) : undefined;
     if (failover === undefined) return this.#awaitReplicas(request, callbacks, untilMs);
-    const isOver = (): boolean => failover.isOver || nowMs() >= untilMs;
+    const isOver = (): boolean => failover.isOver || steadyMs() >= untilMs;
     this.#await({ untilMs, callbacks, failover }, isOver, () =>
       this.#awaitReplicas(request, callbacks, untilMs),
     );
@@ -131,7 +131,7 @@ export class Shutdown {
     const lagging = (): number =>
       parts.replication.master.countLagging((offset ??= parts.replication.offset));
     const inFlight = parts.keysInFlight;
-    const isReady = (): boolean => nowMs() >= untilMs || (inFlight.isEmpty && lagging() === 0);
+    const isReady = (): boolean => steadyMs() >= untilMs || (inFlight.isEmpty && lagging() === 0);
     if (request.now || isReady()) return this.#saveAndExit(request, callbacks);
     const awaited = inFlight.isEmpty ? "replicas" : "in-flight MIGRATE transfers";
     parts.log.write("notice", `Waiting for ${awaited} before shutting down.`);
@@ -155,7 +155,7 @@ export class Shutdown {
     const { changes, conditions, keys, log, pauses, persistence } = this.parts;
     if (!this.#mustSave(request) || conditions.isLoading || keys.databases.total() <= MAX_BLOCKING_SAVE_KEYS)
       return this.#exit(request, callbacks);
-    const untilMs = nowMs() + SAVE_PAUSE_MS;
+    const untilMs = steadyMs() + SAVE_PAUSE_MS;
     pauses.begin("shutdown", "all", untilMs);
     persistence.abandon();
     log.write("notice", SAVING);
@@ -181,7 +181,7 @@ export class Shutdown {
 
   /** Undefined if no shutdown is in progress. */
   get remainingMs(): number | undefined {
-    return this.#wait === undefined ? undefined : Math.max(0, this.#wait.untilMs - nowMs());
+    return this.#wait === undefined ? undefined : Math.max(0, this.#wait.untilMs - steadyMs());
   }
 
   /** Returns false if no shutdown was in progress. */
@@ -203,7 +203,7 @@ export class Shutdown {
     parts.persistence.abandon();
     const isSaved = parts.scripting.hasPartialWrites ? this.#saveDuringScript(request) : this.#save(request);
     if (!isSaved && !request.force) return SHUTDOWN_ERROR;
-    parts.pauses.begin("shutdown", "all", nowMs() + FINAL_PAUSE_MS);
+    parts.pauses.begin("shutdown", "all", steadyMs() + FINAL_PAUSE_MS);
     this.isPrepared = true;
     parts.log.warn("slotmesh is now ready to exit, bye bye...");
     return undefined;

@@ -3,7 +3,7 @@
 // been serialized, or earlier if the replica has waited for `URGENT_MS`. A new sync waits for more replicas
 // for `repl-diskless-sync-delay`, or until there are `repl-diskless-sync-max-replicas`. Replicas that
 // need different RDB versions get separate syncs.
-import { monotonicUs, nowMs } from "../../io/clock.ts";
+import { monotonicUs, nowMs, steadyMs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/output/write-batch.ts";
 import { randomHex } from "../../io/random.ts";
 import { isInSync } from "../../replication/in-sync-replicas.ts";
@@ -61,7 +61,7 @@ export class FullSyncScheduler {
   /** Assigns the replica to a full sync, immediately if possible, and then calls `onStarted`. */
   request(link: ReplicaLink, onStarted: (origin: FullSyncOrigin) => void): void {
     link.phase = "waiting";
-    this.#waiting.set(link, { sinceMs: nowMs(), onStarted });
+    this.#waiting.set(link, { sinceMs: steadyMs(), onStarted });
     if (link.withoutKeys)
       return this.#begin(new FullSync(this.parts, this.#captureOrigin(NO_KEYS, link)), [link]);
     for (const fullSync of this.#fullSyncs)
@@ -76,7 +76,7 @@ export class FullSyncScheduler {
 
   /** Starts a backup's own sync immediately, whatever other syncs are running. Requires `canBegin`. */
   beginCut(link: ReplicaLink, source: SnapshotSource, onStarted: (origin: FullSyncOrigin) => void): void {
-    this.#waiting.set(link, { sinceMs: nowMs(), onStarted });
+    this.#waiting.set(link, { sinceMs: steadyMs(), onStarted });
     this.#begin(new FullSync(this.parts, this.#captureOrigin(source, link)), [link]);
   }
 
@@ -115,7 +115,7 @@ export class FullSyncScheduler {
   }
 
   get #hasOverdueReplica(): boolean {
-    for (const { sinceMs } of this.#waiting.values()) return nowMs() - sinceMs > URGENT_MS;
+    for (const { sinceMs } of this.#waiting.values()) return steadyMs() - sinceMs > URGENT_MS;
     return false;
   }
 
@@ -137,7 +137,7 @@ export class FullSyncScheduler {
       link.client.close(refusal);
     }
     for (const [first, { sinceMs }] of this.#waiting) {
-      const isDue = nowMs() - sinceMs >= delayMs || (maxReplicas > 0 && this.#waiting.size >= maxReplicas);
+      const isDue = steadyMs() - sinceMs >= delayMs || (maxReplicas > 0 && this.#waiting.size >= maxReplicas);
       if (!isDue) return;
       const origin = this.#captureOrigin(this.parts.snapshots.source, first);
       const links = [...this.#waiting.keys()].filter(

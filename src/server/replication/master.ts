@@ -2,7 +2,7 @@
 // the chained replicas of a replica.
 import { RDB_VERSION_NEWEST } from "../../../assembly/rdb/format.ts";
 import type { Client, ReplicaSetting } from "../../commands/context.ts";
-import { nowMs, soon } from "../../io/clock.ts";
+import { soon, steadyMs, toSteadyMs } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import {
   MASTER_CAPABILITY,
@@ -103,7 +103,7 @@ export class ReplicationMaster {
 
   /** The number of replicas within `min-replicas-max-lag`, which counts whole seconds. */
   get goodCount(): number {
-    const sinceMs = nowMs() - this.parts.config.number("min-replicas-max-lag") * 1000 - 999;
+    const sinceMs = steadyMs() - this.parts.config.number("min-replicas-max-lag") * 1000 - 999;
     return this.countOnline((link) => link.ackAtMs >= sinceMs);
   }
 
@@ -156,7 +156,7 @@ export class ReplicationMaster {
     client.isReplica = true;
     client.connection.hasPriority = true; // a write is on its way to the replica before its reply leaves
     client.onDrained = () => this.#pump(link);
-    link.ackAtMs = nowMs();
+    link.ackAtMs = steadyMs();
     if (request !== undefined && answer !== undefined) {
       if (answer.type === "partial") {
         stats.totals.partialSyncs++;
@@ -218,7 +218,7 @@ export class ReplicationMaster {
   #beginStream(): void {
     const { backlog, pauses, role, state } = this.parts;
     if (state.cluster === undefined || backlog.end > 0 || role.isReplica || pauses.areWritesPaused) return;
-    this.#pingedAtMs = nowMs();
+    this.#pingedAtMs = steadyMs();
     this.propagateControl(["PING"]);
   }
 
@@ -237,7 +237,7 @@ export class ReplicationMaster {
   handleAck(client: Client, offset: number, syncedOffset = 0): void {
     const link = this.#links.get(client.id);
     if (link === undefined || link.phase === "handshake") return;
-    link.ackAtMs = nowMs();
+    link.ackAtMs = steadyMs();
     this.parts.fullSyncs.formats.onAcknowledged(link);
     // Ignore an offset beyond the end of the stream: WAIT must not count data that a replica cannot have.
     const { end } = this.parts.backlog;
@@ -294,7 +294,7 @@ export class ReplicationMaster {
     this.#links.delete(client.id);
     client.isReplica = false;
     if (link.phase !== "handshake") {
-      this.#lastReplicaAtMs = nowMs();
+      this.#lastReplicaAtMs = steadyMs();
       this.parts.log.notice(`Connection with replica ${link.ip}:${link.port} lost.`);
     }
     this.parts.fullSyncs.leave(link);
@@ -315,7 +315,7 @@ export class ReplicationMaster {
 
   tick(): void {
     const { backlog, config, log, pauses, role, state } = this.parts;
-    const now = nowMs();
+    const now = steadyMs();
     for (const link of this.#links.values()) if (link.phase !== "handshake") this.#check(link, now);
     this.parts.fullSyncs.wake();
     this.progressed.emit(); // the AOF may have been turned off
@@ -366,7 +366,7 @@ export class ReplicationMaster {
   }
 
   restartBacklogTtl(): void {
-    this.#lastReplicaAtMs = this.#pingedAtMs = nowMs();
+    this.#lastReplicaAtMs = this.#pingedAtMs = steadyMs();
   }
 
   /** Starts the backlog under a new ID, because earlier writes are in no history that a replica knows. */
@@ -375,7 +375,7 @@ export class ReplicationMaster {
     if (backlog.window > 0) return;
     state.renewHistory();
     backlog.window = config.number("repl-backlog-size");
-    this.#pingedAtMs = nowMs();
+    this.#pingedAtMs = steadyMs();
   }
 
   /** Closes a replica that has timed out or exceeded its output buffer limit. */
@@ -383,7 +383,7 @@ export class ReplicationMaster {
     const { config, backlog } = this.parts;
     const timeoutMs = config.number("repl-timeout") * 1000;
     // A replica that is loading its RDB sends newlines instead of ACKs.
-    const lastActivityAtMs = Math.max(link.ackAtMs, link.client.lastActiveAtMs);
+    const lastActivityAtMs = Math.max(link.ackAtMs, toSteadyMs(link.client.lastActiveAtMs));
     const expectsAcks = link.phase === "online" || (link.phase === "awaitingAck" && !link.rdbOnly);
     if (expectsAcks && now - lastActivityAtMs > timeoutMs) {
       return link.client.close(

@@ -4,7 +4,7 @@
 import { RDB_VERSION, RDB_VERSION_NEWEST, RDB_VERSION_SHARED } from "../../../assembly/rdb/format.ts";
 import type { Config } from "../../config/config.ts";
 import type { Rdb } from "../../engine/rdb.ts";
-import { nowMs } from "../../io/clock.ts";
+import { steadyMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { VALKEY_FORMAT_RELEASE } from "../../replication/rdb-support.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
@@ -104,7 +104,7 @@ export class ReplicaFormats {
     if (this.#failures.size >= MAX_ADDRESSES) this.#failures.clear();
     const previous = this.#failures.get(addressOf(link));
     const delayMs = previous === undefined ? FIRST_DELAY_MS : Math.min(previous.delayMs * 2, MAX_DELAY_MS);
-    this.#failures.set(addressOf(link), { rdbVersion, atMs: nowMs(), delayMs });
+    this.#failures.set(addressOf(link), { rdbVersion, atMs: steadyMs(), delayMs });
   }
 
   /** Recognizes Valkey 8, and the cluster nodes of slotmesh releases that announced no version. */
@@ -117,15 +117,15 @@ export class ReplicaFormats {
   #recentFailure(link: ReplicaLink): string | undefined {
     const failure = this.#failures.get(addressOf(link));
     if (failure === undefined || failure.rdbVersion !== this.versionFor(link)) return undefined;
-    const seconds = Math.ceil((failure.atMs + failure.delayMs - nowMs()) / 1000);
+    const seconds = Math.ceil((failure.atMs + failure.delayMs - steadyMs()) / 1000);
     if (seconds <= 0) return undefined;
     return `the data needs RDB version ${failure.rdbVersion}, which the replica did not load. Next attempt in ${seconds} seconds`;
   }
 
   /** A refused replica asks again every second, so warnings are limited. Returns true if `text` was logged. */
   #warn(link: ReplicaLink, text: string): boolean {
-    if (nowMs() >= this.#intervalEndsAtMs) {
-      this.#intervalEndsAtMs = nowMs() + WARNING_INTERVAL_MS;
+    if (steadyMs() >= this.#intervalEndsAtMs) {
+      this.#intervalEndsAtMs = steadyMs() + WARNING_INTERVAL_MS;
       this.#warned.clear();
     }
     if (this.#warned.has(addressOf(link)) || this.#warned.size >= MAX_ADDRESSES) return false;

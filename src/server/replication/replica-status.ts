@@ -1,6 +1,6 @@
 // The replication section of INFO, and the status of each replica for INFO and metrics.
 import type { Config } from "../../config/config.ts";
-import { nowMs } from "../../io/clock.ts";
+import { steadyMs } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { ReplicaMachine } from "../../replication/replica.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
@@ -29,7 +29,7 @@ export type ReplicaStatus = {
   readonly lag: number;
 };
 
-const seconds = (sinceMs: number): number => Math.floor((nowMs() - sinceMs) / 1000);
+const seconds = (sinceMs: number): number => Math.floor((steadyMs() - sinceMs) / 1000);
 
 export const replicaStatus = ({ ip, port, phase, ackOffset, ackAtMs }: ReplicaLink): ReplicaStatus => ({
   ip,
@@ -96,7 +96,7 @@ function masterLinkFields(machine: ReplicaMachine, offset: number, config: Confi
   if (backoff !== undefined) {
     fields.push(
       ["master_sync_error", fromUnicode(backoff.reason)],
-      ["master_sync_retry_in_seconds", Math.max(0, Math.ceil((backoff.retryAtMs - nowMs()) / 1000))],
+      ["master_sync_retry_in_seconds", Math.max(0, Math.ceil((backoff.retryAtMs - steadyMs()) / 1000))],
     );
   }
   fields.push(

@@ -1,7 +1,7 @@
 // The replica side: runs the state machine of src/replication/replica.ts on a socket to the master.
 import type { NodeTls } from "../connections/tls.ts";
 import type { Client } from "../../commands/context.ts";
-import { nowMs } from "../../io/clock.ts";
+import { steadyMs } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { connect, type Connection } from "../../io/sockets.ts";
@@ -187,7 +187,7 @@ export class ReplicationReplica {
           this.link = new LinkStatistics();
         }
         const wasReplica = role.isReplica;
-        const now = nowMs();
+        const now = steadyMs();
         const effects = this.machine.step(next, now);
         this.link.observe(this.machine, now);
         role.isReplica = this.machine.master !== undefined;

@@ -2,7 +2,7 @@
 // that it may reveal. It applies to a client from its first key access on, so monitoring clients never wait.
 // src/replication/in-sync-replicas.ts decides which replicas count, and
 // src/cluster/failover/write-acks/eligibility.ts decides which of them may be promoted.
-import { every, monotonicMs, nowMs, soon, type Timer } from "../../io/clock.ts";
+import { every, monotonicMs, soon, steadyMs, type Timer } from "../../io/clock.ts";
 import {
   formatInSyncReplicas,
   type CommitTracker,
@@ -63,7 +63,7 @@ export class WriteAcks implements ReplyCondition {
     this.#replies = parts.replyBarrier.acks;
     this.#writes = parts.state.commits;
     this.#requiredAcks = config.number("cluster-write-acks");
-    if (this.#requiredAcks > 0) this.parts.conditions.lacksAcksSinceMs.value = nowMs();
+    if (this.#requiredAcks > 0) this.parts.conditions.lacksAcksSinceMs.value = steadyMs();
     clients.setAckCondition(this.#requiredAcks > 0 ? this : undefined);
     config.onChange("cluster-write-acks", (requiredAcks) => {
       if (requiredAcks > 0 && !config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
@@ -167,12 +167,13 @@ export class WriteAcks implements ReplyCondition {
   #updateAvailability(): void {
     const { areKeysUnavailable, lacksAcksSinceMs } = this.parts.conditions;
     const timeoutMs = this.parts.config.number("cluster-node-timeout");
-    const isResponsive = ({ ackAtMs }: ReplicaLink): boolean => nowMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
+    const isResponsive = ({ ackAtMs }: ReplicaLink): boolean =>
+      steadyMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
     const responsive = this.master.eligibleReplicas.filter(isResponsive);
     if (this.#requiredAcks === 0 || this.#writes.hasEnoughReplicas(this.#requiredAcks, responsive))
       lacksAcksSinceMs.value = undefined;
-    else lacksAcksSinceMs.value ??= nowMs();
-    const isOverdue = nowMs() - (lacksAcksSinceMs.value ?? Infinity) > timeoutMs;
+    else lacksAcksSinceMs.value ??= steadyMs();
+    const isOverdue = steadyMs() - (lacksAcksSinceMs.value ?? Infinity) > timeoutMs;
     const hadTimedOut = areKeysUnavailable.value;
     areKeysUnavailable.value =
       this.#requiredAcks > 0 && !this.#isAllAcknowledged() && (hadTimedOut || isOverdue);

@@ -2,7 +2,7 @@
 // node serves the sentinel's clients.
 import type { NodeTls } from "../connections/tls.ts";
 import type { Users } from "../../acl/users.ts";
-import { every, nowMs, type Timer } from "../../io/clock.ts";
+import { every, steadyMs, type Timer } from "../../io/clock.ts";
 import { startScript, type Script } from "../../io/children.ts";
 import { absolute, checkDirectoryAccess, DiskError, isExecutable, readBeforeRewrite } from "../../io/disk.ts";
 import { contained } from "../../io/fault-domain.ts";
@@ -67,7 +67,11 @@ export class Sentinel implements SentinelApi {
     this.#file = config.file;
     this.#channels = new Channels(parts.tls, (event) => this.#feed(event));
     this.state = readState(config);
-    this.#machine = new SentinelMachine(this.state, randomFraction, nowMs());
+    this.#machine = new SentinelMachine(this.state, randomFraction, steadyMs());
+  }
+
+  get nowMs(): number {
+    return steadyMs();
   }
 
   /** Starts monitoring. Throws StartError if the configuration file cannot be written. */
@@ -76,7 +80,7 @@ export class Sentinel implements SentinelApi {
     if (error !== undefined)
       throw new StartError(`Sentinel config file ${this.#file} is not writable: ${error}`);
     this.parts.log.write("warning", `Sentinel ID is ${this.state.id}`);
-    this.#execute(this.#machine.start(nowMs()));
+    this.#execute(this.#machine.start(steadyMs()));
     this.#feed({ type: "tick" });
     this.#timer = every(TICK_MS, () => this.#feed({ type: "tick" }));
   }
@@ -88,13 +92,13 @@ export class Sentinel implements SentinelApi {
   }
 
   runRequest<Answer>(decide: (step: StepContext) => Answer): Answer {
-    const { answer, effects } = this.#machine.runRequest(decide, nowMs());
+    const { answer, effects } = this.#machine.runRequest(decide, steadyMs());
     this.#execute(effects);
     return answer;
   }
 
   #feed(event: SentinelEvent): void {
-    this.#execute(this.#machine.step(event, nowMs()));
+    this.#execute(this.#machine.step(event, steadyMs()));
   }
 
   #execute(effects: readonly SentinelEffect[]): void {
@@ -204,7 +208,7 @@ export function readState(config: Config, refuse: ConfigErrorHandler = throwConf
   const state = new SentinelState(savedId(words) ?? randomHex(20), environment, new ScriptQueue());
   const inOrder = lines.toSorted((a, b) => readingOrder(a.words.slice(1)) - readingOrder(b.words.slice(1)));
   for (const line of inOrder) {
-    const reason = readLine(state, line.words.slice(1), nowMs());
+    const reason = readLine(state, line.words.slice(1), steadyMs());
     if (reason === undefined) continue;
     const [, name = ""] = line.words;
     const suggested = lineNames().includes(name.toLowerCase()) ? undefined : nearest(name, lineNames());

@@ -2,7 +2,7 @@
 // has its own pause, and the strictest active mode applies.
 import { EXPIRED_DELETED, EXPIRED_HIDDEN, STATE_KEEP_EXPIRED } from "../../../assembly/abi.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { after, nowMs, soon, type Timer } from "../../io/clock.ts";
+import { after, soon, steadyMs, type Timer } from "../../io/clock.ts";
 import type { Clients } from "../connections/clients.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
@@ -53,7 +53,10 @@ export class Pauses {
     return !this.areWritesPaused && !conditions.isLoading && !role.isReplica && !this.mayBeReplaced();
   }
 
-  /** Never shortens or weakens an active pause of the same purpose. */
+  /**
+   * Never shortens or weakens an active pause of the same purpose.
+   * @param untilMs a time of `steadyMs`
+   */
   begin(purpose: PausePurpose, mode: PauseMode, untilMs: number): void {
     const before = this.#active.get(purpose);
     before?.timer.stop();
@@ -61,7 +64,7 @@ export class Pauses {
     this.#active.set(purpose, {
       mode: before?.mode === "all" ? "all" : mode,
       untilMs: latestMs,
-      timer: after(Math.max(0, latestMs - nowMs()), () => this.end(purpose)),
+      timer: after(Math.max(0, latestMs - steadyMs()), () => this.end(purpose)),
     });
     this.#setGates();
   }

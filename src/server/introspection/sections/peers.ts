@@ -1,5 +1,5 @@
 // The INFO sections about clients and other nodes.
-import { nowMs } from "../../../io/clock.ts";
+import { steadyMs } from "../../../io/clock.ts";
 import type { Field } from "../../../resp/info-fields.ts";
 import { sentinelFields } from "../../../sentinel/commands/fields.ts";
 import type { Sections } from "../info.ts";
@@ -21,7 +21,7 @@ export function peerSections(parts: PeerParts): Sections<"Clients" | "Replicatio
             ["cluster_enabled", 1],
             ["cluster_config_last_write_status", cluster.isSaved ? "ok" : "err"],
           ],
-    Sentinel: () => (sentinel === undefined ? [] : sentinelFields(sentinel.state, nowMs())),
+    Sentinel: () => (sentinel === undefined ? [] : sentinelFields(sentinel.state, steadyMs())),
   };
 }
 

@@ -2,7 +2,7 @@
 import { poller } from "../../../io/poller/process-poller.ts";
 import type { Config } from "../../../config/config.ts";
 import { VERSION } from "../../../config/version.ts";
-import { nowMs, nowUs } from "../../../io/clock.ts";
+import { nowUs, steadyMs, toSteadyMs } from "../../../io/clock.ts";
 import {
   cpuSeconds,
   executable,
@@ -28,13 +28,13 @@ export function processSections(
   tls: NodeTls,
   shutdown: { readonly remainingMs: number | undefined },
 ): Sections<"Server" | "CPU" | "Modules"> {
-  const startedAtMs = nowMs();
+  const startedAtMs = steadyMs();
   const runId = randomHex(20);
   const os = fromUnicode(operatingSystem());
   const supervisor = serviceManager(config.value("supervised")) ?? "no";
   const serverFields = (): readonly Field[] => {
     const us = nowUs();
-    const uptime = Math.floor((us / 1000 - startedAtMs) / 1000);
+    const uptime = Math.floor((toSteadyMs(us / 1000) - startedAtMs) / 1000);
     const { remainingMs } = shutdown;
     const zone = config.text("availability-zone");
     return [

@@ -1,7 +1,7 @@
 // The INFO fields that Redis added after 7.0. INFO has them with `compat-version 8`, and the metrics always read
 // them. A field that slotmesh does not measure is omitted.
 import type { SlotMigrations } from "../../../commands/migration.ts";
-import { nowMs } from "../../../io/clock.ts";
+import { nowMs, steadyMs } from "../../../io/clock.ts";
 import { fromUnicode } from "../../../resp/byte-text.ts";
 import type { Field } from "../../../resp/info-fields.ts";
 import type { ClientConnection } from "../../connections/client.ts";
@@ -97,9 +97,9 @@ function masterLinkFields({ replica: { machine, link } }: Redis8Parts): readonly
     ["replica_full_sync_buffer_peak", link.peakBufferedBytes],
     ["master_current_sync_attempts", link.currentAttempts],
     ["master_total_sync_attempts", link.totalAttempts],
-    ["total_disconnect_time_sec", Math.floor(link.downtimeMs(nowMs()) / 1000)],
+    ["total_disconnect_time_sec", Math.floor(link.downtimeMs(steadyMs()) / 1000)],
   ];
   if (link.upSinceMs !== undefined)
-    fields.push(["master_link_up_since_seconds", Math.floor((nowMs() - link.upSinceMs) / 1000)]);
+    fields.push(["master_link_up_since_seconds", Math.floor((steadyMs() - link.upSinceMs) / 1000)]);
   return fields;
 }

@@ -1,6 +1,6 @@
 // Caches idle connections to MIGRATE targets, because moving a slot takes many MIGRATE commands.
 import { RDB_VERSION_NEWEST } from "../../../../assembly/rdb/format.ts";
-import { every, nowMs, type Timer } from "../../../io/clock.ts";
+import { every, steadyMs, type Timer } from "../../../io/clock.ts";
 import type { Connection } from "../../../io/sockets.ts";
 
 /** For all targets together. */
@@ -58,7 +58,7 @@ export class TargetLinks {
   release(link: TargetLink): void {
     this.#busy.delete(link);
     if (link.connection.isClosed) return;
-    link.idleSinceMs = nowMs();
+    link.idleSinceMs = steadyMs();
     // Data on an idle link answers no request, so the peer cannot be trusted.
     const discard = (): void => this.#discard(link);
     link.connection.handler = { received: discard, closed: discard };
@@ -87,7 +87,7 @@ export class TargetLinks {
   }
 
   #closeExpired(): void {
-    const limitMs = nowMs() - IDLE_TIMEOUT_MS;
+    const limitMs = steadyMs() - IDLE_TIMEOUT_MS;
     for (const link of this.#idle.filter(({ idleSinceMs }) => idleSinceMs < limitMs)) this.#discard(link);
     if (this.#idle.length > 0) return;
     this.#timer?.stop();

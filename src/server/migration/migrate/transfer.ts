@@ -3,7 +3,7 @@
 // payload, the rejected keys are sent again in another RDB version, which the connection then remembers.
 import { RDB_VERSION, RDB_VERSION_NEWEST, RDB_VERSION_VALKEY } from "../../../../assembly/rdb/format.ts";
 import type { MigrateRequest } from "../../../commands/migration.ts";
-import { nowMs, soon } from "../../../io/clock.ts";
+import { soon, steadyMs } from "../../../io/clock.ts";
 import { contained } from "../../../io/fault-domain.ts";
 import { isRefused, type Connection } from "../../../io/sockets.ts";
 import { RestoreReplies } from "../../../migration/replies.ts";
@@ -212,7 +212,7 @@ export class Transfer implements Deadline {
   #resetDeadline(connection: Connection): void {
     this.#hasProgress = false;
     this.#queuedBytes = connection.queuedBytes;
-    this.dueAtMs = nowMs() + this.request.timeoutMs;
+    this.dueAtMs = steadyMs() + this.request.timeoutMs;
     this.host.deadlines.begin(this);
   }
 
