@@ -28,6 +28,7 @@ import { run as placement } from "./cluster/placement.ts";
 import { run as proxy } from "./proxy.ts";
 import { run as refill } from "./refill.ts";
 import { run as reshard } from "./reshard.ts";
+import { run as restore } from "./restore.ts";
 import { run as runtimes } from "./runtimes.ts";
 import { run as scripts } from "./scripts.ts";
 import { run as security } from "./security.ts";
@@ -108,6 +109,12 @@ export const CASES: Readonly<Record<string, Case>> = {
   pauses: { run: pauses, seconds: 600, topic: "latency with 5 million keys", needs: ["redis-server"] },
   elements: { run: elements, seconds: 600, topic: "memory per collection element", needs: ["redis-server"] },
   start: { run: start, seconds: 30, topic: "startup time", needs: ["redis-cli", "node"] },
+  restore: {
+    run: restore,
+    seconds: 20,
+    topic: "snapshot(), restore() and reset() under Node",
+    needs: ["node"],
+  },
   runtimes: {
     run: runtimes,
     seconds: 240,

@@ -249,6 +249,12 @@ export interface RestEndpoint {
   readonly token: string;
 }
 
+/** The result of `snapshot`: an opaque, immutable value that can be restored any number of times in this process. */
+export interface Snapshot {
+  /** Identifies the type. */
+  readonly [Symbol.toStringTag]: "Snapshot";
+}
+
 /** The members that a server, a cluster and a Sentinel set have in common. */
 export interface EmbeddedDeployment extends TlsAccess {
   /** The clock of all embedded nodes, which tests can advance. */
@@ -299,6 +305,33 @@ export interface EmbeddedDeployment extends TlsAccess {
   reset(options?: ResetOptions): Promise<void>;
   /** The form for a test hook: `afterEach(server.reset)`. Ignores the argument that the runner passes. */
   reset(): Promise<void>;
+  /**
+   * Saves the keys of all databases, the function libraries, the ACL users and the settings in memory, for
+   * `restore`. All nodes are saved at the same instant. Cached scripts, statistics, the topology, the clock and the
+   * sentinels' own configuration are not saved.
+   *
+   * Waits up to 10 seconds for a script, a restart, a manual or Sentinel failover, or a slot migration to end.
+   * Rejects with an Error after that time, or if a master is not running.
+   */
+  snapshot(): Promise<Snapshot>;
+  /**
+   * Replaces the keys, function libraries, ACL users and settings with those of the snapshot, in one step. Keys go
+   * to the masters that own them now. Keys whose expiry time has passed are left out. Roles, slots, injected
+   * faults, the clock, and the addresses and file names of nodes do not change. When `restore` resolves, the
+   * running replicas have the data, and so have the AOF and the RDB file if persistence is on.
+   *
+   * Clients stay connected and subscribed. `WATCH` fails, tracked keys are invalidated, blocked clients are served
+   * if their key now has data, and `CLIENT PAUSE` ends. As with `ACL DELUSER` and `ACL SETUSER`, a client is
+   * disconnected if its user is not in the snapshot, or may no longer use a channel that it subscribes to.
+   *
+   * The snapshot may come from another handle of the same kind. In that case the nodes, like nodes that
+   * were added later, keep their own start options, and get the changes that `CONFIG SET` had made.
+   *
+   * Waits and rejects like `snapshot`. Also rejects with an Error, before anything changes, if a node is paused or
+   * partitioned from its master, a server is a replica, or the snapshot has a database, a slot or a number of
+   * Sentinel masters that does not fit.
+   */
+  restore(snapshot: Snapshot): Promise<void>;
 }
 
 /** A single server that runs in this process. Returned by `startServer`. */

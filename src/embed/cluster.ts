@@ -49,7 +49,9 @@ export class Cluster {
     private readonly end: () => Promise<void>,
   ) {
     this.#conditions = new Conditions(() => this.members.map(({ node }) => node));
-    this.state = new State(new ClusterTopology(members, this.#conditions, (reset) => this.#reset(reset)));
+    this.state = new State(
+      new ClusterTopology(members, this.#conditions, this.#network, (reset) => this.#reset(reset)),
+    );
     this.handles = members.map(({ handle }) => handle);
   }
 

@@ -1,4 +1,5 @@
 // The nodes behind a handle, for the features that `startServer`, `startCluster` and `startSentinels` share.
+import { currentAddress } from "../sentinel/phase.ts";
 import type { Cluster } from "./cluster.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 
@@ -30,4 +31,25 @@ export function dataNodesOf(deployment: Deployment): readonly EmbeddedNode[] {
     default:
       return deployment satisfies never;
   }
+}
+
+/**
+ * Returns a shard's master, according to the sentinel with the newest configuration. The nodes' own roles
+ * decide only if no sentinel is running, because a former master restarts as a master.
+ */
+export function currentMasterOf(
+  sentinels: readonly EmbeddedNode[],
+  { name, nodes }: WatchedShard,
+): EmbeddedNode {
+  const [newest] = sentinels
+    .filter(({ isRunning }) => isRunning)
+    .flatMap(({ running }) => running.layers.sentinel!.state.masters.get(name) ?? [])
+    .toSorted((a, b) => b.configEpoch - a.configEpoch);
+  const isMaster = (node: EmbeddedNode): boolean =>
+    newest === undefined
+      ? node.isRunning && !node.running.layers.base.role.isReplica
+      : node.port === currentAddress(newest).port;
+  const master = nodes.find(isMaster);
+  if (master === undefined) throw new Error(`no node of this set is the master of ${name}`);
+  return master;
 }

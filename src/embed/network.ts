@@ -29,6 +29,10 @@ export class ClusterNetwork {
     this.#network.heal();
   }
 
+  isPartitioned(from: NetworkNode, to: NetworkNode): boolean {
+    return this.#network.isPartitioned(from, to);
+  }
+
   delay(from: unknown, to: unknown, ms: unknown): void {
     this.#network.delay(this.#nodes("from", from), this.#nodes("to", to), readAmount("ms", ms));
   }

@@ -33,12 +33,16 @@ export class DataFiles {
   }
 
   /**
-   * Removes the snapshot of a node that has no save points, and so never updates its snapshot. FLUSHALL
-   * leaves such a snapshot in place, and a restart would load the old keys. A snapshot in a directory
-   * supplied by the caller is kept, because it may be a test fixture.
+   * True if a node without save points has a snapshot, which it never updates. FLUSHALL leaves such a snapshot in
+   * place, and a restart would load the old keys. A snapshot in a directory supplied by the caller does not count,
+   * because it may be a test fixture.
    */
+  get hasUnmaintainedSnapshot(): boolean {
+    return this.#isTemporary && !this.#hasSavePoints && this.hasSnapshot;
+  }
+
   removeUnmaintainedSnapshot(): void {
-    if (this.#isTemporary && !this.#hasSavePoints) this.removeSnapshot();
+    if (this.hasUnmaintainedSnapshot) this.removeSnapshot();
   }
 
   /**

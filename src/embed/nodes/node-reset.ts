@@ -15,7 +15,7 @@ export type Settings = ReadonlyMap<Name, string>;
 /**
  * Directives that can only be restored by a restart, because they change listening sockets or file locations.
  */
-const RESTART_DIRECTIVES: ReadonlySet<Name> = new Set<Name>([
+export const RESTART_DIRECTIVES: ReadonlySet<Name> = new Set<Name>([
   "port",
   "tls-port",
   "bind",
@@ -46,7 +46,7 @@ export function settingsOf(config: Config): Settings {
  * Runs `work` in the node's fault domain (the scope that owns its sockets and timers, and catches its
  * crashes), unless the node has stopped.
  */
-function inDomain(node: Node, work: () => void): void {
+export function inDomain(node: Node, work: () => void): void {
   if (!node.isStopped) node.domain.run(work, undefined, undefined);
 }
 
@@ -112,18 +112,20 @@ export function isBusy({ layers, shutdown, cluster, replication }: Node): boolea
   return scripting.busy !== undefined || shutdown.isInProgress || isFailingOver;
 }
 
+/** Returns the settings that differ from the current values. */
+export const changedSettings = (config: Config, settings: Settings): [Name, string][] =>
+  [...settings].filter(([name, text]) => config.text(name) !== text);
+
 /** Undoes CONFIG SET. Returns false if that requires a restart. */
 export function restoreSettings(node: Node, settings: Settings): boolean {
-  const changed = (): [Name, string][] =>
-    [...settings].filter(([name, text]) => node.config.text(name) !== text);
-  const pairs = changed();
+  const pairs = changedSettings(node.config, settings);
   // Restoring a password requires a restart. Otherwise, clients that connected while the password was off or
   // different would stay authenticated.
   const needsRestart = ([name, text]: [Name, string]): boolean =>
     RESTART_DIRECTIVES.has(name) || (name === "requirepass" && text !== "");
   if (pairs.some(needsRestart)) return false;
   inDomain(node, () => node.config.set(pairs, true));
-  return changed().length === 0;
+  return changedSettings(node.config, settings).length === 0;
 }
 
 export function restoreUsers(node: Node, users: UsersSnapshot): void {
@@ -179,7 +181,6 @@ export function flushData(node: Node, libraries?: readonly Uint8Array[]): void {
   const { config, role } = node.layers.base;
   const { changes, frame } = node.layers.writes;
   const { databases } = node.layers.persistence;
-  const { functions } = node.layers.execution;
   const isRenamed = config.renames.some(({ words }) => /^(flushall|function)$/i.test(words[1] ?? ""));
   inDomain(node, () => {
     frame.run(() => {
@@ -188,12 +189,12 @@ export function flushData(node: Node, libraries?: readonly Uint8Array[]): void {
         // command. Each node discards its own data instead.
         const kept = libraries ?? librariesOf(node);
         databases.discard(false);
-        loadEach(node, kept, (code) => functions.load(code, false, false));
+        replaceLibraries(node, kept, false);
         databases.finishLoad();
         node.persistence.saveFlushed(0);
       } else if (!role.isReplica) {
         // Replace the functions first, because FLUSHALL saves a snapshot.
-        if (libraries !== undefined) replaceLibraries(node, libraries);
+        if (libraries !== undefined) replaceLibraries(node, libraries, true);
         databases.flush();
         changes.propagate(0, ["FLUSHALL"]);
       }
@@ -202,14 +203,14 @@ export function flushData(node: Node, libraries?: readonly Uint8Array[]): void {
   });
 }
 
-function replaceLibraries(node: Node, libraries: readonly Uint8Array[]): void {
+export function replaceLibraries(node: Node, libraries: readonly Uint8Array[], isPropagated: boolean): void {
   const { changes } = node.layers.writes;
   const { functions } = node.layers.execution;
   functions.clear();
-  changes.propagate(0, ["FUNCTION", "FLUSH"]);
+  if (isPropagated) changes.propagate(0, ["FUNCTION", "FLUSH"]);
   loadEach(node, libraries, (code) => {
     functions.load(code, false, false);
-    changes.propagate(0, ["FUNCTION", "LOAD", code]);
+    if (isPropagated) changes.propagate(0, ["FUNCTION", "LOAD", code]);
   });
 }
 

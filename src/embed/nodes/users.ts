@@ -1,4 +1,4 @@
-// The ACL users of embedded nodes: the `users` option, the library's own login, and restoring users on `reset`.
+// The ACL users of embedded nodes: the `users` option, the library's own login, and saving and restoring users.
 import { parseUser } from "../../acl/acl-file.ts";
 import { RuleError } from "../../acl/rule-error.ts";
 import { DEFAULT_USER, type Users } from "../../acl/users.ts";
@@ -85,16 +85,33 @@ export function libraryLogin(users: Users, config: Config): Login {
 /** A node's users at one time. Stores only text, so that it does not keep a stopped node in memory. */
 export class UsersSnapshot {
   readonly #rules: ReadonlyMap<string, readonly string[]>;
-  readonly #requiresAuthentication: boolean;
 
-  constructor(users: Users) {
-    this.#rules = new Map(users.all().map(({ name, rules }) => [name, rules.describe()]));
-    this.#requiresAuthentication = users.requiresAuthentication;
+  private constructor(rules: ReadonlyMap<string, readonly string[]>) {
+    this.#rules = rules;
+  }
+
+  static of(users: Users): UsersSnapshot {
+    return new UsersSnapshot(new Map(users.all().map(({ name, rules }) => [name, rules.describe()])));
+  }
+
+  /**
+   * Returns these users for the nodes of another handle. Those nodes log in to each other as the internal or the
+   * default user, so they keep their own versions of both, unless the default user has changed since `initial`.
+   * @param base the initial users of the other handle
+   */
+  transfer(initial: UsersSnapshot, base: UsersSnapshot): UsersSnapshot {
+    const isDefaultKept = this.#textOf(DEFAULT_USER) === initial.#textOf(DEFAULT_USER);
+    const isOwn = (name: string): boolean =>
+      name === INTERNAL_USER || (name === DEFAULT_USER && isDefaultKept);
+    const saved = [...this.#rules].filter(([name]) => !isOwn(name));
+    return new UsersSnapshot(new Map([...saved, ...[...base.#rules].filter(([name]) => isOwn(name))]));
   }
 
   /** True if clients may have connected without the default user's initial password. */
   needsRestart(users: Users): boolean {
-    return this.#requiresAuthentication && this.#hasChanged(users, DEFAULT_USER);
+    const words = this.#rules.get(DEFAULT_USER)!;
+    const wasOpen = words.includes("on") && words.includes("nopass");
+    return !wasOpen && this.#hasChanged(users, DEFAULT_USER);
   }
 
   /** Deletes added users, and restores the other users without disconnecting their clients. */
@@ -105,6 +122,10 @@ export class UsersSnapshot {
   }
 
   #hasChanged(users: Users, name: string): boolean {
-    return users.get(name)?.rules.describe().join(" ") !== this.#rules.get(name)?.join(" ");
+    return users.get(name)?.rules.describe().join(" ") !== this.#textOf(name);
+  }
+
+  #textOf(name: string): string | undefined {
+    return this.#rules.get(name)?.join(" ");
   }
 }

@@ -1,7 +1,6 @@
 // Chooses the nodes that run a request of `command()`.
-import { currentAddress } from "../../sentinel/phase.ts";
 import type { CommandReply } from "../api.ts";
-import { dataNodesOf, type Deployment } from "../deployment.ts";
+import { currentMasterOf, dataNodesOf, type Deployment } from "../deployment.ts";
 import { EmbeddedNode } from "../nodes/node.ts";
 import { runOnCluster } from "./cluster-routing.ts";
 import { decodeReply } from "./reply.ts";
@@ -23,7 +22,7 @@ export async function send(
     case "server":
       return await runOn(target.node);
     case "sentinels":
-      return await runOn(currentMasterOf(target));
+      return await runOn(currentMasterOf(target.sentinels, target.shards[0]!));
     case "cluster": {
       const nodes = dataNodesOf(target);
       const running = nodes.find(({ isRunning }) => isRunning);
@@ -33,23 +32,4 @@ export async function send(
     default:
       return target satisfies never;
   }
-}
-
-/**
- * Returns the first shard's master, according to the sentinel with the newest configuration. The nodes' own roles
- * decide only if no sentinel is running, because a former master restarts as a master.
- */
-function currentMasterOf({ sentinels, shards }: Extract<Deployment, { kind: "sentinels" }>): EmbeddedNode {
-  const { name, nodes } = shards[0]!;
-  const [newest] = sentinels
-    .filter(({ isRunning }) => isRunning)
-    .flatMap(({ running }) => running.layers.sentinel!.state.masters.get(name) ?? [])
-    .toSorted((a, b) => b.configEpoch - a.configEpoch);
-  const isMaster = (node: EmbeddedNode): boolean =>
-    newest === undefined
-      ? node.isRunning && !node.running.layers.base.role.isReplica
-      : node.port === currentAddress(newest).port;
-  const master = nodes.find(isMaster);
-  if (master === undefined) throw new Error(`no node of this set is the master of ${name}`);
-  return master;
 }

@@ -1,9 +1,11 @@
 // The topology of an embedded cluster. A reset restarts the nodes with their initial nodes.conf.
-import { slotRanges } from "../../cluster/bus/slot-bitmap.ts";
+import { bitmapOf, isSubset, slotRanges, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { isReplica } from "../../cluster/node.ts";
 import { removeDirectory } from "../../io/disk.ts";
+import type { SlotRange } from "../api.ts";
 import type { Member } from "../cluster-handle.ts";
 import type { Conditions } from "../conditions.ts";
+import type { ClusterNetwork } from "../network.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import type { UnmetCondition } from "../nodes/readiness.ts";
 import type { Shard, Topology } from "./topology.ts";
@@ -22,6 +24,7 @@ export class ClusterTopology implements Topology {
   constructor(
     private readonly members: Member[],
     private readonly conditions: Conditions,
+    private readonly network: ClusterNetwork,
     readonly aroundReset: (reset: () => Promise<void>) => Promise<void>,
   ) {
     this.#nodesConfs = new Map(members.map(({ node }) => [node, node.cluster.nodesConf]));
@@ -64,7 +67,36 @@ export class ClusterTopology implements Topology {
   }
 
   shards(): readonly Shard[] | string {
-    return [];
+    const running = this.nodes.filter(({ isRunning }) => isRunning);
+    const recovering = running.find(({ cluster }) => cluster.state.recovery !== undefined);
+    if (recovering !== undefined) return `port ${recovering.port} is recovering from a restart`;
+    const shards = running
+      .filter(({ cluster }) => cluster.isMaster)
+      .map((master) => ({
+        master,
+        replicas: running.filter(({ cluster }) => cluster.state.myself.masterId === master.cluster.id),
+        keyspace: 0,
+        slots: slotRanges(master.cluster.state.myself.slots),
+      }));
+    const ranges = shards.flatMap(({ slots }) => slots).toSorted((a, b) => a.start - b.start);
+    this.#requireOwnersRunning(ranges);
+    const disputed = ranges.find(({ start }, i) => i > 0 && start <= ranges[i - 1]!.end);
+    if (disputed !== undefined) return `two masters claim slot ${disputed.start}`;
+    return this.conditions.checkNoMigration() ?? shards;
+  }
+
+  isPartitioned(from: EmbeddedNode, to: EmbeddedNode): boolean {
+    return this.network.isPartitioned(from, to);
+  }
+
+  /** @param served the slots of the running masters */
+  #requireOwnersRunning(served: readonly SlotRange[]): void {
+    const stopped = this.nodes.filter(({ isRunning }) => !isRunning);
+    if (stopped.length === 0) return;
+    const slots = bitmapOf(slotsIn(served));
+    const owner = stopped.find(({ cluster }) => !isSubset(cluster.state.myself.slots, slots));
+    if (owner !== undefined)
+      throw new Error(`the master on port ${owner.port} is not running: restart it, or wait for a failover`);
   }
 
   #describeViews(): string {

@@ -7,6 +7,7 @@ import {
   disconnectStatefulClients,
   finishRequests,
   flushData,
+  inDomain,
   isBusy,
   loadScripts,
   releaseRequests,
@@ -45,6 +46,8 @@ export class Reset {
     this.requireStarted();
     if (!this.keepsSetup) await Promise.all(this.#running.map(unblockClients));
     if (!(await this.#resetInPlace())) await this.#resetByRestart();
+    // Otherwise the keys would return if the node were killed before its next write to the AOF.
+    for (const node of this.#running) inDomain(node, () => node.aof.finish());
     if (this.keepsSetup) return;
     for (const node of this.topology.nodes) node.files.removeUnmaintainedSnapshot();
     for (const node of this.#running) resetStatistics(node);

@@ -6,7 +6,7 @@ import { writeLines } from "../../sentinel/configuration.ts";
 import type { Master } from "../../sentinel/instance.ts";
 import { isConnected } from "../../sentinel/link.ts";
 import type { SentinelState } from "../../sentinel/state.ts";
-import type { WatchedShard } from "../deployment.ts";
+import { currentMasterOf, type WatchedShard } from "../deployment.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import {
   createCatchUpCheck,
@@ -15,7 +15,7 @@ import {
   READY_TIMEOUT_MS,
   type UnmetCondition,
 } from "../nodes/readiness.ts";
-import type { Shard, Topology } from "./topology.ts";
+import { ALL_SLOTS, type Shard, type Topology } from "./topology.ts";
 
 /** The lines of a sentinel's file that describe the topology. The other lines are setup. */
 const TOPOLOGY_LINE = /^(known-|config-epoch|leader-epoch|current-epoch)/;
@@ -64,6 +64,9 @@ export class SentinelTopology implements Topology {
         sentinel.restartAfter(() => replaceFile(path, bytes, false)),
       ),
     );
+    // A sentinel that has tried to connect before its peers were listening would wait a second before it retries.
+    for (const sentinel of this.sentinels)
+      for (const { link } of stateOf(sentinel).instances()) link.lastConnectAttemptAtMs = 0;
   }
 
   createReadyCheck(): () => UnmetCondition {
@@ -77,7 +80,19 @@ export class SentinelTopology implements Topology {
   }
 
   shards(): readonly Shard[] | string {
-    return [];
+    const failover = this.#checkNoFailover();
+    if (failover !== undefined) return failover;
+    return this.watched.map((shard, keyspace) => {
+      const master = currentMasterOf(this.sentinels, shard);
+      if (!master.isRunning)
+        throw new Error(
+          `the master on port ${master.port} is not running: restart it, or wait for a failover`,
+        );
+      const replicas = shard.nodes.filter(
+        (node) => node.isRunning && node.running.config.value("replicaof")?.port === master.port,
+      );
+      return { master, replicas, keyspace, slots: ALL_SLOTS };
+    });
   }
 
   #createSyncCheck(): () => UnmetCondition {

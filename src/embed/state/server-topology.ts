@@ -1,4 +1,5 @@
 // The topology of a single server: its master if it is a replica, and in cluster mode its slots and peers.
+import { slotRanges } from "../../cluster/bus/slot-bitmap.ts";
 import { Conditions } from "../conditions.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import type { UnmetCondition } from "../nodes/readiness.ts";
@@ -49,8 +50,12 @@ export class ServerTopology implements Topology {
     this.#epoch = this.#describeEpoch();
   }
 
-  shards(): readonly Shard[] {
-    return [{ master: this.node, replicas: [], keyspace: 0, slots: ALL_SLOTS }];
+  shards(): readonly Shard[] | string {
+    const { cluster } = this.node.running;
+    const hasOwnSlots = cluster !== undefined && cluster.isMaster && !cluster.state.solo;
+    const slots = hasOwnSlots ? slotRanges(cluster.state.myself.slots) : ALL_SLOTS;
+    const shard = { master: this.node, replicas: [], keyspace: 0, slots };
+    return this.#cluster?.conditions.checkNoMigration() ?? [shard];
   }
 
   #describeRole(): string {

@@ -1,13 +1,21 @@
 // The state of a server, a cluster or a Sentinel set as a whole. Runs `reset`, `snapshot` and `restore` one at a
 // time, in the order of the calls.
-import { Sequence } from "../../io/clock.ts";
+import { pause, processMs, Sequence } from "../../io/clock.ts";
 import type { EmbeddedDeployment } from "../api.ts";
 import { asHook, rethrowWithPath } from "../handle.ts";
+import { isBusy } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
+import { firstUnmet, type UnmetCondition } from "../nodes/readiness.ts";
 import { readHookFlag } from "../validation/arguments.ts";
 import { Reset } from "./reset.ts";
+import { Restore } from "./restore.ts";
 import { type Setup, setupOf } from "./setup.ts";
-import type { Topology } from "./topology.ts";
+import { readSnapshot, takeSnapshot } from "./snapshot.ts";
+import type { Shard, Topology } from "./topology.ts";
+
+/** How long `snapshot` and `restore` wait for a script, a restart, a failover or a slot migration to end. */
+const SETTLE_TIMEOUT_MS = 10_000;
+const POLL_MS = 5;
 
 export class State {
   readonly #operations = new Sequence();
@@ -21,11 +29,21 @@ export class State {
   }
 
   /** The methods of the handle. */
-  get methods(): Pick<EmbeddedDeployment, "reset"> {
+  get methods(): Pick<EmbeddedDeployment, "reset" | "snapshot" | "restore"> {
+    const { topology } = this;
+    const initialSetup = this.#initial.get(topology.nodes[0]!)!;
     return {
       reset: asHook(async (options) =>
         this.#reset(readHookFlag("reset", options, "keepSetup")).catch(rethrowWithPath),
       ),
+      snapshot: () =>
+        this.#withShards("take a snapshot", (shards) => takeSnapshot(topology.name, shards, initialSetup)),
+      restore: async (snapshot) => {
+        const saved = readSnapshot(snapshot);
+        await this.#withShards("restore the snapshot", (shards, requireStarted) =>
+          new Restore(topology, shards, saved, initialSetup, requireStarted).run(),
+        );
+      },
     };
   }
 
@@ -50,6 +68,26 @@ export class State {
     });
   }
 
+  /**
+   * Waits until the nodes have settled, and calls `work` before they can run again.
+   * @param action for the error message
+   */
+  #withShards<T>(
+    action: string,
+    work: (shards: readonly Shard[], requireStarted: () => void) => T | Promise<T>,
+  ): Promise<T> {
+    return this.inTurn(async (requireStarted) => {
+      const deadlineMs = processMs() + SETTLE_TIMEOUT_MS;
+      for (;;) {
+        const shards = firstUnmet(this.topology.nodes, checkIdle) ?? this.topology.shards();
+        if (typeof shards !== "string") return await work(shards, requireStarted);
+        if (processMs() > deadlineMs) throw new Error(`cannot ${action}: ${shards}`);
+        await pause(POLL_MS);
+        requireStarted();
+      }
+    });
+  }
+
   #reset(keepsSetup: boolean): Promise<void> {
     const { topology } = this;
     return this.inTurn((requireStarted) => {
@@ -57,4 +95,11 @@ export class State {
       return topology.aroundReset?.(run) ?? run();
     });
   }
+}
+
+function checkIdle(node: EmbeddedNode): UnmetCondition {
+  if (node.isChanging) return `port ${node.port} is stopping or restarting`;
+  if (!node.isRunning) return undefined;
+  if (node.running.layers.base.conditions.isLoading) return `port ${node.port} is loading its data`;
+  return isBusy(node.running) ? `port ${node.port} is running a script, a failover or a shutdown` : undefined;
 }

@@ -44,4 +44,6 @@ export interface Topology {
    * Error if a master is not running.
    */
   shards(): readonly Shard[] | string;
+  /** Returns true if an injected partition separates the nodes. Default: false. */
+  isPartitioned?(from: EmbeddedNode, to: EmbeddedNode): boolean;
 }

@@ -29,7 +29,7 @@ const describeServer = async (server: EmbeddedServer): Promise<unknown> => ({
   functions: await ask(server, "FUNCTION", "LIST"),
   config: await ask(server, "CONFIG", "GET", "*"),
   users: await ask(server, "ACL", "LIST"),
-  nodes: await ask(server, "CLUSTER", "NODES"),
+  nodes: String(await ask(server, "CLUSTER", "NODES")).replace("127.0.0.1", ""), // learned from any peer
 });
 
 describe.each([

@@ -1,0 +1,92 @@
+// The keys of a snapshot, as RDB entries in memory. The entries are in slot order, so the keys of any slot range are
+// contiguous, and a restore can divide them among other masters without parsing them.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { RDB_VERSION } from "../../../assembly/rdb/format.ts";
+import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import type { RdbReader } from "../../rdb/reader.ts";
+import type { SnapshotSource } from "../../rdb/snapshot.ts";
+import { stagingName } from "../../rdb/staging-databases.ts";
+import { RdbWriter } from "../../rdb/writer.ts";
+import { GrowingBytes } from "../../resp/growing-bytes.ts";
+import type { SlotRange } from "../api.ts";
+import type { Shard } from "./topology.ts";
+
+/** The engine loads chunks of this size on its fast path. */
+const CHUNK_BYTES = 131_072;
+const NO_SIZE_HINT = { keys: 0, expires: 0 };
+
+interface Entries {
+  readonly bytes: Uint8Array;
+  /** The offset of each slot's first entry, followed by the end of the last slot. */
+  readonly offsets: Float64Array;
+}
+
+export class Dataset {
+  readonly #version: number;
+  readonly #databases = new Map<number, Entries>();
+
+  /** Copies the keys of the shards' slots, in one step. */
+  constructor(shards: readonly Shard[]) {
+    const owners = Array.from<SnapshotSource | undefined>({ length: SLOT_COUNT });
+    const databases = new Set<number>();
+    let version: number = RDB_VERSION;
+    for (const { master, slots } of shards) {
+      const { snapshots } = master.running.layers.persistence;
+      for (const slot of slotsIn(slots)) owners[slot] = snapshots.source;
+      for (const database of snapshots.source.databases()) databases.add(database);
+      version = Math.max(version, snapshots.oldestVersion("redis"));
+    }
+    this.#version = version;
+    for (const database of databases)
+      if (stagingName(database) === undefined) this.#databases.set(database, this.#copy(owners, database));
+  }
+
+  get highestDatabase(): number {
+    return Math.max(0, ...this.#databases.keys());
+  }
+
+  hasKeysIn(slot: number): boolean {
+    for (const { offsets } of this.#databases.values()) if (offsets[slot + 1]! > offsets[slot]!) return true;
+    return false;
+  }
+
+  /** Passes the keys of these slots to the reader as a complete RDB without a checksum. Throws like the reader. */
+  readInto(reader: RdbReader, slots: readonly SlotRange[]): void {
+    const writer = new RdbWriter(undefined, (bytes) => reader.feed(bytes), this.#version);
+    try {
+      writer.head({ createdAtMs: 0, usedMemory: 0, aofBase: false });
+      for (const [database, { bytes, offsets }] of this.#databases) {
+        for (const { start, end } of slots) {
+          const entries = bytes.subarray(offsets[start], offsets[end + 1]);
+          for (let at = 0; at < entries.length; at += CHUNK_BYTES)
+            writer.entries(database, NO_SIZE_HINT, entries.subarray(at, at + CHUNK_BYTES));
+        }
+      }
+      writer.end();
+      reader.finish();
+    } finally {
+      reader.abandon();
+    }
+  }
+
+  /** @param owners the keyspace that contains each slot */
+  #copy(owners: readonly (SnapshotSource | undefined)[], database: number): Entries {
+    const out = new GrowingBytes();
+    const offsets = new Float64Array(SLOT_COUNT + 1);
+    for (let slot = 0; slot < SLOT_COUNT; slot++) {
+      const source = owners[slot]?.begin(database, slot, this.#version);
+      try {
+        while (source?.isComplete === false) {
+          const bytes = source.step();
+          out.reserve(bytes.length);
+          out.bytes.set(bytes, out.end);
+          out.end += bytes.length;
+        }
+      } finally {
+        source?.close();
+      }
+      offsets[slot + 1] = out.end;
+    }
+    return { bytes: out.bytes.slice(0, out.end), offsets };
+  }
+}

@@ -1,0 +1,137 @@
+// Implements `restore()`. All checks come first. Then the settings, users, function libraries and keys of all nodes
+// change in one synchronous step, so no client can see a mixture of two states.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { bitmapOf, hasSlot, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import { reasonOf } from "../../io/reason.ts";
+import { inDomain, restoreUsers } from "../nodes/node-reset.ts";
+import type { EmbeddedNode } from "../nodes/node.ts";
+import { createCatchUpCheck, pollUntilMet, READY_TIMEOUT_MS } from "../nodes/readiness.ts";
+import { persistData, replaceData } from "./replace-data.ts";
+import { applySettings, type Setup, transferSetup } from "./setup.ts";
+import { byKeyspace, type SavedKeyspace, type SavedState } from "./snapshot.ts";
+import type { Shard, Topology } from "./topology.ts";
+
+/** How long a restore waits for replicas that do not belong to the handle. Such a replica may be paused. */
+const FOREIGN_REPLICAS_TIMEOUT_MS = 10_000;
+
+/** One call of `restore`. */
+export class Restore {
+  /**
+   * @param initialSetup the setup with which the topology's nodes started
+   * @param requireStarted throws an Error once the handle has been stopped
+   */
+  constructor(
+    private readonly topology: Topology,
+    private readonly shards: readonly Shard[],
+    private readonly saved: SavedState,
+    private readonly initialSetup: Setup,
+    private readonly requireStarted: () => void,
+  ) {}
+
+  async run(): Promise<void> {
+    const obstacle =
+      this.#findMismatch() ?? this.shards.map((shard) => this.#findObstacle(shard)).find(Boolean);
+    if (obstacle !== undefined) throw new Error(`cannot restore the snapshot: ${obstacle}`);
+    this.#restoreSetup();
+    for (const shard of this.shards) {
+      const { dataset } = this.#keyspaceOf(shard);
+      replaceData(shard.master.running, dataset, shard.slots, this.#librariesOf(shard));
+    }
+    await this.#untilReplicated();
+    this.requireStarted();
+    for (const node of this.shards.flatMap(nodesOf)) if (node.isRunning) persistData(node);
+  }
+
+  /** Returns the reason why the snapshot does not fit the topology, if any. */
+  #findMismatch(): string | undefined {
+    const { kind, keyspaces } = this.saved;
+    const groups = byKeyspace(this.shards);
+    if (kind !== this.topology.name) return `it was taken of a ${kind}, and this is a ${this.topology.name}`;
+    if (keyspaces.length !== groups.length)
+      return `the number of its masters is ${keyspaces.length}, and this ${kind} has ${groups.length}`;
+    for (const [i, group] of groups.entries()) {
+      const ranges = group.flatMap(({ slots }) => slots);
+      if (ranges.reduce((count, { start, end }) => count + end - start + 1, 0) === SLOT_COUNT) continue;
+      const served = bitmapOf(slotsIn(ranges));
+      for (let slot = 0; slot < SLOT_COUNT; slot++)
+        if (!hasSlot(served, slot) && keyspaces[i]!.dataset.hasKeysIn(slot))
+          return `it has keys in slot ${slot}, which this ${kind} does not serve`;
+    }
+    return undefined;
+  }
+
+  /** Returns the reason why the shard cannot take its part of the snapshot, if any. */
+  #findObstacle(shard: Shard): string | undefined {
+    const { master, replicas } = shard;
+    const { base, execution, persistence } = master.running.layers;
+    const paused = nodesOf(shard).find(({ domain }) => domain.isPaused);
+    if (paused !== undefined) return `the node on port ${paused.port} is paused: resume it first`;
+    if (base.role.isReplica)
+      return `the node on port ${master.port} is a replica: restore its master instead`;
+    const cutOff = replicas.find((replica) => this.topology.isPartitioned?.(master, replica));
+    if (cutOff !== undefined) return `port ${cutOff.port} cannot reach its master: heal the partition first`;
+    const { highestDatabase } = this.#keyspaceOf(shard).dataset;
+    if (highestDatabase >= persistence.keyspace.loadedDatabases)
+      return `it has keys in database ${highestDatabase}, which the node on port ${master.port} does not have`;
+    try {
+      for (const code of this.#librariesOf(shard)) execution.functions.check(code);
+    } catch (error) {
+      return `a function library does not load on port ${master.port}: ${reasonOf(error)}`;
+    }
+    return undefined;
+  }
+
+  /** Precedes the keys, because settings decide their encodings. Users follow settings, because of `requirepass`. */
+  #restoreSetup(): void {
+    const targets = this.shards.flatMap((shard) =>
+      nodesOf(shard).map((node) => ({ node: node.running, ...this.#setupOf(node, shard) })),
+    );
+    applySettings(targets);
+    for (const { node, users } of targets) {
+      restoreUsers(node, users);
+      // A paused master must not log writes, and a paused replica does not apply them.
+      inDomain(node, () => node.layers.writes.pauses.end("operator"));
+    }
+  }
+
+  async #untilReplicated(): Promise<void> {
+    const checkOwn = createCatchUpCheck(this.shards);
+    const foreign = this.shards.map((shard) => untilForeignReplicasAcknowledge(shard, this.requireStarted));
+    const failure = "the snapshot was restored on the masters, but not on all replicas";
+    await Promise.all([
+      pollUntilMet(() => (this.requireStarted(), checkOwn()), READY_TIMEOUT_MS, failure),
+      ...foreign,
+    ]);
+  }
+
+  #keyspaceOf({ keyspace }: Shard): SavedKeyspace {
+    return this.saved.keyspaces[keyspace]!;
+  }
+
+  #librariesOf(shard: Shard): readonly Uint8Array[] {
+    return (this.saved.nodes.get(shard.master) ?? this.#keyspaceOf(shard).model).libraries;
+  }
+
+  #setupOf(node: EmbeddedNode, shard: Shard): Setup {
+    const { initialSetup, nodes } = this.saved;
+    return (
+      nodes.get(node)?.setup ??
+      transferSetup(initialSetup, this.#keyspaceOf(shard).model.setup, this.initialSetup)
+    );
+  }
+}
+
+const nodesOf = ({ master, replicas }: Shard): readonly EmbeddedNode[] => [master, ...replicas];
+
+/** Waits for the replicas that other handles or processes have attached to the master. Never rejects. */
+async function untilForeignReplicasAcknowledge(shard: Shard, requireStarted: () => void): Promise<void> {
+  const node = shard.master.running;
+  const { master, offset } = node.replication;
+  if (master.replicas.length <= shard.replicas.length) return;
+  inDomain(node, () => master.requestAcks());
+  const check = (): string | undefined => {
+    requireStarted();
+    return shard.master.isRunning && master.countLagging(offset) > 0 ? "a replica lags" : undefined;
+  };
+  await pollUntilMet(check, FOREIGN_REPLICAS_TIMEOUT_MS, "timed out").catch(() => {});
+}
