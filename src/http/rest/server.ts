@@ -78,6 +78,12 @@ export class RestServer {
     return this.#context.tokens.add(options);
   }
 
+  /** Invalidates a token that was passed to `addToken`, and closes its connections, including streams. */
+  revokeToken(token: string): void {
+    const login = this.#context.tokens.remove(token);
+    if (login !== undefined) for (const session of this.#context.sessions) session.closeIfUsing(login);
+  }
+
   /** Closes all connections, including those with a request in progress. */
   stop(): Promise<void> {
     this.#timer.stop();

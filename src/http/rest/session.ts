@@ -60,6 +60,13 @@ export class Session implements RequestHandler {
     return this.context.blocked.has(this) || this.context.streams.has(this);
   }
 
+  /** Closes the connection if its last request had this login. */
+  closeIfUsing(login: Login): void {
+    if (this.#login !== login) return;
+    this.socket.close();
+    this.onClosed();
+  }
+
   onClosed(): void {
     const { sessions, anonymous, streams } = this.context;
     sessions.delete(this);

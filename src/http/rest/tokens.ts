@@ -81,6 +81,14 @@ export class Tokens {
     return this.#register(token, profile, readOnly).token;
   }
 
+  /** Forgets a token, and returns its login. */
+  remove(token: string): Login | undefined {
+    const login = this.find(token);
+    this.#logins.delete(digest("sha256", token));
+    if (login !== undefined) this.backend.release(login.profile);
+    return login;
+  }
+
   /** Implements ACL RESTTOKEN. Rejects with a ReplyError. */
   async issue(credentials: Credentials): Promise<string> {
     const profile = this.backend.createProfile(credentials);
@@ -101,8 +109,7 @@ export class Tokens {
     for (const [key, login] of this.#issued) {
       if (await login.isAccepted()) continue;
       this.#issued.delete(key);
-      this.#logins.delete(digest("sha256", login.token));
-      this.backend.release(login.profile);
+      this.remove(login.token);
     }
   }
 
