@@ -235,7 +235,7 @@ export interface EmbeddedClock {
 export interface RestOptions {
   /** The ACL user whose permissions the token has. Default: the default user. */
   readonly username?: string | undefined;
-  /** The password of that user. Default: the value of `requirepass`, if any. */
+  /** The password of that user. Default: `requirepass` for the default user, and otherwise none. */
   readonly password?: string | undefined;
   /** Restricts the token to commands that only read. Default: false. */
   readonly readOnly?: boolean | undefined;
@@ -273,8 +273,10 @@ export interface EmbeddedDeployment extends TlsAccess {
   command(name: string, ...args: CommandArgument[]): Promise<CommandReply>;
   /**
    * Serves Upstash's HTTP API on a free loopback port until `stop`: `new Redis(await server.rest())`. Calls with
-   * the same options resolve to the same URL and token. Rejects with an Error if the user cannot log in, or after
-   * `stop`.
+   * the same options resolve to the same URL and token, which stay valid across `reset`, restarts and failovers.
+   * The URL is plain HTTP even with the `tls` option. With sentinels, requests go to the current master of
+   * `mymaster`. Rejects with an Error if the user cannot log in, as with `default: "off"` and no `username`, or
+   * after `stop`.
    */
   rest(options?: RestOptions): Promise<RestEndpoint>;
   /**
