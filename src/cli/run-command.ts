@@ -37,6 +37,7 @@ const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = 
   drain: operate("drain"),
   failover: operate("failover"),
   dashboard: async (args) => (await import("./dashboard/run.ts")).runDashboard(args),
+  rest: async (args) => (await import("./rest/run.ts")).runRest(args),
   acl: async (args) => (await import("./acl/run.ts")).runAcl(args),
   chaos: async (args) => (await import("./chaos/run.ts")).runChaos(args),
   status: async (args) => (await import("./status/run.ts")).runStatus(args),

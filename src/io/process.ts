@@ -94,6 +94,9 @@ export const machineBytes = (): number => totalmem();
 /** Returns an environment variable, or an empty string if it is not set. */
 export const environment = (name: string): string => process.env[name] ?? "";
 
+/** Returns true if an environment variable is set, even to an empty string. */
+export const hasEnvironment = (name: string): boolean => process.env[name] !== undefined;
+
 /** Returns the resident set size, in bytes. */
 export function residentBytes(): number {
   return process.memoryUsage.rss();

@@ -74,7 +74,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
 }
 
 /** Rejects clients before file descriptors run out, which would prevent reconnecting after a failover. */
-function limitClients(): void {
+export function limitClients(): void {
   const files = allowOpenFiles(MAX_OPEN_FILES);
   if (files !== undefined) openSockets.limit = Math.max(files.now - RESERVED_FILES, files.now >> 1);
 }

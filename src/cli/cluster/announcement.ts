@@ -6,6 +6,7 @@ import type { Login } from "../../admin/users/login.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { columns } from "../../admin/table.ts";
 import { inColour } from "../../io/terminal.ts";
+import { type Endpoint, environmentLines } from "../rest/endpoint.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Ready } from "./formation.ts";
 
@@ -21,13 +22,16 @@ export interface Announcement {
   readonly tookMs: number;
   /** The dashboard's URL. Undefined without `--dashboard`. */
   readonly dashboard?: string | undefined;
+  /** Undefined without `--rest`. */
+  readonly rest?: Endpoint | undefined;
   /** Returns the PID of the node on a port, or undefined if this command did not start that node. */
   readonly pidOf: (port: number) => number | undefined;
 }
 
 export const ROLE_COLOURS = { master: "green", replica: "cyan", sentinel: "yellow" } as const;
 
-export function tableOf({ ready, plan, dir, tls, login, tookMs, pidOf, dashboard }: Announcement): string {
+export function tableOf(announcement: Announcement): string {
+  const { ready, plan, dir, tls, login, tookMs, pidOf, dashboard, rest } = announcement;
   const { headline, rows, summary, next } = ready;
   const { host } = plan;
   const cells = rows.map(({ port, role, serves }) => [`${port}`, `${pidOf(port) ?? "-"}`, role, serves]);
@@ -47,12 +51,13 @@ export function tableOf({ ready, plan, dir, tls, login, tookMs, pidOf, dashboard
     ),
     `ready in ${(tookMs / 1000).toFixed(2)} s, ${summary}; files in ${dir}, ${retention}`,
     ...(dashboard === undefined ? [] : [`dashboard: ${inColour(dashboard, "bold")}`]),
+    ...(rest === undefined ? [] : environmentLines(rest)),
     `next: ${inColour(`${redisCli} ${where}${next}${auth}`, "bold")}   (Ctrl-C stops all nodes)`,
     "",
   ].join("\n");
 }
 
-export function jsonOf({ ready, plan: { host }, dir, tls, pidOf, dashboard }: Announcement): string {
+export function jsonOf({ ready, plan: { host }, dir, tls, pidOf, dashboard, rest }: Announcement): string {
   const nodes = ready.rows.map(({ port, role, jsonFields }) => ({
     port,
     pid: pidOf(port),
@@ -60,5 +65,5 @@ export function jsonOf({ ready, plan: { host }, dir, tls, pidOf, dashboard }: An
     ...jsonFields,
   }));
   const tlsFiles = tls && { ca: tls.caCertFile || undefined, cert: tls.certFile, key: tls.keyFile };
-  return `${JSON.stringify({ host, dir, tlsFiles, dashboard, nodes })}\n`;
+  return `${JSON.stringify({ host, dir, tlsFiles, dashboard, rest, nodes })}\n`;
 }

@@ -5,6 +5,7 @@ import { BUS_OFFSET } from "../../cluster/options.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { OwnFlags } from "../command-line/own-flags.ts";
+import { readTokens, type TokenEntry } from "../rest/tokens.ts";
 import { readDirectives, type TlsPlan } from "./shared-directives.ts";
 
 /** Default distance between the first server's port and the first sentinel's port, as with 6379 and 26379. */
@@ -31,6 +32,8 @@ export interface ClusterPlan {
   /** True if `--json` was given. */
   readonly isJson: boolean;
   readonly hasDashboard: boolean;
+  /** Undefined without `--rest`. Port 0 stands for a free port. */
+  readonly rest: { readonly port: number; readonly tokens: readonly TokenEntry[] } | undefined;
   /** The host at which the nodes are reached. */
   readonly host: string;
   /** True if the shared configuration sets `masterauth`. */
@@ -81,11 +84,20 @@ export function planCluster(args: readonly string[]): ClusterPlan {
     engine,
     isJson: own.has("json"),
     hasDashboard: own.has("dashboard"),
+    rest: planRest(own),
     host: reachableHost(config),
     hasMasterAuth: config.text("masterauth") !== "",
     tls,
     nodeTimeoutMs: config.number("cluster-node-timeout"),
   };
+}
+
+function planRest(own: OwnFlags<"cluster">): ClusterPlan["rest"] {
+  if (own.has("rest"))
+    return { port: own.count("rest-port", 0, 0), tokens: readTokens(own.text("rest-token-file")) };
+  const unused = (["rest-port", "rest-token-file"] as const).find((flag) => own.has(flag));
+  if (unused !== undefined) throw own.error(`--${unused} needs --rest`);
+  return undefined;
 }
 
 function portsOfSentinels(

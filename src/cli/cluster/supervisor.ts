@@ -31,7 +31,7 @@ import {
 } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Listener } from "../../io/sockets.ts";
-import { jsonOf, tableOf } from "./announcement.ts";
+import { type Announcement, jsonOf, tableOf } from "./announcement.ts";
 import { ClusterFormation } from "./cluster-formation.ts";
 import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
 import { CommandLink, isErrorReply, retryOn, withLink, withLinks } from "../../client/command-link.ts";
@@ -52,6 +52,7 @@ import { TlsError } from "../../io/tls/errors.ts";
 import { Launcher } from "./launcher.ts";
 import { isSecretFlag } from "./node-flags.ts";
 import type { Dashboard } from "../../http/dashboard.ts";
+import type { RestService } from "../rest/service.ts";
 
 /** Base timeout for the nodes to respond, and then again for them to agree about the topology. */
 const READY_TIMEOUT_MS = 30_000;
@@ -128,11 +129,13 @@ class Supervisor implements Supervised {
       const ready = await this.#untilReady();
       if (ready !== undefined) {
         const dashboard = await this.#startDashboard();
+        const rest = await this.#startRest();
         const control = await this.#openControlSocket();
-        this.#announce(ready, nowMs() - startedAtMs, dashboard?.url);
+        this.#announce(ready, nowMs() - startedAtMs, { dashboard: dashboard?.url, rest: rest?.endpoint });
         await this.#ended;
         control?.stop();
         await dashboard?.stop();
+        await rest?.stop();
       }
     } finally {
       await this.#stopNodes();
@@ -145,6 +148,11 @@ class Supervisor implements Supervised {
   async #startDashboard(): Promise<Dashboard | undefined> {
     if (!this.plan.hasDashboard) return undefined;
     return (await import("./own-dashboard.ts")).startOwnDashboard(this.plan, this.nodes, this.#faults);
+  }
+
+  async #startRest(): Promise<RestService | undefined> {
+    if (this.plan.rest === undefined) return undefined;
+    return (await import("./own-rest.ts")).startOwnRest(this.plan, this.plan.rest, this.nodes);
   }
 
   /** Opens the control socket. A failure is only reported, because the cluster works without it. */
@@ -324,12 +332,12 @@ class Supervisor implements Supervised {
     }
   }
 
-  #announce(ready: Ready, tookMs: number, dashboard: string | undefined): void {
+  #announce(ready: Ready, tookMs: number, services: Pick<Announcement, "dashboard" | "rest">): void {
     const { plan } = this;
     const pidOf = (port: number): number | undefined =>
       this.nodes.find((node) => node.port === port)?.child.pid;
     const access = { tls: this.#launcher!.clientTls, login: this.nodes.at(-1)!.login() };
-    const announcement = { ...access, ready, plan, dir: this.#dir, tookMs, pidOf, dashboard };
+    const announcement = { ...access, ...services, ready, plan, dir: this.#dir, tookMs, pidOf };
     print(plan.isJson ? jsonOf(announcement) : tableOf(announcement));
   }
 

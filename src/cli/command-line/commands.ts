@@ -184,6 +184,9 @@ export const COMMANDS = {
       "sentinel-port": { value: "port", about: "port of the first sentinel (default: --port + 20000)" },
       tls: { about: "use only TLS, with a throwaway CA and certificates unless tls-cert-file is set" },
       dashboard: { about: "serve the dashboard on loopback, and print its URL" },
+      rest: { about: "serve Upstash's HTTP API on loopback, and print its URL and a random token" },
+      "rest-port": { value: "port", about: "with --rest: port of the HTTP API (default: a free port)" },
+      "rest-token-file": { value: "file", about: "with --rest: like --token-file of slotmesh rest" },
       json: { about: "print only one line of JSON, when all nodes are ready" },
     },
     takesDirectives: true,
@@ -226,6 +229,44 @@ export const COMMANDS = {
     summary: "run a sharding proxy in front of several masters or a cluster",
     synopsis: "proxy.yml [--port 22121]",
     flags: { port: { value: "port", about: "port to listen on; overrides the configuration file" } },
+    exits: { 0: "shut down on request", 1: "failed to start" },
+  },
+  rest: {
+    summary: "serve Upstash's HTTP API in front of a running server, cluster or Sentinel set",
+    synopsis: "[host:port...] [--http-port port] [--token-file file]",
+    flags: {
+      ...CONNECTION_FLAGS,
+      db: { value: "number", about: "database of a single server or a Sentinel set (default: 0)" },
+      master: { value: "name", about: "the addresses are sentinels: serve the master with this name" },
+      "sentinel-user": {
+        value: "name",
+        about: "ACL user of the sentinels; SLOTMESH_SENTINEL_AUTH sets their password (default: no login)",
+      },
+      "token-file": {
+        value: "file",
+        about:
+          "tokens and their ACL users; SIGHUP reloads it (default: SLOTMESH_REST_TOKEN, or a random token)",
+      },
+      "read-only": { about: "restrict all tokens to commands that only read" },
+      bind: { value: "address", about: "address of the HTTP API (default: 127.0.0.1)" },
+      "http-port": { value: "port", about: "port of the HTTP API (default: a free port)" },
+      "http-cert": {
+        value: "file",
+        about: "serve HTTPS with this certificate; it is reloaded when it changes",
+      },
+      "http-key": { value: "file", about: "private key of that certificate" },
+      "allow-origin": {
+        value: "origin",
+        about: "accept requests from web pages of this origin, or * for all; repeatable (default: none)",
+      },
+      "max-body": { value: "size", about: "largest request body (default: 16mb)" },
+      "max-reply": { value: "size", about: "largest size of the replies to one request (default: 64mb)" },
+      "max-pipeline": { value: "count", about: "commands in a pipeline or transaction (default: 10000)" },
+      "max-streams": { value: "count", about: "open subscriptions and monitors (default: 256)" },
+      "max-blocked": { value: "count", about: "requests with a blocking command (default: 256)" },
+      "max-connections": { value: "count", about: "HTTP connections (default: 4096)" },
+      json: { about: "print the URL and a random token as one line of JSON" },
+    },
     exits: { 0: "shut down on request", 1: "failed to start" },
   },
   dashboard: {
@@ -466,6 +507,7 @@ export const RUNNING_CLUSTER_COMMANDS = [
   "config",
   "chaos",
   "dashboard",
+  "rest",
   ...OPERATIONS,
 ] as const satisfies readonly CommandName[];
 

@@ -1,0 +1,115 @@
+// Implements `slotmesh rest`: serves Upstash's HTTP API in front of running servers until Ctrl-C. Standard output
+// has only the clients' settings, so that it can be redirected to an `.env` file.
+import { connectionHint } from "../../admin/connection-hints.ts";
+import { count } from "../../admin/counts.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import type { LogLevel } from "../../cluster/events.ts";
+import type { RestBackend, RestServerOptions } from "../../http/rest/options.ts";
+import { every, nowMs, Sequence } from "../../io/clock.ts";
+import { DiskError, pathAndReasonOf, refuseSpecialFile } from "../../io/disk.ts";
+import { enablePoller } from "../../io/poller/process-poller.ts";
+import { exit, onSignal, print, printError, printWarning } from "../../io/process.ts";
+import { Log } from "../../io/serving/log.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import type { TlsContext } from "../../io/tls/context.ts";
+import { limitClients } from "../../proxy/run.ts";
+import { Flags } from "../command-line/flags.ts";
+import { environmentLines } from "./endpoint.ts";
+import { readBackend, readServerOptions } from "./options.ts";
+import { RestService } from "./service.ts";
+import { readTokenFile, readTokens, type TokenEntry } from "./tokens.ts";
+
+const CERTIFICATE_POLL_INTERVAL_MS = 1000;
+const LOOPBACK = /^(127\.[\d.]+|::1|localhost)$/;
+
+class StandardErrorLog extends Log {
+  override write(level: LogLevel, text: string): void {
+    if (level === "notice" || level === "warning") printError(this.formatLine(level, text));
+  }
+}
+
+/** @param args the arguments after `rest`, as byte strings (one character per byte) */
+export async function runRest(args: readonly string[]): Promise<void> {
+  try {
+    await serve(new Flags("rest", args));
+  } catch (error) {
+    if (!(error instanceof OperatorError || error instanceof StartError || error instanceof DiskError))
+      throw error;
+    printError(`slotmesh rest: ${pathAndReasonOf(error)}\n`);
+    exit(1);
+  }
+}
+
+async function serve(flags: Flags): Promise<void> {
+  const log = new StandardErrorLog(undefined, nowMs);
+  const backend = readBackend(flags);
+  const options = { ...readServerOptions(flags), log };
+  const file = flags.text("token-file");
+  const restricted = (entries: readonly TokenEntry[]): readonly TokenEntry[] =>
+    flags.has("read-only") ? entries.map((entry) => ({ ...entry, isReadOnly: true })) : entries;
+  limitClients();
+  enablePoller();
+  const service = await RestService.start(backend, options, restricted(readTokens(file))).catch(
+    (error: unknown) => Promise.reject(withHint(error, backend)),
+  );
+
+  for (const signal of ["SIGINT", "SIGTERM"] as const)
+    onSignal(signal, () => void service.stop().then(() => exit(0)));
+  const reloadCertificates = (): void => {
+    for (const context of [options.tls?.context, backend.tls]) reloadCertificate(context, log);
+  };
+  every(CERTIFICATE_POLL_INTERVAL_MS, reloadCertificates);
+  const reloads = new Sequence();
+  if (options.tls !== undefined) onSignal("SIGHUP", reloadCertificates);
+  if (file !== undefined)
+    onSignal("SIGHUP", () => void reloads.run(() => reloadTokens(service, file, restricted, log)));
+
+  for (const warning of warningsOf(options)) printWarning(warning);
+  const { endpoint } = service;
+  if (flags.has("json")) return print(`${JSON.stringify(endpoint)}\n`);
+  print(`${environmentLines(endpoint).join("\n")}\n`);
+  printError(`serving Upstash's HTTP API with ${count(service.tokenCount, "token")}   (Ctrl-C stops it)\n`);
+}
+
+/** Adds the flag that fixes a failed connection. The login of a token file's line has no flag. */
+function withHint(error: unknown, { addresses, ...access }: RestBackend): unknown {
+  if (!(error instanceof StartError) || /, line \d+: /.test(error.message)) return error;
+  const { message } = error;
+  const hint = message.includes("it is a sentinel")
+    ? " (pass it with --master)"
+    : connectionHint(message, { ...access, ...addresses[0]! });
+  return new StartError(message + hint);
+}
+
+function warningsOf({ host, tls }: RestServerOptions): readonly string[] {
+  if (tls !== undefined) return tls.context.warnings;
+  if (host === undefined || LOOPBACK.test(host)) return [];
+  return [
+    `the HTTP API listens on ${host} without TLS, so tokens and data cross the network in plain text: pass --http-cert and --http-key`,
+  ];
+}
+
+function reloadCertificate(context: TlsContext | undefined, log: Log): void {
+  const result = context?.reloadIfChanged();
+  if (result?.kind === "reloaded") log.notice("Reloaded the TLS certificates");
+  else if (result?.kind === "refused")
+    log.warn(`Keeping the previous TLS certificates: ${result.error.reason}`);
+}
+
+/** An empty file revokes all tokens. */
+async function reloadTokens(
+  service: RestService,
+  file: string,
+  restricted: (entries: readonly TokenEntry[]) => readonly TokenEntry[],
+  log: Log,
+): Promise<void> {
+  try {
+    refuseSpecialFile(file); // reading a pipe again would block, or find it empty
+    const failures = await service.replaceTokens(restricted(readTokenFile(file)));
+    for (const failure of failures) log.warn(`Skipped a token: ${failure}`);
+    log.notice(`Reloaded ${file}: ${count(service.tokenCount, "token")}`);
+  } catch (error) {
+    if (!(error instanceof StartError || error instanceof DiskError)) throw error;
+    log.warn(`Keeping the previous tokens: ${pathAndReasonOf(error)}`);
+  }
+}
