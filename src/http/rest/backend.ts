@@ -1,5 +1,5 @@
 // The servers behind the HTTP API: one pool of the proxy, whose connections authenticate as each token's user.
-import { withLink } from "../../client/command-link.ts";
+import { isErrorReply, withLink } from "../../client/command-link.ts";
 import { processMs, waitAtMost } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -10,6 +10,7 @@ import { type ConnectionProfile, DEFAULT_PROFILE, type Link } from "../../proxy/
 import { errorText, isError, sendRequest } from "../../proxy/shards/reply-collector.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import { forCluster, forOneServer } from "./commands.ts";
 import { detectCluster, openLink, passwordOf, poolSettings } from "./discovery.ts";
 import type { Credentials, Limits, RestBackend } from "./options.ts";
@@ -21,13 +22,19 @@ const DISCOVERY_INTERVAL_MS = 10_000;
 
 export type LoginProfile = ConnectionProfile & Required<Pick<ConnectionProfile, "login">>;
 
-/** Returns a function that repeats `work` at most once per interval, and otherwise returns the last result. */
-function throttled<T>(work: () => Promise<T>): () => Promise<T> {
-  let last: { readonly atMs: number; readonly result: Promise<T> } | undefined;
-  return () => {
-    if (last === undefined || processMs() - last.atMs > DISCOVERY_INTERVAL_MS)
-      last = { atMs: processMs(), result: work() };
-    return last.result;
+/**
+ * Returns a function that runs `work` again only if its last success is older than the interval.
+ * @param work resolves to the reason for a failure
+ */
+function throttled(work: () => Promise<string | undefined>): () => Promise<string | undefined> {
+  let running: Promise<string | undefined> | undefined;
+  let succeededAtMs = -Infinity;
+  return async () => {
+    if (processMs() - succeededAtMs < DISCOVERY_INTERVAL_MS) return undefined;
+    const failure = await (running ??= work().catch(reasonOf));
+    running = undefined;
+    if (failure === undefined) succeededAtMs = processMs();
+    return failure;
   };
 }
 
@@ -35,6 +42,7 @@ export class Backend {
   pool!: Pool;
   /** Includes the pool of a solo node that has since joined a cluster, because streams may still use it. */
   readonly #pools: Pool[] = [];
+  #isSlotmesh: Promise<boolean> | undefined;
   #loginCount = 0;
   #hasStopped = false;
 
@@ -94,24 +102,28 @@ export class Backend {
   async verify({ login: { username, password }, database }: LoginProfile): Promise<void> {
     const attempts = this.pool.set.shards.map(({ address, connectOptions }) =>
       withLink(openLink({ ...address!, ...connectOptions, username, password }), async (link) => {
-        await link.ask("HELLO", 2); // needs a login, but no permission
+        // HELLO needs a login, but no permission.
+        await link
+          .ask("HELLO", 2)
+          .catch((error: unknown) => isErrorReply(error, "ERR unknown command") || Promise.reject(error));
         if (database !== 0) await link.ask("SELECT", database);
       }),
     );
-    await Promise.any(attempts).catch(({ errors }: AggregateError) => Promise.reject(errors[0] as Error));
+    await Promise.any(attempts).catch(({ errors }: AggregateError) => {
+      throw errors.find((error) => error instanceof ReplyError) ?? errors[0];
+    });
   }
 
-  /** Sends requests to a master. Resolves to the reply to the first, or to an empty string if it takes long. */
-  async probe(profile: ConnectionProfile, ...requests: readonly (readonly Part[])[]): Promise<string> {
-    const link = this.#responsiveLink(profile);
-    const [first] = requests.map((request) => sendRequest(link, encodeRequest(request)));
+  /** Resolves to a master's reply as a byte string. In a cluster, it is empty if the master takes long. */
+  async probe(link: Link, request: readonly Part[]): Promise<string> {
     let reply = "";
-    const replied = first!.then((bytes) => (reply = byteText(bytes)));
+    const replied = sendRequest(link, encodeRequest(request)).then((bytes) => (reply = byteText(bytes)));
     await (isCluster(this.pool) ? waitAtMost(PROBE_TIMEOUT_MS, replied) : replied);
     return reply;
   }
 
-  #responsiveLink(profile: ConnectionProfile): Link {
+  /** Returns a link to a master, if possible to one that answers. */
+  anyLink(profile: ConnectionProfile): Link {
     if (this.#hasStopped) throw new Error("the server has stopped");
     const { shards } = this.pool.set;
     const responsive = shards.filter((shard) => !shard.isUnresponsive(PROBE_TIMEOUT_MS / 2));
@@ -122,26 +134,26 @@ export class Backend {
   /** Adds the commands that only the servers know. Resolves to the reason if that fails. */
   readonly learnCommands = throttled(async (): Promise<string | undefined> => {
     const { pool } = this;
-    const reply = await sendRequest(this.#responsiveLink(DEFAULT_PROFILE), encodeRequest(["COMMAND"]));
+    const reply = await sendRequest(this.anyLink(DEFAULT_PROFILE), encodeRequest(["COMMAND"]));
     if (isError(reply)) return errorText(reply);
     pool.commands = adapt(commandsWith(reply), pool);
     return undefined;
   });
 
-  /** Resolves to false if INFO is not permitted. */
-  readonly isSlotmesh = throttled(async () =>
-    (await this.probe(DEFAULT_PROFILE, ["INFO", "server"])).includes("\nslotmesh_version:"),
-  );
+  /** Resolves to true if INFO has identified every master as slotmesh, at the first call. */
+  isSlotmesh(): Promise<boolean> {
+    return (this.#isSlotmesh ??= Promise.all(
+      this.pool.set.shards.map((shard) => this.probe(shard.link(DEFAULT_PROFILE, 0), ["INFO", "server"])),
+    ).then((infos) => infos.every((info) => info.includes("\nslotmesh_version:"))));
+  }
 
   /** Called when a single server has sent a redirect. Resolves to the reason if its cluster cannot be served. */
-  readonly switchToCluster = throttled(async (): Promise<string | undefined> => {
-    try {
-      if (!isCluster(this.pool) && this.options.sentinel === undefined && (await detectCluster(this.options)))
-        await this.#openPool(true);
-      return undefined;
-    } catch (error) {
-      return reasonOf(error);
-    }
+  readonly switchToCluster = throttled(async () => {
+    if (isCluster(this.pool)) return undefined;
+    if (this.options.sentinel !== undefined || !(await detectCluster(this.options)))
+      return "it has no slot map";
+    await this.#openPool(true);
+    return undefined;
   });
 }
 

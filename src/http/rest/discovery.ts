@@ -36,13 +36,16 @@ export async function detectCluster(backend: RestBackend): Promise<boolean> {
   throw new StartError(failures.join("; "));
 }
 
-/** A solo node runs in cluster mode, but has no slots and serves all keys. */
 async function hasSlots(link: CommandLink): Promise<boolean> {
   try {
+    // A solo node serves all keys. It lists all slots for the sake of cluster clients, but has none assigned.
+    const info = await link.text("CLUSTER", "INFO").catch(() => "");
+    if (/^cluster_slots_assigned:0\b/m.test(info)) return false;
     const slots = await link.ask("CLUSTER", "SLOTS");
     return Array.isArray(slots) && slots.length > 0;
   } catch (error) {
     if (!(error instanceof ReplyError) || isErrorReply(error, "NOAUTH")) throw error;
+    if (error.message.includes("cluster support disabled")) return false;
     const mode = fieldsOf(await link.ask("HELLO", 2)).get("mode"); // needs no permission
     if (mode === "standalone") return false;
     if (mode === "sentinel")

@@ -54,6 +54,17 @@ function errorReply(error: unknown): string {
 const discarded = (reason: string): string =>
   errorLine(`EXECABORT Transaction discarded because of: ${reason}`);
 
+/**
+ * Tries an empty transaction. Without MULTI, the commands would run one by one. Without EXEC, the shared
+ * connection would stay inside the transaction.
+ */
+async function refusalOfTransactions({ profile }: PoolClient, backend: Backend): Promise<string | undefined> {
+  const link = backend.anyLink(profile);
+  const replies = await Promise.all([backend.probe(link, ["MULTI"]), backend.probe(link, ["EXEC"])]);
+  if (replies[1].startsWith("-ERR unknown command")) link.close("the server has no EXEC command");
+  return replies.find((reply) => /^-(NOPERM|EXECABORT|ERR unknown command)/.test(reply));
+}
+
 /** Resolves to the reply to EXEC. If the transaction is discarded, the error names the cause. */
 export async function runTransaction(
   client: PoolClient,
@@ -67,9 +78,8 @@ export async function runTransaction(
       return discarded(`ERR this form of '${step.name}' cannot run in a transaction`);
     requests.push(step);
   }
-  // If the user may not run MULTI, the commands that follow it would run one by one.
-  const permission = await backend.probe(client.profile, ["MULTI"], ["EXEC"]);
-  if (permission.startsWith("-NOPERM")) return permission;
+  const refusal = await refusalOfTransactions(client, backend);
+  if (refusal !== undefined) return refusal;
   client.queueError = undefined;
   const replies = await client.run(MULTI + textOf(requests) + EXEC, requests.length + 2);
   let at = 0;

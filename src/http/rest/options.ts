@@ -21,7 +21,7 @@ export interface RestBackend extends ServerAccess {
   readonly addresses: readonly Address[];
   /** The monitored master, and the access to the sentinels. */
   readonly sentinel?: (ServerAccess & { readonly masterName: string }) | undefined;
-  /** Default: detected with CLUSTER SLOTS. */
+  /** Default: detected with CLUSTER INFO and CLUSTER SLOTS. */
   readonly isCluster?: boolean | undefined;
   /** Default: 0. */
   readonly database?: number | undefined;

@@ -14,6 +14,7 @@ import type { LoginProfile } from "./backend.ts";
 /** After a failover, the slot map names the old master until its next refresh. */
 const RELOCATE_INTERVAL_MS = 150;
 const MAX_RELOCATIONS = 10;
+const SLOT_HAS_MOVED = "-TRYAGAIN the key has moved to another node of the cluster\r\n";
 
 /** Stands in for a socket. The replies bypass it. */
 class InnerSocket implements ClientSocket {
@@ -59,6 +60,9 @@ export class PoolClient extends ProxyClient {
   replyBytes = 0;
   /** The first error with which a server has refused to queue a command of the current transaction. */
   queueError: string | undefined;
+  /** True if a single server has sent a redirect, because it has joined a cluster. */
+  wasRedirected = false;
+  #isAtReplyStart = false;
   #replies = "";
   #missingCount = 0;
   #resolve: ((replies: string) => void) | undefined;
@@ -97,11 +101,25 @@ export class PoolClient extends ProxyClient {
       : new HttpError(503, "ERR the connection was lost; commands may have been executed");
   }
 
+  override onReplyStarted(): void {
+    super.onReplyStarted();
+    this.#isAtReplyStart = true;
+  }
+
   override send(bytes: Uint8Array, from: number, to: number): void {
     if (this.isDisconnected) return;
     this.replyBytes += to - from;
-    if (this.replyBytes > this.pool.settings.outputLimitBytes) this.close();
-    else this.#replies += byteText(bytes, from, to);
+    if (this.replyBytes > this.pool.settings.outputLimitBytes) return this.close();
+    const text = byteText(bytes, from, to);
+    this.#replies += this.#isAtReplyStart && text[0] === "-" ? this.#withoutRedirect(text) : text;
+    this.#isAtReplyStart = false;
+  }
+
+  /** An HTTP client cannot follow a redirect that the pool has not followed. */
+  #withoutRedirect(error: string): string {
+    if (!/^-(MOVED|ASK) \d+ .*\r\n$/.test(error)) return error;
+    this.wasRedirected = this.shardSet.redirects === undefined;
+    return SLOT_HAS_MOVED;
   }
 
   override onReplyComplete(pendingReply: PendingReply): void {
@@ -113,7 +131,7 @@ export class PoolClient extends ProxyClient {
   }
 
   override onQueued(reply: Uint8Array): void {
-    if (isError(reply)) this.queueError ??= byteText(reply, 1, reply.length - 2);
+    if (isError(reply)) this.queueError ??= this.#withoutRedirect(byteText(reply)).slice(1, -2);
   }
 
   /** In a cluster, the requests of one `run` are independent of each other, so a retry breaks no order. */

@@ -92,7 +92,7 @@ export class Session implements RequestHandler {
 
   async onRequest(head: RequestHead, body: string): Promise<Response | undefined> {
     if (head.method === "OPTIONS") return preflightResponse(head);
-    const { planner, limits } = this.context;
+    const { backend, planner, limits } = this.context;
     const login = this.#login!;
     if (login.needsCheck && !(await login.isAccepted()))
       throw new HttpError(401, "WRONGPASS the server no longer accepts the user and password of this token");
@@ -113,7 +113,16 @@ export class Session implements RequestHandler {
       const step = planner.plan(command, login.isReadOnly);
       steps.push(step instanceof Promise ? await step : step);
     }
-    const replies = await this.#run(login, endpoint, steps, body.length);
+    let replies = await this.#run(login, endpoint, steps, body.length);
+    if (this.#client!.wasRedirected) {
+      this.#client!.close();
+      const failure = await backend.switchToCluster();
+      if (failure !== undefined)
+        throw new HttpError(503, `ERR the server redirects to a cluster that cannot be used: ${failure}`);
+      // A redirected command or transaction has not run, whereas a pipeline may have run in part.
+      if (steps.length === 1 || endpoint === "multi-exec")
+        replies = await this.#run(login, endpoint, steps, body.length);
+    }
     return responseOf(replies, endpoint, format, ++this.context.syncToken);
   }
 
@@ -123,7 +132,9 @@ export class Session implements RequestHandler {
     const canBlock = !isTransaction && steps.some((step) => step.kind === "request" && step.isBlocking);
     if (canBlock && blocked.size >= limits.maxBlockedRequests)
       throw new HttpError(429, `ERR too many blocked requests: the limit is ${limits.maxBlockedRequests}`);
-    const ownProfile = bodyBytes > MAX_SHARED_BYTES ? backend.createProfile(login.profile.login) : undefined;
+    let sizeBytes = bodyBytes;
+    for (const step of steps) if (step.kind === "request") sizeBytes += step.text.length;
+    const ownProfile = sizeBytes > MAX_SHARED_BYTES ? backend.createProfile(login.profile.login) : undefined;
     const client = this.#clientFor(ownProfile ?? login.profile);
     if (canBlock) blocked.add(this);
     try {

@@ -36,7 +36,7 @@ export class Login {
 
   async #check(): Promise<boolean> {
     const { username = "default", password = "" } = this.profile.login;
-    const reply = await this.backend.probe(this.profile, ["AUTH", username, password]);
+    const reply = await this.backend.probe(this.backend.anyLink(this.profile), ["AUTH", username, password]);
     if (reply.includes("WRONGPASS")) return false;
     this.#acceptedAtMs = processMs();
     return true;

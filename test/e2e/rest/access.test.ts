@@ -1,0 +1,150 @@
+// Tests the tokens of the HTTP API: ACL users, read-only tokens, ACL RESTTOKEN, origins and TLS.
+import { beforeAll, expect, test } from "bun:test";
+import { TlsContext } from "../../../src/io/tls/context.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { eventually } from "../../support/eventually.ts";
+import { loopback, type RestClient, startRest } from "../../support/rest-client.ts";
+import { startRedis, startSlotmesh } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+import { TestCa } from "../../support/tls.ts";
+
+const scope = fileScope();
+const password = "operator-password";
+const ORIGIN = "https://app.example";
+
+let port: number;
+let rest: RestClient;
+beforeAll(async () => {
+  ({ port } = await startSlotmesh(scope, {}, { password }));
+  rest = await startRest(
+    scope,
+    { ...loopback(port), password },
+    { origins: [ORIGIN], limits: { maxIssuedTokens: 1 } },
+  );
+});
+
+async function addUser(username: string, rules: string): Promise<RestClient> {
+  await rest.must("ACL", "SETUSER", username, "on", ">secret", ...rules.split(" "));
+  return rest.as({ username, password: "secret" });
+}
+
+const failureOf = (work: Promise<unknown>): Promise<string> => work.then(() => "no failure", String);
+
+test("a request without the exact token is refused before its body is read", async () => {
+  for (const token of ["", rest.token.slice(0, -1), rest.token + rest.token]) {
+    await rest.must("PING"); // the connection remembers the valid token
+    expect(await rest.withToken(token).errorOf("PING")).toStartWith("401 WRONGPASS");
+  }
+  await rest.raw("POST / HTTP/1.1\r\nContent-Length: 100\r\n\r\n").until("401 Unauthorized");
+});
+
+test("a wrong login gets no token", async () => {
+  expect(await failureOf(rest.as({ password: "wrong" }))).toContain("WRONGPASS");
+  expect(await failureOf(rest.as({}))).toContain("NOAUTH");
+  expect(await failureOf(startRest(scope, loopback(port)))).toContain("NOAUTH");
+  expect((await rest.as({ password })).token).toBe(rest.token);
+});
+
+test("the server enforces the user's rules, also in scripts, transactions and streams", async () => {
+  const app = await addUser("app", "~app:* &app:* +get +set +eval +multi +exec +subscribe");
+  expect(await app.must("SET", "app:k", "v")).toBe("OK");
+  expect(await app.errorOf("GET", "other")).toContain("NOPERM");
+  expect(await app.errorOf("EVAL", "return redis.call('GET', 'other')", 0)).toContain("can't access");
+  expect((await app.post("/multi-exec", [["GET", "other"]])).body).toEqual({
+    error: expect.stringMatching(/^EXECABORT.*NOPERM/),
+  });
+  expect(await app.open("GET /subscribe/app:c/other").until("NOPERM")).toStartWith("HTTP/1.1 400");
+  await app.open("GET /monitor").until("NOPERM");
+  expect(await app.errorOf("ACL", "RESTTOKEN", "default", password)).toContain("NOPERM");
+});
+
+test.each(["multi", "exec"])("a transaction runs nothing if the user lacks %s", async (command) => {
+  const user = await addUser(`no-${command}`, `~* +@all -${command}`);
+  expect((await user.post("/multi-exec", [["SET", "partial", "v"]])).body).toEqual({
+    error: expect.stringContaining("NOPERM"),
+  });
+  expect(await user.must("GET", "partial")).toBeNull();
+});
+
+test("a read-only token changes nothing", async () => {
+  const reader = await rest.as({ password, readOnly: true });
+  await rest.must("SET", "k", "v");
+  for (const line of "SET k w,GETEX k EX 1,SORT l STORE k,PUBLISH c m,FLUSHALL,CONFIG GET *,EVAL return 0,SCRIPT FLUSH,ACL RESTTOKEN a b".split(
+    ",",
+  ))
+    expect(await reader.errorOf(...line.split(" "))).toStartWith("400 NOPERM this read-only token");
+  for (const call of ["'DEL', 'k'", "'PUBLISH', 'c', 'm'"])
+    expect(await reader.errorOf("EVAL_RO", `return redis.call(${call})`, 0)).toContain("read-only scripts");
+  await reader.open("GET /monitor").until("NOPERM");
+  expect((await reader.post("/multi-exec", [["GET", "k"]])).body).toEqual([{ result: "v" }]);
+});
+
+test("a token works only while the server accepts its login", async () => {
+  const changes = [
+    ["SETUSER", "u0", "off"],
+    ["SETUSER", "u1", "resetpass", ">new"],
+    ["DELUSER", "u2"],
+  ];
+  await Promise.all(
+    changes.map(async (change, i) => {
+      const user = await addUser(`u${i}`, "~* &* +@all");
+      const stream = user.open("GET /subscribe/c");
+      await Promise.all([user.must("PING"), stream.until("subscribe,c,1")]);
+      await rest.must("ACL", ...change);
+      await eventually(async () => (await user.post("/", ["PING"])).status === 401);
+      await stream.until("event: error\ndata: WRONGPASS");
+      await addUser(`u${i}`, "+@all");
+      await eventually(async () => (await user.post("/", ["PING"])).status === 200);
+    }),
+  );
+});
+
+test("ACL RESTTOKEN issues a limited number of tokens", async () => {
+  await Promise.all([addUser("first", "+acl|whoami"), addUser("second", "+ping")]);
+  expect(await rest.errorOf("ACL", "RESTTOKEN", "first", "wrong")).toContain("WRONGPASS");
+  const token = String(await rest.must("acl", "resttoken", "first", "secret"));
+  expect(await rest.withToken(token).must("ACL", "WHOAMI")).toBe("first");
+  expect(await rest.must("ACL", "RESTTOKEN", "first", "secret")).toBe(token);
+  expect(await rest.errorOf("ACL", "RESTTOKEN", "second", "secret")).toContain("too many issued tokens");
+  await rest.must("ACL", "DELUSER", "first");
+  await eventually(() => rest.must("ACL", "RESTTOKEN", "second", "secret"));
+});
+
+test("only the listed origins may use the API", async () => {
+  expect((await rest.fetch("/ping", undefined, { origin: "https://other.example" })).status).toBe(403);
+  const headers = { origin: ORIGIN, "access-control-request-headers": "authorization" };
+  const preflight = await fetch(rest.url, { method: "OPTIONS", headers });
+  expect(preflight.headers.get("access-control-allow-headers")).toBe("authorization");
+  expect((await rest.fetch("/ping", undefined, headers)).headers.get("access-control-allow-origin")).toBe(
+    ORIGIN,
+  );
+});
+
+test("discovery names the permission that it lacks", async () => {
+  await addUser("narrow", "+ping");
+  const backend = { ...loopback(port), username: "narrow", password: "secret" };
+  expect(await failureOf(startRest(scope, backend))).toContain("+cluster|slots");
+  const narrow = await startRest(scope, { ...backend, isCluster: false });
+  expect(await narrow.must("PING")).toBe("PONG");
+  expect(await narrow.errorOf("MODULE.COMMAND")).toMatch(/unknown command.*NOPERM.*'command'/);
+});
+
+test("HTTPS in front of a TLS server, whose renamed commands stay unreachable", async () => {
+  const certificate = new TestCa(tempDir(scope)).issue();
+  const config = ["rename-command SELECT pick", 'rename-command EXEC ""'];
+  const server = await startRedis(scope, {}, { tls: certificate, config });
+  const context = new TlsContext(certificate.files);
+  const { url, token } = await startRest(
+    scope,
+    { ...loopback(server.port), tls: context },
+    { tls: { context } },
+  );
+  const post = async (path: string, body = ""): Promise<string> =>
+    (
+      await fetch(`${url}${path}?_token=${token}`, { method: "POST", body, tls: { ca: certificate.pem.ca } })
+    ).text();
+  expect(url).toStartWith("https://127.0.0.1:");
+  expect(await post("/pick/1")).toContain("unknown command");
+  expect(await post("/multi-exec", '[["PING"]]')).toContain("unknown command 'EXEC'");
+  expect(await post("/ping")).toBe('{"result":"PONG"}');
+});

@@ -1,0 +1,160 @@
+// Tests the HTTP API in front of a cluster and of sentinels, and through restarts, migrations and failovers.
+import { beforeAll, describe, expect, test } from "bun:test";
+import { type EmbeddedCluster, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { eventually } from "../../support/eventually.ts";
+import { loopback, type RawHttp, type RestClient, startRest } from "../../support/rest-client.ts";
+
+const scope = fileScope();
+
+/** Publishes until the message arrives, because a subscription resumes with a delay. */
+const untilDelivered = (rest: RestClient, stream: RawHttp, message: string): Promise<unknown> =>
+  eventually(
+    async () => (await rest.must("PUBLISH", "c", message), stream.events.includes(`message,c,${message}`)),
+  );
+
+async function subscribe(rest: RestClient): Promise<RawHttp> {
+  const stream = rest.open("GET /subscribe/c");
+  await stream.until("subscribe,c,1");
+  return stream;
+}
+
+describe("in front of a cluster", () => {
+  const KEYS = Array.from({ length: 30 }, (_, i) => `k${i}`);
+  let cluster: EmbeddedCluster;
+  let rest: RestClient;
+  beforeAll(async () => {
+    cluster = await startCluster({
+      masters: 3,
+      replicas: 1,
+      config: { "cluster-node-timeout": 120_000 },
+      users: { app: "on >secret ~* +get +set +scan +type", blind: "on >secret ~* +get" },
+    });
+    scope.defer(() => cluster.stop());
+    rest = await startRest(scope, loopback(cluster.ports[0]!));
+    await rest.must("MSET", ...KEYS.flatMap((key) => [key, key]));
+  });
+
+  test("commands cover the whole cluster", async () => {
+    expect(await rest.must("MGET", ...KEYS)).toEqual(KEYS);
+    expect(await rest.must("DBSIZE")).toBe(KEYS.length);
+    expect(((await rest.must("KEYS", "*")) as string[]).toSorted()).toEqual(KEYS.toSorted());
+    expect(await rest.must("INFO", "server")).toContain("redis_version");
+    await rest.must(
+      "FUNCTION",
+      "LOAD",
+      "#!lua name=lib\nredis.register_function('f', function(k) return k[1] end)",
+    );
+    for (const key of KEYS) expect(await rest.must("FCALL", "f", 1, key)).toBe(key);
+    expect(await rest.must("FUNCTION", "LIST")).toHaveLength(1);
+    expect(await rest.errorOf("CONFIG", "SET", "maxmemory", 1)).toContain("applies to one node");
+    expect(await rest.errorOf("ACL", "SETUSER", "x")).toContain("applies to one node");
+    await Promise.all([subscribe(rest), subscribe(rest)]);
+    expect(await rest.must("PUBSUB", "NUMSUB", "c", "d")).toEqual(["c", 2, "d", 0]);
+    expect(await rest.must("PUBSUB", "CHANNELS")).toEqual(["c"]);
+  });
+
+  test("a user without cluster permissions can scan, if it has SCAN", async () => {
+    const [app, blind] = await Promise.all(
+      ["app", "blind"].map((username) => rest.as({ username, password: "secret" })),
+    );
+    const found = new Set<string>();
+    let cursor = "0";
+    do {
+      expect(await blind!.errorOf("SCAN", cursor)).toContain("NOPERM");
+      const [next, pairs] = (await app!.must("SCAN", cursor, "WITHTYPE")) as [string, string[]];
+      for (const word of pairs) found.add(word);
+      cursor = next;
+    } while (cursor !== "0");
+    expect(found).toEqual(new Set([...KEYS, "string"]));
+  });
+
+  test("a transaction needs one slot", async () => {
+    const { body } = await rest.post("/multi-exec", [
+      ["PUBLISH", "none", "m"],
+      ["INCR", "{a}n"],
+      ["GET", "{a}n"],
+    ]);
+    expect(body).toEqual([{ result: 0 }, { result: 1 }, { result: "1" }]);
+    expect(
+      (
+        await rest.post("/multi-exec", [
+          ["INCR", "{a}n"],
+          ["GET", "b"],
+        ])
+      ).body,
+    ).toEqual({ error: expect.stringContaining("CROSSSLOT") });
+    expect(await rest.must("GETDEL", "{a}n")).toBe("1");
+  });
+
+  test("a pipeline sees its own writes across redirects", async () => {
+    const source = cluster.ownerOf("{m}");
+    const target = cluster.nodes.find((node) => node.role === "master" && node !== source)!;
+    const slot = Number(await source.command("CLUSTER", "KEYSLOT", "{m}"));
+    await target.command("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
+    await source.command("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+    const { body } = await rest.post("/pipeline", [
+      ["INCR", "{m}"],
+      ["DBSIZE"],
+      ["INCR", "{m}"],
+      ["GET", "{m}"],
+    ]);
+    expect(body).toEqual([1, KEYS.length + 1, 2, "2"].map((result) => ({ result })));
+    for (const node of [target, source]) await node.command("CLUSTER", "SETSLOT", slot, "NODE", target.id);
+    expect((await rest.post("/multi-exec", [["GETDEL", "{m}"]])).body).toEqual([{ result: "2" }]);
+  });
+
+  test("requests and subscriptions follow a failover", async () => {
+    const stream = await subscribe(rest);
+    const key = KEYS.find((each) => cluster.ownerOf(each).slots.some(({ start }) => start === 0))!;
+    const [master, replica] = [cluster.ownerOf(key), cluster.replicaOf(key)!];
+    await cluster.failover(replica);
+    await master.kill();
+    expect(await eventually(() => rest.must("GET", key))).toBe(key);
+    await untilDelivered(rest, stream, "after");
+  });
+});
+
+test("a server may restart and be reset", async () => {
+  const server = await startServer();
+  scope.defer(() => server.stop());
+  const rest = await startRest(scope, { ...loopback(server.port), database: 1 });
+  const stream = await subscribe(rest);
+  await server.kill();
+  expect(await rest.errorOf("PING")).toStartWith("400 ERR shard 127.0.0.1");
+  await server.restart();
+  await untilDelivered(rest, stream, "restarted");
+  await rest.must("SET", "k", "v");
+  expect(await rest.must("INFO", "keyspace")).toContain("db1:keys=1");
+  await server.reset();
+  await untilDelivered(rest, stream, "reset");
+  expect(await rest.must("DBSIZE")).toBe(0);
+});
+
+test("a solo node may join a cluster", async () => {
+  const [first, second] = await Promise.all([startServer(), startServer()]);
+  for (const server of [first, second]) scope.defer(() => server.stop());
+  const rest = await startRest(scope, loopback(first.port));
+  await second.command("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
+  await first.command("CLUSTER", "MEET", "127.0.0.1", second.port);
+  for (const server of [first, second])
+    await eventually(async () =>
+      /state:ok\s+cluster_slots_assigned:16384/.test(String(await server.command("CLUSTER", "INFO"))),
+    );
+  expect(await rest.must("INCR", "n")).toBe(1);
+  expect(await second.command("GET", "n")).toBe("1");
+});
+
+test("requests and subscriptions follow the master that sentinels report", async () => {
+  const set = await startSentinels({ sentinels: 1, replicas: 1, downAfterMs: 120_000 });
+  scope.defer(() => set.stop());
+  const [sentinel, master] = [set.sentinels[0]!, set.masters[0]!];
+  const rest = await startRest(scope, { ...loopback(sentinel.port), sentinel: { masterName: master.name } });
+  const stream = await subscribe(rest);
+  await eventually(() => sentinel.command("SENTINEL", "FAILOVER", master.name));
+  await eventually(async () =>
+    String(await rest.must("INFO", "server")).includes(`tcp_port:${master.replicaPorts[0]}`),
+  );
+  expect(await rest.must("SET", "k", "v")).toBe("OK");
+  await untilDelivered(rest, stream, "after");
+});
