@@ -72,6 +72,7 @@ async function launchServer(options: ServerOptions): Promise<EmbeddedServer> {
       dir,
       isTemporary,
       ownsDir: isTemporary,
+      isSingle: true,
     });
     // Do not authenticate: `users` may have disabled the default user.
     const link = await CommandLink.open(

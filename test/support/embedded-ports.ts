@@ -1,7 +1,7 @@
-// Preloaded by run.ts. Makes the embedded nodes of a test process choose ports from that process's range.
-// Otherwise another test process could take the port of a killed node before the node restarts.
+// Preloaded by run.ts. Makes the embedded nodes of a test process choose ports from that process's range, so that
+// they do not get a port to which the nodes of another process's cluster still try to connect.
 import { mock } from "bun:test";
-import * as nodeStart from "../../src/embed/nodes/node-start.ts";
+import * as ports from "../../src/embed/nodes/ports.ts";
 import { borrowPort } from "./ports.ts";
 
-await mock.module("../../src/embed/nodes/node-start.ts", () => ({ ...nodeStart, randomPort: borrowPort }));
+await mock.module("../../src/embed/nodes/ports.ts", () => ({ ...ports, randomPort: borrowPort }));

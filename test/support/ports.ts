@@ -2,10 +2,12 @@
 //
 // A cluster node also uses port + 10000 for its bus, so both ports are checked. Both are below the kernel's
 // ephemeral range, so outgoing connections cannot occupy them. Each parallel test process has its own range,
-// so that a port is not reused while nodes of another cluster still try to connect to it.
+// so that a port is not reused while nodes of another cluster still try to connect to it. Embedded nodes in
+// child programs choose from all ports, so a port is also claimed, as they claim theirs.
 import { randomInt } from "node:crypto";
 import { createServer } from "node:net";
 import { BUS_OFFSET } from "../../src/cluster/options.ts";
+import { PortClaim } from "../../src/embed/nodes/ports.ts";
 import { eventually } from "./eventually.ts";
 
 const LOWEST = 10_240;
@@ -41,7 +43,7 @@ export async function freePort(): Promise<number> {
     const port = randomInt(FIRST, LAST + 1);
     if (given.has(port)) continue;
     given.add(port);
-    if (await isFreeWithBus(port)) return port;
+    if (await claimIfFree(port)) return port;
   }
   throw new Error("no free port found");
 }
@@ -81,7 +83,7 @@ export async function freePortRun(count: number): Promise<number> {
     const run = Array.from({ length: count }, (_, i) => first + i);
     if (run.some((port) => given.has(port))) continue;
     for (const port of run) given.add(port);
-    const free = await Promise.all(run.map(isFreeWithBus));
+    const free = await Promise.all(run.map(claimIfFree));
     if (free.every(Boolean)) return first;
   }
   throw new Error(`could not find ${count} consecutive free ports`);
@@ -100,6 +102,18 @@ export function namePorts(text: string, port: number, name = "PORT", busName = "
   const inAddress = (digits: number): RegExp =>
     new RegExp(String.raw`(?<=${BEFORE_PORT})${digits}\b|\b${digits}(?=${AFTER_PORT})`, "g");
   return text.replaceAll(inAddress(port + BUS_OFFSET), busName).replaceAll(inAddress(port), name);
+}
+
+/** Each claim needs a file descriptor, so only this many recent ports stay claimed. */
+const MAX_CLAIMS = 100;
+const claims: PortClaim[] = [];
+
+async function claimIfFree(port: number): Promise<boolean> {
+  const claim = new PortClaim(port);
+  const isUsable = (await claim.acquire()) && (await isFreeWithBus(port));
+  if (!isUsable) claim.release();
+  else if (claims.push(claim) > MAX_CLAIMS) claims.shift()!.release();
+  return isUsable;
 }
 
 async function isFreeWithBus(port: number): Promise<boolean> {

@@ -12,16 +12,9 @@ import type { Config } from "../../config/config.ts";
 import { PortInUseError } from "../../io/serving/start-error.ts";
 import type { Node } from "../../server/node.ts";
 import type { ClusterOptions, Directives } from "../api.ts";
-import {
-  MAX_PORT_ATTEMPTS,
-  configOf,
-  makeNode,
-  nodeConfig,
-  type SharedOptions,
-  randomPort,
-  startNode,
-} from "./node-start.ts";
+import { configOf, makeNode, nodeConfig, type SharedOptions, startNode } from "./node-start.ts";
 import { EmbeddedNode } from "./node.ts";
+import { claimPort, LOWEST_PORT, MAX_PORT_ATTEMPTS, type PortClaim } from "./ports.ts";
 
 export interface Members {
   readonly nodes: readonly EmbeddedNode[];
@@ -63,27 +56,43 @@ export async function startMembers(
   options: MemberOptions,
 ): Promise<Members> {
   const { port } = options;
-  const isDurable = options.dir !== undefined;
-  const directives = memberDirectives(options);
+  const config = memberDirectives(options);
+  const bind = port === undefined ? configOf({ ...config, port: LOWEST_PORT }, false).value("bind") : [];
   for (let attempt = 1; ; attempt++) {
-    const ports =
-      port === undefined ? await freePorts(dirs.length, directives) : dirs.map((_, i) => port + i);
-    const configure = (i: number): Config =>
-      nodeConfig({ ...options, config: directives }, ports[i]!, dirs[i]!, isDurable);
-    const configs = dirs.map((_, i) => configure(i));
-    const files = configs.map(nodesFile);
-    const areNew = areUnused(dirs, files);
+    const claims: PortClaim[] = [];
     try {
-      if (areNew) writeInitialNodesConfs(configs, masters, isDurable);
-      return { nodes: await startAll(configs, configure, dirs, options), areNew };
+      for (const i of dirs.keys())
+        claims.push(await (port === undefined ? claimFreePort(bind.slice(0, 1)) : claimPort(port + i)));
+      return await startOnPorts(claims, dirs, masters, { ...options, config });
     } catch (error) {
-      // Remove the generated files: the next start may request a different topology.
-      if (areNew) for (const file of files) remove(file);
-      // Another process may have taken a randomly chosen port, so retry with new ports. A retry cannot help
+      for (const claim of claims) claim.release();
+      // Another program may have taken a randomly chosen port, so retry with new ports. A retry cannot help
       // if the port was set in the options or the configuration.
-      const isRandomPort = error instanceof PortInUseError && ports.flatMap(portsOf).includes(error.port);
+      const isRandomPort =
+        error instanceof PortInUseError && claims.some((claim) => portsOf(claim).includes(error.port));
       if (!isRandomPort || port !== undefined || attempt === MAX_PORT_ATTEMPTS) throw error;
     }
+  }
+}
+
+async function startOnPorts(
+  claims: readonly PortClaim[],
+  dirs: readonly string[],
+  masters: number,
+  options: MemberOptions,
+): Promise<Members> {
+  const isDurable = options.dir !== undefined;
+  const configure = (i: number): Config => nodeConfig(options, claims[i]!.port, dirs[i]!, isDurable);
+  const configs = dirs.map((_, i) => configure(i));
+  const files = configs.map(nodesFile);
+  const areNew = areUnused(dirs, files);
+  try {
+    if (areNew) writeInitialNodesConfs(configs, masters, isDurable);
+    return { nodes: await startAll(configs, configure, claims, dirs, options), areNew };
+  } catch (error) {
+    // Remove the generated files: the next start may request a different topology.
+    if (areNew) for (const file of files) remove(file);
+    throw error;
   }
 }
 
@@ -103,24 +112,20 @@ const nodesFile = (config: Config): string =>
   absolute(config.path("cluster-config-file"), config.path("dir"));
 
 /** Returns a client port and its default cluster bus port. */
-const portsOf = (port: number): readonly number[] => [port, port + BUS_OFFSET];
+const portsOf = ({ port }: PortClaim): readonly number[] => [port, port + BUS_OFFSET];
 
-/** Returns `count` client ports that are currently free and whose cluster bus ports are free too. */
-async function freePorts(count: number, directives: Directives): Promise<readonly number[]> {
-  const bind = configOf({ ...directives, port: randomPort() }, false)
-    .value("bind")
-    .slice(0, 1);
-  const taken = new Set<number>();
-  const ports: number[] = [];
-  while (ports.length < count) {
-    const port = randomPort();
-    const both = portsOf(port);
-    if (both.some((one) => taken.has(one))) continue;
-    for (const one of both) taken.add(one);
-    const free = await Promise.all(both.map((one) => isFree(bind, one)));
-    if (!free.includes(false)) ports.push(port);
+/** Claims a client port that is currently free and whose cluster bus port is free too. */
+async function claimFreePort(bind: readonly string[]): Promise<PortClaim> {
+  for (;;) {
+    const claim = await claimPort();
+    let areFree = false;
+    try {
+      areFree = (await Promise.all(portsOf(claim).map((port) => isFree(bind, port)))).every(Boolean);
+      if (areFree) return claim;
+    } finally {
+      if (!areFree) claim.release();
+    }
   }
-  return ports;
 }
 
 async function isFree(bind: readonly string[], port: number): Promise<boolean> {
@@ -152,6 +157,7 @@ function writeInitialNodesConfs(configs: readonly Config[], masters: number, isD
 async function startAll(
   configs: readonly Config[],
   configure: (index: number) => Config,
+  claims: readonly PortClaim[],
   dirs: readonly string[],
   { dir, onCrash }: ClusterOptions,
 ): Promise<readonly EmbeddedNode[]> {
@@ -161,7 +167,9 @@ async function startAll(
     prepareMemories(configs.length);
     for (const [i, config] of configs.entries()) {
       const remake = (): Node => makeNode(configure(i), isDurable);
-      nodes.push(new EmbeddedNode(makeNode(config, isDurable), remake, dirs[i]!, false, onCrash));
+      nodes.push(
+        new EmbeddedNode(makeNode(config, isDurable), remake, { dir: dirs[i]!, claim: claims[i]!, onCrash }),
+      );
     }
   } catch (error) {
     await killAll(nodes);

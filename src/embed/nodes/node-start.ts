@@ -8,7 +8,6 @@ import {
   readByteText,
 } from "../../io/disk.ts";
 import { expand } from "../../io/glob.ts";
-import { randomFraction } from "../../io/random.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { reachableHost } from "../../admin/node-address.ts";
 import { Config } from "../../config/config.ts";
@@ -20,6 +19,7 @@ import { Node } from "../../server/node.ts";
 import type { AclUsers, Directives, DirectiveValue, ServerOptions } from "../api.ts";
 import { resumeClock } from "./clock.ts";
 import { EmbeddedNode } from "./node.ts";
+import { claimPort, LOWEST_PORT, MAX_PORT_ATTEMPTS, type PortClaim } from "./ports.ts";
 import { EmbeddedTls } from "./tls.ts";
 import { userLines } from "./users.ts";
 import { warn } from "../validation/warnings.ts";
@@ -37,29 +37,24 @@ export interface NodeOptions extends SharedOptions {
   readonly isTemporary: boolean;
   /** True if the node itself removes `dir`. Default: false. */
   readonly ownsDir?: boolean;
+  /** True for the node of `startServer`. Default: false. */
+  readonly isSingle?: boolean;
 }
-
-/** Random ports and their bus ports are chosen below the operating system's ephemeral port range. */
-const LOWEST_PORT = 10_001;
-const PORT_COUNT = 12_000;
-export const MAX_PORT_ATTEMPTS = 100;
-
-export const randomPort = (): number => LOWEST_PORT + Math.floor(randomFraction() * PORT_COUNT);
 
 /**
  * Starts a node. Rejects with a StartError if a directive is invalid, the port is in use or the directory is
  * unusable.
  */
 export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
-  const { dir, ownsDir = false, isTemporary } = options;
+  const { dir, isTemporary } = options;
   makeDirectory(dir);
   resumeClock(dir);
-  return await startOnFreePort(options.port, (port) => {
+  return await startOnFreePort(options.port, (claim) => {
     const make = (): Node => {
       options.certificates?.restoreFiles();
-      return makeNode(nodeConfig(options, port, dir, !isTemporary), !isTemporary);
+      return makeNode(nodeConfig(options, claim.port, dir, !isTemporary), !isTemporary);
     };
-    return new EmbeddedNode(make(), make, dir, ownsDir, options.onCrash);
+    return new EmbeddedNode(make(), make, { ...options, claim });
   });
 }
 
@@ -82,27 +77,30 @@ export async function startSentinelNode(
   { certificates, onCrash }: SharedOptions,
 ): Promise<EmbeddedNode> {
   const role = await import("../../server/sentinel/role.ts");
-  return await startOnFreePort(undefined, (port) => {
+  return await startOnFreePort(undefined, (claim) => {
+    const { port } = claim;
     const own = { port, dir, logfile: "node.log", bind: "127.0.0.1" };
     const directives = Object.entries(certificates?.directives(port, own) ?? own);
     const flags = directives.flatMap(([name, value]) => [`--${name}`, String(value)]);
     const make = (): Node =>
       new Node(configure([file, ...flags].map(fromUnicode), undefined, "sentinel"), false, role);
-    return new EmbeddedNode(make(), make, dir, false, onCrash);
+    return new EmbeddedNode(make(), make, { dir, claim, onCrash });
   });
 }
 
 /** @param port default: a free port */
 async function startOnFreePort(
   port: number | undefined,
-  make: (port: number) => EmbeddedNode,
+  make: (claim: PortClaim) => EmbeddedNode,
 ): Promise<EmbeddedNode> {
   for (let attempt = 1; ; attempt++) {
+    const claim = await claimPort(port);
     try {
-      const node = make(port ?? randomPort());
+      const node = make(claim);
       await node.start();
       return node;
     } catch (error) {
+      claim.release();
       // If the port or its bus port is in use, retry with another random port, unless the caller chose the
       // port.
       if (!(error instanceof PortInUseError) || port !== undefined || attempt === MAX_PORT_ATTEMPTS)

@@ -18,10 +18,22 @@ import type { OnCrash } from "../api.ts";
 import { resumeClock, trackNode } from "./clock.ts";
 import { DataFiles } from "./data-files.ts";
 import { librariesOf } from "./node-reset.ts";
+import { limitServerClaims, type PortClaim } from "./ports.ts";
 import { libraryLogin } from "./users.ts";
 
 /** Interval for polling whether a shutdown has finished. */
 const POLL_INTERVAL_MS = 1;
+
+interface EmbeddedNodeOptions {
+  readonly dir: string;
+  /** The node releases the claim when it stops permanently. */
+  readonly claim: PortClaim;
+  /** True if `dir` is removed when the node is stopped. Default: false. */
+  readonly ownsDir?: boolean;
+  /** True for the node of `startServer`, which never stops permanently. Default: false. */
+  readonly isSingle?: boolean;
+  readonly onCrash?: OnCrash | undefined;
+}
 
 /** A restartable node. Each start uses a new `Node` instance. */
 export class EmbeddedNode {
@@ -34,24 +46,27 @@ export class EmbeddedNode {
   /**
    * @param node a node that has not been started yet
    * @param remake creates a new node with the same configuration, for a restart
-   * @param ownsDir true if `dir` is removed when the node is stopped
    */
   constructor(
     private node: Node,
     private readonly remake: () => Node,
-    readonly dir: string,
-    private readonly ownsDir: boolean,
-    private readonly onCrash: OnCrash = printCrash,
+    private readonly options: EmbeddedNodeOptions,
   ) {}
+
+  get dir(): string {
+    return this.options.dir;
+  }
 
   /** Starts the node. On failure, rejects with a StartError and leaves the node stopped. */
   async start(): Promise<void> {
-    const { node, onCrash } = this;
+    const { node } = this;
+    const { onCrash = printCrash } = this.options;
     trackNode(node);
     await node.start().catch((error: unknown) => {
       if (error instanceof StartError) logStartupError(node.config, error);
       throw error;
     });
+    this.#limitClaims();
     this.#files = new DataFiles(node); // must follow `start`, which may choose other file names if several nodes share a directory
     node.onCrash = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));
@@ -139,6 +154,7 @@ export class EmbeddedNode {
   /** Stops the node immediately, without saving. */
   async kill(): Promise<void> {
     this.node.domain.abort();
+    this.#limitClaims();
     await socketsReleased();
   }
 
@@ -146,6 +162,7 @@ export class EmbeddedNode {
   stop(): Promise<void> {
     return this.#change(async () => {
       const problem = await this.#shutDown();
+      this.#limitClaims();
       this.#removeDir();
       await untilStopped([problem]);
     });
@@ -209,11 +226,20 @@ export class EmbeddedNode {
   }
 
   async #startAgain(prepare?: () => void): Promise<void> {
-    makeDirectory(this.dir);
-    resumeClock(this.dir);
-    prepare?.();
-    this.node = this.remake();
-    await this.start();
+    await this.options.claim.acquire(); // a single server may have released it
+    try {
+      makeDirectory(this.dir);
+      resumeClock(this.dir);
+      prepare?.();
+      this.node = this.remake();
+      await this.start();
+    } finally {
+      this.#limitClaims();
+    }
+  }
+
+  #limitClaims(): void {
+    if (this.options.isSingle) limitServerClaims(this.options.claim, this);
   }
 
   /**
@@ -264,6 +290,7 @@ export class EmbeddedNode {
         node.stop();
       };
       if (this.isRunning) node.domain.run(end, undefined, undefined);
+      this.options.claim.release();
       this.#removeDir();
       return isSaved ? undefined : this.#saveFailureMessage;
     });
@@ -274,7 +301,7 @@ export class EmbeddedNode {
   }
 
   #removeDir(): void {
-    if (this.ownsDir) removeDirectory(this.dir);
+    if (this.options.ownsDir) removeDirectory(this.dir);
   }
 }
 
