@@ -223,7 +223,8 @@ export class RouteTable {
     const served = servedSlots(state);
     for (const slot of this.#open) serveHere[slot] = hasSlot(this.#served, slot) ? 1 : 0;
     forEachSlotNotIn(this.#served, served, (slot) => void (serveHere[slot] = 0));
-    forEachSlotNotIn(served, this.#served, (slot) => void (serveHere[slot] = 1));
+    if (state.solo) serveHere.fill(1);
+    else forEachSlotNotIn(served, this.#served, (slot) => void (serveHere[slot] = 1));
     this.#served.set(served);
     this.#open = state.solo ? [] : [...state.slots.migrating.keys()];
     for (const slot of this.#open) serveHere[slot] = 0;
