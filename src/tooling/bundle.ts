@@ -17,6 +17,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { moduleFile } from "../engine/wasm-files.ts";
 import { readPageFiles } from "../http/page-files.ts";
+import { tuneForV8, withInlineImports, withUsedMetricTypes } from "./load-time.ts";
 import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
 import { buildPage } from "./page.ts";
 import { buildVitestEntry } from "./vitest-entry.ts";
@@ -24,8 +25,8 @@ import { buildVitestEntry } from "./vitest-entry.ts";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const DIST = `${ROOT}dist`;
 const LIBRARY = `${ROOT}src/embed/index.ts`;
+const ESM_LIBRARY = `${ROOT}src/tooling/library.ts`;
 const MAIN = `${ROOT}src/main.ts`;
-const SHARED_ENTRY = `${ROOT}src/tooling/shared-entry.ts`;
 const SHARED_FILE = "slotmesh.js";
 const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
 const PAGE_FILES = /[\\/]http[\\/]page-files\.ts$/;
@@ -38,20 +39,20 @@ const withEngine: Bun.BunPlugin = {
   name: "engine",
   setup(build) {
     build.onLoad({ filter: WASM_FILES }, () => {
-      const engine = readFileSync(moduleFile("engine"), "base64");
-      const lua = readFileSync(moduleFile("lua"), "base64");
-      const allocator = readFileSync(moduleFile("lua.allocator"), "base64");
+      // Each text has its own function, so that reading one module does not compile the others' texts.
+      const texts = ["engine", "lua", "lua.allocator"].map(
+        (name) => `"${name}": function () { return "${readFileSync(moduleFile(name), "base64")}"; }`,
+      );
       return {
         loader: "ts",
         contents: `
           import { Buffer } from "node:buffer";
           export const checkout: string | undefined = undefined;
           export const moduleFile = (name: string): string => name;
+          const TEXTS = { ${texts.join(",\n")} };
           export function readModule(name: string): Uint8Array<ArrayBuffer> {
-            if (name === "engine") return new Uint8Array(Buffer.from("${engine}", "base64"));
-            if (name === "lua") return new Uint8Array(Buffer.from("${lua}", "base64"));
-            if (name === "lua.allocator") return new Uint8Array(Buffer.from("${allocator}", "base64"));
-            throw new Error("not in this bundle");
+            if (!Object.hasOwn(TEXTS, name)) throw new Error("not in this bundle");
+            return new Uint8Array(Buffer.from(TEXTS[name](), "base64"));
           }`,
       };
     });
@@ -112,7 +113,7 @@ const RUNTIME_GLOBALS = [
  * Returns build options that make the library import the objects in `RUNTIME_GLOBALS` instead of reading the
  * globals. The globals of the application that loads the library are not modified.
  */
-function withRuntimeGlobals(format: Output["format"]): Pick<Bun.BuildConfig, "banner" | "define"> {
+function withRuntimeGlobals(format: Format): Pick<Bun.BuildConfig, "banner" | "define"> {
   const imports = RUNTIME_GLOBALS.map(({ name, module, exported }) =>
     format === "esm"
       ? `import { ${exported} as runtime$${name} } from "${module}";`
@@ -130,46 +131,46 @@ function withRuntimeGlobals(format: Output["format"]): Pick<Bun.BuildConfig, "ba
 
 const inputsOf = (build: Bun.BuildOutput): string[] => Object.keys(build.metafile!.inputs);
 
-interface Output {
-  readonly entry: string;
-  readonly file: string;
-  readonly format: "esm" | "cjs";
-  readonly sourcemap: "linked" | "none";
-}
+type Format = "esm" | "cjs";
 
 /**
- * The ES module library and the CLI share one bundle. It is not split into chunks, because an application's
- * bundler would then emit several files, and a running node could not load a chunk after an upgrade.
+ * The ES module library and the CLI each have an entry file, and share one more. A program that imports the
+ * library then does not parse the CLI. No file is loaded on demand, because an application's bundler would
+ * then emit several files, and a running node could not load a file after an upgrade.
  *
  * The CommonJS library is a second copy. Jest and Node 20 cannot `require` an ES module, and an ES module that
  * wraps CommonJS fails in an application bundled as an ES module, where `require` does not exist.
  */
-const OUTPUTS: readonly Output[] = [
-  { entry: SHARED_ENTRY, file: SHARED_FILE, format: "esm", sourcemap: "linked" },
-  { entry: LIBRARY, file: "index.cjs", format: "cjs", sourcemap: "none" },
+const OUTPUTS: readonly (Bun.BuildConfig & { readonly format: Format })[] = [
+  {
+    entrypoints: [ESM_LIBRARY, MAIN],
+    format: "esm",
+    splitting: true,
+    naming: { entry: "[name].js", chunk: SHARED_FILE },
+    sourcemap: "linked",
+  },
+  { entrypoints: [LIBRARY], format: "cjs", naming: "index.cjs" },
 ];
 
 async function buildPackage(): Promise<void> {
   const fresh = `${DIST}.${process.pid}`;
   const inputs = inputsOf(await buildPage());
-  for (const { entry, file, format, sourcemap } of OUTPUTS) {
+  for (const output of OUTPUTS) {
     // The output is not minified. Stack traces then have function names without a source map, and Node prints
     // the whole source line of an uncaught error.
     const build = await Bun.build({
-      entrypoints: [entry],
+      ...output,
       outdir: fresh,
-      naming: file,
       target: "node",
-      format,
-      sourcemap,
       metafile: true,
-      ...withRuntimeGlobals(format),
-      plugins: [withEngine, withPage, withPortableRequire],
+      ...withRuntimeGlobals(output.format),
+      plugins: [withEngine, withPage, withPortableRequire, withInlineImports, withUsedMetricTypes],
     });
     inputs.push(...inputsOf(build));
+    for (const { kind, path } of build.outputs) (kind === "sourcemap" ? removeSourceText : tuneForV8)(path);
   }
-  removeSourceText(`${fresh}/${SHARED_FILE}.map`);
-  writeEntryFiles(fresh);
+  writeIndex(fresh);
+  makeExecutable(`${fresh}/main.js`);
   await buildVitestEntry(fresh);
   writeFileSync(`${fresh}/${NOTICES_FILE}`, thirdPartyNotices(inputs, "package"));
   // api.ts is self-contained, so it serves as the declaration file unchanged.
@@ -178,19 +179,20 @@ async function buildPackage(): Promise<void> {
   putInPlace(fresh);
 }
 
-/** Writes the two small files through which the ES module library and the CLI load the shared bundle. */
-function writeEntryFiles(folder: string): void {
+/** Writes the file that `import "slotmesh"` loads. */
+function writeIndex(folder: string): void {
   const { exports } = new Bun.Transpiler({ loader: "ts" }).scan(readFileSync(LIBRARY));
-  const importing = (name: string): string => `import { ${name} } from "./${SHARED_FILE}";\n`;
   writeFileSync(
     `${folder}/index.js`,
-    `${importing("loadLibrary")}export const { ${exports.join(", ")} } = loadLibrary();\n`,
+    `import { library } from "./library.js";\nexport const { ${exports.join(", ")} } = library;\n`,
   );
-  writeFileSync(
-    `${folder}/main.js`,
-    `#!/usr/bin/env node\n${importing("runCommandLine")}runCommandLine();\n`,
-  );
-  chmodSync(`${folder}/main.js`, 0o755);
+}
+
+/** Adds the line that selects Node, and a line without positions to the source map. */
+function makeExecutable(file: string): void {
+  writeFileSync(file, `#!/usr/bin/env node\n${readFileSync(file, "utf8")}`);
+  writeFileSync(`${file}.map`, readFileSync(`${file}.map`, "utf8").replace('"mappings":"', "$&;"));
+  chmodSync(file, 0o755);
 }
 
 /**

@@ -71,10 +71,11 @@ test("the package is no larger than the documented size", () => {
 /** Asserts that a notices file has the licence text of the JavaScript and WebAssembly that slotmesh bundles. */
 function expectNotices(folder: string): string {
   const notices = readFileSync(`${folder}/THIRD-PARTY-NOTICES.txt`, "utf8");
-  const sourceMap = JSON.parse(readFileSync(`${ROOT}dist/slotmesh.js.map`, "utf8")) as { sources: string[] };
-  const bundled = sourceMap.sources.flatMap(
-    (file) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
+  const sources = ["library", "main", "slotmesh"].flatMap(
+    (name) =>
+      (JSON.parse(readFileSync(`${ROOT}dist/${name}.js.map`, "utf8")) as { sources: string[] }).sources,
   );
+  const bundled = sources.flatMap((file) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []);
   expect(bundled).toContain("../node_modules/msgpackr");
   for (const each of [...bundled, "../node_modules/assemblyscript", "../node_modules/wasmoon-lua5.1"]) {
     const [licence] = new Bun.Glob("LICENSE*").scanSync({ cwd: `${ROOT}dist/${each}`, absolute: true });

@@ -16,7 +16,8 @@ export interface Sample {
 export async function expose(
   samples: readonly Sample[],
 ): Promise<{ readonly text: string; readonly type: string }> {
-  const { Counter, Gauge, Registry } = await import("prom-client"); // loaded by the first scrape
+  // Loaded by the first scrape. A bundle contains only these three classes (see src/tooling/load-time.ts).
+  const { Counter, Gauge, Registry } = await import("prom-client");
   const registry = new Registry();
   for (const { name, value, labels, isCounter } of samples) {
     const options = {

@@ -1,0 +1,49 @@
+// The build steps that shorten the time to load the library. Most of that time goes into parsing, so it grows
+// with the amount of code, including code that never runs. `bun bench start` measures it.
+import { readFileSync, writeFileSync } from "node:fs";
+
+/** Matches `import("…")` as an expression. In a type, it follows `typeof` or precedes the name of a type. */
+const DYNAMIC_IMPORT = /(?<!typeof )\bimport(\("[^"]+"\))(?!\.[A-Z])/g;
+const PROM_CLIENT = /[\\/]prom-client[\\/]index\.js$/;
+
+/**
+ * A bundler plugin that replaces `import()` with `require()`. The module is still initialized on first use, but
+ * code splitting does not move it to a file of its own.
+ */
+export const withInlineImports: Bun.BunPlugin = {
+  name: "inline-imports",
+  setup(build) {
+    build.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
+      loader: "ts",
+      contents: readFileSync(path, "utf8").replace(DYNAMIC_IMPORT, "Promise.resolve().then(() => require$1)"),
+    }));
+  },
+};
+
+/**
+ * A bundler plugin that reduces prom-client to the classes that metrics/exposition.ts uses, a sixth of its code.
+ * The bundler cannot remove the unused exports of a CommonJS package.
+ */
+export const withUsedMetricTypes: Bun.BunPlugin = {
+  name: "used-metric-types",
+  setup(build) {
+    build.onLoad({ filter: PROM_CLIENT }, () => ({
+      loader: "js",
+      contents: ["Counter", "Gauge", "Registry"]
+        .map((name) => `exports.${name} = require("./lib/${name.toLowerCase()}");`)
+        .join("\n"),
+    }));
+  },
+};
+
+const escapeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+
+/** Rewrites a bundle so that V8 compiles it faster. Every statement stays on its line, for the source map. */
+export function tuneForV8(file: string): void {
+  const text = readFileSync(file, "utf8")
+    // One character outside ASCII makes V8 decode and store the whole file with two bytes per character.
+    .replace(/[\u0080-\uffff]/g, escapeUnit)
+    // The bundler wraps each module's initialization in an arrow function. V8 loads a plain function faster.
+    .replace(/^(var \w+ = __esm\()\(\) => \{/gm, "$1function() {");
+  writeFileSync(file, text);
+}
