@@ -16,7 +16,7 @@ import type { TlsListenOptions } from "../io/tls/acceptor.ts";
 import { handshakeFailureLogger } from "../io/tls/failure-log.ts";
 import { certificateUserOf } from "./access/authentication.ts";
 import { applyUsers } from "./access/user-changes.ts";
-import { ACL_ENVIRONMENT } from "./config/users.ts";
+import { ACL_ENVIRONMENT } from "./config/acl-environment.ts";
 import { ProxyClient } from "./client.ts";
 import { commandsWith, knownCommands, type ProxyCommands } from "./commands.ts";
 import { PubSubHub } from "./pubsub-hub.ts";

@@ -7,7 +7,7 @@ import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { PoolSettings } from "../../proxy/config/settings.ts";
 import type { OutboundTls } from "../../proxy/config/tls.ts";
-import { ACL_ENVIRONMENT } from "../../proxy/config/users.ts";
+import { ACL_ENVIRONMENT } from "../../proxy/config/acl-environment.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
 import type { Credentials, Limits, RestBackend, ServerAccess } from "./options.ts";

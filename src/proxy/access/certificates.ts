@@ -2,7 +2,8 @@
 import type { Log } from "../../io/serving/log.ts";
 import { expiryFields } from "../../io/tls/expiry.ts";
 import type { PoolSettings } from "../config/settings.ts";
-import { describeTlsError, type LoadedTls, type PoolTls } from "../config/tls.ts";
+import { describeTlsError } from "../config/tls-names.ts";
+import type { LoadedTls, PoolTls } from "../config/tls.ts";
 
 /** The sentinels may share the context of the shards. */
 const contextsOf = ({ listenerTls, shardTls, sentinelTls }: PoolTls): readonly LoadedTls[] =>

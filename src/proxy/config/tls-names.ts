@@ -1,5 +1,5 @@
 // The YAML names and defaults of the TLS settings. They derive from the `tls-*` directives of a server.
-import { directiveOf, type TlsSettingKey } from "../../io/tls/settings.ts";
+import { directiveOf, type TlsSettingError, type TlsSettingKey } from "../../io/tls/settings.ts";
 
 /** For clients, shards and sentinels: the setting that enables TLS, and the prefix of the related settings. */
 const TLS_GROUPS = ["tls", "redis_tls", "sentinel_tls"] as const;
@@ -12,6 +12,9 @@ export const TLS_KEYS = [...TLS_PATH_KEYS, "keyFilePass", "protocols", "ciphers"
 
 export const tlsSettingName = (group: TlsGroup, key: TlsSettingKey): TlsSettingName =>
   `${group}_${directiveOf(key).slice("tls-".length).replaceAll("-", "_")}`;
+
+export const describeTlsError = (group: TlsGroup, { key, reason }: TlsSettingError): string =>
+  `'${tlsSettingName(group, key)}': ${reason}`;
 
 export const TLS_DEFAULTS = {
   ...Object.fromEntries(

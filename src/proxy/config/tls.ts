@@ -3,7 +3,7 @@ import { TlsContext } from "../../io/tls/context.ts";
 import type { ClientAuth } from "../../io/tls/handshake.ts";
 import { requireServerSettings, TlsSettingError, type TlsSettings } from "../../io/tls/settings.ts";
 import type { PoolFields } from "./pool-fields.ts";
-import { TLS_KEYS, TLS_PATH_KEYS, type TlsGroup, tlsSettingName } from "./tls-names.ts";
+import { describeTlsError, TLS_KEYS, TLS_PATH_KEYS, type TlsGroup, tlsSettingName } from "./tls-names.ts";
 import { hasOwnUsers } from "./users.ts";
 
 export interface LoadedTls {
@@ -30,9 +30,6 @@ export interface PoolTls {
   readonly shardTls: OutboundTls | undefined;
   readonly sentinelTls: OutboundTls | undefined;
 }
-
-export const describeTlsError = (group: TlsGroup, { key, reason }: TlsSettingError): string =>
-  `'${tlsSettingName(group, key)}': ${reason}`;
 
 export function readTls(fields: PoolFields): PoolTls {
   const listenerTls = readListenerTls(fields);

@@ -4,14 +4,11 @@ import { parseUser } from "../../acl/acl-file.ts";
 import { RuleError } from "../../acl/rule-error.ts";
 import { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, unrestrictedRules, type UserDefinitions } from "../../acl/users.ts";
-import { commandTable } from "../../commands/families.ts";
-import { aclEnvironment, readAclFile } from "../../config/users.ts";
+import { readAclFile } from "../../config/users.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { onOneLine } from "../../resp/words.ts";
+import { ACL_ENVIRONMENT } from "./acl-environment.ts";
 import { type PoolFields, textOf } from "./pool-fields.ts";
-
-/** Rules can name only the built-in commands, so their meaning does not depend on the shards. */
-export const ACL_ENVIRONMENT = aclEnvironment(commandTable);
 
 const USERS_FORMAT = `'users' must map each user name to its rules, such as app: "on >password ~app:* +@all"`;
 
