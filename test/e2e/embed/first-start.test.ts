@@ -1,0 +1,51 @@
+// Guards the time to the first `startServer()`, which every test file of an application pays. The tests check
+// what is loaded, not how long that takes: `bun bench start` measures the time.
+import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { run } from "../../support/process.ts";
+import { ROOT } from "../../support/servers.ts";
+
+/** Code that a plain server does not need. The library must load it with `import()`, on first use. */
+const ON_DEMAND = [
+  /^src\/(cli|http)\//,
+  /^src\/proxy\/(?!routing\/(slots|hashes)\.ts)/,
+  /^src\/admin\/(copy|doctor|monitor|placement)\//,
+  /^src\/server\/sentinel\//,
+  /^(@peculiar\/|asn1js|prom-client|valibot|yaml)/,
+];
+
+/** Returns each module that importing `entry` initializes, with one module that imports it. */
+function initializedBy(entry: string): Map<string, string> {
+  const transpiler = new Bun.Transpiler({ loader: "ts" });
+  const importers = new Map([[entry, ""]]);
+  for (const file of importers.keys()) {
+    if (!file.endsWith(".ts")) continue;
+    for (const { kind, path } of transpiler.scanImports(readFileSync(`${ROOT}${file}`))) {
+      const imported = path.startsWith(".") ? join(dirname(file), path) : path;
+      if (kind === "import-statement" && !importers.has(imported)) importers.set(imported, file);
+    }
+  }
+  return importers;
+}
+
+test("importing the library initializes no module that is meant to load on demand", () => {
+  const modules = initializedBy("src/embed/index.ts");
+  expect(modules.has("src/server/node.ts")).toBe(true);
+  const unwanted = [...modules].filter(([file]) => ON_DEMAND.some((pattern) => pattern.test(file)));
+  expect(unwanted.map(([file, importer]) => `${importer} imports ${file}`)).toEqual([]);
+});
+
+test("under Node, the first server needs neither Intl nor a large built-in module", async () => {
+  const { code, output } = await run(["node", `${ROOT}test/support/embed/first-start.mjs`]);
+  expect([code, output]).toEqual([0, ""]);
+});
+
+test.each(["library.js", "slotmesh.js", "index.cjs"])(
+  "dist/%s is ASCII and lacks the command line",
+  (file) => {
+    const text = readFileSync(`${ROOT}dist/${file}`, "latin1");
+    expect(text.match(/[\x80-\xff].*/)?.[0]).toBeUndefined();
+    expect(text.match(/^\/\/ (src\/cli|node_modules\/yaml)\/.*/m)?.[0]).toBeUndefined();
+  },
+);
