@@ -15,6 +15,7 @@ import {
 import { isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { decode, encode } from "@jridgewell/sourcemap-codec";
 import { moduleFile } from "../engine/wasm-files.ts";
 import { readPageFiles } from "../http/page-files.ts";
 import { tuneForV8, withInlineImports, withUsedMetricTypes } from "./load-time.ts";
@@ -167,7 +168,7 @@ async function buildPackage(): Promise<void> {
       plugins: [withEngine, withPage, withPortableRequire, withInlineImports, withUsedMetricTypes],
     });
     inputs.push(...inputsOf(build));
-    for (const { kind, path } of build.outputs) (kind === "sourcemap" ? removeSourceText : tuneForV8)(path);
+    for (const { kind, path } of build.outputs) (kind === "sourcemap" ? shrinkSourceMap : tuneForV8)(path);
   }
   writeIndex(fresh);
   makeExecutable(`${fresh}/main.js`);
@@ -196,12 +197,17 @@ function makeExecutable(file: string): void {
 }
 
 /**
- * Keeps only the positions, which give a stack trace its source files and lines. The texts are emptied instead
- * of removed, so that tools do not look for the sources on disk.
+ * Keeps only what gives a stack trace its source files and lines. The texts are emptied instead of removed, so
+ * that tools do not look for the sources on disk.
  */
-function removeSourceText(mapFile: string): void {
-  const map = JSON.parse(readFileSync(mapFile, "utf8")) as { sources: string[] };
-  writeFileSync(mapFile, JSON.stringify({ ...map, sourcesContent: map.sources.map(() => "") }));
+function shrinkSourceMap(mapFile: string): void {
+  const map = JSON.parse(readFileSync(mapFile, "utf8")) as { sources: string[]; mappings: string };
+  // A segment is [column, source file, source line, source column]. Keep the first segment of each source line.
+  const lines = decode(map.mappings).map((segments) =>
+    segments.filter(([, file, line], i) => file !== segments[i - 1]?.[1] || line !== segments[i - 1]?.[2]),
+  );
+  const sourcesContent = map.sources.map(() => "");
+  writeFileSync(mapFile, JSON.stringify({ ...map, sourcesContent, mappings: encode(lines) }));
 }
 
 /**
