@@ -165,7 +165,8 @@ export interface BreakableNode {
   /**
    * Starts the node again, with the same port, files and directives. A running node is stopped first.
    * Resolves when the node serves clients. Rejects with an Error if the node cannot start, or if its cluster
-   * was stopped.
+   * was stopped. Other slotmesh processes do not choose the port of a stopped node as a free port. For a single
+   * server, that protection lasts one minute, and is absent under Deno.
    *
    * In a temporary directory, `save` and `appendonly` are off by default. The node then **loses its keys**
    * unless `keepData` is set. If the node is a master, its replicas then sync the empty data set, so the

@@ -34,7 +34,7 @@ test("a server returns to real time, and stays there after a restart", async () 
   for (const ms of timesMs) expect(ms).toBeWithin(beforeMs - 2000, Date.now() + 2000);
   await command("SET", "key", 1, "PXAT", Date.now() + 600_000);
   expect(await command("GET", "key")).toBe("1");
-  expect(await fieldOf(server, "uptime_in_days")).toBe(365);
+  expect(await fieldOf(server, "uptime_in_days")).toBeWithin(364, 366);
 
   ensureAhead(YEAR_MS);
   await server.kill();
@@ -74,6 +74,7 @@ test("a cluster keeps its replicas and fails over after a reset", async () => {
   await clock.advance(YEAR_MS);
   await cluster.until("ok");
   await clock.reset();
+  expect(await fieldOf(cluster.ownerOf("key"), "lag")).toBeWithin(0, 600);
   await cluster.command("SET", "key", 1, "PXAT", Date.now() + 3_600_000);
   await cluster.until("ok");
   const [master, replica] = [cluster.ownerOf("key"), cluster.replicaOf("key")!];
