@@ -142,3 +142,7 @@ export function signatureOf({ nodes }: NodeView): string {
 /** Asks a node for its view of the cluster. */
 export const viewOf = async (node: Pick<CommandLink, "text">): Promise<NodeView> =>
   parseView(await node.text("CLUSTER", "NODES"));
+
+/** True if the node has neither slots nor peers. */
+export const isUnjoined = ({ myself, nodes }: NodeView): boolean =>
+  nodes.length === 1 && myself.slots.length === 0;

@@ -18,6 +18,7 @@
 // Example (SET):
 //   key value [condition(NX | XX) ^2.6.12] [GET ^6.2.0]
 //   [expiration(EX seconds ^2.6.12 | ... | KEEPTTL ^6.0.0)]
+import type { Command } from "./row.ts";
 
 const argumentTypes = [
   "string",
@@ -203,4 +204,19 @@ class Parser {
 
 function argumentOf(fields: Pick<Argument, "name" | "type"> & Partial<Argument>): Argument {
   return { optional: false, multiple: false, multipleToken: false, parts: [], ...fields };
+}
+
+/** Returns text such as `key value [NX | XX]`, which is empty for a command without arguments. */
+export const syntaxText = ({ syntax = "", keys = [] }: Command): string =>
+  parseSyntax(syntax, keys.length).map(formatArgument).join(" ");
+
+/** Formats an argument in the notation of the Redis command reference. */
+function formatArgument({ name, type, token, optional, multiple, multipleToken, parts }: Argument): string {
+  const inner = parts.map(formatArgument).join(type === "oneof" ? " | " : " ");
+  if (type === "pure-token") return optional ? `[${token}]` : token || name.toUpperCase();
+  const needsBrackets = type === "oneof" && (!optional || token !== undefined || multiple);
+  const value = needsBrackets ? `<${inner}>` : inner || name;
+  const once = token === undefined ? value : `${token} ${value}`;
+  const text = multiple ? `${once} [${multipleToken ? once : value} ...]` : once;
+  return optional ? `[${text}]` : text;
 }

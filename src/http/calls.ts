@@ -1,17 +1,21 @@
 // Executes the page's calls. protocol.ts describes them.
+import { commandHelp } from "../admin/console/command-line.ts";
+import { runLine } from "../admin/console/console.ts";
 import { ReportCache } from "../admin/doctor/report-cache.ts";
 import { findBigKeys } from "../admin/keys/big-keys.ts";
+import { countDatabases } from "../admin/keys/databases.ts";
 import { describeClusterKey, describeStandaloneKey } from "../admin/keys/details.ts";
 import { readHotKeys, trackHotKeys } from "../admin/keys/hot-keys.ts";
+import type { NamedNode } from "../admin/keys/node-queries.ts";
 import { scanKeys } from "../admin/keys/scan.ts";
 import { readSlowLog } from "../admin/keys/slow-log.ts";
 import type { ConnectableNode, Monitor } from "../admin/monitor/monitor.ts";
 import { SlotValueReader } from "../admin/monitor/slot-values.ts";
-import { servesKeys } from "../admin/monitor/snapshot.ts";
+import { isHealthy, servesKeys } from "../admin/monitor/snapshot.ts";
 import { nodeWithId } from "./actions/operations.ts";
 import type { ActionRunner } from "./actions/runner.ts";
 import { HttpError } from "./http-error.ts";
-import type { Api, FaultRequest } from "./protocol.ts";
+import type { Api, FaultRequest, Permissions } from "./protocol.ts";
 import { parseRequest, type RequestOf } from "./requests.ts";
 
 /** Each call may open a connection to every node. */
@@ -21,9 +25,12 @@ const READ_ONLY_CALLS = new Set<keyof Api>([
   "key",
   "scan",
   "bigKeys",
+  "databases",
   "hotKeys",
   "slowLog",
   "doctor",
+  "commands",
+  "command", // the console checks each line
 ]);
 
 /** Applies a fault to nodes that this process launched, and returns a one-line result. */
@@ -32,10 +39,14 @@ export type FaultInjector = (kind: FaultRequest["kind"], ports: readonly number[
 export interface CallOptions {
   readonly canChange: boolean;
   readonly injectFault?: FaultInjector;
+  readonly excludedFaults?: Permissions["excludedFaults"];
 }
 
 type Handlers = {
-  readonly [Name in keyof Api]: (request: RequestOf<Name>) => Promise<ReturnType<Api[Name]>>;
+  readonly [Name in keyof Api]: (
+    request: RequestOf<Name>,
+    signal: AbortSignal,
+  ) => Promise<ReturnType<Api[Name]>>;
 };
 
 export class Calls {
@@ -53,7 +64,8 @@ export class Calls {
     this.#reports = new ReportCache(monitor);
   }
 
-  async execute<Name extends keyof Api>(name: Name, body: unknown): Promise<unknown> {
+  /** @param signal aborts when the caller has disconnected */
+  async execute<Name extends keyof Api>(name: Name, body: unknown, signal: AbortSignal): Promise<unknown> {
     if (!this.options.canChange && !READ_ONLY_CALLS.has(name))
       throw new HttpError(403, "this dashboard is read-only: start it with --allow-changes");
     const request = parseRequest(name, body);
@@ -61,7 +73,7 @@ export class Calls {
     if (this.#running >= MAX_CONCURRENT_CALLS && !isExempt)
       throw new HttpError(429, "too many requests are in progress");
     this.#running++;
-    return await this.#handlers[name](request).finally(() => this.#running--);
+    return await this.#handlers[name](request, signal).finally(() => this.#running--);
   }
 
   /** Ends the calls that wait. */
@@ -72,20 +84,31 @@ export class Calls {
 
   readonly #handlers: Handlers = {
     slots: ({ by }) => this.#slotValues.read(by),
-    key: async ({ key, node }) => {
-      const masters = await this.#masters();
+    key: async ({ key, node, database }) => {
+      const masters = await this.#masters(database);
       if (this.monitor.kind === "cluster") return describeClusterKey(masters, key);
       const chosen = masters.filter(({ name }) => name === node); // empty after a failover
       return describeStandaloneKey(chosen.length > 0 ? chosen : masters, key);
     },
-    scan: async ({ pattern, cursor }) => scanKeys(await this.#masters(), pattern, cursor),
-    bigKeys: async ({ cursor }) => findBigKeys(await this.#masters(), cursor),
+    scan: async ({ pattern, cursor, database }) => scanKeys(await this.#masters(database), pattern, cursor),
+    bigKeys: async ({ cursor, database }) => findBigKeys(await this.#masters(database), cursor),
+    databases: async () => ({
+      count: await countDatabases((await this.#servers()).find(isHealthy), this.monitor.kind === "cluster"),
+    }),
     hotKeys: async (query) => readHotKeys(await this.#servers(), query),
     slowLog: async () => readSlowLog(await this.#servers()),
     doctor: async () => {
-      if (this.monitor.kind !== "cluster") throw new HttpError(400, "a Sentinel set has no findings");
+      const { kind } = (await this.monitor.latest()).snapshot;
+      if (kind !== "cluster")
+        throw new HttpError(
+          400,
+          `a ${kind === "sentinel" ? "Sentinel set" : "standalone server"} has no findings`,
+        );
       return await this.#reports.read();
     },
+    commands: () => Promise.resolve({ commands: commandHelp(this.monitor.kind === "sentinel") }),
+    command: (request, signal) =>
+      runLine(this.monitor, request, { canChange: this.options.canChange, signal }),
     trackHotKeys: async (query) =>
       trackHotKeys(await this.#servers(), { ...query, signal: this.#stopping.signal }),
     plan: async (request) => ({ id: await this.actions.plan(request) }),
@@ -97,8 +120,8 @@ export class Calls {
     fault: async (request) => ({ message: await this.#injectFault(request) }),
   };
 
-  async #masters(): Promise<ConnectableNode[]> {
-    return (await this.monitor.nodes()).filter(servesKeys);
+  async #masters(database: number | undefined): Promise<(ConnectableNode & NamedNode)[]> {
+    return (await this.monitor.nodes()).filter(servesKeys).map((node) => Object.assign(node, { database }));
   }
 
   async #servers(): Promise<ConnectableNode[]> {

@@ -15,7 +15,7 @@ import { EventStreams } from "./event-streams.ts";
 import { HttpError } from "./http-error.ts";
 import { READ_TIMEOUT_MS, readJson, sendFile, sendJson } from "./messages.ts";
 import { readPageFiles } from "./page-files.ts";
-import type { ApiError } from "./protocol.ts";
+import type { Api, ApiError } from "./protocol.ts";
 import { isCallName } from "./requests.ts";
 
 const HOST = "127.0.0.1";
@@ -37,7 +37,8 @@ export class Dashboard {
   readonly #server: Server;
 
   private constructor(deployment: Deployment, options: CallOptions) {
-    const permissions = { canChange: options.canChange, canInjectFaults: options.injectFault !== undefined };
+    const { canChange, injectFault, excludedFaults } = options;
+    const permissions = { canChange, canInjectFaults: injectFault !== undefined, excludedFaults };
     this.#monitor = new Monitor(deployment);
     this.#actions = new ActionRunner(this.#monitor);
     this.#calls = new Calls(this.#monitor, this.#actions, options);
@@ -90,10 +91,16 @@ export class Dashboard {
       response.setHeader("allow", method);
       throw new HttpError(405, `use ${method}`);
     }
-    if (isCallName(call)) sendJson(response, 200, await this.#calls.execute(call, await readJson(request)));
+    if (isCallName(call)) await this.#call(call, request, response);
     else if (path === "/events") await this.#streams.serve(response);
     else if (path === "") response.writeHead(307, { location: `/${this.#token}/` }).end();
     else sendFile(request, response, this.#files, path.slice(1) || "index.html");
+  }
+
+  async #call(name: keyof Api, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const disconnected = new AbortController();
+    response.once("close", () => disconnected.abort());
+    sendJson(response, 200, await this.#calls.execute(name, await readJson(request), disconnected.signal));
   }
 }
 

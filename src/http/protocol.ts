@@ -1,5 +1,6 @@
 // The messages between the dashboard's server and its page. Paths are relative to the page's URL, which contains
 // the access token. The page ships with its server, so this is not a public interface.
+import type { CommandHelp, ConsoleRequest, ConsoleResult } from "../admin/console/model.ts";
 import type { Report } from "../admin/doctor/model.ts";
 import type {
   BigKeys,
@@ -30,20 +31,27 @@ export interface Permissions {
   readonly canChange: boolean;
   /** True if this process launched the nodes. */
   readonly canInjectFaults: boolean;
+  /** The faults that do not apply to these nodes. Default: none. */
+  readonly excludedFaults?: readonly FaultRequest["kind"][] | undefined;
 }
 
 /** `POST api/NAME` takes the argument as JSON. It returns the result, or an error status and an `ApiError`. */
 export interface Api {
   slots(request: { by: "keys" | "load" }): SlotValues;
-  /** `node` selects one of several masters in a Sentinel set. */
-  key(request: { key: string; node?: string | undefined }): KeyDetails;
-  scan(request: { pattern: string; cursor?: string | undefined }): KeyPage;
-  bigKeys(request: { cursor?: string | undefined }): BigKeys;
+  /** `node` selects one of several masters outside a cluster. */
+  key(request: { key: string; node?: string | undefined } & InDatabase): KeyDetails;
+  scan(request: { pattern: string; cursor?: string | undefined } & InDatabase): KeyPage;
+  bigKeys(request: { cursor?: string | undefined } & InDatabase): BigKeys;
+  databases(request: object): { readonly count: number };
   /** Returns what the nodes tracked last. */
   hotKeys(request: HotKeyQuery): HotKeyResults;
   slowLog(request: object): Merged<SlowCommand>;
   /** Returns the latest findings about a cluster. */
   doctor(request: object): Report;
+  /** Lists the commands that the console completes. */
+  commands(request: object): { readonly commands: readonly CommandHelp[] };
+  /** Runs a line of the console. Without `canChange`, it must be a read. Closing the connection cancels it. */
+  command(request: ConsoleRequest): ConsoleResult;
 
   // The remaining calls need `canChange`.
   /** Tracks hot keys for 1 to 60 seconds. */
@@ -56,6 +64,11 @@ export interface Api {
   interrupt(request: { id: number }): object;
   /** Also needs `canInjectFaults`. Replies when the fault is in effect. */
   fault(request: FaultRequest): { readonly message: string };
+}
+
+interface InDatabase {
+  /** Default: 0. */
+  database?: number | undefined;
 }
 
 export interface ApiError {

@@ -8,16 +8,25 @@ export type RequestOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
 
 const allowEviction = v.optional(v.boolean());
 const cursor = v.optional(v.string());
+const database = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)));
 const withRequests = v.optional(v.boolean());
 
 const SCHEMAS: { readonly [Name in keyof Api]: v.GenericSchema<unknown, RequestOf<Name>> } = {
   slots: v.object({ by: v.picklist(["keys", "load"]) }),
-  key: v.object({ key: v.string(), node: v.optional(v.string()) }),
-  scan: v.object({ pattern: v.string(), cursor }),
-  bigKeys: v.object({ cursor }),
+  key: v.object({ key: v.string(), node: v.optional(v.string()), database }),
+  scan: v.object({ pattern: v.string(), cursor, database }),
+  bigKeys: v.object({ cursor, database }),
+  databases: v.object({}),
   hotKeys: v.object({ withRequests }),
   slowLog: v.object({}),
   doctor: v.object({}),
+  commands: v.object({}),
+  command: v.object({
+    line: v.string(),
+    nodeId: v.optional(v.string()),
+    database,
+    confirmedIds: v.optional(v.array(v.string())),
+  }),
   trackHotKeys: v.object({
     seconds: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(60)),
     withRequests,

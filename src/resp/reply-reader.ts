@@ -80,6 +80,12 @@ export class ReplyReader {
     return unread.slice(0, end);
   }
 
+  /** Like `nextEncoded`, but returns the first `maxBytes` of a longer reply. The reader is unusable after that. */
+  nextStart(maxBytes: number): Uint8Array | undefined {
+    if (this.#end - this.#at <= maxBytes) return this.nextEncoded();
+    return (this.nextEncoded() ?? this.#bytes.subarray(this.#at)).slice(0, maxBytes);
+  }
+
   /** Consumes the next reply if it is `+OK`, which is much cheaper than `next`. Returns true if it was. */
   skipOk(): boolean {
     const bytes = this.#bytes;

@@ -1,7 +1,8 @@
 // Generates the body of docs/developers/commands.md from the command tables of a server and of a sentinel.
+import { nameOf } from "../admin/console/command-line.ts";
 import { commandTable } from "../commands/families.ts";
 import type { Group } from "../commands/row.ts";
-import { type Argument, parseSyntax } from "../commands/syntax.ts";
+import { syntaxText } from "../commands/syntax.ts";
 import type { Row } from "../commands/table.ts";
 import { markdownTable } from "./markdown-table.ts";
 import { sentinelTable } from "../sentinel/commands/rows.ts";
@@ -29,23 +30,10 @@ const TITLES: Readonly<Record<Group, string>> = {
 /** Longer argument lists are omitted, because they would make the tables unreadable. */
 const MAX_SYNTAX_LENGTH = 140;
 
-const nameOf = (row: Row): string => row.fullName.replace("|", " ").toUpperCase();
 const byName = (a: Row, b: Row): number => (nameOf(a) < nameOf(b) ? -1 : 1);
 
-/** Formats an argument in the notation of the Redis command reference. */
-function formatArgument({ name, type, token, optional, multiple, multipleToken, parts }: Argument): string {
-  const inner = parts.map(formatArgument).join(type === "oneof" ? " | " : " ");
-  if (type === "pure-token") return optional ? `[${token}]` : token || name.toUpperCase();
-  const needsBrackets = type === "oneof" && (!optional || token !== undefined || multiple);
-  const value = needsBrackets ? `<${inner}>` : inner || name;
-  const once = token === undefined ? value : `${token} ${value}`;
-  const text = multiple ? `${once} [${multipleToken ? once : value} ...]` : once;
-  return optional ? `[${text}]` : text;
-}
-
 function formatSyntax({ command }: Row): string {
-  const parts = parseSyntax(command.syntax ?? "", command.keys?.length ?? 0);
-  const syntax = parts.map(formatArgument).join(" ");
+  const syntax = syntaxText(command);
   if (syntax.length > MAX_SYNTAX_LENGTH) return "see `COMMAND DOCS`";
   return syntax === "" ? "" : `\`${syntax}\``;
 }

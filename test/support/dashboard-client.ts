@@ -71,12 +71,14 @@ export class DashboardClient {
   async call<Name extends keyof Api>(
     name: Name,
     request: Parameters<Api[Name]>[0],
+    signal: AbortSignal | null = null,
   ): Promise<ReturnType<Api[Name]>> {
     const headers = { "content-type": "application/json" };
     const response = await fetch(`${this.url}api/${name}`, {
       method: "POST",
       headers,
       body: JSON.stringify(request),
+      signal,
     });
     const text = await response.text();
     this.received += text;

@@ -29,7 +29,7 @@ export async function describeClusterKey(
   return { ...placement, ...(await readKey(owner, bytes, masters)) };
 }
 
-/** Looks in database 0 of the masters of a Sentinel set, and describes the key on the first that has it. */
+/** Looks on masters that are not in a cluster, and describes the key on the first that has it. */
 export async function describeStandaloneKey(masters: readonly NamedNode[], key: string): Promise<KeyDetails> {
   const bytes = bytesOf(unescapeBytes(key));
   const { items, failures } = await queryNodes(masters, async (link, master) =>

@@ -40,9 +40,9 @@ export interface ValuePreview {
 export interface KeyDetails {
   /** The part of the key that is hashed, if the key has a hash tag. */
   readonly hashTag?: string | undefined;
-  /** Undefined in a Sentinel set. */
+  /** Undefined outside a cluster. */
   readonly slot?: number | undefined;
-  /** The master that owns the slot. In a Sentinel set, the master that has the key. */
+  /** The master that owns the slot. Outside a cluster, the master that has the key. */
   readonly owner?: string | undefined;
   /** Undefined if the key does not exist, or if `failures` explains why it could not be read. */
   readonly value?: ValuePreview | undefined;

@@ -10,6 +10,8 @@ const TIMEOUT_MS = 3000;
 export interface NamedNode {
   readonly name: string;
   readonly target: Target;
+  /** The database to query. Default: 0. */
+  readonly database?: number | undefined;
 }
 
 /** Concatenates the results in the order of `nodes`. A node that fails is reported, and does not reject. */
@@ -19,7 +21,10 @@ export async function queryNodes<Node extends NamedNode, Item>(
 ): Promise<Merged<Item>> {
   const results = await Promise.allSettled(
     nodes.map((node) =>
-      withLink(CommandLink.open(node.target, TIMEOUT_MS, TIMEOUT_MS), (link) => query(link, node)),
+      withLink(CommandLink.open(node.target, TIMEOUT_MS, TIMEOUT_MS), async (link) => {
+        if (node.database) await link.ask("SELECT", node.database);
+        return await query(link, node);
+      }),
     ),
   );
   return {

@@ -4,23 +4,11 @@ import { arrayOf, stringsOf } from "./key-requests.ts";
 import { escapeStart } from "./key-text.ts";
 import type { Merged, SlowCommand } from "./model.ts";
 import { type NamedNode, queryNodes } from "./node-queries.ts";
+import { redact } from "./redaction.ts";
 
 const MAX_ENTRIES = 128;
 const MAX_COMMAND_BYTES = 1024;
 const MAX_CLIENT_BYTES = 128;
-
-/**
- * Each pattern matches a command up to the point after which it may contain credentials. Redis and Valkey redact
- * arguments while they parse them, so they log the password of a request that has a mistake.
- */
-const BEFORE_CREDENTIALS = [
-  /^auth /i,
-  /^hello (?:\d )?(?!\d$)/i,
-  /^migrate .*? auth2? /is,
-  /^config set .*?(?:pas|auth|secret)[\w-]*[ =]/is,
-  /^acl (?:setuser|dryrun) /i,
-  /^command getkeys\w* /i,
-];
 
 /** Returns the newest entries, newest first. Times have a resolution of one second. */
 export async function readSlowLog(nodes: readonly NamedNode[]): Promise<Merged<SlowCommand>> {
@@ -45,12 +33,4 @@ function parseEntry(entry: ReplyValue, node: string): SlowCommand {
     clientAddress: escapeStart(String(address), MAX_CLIENT_BYTES),
     clientName: escapeStart(String(name), MAX_CLIENT_BYTES),
   };
-}
-
-function redact(command: string): string {
-  for (const pattern of BEFORE_CREDENTIALS) {
-    const start = pattern.exec(command)?.[0];
-    if (start !== undefined) return `${start}(redacted)`;
-  }
-  return command;
 }

@@ -1,7 +1,7 @@
 // Reads a cluster's topology. Every node supplies its view, because any single view can be outdated: the node
 // may be on the minority side of a partition, or may have been removed from the cluster.
 import { infoFields } from "../../resp/info-fields.ts";
-import { ALL_SLOTS, type NodeLine, viewOf } from "../node-view.ts";
+import { ALL_SLOTS, isUnjoined, type NodeLine, viewOf } from "../node-view.ts";
 import { migrationsFrom } from "./migrations.ts";
 import type { Health, Migration, Range } from "./model.ts";
 import { ownersOf, rangesByLabel } from "./slot-owners.ts";
@@ -17,11 +17,12 @@ export interface ClusterReport extends Report {
 
 export const clusterSource: Source<ClusterReport> = {
   async query(link, address, server) {
-    const [{ myself, nodes }, text] = await Promise.all([viewOf(link), link.text("CLUSTER", "INFO")]);
+    const [view, text] = await Promise.all([viewOf(link), link.text("CLUSTER", "INFO")]);
+    const { myself, nodes } = view;
     const info = infoFields(text);
     const isOk = info.get("cluster_state") === "ok";
     // A slotmesh node that has never met another node serves every slot without listing any.
-    const isAlone = isOk && nodes.length === 1 && myself.slots.length === 0;
+    const isAlone = isOk && isUnjoined(view);
     const lines = isAlone ? [{ ...myself, slots: [ALL_SLOTS] }] : nodes;
     return {
       id: myself.id,

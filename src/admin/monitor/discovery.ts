@@ -1,4 +1,4 @@
-// Finds out whether an address belongs to a cluster or to a Sentinel set.
+// Finds out whether an address belongs to a cluster, a Sentinel set or a standalone server.
 import { addressText } from "../../client/address.ts";
 import { CommandLink, withLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
@@ -6,7 +6,7 @@ import { reasonOf } from "../../io/reason.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { connectionHint } from "../connection-hints.ts";
-import { viewOf } from "../node-view.ts";
+import { isUnjoined, viewOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 import { listInstances } from "../sentinel-queries.ts";
 import type { Deployment } from "./source.ts";
@@ -30,7 +30,7 @@ export async function discover(entry: Target, sentinelCredentials?: Credentials)
   const first = { ...entry, ...sentinelCredentials };
   try {
     const kind = await kindOf(first);
-    if (kind === "cluster" && sentinelCredentials !== undefined) throw new Error("this is not a sentinel");
+    if (kind !== "sentinel" && sentinelCredentials !== undefined) throw new Error("this is not a sentinel");
     return deployment(kind, first);
   } catch (error) {
     const anonymous = { ...entry, ...NO_CREDENTIALS };
@@ -50,10 +50,13 @@ function kindOf(target: Target): Promise<Deployment["kind"]> {
   return withLink(CommandLink.open(target, TIMEOUT_MS, TIMEOUT_MS), async (link) => {
     const info = infoFields(await link.text("INFO", "server"));
     const mode = info.get("redis_mode") ?? info.get("server_mode");
-    if (mode === "cluster") await Promise.all([viewOf(link), link.ask("CLUSTER", "INFO")]);
-    else if (mode === "sentinel")
+    if (mode === "sentinel") {
       await Promise.all([listInstances(link, "MASTERS"), link.ask("SENTINEL", "MYID")]);
-    else throw new Error("cluster mode is off: give the address of a cluster node or a sentinel");
-    return mode;
+      return mode;
+    }
+    if (mode !== "cluster") return "standalone";
+    const [view, text] = await Promise.all([viewOf(link), link.text("CLUSTER", "INFO")]);
+    const isSolo = isUnjoined(view) && infoFields(text).get("cluster_state") === "ok";
+    return isSolo ? "standalone" : mode;
   });
 }

@@ -1,5 +1,5 @@
-// What the monitor reports about a cluster or a Sentinel set. These types are plain JSON, and this file has no
-// imports, because the dashboard page uses them too.
+// What the monitor reports about a cluster, a Sentinel set or a standalone server. These types are plain JSON, and
+// this file has no imports, because the dashboard page uses them too.
 
 export interface Range {
   readonly start: number;
@@ -12,7 +12,7 @@ export type Health = "ok" | "suspected" | "failed";
 
 /** A node's place in the topology. */
 export interface Member {
-  /** The node ID, a sentinel's run ID, or `host:port` for a server in a Sentinel set. */
+  /** The node ID, a sentinel's run ID, or `host:port` for a server outside a cluster. */
   readonly id: string;
   /** The port, or `host:port` if the nodes are on several hosts. */
   readonly name: string;
@@ -23,6 +23,8 @@ export interface Member {
   readonly masterId?: string | undefined;
   /** In a Sentinel set, the name under which the sentinels monitor this server or its master. */
   readonly masterName?: string | undefined;
+  /** True for a standalone master, unless it has been replaced. */
+  readonly hasAllKeys?: boolean | undefined;
   readonly health: Health;
   readonly configEpoch: number;
   /** The failover votes that a cluster node has received since it started, if known. */
@@ -35,7 +37,10 @@ export interface Member {
 export interface NodeMetrics {
   /** The product and its version, such as `Valkey 9.1.0`. */
   readonly server: string;
+  /** The keys of all databases. */
   readonly keys: number;
+  /** Omits empty databases. */
+  readonly keysByDatabase?: Readonly<Record<number, number>> | undefined;
   readonly memoryBytes: number;
   readonly clients: number;
   /** Excludes monitoring commands. Undefined until the node has answered twice. */
@@ -64,7 +69,8 @@ export interface Migration {
 }
 
 export interface Snapshot {
-  readonly kind: "cluster" | "sentinel";
+  /** A solo node is `standalone` until it gets slots or peers. */
+  readonly kind: "cluster" | "sentinel" | "standalone";
   /** `degraded`: all data is served, but a node has a problem. `unreachable`: no node answers. */
   readonly state: "ok" | "degraded" | "down" | "unreachable";
   /** Sorted by address. */

@@ -24,7 +24,6 @@ export interface Update {
 export type ConnectableNode = NodeState & NodeAccess;
 
 export class Monitor {
-  readonly kind: Snapshot["kind"];
   /** The points of the last five minutes, oldest first. */
   readonly history: Point[] = [];
   readonly #sampler: Sampler;
@@ -38,8 +37,12 @@ export class Monitor {
   #isStopped = false;
 
   constructor(deployment: Deployment) {
-    this.kind = deployment.kind;
     this.#sampler = new Sampler(deployment);
+  }
+
+  /** Changes when a solo node joins a cluster, so read it after `nodes` or `latest`. */
+  get kind(): Snapshot["kind"] {
+    return this.#sampler.kind;
   }
 
   /** Returns the latest update, and starts polling if necessary. */

@@ -2,6 +2,7 @@
 import type { CommandLink } from "../../client/command-link.ts";
 import { processMs } from "../../io/clock.ts";
 import { infoFields } from "../../resp/info-fields.ts";
+import { sum } from "../counts.ts";
 import type { NodeMetrics } from "./model.ts";
 
 /** One request per section, because Redis 6 accepts only one section name. */
@@ -12,7 +13,7 @@ const BACKGROUND_COMMANDS = /^cmdstat_(info|cluster|ping|replconf|memory|config|
 export interface InfoSample {
   readonly atMs: number;
   readonly fields: ReadonlyMap<string, string>;
-  readonly keys: number;
+  readonly keysByDatabase: Readonly<Record<number, number>>;
   readonly calls: number;
   readonly commandUs: number;
 }
@@ -20,15 +21,17 @@ export interface InfoSample {
 export async function sampleInfo(link: CommandLink): Promise<InfoSample> {
   const sections = await Promise.all(SECTIONS.map((section) => link.text("INFO", section)));
   const fields = infoFields(sections.join(""));
-  const totals = { keys: 0, calls: 0, commandUs: 0 };
+  const keysByDatabase: Record<number, number> = {};
+  const totals = { calls: 0, commandUs: 0 };
   for (const [name, value] of fields) {
-    if (/^db\d+$/.test(name)) totals.keys += Number(/^keys=(\d+)/.exec(value)?.[1] ?? 0);
+    if (/^db\d+$/.test(name))
+      keysByDatabase[Number(name.slice(2))] = Number(/^keys=(\d+)/.exec(value)?.[1] ?? 0);
     if (!name.startsWith("cmdstat_") || BACKGROUND_COMMANDS.test(name)) continue;
     const [, calls = 0, usec = 0] = /^calls=(\d+),usec=(\d+)/.exec(value) ?? [];
     totals.calls += Number(calls);
     totals.commandUs += Number(usec);
   }
-  return { atMs: processMs(), fields, ...totals };
+  return { atMs: processMs(), fields, keysByDatabase, ...totals };
 }
 
 export async function serverOf(link: CommandLink): Promise<string> {
@@ -47,7 +50,8 @@ export function metricsOf(server: string, now: InfoSample, before: InfoSample | 
   const internalClients = link === "up" ? 2 : 1; // the monitor, and a replica's master
   return {
     server,
-    keys: now.keys,
+    keys: sum(Object.values(now.keysByDatabase)),
+    keysByDatabase: now.keysByDatabase,
     memoryBytes: Number(now.fields.get("used_memory") ?? 0),
     clients: Math.max(0, Number(now.fields.get("connected_clients") ?? 0) - internalClients),
     link,

@@ -9,11 +9,16 @@ import { finishesWithin } from "./running-time.ts";
 import { sentinelSource } from "./sentinel-source.ts";
 import { snapshotOf } from "./snapshot.ts";
 import type { Deployment, LocatedMember, NodeAddress, Report, Source, Topology } from "./source.ts";
+import { StandaloneSource } from "./standalone-source.ts";
 
 /** A snapshot waits this long for the slowest node. A later answer appears in the next snapshot. */
 const ANSWER_WAIT_MS = 300;
 /** The first answer also needs a connection, and possibly a TLS handshake. */
 const FIRST_ANSWER_WAIT_MS = 2000;
+/** A standalone replica lists its master, which lists the other replicas, which may have replicas too. */
+const DISCOVERY_ROUNDS = 3;
+
+const NO_TOPOLOGY: Topology = { members: [], migrations: [], isServing: false };
 
 /** Contains credentials, so it must never be sent to a browser. */
 export interface NodeAccess {
@@ -24,13 +29,20 @@ export interface NodeAccess {
 }
 
 export class Sampler {
-  readonly #source: Source<Report>;
+  kind: Snapshot["kind"];
+  #source: Source<Report>;
   /** Probes by address. */
   readonly #probes = new Map<string, Probe>();
-  #topology: Topology = { members: [], migrations: [], isServing: false };
+  #topology = NO_TOPOLOGY;
 
   constructor(private readonly deployment: Deployment) {
-    this.#source = deployment.kind === "cluster" ? clusterSource : sentinelSource;
+    const { kind, seeds } = deployment;
+    this.kind = kind;
+    this.#source = {
+      cluster: clusterSource,
+      sentinel: sentinelSource,
+      standalone: new StandaloneSource(seeds),
+    }[kind];
   }
 
   /** @param ids the members to poll. Default: all. The other members keep their latest results. */
@@ -39,10 +51,13 @@ export class Sampler {
     const addresses = chosen.map(({ address }) => address);
     const isStarting = this.#probes.size === 0;
     await this.#poll(isStarting ? [...this.deployment.seeds, ...addresses] : addresses);
-    const discovered = this.#addresses.filter((address) => !this.#probes.has(addressText(address)));
-    if (discovered.length > 0) await this.#poll(discovered);
+    if (this.#reports.some(({ hasJoinedCluster }) => hasJoinedCluster)) return await this.#sampleAsCluster();
+    for (let round = 0; round < DISCOVERY_ROUNDS; round++) {
+      const discovered = this.#addresses.filter((address) => !this.#probes.has(addressText(address)));
+      if (discovered.length > 0) await this.#poll(discovered);
+    }
     this.#retain(this.#addresses);
-    return snapshotOf(this.deployment.kind, this.#topology, (member) => this.#resultOf(member));
+    return snapshotOf(this.kind, this.#topology, (member) => this.#resultOf(member));
   }
 
   /** Returns undefined if the node is no longer a member. */
@@ -50,7 +65,11 @@ export class Sampler {
     const { address } = this.#topology.members.find((member) => member.id === id) ?? {};
     if (address === undefined) return undefined;
     const link = this.#probes.get(addressText(address))?.link;
-    return { link, target: link?.target ?? this.deployment.targetOf(address) };
+    // The link may use the node's hostname. Its credentials may be outdated.
+    return {
+      link,
+      target: this.deployment.targetOf({ ...address, host: link?.target.host ?? address.host }),
+    };
   }
 
   /** Closes all connections. The next sample opens new ones. */
@@ -62,15 +81,29 @@ export class Sampler {
     return this.#topology.members.map(({ address }) => address);
   }
 
+  get #reports(): Report[] {
+    return [...this.#probes.values()].flatMap(({ result }) =>
+      result.kind === "reachable" ? result.report : [],
+    );
+  }
+
+  #sampleAsCluster(): Promise<Snapshot> {
+    this.disconnect();
+    this.kind = "cluster";
+    this.#source = clusterSource;
+    this.#topology = NO_TOPOLOGY;
+    return this.sample();
+  }
+
   async #poll(addresses: readonly NodeAddress[]): Promise<void> {
     const known = this.#probes.size;
     const polls = addresses.map((address) => this.#probeAt(address).poll());
     const waitMs = this.#probes.size > known ? FIRST_ANSWER_WAIT_MS : ANSWER_WAIT_MS;
     await finishesWithin(waitMs, Promise.all(polls));
-    const reports = [...this.#probes.values()].flatMap(({ result }) =>
-      result.kind === "reachable" ? result.report : [],
-    );
-    this.#topology = this.#source.merge(reports, this.#topology) ?? { ...this.#topology, migrations: [] };
+    this.#topology = this.#source.merge(this.#reports, this.#topology) ?? {
+      ...this.#topology,
+      migrations: [],
+    };
   }
 
   #probeAt(address: NodeAddress): Probe {

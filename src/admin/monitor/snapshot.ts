@@ -12,7 +12,8 @@ export function snapshotOf(
   resultOf: (member: LocatedMember) => ProbeResult,
 ): Snapshot {
   const results = new Map(members.map((member) => [member.id, resultOf(member)]));
-  const isOneHost = new Set(members.map(({ host }) => host).filter(Boolean)).size === 1;
+  const hosts = members.map(({ host }) => (host === "localhost" ? "127.0.0.1" : host));
+  const isOneHost = new Set(hosts.filter(Boolean)).size === 1;
   const nameOf = ({ id, host, port }: Omit<LocatedMember, "address">): string => {
     if (host === "" || port === 0) return id.slice(0, 8);
     return isOneHost ? String(port) : addressText({ host, port });
@@ -34,9 +35,9 @@ function readingOf(own: ProbeResult, master: ProbeResult | undefined): Reading {
   return { kind: "reachable", ...own.metrics, link, lagBytes };
 }
 
-/** True for a master that owns slots, or that sentinels monitor. */
-export const servesKeys = ({ role, slots, masterName }: NodeState): boolean =>
-  role === "master" && (slots.length > 0 || masterName !== undefined);
+/** True for a master that owns slots, that sentinels monitor, or that is standalone and has not been replaced. */
+export const servesKeys = ({ role, slots, masterName, hasAllKeys = false }: NodeState): boolean =>
+  role === "master" && (slots.length > 0 || masterName !== undefined || hasAllKeys);
 
 const isReachable = ({ reading }: NodeState): boolean => reading.kind === "reachable";
 

@@ -1,4 +1,4 @@
-// The interface between the monitor and the two kinds of deployment that it can watch.
+// The interface between the monitor and the kinds of deployment that it can watch.
 import type { Address } from "../../client/address.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
@@ -12,7 +12,7 @@ export interface NodeAddress extends Address {
 
 export interface Deployment {
   readonly kind: Snapshot["kind"];
-  /** Cluster nodes or sentinels through which the other nodes are discovered. */
+  /** The servers or sentinels through which the other nodes are discovered. */
   readonly seeds: readonly NodeAddress[];
   /** Adds credentials and TLS settings. Called for each new connection. */
   readonly targetOf: (address: NodeAddress) => Target;
@@ -23,6 +23,8 @@ export interface Report {
   /** The member ID of the node that answered. */
   readonly id: string;
   readonly address: NodeAddress;
+  /** True if the node was solo when the monitor started, and now has slots or peers. */
+  readonly hasJoinedCluster?: boolean;
 }
 
 export interface LocatedMember extends Omit<Member, "name"> {

@@ -270,7 +270,7 @@ export const COMMANDS = {
     exits: { 0: "shut down on request", 1: "failed to start" },
   },
   dashboard: {
-    summary: "show a running cluster or Sentinel set live in the browser",
+    summary: "show a running server, cluster or Sentinel set live in the browser, with a console",
     synopsis: "[host:port] [--allow-changes]",
     flags: {
       ...CONNECTION_FLAGS,
@@ -278,7 +278,9 @@ export const COMMANDS = {
         value: "name",
         about: "ACL user of the sentinels, if it differs; SLOTMESH_SENTINEL_AUTH sets their password",
       },
-      "allow-changes": { about: "enable failover, rebalance, drain and hot-key tracking" },
+      "allow-changes": {
+        about: "enable all console commands, failover, rebalance, drain and hot-key tracking",
+      },
       "http-port": { value: "port", about: "port of the dashboard on 127.0.0.1 (default: a free port)" },
     },
     exits: { 0: "shut down on request", 1: "failed to start" },

@@ -1,4 +1,4 @@
-// Implements `slotmesh dashboard`: serves the dashboard for a running cluster or Sentinel set until Ctrl-C.
+// Implements `slotmesh dashboard`: serves the dashboard for a running server, cluster or Sentinel set until Ctrl-C.
 import { type Credentials, discover } from "../../admin/monitor/discovery.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { Dashboard } from "../../http/dashboard.ts";
@@ -18,7 +18,9 @@ export async function runDashboard(args: readonly string[]): Promise<void> {
     const dashboard = await Dashboard.start(deployment, options);
     for (const signal of ["SIGINT", "SIGTERM"] as const)
       onSignal(signal, () => void dashboard.stop().then(() => exit(0)));
-    const mode = options.canChange ? "changes are allowed" : "read-only; --allow-changes enables the actions";
+    const mode = options.canChange
+      ? "changes are allowed"
+      : "read-only; --allow-changes enables actions and writes";
     print(`dashboard: ${dashboard.url}\n${mode}   (Ctrl-C stops the dashboard)\n`);
   } catch (error) {
     if (!(error instanceof OperatorError || error instanceof StartError)) throw error;

@@ -20,6 +20,8 @@ const internalLogin = (): Login => ({
   password: (internalPassword ??= randomHex(PASSWORD_BYTES)),
 });
 
+const internalRules = (): string => `on >${internalLogin().password} ~* &* +@all`;
+
 const wordsOf = (rules: string): string[] => fromUnicode(rules).split(/[\t-\r ]+/);
 
 /** Validates the `users` option. The errors never quote a value, because it may contain a password. */
@@ -69,9 +71,16 @@ export function withPeerAccess<Options extends AccessOptions>(options: Options):
   const hasOwn = Object.keys(config).some((each) => /^(master|primary)auth$/i.test(each));
   return {
     ...options,
-    users: { ...users, [name]: `on >${password} ~* &* +@all` },
+    users: { ...users, [name]: internalRules() },
     config: hasOwn ? config : { ...config, masteruser: name, masterauth: password },
   };
+}
+
+/** Adds the internal user, unless the library has an unrestricted login. A single server starts without that user. */
+export function admitLibrary(users: Users, config: Config): void {
+  const login = libraryLogin(users, config);
+  if (isAccepted(users, login) && !users.get(login.name)!.isRestricted) return;
+  users.define(INTERNAL_USER, parseUser(users.environment, INTERNAL_USER, wordsOf(internalRules())));
 }
 
 /** Returns the login for the library's own connections to a node. Prefers an unrestricted user. */

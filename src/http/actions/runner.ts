@@ -26,7 +26,8 @@ export class ActionRunner {
 
   /** Starts to plan an action, and returns its ID. */
   async plan(request: ActionRequest): Promise<number> {
-    const operation = operationFor(request, this.monitor.kind, await this.monitor.nodes());
+    const nodes = await this.monitor.nodes();
+    const operation = operationFor(request, this.monitor.kind, nodes);
     if (this.#isStopped) throw new HttpError(503, "the dashboard is stopping");
     if (this.#action?.hasEnded === false)
       throw new HttpError(409, `another action has not ended yet: ${this.#action.state.title}`);

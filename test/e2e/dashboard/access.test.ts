@@ -9,7 +9,7 @@ import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/ports.ts";
 import { type Child, run } from "../../support/process.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
-import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { type Server, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 const PASSWORD = "cluster-password";
@@ -123,16 +123,31 @@ describe.each(["bun", "node", "deno"] as const)("on %s", (runtime) => {
     expect(page.received).not.toMatch(/password/i);
   });
 
+  test("the console only reads, and a caller that disconnects ends its blocked command", async () => {
+    expect(await page.call("command", { line: "DEL key" }).catch(String)).toContain("is read-only");
+    const untilBlocked = (clients: number): Promise<true> =>
+      eventually(async () =>
+        JSON.stringify(await page.call("command", { line: "INFO clients" })).includes(
+          `blocked_clients:${clients}`,
+        ),
+      );
+    const caller = new AbortController();
+    const cancelled = page
+      .call("command", { line: "XREAD BLOCK 0 STREAMS s $" }, caller.signal)
+      .catch(String);
+    await untilBlocked(1);
+    caller.abort();
+    await Promise.all([cancelled, untilBlocked(0)]);
+  });
+
   test("Ctrl-C stops the dashboard while pages are open", async () => {
     expect((await child.stop("SIGINT")).code).toBe(0);
   });
 });
 
 test("a failed start names its cause", async () => {
-  const standalone = await startRedis(scope);
   const cases = [
     [[server.address], "set the password in REDISCLI_AUTH"],
-    [[standalone.address], "cluster mode is off"],
     [[await freePort()], "refused"],
     [[server.address, "--pass", PASSWORD, "--http-port", server.port], "Address already in use"],
     [["--http-port", "65536"], "--http-port must be a number"],

@@ -2,7 +2,7 @@
 import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, Locator, Page, Route } from "playwright-core";
 import type { ClusterOptions, EmbeddedCluster } from "../../../src/embed/api.ts";
-import { startCluster, startSentinels } from "../../../src/embed/index.ts";
+import { startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
 import { hasChromium, launchBrowser, openPage } from "../../support/system/browser.ts";
 import { fileScope, Scope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
@@ -209,6 +209,67 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     await see("--allow-changes");
     expect(await page.locator(".operation button").allTextContents()).toEqual(["Plan failover"]);
     expect(await button("Plan failover").isDisabled()).toBe(true);
+  });
+
+  test("the console completes, confirms and recalls commands, and shows markup as text", async () => {
+    const cluster = await openCluster({ masters: 2, replicas: 0 });
+    await openView("Console");
+    const [input, log] = [page.getByRole("combobox", { name: "Command" }), page.getByRole("log")];
+    const last = log.getByRole("article").last();
+    const run = async (line: string): Promise<void> => {
+      await input.fill(line);
+      await button("Run").click();
+    };
+    /** Repeats the keys from the same line, because the page ignores keys while this process is stalled. */
+    const lineAfter = (line: string, keys: readonly string[], expected: string): Promise<true> =>
+      eventually(async () => {
+        await input.fill("reset");
+        await input.fill(line);
+        for (const key of keys) await input.press(key);
+        return (await input.inputValue()) === expected;
+      });
+    await lineAfter("conf", ["Tab", "ArrowDown", "Enter"], "CONFIG GET ");
+    await see(/^CONFIG GET parameter/);
+
+    await run(`SET key "${MARKUP}"`);
+    await see("OK", last);
+    await run("GET key");
+    for (const text of [`"${MARKUP}"`, String(cluster.ownerOf("key").port)]) await see(text, last);
+    await run(`EVAL "return {ARGV[1], redis.error_reply(ARGV[2])}" 0 '{"a":1.0}' "${MARKUP}"`);
+    await button("Confirm").click();
+    await see(/^1\) \{\s+"a": 1\.0\s+\}\s+2\) \(error\) .*<img/, last);
+    expect(await page.locator("main img").count()).toBe(0);
+
+    await run("FLUSHALL");
+    await see(new RegExp(`Send FLUSHALL to 2 nodes: .*${cluster.ports[0]}`), page.getByRole("alertdialog"));
+    await button("Cancel").click();
+    await run("BLPOP list 0");
+    await button("Stop").click();
+    await run("EXISTS key");
+    await see("(integer) 1", last);
+
+    await run("AUTH hunter2");
+    await see(/^AUTH needs a lasting connection/, last);
+    await lineAfter("", ["ArrowUp"], "EXISTS key");
+    expect(await page.content()).not.toContain("hunter2");
+    await page.setViewportSize({ width: 375, height: 800 });
+    expect(await page.evaluate<number>("document.documentElement.scrollWidth")).toBe(375);
+  });
+
+  test("a single server has no cluster views, and its keys are browsed by database", async () => {
+    const server = await startServer();
+    scope.defer(() => server.stop());
+    await redisCli(["-p", server.port, "-n", 3, "set", "third", "value"]);
+    page = await openPage(scope, browser, await server.dashboard());
+    await see("a single server");
+    expect(await page.getByText(/Doctor|slot\b|slots/i).count()).toBe(0);
+    await openView("Keys");
+    await page.getByLabel("Database").selectOption("3 (1 key)");
+    await button("third").click();
+    await see("value", region("Look up a key").getByRole("table"));
+    await openView("Actions");
+    await see("Pause");
+    expect(await page.getByText(/Partition|Operations/i).count()).toBe(0);
   });
 
   for (const peer of PEERS)

@@ -41,7 +41,7 @@ export class Incidents {
   /** A node fails only after it was suspected, even if both happened between two snapshots. */
   #recordHealth(change: Transition, id: string, health: Health): void {
     const name = change.nameOf(id);
-    const { suspected, failed } = FLAGS[change.now.kind];
+    const { suspected, failed } = FLAGS[change.now.kind === "sentinel" ? "sentinel" : "cluster"];
     if (health !== "ok") this.#add(id, change.step("suspected", `${name} is suspected (${suspected})`));
     if (health === "failed") this.#add(id, change.step("failed", `${name} is marked as failed (${failed})`));
   }
@@ -57,8 +57,8 @@ export class Incidents {
       this.#recordHealth(change, oldId, "failed");
       this.#add(oldId, change.step("elected", `The sentinels elected a leader for epoch ${configEpoch}`));
     }
-    const served = masterName ?? count(countSlots(node.slots), "slot");
-    const entryId = this.#add(oldId, change.step("promoted", `${name} is promoted to master of ${served}`));
+    const served = node.hasAllKeys ? "" : ` of ${masterName ?? count(countSlots(node.slots), "slot")}`;
+    const entryId = this.#add(oldId, change.step("promoted", `${name} is promoted to master${served}`));
     this.log.change(entryId, {
       kind: "failover",
       title: `${name} replaced ${change.nameOf(oldId)} as master`,

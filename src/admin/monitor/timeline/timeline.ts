@@ -18,7 +18,7 @@ export class Timeline {
   observe(now: Snapshot, atMs: number): void {
     const before = this.#previous;
     this.#previous = now;
-    if (before === undefined || before.nodes.length === 0) return;
+    if (before === undefined || before.nodes.length === 0 || before.kind !== now.kind) return;
     const change = new Transition(before, now, atMs);
     for (const node of onlyIn(now, before))
       this.#log.open("membership", change.step("joined", `${node.name} joined as ${change.roleOf(node)}`));

@@ -15,8 +15,11 @@ export class Transition {
   ) {
     const earlier = new Map(before.nodes.map((node) => [node.id, node]));
     this.pairs = now.nodes.filter(({ id }) => earlier.has(id)).map((node) => [earlier.get(node.id)!, node]);
+    // After REPLICAOF NO ONE, the old master of a standalone replica may remain a master.
+    const remaining = new Set(now.nodes.filter(({ hasAllKeys }) => hasAllKeys).map(({ id }) => id));
     for (const [was, node] of this.pairs)
-      if (was.masterId !== undefined && servesKeys(node)) this.replacedBy.set(node.id, was.masterId);
+      if (was.masterId !== undefined && servesKeys(node) && !remaining.has(was.masterId))
+        this.replacedBy.set(node.id, was.masterId);
   }
 
   nameOf(id: string): string {

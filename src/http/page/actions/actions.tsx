@@ -20,7 +20,7 @@ export function Actions(): VNode {
       )}
       <div class="actions">
         <div class="stack">
-          <Operations />
+          {snapshot.kind !== "standalone" && <Operations />}
           <Faults />
         </div>
         <div class="stack effects">

@@ -28,6 +28,7 @@ export function Faults(): VNode {
   const { run, result, error, isPending } = useRequest<{ readonly message: string }>();
   if (!permissions.canInjectFaults) return <Unavailable />;
 
+  const faults = FAULTS.filter(([kind]) => !permissions.excludedFaults?.includes(kind));
   const selected = snapshot.nodes.filter(({ id }) => ids.includes(id));
   const nodeIds = selected.map(({ id }) => id);
   const inject = (request: FaultRequest): Promise<void> => run((call) => call("fault", request));
@@ -43,7 +44,9 @@ export function Faults(): VNode {
       }
     >
       <p class="small muted">
-        Faults apply at once. A partition separates the selected nodes from all others.
+        Faults apply at once.
+        {faults.some(([kind]) => kind === "partition") &&
+          " A partition separates the selected nodes from all others."}
       </p>
       <Scroller label="Nodes">
         {snapshot.nodes.map((node) => (
@@ -68,7 +71,7 @@ export function Faults(): VNode {
         </Button>
       </div>
       <div class="row fault-buttons">
-        {FAULTS.map(([kind, label]) => (
+        {faults.map(([kind, label]) => (
           <Button isDisabled={isPending || selected.length === 0} onClick={() => inject({ kind, nodeIds })}>
             {label}
           </Button>

@@ -19,7 +19,7 @@ export interface Request<Result> extends Outcome<Result> {
   readonly run: (task: (call: Call) => Promise<Result>) => Promise<void>;
 }
 
-function caller(signal: AbortSignal): Call {
+export function caller(signal: AbortSignal): Call {
   return async (name, request) => {
     const response = await fetch(`api/${name}`, {
       method: "POST",

@@ -6,6 +6,7 @@ import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";
 import { type Column, Table } from "../components/table.tsx";
+import { useDashboard } from "../hooks/dashboard.ts";
 import { useRequest } from "../hooks/request.ts";
 import { bytes } from "../model/format.ts";
 import { mergeBigKeys } from "../model/key-results.ts";
@@ -18,11 +19,14 @@ const COLUMNS: readonly Column<BigKeys["items"][number]>[] = [
 
 /** A scan updates the list after each request, until it has examined all keys or the user pauses it. */
 export function BigKeyList({ onSelect }: KeyListProps): VNode {
+  const { database } = useDashboard();
   const { run, result, error, isPending } = useRequest<BigKeys>();
   const [isPaused, setPaused] = useState(false);
   const unfinished = result?.cursor === undefined ? undefined : result;
   const scan = (): Promise<void> =>
-    run(async (call) => mergeBigKeys(unfinished, await call("bigKeys", { cursor: unfinished?.cursor })));
+    run(async (call) =>
+      mergeBigKeys(unfinished, await call("bigKeys", { cursor: unfinished?.cursor, database })),
+    );
   useEffect(() => {
     if (unfinished !== undefined && !isPaused) void scan();
   }, [unfinished]);

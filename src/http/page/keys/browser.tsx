@@ -7,19 +7,21 @@ import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";
 import { Table } from "../components/table.tsx";
+import { useDashboard } from "../hooks/dashboard.ts";
 import { useRequest } from "../hooks/request.ts";
 import { scanMore } from "../model/key-results.ts";
 import { keyColumns, type KeyListProps } from "./key-columns.tsx";
 
 export function Browser({ onSelect }: KeyListProps): VNode {
+  const { database } = useDashboard();
   const [typed, setTyped] = useState("*");
   const { run, result, error, isPending } = useRequest<KeyPage & { readonly pattern: string }>();
   const scan = (pattern: string, earlier?: KeyPage): Promise<void> =>
     run(async (call) => ({
-      ...(await scanMore(earlier, (cursor) => call("scan", { pattern, cursor }))),
+      ...(await scanMore(earlier, (cursor) => call("scan", { pattern, cursor, database }))),
       pattern,
     }));
-  useEffect(() => void scan("*"), []);
+  useEffect(() => void scan(typed || "*"), [database]);
 
   function onSubmit(event: Event): void {
     event.preventDefault();

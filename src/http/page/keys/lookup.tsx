@@ -6,6 +6,7 @@ import type { Api } from "../../protocol.ts";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";
 import { type Column, Table } from "../components/table.tsx";
+import { useDashboard } from "../hooks/dashboard.ts";
 import { useRequest } from "../hooks/request.ts";
 import { bytes, milliseconds, multiline, orDash } from "../model/format.ts";
 
@@ -19,15 +20,16 @@ interface Props {
 const DEBOUNCE_MS = 120;
 
 export function Lookup({ selection, onChange }: Props): VNode {
+  const { database } = useDashboard();
   const { run, result, error, isPending } = useRequest<KeyDetails | undefined>();
   useEffect(() => {
     void run(async (call) => {
       if (selection === undefined) return undefined;
       // The next keystroke aborts this task before it sends its request.
       await new Promise((resolve) => setTimeout(resolve, DEBOUNCE_MS));
-      return call("key", selection);
+      return call("key", { ...selection, database });
     });
-  }, [selection]);
+  }, [selection, database]);
   return (
     <Card title="Look up a key">
       <input

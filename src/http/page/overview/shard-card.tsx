@@ -4,6 +4,7 @@ import { count } from "../../../admin/counts.ts";
 import type { NodeMetrics, NodeState } from "../../../admin/monitor/model.ts";
 import { Status } from "../components/status.tsx";
 import { Swatch } from "../components/swatch.tsx";
+import { useDashboard } from "../hooks/dashboard.ts";
 import { hasProblem, nodeCondition } from "../model/conditions.ts";
 import { bytes, compact, orDash, rangeList } from "../model/format.ts";
 import type { Shard } from "../model/shards.ts";
@@ -16,14 +17,22 @@ const METRICS: readonly (readonly [title: string, text: (metrics: NodeMetrics) =
   ["Ops/s", ({ opsPerSecond }) => orDash(opsPerSecond, (rate) => compact(Math.round(rate)))],
 ];
 
+function standaloneTitle(nodes: readonly NodeState[]): string {
+  if (nodes[0]!.role === "replica") return "Replicas of another node";
+  return nodes.length === 1 ? "Master without replicas" : `Master and ${count(nodes.length - 1, "replica")}`;
+}
+
 export function ShardCard({ nodes }: Shard): VNode {
+  const isStandalone = useDashboard().snapshot.kind === "standalone";
   const { id, name, masterName, slots } = nodes[0]!;
   return (
     <article class="card shard" data-problem={nodes.some(hasProblem)}>
       <header class="row">
         {slots.length > 0 && <Swatch nodeId={id} />}
-        <h3 class="grow">{masterName ?? count(slotCount(slots), "slot")}</h3>
-        <p class="muted">{rangeList(slots, 2)}</p>
+        <h3 class="grow">
+          {isStandalone ? standaloneTitle(nodes) : (masterName ?? count(slotCount(slots), "slot"))}
+        </h3>
+        <p class="muted">{isStandalone || rangeList(slots, 2)}</p>
       </header>
       <table aria-label={`Shard of ${name}`}>
         <thead>

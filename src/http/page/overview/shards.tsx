@@ -13,7 +13,7 @@ const needsAttention = ({ nodes }: Shard): boolean => nodes.some(hasProblem);
 
 export function Shards(): VNode {
   const {
-    snapshot: { nodes },
+    snapshot: { kind, nodes },
     shardNumbers,
   } = useDashboard();
   const [filter, setFilter] = useState("");
@@ -27,10 +27,11 @@ export function Shards(): VNode {
   const products = new Set(
     nodes.flatMap(({ reading }) => (reading.kind === "reachable" ? reading.server : [])),
   );
+  const title = kind === "standalone" ? "Servers" : "Shards";
   return (
-    <section class="stack" aria-label="Shards">
+    <section class="stack" aria-label={title}>
       <header class="row">
-        <h2>Shards</h2>
+        <h2>{title}</h2>
         <p class="grow small muted">{shortList([...products], 3)}</p>
         {isLong && (
           <>

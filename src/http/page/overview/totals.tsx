@@ -22,28 +22,39 @@ export function Totals(): VNode {
   const [masters, replicas] = [withRole("master"), withRole("replica")];
   const servers = [...masters, ...replicas];
   // A failed master that has been replaced does not make the totals partial.
-  const active = masters.filter((node) => kind === "sentinel" || node.slots.length > 0 || isServing(node));
+  const active = masters.filter(
+    (node) => kind === "sentinel" || node.hasAllKeys || node.slots.length > 0 || isServing(node),
+  );
+  const isSingle = kind === "standalone" && servers.length === 1;
+  const onMasters = kind === "standalone" && active.length === 1 ? "on the master" : "on masters";
   return (
     <dl class="card totals">
       <Tile
         label="Healthy nodes"
-        note={`${count(masters.length, "master")}, ${count(replicas.length, "replica")}`}
+        note={
+          isSingle
+            ? "a single server"
+            : `${count(masters.length, "master")}, ${count(replicas.length, "replica")}`
+        }
         {...healthy(servers)}
       />
-      {kind === "cluster" ? (
-        <Tile label="Slots served" note="all slots" {...served(masters)} />
-      ) : (
+      {kind === "cluster" && <Tile label="Slots served" note="all slots" {...served(masters)} />}
+      {kind === "sentinel" && (
         <Tile label="Healthy sentinels" note="all sentinels" {...healthy(withRole("sentinel"))} />
       )}
-      <Tile label="Keys" note="on masters" {...summed(totalOf(active, "keys"), grouped)} />
+      <Tile
+        label="Keys"
+        note={kind === "standalone" ? "in all databases" : onMasters}
+        {...summed(totalOf(active, "keys"), grouped)}
+      />
       <Tile
         label="Operations per second"
-        note="on masters"
+        note={isSingle ? "from clients" : onMasters}
         {...summed(totalOf(active, "opsPerSecond"), grouped)}
       />
       <Tile
         label="Memory"
-        note="on masters and replicas"
+        note={isSingle ? "used" : "on masters and replicas"}
         {...summed(totalOf(servers, "memoryBytes"), bytes)}
       />
     </dl>

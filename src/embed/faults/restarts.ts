@@ -1,0 +1,72 @@
+// Applies the restart policy, which protects the data, to the nodes behind a handle.
+import { RestartPolicy } from "../../admin/restart-policy.ts";
+import { replicationGroupOf } from "../../admin/sentinel-queries.ts";
+import { NOT_PROMOTED, untilTakenOver } from "../../admin/takeover.ts";
+import { tryQuery } from "../../client/command-link.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { nowMs, pause } from "../../io/clock.ts";
+import { dataNodesOf, type Deployment } from "../deployment.ts";
+import type { EmbeddedNode } from "../nodes/node.ts";
+
+/** Time allowed for the automatic failover of a stopped master. */
+const FAILOVER_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 100;
+
+type SentinelSet = Extract<Deployment, { kind: "sentinels" }>;
+
+export const allNodesOf = (deployment: Deployment): readonly EmbeddedNode[] => [
+  ...dataNodesOf(deployment),
+  ...(deployment.kind === "sentinels" ? deployment.sentinels : []),
+];
+
+const runningTargets = (nodes: readonly EmbeddedNode[]): Target[] =>
+  nodes.filter(({ isRunning }) => isRunning).map(({ clientSettings }) => clientSettings);
+
+export function restartPolicyOf(deployment: Deployment): RestartPolicy<EmbeddedNode> {
+  const rejoin = async (node: EmbeddedNode): Promise<void> => {
+    if (deployment.kind === "sentinels") await assumeCurrentRole(deployment, node);
+  };
+  return new RestartPolicy({
+    all: () => allNodesOf(deployment),
+    isStopped: ({ isRunning }) => !isRunning,
+    isPaused: ({ isRunning, domain }) => isRunning && domain.isPaused,
+    resume: (node) => node.resume(),
+    healNetwork: () => (deployment.kind === "cluster" ? deployment.cluster.heal() : undefined),
+    untilReplaced: async (node) => ((await untilReplaced(deployment, node)) ? undefined : NOT_PROMOTED),
+    start: (node) => node.restart().then(() => rejoin(node)),
+    restartWithData: (node) => node.restartWithData().then(() => rejoin(node)),
+  });
+}
+
+/** Returns false if the stopped node is still the master of a replica that has its keys. */
+async function untilReplaced(deployment: Deployment, node: EmbeddedNode): Promise<boolean> {
+  const untilMs = nowMs() + FAILOVER_TIMEOUT_MS;
+  if (deployment.kind === "server") return true;
+  if (deployment.kind === "cluster")
+    return await untilTakenOver(node.port, () => runningTargets(dataNodesOf(deployment)), untilMs);
+  const shard = deployment.shards.find(({ nodes }) => nodes.includes(node));
+  while (shard?.nodes.some(({ isRunning }) => isRunning)) {
+    const masters = await reportedMasters(deployment, shard.name);
+    if (masters.length > 0 && !masters.includes(node.port)) break;
+    if (nowMs() > untilMs) return false;
+    await pause(POLL_INTERVAL_MS);
+  }
+  return true;
+}
+
+/** A node restarts in its initial role, which a failover may have changed since. */
+async function assumeCurrentRole(set: SentinelSet, node: EmbeddedNode): Promise<void> {
+  const shard = set.shards.find(({ nodes }) => nodes.includes(node));
+  const [port, ...others] = shard === undefined ? [] : await reportedMasters(set, shard.name);
+  if (port === undefined || others.length > 0) return;
+  const master = port === node.port ? ["NO", "ONE"] : [node.host, port];
+  await tryQuery(node.clientSettings, (link) => link.ask("REPLICAOF", ...master));
+}
+
+/** Returns the distinct ports that the sentinels report for a master. They differ during a failover. */
+async function reportedMasters({ sentinels }: SentinelSet, name: string): Promise<number[]> {
+  const groups = await Promise.all(
+    runningTargets(sentinels).map((target) => tryQuery(target, (link) => replicationGroupOf(link, name))),
+  );
+  return [...new Set(groups.flatMap((group) => group?.master ?? []))];
+}

@@ -1,0 +1,124 @@
+// Tests the console through the dashboard's API: routing, confirmation, read-only mode and limits.
+import { beforeAll, expect, test } from "bun:test";
+import { runLine } from "../../../src/admin/console/console.ts";
+import type { ConsoleRequest, NodeReply } from "../../../src/admin/console/model.ts";
+import { discover } from "../../../src/admin/monitor/discovery.ts";
+import { Monitor } from "../../../src/admin/monitor/monitor.ts";
+import type { EmbeddedCluster } from "../../../src/embed/api.ts";
+import { startCluster } from "../../../src/embed/index.ts";
+import { Dashboard } from "../../../src/http/dashboard.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { DashboardClient } from "../../support/dashboard-client.ts";
+
+const PASSWORD = "hunter2";
+const SLOT_OF_KEY = 12_539;
+
+const scope = fileScope();
+let cluster: EmbeddedCluster;
+let page: DashboardClient;
+let viewer: DashboardClient;
+/** The owner of `key`, and the other master. */
+let owner: number;
+let other: number;
+
+type Options = Omit<ConsoleRequest, "line">;
+
+const deployment = (): ReturnType<typeof discover> =>
+  discover({ host: "127.0.0.1", port: owner, password: PASSWORD });
+const on = (port: number): Options => ({ nodeId: page.node(port).id });
+
+/** Confirms if necessary. */
+async function run(line: string, options: Options = {}): Promise<readonly NodeReply[]> {
+  const result = await page.call("command", { line, ...options });
+  return result.kind === "replies" ? result.replies : run(line, { ...options, confirmedIds: result.nodeIds });
+}
+
+const textOf = async (line: string, options?: Options): Promise<string> =>
+  (await run(line, options))[0]!.text;
+
+beforeAll(async () => {
+  const config = { requirepass: PASSWORD, "cluster-node-timeout": 120_000 };
+  cluster = await startCluster({ masters: 2, replicas: 1, config });
+  scope.defer(() => cluster.stop());
+  owner = cluster.ownerOf("key").port;
+  other = cluster.ownerOf("b").port;
+  const readOnly = await Dashboard.start(await deployment(), { canChange: false });
+  scope.defer(() => readOnly.stop());
+  page = await DashboardClient.open(scope, await cluster.dashboard());
+  viewer = await DashboardClient.open(scope, readOnly.url);
+  await Promise.all([page.untilOk(4), viewer.untilOk(4)]);
+});
+
+test("a command goes to its key's owner, to all masters, or to the chosen node", async () => {
+  expect(await run(String.raw`set key "a b\xff"`)).toEqual([
+    { node: `${owner}`, text: "OK", isError: false },
+  ]);
+  expect(await run("EVAL_RO 'return 1' 1 b")).toMatchObject([{ node: `${other}` }]);
+  expect(new Set((await run("DBSIZE")).map(({ node }) => Number(node)))).toEqual(new Set([owner, other]));
+  expect(await run("GET key", on(other))).toMatchObject([
+    { node: `${owner}`, redirectedFrom: `${other}`, text: String.raw`"a b\xff"` },
+  ]);
+  const replica = cluster.replicaOf("key")!.port;
+  expect(await run("TYPE key", on(replica))).toMatchObject([{ node: `${replica}` }]);
+  expect(await textOf("INFO server")).toStartWith("# Server\n");
+  expect(await run("GET key", { nodeId: "gone" }).catch(String)).toContain("400 that node has left");
+});
+
+test("an ASK redirect is followed", async () => {
+  const setSlot = async (port: number, state: string): Promise<void> =>
+    expect(await textOf(`CLUSTER SETSLOT ${SLOT_OF_KEY} ${state}`, on(port))).toBe("OK");
+  await setSlot(other, `IMPORTING ${page.node(owner).id}`);
+  await setSlot(owner, `MIGRATING ${page.node(other).id}`);
+  expect(await run("GET {key}absent")).toMatchObject([{ node: `${other}`, text: "(nil)" }]);
+  for (const port of [owner, other]) await setSlot(port, "STABLE");
+});
+
+test("a destructive command reaches only nodes that were confirmed", async () => {
+  await run("SET key value");
+  const confirmedIds = [page.node(other).id];
+  expect(await page.call("command", { line: "flushall", confirmedIds })).toMatchObject({
+    question: expect.stringMatching(/Send FLUSHALL to 2 nodes: \d+ \(master\), \d+ \(master\)\?$/),
+  });
+  expect(await page.call("command", { line: "DEL key", ...on(other), confirmedIds })).toMatchObject({
+    question: expect.stringContaining(`Send DEL to ${owner} (master)?`),
+  });
+  expect(await textOf("EXISTS key")).toBe("(integer) 1");
+  expect(await run("FLUSHALL")).toMatchObject([{ text: "OK" }, { text: "OK" }]);
+  expect(await textOf("EXISTS key")).toBe("(integer) 0");
+});
+
+test("a read-only dashboard refuses changes and secrets, even if they are confirmed", async () => {
+  await run("SET key value");
+  const confirmedIds = page.snapshot.nodes.map(({ id }) => id);
+  for (const line of ["SET key other", "FLUSHALL", "CONFIG GET *", "SLOWLOG GET", "JSON.SET key $ 1"])
+    expect(await viewer.call("command", { line, confirmedIds }).catch(String)).toContain("is read-only");
+  expect(await viewer.call("command", { line: "GET key" })).toMatchObject({ replies: [{ text: '"value"' }] });
+  expect(viewer.received).not.toContain(PASSWORD);
+});
+
+test("connection state and invalid lines are refused, and errors do not repeat a password", async () => {
+  expect(await run("MULTI").catch(String)).toContain("400 MULTI needs a lasting connection");
+  expect(await run('GET "key').catch(String)).toContain("400 invalid quotes");
+  expect(await run(" ").catch(String)).toContain("400 the line has no command");
+  for (const line of [`ACL SETUSER app ${PASSWORD}`, `AUHT ${PASSWORD}`])
+    expect(await textOf(line)).toMatch(/^\(error\) (?!.*hunter2)/);
+  expect(await run("SET key lost", { database: 5 })).toMatchObject([{ isError: true }]);
+  expect(await textOf("GET key")).not.toContain("lost");
+});
+
+test("a huge reply is cut", async () => {
+  await run("SETRANGE huge 5000000 x");
+  const [reply] = await run("GET huge");
+  expect(reply!.notice).toContain("only its start");
+  expect(reply!.text.length).toBeLessThan(600_000);
+});
+
+test("a blocked command ends after the timeout", async () => {
+  const line = "BLPOP {key}list 0";
+  const monitor = new Monitor(await deployment());
+  scope.defer(() => monitor.stop());
+  const options = { canChange: true, signal: new AbortController().signal, timeoutMs: 50 };
+  expect(await runLine(monitor, { line }, options)).toMatchObject({
+    replies: [{ isError: true, text: expect.stringContaining("no reply within") }],
+  });
+});

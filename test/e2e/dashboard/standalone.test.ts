@@ -1,0 +1,120 @@
+// Tests the dashboard on standalone servers and solo nodes, and on the handles of a server and a Sentinel set.
+import { afterEach, expect, test } from "bun:test";
+import type { NodeState } from "../../../src/admin/monitor/model.ts";
+import { startSentinels, startServer } from "../../../src/embed/index.ts";
+import { Scope } from "../../support/cleanup.ts";
+import { DashboardClient, spawnDashboard } from "../../support/dashboard-client.ts";
+import { eventually } from "../../support/eventually.ts";
+import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
+import { longTest, variants } from "../../support/repetitions.ts";
+import { type Flags, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+
+const scope = new Scope();
+afterEach(() => scope.close());
+
+type Start = (flags: Flags) => Promise<Server>;
+
+const SERVERS: readonly (readonly [string, Start])[] = [
+  ["Redis 7", (flags) => startRedis(scope, flags)],
+  ["slotmesh", (flags) => startSlotmesh(scope, { ...flags, "cluster-enabled": "no" })],
+  ...PEERS.filter(hasPeer).map((peer): [string, Start] => [peer, (flags) => startPeer(scope, peer, flags)]),
+];
+
+const hasOneKey = ({ reading }: NodeState): boolean => reading.kind === "reachable" && reading.keys === 1;
+
+async function textOf(page: DashboardClient, line: string, database = 0): Promise<string> {
+  const confirmedIds = page.snapshot.nodes.map(({ id }) => id);
+  const result = await page.call("command", { line, database, confirmedIds });
+  return result.kind === "replies" ? result.replies.map(({ node, text }) => `${node} ${text}`).join() : "";
+}
+
+test.each(variants(SERVERS, 0))("%s: replicas that join, fail and are promoted", async (_, start) => {
+  const flags = { "repl-diskless-sync-delay": 0 };
+  const [master, first, second] = await Promise.all([start(flags), start(flags), start(flags)]);
+  const [firstClient, secondClient] = await Promise.all([first.connect(), second.connect()]);
+  await firstClient.ok("REPLICAOF", "127.0.0.1", master.port);
+  // The master lists this replica under another address.
+  const { url } = await spawnDashboard(scope, ["dashboard", `localhost:${first.port}`, "--allow-changes"]);
+  const page = await DashboardClient.open(scope, url);
+  await page.untilOk(2);
+  expect(page.snapshot.kind).toBe("standalone");
+  expect(page.node(first.port)).toMatchObject({ role: "replica", masterId: page.node(master.port).id });
+
+  expect(await textOf(page, "SET key value", 3)).toBe(`${master.port} OK`);
+  await page.until(({ nodes }) => nodes.every(hasOneKey));
+  expect(await page.call("databases", {})).toEqual({ count: 16 });
+  expect((await page.call("scan", { pattern: "*" })).items).toEqual([]);
+  await eventually(
+    async () => (await page.call("scan", { pattern: "*", database: 3 })).items[0]?.key === "key",
+  );
+  expect(await page.call("doctor", {}).catch(String)).toContain("400 a standalone server");
+  expect(await page.call("plan", { kind: "rebalance", by: "slots" }).catch(String)).toContain(
+    "needs a cluster",
+  );
+
+  await secondClient.ok("REPLICAOF", "127.0.0.1", master.port);
+  await page.untilEntry(`${second.port} joined as a replica of ${master.port}`);
+  await master.stop();
+  await page.until(({ state }) => state === "down" && page.node(master.port).reading.kind === "unreachable");
+  await secondClient.ok("REPLICAOF", "NO", "ONE");
+  await page.untilEntry(`${second.port} replaced ${master.port} as master`);
+  await page.until(({ state }) => state === "degraded");
+  expect(await textOf(page, "DBSIZE")).toStartWith(`${second.port} `);
+});
+
+test("a solo node with TLS and users is a single server, until it gets slots", async () => {
+  const server = await startServer({ tls: true, users: { default: "off" } });
+  scope.defer(() => server.stop());
+  const page = await DashboardClient.open(scope, await server.dashboard());
+  await page.untilOk(1);
+  expect(page.snapshot.kind).toBe("standalone");
+  expect(await textOf(page, "SET key value", 2)).toBe(`${server.port} OK`);
+
+  const nodeIds = [page.node(server.port).id];
+  await page.call("fault", { kind: "restart", nodeIds });
+  expect(await textOf(page, "GET key", 2)).toBe(`${server.port} "value"`);
+  expect(await page.call("fault", { kind: "partition", nodeIds }).catch(String)).toContain("only a cluster");
+  await page.call("fault", { kind: "kill", nodeIds });
+  await page.until(({ state }) => state === "unreachable");
+  await page.call("fault", { kind: "heal" });
+  await page.untilOk(1);
+
+  await server.reset();
+  expect(await textOf(page, "CLUSTER ADDSLOTSRANGE 0 16383")).toBe(`${server.port} OK`);
+  await page.until(({ kind, state }) => kind === "cluster" && state === "ok");
+});
+
+test("an embedded Sentinel set with TLS and a password has a console and faults", async () => {
+  const set = await startSentinels({
+    sentinels: 1,
+    tls: true,
+    config: { requirepass: "secret" },
+    downAfterMs: 120_000,
+  });
+  scope.defer(() => set.stop());
+  const page = await DashboardClient.open(scope, await set.dashboard());
+  await page.untilOk(3);
+  const { port, replicaPorts } = set.masters[0]!;
+  expect(await textOf(page, "SET key value", 1)).toBe(`${port} OK`);
+  expect(await textOf(page, "SENTINEL MASTERS", 1)).toStartWith(`${set.sentinels[0]!.port} 1)  1) "name"`);
+  await page.call("fault", { kind: "kill", nodeIds: [page.node(replicaPorts[0]!).id] });
+  await page.until(({ state }) => state === "degraded");
+  await page.call("fault", { kind: "heal" });
+  await page.untilOk(3);
+});
+
+longTest("restarts around a Sentinel failover keep the keys", async () => {
+  const set = await startSentinels({ downAfterMs: 2000 });
+  scope.defer(() => set.stop());
+  const page = await DashboardClient.open(scope, await set.dashboard());
+  await page.untilOk(5);
+  const [master, replica] = [set.masters[0]!.port, set.masters[0]!.replicaPorts[0]!];
+  await textOf(page, "SET key value");
+  await page.until(() => hasOneKey(page.node(replica)));
+  await page.call("fault", { kind: "kill", nodeIds: [page.node(master).id] });
+  await page.call("fault", { kind: "heal" });
+  await page.until(({ state }) => state === "ok" && page.node(replica).role === "master");
+  await page.call("fault", { kind: "restart", nodeIds: [page.node(replica).id] });
+  expect(await textOf(page, "GET key")).toBe(`${replica} "value"`);
+  expect(await textOf(page, "ROLE")).toStartWith(`${replica} 1) "master"`);
+});
