@@ -5,7 +5,7 @@ import { readByteText } from "../../io/disk.ts";
 import { environment, hasEnvironment } from "../../io/process.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
-import { describeInvisibleMargin, describeLookalike } from "../../resp/lookalikes.ts";
+import { describeInvisible, describeLookalike } from "../../resp/lookalikes.ts";
 import { splitWords } from "../../resp/words.ts";
 
 const TOKEN_VARIABLE = "SLOTMESH_REST_TOKEN";
@@ -59,7 +59,9 @@ function parseLine(line: string, origin: string): TokenEntry | undefined {
     new StartError(`${origin}: ${describeLookalike(line) ?? reason}`);
   const words = splitWords(line);
   if (words === undefined) throw invalid("the quotes are unbalanced");
-  if (describeInvisibleMargin(line) !== undefined) throw invalid("a word has an invisible character");
+  // A no-break space, as from a web page, could make `read-only` a part of the word before it.
+  const invisible = describeInvisible(line.replace(QUOTED_OR_COMMENT, (quoted) => "_".repeat(quoted.length)));
+  if (invisible !== undefined) throw new StartError(`${origin}: ${invisible}`);
   const [token, ...options] = words;
   if (token === undefined) return undefined;
   const values = new Map<string, string>();
