@@ -37,8 +37,7 @@ const codeBlock = (code: string): string => "```ts\n" + code + "\n```\n";
 /** Matches a property's name, and its type or constant value. */
 const PROPERTY = /^(?:override )?readonly (\w+\??)(?::| =) (.*?)(?: \| undefined(?<=\?:.*))?;$/;
 
-function renderMembers(owner: string, body: string): string[] {
-  const members = parseDeclarations(body.replaceAll(/^ {2}/gm, ""));
+function renderMembers(owner: string, members: readonly Declaration[]): string[] {
   const rows = members.flatMap(({ doc, code }) => {
     const [, name, type] = PROPERTY.exec(code) ?? [];
     return name === undefined ? [] : [[`\`${name}\``, `\`${type}\``, doc]];
@@ -52,22 +51,35 @@ function renderMembers(owner: string, body: string): string[] {
   return rows.length === 0 ? methods : [markdownTable(["property", "type", "description"], rows), ...methods];
 }
 
-function render({ doc, code }: Declaration): string {
+const membersOf = (code: string): Declaration[] =>
+  parseDeclarations(code.slice(code.indexOf("{") + 1, -1).replaceAll(/^ {2}/gm, ""));
+
+/** Returns a sentence that links to a parent and names its members. */
+function renderParent(parent: string, all: readonly Declaration[]): string {
+  const declaration = all.find(({ code }) => code.startsWith(`interface ${parent} `));
+  if (declaration === undefined) return `Extends \`${parent}\`.`;
+  const names = membersOf(declaration.code).map(
+    ({ code }) => PROPERTY.exec(code)?.[1] ?? `${code.split("(")[0]}()`,
+  );
+  return `Extends [${parent}](#${parent.toLowerCase()}): ${Array.from(new Set(names), (name) => `\`${name}\``).join(", ")}.`;
+}
+
+function render({ doc, code }: Declaration, all: readonly Declaration[]): string {
   const [, kind, name] = /^(\w+) (\w+)/.exec(code)!;
   if (kind === "function" || kind === "type") return `### ${name}\n\n${codeBlock(code)}\n${doc}\n`;
   const parents = /^\w+ \w+ extends ([\w, ]+) \{/.exec(code)?.[1]?.split(", ") ?? [];
-  const links = parents.map((parent) =>
-    parent === "Error" ? "`Error`" : `[${parent}](#${parent.toLowerCase()})`,
-  );
-  const intro = `### ${name}\n\n${doc}${links.length === 0 ? "" : ` Extends ${links.join(" and ")}.`}\n`;
-  return [intro, ...renderMembers(name!, code.slice(code.indexOf("{") + 1, -1))].join("\n");
+  const intro = `### ${name}\n\n${[doc, ...parents.map((parent) => renderParent(parent, all))].join(" ")}\n`;
+  return [intro, ...renderMembers(name!, membersOf(code))].join("\n");
 }
 
 /** Returns the reference as Markdown. Table columns are not aligned. */
 export function apiReference(source: string): string {
   const declarations = parseDeclarations(source);
   const section = (title: string, kind: RegExp): string =>
-    [`## ${title}\n`, ...declarations.filter(({ code }) => kind.test(code)).map(render)].join("\n");
+    [
+      `## ${title}\n`,
+      ...declarations.filter(({ code }) => kind.test(code)).map((each) => render(each, declarations)),
+    ].join("\n");
   return [
     section("Functions", /^function /),
     section("Interfaces and classes", /^(interface|class) /),
