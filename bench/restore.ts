@@ -67,12 +67,10 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
       const samples = measure(handle.start, data.write, calls);
       return METHODS.map((method) => {
         const title = `${handle.name}, ${data.name}: ${method}()`;
-        const [times, cpuTimes] = [
-          samples[method].map(({ ms }) => ms),
-          samples[method].map(({ cpuMs }) => cpuMs),
-        ];
+        const times = samples[method].map(({ ms }) => ms);
+        const cpuTimes = samples[method].map(({ cpuMs }) => cpuMs);
         figures[`${title}, ms`] = median(times);
-        return [title, ...[times[0]!, median(times), median(cpuTimes)].map((ms) => ms.toFixed(1))];
+        return [title, times[0]!.toFixed(1), median(times).toFixed(1), median(cpuTimes).toFixed(1)];
       });
     }),
   );

@@ -252,8 +252,8 @@ export interface RestEndpoint {
 
 /** The result of `snapshot`: an opaque, immutable value that can be restored any number of times in this process. */
 export interface Snapshot {
-  /** Identifies the type. */
-  readonly [Symbol.toStringTag]: "Snapshot";
+  /** Always `"snapshot"`. The contents are not accessible, and a copy of the object cannot be restored. */
+  readonly type: "snapshot";
 }
 
 /** The members that a server, a cluster and a Sentinel set have in common. */
@@ -322,14 +322,16 @@ export interface EmbeddedDeployment extends TlsAccess {
    * Replaces the keys, function libraries, ACL users and settings with those of the snapshot, in one step. Keys go
    * to the masters that own them now. Keys whose expiry time has passed are left out. Roles, slots, injected
    * faults, the clock, and the addresses and file names of nodes do not change. When `restore` resolves, the
-   * running replicas have the data, and so have the AOF and the RDB file if persistence is on.
+   * running replicas have the data, and so have the AOF and the RDB file if persistence is on. With
+   * `rename-command`, replicas need a full sync for that.
    *
    * Clients stay connected and subscribed. `WATCH` fails, tracked keys are invalidated, blocked clients are served
    * if their key now has data, and `CLIENT PAUSE` ends. As with `ACL DELUSER` and `ACL SETUSER`, a client is
    * disconnected if its user is not in the snapshot, or may no longer use a channel that it subscribes to.
    *
-   * The snapshot may come from another handle of the same kind. In that case the nodes, like nodes that
-   * were added later, keep their own start options, and get the changes that `CONFIG SET` had made.
+   * The snapshot may come from another handle of the same kind. Nodes that the snapshot does not know, such
+   * as those of another handle or of `addNode`, keep their own start options. They get the users of the first
+   * master, and the changes that `CONFIG SET` had made there.
    *
    * Waits and rejects like `snapshot`. Also rejects with an Error, before anything changes, if a node is paused or
    * partitioned from its master, a server is a replica, or the snapshot has a database, a slot or a number of

@@ -7,6 +7,7 @@
 // many commands that each add a few elements, so that no step takes time proportional to the size of the
 // value. These commands do not overwrite, so the key of a large collection must not exist beforehand.
 import type { Rdb } from "../engine/rdb.ts";
+import { bytesOf } from "../resp/byte-text.ts";
 import { joinBytes } from "../resp/copies.ts";
 import { encodeAround, encodeRequest, type LongRequest, type Part } from "../resp/encode.ts";
 import {
@@ -28,6 +29,9 @@ const NO_KEY: RdbKey = {
   idleSeconds: undefined,
   frequency: undefined,
 };
+
+/** Encoded once, because that costs more than the rest of a small command. */
+const SET = bytesOf("SET");
 
 /** Receives a command that creates a key. The callback owns the bytes. */
 export type RequestCallback = (keyInfo: RdbKey, request: Uint8Array | LongRequest) => void;
@@ -60,7 +64,7 @@ export class RequestSink implements RdbSink {
 
   string(keyInfo: RdbKey, value: Uint8Array): void {
     this.keyspace.string(keyInfo, value);
-    this.onRequest(keyInfo, encodeRequest(["SET", keyInfo.key, value, ...expiryOf(keyInfo)]));
+    this.onRequest(keyInfo, encodeRequest([SET, keyInfo.key, value, ...expiryOf(keyInfo)]));
   }
 
   text(keyInfo: RdbKey, length: number): RdbValue {

@@ -53,6 +53,12 @@ export class SentinelMachine {
     return this.#run(nowMs, (step) => this.#handle(step, event)).effects;
   }
 
+  /** Leaves TILT mode early, and ignores a stall that the next tick would detect. For the library's `reset`. */
+  endTilt(nowMs: number): void {
+    this.#lastTickMs = nowMs;
+    this.state.tiltSinceMs = undefined;
+  }
+
   /** Runs a client's request as one step. Returns the request's result and the effects to execute. */
   runRequest<Answer>(
     action: (step: StepContext) => Answer,

@@ -4,7 +4,7 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { RDB_VERSION } from "../../../assembly/rdb/format.ts";
 import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import type { RdbReader } from "../../rdb/reader.ts";
-import type { SnapshotSource } from "../../rdb/snapshot.ts";
+import type { SlotSource, SnapshotSource } from "../../rdb/snapshot.ts";
 import { stagingName } from "../../rdb/staging-databases.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import { GrowingBytes } from "../../resp/growing-bytes.ts";
@@ -75,18 +75,22 @@ export class Dataset {
     const offsets = new Float64Array(SLOT_COUNT + 1);
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       const source = owners[slot]?.begin(database, slot, this.#version);
-      try {
-        while (source?.isComplete === false) {
-          const bytes = source.step();
-          out.reserve(bytes.length);
-          out.bytes.set(bytes, out.end);
-          out.end += bytes.length;
-        }
-      } finally {
-        source?.close();
-      }
+      if (source !== undefined) copySlot(source, out);
       offsets[slot + 1] = out.end;
     }
     return { bytes: out.bytes.slice(0, out.end), offsets };
+  }
+}
+
+function copySlot(source: SlotSource, out: GrowingBytes): void {
+  try {
+    while (!source.isComplete) {
+      const bytes = source.step();
+      out.reserve(bytes.length);
+      out.bytes.set(bytes, out.end);
+      out.end += bytes.length;
+    }
+  } finally {
+    source.close();
   }
 }

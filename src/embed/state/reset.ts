@@ -85,16 +85,16 @@ export class Reset {
   async #resetByRestart(): Promise<void> {
     const { keepsSetup, topology } = this;
     if (keepsSetup) await Promise.all(this.#running.map(unblockClients));
-    const states = [...this.initial].map(([node, { users }]) => ({ node, users, ...node.code }));
+    const states = [...this.initial].map(([node, { users }]) => ({ node, users, code: node.code }));
     await Promise.all(this.#running.map((node) => finishRequests(node, `the ${topology.name} was reset`)));
     this.requireStarted();
     await Promise.all(this.#all.map((node) => node.halt()));
     this.requireStarted();
     await topology.startAgain();
-    for (const { node, users, libraries, scripts } of states) {
+    for (const { node, users, code } of states) {
       if (!keepsSetup) restoreUsers(node.running, users);
-      this.#flush(node.running, keepsSetup ? libraries : []);
-      loadScripts(node.running, scripts);
+      this.#flush(node.running, keepsSetup ? code.libraries : []);
+      loadScripts(node.running, code.scripts);
     }
     await this.#untilReady(READY_TIMEOUT_MS);
     topology.markInitial();

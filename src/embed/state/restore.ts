@@ -84,11 +84,11 @@ export class Restore {
   /** Precedes the keys, because settings decide their encodings. Users follow settings, because of `requirepass`. */
   #restoreSetup(): void {
     const targets = this.shards.flatMap((shard) =>
-      nodesOf(shard).map((node) => ({ node: node.running, ...this.#setupOf(node, shard) })),
+      nodesOf(shard).map((node) => ({ node: node.running, setup: this.#setupOf(node, shard) })),
     );
     applySettings(targets);
-    for (const { node, users } of targets) {
-      restoreUsers(node, users);
+    for (const { node, setup } of targets) {
+      restoreUsers(node, setup.users);
       // A paused master must not log writes, and a paused replica does not apply them.
       inDomain(node, () => node.layers.writes.pauses.end("operator"));
     }

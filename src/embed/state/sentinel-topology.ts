@@ -20,10 +20,20 @@ import { ALL_SLOTS, type Shard, type Topology } from "./topology.ts";
 /** The lines of a sentinel's file that describe the topology. The other lines are setup. */
 const TOPOLOGY_LINE = /^(known-|config-epoch|leader-epoch|current-epoch)/;
 
+const MAX_ATTEMPTS = 5;
+
+/** The sentinels have started a failover during a reset. A stall of the process can cause that. */
+class UnwantedFailover extends Error {
+  constructor() {
+    super("the sentinels keep starting failovers during the reset: raise downAfterMs");
+  }
+}
+
 export class SentinelTopology implements Topology {
   readonly name = "Sentinel set";
   readonly nodes: readonly EmbeddedNode[];
   readonly #files: readonly { sentinel: EmbeddedNode; path: string; bytes: Uint8Array }[];
+  readonly #initialEpoch: number;
   #roles = "";
   #setup = "";
 
@@ -32,10 +42,24 @@ export class SentinelTopology implements Topology {
     private readonly watched: readonly WatchedShard[],
   ) {
     this.nodes = watched.flatMap(({ nodes }) => nodes);
+    this.#initialEpoch = this.#epoch;
     this.#files = sentinels.map((sentinel) => {
       const path = sentinel.running.config.file!;
       return { sentinel, path, bytes: bytesOf(readByteText(path)) };
     });
+  }
+
+  async aroundReset(reset: () => Promise<void>): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await reset();
+        break;
+      } catch (error) {
+        if (!(error instanceof UnwantedFailover) || attempt === MAX_ATTEMPTS) throw error;
+      }
+    }
+    // A sentinel that was paused enters TILT mode, in which it would ignore the next test's failures.
+    for (const { running } of this.sentinels) running.layers.sentinel!.endTilt();
   }
 
   isIntact(): boolean {
@@ -59,11 +83,9 @@ export class SentinelTopology implements Topology {
     await Promise.all(this.watched.map(({ nodes }) => restart(nodes[0]!)));
     await Promise.all(this.watched.flatMap(({ nodes }) => nodes.slice(1).map(restart)));
     await pollUntilMet(this.#createSyncCheck(), READY_TIMEOUT_MS, "the replicas did not sync in time");
-    await Promise.all(
-      this.#files.map(({ sentinel, path, bytes }) =>
-        sentinel.restartAfter(() => replaceFile(path, bytes, false)),
-      ),
-    );
+    // One at a time: creating all at once could block the thread for longer than `downAfterMs`.
+    for (const { sentinel, path, bytes } of this.#files)
+      await sentinel.restartAfter(() => replaceFile(path, bytes, false));
     // A sentinel that has tried to connect before its peers were listening would wait a second before it retries.
     for (const sentinel of this.sentinels)
       for (const { link } of stateOf(sentinel).instances()) link.lastConnectAttemptAtMs = 0;
@@ -71,7 +93,10 @@ export class SentinelTopology implements Topology {
 
   createReadyCheck(): () => UnmetCondition {
     const checkSync = this.#createSyncCheck();
-    return () => checkSync() ?? firstUnmet(this.sentinels, (sentinel) => this.#checkView(sentinel));
+    return () => {
+      if (this.#epoch > this.#initialEpoch) throw new UnwantedFailover();
+      return checkSync() ?? firstUnmet(this.sentinels, (sentinel) => this.#checkView(sentinel));
+    };
   }
 
   markInitial(): void {
@@ -93,6 +118,11 @@ export class SentinelTopology implements Topology {
       );
       return { master, replicas, keyspace, slots: ALL_SLOTS };
     });
+  }
+
+  /** Increases with each attempt at a failover. */
+  get #epoch(): number {
+    return Math.max(...this.sentinels.map((sentinel) => stateOf(sentinel).currentEpoch));
   }
 
   #createSyncCheck(): () => UnmetCondition {

@@ -44,12 +44,10 @@ function isRestored(name: Name): boolean {
 }
 
 /** Changes the settings of all nodes or of none. Throws an Error if a node refuses a value. */
-export function applySettings(
-  targets: readonly { readonly node: Node; readonly settings: Settings }[],
-): void {
+export function applySettings(targets: readonly { readonly node: Node; readonly setup: Setup }[]): void {
   const undos: (() => void)[] = [];
-  for (const { node, settings } of targets) {
-    const pairs = changedSettings(node.config, settings).filter(([name]) => isRestored(name));
+  for (const { node, setup } of targets) {
+    const pairs = changedSettings(node.config, setup.settings).filter(([name]) => isRestored(name));
     const before = pairs.map(([name]): [Name, string] => [name, node.config.text(name)]);
     const refusal = configSet(node, pairs);
     if (refusal !== undefined) {

@@ -1,5 +1,5 @@
-// The value that `snapshot()` returns. The caller gets an empty frozen object, so that the contents cannot change,
-// and the passwords among them are never printed.
+// The value that `snapshot()` returns. The caller gets a frozen object without the contents, so that they cannot
+// change, and the passwords among them are never printed.
 import type { Snapshot } from "../api.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { invalid } from "../validation/arguments.ts";
@@ -45,7 +45,7 @@ export function takeSnapshot(
     dataset: new Dataset(group),
     model: nodes.get(group[0]!.master)!,
   }));
-  const snapshot = Object.freeze({ [Symbol.toStringTag]: "Snapshot" as const });
+  const snapshot = Object.freeze({ type: "snapshot" as const });
   contents.set(snapshot, { kind, keyspaces, nodes, initialSetup });
   return snapshot;
 }

@@ -97,6 +97,10 @@ export class Sentinel implements SentinelApi {
     return answer;
   }
 
+  endTilt(): void {
+    this.#machine.endTilt(steadyMs());
+  }
+
   #feed(event: SentinelEvent): void {
     this.#execute(this.#machine.step(event, steadyMs()));
   }

@@ -112,6 +112,7 @@ test("each master of a Sentinel set gets its own data, also after a failover", a
   await set.restore(seeded);
   expect(await describeNodes(nodes)).toEqual([first, first, second, second]);
 
+  await must(set.sentinels[0]!, "SENTINEL", "DEBUG", "TILT-PERIOD", "1"); // a stall must not suspend the failover
   await eventually(async () => (await ask(set.sentinels[0]!, "SENTINEL", "FAILOVER", "mymaster")) === "OK");
   await eventually(async () => (await ask(nodes[1]!, "FLUSHALL")) === "OK");
   await set.restore(seeded);

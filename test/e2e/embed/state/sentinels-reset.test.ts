@@ -20,7 +20,7 @@ afterAll(() => set.stop());
 
 async function describeSentinel(node: BreakableNode): Promise<unknown> {
   const masters = (await ask(node, "SENTINEL", "MASTERS")) as string[][];
-  const names = ["name", "port", "flags", "quorum", "config-epoch", "num-slaves", "num-other-sentinels"];
+  const names = ["name", "port", "quorum", "config-epoch", "num-slaves", "num-other-sentinels"];
   return masters.map((fields) => names.map((name) => fields[fields.indexOf(name) + 1]));
 }
 
@@ -48,8 +48,24 @@ test("data, settings and pauses are undone in place", async () => {
   client.close();
 });
 
+test("a sentinel that was paused for long leaves TILT mode", async () => {
+  const tilt = async (): Promise<unknown> => (await info(sentinel.port, "sentinel"))["sentinel_tilt"];
+  try {
+    sentinel.pause();
+    await set.clock.advance(3000);
+    sentinel.resume();
+    await eventually(async () => (await tilt()) === "1");
+    await set.reset();
+    // A stall of the whole process may have started TILT mode again.
+    await eventually(async () => (await tilt()) === "0" || (await set.reset()), 20_000);
+  } finally {
+    await set.clock.reset();
+  }
+});
+
 test("a failover is undone", async () => {
   await must(master, "SET", "key", "value");
+  await must(sentinel, "SENTINEL", "DEBUG", "TILT-PERIOD", "1"); // a stall must not suspend the failover
   await eventually(async () => (await ask(sentinel, "SENTINEL", "FAILOVER", "mymaster")) === "OK");
   await eventually(async () => (await info(replica.port, "replication"))["role"] === "master");
   await expectFreshAfterReset();

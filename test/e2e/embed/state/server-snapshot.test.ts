@@ -156,8 +156,7 @@ test("another server keeps its own options and its address", async () => {
 test("a replica from another handle has the data, and refuses a restore of its own", async () => {
   const master = await start({ "cluster-enabled": false });
   const empty = await master.snapshot();
-  await master.restore(seeded);
-  await must(master, "ACL", "DELUSER", "app");
+  await must(master, "SET", "key", "value");
   const replica = await start({ "cluster-enabled": false, replicaof: [master.host, master.port] });
   await eventually(async () => (await ask(master, "WAIT", "1", "10")) === 1);
   await master.restore(empty);
