@@ -112,7 +112,8 @@ test("serves HTTPS with a fixed, read-only token, and picks up a renewed certifi
 });
 
 test("serves a sentinels' master, and warns about plain HTTP beyond loopback", async () => {
-  await using set = await startSentinels({ sentinels: 1, replicas: 0, config: { requirepass: "secret" } });
+  const shape = { sentinels: 1, replicas: 0, downAfterMs: 60_000 };
+  await using set = await startSentinels({ ...shape, config: { requirepass: "secret" } });
   const { port } = set.sentinels[0]!;
   expect((await run(commandOf(["rest", port]))).output).toContain("pass it with --master");
   const child = await start(["rest", port, "--master", "mymaster", "--bind", "0.0.0.0"]);
@@ -135,7 +136,7 @@ test.each<[problem: string, args: () => Arguments, env: Environment, message: st
 
 test("cluster --rest serves its own nodes with TLS and without a default user", async () => {
   const port = await freePortRun(2);
-  const shape = ["--masters", 2, "--replicas", 0, "--port", port, "--tls"];
+  const shape = ["--masters", 2, "--replicas", 0, "--port", port, "--tls", "--cluster-node-timeout", 60_000];
   const users = [
     "--user default off",
     "--user ops on >pw ~* &* +@all",

@@ -75,8 +75,12 @@ test("a Sentinel set's endpoint follows the master of mymaster", async () => {
   await redis.set("key", "before");
   expect(await master.command("GET", "key")).toBe("before");
 
-  await eventually(() => set.sentinels[0]!.command("SENTINEL", "FAILOVER", "mymaster").catch(() => false));
-  await eventually(async () => String(await master.replicas[0]!.command("ROLE")).startsWith("master"));
+  const sentinel = set.sentinels[0]!;
+  await eventually(() => sentinel.command("SENTINEL", "FAILOVER", "mymaster").catch(() => false));
+  await eventually(async () => {
+    const address = await sentinel.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster");
+    return String(address).endsWith(`,${master.replicaPorts[0]}`);
+  });
   await master.kill();
   await eventually(() => redis.set("key", "after").catch(() => false));
   expect(await master.replicas[0]!.command("GET", "key")).toBe("after");
