@@ -29,6 +29,7 @@ import { run as proxy } from "./proxy.ts";
 import { run as refill } from "./refill.ts";
 import { run as reshard } from "./reshard.ts";
 import { run as restore } from "./restore.ts";
+import { run as rest } from "./rest.ts";
 import { run as runtimes } from "./runtimes.ts";
 import { run as scripts } from "./scripts.ts";
 import { run as security } from "./security.ts";
@@ -189,6 +190,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     topic: "the proxy and Twemproxy",
     needs: ["redis-server", "redis-benchmark", "nutcracker"],
   },
+  rest: { run: rest, seconds: 90, topic: "CPU time of the HTTP API", needs: ["redis-server", "node"] },
   heap: { run: heap, seconds: 30, topic: "JavaScript heap growth", needs: ["redis-benchmark"] },
 };
 

@@ -68,6 +68,7 @@ export class Backend {
     );
     pool.commands = adapt(knownCommands, pool);
     await waitUntilLocated(pool.set);
+    await waitUntilLocated(pool.set); // a stall or an advanced clock may have cut the first wait short
     if (!pool.set.isLocated || this.#hasStopped) {
       pool.stop();
       throw new StartError(

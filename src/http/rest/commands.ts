@@ -61,11 +61,11 @@ export function refusalOf(table: CommandTable, row: Row, isReadOnly: boolean): R
 /** A single server receives every command unchanged, also inside a transaction. */
 export function forOneServer(commands: ProxyCommands): ProxyCommands {
   const { table, routes, localHandlers } = commands;
-  const kept = ["multi", "exec", SET_INFO].map((name) => table.named(name)?.id ?? UNKNOWN);
+  const kept = new Set(["multi", "exec", SET_INFO].map((name) => table.named(name)?.id ?? UNKNOWN));
   return {
     ...commands,
     routes: { ...routes, of: table.rows.map(() => ({ type: "whole" })) },
-    localHandlers: localHandlers.map((handler, id) => (kept.includes(id) ? handler : undefined)),
+    localHandlers: localHandlers.map((handler, id) => (kept.has(id) ? handler : undefined)),
   };
 }
 
