@@ -1,19 +1,17 @@
 // A client of the proxy's pool inside this process. It receives its requests from an HTTP connection.
-import { after } from "../../io/clock.ts";
+
 import type { Connection } from "../../io/sockets.ts";
 import type { ClientSocket } from "../../proxy/client-socket.ts";
 import { ProxyClient } from "../../proxy/client.ts";
 import type { PendingReply } from "../../proxy/pending-reply.ts";
 import type { Pool } from "../../proxy/pool.ts";
-import { type Link, type ReplyReceiver, UnreachableError } from "../../proxy/shards/link.ts";
+import type { Link, ReplyReceiver } from "../../proxy/shards/link.ts";
 import { isError } from "../../proxy/shards/reply-collector.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { HttpError } from "../http-error.ts";
 import type { LoginProfile } from "./backend.ts";
+import { ClusterRequest } from "./cluster-request.ts";
 
-/** After a failover, the slot map names the old master until its next refresh. */
-const RELOCATE_INTERVAL_MS = 150;
-const MAX_RELOCATIONS = 10;
 const SLOT_HAS_MOVED = "-TRYAGAIN the key has moved to another node of the cluster\r\n";
 
 /** Stands in for a socket. The replies bypass it. */
@@ -139,7 +137,6 @@ export class PoolClient extends ProxyClient {
     return () => !this.isDisconnected;
   }
 
-  /** If a master of a cluster is unreachable, also tries the next owner of the slot. */
   override sendOn(
     links: readonly Link[],
     index: number,
@@ -148,22 +145,8 @@ export class PoolClient extends ProxyClient {
     from = 0,
     to = bytes.length,
   ): void {
-    const set = this.shardSet;
-    if (set.redirects === undefined || links === this.links.all)
-      return super.sendOn(links, index, receiver, bytes, from, to);
-    const request = bytes.slice(from, to);
-    let relocations = 0;
-    const relocating: ReplyReceiver = {
-      take: (reply, start, end, isLast) => receiver.take(reply, start, end, isLast),
-      fail: (error) => {
-        if (!(error instanceof UnreachableError) || ++relocations > MAX_RELOCATIONS)
-          return receiver.fail(error);
-        after(RELOCATE_INTERVAL_MS, () => {
-          if (!this.isDisconnected)
-            super.sendOn(set.linksOf(this.profile, this.id).writes, index, relocating, request);
-        });
-      },
-    };
-    super.sendOn(links, index, relocating, request);
+    if (this.shardSet.redirects === undefined || links === this.links.all)
+      super.sendOn(links, index, receiver, bytes, from, to);
+    else new ClusterRequest(this, index, bytes.slice(from, to), receiver).send(links[index]!);
   }
 }

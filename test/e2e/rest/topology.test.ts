@@ -104,6 +104,20 @@ describe("in front of a cluster", () => {
     expect((await rest.post("/multi-exec", [["GETDEL", "{m}"]])).body).toEqual([{ result: "2" }]);
   });
 
+  test("a script's redirect is followed to a new master, but not out of the cluster", async () => {
+    const outsider = await startServer();
+    scope.defer(() => outsider.stop());
+    const forged = `return redis.error_reply('MOVED 1 127.0.0.1:${outsider.port}')`;
+    expect(await rest.errorOf("EVAL", forged, 0)).toContain("CLUSTER NODES does not list");
+    const [source, target] = [cluster.ownerOf("{s}"), await cluster.addNode()];
+    const slot = Number(await source.command("CLUSTER", "KEYSLOT", "{s}"));
+    await target.command("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
+    await source.command("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+    expect(await rest.must("EVAL", "return redis.call('INCR', KEYS[1])", 1, "{s}")).toBe(1);
+    expect(await target.command("DBSIZE")).toBe(1);
+    for (const node of [target, source]) await node.command("CLUSTER", "SETSLOT", slot, "NODE", target.id);
+  });
+
   test("requests and subscriptions follow a failover", async () => {
     const stream = await subscribe(rest);
     const key = KEYS.find((each) => cluster.ownerOf(each).slots.some(({ start }) => start === 0))!;

@@ -1,5 +1,6 @@
 // One HTTP/1.1 connection, which serves its requests one at a time. It uses io/sockets.ts instead of
 // `node:http`, so TLS, timeouts and the detection of a closed client are the same on every runtime.
+import { Buffer } from "node:buffer";
 import { processMs } from "../../../io/clock.ts";
 import type { Connection, ConnectionHandler } from "../../../io/sockets.ts";
 import { bytesOf, byteText } from "../../../resp/byte-text.ts";
@@ -18,6 +19,10 @@ import {
 const CONTINUE = bytesOf("HTTP/1.1 100 Continue\r\n\r\n");
 /** Limit on the requests that a client sends ahead, while an earlier request runs. */
 const MAX_BUFFERED_BYTES = 1_048_576;
+
+/** Short responses are encoded here, which saves an allocation. */
+const scratchBytes = new Uint8Array(16_384);
+const scratch = Buffer.from(scratchBytes.buffer);
 
 export interface RequestHandler {
   /** Called before the body is read. Throws an HttpError to refuse the request. */
@@ -152,8 +157,8 @@ export class HttpConnection implements ConnectionHandler {
   }
 
   #write(text: string): void {
-    const bytes = bytesOf(text);
-    this.socket.write(bytes, 0, bytes.length);
+    if (text.length > scratch.length) this.socket.send(bytesOf(text));
+    else this.socket.send(scratchBytes, 0, scratch.write(text, "latin1"));
   }
 
   /** Answers a request that has not been read completely, and ends the connection. */
@@ -184,7 +189,7 @@ export class HttpConnection implements ConnectionHandler {
   /** An empty text is the end of the stream. Closes the connection if the client reads too slowly. */
   writeStream(text: string): void {
     if (this.socket.queuedBytes > this.limits.maxStreamBufferBytes) return this.socket.close();
-    this.socket.send(bytesOf(this.#head!.isHttp10 ? text : `${text.length.toString(16)}\r\n${text}\r\n`));
+    this.#write(this.#head!.isHttp10 ? text : `${text.length.toString(16)}\r\n${text}\r\n`);
     if (text === "") this.#finish();
   }
 }

@@ -6,14 +6,17 @@ import { HttpError } from "../../http-error.ts";
 export const MAX_HEAD_BYTES = 65_536;
 
 const REQUEST_LINE = /^([A-Z]+) (\/[!-~\x80-\xff]*) HTTP\/1\.([01])(?:\r\n|$)/;
-const HEADER = /([!#-'*+.^-`|~\w-]+):([\t -~\x80-\xff]*)(?:\r\n|$)/y;
+const HEADER = /[!#-'*+.^-`|~\w-]+:[\t -~\x80-\xff]*(?:\r\n|$)/y;
+/** Clients send a dozen other headers, which are cheaper to skip than to store. */
+const USED_NAME =
+  /(?:authorization|connection|content-length|transfer-encoding|expect|origin|access-control-request-headers|upstash-encoding|upstash-response-format):/iy;
 
 /** All strings are byte strings. */
 export interface RequestHead {
   readonly method: string;
   /** The path and the query. */
   readonly target: string;
-  /** By lower-case name. */
+  /** The headers in `USED_NAME`, by lower-case name. */
   readonly headers: ReadonlyMap<string, string>;
   readonly bodyBytes: number | "chunked";
   readonly keepsAlive: boolean;
@@ -25,11 +28,12 @@ export function parseHead(text: string): RequestHead {
   const line = REQUEST_LINE.exec(text);
   if (line === null) throw new HttpError(400, "ERR the request is not HTTP/1.1");
   const headers = new Map<string, string>();
-  for (HEADER.lastIndex = line[0].length; HEADER.lastIndex < text.length;) {
-    const header = HEADER.exec(text);
-    if (header === null) throw new HttpError(400, "ERR a request header is malformed");
-    const name = header[1]!.toLowerCase();
-    const value = header[2]!.trim();
+  for (let at = line[0].length; at < text.length; at = HEADER.lastIndex) {
+    HEADER.lastIndex = USED_NAME.lastIndex = at;
+    if (!HEADER.test(text)) throw new HttpError(400, "ERR a request header is malformed");
+    if (!USED_NAME.test(text)) continue;
+    const name = text.slice(at, USED_NAME.lastIndex - 1).toLowerCase();
+    const value = text.slice(USED_NAME.lastIndex, HEADER.lastIndex).trim();
     const earlier = headers.get(name);
     headers.set(name, earlier === undefined ? value : `${earlier}, ${value}`);
   }
