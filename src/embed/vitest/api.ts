@@ -1,22 +1,102 @@
 // The public API of `slotmesh/vitest`. This file is published as the type declarations of that entry, so it may
 // import only Vitest and the library's declarations.
 import type { TestAPI } from "vitest";
-import type { ClusterOptions, EmbeddedCluster, EmbeddedServer, ServerOptions } from "../api.ts";
+import type {
+  ClusterOptions,
+  EmbeddedCluster,
+  EmbeddedServer,
+  ServerOptions,
+  TlsCredentials,
+} from "../api.ts";
 
-/** The fixtures of `test`. */
+/** The user and the password in the options of a client. */
+export interface ClientLogin {
+  /** The ACL user. Default: the default user. */
+  readonly username?: string;
+  /** The password of that user. */
+  readonly password?: string;
+}
+
+/** The options that ioredis uses for each connection. */
+export interface IoredisConnection extends ClientLogin {
+  /** A request waits until the client has reconnected. BullMQ requires this value. */
+  readonly maxRetriesPerRequest: null;
+  /** Present with the `tls` option. */
+  readonly tls?: TlsCredentials;
+}
+
+/** The options that node-redis uses for each connection. */
+export interface NodeRedisConnection extends ClientLogin {
+  /** Present with the `tls` option. */
+  readonly socket?: { readonly tls: true } & TlsCredentials;
+}
+
+/** The `server` fixture: the handle of `startServer`, with options for client libraries. */
+export interface ServerFixture extends EmbeddedServer {
+  /** For ioredis: `new Redis(server.ioredisOptions)`. Also serves as the `connection` of BullMQ. */
+  readonly ioredisOptions: IoredisConnection & { readonly host: string; readonly port: number };
+  /** For node-redis: `createClient(server.nodeRedisOptions)`. */
+  readonly nodeRedisOptions: NodeRedisConnection & { readonly url: string };
+}
+
+/** The `cluster` fixture: the handle of `startCluster`, with options for client libraries. */
+export interface ClusterFixture extends EmbeddedCluster {
+  /**
+   * For ioredis: `new Cluster(cluster.ports, cluster.ioredisOptions)`. A request waits up to a minute for a
+   * failover.
+   */
+  readonly ioredisOptions: { readonly maxRedirections: number; readonly redisOptions: IoredisConnection };
+  /**
+   * For node-redis: `createCluster(cluster.nodeRedisOptions)`. The client finds a new master within a second of
+   * its promotion.
+   */
+  readonly nodeRedisOptions: {
+    readonly rootNodes: { readonly url: string }[];
+    readonly defaults: NodeRedisConnection;
+    readonly topologyRefreshOnReconnectionAttemptStrategy: number;
+  };
+}
+
+/**
+ * The fixtures of `test`. A worker starts each fixture for the first test that names it, and stops it at the end.
+ * After each test, the fixture is reset and the clock returns to real time. A test may stop the fixture: the next
+ * test gets a running one.
+ *
+ * Tests that run concurrently get separate servers and clusters. These share one clock, so `clock.advance` rejects
+ * with an Error in a concurrent test.
+ */
 export interface Fixtures {
-  readonly server: EmbeddedServer;
-  readonly cluster: EmbeddedCluster;
+  /** A single server. */
+  readonly server: ServerFixture;
+  /** A cluster. Default: three masters with one replica each. */
+  readonly cluster: ClusterFixture;
 }
 
-/** Options for `createTest`. */
+/** The options that a fixture has in addition to its start options. */
+export interface FixtureOptions<Fixture> {
+  /**
+   * Prepares data, functions, users and settings. Runs once after the start. Each test then begins with a
+   * snapshot of the result. Default: each test begins with no data.
+   */
+  readonly seed?: ((fixture: Fixture) => unknown) | undefined;
+  /** The login in `ioredisOptions` and `nodeRedisOptions`. Default: the value of `requirepass`, if any. */
+  readonly login?: ClientLogin | undefined;
+}
+
+/** Options for `createTest`. A fixture always uses a temporary directory, because each test deletes its data. */
 export interface TestOptions {
-  readonly server?: ServerOptions | undefined;
-  readonly cluster?: ClusterOptions | undefined;
+  /** The options of `startServer` except `dir`, plus `seed` and `login`. Default: none. */
+  readonly server?: (Omit<ServerOptions, "dir"> & FixtureOptions<ServerFixture>) | undefined;
+  /** The options of `startCluster` except `dir`, plus `seed` and `login`. Default: none. */
+  readonly cluster?: (Omit<ClusterOptions, "dir"> & FixtureOptions<ClusterFixture>) | undefined;
 }
 
-/** Returns a `test` whose fixtures start with the given options. */
+/**
+ * Returns a `test` with its own `server` and `cluster`, which start with the given options. Call it outside of
+ * `describe`. Throws an Error if `seed` or `login` is invalid, or if `dir` is set. An invalid start option fails
+ * the tests that name the fixture with a StartError.
+ */
 export declare function createTest(options?: TestOptions): TestAPI<Fixtures>;
 
-/** Vitest's `test`, with the fixtures `server` and `cluster`. */
+/** Vitest's `test`, with a `server` and a `cluster` that have the default options. */
 export declare const test: TestAPI<Fixtures>;

@@ -1,23 +1,84 @@
 // The entry point of `slotmesh/vitest`. api.ts documents it.
-import { test as base, type TestAPI } from "vitest";
+//
+//   test("a counter starts at one", async ({ server }) => {
+//     expect(await server.command("INCR", "visits")).toBe(1);
+//   });
+import { test as base, type TestAPI, type TestContext, vi } from "vitest";
 import { startCluster, startServer } from "../index.ts";
 import type { Fixtures, TestOptions } from "./api.ts";
+import { clusterFixture, extend, serverFixture } from "./client-options.ts";
+import { readTestOptions } from "./options.ts";
+import { type Handle, Pool } from "./pool.ts";
+
+// `mockObject` came with the same release as worker-scoped fixtures. The peer dependency accepts every version,
+// because npm would otherwise refuse to install slotmesh beside an older Vitest.
+if (!("mockObject" in vi))
+  throw new Error(
+    'slotmesh/vitest needs Vitest 3.2 or later: upgrade Vitest, or use startServer from "slotmesh"',
+  );
+
+/** Replaces Vitest's `hookTimeout` of 10 seconds. A reset may have to restart all nodes. */
+const RELEASE_TIMEOUT_MS = 120_000;
+
+/** The pools of all `createTest` calls. Vitest 3 runs only one of several worker fixtures with the same name. */
+const pools: Pick<Pool<Handle>, "stop">[] = [];
 
 export function createTest(options: TestOptions = {}): TestAPI<Fixtures> {
-  return base.extend<Fixtures>({
-    // oxlint-disable-next-line no-empty-pattern -- Vitest reads the pattern to find dependencies
-    async server({}, use) {
-      const server = await startServer(options.server);
-      await use(server);
-      await server.stop();
-    },
-    // oxlint-disable-next-line no-empty-pattern
-    async cluster({}, use) {
-      const cluster = await startCluster(options.cluster);
-      await use(cluster);
-      await cluster.stop();
-    },
-  });
+  const { server, cluster } = readTestOptions(options);
+  const servers = new Pool(
+    async () => serverFixture(await startServer(server.startOptions), server.login),
+    server.seed,
+  );
+  const clusters = new Pool(
+    async () => clusterFixture(await startCluster(cluster.startOptions), cluster.login),
+    cluster.seed,
+  );
+  pools.push(servers, clusters);
+  // Vitest finds the dependencies of a fixture in the source text of its first parameter.
+  return base.extend<Fixtures & { slotmeshWorker: undefined }>({
+    slotmeshWorker: [
+      // oxlint-disable-next-line no-empty-pattern
+      async ({}, use) => {
+        await use(undefined);
+        await Promise.all(pools.map((pool) => pool.stop()));
+      },
+      { scope: "worker" },
+    ],
+    server: async ({ slotmeshWorker: _worker, task, signal, onTestFinished }, use) =>
+      use(await borrow(servers, { task, signal, onTestFinished })),
+    cluster: async ({ slotmeshWorker: _worker, task, signal, onTestFinished }, use) =>
+      use(await borrow(clusters, { task, signal, onTestFinished })),
+  }) as TestAPI<Fixtures>;
 }
 
 export const test: TestAPI<Fixtures> = createTest();
+
+/**
+ * Takes an instance from the pool until the test has finished. The release is an `onTestFinished` hook, not the
+ * fixture's teardown: Vitest skips a teardown if an earlier one throws, and runs it before the test's own
+ * `onTestFinished` hooks, which close clients.
+ */
+async function borrow<Fixture extends Handle>(
+  pool: Pool<Fixture>,
+  { task, signal, onTestFinished }: Pick<TestContext, "task" | "signal" | "onTestFinished">,
+): Promise<Fixture> {
+  const acquiring = pool.acquire();
+  let isOver = false;
+  // `signal.aborted` would also be true in a retry after a timeout.
+  signal.addEventListener("abort", () => (isOver = true));
+  onTestFinished(async () => {
+    isOver = true;
+    const instance = await acquiring.catch(() => undefined); // the error has already failed the test
+    if (instance !== undefined) await pool.release(instance);
+  }, RELEASE_TIMEOUT_MS);
+  const { fixture } = await acquiring;
+  // Vitest would still run the body of the test, beside the next test.
+  if (isOver) throw new Error("the test timed out while its fixture was starting");
+  return task.concurrent ? extend(fixture, { clock: { ...fixture.clock, advance: refuseAdvance } }) : fixture;
+}
+
+async function refuseAdvance(): Promise<void> {
+  throw new Error(
+    "a concurrent test cannot advance the clock, because the keys of other tests would expire: give the test the option { concurrent: false }",
+  );
+}

@@ -1,0 +1,26 @@
+// Creates user projects without a package registry. slotmesh is a copy of dist/, and the other packages are links into
+// this repository's node_modules.
+import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import type { Scope } from "../cleanup.ts";
+import { ROOT } from "../servers.ts";
+import { tempDir } from "../temp.ts";
+
+/** The texts of a project's files, by file name. */
+export type Files = Readonly<Record<string, string>>;
+
+const LINKED = ["@upstash", "bullmq", "ioredis", "redis", "vitest"];
+
+/** Runs Vitest in a project, with a timeout that is long enough for a busy machine. */
+export const VITEST = ["node", "node_modules/vitest/vitest.mjs", "run", "--testTimeout=60000"];
+
+/** Returns the project's directory. */
+export function linkedProject(scope: Scope, files: Files): string {
+  const dir = tempDir(scope);
+  mkdirSync(`${dir}/node_modules/slotmesh`, { recursive: true });
+  for (const name of ["dist", "package.json"])
+    cpSync(`${ROOT}${name}`, `${dir}/node_modules/slotmesh/${name}`, { recursive: true });
+  for (const name of LINKED) symlinkSync(`${ROOT}node_modules/${name}`, `${dir}/node_modules/${name}`);
+  for (const [name, text] of Object.entries({ "package.json": "{}", ...files }))
+    writeFileSync(`${dir}/${name}`, text);
+  return dir;
+}
