@@ -84,7 +84,9 @@ test("every relative link and anchor in the Markdown files resolves", () => {
   const files = readdirSync(`${ROOT}docs`, { recursive: true, encoding: "utf8" });
   const pages = [
     ...readdirSync(ROOT).filter((file) => file.endsWith(".md")),
-    ...files.filter((file) => file.endsWith(".md")).map((file) => `docs/${file}`),
+    ...files
+      .filter((file) => file.endsWith(".md") && !file.includes("node_modules"))
+      .map((file) => `docs/${file}`),
   ];
   const links = pages.flatMap((page) =>
     [...proseOf(page).matchAll(/\]\((?!\w+:)([^)\s]+)\)/g)].map(([, target]) => ({ page, target: target! })),

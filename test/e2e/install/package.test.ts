@@ -1,7 +1,7 @@
 // Tests the published artifacts: the npm package, packed and installed into fresh projects, and the
 // standalone executable.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { cpSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../../support/install/installs.ts";
 import { freePort } from "../../support/ports.ts";
@@ -9,7 +9,7 @@ import { run, spawn } from "../../support/process.ts";
 import { provideDeno } from "../../support/install/runtimes.ts";
 import { redisCli, ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
-import { type Project, projects, versionOf } from "../../support/install/projects.ts";
+import { dependenciesOf, EXAMPLES, type Project, projects } from "../../support/install/projects.ts";
 import { IS_LONG_RUN, longTest } from "../../support/repetitions.ts";
 
 const scope = fileScope();
@@ -36,19 +36,15 @@ async function installFresh(
   files: Project["files"],
 ): Promise<string> {
   mkdirSync(projectDir);
-  const dependencies = Object.fromEntries(packages.map((each) => [each, versionOf(each)]));
-  for (const [file, text] of Object.entries(files)) writeFileSync(`${projectDir}/${file}`, text);
-  const installWith = (command: readonly string[], more: Record<string, string> = {}): Promise<string> => {
-    const manifest = { private: true, dependencies: { ...more, ...dependencies } };
-    writeFileSync(`${projectDir}/package.json`, JSON.stringify(manifest));
-    return succeeds(command, projectDir);
-  };
-  if (IS_LONG_RUN || packages.length === 0) {
-    const npm = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"];
-    await installWith(npm, { slotmesh: `file:${PACKED}` });
+  const manifest = JSON.stringify({ private: true, dependencies: dependenciesOf(packages) });
+  for (const [file, text] of Object.entries({ "package.json": manifest, ...files }))
+    writeFileSync(`${projectDir}/${file}`, text);
+  const isEmpty = packages.length === 0 && Object.keys(files).length === 0;
+  if (IS_LONG_RUN || isEmpty) {
+    await succeeds(["npm", "install", "--no-audit", "--no-fund", "--prefer-offline", PACKED], projectDir);
   } else {
     // Bun installs the other packages much faster than npm. slotmesh is copied from an installation by npm.
-    await installWith([process.execPath, "install"]);
+    await succeeds([process.execPath, "install"], projectDir);
     const installed = `${await install({ packages: [], files: {} })}/node_modules/slotmesh`;
     cpSync(installed, `${projectDir}/node_modules/slotmesh`, { recursive: true });
   }
@@ -94,6 +90,15 @@ test(
   INSTALL_MS,
 );
 
+test(
+  "installing the package installs no other package, not even its optional peer",
+  async () => {
+    const installed = readdirSync(`${await install({ packages: [], files: {} })}/node_modules`);
+    expect(installed.filter((name) => !name.startsWith("."))).toEqual(["slotmesh"]);
+  },
+  INSTALL_MS,
+);
+
 test.each([
   ["module", 'import { startServer } from "slotmesh";'],
   ["commonjs", 'const { startServer } = require("slotmesh");'],
@@ -132,9 +137,16 @@ test("all public declarations are documented", async () => {
 });
 
 describe("a fresh project installs the package and passes its tests", () => {
-  const all = projects(provideDeno(), process.execPath).map((project) => [project.name, project] as const);
-  const representatives = new Set(["jest with jsdom", "bundled by esbuild as cjs", "types, node16"]);
-  test.each(all.filter(([name]) => IS_LONG_RUN || representatives.has(name)))(
+  const representatives = new Set([
+    "jest with jsdom",
+    "bundled by esbuild as cjs",
+    "types, node16",
+    "types of the fixtures, node16",
+  ]);
+  const samples = projects(provideDeno(), process.execPath).filter(
+    ({ name }) => IS_LONG_RUN || representatives.has(name),
+  );
+  test.each([...EXAMPLES, ...samples].map((project) => [project.name, project] as const))(
     "%s",
     async (_, project) => {
       await succeeds(project.command, await install(project));

@@ -1,13 +1,18 @@
 // Runs the example tests ("recipes") that appear in the documentation. package.test.ts runs the recipes for
-// Jest, Vitest and Deno.
+// Jest and Deno, and the projects in docs/examples.
 import { expect, test } from "bun:test";
-import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
+import { linkedProject, VITEST } from "../../support/install/linked-project.ts";
+import {
+  CLUSTERS_PAGE,
+  INJECTED_FAILURE,
+  recipeFor,
+  recipesOf,
+  TESTING_PAGE,
+  withFailure,
+} from "../../support/install/recipes.ts";
 import { type ExitResult, run } from "../../support/process.ts";
-import { INJECTED_FAILURE, recipeFor, recipesOf, withFailure } from "../../support/install/recipes.ts";
 import { longTest, variants } from "../../support/repetitions.ts";
-import { ROOT } from "../../support/servers.ts";
-import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 const RUN_MS = 110_000;
@@ -18,31 +23,27 @@ function runRecipes(
   recipes: readonly string[],
   extension: string,
 ): Promise<ExitResult> {
-  const cwd = tempDir(scope);
-  const library = `${cwd}/node_modules/slotmesh`;
-  mkdirSync(library, { recursive: true });
-  writeFileSync(`${cwd}/package.json`, "{}");
-  writeFileSync(`${library}/package.json`, JSON.stringify({ type: "module", main: "index.js" }));
-  writeFileSync(`${library}/index.js`, `export * from "${ROOT}dist/index.js";`);
-  for (const name of ["bullmq", "ioredis", "redis"])
-    symlinkSync(`${ROOT}node_modules/${name}`, `${cwd}/node_modules/${name}`);
-  for (const [i, text] of recipes.entries()) writeFileSync(`${cwd}/recipe-${i + 1}.test.${extension}`, text);
-  return run(command, { cwd }, RUN_MS);
+  const files = recipes.map((text, i) => [`recipe-${i + 1}.test.${extension}`, text] as const);
+  return run(command, { cwd: linkedProject(scope, Object.fromEntries(files)) }, RUN_MS);
 }
 
-const readmeRecipes = recipesOf("README.md", "bun:test");
-const guideRecipes = recipesOf("docs/developers/testing.md", "bun:test");
+const clusterRecipes = recipesOf(CLUSTERS_PAGE, "bun:test");
+const guideRecipes = [recipeFor("bun:test"), ...clusterRecipes];
 const BUN_TEST = [process.execPath, "test", "--timeout=30000"];
 
-test("the README's first example is under ten lines, and passes", async () => {
-  expect(readmeRecipes[0]!.trimEnd().split("\n").length).toBeLessThan(10);
-  const { code, output } = await runRecipes(BUN_TEST, readmeRecipes, "ts");
+test("the README's first example is under ten lines", () => {
+  expect(recipesOf("README.md", "test(")[0]!.trimEnd().split("\n").length).toBeLessThan(10);
+});
+
+test("the recipes for Vitest pass", async () => {
+  const recipes = ["README.md", TESTING_PAGE].flatMap((page) => recipesOf(page, 'vitest";'));
+  const { code, output } = await runRecipes([...VITEST, "--no-isolate", "--maxWorkers=1"], recipes, "ts");
   expect(code, output).toBe(0);
 });
 
-test("the recipes for bun test set a timeout, and pass", async () => {
-  for (const recipe of guideRecipes) expect(recipe).toMatch(/^(\}, |setDefaultTimeout\()60_000\);$/m);
-  const recipes = variants(guideRecipes, 0);
+test("the recipes for bun test pass, and those with a cluster set a timeout", async () => {
+  for (const recipe of clusterRecipes) expect(recipe).toMatch(/^(\}, |setDefaultTimeout\()60_000\);$/m);
+  const recipes = [...recipesOf("README.md", "bun:test"), ...variants(guideRecipes, 0, 1)];
   const { code, output } = await runRecipes(BUN_TEST, recipes, "ts");
   expect(code, output).toBe(0);
   expect(output).toContain(`across ${recipes.length} file`);

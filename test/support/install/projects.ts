@@ -1,22 +1,27 @@
 // Sample user projects for the installation tests. Each project installs slotmesh from its npm tarball and
 // uses it with a particular test runner, bundler or TypeScript configuration.
-import { readFileSync } from "node:fs";
-import { INJECTED_FAILURE, recipeFor, recipesOf, withFailure } from "./recipes.ts";
+import { readdirSync, readFileSync } from "node:fs";
+import { FIXTURE_CASES } from "../embed/vitest/cases.ts";
+import { type Files, VITEST } from "./linked-project.ts";
+import { CLUSTERS_PAGE, INJECTED_FAILURE, recipeFor, withFailure } from "./recipes.ts";
 import { ROOT } from "../servers.ts";
 
 /**
  * Pinned versions of the packages that the projects install. slotmesh's own lock file does not apply to the
- * projects.
+ * projects. A suffix such as `@3.2` distinguishes the versions of one package.
  */
 const VERSIONS = {
-  bullmq: "6.7.12",
   esbuild: "0.28.2",
   ioredis: "6.0.0",
   jest: "30.5.2",
   "jest-environment-jsdom": "30.5.2",
+  jsdom: "26.1.0",
+  redis: "6.3.1",
   "ts-jest": "29.4.15",
   typescript: "6.0.3",
   vitest: "4.1.12",
+  "vitest@3.1": "3.1.4",
+  "vitest@3.2": "3.2.0",
   webpack: "5.114.3",
   "@types/node": "20.19.25",
 } as const;
@@ -24,7 +29,8 @@ const VERSIONS = {
 export interface Project {
   readonly name: string;
   readonly packages: readonly (keyof typeof VERSIONS)[];
-  readonly files: Readonly<Record<string, string>>;
+  /** A package.json among the files replaces `packages`. */
+  readonly files: Files;
   /** The command that runs the project's tests. */
   readonly command: readonly string[];
 }
@@ -38,18 +44,30 @@ const asRequires = (imports: string): string =>
   imports.replaceAll(/import (.*) from (.*);/g, "const $1 = require($2);");
 const REQUIRES = asRequires(IMPORTS);
 
-/** The BullMQ example of docs/developers/clients.md. */
-const [QUEUE_TEST] = recipesOf("docs/developers/clients.md", "vitest");
-if (QUEUE_TEST === undefined) throw new Error("docs/developers/clients.md has no Vitest example");
+/** Returns a project in docs/examples, without the packages that a reader may have installed there. */
+function example(name: string): Project {
+  const dir = `${ROOT}docs/examples/${name}`;
+  const files = readdirSync(dir, { withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((file) => [file.name, readFileSync(`${dir}/${file.name}`, "utf8")] as const);
+  return {
+    name: `docs/examples/${name}`,
+    packages: [],
+    files: Object.fromEntries(files),
+    command: ["npm", "test"],
+  };
+}
+
+export const EXAMPLES: readonly Project[] = readdirSync(`${ROOT}docs/examples`).map(example);
 
 /**
- * Returns the files of the "One cluster for all files" example in docs/developers/testing.md. Each file is
+ * Returns the files of the "One cluster for all files" example in `CLUSTERS_PAGE`. Each file is
  * keyed by the file name in the comment on its first line. `ts` selects Vitest's files and `js` selects
  * Jest's.
  */
-const documentedFiles = (language: "js" | "ts"): Readonly<Record<string, string>> =>
+const documentedFiles = (language: "js" | "ts"): Files =>
   Object.fromEntries(
-    readFileSync(`${ROOT}docs/developers/testing.md`, "utf8")
+    readFileSync(`${ROOT}${CLUSTERS_PAGE}`, "utf8")
       .split(/^```/m)
       .map((block) => /^(\w+)\n\/\/ (\S+)\n/.exec(block))
       .filter((match) => match?.[1] === language)
@@ -209,12 +227,49 @@ export async function broken(): Promise<void> {
 void startCluster({ masters: "3" });
 `;
 
-const typed = (name: string, flags: string): Project => ({
-  name: `types, ${name}`,
-  packages: ["typescript", "@types/node"],
-  files: { "check.ts": TYPES, "check.cts": TYPES },
-  command: ["npx", "tsc", "--noEmit", "--strict", ...flags.split(" "), "check.ts", "check.cts"],
+const FIXTURE_TYPES = `
+import type { EmbeddedServer } from "slotmesh";
+import { createTest, test } from "slotmesh/vitest";
+
+test("has the library's types", ({ server }) => void (server satisfies EmbeddedServer));
+const seeded = createTest({ cluster: { masters: 1, seed: (cluster) => cluster.fill(10) } });
+seeded.extend<{ ports: number[] }>({ ports: ({ cluster }, use) => use(cluster.ports) });
+// @ts-expect-error a server has no nodes
+test("is typed", ({ server }) => void server.nodes);
+`;
+
+const MODULE_FLAGS = {
+  node16: "--module node16",
+  nodenext: "--module nodenext",
+  node10: "--module commonjs --moduleResolution node10 --ignoreDeprecations 6.0",
+  bundler: "--module preserve --moduleResolution bundler",
+};
+
+function typed([name, flags]: readonly [string, string]): Project[] {
+  const tsc = `npx tsc --noEmit --strict --target es2022 ${flags} check.mts check.cts`.split(" ");
+  return [
+    {
+      name: `types, ${name}`,
+      packages: ["typescript", "@types/node"],
+      files: { "check.mts": TYPES, "check.cts": TYPES },
+      command: tsc,
+    },
+    {
+      name: `types of the fixtures, ${name}`,
+      packages: ["typescript", "@types/node", "vitest"],
+      files: { "check.mts": FIXTURE_TYPES, "check.cts": FIXTURE_TYPES },
+      command: [...tsc, "--skipLibCheck"], // Vitest's own declarations need it
+    },
+  ];
+}
+
+const OLD_VITEST_TEST = `
+import { expect, test } from "vitest";
+test("the library loads, and the fixtures name the version that they need", async () => {
+  await import("slotmesh");
+  await expect(import("slotmesh/vitest")).rejects.toThrow("needs Vitest 3.2 or later");
 });
+`;
 
 /** The packages and files that the Jest and ts-jest projects share. */
 const JEST: Pick<Project, "packages" | "files"> = {
@@ -229,21 +284,29 @@ const JEST: Pick<Project, "packages" | "files"> = {
   },
 };
 
-/** The test timeout for Vitest and Jest, long enough for a busy machine. */
+/** The test timeout for Jest, long enough for a busy machine. */
 const LIMIT = "--testTimeout=60000";
 
 /** Returns all projects. `deno` and `bun` are the paths of those executables. */
 export const projects = (deno: string, bun: string): readonly Project[] => [
   {
-    name: "vitest",
-    packages: ["bullmq", "ioredis", "vitest"],
-    files: {
-      "cluster.test.ts": `import { test } from "vitest";${IMPORTS}${CLUSTER_TESTS}`,
-      "queue.test.ts": QUEUE_TEST,
-      "recipe.test.ts": recipeFor("vitest"),
-      ...documentedFiles("ts"),
-    },
-    command: ["npx", "vitest", "run", LIMIT],
+    name: "vitest with a global setup",
+    packages: ["ioredis", "vitest"],
+    files: documentedFiles("ts"),
+    command: VITEST,
+  },
+  {
+    name: "vitest with jsdom",
+    packages: ["ioredis", "jsdom", "redis", "vitest"],
+    files: FIXTURE_CASES,
+    command: [...VITEST, "--environment=jsdom"],
+  },
+  { name: "vitest 3.2", packages: ["ioredis", "redis", "vitest@3.2"], files: FIXTURE_CASES, command: VITEST },
+  {
+    name: "vitest 3.1",
+    packages: ["vitest@3.1"],
+    files: { "old.test.ts": OLD_VITEST_TEST },
+    command: VITEST,
   },
   { name: "jest", ...JEST, command: ["npx", "jest", "--detectOpenHandles", LIMIT, "test.js$"] },
   {
@@ -254,17 +317,11 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
   },
   { name: "ts-jest", ...JEST, command: ["env", "FORCE_COLOR=0", "node", "pass-and-fail.mjs"] },
   {
-    name: "node --test",
-    packages: ["ioredis"],
-    files: { "cluster.test.mjs": `import { test } from "node:test";${IMPORTS}${CLUSTER_TESTS}` },
-    command: ["node", "--test"],
-  },
-  {
     name: "deno test",
     packages: ["ioredis"],
     files: {
       "cluster_test.js": `${DENO_TEST}${IMPORTS}${CLUSTER_TESTS}`,
-      "recipe.test.mjs": recipeFor("node:test"),
+      "recipe_test.js": recipeFor("Deno.test"),
     },
     command: [deno, "test", "-A", "--no-check"], // ioredis needs Node's type declarations
   },
@@ -277,9 +334,8 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
   bundled("esbuild", "cjs"),
   bundled("esbuild", "esm"),
   bundled("webpack", "cjs"),
-  typed("node16", "--module node16 --target es2022"),
-  typed("node10", "--module commonjs --moduleResolution node10 --ignoreDeprecations 6.0 --target es2022"),
-  typed("bundler", "--module preserve --moduleResolution bundler --target es2022"),
+  ...Object.entries(MODULE_FLAGS).flatMap(typed),
 ];
 
-export const versionOf = (name: keyof typeof VERSIONS): string => VERSIONS[name];
+export const dependenciesOf = (packages: Project["packages"]): Record<string, string> =>
+  Object.fromEntries(packages.map((name) => [name.replace(/@[\d.]+$/, ""), VERSIONS[name]]));

@@ -2,21 +2,21 @@
 import { readFileSync } from "node:fs";
 import { ROOT } from "../servers.ts";
 
-/** Returns the code blocks of a page that import from `runner`, such as `bun:test`. */
+export const TESTING_PAGE = "docs/developers/testing.md";
+export const CLUSTERS_PAGE = "docs/developers/testing-clusters.md";
+
+/** Returns the code blocks of a page that begin with an import and mention `runner`, such as `bun:test`. */
 export const recipesOf = (page: string, runner: string): readonly string[] =>
   readFileSync(`${ROOT}${page}`, "utf8")
     .split(/^```/m)
-    .filter((block) => /^[jt]s\nimport /.test(block) && block.includes(` from "${runner}";`))
+    .filter((block) => /^[jt]s\nimport /.test(block) && block.includes(runner))
     .map((block) => block.slice("ts\n".length));
 
-/**
- * Returns the recipe in docs/developers/testing.md for a runner other than Bun. Throws unless there is
- * exactly one.
- */
+/** Returns the recipe in `TESTING_PAGE` for a runner other than Vitest. Throws unless there is exactly one. */
 export function recipeFor(runner: string): string {
-  const [recipe, ...others] = recipesOf("docs/developers/testing.md", runner);
+  const [recipe, ...others] = recipesOf(TESTING_PAGE, runner);
   if (recipe === undefined || others.length > 0)
-    throw new Error(`docs/developers/testing.md must have exactly one recipe for ${runner}`);
+    throw new Error(`${TESTING_PAGE} must have exactly one recipe for ${runner}`);
   return recipe;
 }
 
