@@ -1,6 +1,6 @@
 // The nodes behind a handle, for the features that `startServer`, `startCluster` and `startSentinels` share.
 import { currentAddress } from "../sentinel/phase.ts";
-import type { Cluster } from "./cluster.ts";
+import type { ClusterMember } from "./api.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 
 /** A master that sentinels monitor, and its replicas. */
@@ -10,9 +10,16 @@ export interface WatchedShard {
   readonly nodes: readonly EmbeddedNode[];
 }
 
+/** What the shared features use of a `Cluster`. That class uses them in turn, so it is not imported. */
+interface ClusterParts {
+  readonly members: readonly { readonly node: EmbeddedNode; readonly handle: ClusterMember }[];
+  readonly network: { partition(groups: readonly (readonly ClusterMember[])[]): void };
+  heal(): void;
+}
+
 export type Deployment =
   | { readonly kind: "server"; readonly node: EmbeddedNode }
-  | { readonly kind: "cluster"; readonly cluster: Cluster }
+  | { readonly kind: "cluster"; readonly cluster: ClusterParts }
   | {
       readonly kind: "sentinels";
       readonly sentinels: readonly EmbeddedNode[];
