@@ -99,6 +99,9 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   /** Receives the shard's reply to each command that a transaction queues. */
   onQueued?(reply: Uint8Array): void;
 
+  /** Called if a transaction's connection fails before the reply to MULTI. */
+  onMultiFailed?(error: ReplyError): void;
+
   received(chunk: Uint8Array): void {
     if (this.blockedRequest !== undefined && this.connection.probeEof()) return this.ended();
     if (this.#inputBytes + chunk.length > this.pool.settings.inputLimitBytes)

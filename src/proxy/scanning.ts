@@ -165,7 +165,7 @@ async function movedKeys(
 }
 
 /** Returns true if the slot map changes in time. It may never change, because a slot can be unassigned. */
-async function waitForTopologyChange(set: ShardSet): Promise<boolean> {
+export async function waitForTopologyChange(set: ShardSet): Promise<boolean> {
   const { revision } = set;
   set.redirects?.refreshTopology();
   for (const endMs = monotonicMs() + TOPOLOGY_WAIT_MS; set.revision === revision && monotonicMs() < endMs;)

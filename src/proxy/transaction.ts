@@ -214,7 +214,8 @@ class TransactionAttempt {
   send(link: Link): void {
     const { redirects } = this.client.shardSet;
     this.#redirect = undefined;
-    link.send(ignoreReply, MULTI);
+    const fail = this.client.onMultiFailed?.bind(this.client);
+    link.send(fail === undefined ? ignoreReply : { ...ignoreReply, fail }, MULTI);
     const readsReplies = redirects !== undefined || this.client.onQueued !== undefined;
     for (const bytes of this.requests)
       link.send(readsReplies ? new ReplyCollector((reply) => this.#onQueued(reply)) : ignoreReply, bytes);

@@ -14,8 +14,8 @@ import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 
 /** After a failover, the slot map names the old master until its next refresh. */
-const RELOCATE_INTERVAL_MS = 150;
-const MAX_RELOCATIONS = 10;
+export const RELOCATE_INTERVAL_MS = 150;
+export const MAX_RELOCATIONS = 10;
 
 const SCRIPT_REQUEST = /^\*\d+\r\n\$\d+\r\n(eval|fcall)/i;
 const CLUSTER_NODES = encodeRequest(["CLUSTER", "NODES"]);

@@ -33,6 +33,10 @@ const HARMLESS: ReadonlySet<string> = new Set(["echo", "ping", "script|exists", 
 const ANY_MASTER =
   /^(echo|ping|info|lolwut|acl\|(whoami|cat|genpass|getuser|list|users)|config\|get|module\|list|function\|(list|dump|stats)|cluster\|(info|keyslot|nodes|shards|slots))$/;
 
+/** Returns true if a command is sent to every master of a cluster. */
+export const needsCurrentMasters = ({ routes }: ProxyCommands, { id, fullName }: Row): boolean =>
+  routes.of[id]!.type === "everywhere" || /^(script\|(load|exists)|randomkey)$/.test(fullName);
+
 /** Returns undefined for an unknown command or subcommand. */
 export function rowOf(table: CommandTable, [name = "", subcommand]: Words): Row | undefined {
   const row = table.named(name);

@@ -1,7 +1,9 @@
 // Runs the steps of a pipeline or a transaction. The results are RESP replies in a byte string.
+import { pause } from "../../io/clock.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { errorLine } from "../../resp/reply.ts";
 import { type Backend, isCluster } from "./backend.ts";
+import { MAX_RELOCATIONS, RELOCATE_INTERVAL_MS } from "./cluster-request.ts";
 import type { RequestStep, Step } from "./planner.ts";
 import type { PoolClient } from "./pool-client.ts";
 import { arrayText } from "./resp-text.ts";
@@ -65,6 +67,18 @@ async function refusalOfTransactions({ profile }: PoolClient, backend: Backend):
   return replies.find((reply) => /^-(NOPERM|EXECABORT|ERR unknown command)/.test(reply));
 }
 
+/** If the master of a cluster is unreachable, waits for a failover, as a single command does. */
+async function sendTransaction(client: PoolClient, requests: readonly RequestStep[]): Promise<string> {
+  for (let relocations = 0; ; relocations++) {
+    client.queueError = undefined;
+    client.isTransactionUnsent = false;
+    const replies = await client.run(MULTI + textOf(requests) + EXEC, requests.length + 2);
+    if (!client.isTransactionUnsent || !isCluster(client.pool) || relocations === MAX_RELOCATIONS)
+      return replies;
+    await pause(RELOCATE_INTERVAL_MS);
+  }
+}
+
 /** Resolves to the reply to EXEC. If the transaction is discarded, the error names the cause. */
 export async function runTransaction(
   client: PoolClient,
@@ -80,8 +94,7 @@ export async function runTransaction(
   }
   const refusal = await refusalOfTransactions(client, backend);
   if (refusal !== undefined) return refusal;
-  client.queueError = undefined;
-  const replies = await client.run(MULTI + textOf(requests) + EXEC, requests.length + 2);
+  const replies = await sendTransaction(client, requests);
   let at = 0;
   for (ACCEPTED.lastIndex = 0; ACCEPTED.test(replies);) at = ACCEPTED.lastIndex;
   if (replies[at] !== "-") return replies.slice(at);

@@ -3,7 +3,7 @@ import { flagBit } from "../../commands/flags.ts";
 import type { Row } from "../../commands/table.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { type Backend, isCluster } from "./backend.ts";
-import { isRestToken, readOnlyError, refusalOf, rowOf } from "./commands.ts";
+import { isRestToken, needsCurrentMasters, readOnlyError, refusalOf, rowOf } from "./commands.ts";
 import { clusterPubSub, type Extension, loadRewritten, restToken, scanWithType } from "./extensions.ts";
 import type { Command, Words } from "./json-request.ts";
 import { hasKeyLockingFlag, KeyLockingScripts } from "./key-locking.ts";
@@ -61,9 +61,16 @@ export class Planner {
 
   #planKnown(row: Row, words: Words, isReadOnly: boolean): Step | Promise<Step> {
     const { pool } = this.backend;
-    const name = row.fullName;
     const error = refusalOf(pool.commands.table, row, isReadOnly);
     if (error !== undefined) return refusal(error);
+    if (isCluster(pool) && needsCurrentMasters(pool.commands, row))
+      return this.backend.syncMasters().then(() => this.#planAllowed(row, words));
+    return this.#planAllowed(row, words);
+  }
+
+  #planAllowed(row: Row, words: Words): Step | Promise<Step> {
+    const { pool } = this.backend;
+    const name = row.fullName;
     if (hasKeyLockingFlag(name, words)) return this.#planKeyLocking(row, words);
     const run =
       name === "scan"
@@ -82,8 +89,9 @@ export class Planner {
     return { kind: "request", text: arrayText(sent), key: undefined, isBlocking: false };
   }
 
-  #request({ id }: Row, words: Words): Step {
+  #request({ fullName }: Row, words: Words): Step {
     const { table, routes } = this.backend.pool.commands;
+    const { id } = table.named(fullName)!; // the table may have been replaced while the plan waited
     const keyAt = routes.onlyKey[id]!;
     const isBlocking = (table.flags[id]! & flagBit.blocking) !== 0;
     return {

@@ -5,9 +5,10 @@ import type { ClientSocket } from "../../proxy/client-socket.ts";
 import { ProxyClient } from "../../proxy/client.ts";
 import type { PendingReply } from "../../proxy/pending-reply.ts";
 import type { Pool } from "../../proxy/pool.ts";
-import type { Link, ReplyReceiver } from "../../proxy/shards/link.ts";
+import { type Link, type ReplyReceiver, UnreachableError } from "../../proxy/shards/link.ts";
 import { isError } from "../../proxy/shards/reply-collector.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import type { ReplyError } from "../../resp/errors.ts";
 import { HttpError } from "../http-error.ts";
 import type { LoginProfile } from "./backend.ts";
 import { ClusterRequest } from "./cluster-request.ts";
@@ -58,6 +59,7 @@ export class PoolClient extends ProxyClient {
   replyBytes = 0;
   /** The first error with which a server has refused to queue a command of the current transaction. */
   queueError: string | undefined;
+  isTransactionUnsent = false;
   /** True if a single server has sent a redirect, because it has joined a cluster. */
   wasRedirected = false;
   #isAtReplyStart = false;
@@ -126,6 +128,10 @@ export class PoolClient extends ProxyClient {
     this.#resolve?.(this.#replies);
     this.#replies = "";
     this.#resolve = this.#reject = undefined;
+  }
+
+  override onMultiFailed(error: ReplyError): void {
+    this.isTransactionUnsent = error instanceof UnreachableError;
   }
 
   override onQueued(reply: Uint8Array): void {
