@@ -14,7 +14,7 @@ export function DatabaseChoice(): VNode | null {
   useEffect(() => void run((call) => call("databases", {})), [snapshot.kind]);
 
   const keyCounts = snapshot.nodes.flatMap(({ role, reading }) =>
-    role === "master" && reading.kind === "reachable" ? (reading.keysByDatabase ?? []) : [],
+    role === "master" && reading.kind === "reachable" ? [reading.keysByDatabase ?? {}] : [],
   );
   const numbers = new Set([
     ...Array(Math.min(result?.count ?? 1, MAX_EMPTY_CHOICES)).keys(),
