@@ -3,7 +3,10 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { RDB_VERSION } from "../../../assembly/rdb/format.ts";
 import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
-import type { RdbReader } from "../../rdb/reader.ts";
+import type { Rdb } from "../../engine/rdb.ts";
+import { codecOf } from "../../rdb/keyspace-sink.ts";
+import { RdbReader } from "../../rdb/reader.ts";
+import type { RdbSink } from "../../rdb/sink.ts";
 import type { SlotSource, SnapshotSource } from "../../rdb/snapshot.ts";
 import { stagingName } from "../../rdb/staging-databases.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
@@ -50,8 +53,9 @@ export class Dataset {
     return false;
   }
 
-  /** Passes the keys of these slots to the reader as a complete RDB without a checksum. Throws like the reader. */
-  readInto(reader: RdbReader, slots: readonly SlotRange[]): void {
+  /** Passes the keys of these slots to the sink. Throws like the sink. */
+  readInto(sink: RdbSink, rdb: Rdb, slots: readonly SlotRange[]): void {
+    const reader = new RdbReader(sink, codecOf(rdb), false);
     const writer = new RdbWriter(undefined, (bytes) => reader.feed(bytes), this.#version);
     try {
       writer.head({ createdAtMs: 0, usedMemory: 0, aofBase: false });

@@ -1,20 +1,15 @@
 // Replaces the keys and function libraries of a master with those of a snapshot. The master loads the RDB entries
 // directly, so no limit on commands applies. Its replicas and its AOF receive one transaction that has the same
 // effect. Unlike a full sync, that keeps the replication history, and no replica ever replies with LOADING.
-import { RequestSink } from "../../rdb/as-requests.ts";
-import { codecOf, KeyspaceSink } from "../../rdb/keyspace-sink.ts";
-import { RdbReader } from "../../rdb/reader.ts";
-import type { RdbKey, RdbSink } from "../../rdb/sink.ts";
-import { joinBytes } from "../../resp/copies.ts";
+import { KeyspaceSink } from "../../rdb/keyspace-sink.ts";
+import type { RdbKey } from "../../rdb/sink.ts";
 import type { Node } from "../../server/node.ts";
 import { describeDataError, isDataError } from "../../server/persistence/load-errors.ts";
 import type { SlotRange } from "../api.ts";
 import { inDomain, replaceLibraries } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import type { Dataset } from "./dataset.ts";
-
-/** Passes the master's part of the snapshot to a sink. */
-type ReadKeys = (sink: RdbSink) => void;
+import { keyCommands } from "./key-commands.ts";
 
 /** Throws an Error if the keys do not fit in memory. The master then has no keys. */
 export function replaceData(
@@ -24,8 +19,7 @@ export function replaceData(
   libraries: readonly Uint8Array[],
 ): void {
   const { changes, frame } = node.layers.writes;
-  const { databases, keyspace } = node.layers.persistence;
-  const read: ReadKeys = (sink) => dataset.readInto(new RdbReader(sink, codecOf(keyspace.rdb), false), slots);
+  const { databases } = node.layers.persistence;
   // Replicas and the AOF loader do not recognize a renamed command. They get a full sync and a new base instead.
   const isPropagated = node.config.renames.length === 0;
   let failure: string | undefined;
@@ -43,8 +37,8 @@ export function replaceData(
     flush(); // also marks the keys of blocked clients as ready, and the frame serves them when it ends
     replaceLibraries(node, libraries, isPropagated);
     try {
-      changes.sinceSave += loadKeys(node, read) + 1;
-      if (isPropagated && changes.isLogged) propagateKeys(node, read);
+      changes.sinceSave += loadKeys(node, dataset, slots) + 1;
+      if (isPropagated && changes.isLogged) propagateKeys(node, dataset, slots);
     } catch (error) {
       if (!isDataError(error)) throw error;
       failure = describeDataError(error);
@@ -57,32 +51,30 @@ export function replaceData(
   if (failure !== undefined) throw new Error(`the node on port ${node.port} is now empty: ${failure}`);
 }
 
-const isLive = ({ expireAtMs }: RdbKey, nowMs: number): boolean =>
+const isLive = ({ expireAtMs }: Pick<RdbKey, "expireAtMs">, nowMs: number): boolean =>
   expireAtMs === undefined || expireAtMs >= nowMs;
 
 /** Stores the keys that have not expired, and returns their number. */
-function loadKeys({ layers, memory: { nowMs } }: Node, read: ReadKeys): number {
-  const sink = new KeyspaceSink(layers.persistence.keyspace, {
+function loadKeys(
+  { layers, memory: { nowMs } }: Node,
+  dataset: Dataset,
+  slots: readonly SlotRange[],
+): number {
+  const { keyspace } = layers.persistence;
+  const sink = new KeyspaceSink(keyspace, {
     aux: () => {},
     shouldKeep: (key) => isLive(key, nowMs),
     keepsFromMs: nowMs,
   });
-  read(sink);
+  dataset.readInto(sink, keyspace.rdb, slots);
   return sink.keys;
 }
 
 /** Logs the commands that create the keys that `loadKeys` has stored. */
-function propagateKeys({ layers, memory: { nowMs } }: Node, read: ReadKeys): void {
-  const { keyspace } = layers.persistence;
-  const parser = new KeyspaceSink(keyspace, { aux: () => {}, shouldKeep: () => false });
-  read(
-    new RequestSink(parser, keyspace.rdb, (key, request) => {
-      if (!isLive(key, nowMs)) return;
-      const bytes =
-        request instanceof Uint8Array ? request : joinBytes([request.head, ...request.blocks, request.tail]);
-      layers.writes.changes.propagateEncoded(key.database, [bytes]);
-    }),
-  );
+function propagateKeys(node: Node, dataset: Dataset, slots: readonly SlotRange[]): void {
+  for (const batch of keyCommands(node, dataset, slots))
+    if (isLive(batch, node.memory.nowMs))
+      node.layers.writes.changes.propagateEncoded(batch.database, batch.pieces);
 }
 
 /** Brings the files that a restart loads up to date. Throws an Error if one cannot be written. */

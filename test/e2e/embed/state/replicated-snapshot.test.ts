@@ -58,6 +58,15 @@ describe("a cluster", () => {
     expect((await info(cluster.ports[0]!, "stats"))["sync_full"]).toBe("0");
   });
 
+  test("replicas too leave out the keys that have expired since an earlier restore", async () => {
+    await cluster.command("SET", "short", "value", "PX", 300);
+    const snapshot = await cluster.snapshot();
+    await cluster.restore(snapshot);
+    await eventually(async () => (await cluster.command("EXISTS", "short")) === 0);
+    await cluster.restore(snapshot);
+    expect(await describeNodes(cluster.nodes)).toEqual(expected);
+  });
+
   test("a partition between a master and its replica is refused", async () => {
     cluster.partition([cluster.nodes[2]!]);
     await expect(cluster.restore(seeded)).rejects.toThrow("heal the partition first");

@@ -72,9 +72,9 @@ test.each([
 });
 
 describe("connected clients", () => {
-  test("WATCH fails", async () => {
+  test("WATCH fails, even for a key that exists neither before nor after", async () => {
     const client = await connect();
-    await client.must("WATCH", "key:1");
+    await client.must("WATCH", "absent");
     await server.restore(seeded);
     await client.must("MULTI");
     expect(await client.ask("EXEC")).toBeNull();
