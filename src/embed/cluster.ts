@@ -50,7 +50,12 @@ export class Cluster {
   ) {
     this.#conditions = new Conditions(() => this.members.map(({ node }) => node));
     this.state = new State(
-      new ClusterTopology(members, this.#conditions, this.#network, (reset) => this.#reset(reset)),
+      new ClusterTopology(
+        members,
+        this.#conditions,
+        (from, to) => this.#network.isPartitioned(from, to),
+        (reset) => this.#reset(reset),
+      ),
     );
     this.handles = members.map(({ handle }) => handle);
   }

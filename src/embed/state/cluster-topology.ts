@@ -3,9 +3,7 @@ import { bitmapOf, isSubset, slotRanges, slotsIn } from "../../cluster/bus/slot-
 import { isReplica } from "../../cluster/node.ts";
 import { removeDirectory } from "../../io/disk.ts";
 import type { SlotRange } from "../api.ts";
-import type { Member } from "../cluster-handle.ts";
 import type { Conditions } from "../conditions.ts";
-import type { ClusterNetwork } from "../network.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import type { UnmetCondition } from "../nodes/readiness.ts";
 import type { Shard, Topology } from "./topology.ts";
@@ -22,9 +20,9 @@ export class ClusterTopology implements Topology {
    * after startup
    */
   constructor(
-    private readonly members: Member[],
+    private readonly members: { readonly node: EmbeddedNode }[],
     private readonly conditions: Conditions,
-    private readonly network: ClusterNetwork,
+    readonly isPartitioned: (from: EmbeddedNode, to: EmbeddedNode) => boolean,
     readonly aroundReset: (reset: () => Promise<void>) => Promise<void>,
   ) {
     this.#nodesConfs = new Map(members.map(({ node }) => [node, node.cluster.nodesConf]));
@@ -83,10 +81,6 @@ export class ClusterTopology implements Topology {
     const disputed = ranges.find(({ start }, i) => i > 0 && start <= ranges[i - 1]!.end);
     if (disputed !== undefined) return `two masters claim slot ${disputed.start}`;
     return this.conditions.checkNoMigration() ?? shards;
-  }
-
-  isPartitioned(from: EmbeddedNode, to: EmbeddedNode): boolean {
-    return this.network.isPartitioned(from, to);
   }
 
   /** @param served the slots of the running masters */
