@@ -63,17 +63,17 @@ async function borrow<Fixture extends Handle>(
   { task, signal, onTestFinished }: Pick<TestContext, "task" | "signal" | "onTestFinished">,
 ): Promise<Fixture> {
   const acquiring = pool.acquire();
-  let isOver = false;
-  // `signal.aborted` would also be true in a retry after a timeout.
-  signal.addEventListener("abort", () => (isOver = true));
+  const wasAborted = signal.aborted; // true in a retry after a timeout
+  let isFinished = false;
   onTestFinished(async () => {
-    isOver = true;
+    isFinished = true;
     const instance = await acquiring.catch(() => undefined); // the error has already failed the test
     if (instance !== undefined) await pool.release(instance);
   }, RELEASE_TIMEOUT_MS);
   const { fixture } = await acquiring;
   // Vitest would still run the body of the test, beside the next test.
-  if (isOver) throw new Error("the test timed out while its fixture was starting");
+  if (isFinished || signal.aborted !== wasAborted)
+    throw new Error("the test timed out while its fixture was starting");
   return task.concurrent ? extend(fixture, { clock: { ...fixture.clock, advance: refuseAdvance } }) : fixture;
 }
 
