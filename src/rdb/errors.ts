@@ -24,3 +24,6 @@ export const corruptValue = (key: Uint8Array): RdbError =>
 export const TOO_MUCH_DATA =
   "more data than fits in this node's memory (the limit is memory-ceiling, at most 4 GiB: " +
   "raise it if it is lower, or spread the data over several masters)";
+
+/** Advice for a cluster member that finds a database other than 0 in a file or a stream. */
+export const OTHER_DATABASES_HINT = "other databases need a solo node or 'cluster-enabled no'";

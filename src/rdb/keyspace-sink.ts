@@ -9,7 +9,7 @@ import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
 import type { RdbCodec, RdbKey, RdbPiece, RdbSink, RdbValue } from "./sink.ts";
 import { stagingName } from "./staging-databases.ts";
-import { corruptValue, RdbError, UnsupportedDataError } from "./errors.ts";
+import { corruptValue, OTHER_DATABASES_HINT, RdbError, UnsupportedDataError } from "./errors.ts";
 import { ParkedKeys } from "./parked-keys.ts";
 
 export interface KeyspaceParts {
@@ -186,9 +186,7 @@ export function databaseRangeError(
   database: number,
 ): RdbError {
   const cause =
-    clusterEnabled === true && loadedDatabases === 1
-      ? "other databases need a solo node or 'cluster-enabled no'"
-      : "see the 'databases' directive";
+    clusterEnabled === true && loadedDatabases === 1 ? OTHER_DATABASES_HINT : "see the 'databases' directive";
   return new UnsupportedDataError(
     `database ${database} is out of range: this server has ${loadedDatabases} (${cause})`,
   );

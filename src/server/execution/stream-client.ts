@@ -2,7 +2,7 @@
 // command that cannot run on this server stops the replay, because the data would diverge. A syntax error does
 // not: Redis and Valkey propagate some valid requests in a malformed form, and skip those themselves.
 import type { Connection } from "../../io/sockets.ts";
-import { keyText, TOO_MUCH_DATA } from "../../rdb/errors.ts";
+import { keyText, OTHER_DATABASES_HINT, TOO_MUCH_DATA } from "../../rdb/errors.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import {
   DATABASE_OUT_OF_RANGE,
@@ -26,7 +26,7 @@ const UNREADABLE_PAYLOAD = "a RESTORE payload that slotmesh cannot read";
 const FATAL_ERRORS: ReadonlyMap<string, string> = new Map([
   [OUT_OF_MEMORY.message, TOO_MUCH_DATA],
   [DATABASE_OUT_OF_RANGE.message, NO_DATABASE],
-  [SELECT_IN_CLUSTER.message, NO_DATABASE],
+  [SELECT_IN_CLUSTER.message, `${NO_DATABASE} (${OTHER_DATABASES_HINT})`],
   [NOT_IN_STREAM.message, "a command that is not a write"],
   [PAYLOAD_REJECTED.message, UNREADABLE_PAYLOAD],
   [PAYLOAD_DAMAGED.message, UNREADABLE_PAYLOAD],
