@@ -10,7 +10,7 @@ export class Transaction {
   /** Slot of the first key; -1 if there is no key. */
   slot = -1;
   isCrossSlot = false;
-  /** SELECT is queued. */
+  /** SELECT of a database other than 0 is queued. */
   selectsDatabase = false;
   /** A request was rejected, so EXEC will fail. */
   isAborted = false;

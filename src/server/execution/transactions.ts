@@ -131,7 +131,7 @@ export class NodeTransactions implements Transactions {
     transaction.streamBytes += decoder.at - decoder.start;
     const flags = declared.of(id);
     transaction.addRequirements(gates.needsWith(id, flags) & ~NEEDS_TRACKING, flags);
-    transaction.selectsDatabase ||= table.rows[id]!.command.selectsDatabase === true;
+    transaction.selectsDatabase ||= table.rows[id]!.command.selectsDatabase === true && !args.is(1, "0");
     router.addSlotsTo(id, transaction);
     return true;
   }
