@@ -33,9 +33,11 @@ const JOINING_REQUESTS: ReadonlySet<ClusterRequest["type"]> = new Set([
   "setConfigEpoch",
 ]);
 
-/** Shortest interval between two warnings about a refused MEET, which the sender repeats. */
-const WARNING_INTERVAL_MS = 10_000;
+/** The sender repeats a refused MEET. Such packets cause at most one warning or failed rewrite per interval. */
+const REPEAT_INTERVAL_MS = 10_000;
 const MAX_WAITING_PEERS = 128;
+
+const isRecent = (atMs: number): boolean => monotonicMs() - atMs < REPEAT_INTERVAL_MS;
 
 interface SoloDatabasesParts {
   readonly blockedClients: BlockedClients;
@@ -54,12 +56,14 @@ export class SoloDatabases {
   /** The senders of MEET packets that arrived before this node was ready to join, by address. */
   readonly #waitingPeers = new Map<string, NodeAddress>();
   #warnedAtMs = -Infinity;
+  #rewriteFailedAtMs = -Infinity;
 
   constructor(private readonly parts: SoloDatabasesParts) {}
 
   /** Call before a request runs. Returns the reason to refuse the request, if there is one. */
-  prepareFor({ type }: ClusterRequest): string | undefined {
-    const obstacle = JOINING_REQUESTS.has(type) ? this.prepare() : undefined;
+  prepareFor(request: ClusterRequest): string | undefined {
+    const isMalformed = "refusal" in request && request.refusal !== undefined;
+    const obstacle = JOINING_REQUESTS.has(request.type) && !isMalformed ? this.prepare() : undefined;
     return obstacle && `This node cannot join a cluster: ${obstacle}`;
   }
 
@@ -69,8 +73,9 @@ export class SoloDatabases {
     if (!databaseScope.hasAll) return undefined;
     const obstacle = this.#temporaryObstacle() ?? this.#keysObstacle();
     if (obstacle !== undefined || !databaseScope.hasUsedOthers) return obstacle;
-    state.renewHistory();
+    state.renewHistory(); // first, because the RDB file records the history
     if (persistence.rewriteFiles()) return undefined;
+    this.#rewriteFailedAtMs = monotonicMs();
     return "its data files may refer to databases other than 0 and cannot be rewritten. See the server log";
   }
 
@@ -93,7 +98,10 @@ export class SoloDatabases {
     if (this.#waitingPeers.size === 0 || this.#temporaryObstacle() !== undefined) return;
     const peers = [...this.#waitingPeers.values()];
     this.#waitingPeers.clear();
-    for (const peer of peers) this.parts.frame.run(() => this.#warnIfRefused(peer, meet(peer)));
+    for (const peer of peers) {
+      if (isRecent(this.#rewriteFailedAtMs)) return; // each attempt blocks the node
+      this.parts.frame.run(() => this.#warnIfRefused(peer, meet(peer)));
+    }
   }
 
   /** Call after each change of the cluster state. */
@@ -138,7 +146,7 @@ export class SoloDatabases {
   }
 
   #warnIfRefused({ ip, port }: NodeAddress, answer: Answer): void {
-    if (!("error" in answer) || monotonicMs() - this.#warnedAtMs < WARNING_INTERVAL_MS) return;
+    if (!("error" in answer) || isRecent(this.#warnedAtMs)) return;
     this.#warnedAtMs = monotonicMs();
     this.parts.log.warn(`Ignoring CLUSTER MEET from ${ip}:${port}. ${answer.error.replace(/^ERR /, "")}`);
   }

@@ -1,4 +1,4 @@
-// Tests the databases of a solo node with real processes: restarts, replicas, the cluster bus and the tools.
+// Tests the databases of a solo node with real processes: replicas, the cluster bus and the tools.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
@@ -6,7 +6,7 @@ import { nodesOf } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { run } from "../../support/process.ts";
 import { startInProcessProxy } from "../../support/proxy/proxy.ts";
-import { MAIN, ownAllSlots, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { MAIN, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 setDefaultTimeout(120_000);
@@ -21,26 +21,6 @@ async function connectTo(server: Pick<Server, "connect">, database: number): Pro
 
 const slotmesh = (...args: readonly string[]): ReturnType<typeof run> =>
   run([process.execPath, MAIN, ...args]);
-
-test.each(["no", "yes"])(
-  "a crash before or after a join loses nothing, with appendonly %s",
-  async (appendonly) => {
-    const flags = { appendonly, appendfsync: "always" };
-    const first = await startSlotmesh(scope, flags);
-    await (await connectTo(first, 1)).mustAll([["MSET", "kept", "1", "flushed", "2"], ["SAVE"]]);
-    await first.stop("SIGKILL");
-
-    // The files are now the only sign that another database was in use.
-    const second = await startSlotmesh(scope, flags, { dir: first.dir });
-    await (await connectTo(second, 1)).mustAll([["MOVE", "kept", 0], ["FLUSHDB"]]);
-    await ownAllSlots(second);
-    await second.stop("SIGKILL");
-
-    const member = await (await startSlotmesh(scope, flags, { dir: first.dir })).connect();
-    expect(await member.ask("KEYS", "*")).toEqual(["kept"]);
-    expect(await member.text("INFO", "keyspace")).not.toContain("db1");
-  },
-);
 
 test("a MEET from another node is ignored until the other databases are empty", async () => {
   const [solo, other] = await Promise.all([startSlotmesh(scope), startSlotmesh(scope)]);
@@ -61,7 +41,7 @@ test("a MEET from another node is ignored until the other databases are empty", 
 test("replicas, the proxy and the tools see all databases", async () => {
   const [solo, empty] = await Promise.all([startSlotmesh(scope), startSlotmesh(scope)]);
   const proxy = await startInProcessProxy(scope, { cluster: [solo.address] });
-  const client = await connectTo(proxy, 2);
+  const client = await eventually(() => connectTo(proxy, 2)); // the proxy's probe times out if the node stalls
   await client.ok("SET", "a", "1");
 
   const replica = await connectTo(await startRedis(scope, { replicaof: `127.0.0.1 ${solo.port}` }), 2);

@@ -2,7 +2,10 @@
 import { expect, test } from "bun:test";
 import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
-import { bareNode, Peer } from "../../../support/node.ts";
+import { bareNode, loadDump, Peer } from "../../../support/node.ts";
+import { withCrashes } from "../../../support/persistence/crashes.ts";
+import { systemError, withFs } from "../../../support/persistence/file-systems.ts";
+import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
 
@@ -10,9 +13,14 @@ const OK = "+OK\r\n";
 const SELECT_IN_CLUSTER = "-ERR SELECT is not allowed in cluster mode\r\n";
 const UNAVAILABLE = "-ERR The selected database is no longer available";
 const JOIN = "CLUSTER ADDSLOTSRANGE 0 16383";
+const PEER = { ip: "127.0.0.1", port: 1, otherPort: 0, busPort: 2 };
 
-function soloNode(directives: Readonly<Record<string, string>> = {}): Node {
-  const node = bareNode(scope, { "cluster-enabled": "yes", "enable-debug-command": "yes", ...directives });
+/** Starts a node in cluster mode, and loads its files. */
+function soloNode(directives: Readonly<Record<string, string>> = {}, isDurable = false): Node {
+  const defaults = { "cluster-enabled": "yes", "enable-debug-command": "yes" };
+  const node = bareNode(scope, { ...defaults, ...directives }, isDurable);
+  loadDump(node);
+  if (node.config.flag("appendonly")) node.aof.begin();
   node.cluster!.start(false);
   return node;
 }
@@ -87,6 +95,11 @@ test("a transaction that selects a database cannot join a cluster", () => {
   expect(ask(peer, "EXEC")).toMatch(/^\*3\r\n-ERR This node cannot join.*\r\n\+OK\r\n\+OK\r\n$/);
 });
 
+test("a transaction that selects database 0 can join a cluster", () => {
+  const peer = clientAfter(soloNode(), "MULTI", "SELECT 0", JOIN);
+  expect(ask(peer, "EXEC")).toBe(`*2\r\n${OK}${OK}`);
+});
+
 test("CLUSTER RESET HARD brings the databases back, also for a client that kept one selected", () => {
   const node = soloNode();
   const peer = clientAfter(node, "SELECT 1", JOIN, "CLUSTER RESET HARD", "SET a 1");
@@ -96,7 +109,6 @@ test("CLUSTER RESET HARD brings the databases back, also for a client that kept 
 test("a MEET that arrives during loading is answered afterwards", () => {
   const node = soloNode();
   const { base, cluster } = node.layers;
-  const peer = { ip: "127.0.0.1", port: 1, otherPort: 0, busPort: 2 };
   const met: unknown[] = [];
   const tick = (): void =>
     cluster.soloDatabases.meetWaitingPeers((each) => {
@@ -104,10 +116,87 @@ test("a MEET that arrives during loading is answered afterwards", () => {
       return { status: "OK" };
     });
   base.conditions.isStarting.value = true;
-  expect(cluster.soloDatabases.admitsPeer(peer)).toBe(false);
+  expect(cluster.soloDatabases.admitsPeer(PEER)).toBe(false);
   tick();
   expect(met).toEqual([]);
   base.conditions.isStarting.value = false;
   tick();
-  expect(met).toEqual([peer]);
+  expect(met).toEqual([PEER]);
+});
+
+/** Leaves data files with keys in database 1, and only the key `kept` in memory, in database 0. */
+const USE_DATABASE_1 = ["SELECT 1", "MSET kept 1 flushed 2", "SAVE", "MOVE kept 0", "FLUSHDB", "SELECT 0"];
+
+test.each([
+  ["no", "BGSAVE"],
+  ["yes", "BGREWRITEAOF"],
+])(
+  "a crash at any step of a join leaves usable files, with appendonly %s and %s",
+  async (appendonly, job) => {
+    const node = soloNode({ appendonly }, true);
+    const peer = clientAfter(node, ...USE_DATABASE_1.toSpliced(3, 0, job));
+    node.aof.finish();
+    const directories: string[] = [];
+    await withCrashes(
+      scope,
+      node.directory,
+      ({ directory }) => directories.push(directory),
+      async () => expect(ask(peer, JOIN)).toBe(OK),
+    );
+    const outcomes = directories.map((dir) => {
+      const restarted = soloNode({ appendonly, dir });
+      const keyspace = ask(new Peer(restarted), "INFO keyspace").match(/db\d:keys=\d/g);
+      restarted.stop();
+      return `${restarted.cluster!.state.solo ? "solo" : "member"} ${keyspace?.join()}`;
+    });
+    const beforeSave = appendonly === "no" ? ["solo db1:keys=2"] : [];
+    expect([...new Set(outcomes)]).toEqual([...beforeSave, "solo db0:keys=1", "member db0:keys=1"]);
+  },
+);
+
+test.each(["no", "yes"])("a join rewrites the files of an earlier run, with appendonly %s", (appendonly) => {
+  const directives = { appendonly, save: "", dir: tempDir(scope) };
+  for (const requests of [USE_DATABASE_1, ["FLUSHALL", JOIN], []]) {
+    const node = soloNode(directives);
+    clientAfter(node, ...requests);
+    expect(node.cluster!.state.solo).toBe(requests === USE_DATABASE_1);
+    node.stop();
+  }
+});
+
+test.each(["no", "yes"])("a full disk prevents a join, with appendonly %s", async (appendonly) => {
+  const node = soloNode({ appendonly });
+  const peer = clientAfter(node, ...USE_DATABASE_1);
+  node.aof.finish();
+  const { soloDatabases } = node.layers.cluster;
+  const writeSync = (): never => {
+    throw systemError("ENOSPC");
+  };
+  let meets = 0;
+  await withFs({ writeSync }, () => {
+    expect(ask(peer, JOIN)).toContain("cannot be rewritten");
+    // A MEET packet does not repeat the rewrite at once.
+    expect(soloDatabases.admitsPeer(PEER)).toBe(false);
+    soloDatabases.meetWaitingPeers(() => ({ status: `${++meets}` }));
+  });
+  expect(meets).toBe(0);
+  expect(ask(peer, "GET kept")).toBe("$1\r\n1\r\n");
+  expect(ask(peer, JOIN)).toBe(OK);
+});
+
+test("a malformed request rewrites no file", () => {
+  const node = soloNode();
+  const peer = clientAfter(node, ...USE_DATABASE_1);
+  for (const request of ["CLUSTER ADDSLOTSRANGE 2 1", "CLUSTER SETSLOT 1 NOWHERE"])
+    expect(ask(peer, request)).toStartWith("-ERR");
+  expect(node.persistence.filesStarted).toBe(1);
+});
+
+test("with cluster-solo no, the error for an AOF with other databases names the remedy", () => {
+  const node = soloNode({ appendonly: "yes" });
+  clientAfter(node, ...USE_DATABASE_1);
+  node.stop();
+  expect(() => soloNode({ appendonly: "yes", dir: node.directory, "cluster-solo": "no" })).toThrow(
+    "other databases need a solo node",
+  );
 });
