@@ -257,6 +257,8 @@ export interface AccessControl {
 /** Access to the cluster state and to the operations that change it. */
 export interface ClusterApi {
   readonly state: Readonly<ClusterState>;
+  /** The current time on the clock of `state`. */
+  readonly nowMs: number;
   /** Passes a request to the cluster state machine, and executes the resulting effects before returning. */
   ask(request: ClusterRequest): Answer;
   /**

@@ -71,7 +71,8 @@ export function replicas(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function countFailureReports(ctx: Context, args: Args, reply: Reply): void {
-  const found = countReports(clusterOf(ctx).state, args.latin1(2), ctx.nowMs);
+  const { state, nowMs } = clusterOf(ctx);
+  const found = countReports(state, args.latin1(2), nowMs);
   if (typeof found !== "number") throw new ReplyError(found.error);
   reply.integer(found);
 }

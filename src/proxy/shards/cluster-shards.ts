@@ -1,6 +1,6 @@
 // The shards of a Redis Cluster, discovered with CLUSTER SLOTS. The proxy's clients need no cluster support.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { after, monotonicMs, nowMs, type Timer } from "../../io/clock.ts";
+import { after, monotonicMs, steadyMs, type Timer } from "../../io/clock.ts";
 import { readSlots, type SlotOwners, slotOf } from "../routing/slots.ts";
 import type { SlotHistory } from "../routing/slot-scan.ts";
 import { encodeRequest } from "../../resp/encode.ts";
@@ -254,7 +254,7 @@ export class ClusterShards implements ShardSet, Redirects {
       return nodes.length === before.length && nodes.every((node, i) => node === before[i]);
     });
     if (isSame || masters.size === 0) return;
-    const movedAtMs = nowMs();
+    const movedAtMs = steadyMs();
     for (const [slot, [master]] of owners.entries())
       if (master !== this.#owners[slot]![0]) this.slots.movedAtMs[slot] = movedAtMs;
     const serving = new Set(owners.flat());

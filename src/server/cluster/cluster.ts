@@ -129,6 +129,10 @@ export class Cluster implements ClusterApi {
     return this.#machine.state;
   }
 
+  get nowMs(): number {
+    return steadyMs();
+  }
+
   /** Rejects with a StartError if the bus port cannot be opened. */
   listen(hosts: readonly string[]): Promise<void> {
     const { config, tls } = this.parts;

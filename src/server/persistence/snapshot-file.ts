@@ -1,6 +1,6 @@
 // Writes a point-in-time snapshot to an RDB file or an AOF base, synchronously or in steps between requests.
 // The file replaces an existing one only when it is complete.
-import { monotonicUs, nowMs, soon } from "../../io/clock.ts";
+import { monotonicUs, nowMs, soon, steadyMs } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import { NewFile } from "../../io/new-file.ts";
 import { randomHex } from "../../io/random.ts";
@@ -47,6 +47,7 @@ interface SnapshotFileOptions {
 
 export class SnapshotFile {
   readonly startedAtMs = nowMs();
+  readonly #steadyStartMs = steadyMs();
   /** Changes since the previous save that this snapshot includes. */
   readonly changes: number;
   readonly #keysTotal: number;
@@ -100,7 +101,7 @@ export class SnapshotFile {
   }
 
   get seconds(): number {
-    return Math.floor((nowMs() - this.startedAtMs) / 1000);
+    return Math.floor((steadyMs() - this.#steadyStartMs) / 1000);
   }
 
   /** Throws disk and memory errors, and then removes the partial file. */
@@ -149,7 +150,7 @@ export class SnapshotFile {
   /** `rdb-key-save-delay` slows down a save for tests. */
   get #isDelayed(): boolean {
     const delayMs = this.parts.config.number("rdb-key-save-delay") / 1000;
-    return delayMs > 0 && nowMs() < this.startedAtMs + this.#snapshot.keysDone * delayMs;
+    return delayMs > 0 && steadyMs() < this.#steadyStartMs + this.#snapshot.keysDone * delayMs;
   }
 
   /** Removes the partial file and keeps the existing one. */

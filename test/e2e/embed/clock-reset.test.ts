@@ -1,5 +1,5 @@
 // Tests `clock.reset()`: after a year of simulated time, running nodes return to real time and keep their timeouts.
-import { afterEach, expect, test } from "bun:test";
+import { afterAll, afterEach, expect, test } from "bun:test";
 import { type BreakableNode, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
 import { clock } from "../../../src/embed/nodes/clock.ts";
 import { ensureAhead } from "../../../src/io/clock.ts";
@@ -9,6 +9,7 @@ import { eventually } from "../../support/eventually.ts";
 const YEAR_MS = 365 * 86_400_000;
 
 afterEach(clock.reset);
+afterAll(async () => await (await startServer()).stop()); // a start without running nodes also resets `steadyMs`
 
 async function fieldOf(node: BreakableNode, name: string): Promise<number> {
   return Number(new RegExp(`\\b${name}[:=](-?\\d+)`).exec(String(await node.command("INFO")))![1]);
@@ -67,6 +68,15 @@ test("idle times, pauses and deadlines continue across a reset", async () => {
   expect(await command("OBJECT", "IDLETIME", "key")).toBeWithin(4, 3600);
   expect(await command("CLIENT", "LIST")).toMatch(/ age=\d{1,3} idle=[1-9]\d{0,2} /);
   idle.close();
+});
+
+test("a slowed background save ends after a reset", async () => {
+  await using server = await startServer({ config: { "rdb-key-save-delay": 1_000_000 } });
+  await server.command("MSET", "a", 1, "b", 2);
+  ensureAhead(YEAR_MS);
+  await server.command("BGSAVE");
+  await clock.reset();
+  await advanceUntil(async () => (await fieldOf(server, "rdb_bgsave_in_progress")) === 0, "the save ends");
 });
 
 test("a cluster keeps its replicas and fails over after a reset", async () => {

@@ -1,6 +1,6 @@
 // Runs a scenario with the simulated implementations of src/io in place of the real ones. Everything derives
 // from the seed, so the same seed gives the same run.
-import { monotonicMs, nowMs } from "../../../src/io/clock.ts";
+import { monotonicMs, nowMs, restoreSteadyClock } from "../../../src/io/clock.ts";
 import { replaceResolver } from "../../../src/io/dns.ts";
 import { replaceRandomSource } from "../../../src/io/random.ts";
 import { Log } from "../../../src/io/serving/log.ts";
@@ -165,7 +165,8 @@ export class Simulation {
   #install(): () => void {
     const { scheduler } = this;
     const realTime = replaceTime({ wallMs: () => 0, elapsedMs: () => 0 });
-    // An earlier test in this process may have advanced the clocks of src/io/clock.ts.
+    // An earlier test in this process may have advanced or reset the clocks of src/io/clock.ts.
+    restoreSteadyClock();
     const [wallAheadMs, aheadMs] = [nowMs(), monotonicMs()];
     const read = (): number => scheduler.current!.spend(scheduler.current!.readingMs);
     const offsetMs = (): number => this.clockOffsetsMs.get(scheduler.current!.host) ?? 0;
