@@ -4,6 +4,7 @@ import { pause, Sequence } from "../../io/clock.ts";
 import { makeDirectory, removeDirectory } from "../../io/disk.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
 import { printError } from "../../io/process.ts";
+import { runtimeName } from "../../io/runtime.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { socketsReleased } from "../../io/sockets.ts";
 import { writeBatch } from "../../io/output/write-batch.ts";
@@ -18,7 +19,7 @@ import type { OnCrash } from "../api.ts";
 import { resumeClock, trackNode } from "./clock.ts";
 import { DataFiles } from "./data-files.ts";
 import { librariesOf } from "./node-reset.ts";
-import { limitServerClaims, type PortClaim } from "./ports.ts";
+import type { PortClaim } from "./ports.ts";
 import { libraryLogin } from "./users.ts";
 
 /** Interval for polling whether a shutdown has finished. */
@@ -26,7 +27,7 @@ const POLL_INTERVAL_MS = 1;
 
 interface EmbeddedNodeOptions {
   readonly dir: string;
-  /** The node releases the claim when it stops permanently. */
+  /** The node releases the claim when it stops permanently or is garbage collected. */
   readonly claim: PortClaim;
   /** True if `dir` is removed when the node is stopped. Default: false. */
   readonly ownsDir?: boolean;
@@ -51,7 +52,9 @@ export class EmbeddedNode {
     private node: Node,
     private readonly remake: () => Node,
     private readonly options: EmbeddedNodeOptions,
-  ) {}
+  ) {
+    options.claim.releaseWith(this);
+  }
 
   get dir(): string {
     return this.options.dir;
@@ -66,7 +69,7 @@ export class EmbeddedNode {
       if (error instanceof StartError) logStartupError(node.config, error);
       throw error;
     });
-    this.#limitClaims();
+    this.#releaseClaimUnderDeno();
     this.#files = new DataFiles(node); // must follow `start`, which may choose other file names if several nodes share a directory
     node.onCrash = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));
@@ -154,7 +157,6 @@ export class EmbeddedNode {
   /** Stops the node immediately, without saving. */
   async kill(): Promise<void> {
     this.node.domain.abort();
-    this.#limitClaims();
     await socketsReleased();
   }
 
@@ -162,7 +164,8 @@ export class EmbeddedNode {
   stop(): Promise<void> {
     return this.#change(async () => {
       const problem = await this.#shutDown();
-      this.#limitClaims();
+      if (this.options.isSingle) this.options.claim.releaseLater(); // this is usually the server's last call
+      this.#releaseClaimUnderDeno();
       this.#removeDir();
       await untilStopped([problem]);
     });
@@ -195,8 +198,7 @@ export class EmbeddedNode {
   restartAfter(prepare: () => void): Promise<void> {
     return this.#change(async () => {
       this.#requireOpen();
-      await untilStopped([await this.#shutDown()]);
-      await this.#startAgain(prepare);
+      await this.#stopAndStart(false, prepare);
     });
   }
 
@@ -215,8 +217,7 @@ export class EmbeddedNode {
       // If persistence is off, delete the snapshot after this restart. Nothing would update the file, so a
       // later restart would load stale keys from it.
       const isSnapshotTransient = !files.hasPersistence && !files.hasSnapshot;
-      await untilStopped([await this.#shutDown(true)]);
-      await this.#startAgain();
+      await this.#stopAndStart(true);
       if (isSnapshotTransient) files.removeSnapshot();
     });
   }
@@ -225,21 +226,23 @@ export class EmbeddedNode {
     if (this.#isClosed) throw new Error(`the node on port ${this.port} has been stopped permanently`);
   }
 
-  async #startAgain(prepare?: () => void): Promise<void> {
+  async #stopAndStart(mustSave: boolean, prepare?: () => void): Promise<void> {
     await this.options.claim.acquire(); // a single server may have released it
     try {
+      await untilStopped([await this.#shutDown(mustSave)]);
       makeDirectory(this.dir);
       resumeClock(this.dir);
       prepare?.();
       this.node = this.remake();
       await this.start();
     } finally {
-      this.#limitClaims();
+      this.#releaseClaimUnderDeno();
     }
   }
 
-  #limitClaims(): void {
-    if (this.options.isSingle) limitServerClaims(this.options.claim, this);
+  /** Deno's test sanitizers report a socket that outlives the server, even if it is unreferenced. */
+  #releaseClaimUnderDeno(): void {
+    if (this.options.isSingle && runtimeName === "Deno") this.options.claim.release();
   }
 
   /**

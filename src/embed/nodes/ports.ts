@@ -2,7 +2,6 @@
 // skips claimed ports. A claim does not prevent listening, so an explicit `port` is not affected.
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import { randomFraction } from "../../io/random.ts";
-import { runtimeName } from "../../io/runtime.ts";
 import { markPort } from "../../io/serving/port-marker.ts";
 import { type RealTimeout, startTimeout } from "../../io/time/real-time.ts";
 
@@ -10,10 +9,10 @@ import { type RealTimeout, startTimeout } from "../../io/time/real-time.ts";
 export const LOWEST_PORT = 10_001;
 const PORT_COUNT = 12_000;
 export const MAX_PORT_ATTEMPTS = 100;
-/** A single server can always restart, so only this many stopped servers keep their claim and its descriptor. */
-const MAX_STOPPED_SERVERS = 8;
-/** A stopped server's claim also expires, because its socket keeps a finished Jest test file in memory. */
-const STOPPED_SERVER_CLAIM_MS = 60_000;
+/** Each claim needs a file descriptor, so only this many claims outlast `releaseLater`. */
+const MAX_EXPIRING_CLAIMS = 8;
+/** In real time. The socket of a claim keeps a finished Jest test file in memory. */
+const EXPIRY_MS = 60_000;
 
 export const randomPort = (): number => LOWEST_PORT + Math.floor(randomFraction() * PORT_COUNT);
 
@@ -22,6 +21,9 @@ const markers = new Map<
   number,
   { readonly claims: Set<PortClaim>; readonly opened: ReturnType<typeof markPort> }
 >();
+/** The claims that wait for their expiry, oldest first. */
+const expiring = new Map<PortClaim, RealTimeout>();
+const owners = new FinalizationRegistry<PortClaim>((claim) => claim.release());
 
 /** A claim on a client port and its default cluster bus port. */
 export class PortClaim {
@@ -34,6 +36,7 @@ export class PortClaim {
 
   /** Resolves to false if another claim covers the port. `release` must be called in either case. */
   async acquire(): Promise<boolean> {
+    this.#cancelExpiry();
     if (this.port >= LOWEST_PORT + PORT_COUNT + BUS_OFFSET) return true; // never chosen at random
     const marker = markers.get(this.#markedPort) ?? { claims: new Set(), opened: markPort(this.#markedPort) };
     markers.set(this.#markedPort, marker);
@@ -42,11 +45,30 @@ export class PortClaim {
   }
 
   release(): void {
-    forgetServer(this);
+    this.#cancelExpiry();
     const marker = markers.get(this.#markedPort);
     if (marker?.claims.delete(this) !== true || marker.claims.size > 0) return;
     markers.delete(this.#markedPort);
     void marker.opened.then((opened) => typeof opened === "object" && opened.close());
+  }
+
+  /** Releases the claim when `owner` is garbage collected. */
+  releaseWith(owner: object): void {
+    owners.register(owner, this);
+  }
+
+  /** Releases the claim after a minute, or sooner if many others are waiting too. `acquire` cancels that. */
+  releaseLater(): void {
+    this.#cancelExpiry();
+    const expiry = startTimeout(() => this.release(), EXPIRY_MS);
+    expiry.unref();
+    expiring.set(this, expiry);
+    for (const oldest of [...expiring.keys()].slice(0, -MAX_EXPIRING_CLAIMS)) oldest.release();
+  }
+
+  #cancelExpiry(): void {
+    expiring.get(this)?.cancel();
+    expiring.delete(this);
   }
 }
 
@@ -61,38 +83,4 @@ export async function claimPort(port?: number): Promise<PortClaim> {
     if ((await claim.acquire()) || port !== undefined || attempt === MAX_PORT_ATTEMPTS) return claim;
     claim.release();
   }
-}
-
-interface Server {
-  readonly isRunning: boolean;
-  readonly isChanging: boolean;
-}
-
-/** The claims of single servers, in the order of their last start or stop. */
-const servers = new Map<PortClaim, { readonly reference: WeakRef<Server>; readonly expiry: RealTimeout }>();
-
-/**
- * Must be called when a single server has started or stopped. Unlike a cluster, a server has no final `stop`, so this
- * function releases the claims of the servers that stopped first.
- */
-export function limitServerClaims(claim: PortClaim, server: Server): void {
-  // Deno's test sanitizers report a socket that outlives the server, even if it is unreferenced.
-  if (runtimeName === "Deno") return claim.release();
-  forgetServer(claim);
-  const reference = new WeakRef(server);
-  const expiry = startTimeout(() => isStopped(reference) && claim.release(), STOPPED_SERVER_CLAIM_MS);
-  expiry.unref();
-  servers.set(claim, { reference, expiry });
-  const stopped = [...servers].filter(([, other]) => isStopped(other.reference));
-  for (const [oldest] of stopped.slice(0, -MAX_STOPPED_SERVERS)) oldest.release();
-}
-
-function isStopped(reference: WeakRef<Server>): boolean {
-  const server = reference.deref();
-  return server === undefined || (!server.isRunning && !server.isChanging);
-}
-
-function forgetServer(claim: PortClaim): void {
-  servers.get(claim)?.expiry.cancel();
-  servers.delete(claim);
 }

@@ -41,16 +41,22 @@ test.each(variants(RUNTIMES, 1))(
   },
 );
 
-test("an explicit port ignores a claim, and only the servers that stopped last keep theirs", async () => {
+test("an explicit port ignores a claim, and only killed or recently stopped servers keep theirs", async () => {
   const isClaimed = async (port: number): Promise<boolean> => {
     const claim = new PortClaim(port);
     return !(await claim.acquire().finally(() => claim.release()));
   };
+  await using killed = await startServer();
   await using first = await startServer();
   await first.stop();
   await (await startServer({ port: first.port })).stop();
   expect([await isClaimed(first.port), await isClaimed(first.port + 10_000)]).toEqual([true, true]);
-  for (let i = 0; i < 10; i++) await (await startServer()).stop();
+  await killed.stop();
+  await killed.restart();
+  await killed.kill();
+  const later = await Promise.all(Array.from({ length: 8 }, () => startServer()));
+  for (const server of later) await server.stop();
+  for (const { port } of [killed, later.at(-1)!]) expect(await isClaimed(port)).toBe(true);
   await eventually(async () => !(await isClaimed(first.port)), "the oldest claim is released");
   await eventually(() => first.restart().then(() => true), "the server restarts");
   await first.kill();
