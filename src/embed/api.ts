@@ -165,8 +165,8 @@ export interface BreakableNode {
   /**
    * Starts the node again, with the same port, files and directives. A running node is stopped first.
    * Resolves when the node serves clients. Rejects with an Error if the node cannot start, or if its cluster
-   * was stopped. Other slotmesh processes do not choose the port of a stopped node as a free port. For a single
-   * server, that protection lasts one minute, and is absent under Deno.
+   * was stopped. Other slotmesh processes do not choose the port of a stopped node as a free port. After `stop` of
+   * a single server, that protection lasts at most a minute. Under Deno, a single server has it only during `restart`.
    *
    * In a temporary directory, `save` and `appendonly` are off by default. The node then **loses its keys**
    * unless `keepData` is set. If the node is a master, its replicas then sync the empty data set, so the
@@ -267,9 +267,10 @@ export interface EmbeddedDeployment extends TlsAccess {
    * master of `mymaster`.
    *
    * The request has all permissions and uses database 0. `failOn`, `slowOn` and `CLIENT PAUSE` apply to it. Calls
-   * run in order, but a blocked or paused request does not delay later calls. Rejects with an Error that has the text of an
-   * error reply. Also rejects if a node that it needs is stopped or paused, and for a command that changes the state
-   * of a connection, such as `SELECT`, `MULTI` or `SUBSCRIBE`.
+   * run in order, and before a later `reset`, `snapshot` or `restore`. A blocked or paused request does not delay
+   * later calls. Rejects with an Error that has the text of an error reply. Also rejects for a command that changes
+   * the state of a connection, such as `SELECT`, `MULTI` or `SUBSCRIBE`, and if a node that it needs is stopped or
+   * paused: it does not wait for a failover.
    */
   command(name: string, ...args: CommandArgument[]): Promise<CommandReply>;
   /**

@@ -35,7 +35,7 @@ export function exchange(node: EmbeddedNode, request: Uint8Array, flags: ClientF
       if (!isAnswered)
         reject(new Error(`the node on port ${node.port} stopped or closed the connection before it replied`));
     };
-    const connection = domain.within(() => unconnected(onOutput, onClose));
+    const connection = domain.within(() => unconnected(onOutput, onClose, "127.0.0.1"));
     const run = (): void => {
       const client = Object.assign(clients.adoptSuperuser(connection), flags);
       client.recordLogOffsets(layers.connections.logs); // WAIT then covers all earlier writes

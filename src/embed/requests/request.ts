@@ -15,6 +15,9 @@ const STATEFUL = new Set([
     .map((name) => `client|${name}`),
 ]);
 
+/** The pauses that a command can end. */
+const ABORTABLE_PAUSES = ["operator", "script", "shutdown", "standalone failover"] as const;
+
 export class Request {
   readonly args: Args;
   readonly table: CommandTable;
@@ -45,7 +48,7 @@ export class Request {
   /** Runs the request, or one part of it, on a node. Resolves with the encoded reply. */
   runOn(node: EmbeddedNode, flags?: ClientFlags, encoded = this.encoded): Promise<Uint8Array> {
     const { reply, isWaiting } = exchange(node, encoded, flags);
-    // Only a later call may be able to end the wait: LPUSH, CLIENT UNPAUSE or SCRIPT KILL.
+    // Only a later call may be able to end the wait: LPUSH, CLIENT UNPAUSE, SCRIPT KILL or an ABORT.
     if (isWaiting && this.#mayWaitForCall(node)) this.runNext();
     return reply;
   }
@@ -55,6 +58,6 @@ export class Request {
     const { command, fullName } = this.row;
     if (command.flags.includes("blocking") || fullName.startsWith("wait")) return true;
     const { pauses } = running.layers.writes;
-    return pauses.has("script") || pauses.has("operator");
+    return ABORTABLE_PAUSES.some((purpose) => pauses.has(purpose));
   }
 }

@@ -2,6 +2,7 @@
 // time, in the order of the calls.
 import { pause, processMs, Sequence } from "../../io/clock.ts";
 import type { EmbeddedDeployment } from "../api.ts";
+import { untilCommandsRun } from "../command.ts";
 import { asHook, rethrowWithPath } from "../handle.ts";
 import { isBusy } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
@@ -53,7 +54,7 @@ export class State {
   }
 
   /**
-   * Runs `work` after the operations that are pending. Rejects with an Error if the handle has been stopped.
+   * Runs `work` after the pending operations and commands. Rejects with an Error if the handle has been stopped.
    * @param work receives a function that throws that Error
    */
   inTurn<T>(work: (requireStarted: () => void) => Promise<T>): Promise<T> {
@@ -62,7 +63,9 @@ export class State {
     const requireStarted = (): void => {
       if (this.#stopCount > earlierStops) throw new Error(`the ${name} was stopped`);
     };
+    const commands = untilCommandsRun(this.topology.nodes);
     return this.#operations.run(async () => {
+      await commands;
       requireStarted();
       return await work(requireStarted);
     });

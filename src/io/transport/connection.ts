@@ -515,11 +515,16 @@ const nothing = (): void => {};
  * nothing.
  * @param onOutput must copy the bytes that it keeps. Default: discard all output.
  * @param onClose also called when the fault domain ends
+ * @param remoteAddress the address that access checks see. Default: none.
  */
-export function unconnected(onOutput: (bytes: Uint8Array) => void = nothing, onClose = nothing): Connection {
+export function unconnected(
+  onOutput: (bytes: Uint8Array) => void = nothing,
+  onClose = nothing,
+  remoteAddress = "",
+): Connection {
   return new Connection({
     data: undefined,
-    remoteAddress: "",
+    remoteAddress,
     remotePort: 0,
     localAddress: "",
     localPort: 0,

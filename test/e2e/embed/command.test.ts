@@ -30,11 +30,12 @@ describe("a server", () => {
   });
 
   test("needs no access, and follows renamed commands", async () => {
-    const config = { "rename-command": ["multi", "begin"] };
+    const config = { "rename-command": ["multi", "begin"], "enable-debug-command": "local" };
     await using server = await startServer({ tls: true, users: { default: "off" }, config });
     await server.command("CONFIG", "SET", "maxclients", 1, "requirepass", "secret");
     expect(await server.command("EVAL", "return redis.call('INCR', 'n')", 0)).toBe(1);
     expect(await server.command("INFO", "clients")).toContain("connected_clients:1\r");
+    expect(await server.command("DEBUG", "SLEEP", 0)).toBe("OK");
     await expect(server.command("BEGIN")).rejects.toThrow("does not support MULTI");
   });
 
@@ -50,6 +51,22 @@ describe("a server", () => {
     expect(await Promise.all([popped, pushed])).toEqual([["list", "a"], 1]);
     setTimeout(() => void server.command("SET", "late", 1), 1);
     while ((await server.command("GET", "late")) === null); // must not starve the timer
+  });
+
+  test("runs earlier calls before a snapshot or a reset", async () => {
+    await using server = await startServer();
+    const increment = (): void => {
+      for (let i = 0; i < 1000; i++) void server.command("INCR", "n");
+    };
+    increment();
+    const snapshot = await server.snapshot();
+    increment();
+    await server.reset();
+    expect(await server.command("GET", "n")).toBeNull();
+    await server.restore(snapshot);
+    expect(await server.command("GET", "n")).toBe("1000");
+    server.slowOn({ command: "get", ms: 3_600_000 });
+    await Promise.all([server.command("GET", "n"), server.reset()]);
   });
 
   test.each(["stop", "kill"] as const)("%s ends a blocked call", async (end) => {
@@ -149,4 +166,14 @@ test("a Sentinel set uses the current master", async () => {
   }, "the replica is promoted");
   expect(await set.command("GETSET", "k", "new")).toBe("old");
   expect(await replica.command("GET", "k")).toBe("new");
+});
+
+test("a write that waits for FAILOVER does not delay FAILOVER ABORT", async () => {
+  await using set = await startSentinels({ sentinels: 1, downAfterMs: 600_000 });
+  const master = set.masters[0]!;
+  master.replicas[0]!.pause();
+  await master.command("INCR", "n");
+  await master.command("FAILOVER");
+  const replies = [master.command("INCR", "n"), master.command("FAILOVER", "ABORT")];
+  expect(await Promise.all(replies)).toEqual([2, "OK"]);
 });
