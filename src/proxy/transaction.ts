@@ -20,7 +20,7 @@ import type { ProxyClient } from "./client.ts";
 import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
 import { ASKING, deliverError, MAX_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirecting-request.ts";
 import type { Redirects } from "./shards/shard-set.ts";
-import { errorText, ignoreReply, ReplyCollector } from "./shards/reply-collector.ts";
+import { errorText, ignoreReply, isError, ReplyCollector } from "./shards/reply-collector.ts";
 
 const MULTI = encodeRequest(["MULTI"]);
 const EXEC = encodeRequest(["EXEC"]);
@@ -197,9 +197,11 @@ export class Transaction {
 }
 
 /** Sends a transaction. After a cluster redirect none of its commands has run, so it is sent again. */
-class TransactionAttempt {
+class TransactionAttempt implements ReplyReceiver {
   /** The first MOVED, ASK or TRYAGAIN error of this attempt. */
   #redirect: string | undefined;
+  /** False if the shard has refused MULTI. The commands then run, so an error may be the reply of a script. */
+  #isQueuing: boolean | undefined;
   #tries = 0;
 
   /** @param claimRetry returns true if a delayed retry keeps the order of the client's requests */
@@ -213,9 +215,8 @@ class TransactionAttempt {
 
   send(link: Link): void {
     const { redirects } = this.client.shardSet;
-    this.#redirect = undefined;
-    const fail = this.client.onMultiFailed?.bind(this.client);
-    link.send(fail === undefined ? ignoreReply : { ...ignoreReply, fail }, MULTI);
+    this.#redirect = this.#isQueuing = undefined;
+    link.send(this, MULTI);
     const readsReplies = redirects !== undefined || this.client.onQueued !== undefined;
     for (const bytes of this.requests)
       link.send(readsReplies ? new ReplyCollector((reply) => this.#onQueued(reply)) : ignoreReply, bytes);
@@ -227,8 +228,17 @@ class TransactionAttempt {
     );
   }
 
+  /** Receives the reply to MULTI. */
+  take(bytes: Uint8Array, from: number): void {
+    this.#isQueuing ??= !isError(bytes.subarray(from, from + 1));
+  }
+
+  fail(error: ReplyError): void {
+    this.client.onMultiFailed?.(error);
+  }
+
   #onQueued(reply: Uint8Array): void {
-    this.#checkRedirect(reply);
+    if (this.#isQueuing === true) this.#checkRedirect(reply);
     if (this.#redirect === undefined) this.client.onQueued?.(reply);
   }
 

@@ -11,6 +11,7 @@ import { parseRedirect } from "../../client/redirect.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { RETIRED_MS } from "./fixed-shards.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE, type Link } from "./link.ts";
+import { errorWithoutScript, isScript, type RedirectOrigin, UnconfirmedNode } from "./script-redirects.ts";
 import type { Links, Redirects, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
 import { keyOf, Shard } from "./shard.ts";
@@ -38,6 +39,8 @@ export class ClusterShards implements ShardSet, Redirects {
   };
   /** All nodes, by address. */
   readonly #nodes = new Map<string, Shard>();
+  /** The targets of scripts' redirects that are not in `#nodes`, by address. */
+  readonly #unconfirmed = new Map<string, UnconfirmedNode>();
   /** By slot: the master, then its replicas. */
   #owners: readonly (readonly Shard[])[];
   /**
@@ -114,11 +117,16 @@ export class ClusterShards implements ShardSet, Redirects {
     for (const key of this.#links.keys()) if (key.startsWith(`${keyOf(profile)} `)) this.#links.delete(key);
   }
 
-  followRedirect(error: string): { readonly shard: Shard; readonly isAsking: boolean } | undefined {
+  followRedirect(
+    error: string,
+    origin?: RedirectOrigin,
+  ): { readonly shard: Shard; readonly isAsking: boolean } | undefined {
     const redirect = parseRedirect(error);
     if (redirect === undefined) return undefined;
     const { kind, host, port } = redirect;
-    const shard = this.#node({ host: host || (this.shards[0]?.address?.host ?? ""), port });
+    const address = { host: host || (this.shards[0]?.address?.host ?? ""), port };
+    const needsCheck = origin !== undefined && !this.#nodes.has(addressText(address)) && isScript(origin);
+    const shard = needsCheck ? this.#unconfirmedNode(address, origin) : this.#node(address);
     if (kind === "MOVED") this.refreshTopology();
     return { shard, isAsking: kind === "ASK" };
   }
@@ -152,14 +160,31 @@ export class ClusterShards implements ShardSet, Redirects {
     return readers[n % readers.length] ?? master!;
   }
 
+  /** Returns the node at an address that the cluster or the configuration has supplied. */
   #node(address: Address): Shard {
     const name = addressText(address);
     let node = this.#nodes.get(name);
     if (node === undefined) {
-      node = this.#create(name, address);
+      node = this.#unconfirmed.get(name)?.confirm() ?? this.#create(name, address);
+      this.#unconfirmed.delete(name);
       this.#nodes.set(name, node);
     }
     return node;
+  }
+
+  /** Returns the node at an address that a script may have supplied, and checks whether the cluster redirects there. */
+  #unconfirmedNode(address: Address, origin: RedirectOrigin): Shard {
+    const name = addressText(address);
+    const node = this.#unconfirmed.get(name) ?? new UnconfirmedNode(this.#create(name, address));
+    this.#unconfirmed.set(name, node);
+    node.checkCount++;
+    void errorWithoutScript(origin).then((error) => {
+      this.followRedirect(error); // confirms its target
+      if (--node.checkCount > 0 || this.#unconfirmed.get(name) !== node) return;
+      this.#unconfirmed.delete(name);
+      node.reject();
+    });
+    return node.shard;
   }
 
   #create(name: string, address: Address | undefined): Shard {

@@ -70,6 +70,8 @@ export interface Destination {
   readonly name: string;
   /** Undefined until Sentinel has reported the address. */
   readonly address: Address | undefined;
+  /** If defined, no connection may be opened before this promise resolves. */
+  readonly confirmation: Promise<void> | undefined;
   readonly connectOptions: ConnectOptions;
   readonly connectTimeoutMs: number;
   readonly counts: Counts;
@@ -211,7 +213,7 @@ export class Link {
 
   /** Starts connecting, or returns the reason why no attempt is possible now. */
   #connect(): ReplyError | undefined {
-    const { address, connectOptions } = this.destination;
+    const { address, connectOptions, confirmation } = this.destination;
     if (this.#hasEnded) return this.#error("the connection was closed");
     if (address === undefined) return this.#error("its address is unknown");
     if (this.#failure !== undefined && this.nowMs() < this.#failure.untilMs) return this.#failure.error;
@@ -228,7 +230,13 @@ export class Link {
       if (reason instanceof TlsError) this.destination.logHandshakeFailure(reason.message);
       this.#failConnect(new UnreachableError(this.#error(fromUnicode(reasonOf(reason))).message));
     });
-    connectTo({ ...address, ...connectOptions }, this.destination.connectTimeoutMs).then(opened, refused);
+    const connect = (): void =>
+      void connectTo({ ...address, ...connectOptions }, this.destination.connectTimeoutMs).then(
+        opened,
+        refused,
+      );
+    if (confirmation === undefined) connect();
+    else void confirmation.then(contained(connect));
     return undefined;
   }
 

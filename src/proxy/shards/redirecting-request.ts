@@ -81,7 +81,10 @@ export class RedirectingRequest implements ReplyReceiver {
       after(TRY_AGAIN_MS, () => this.send());
       return true;
     }
-    const found = this.retryContext.redirects.followRedirect(error);
+    const found = this.retryContext.redirects.followRedirect(error, {
+      request: this.request,
+      link: this.link,
+    });
     if (found === undefined) return false;
     this.link = this.retryContext.linkTo(found.shard);
     if (found.isAsking) this.link.send(ignoreReply, ASKING);

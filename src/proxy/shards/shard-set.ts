@@ -3,6 +3,7 @@
 import type { SlotHistory } from "../routing/slot-scan.ts";
 import type { PoolSettings } from "../config/settings.ts";
 import type { ConnectionProfile, Link } from "./link.ts";
+import type { RedirectOrigin } from "./script-redirects.ts";
 import type { Shard } from "./shard.ts";
 
 /** The connections that clients with the same profile share. */
@@ -44,8 +45,14 @@ export interface ShardSet {
 }
 
 export interface Redirects {
-  /** Returns the target of a MOVED or ASK error, or undefined for any other error. */
-  followRedirect(error: string): { readonly shard: Shard; readonly isAsking: boolean } | undefined;
+  /**
+   * Returns the target of a MOVED or ASK error, or undefined for any other error.
+   * @param origin required if the error may be the reply of a script
+   */
+  followRedirect(
+    error: string,
+    origin?: RedirectOrigin,
+  ): { readonly shard: Shard; readonly isAsking: boolean } | undefined;
   /** Schedules a refresh of the slot map. */
   refreshTopology(): void;
 }

@@ -23,6 +23,7 @@ export const keyOf = ({ protocol, database, readsReplicas, login }: ConnectionPr
 export class Shard implements Destination {
   readonly name: string;
   address: Address | undefined;
+  confirmation: Promise<void> | undefined;
   readonly counts: Counts = {
     connections: 0,
     lost: 0,
@@ -144,8 +145,8 @@ export class Shard implements Destination {
     for (const link of this.#shared()) link.retire();
   }
 
-  close(): void {
-    for (const link of this.#all()) link.close();
+  close(reason?: string): void {
+    for (const link of this.#all()) link.close(reason);
   }
 
   /** Returns the counters with Twemproxy's names. */
