@@ -29,6 +29,9 @@ const SET_INFO = "client|setinfo";
 /** Commands without the `readonly` flag that a read-only token may run. */
 const HARMLESS: ReadonlySet<string> = new Set(["echo", "ping", "script|exists", "time", SET_INFO]);
 
+/** A read-only script may still call administrative commands, such as CLUSTER DELSLOTS. */
+const RUNS_CLIENT_CODE = "eval_ro";
+
 /** In a cluster, one master answers these commands. */
 const ANY_MASTER =
   /^(echo|ping|info|lolwut|acl\|(whoami|cat|genpass|getuser|list|users)|config\|get|module\|list|function\|(list|dump|stats)|cluster\|(info|keyslot|nodes|shards|slots))$/;
@@ -59,7 +62,7 @@ export function refusalOf(table: CommandTable, row: Row, isReadOnly: boolean): R
     return new ReplyError(`ERR the HTTP API does not support '${fullName}': ${reason}`);
   if (!isReadOnly || HARMLESS.has(fullName)) return undefined;
   const access = table.flags[id]! & (flagBit.readonly | flagBit.write | flagBit.admin);
-  return access === flagBit.readonly ? undefined : readOnlyError(fullName);
+  return access === flagBit.readonly && fullName !== RUNS_CLIENT_CODE ? undefined : readOnlyError(fullName);
 }
 
 /** A single server receives every command unchanged, also inside a transaction. */

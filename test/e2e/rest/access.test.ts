@@ -1,5 +1,7 @@
 // Tests the tokens of the HTTP API: ACL users, read-only tokens, ACL RESTTOKEN, origins and TLS.
 import { beforeAll, expect, test } from "bun:test";
+import { commandTable } from "../../../src/commands/families.ts";
+import { refusalOf } from "../../../src/http/rest/commands.ts";
 import { TlsContext } from "../../../src/io/tls/context.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -73,10 +75,24 @@ test("a read-only token changes nothing", async () => {
     ",",
   ))
     expect(await reader.errorOf(...line.split(" "))).toStartWith("400 NOPERM this read-only token");
-  for (const call of ["'DEL', 'k'", "'PUBLISH', 'c', 'm'"])
-    expect(await reader.errorOf("EVAL_RO", `return redis.call(${call})`, 0)).toContain("read-only scripts");
+  expect(await reader.errorOf("EVAL_RO", "return redis.call('SLOWLOG', 'RESET')", 0)).toContain("NOPERM");
+  const sha = await rest.must("SCRIPT", "LOAD", "return redis.call(ARGV[1], 'k')");
+  expect(await reader.must("EVALSHA_RO", sha, 0, "GET")).toBe("v");
+  expect(await reader.errorOf("EVALSHA_RO", sha, 0, "DEL")).toContain("read-only scripts");
   await reader.open("GET /monitor").until("NOPERM");
   expect((await reader.post("/multi-exec", [["GET", "k"]])).body).toEqual([{ result: "v" }]);
+});
+
+test("of the commands without keys, a read-only token may run only those listed here", () => {
+  const allowed = commandTable.rows.filter(
+    (row) => !row.command.keys?.length && refusalOf(commandTable, row, true) === undefined,
+  );
+  expect(
+    allowed
+      .map(({ fullName }) => fullName)
+      .toSorted()
+      .join(" "),
+  ).toBe("client|setinfo dbsize echo keys lolwut ping randomkey scan script|exists time");
 });
 
 test("a token works only while the server accepts its login", async () => {
