@@ -100,6 +100,7 @@ export class Backend {
   }
 
   release(profile: LoginProfile): void {
+    profile.login.isReleased = true;
     for (const { set } of this.#pools) set.release(profile);
   }
 

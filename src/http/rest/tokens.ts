@@ -85,7 +85,10 @@ export class Tokens {
   remove(token: string): Login | undefined {
     const login = this.find(token);
     this.#logins.delete(digest("sha256", token));
-    if (login !== undefined) this.backend.release(login.profile);
+    if (login === undefined) return undefined;
+    const key = keyOf(login.profile, login.isReadOnly);
+    for (const known of [this.#generated, this.#issued]) if (known.get(key) === login) known.delete(key);
+    this.backend.release(login.profile);
     return login;
   }
 
@@ -106,11 +109,7 @@ export class Tokens {
   }
 
   async #removeRejected(): Promise<void> {
-    for (const [key, login] of this.#issued) {
-      if (await login.isAccepted()) continue;
-      this.#issued.delete(key);
-      this.remove(login.token);
-    }
+    for (const login of this.#issued.values()) if (!(await login.isAccepted())) this.remove(login.token);
   }
 
   #generate(known: Map<string, Login>, profile: LoginProfile, isReadOnly: boolean): string {

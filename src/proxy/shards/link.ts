@@ -33,6 +33,8 @@ export interface ShardLogin {
   readonly id: number;
   readonly username: string | undefined;
   readonly password: string | undefined;
+  /** Once true, a late redirect or retry opens no connection, because nothing would close it. */
+  isReleased?: boolean;
 }
 
 /** A connection attempt failed, so the request was not sent. */
@@ -214,7 +216,8 @@ export class Link {
   /** Starts connecting, or returns the reason why no attempt is possible now. */
   #connect(): ReplyError | undefined {
     const { address, connectOptions, confirmation } = this.destination;
-    if (this.#hasEnded) return this.#error("the connection was closed");
+    if (this.#hasEnded || this.profile.login?.isReleased === true)
+      return this.#error("the connection was closed");
     if (address === undefined) return this.#error("its address is unknown");
     if (this.#failure !== undefined && this.nowMs() < this.#failure.untilMs) return this.#failure.error;
     this.#queued = [];

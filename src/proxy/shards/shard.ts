@@ -75,7 +75,7 @@ export class Shard implements Destination {
     let links = this.#sharedLinks.get(key);
     if (links === undefined) {
       links = Array.from({ length: this.pool.connectionCount }, () => new Link(this, profile, this.nowMs));
-      this.#sharedLinks.set(key, links);
+      if (profile.login?.isReleased !== true) this.#sharedLinks.set(key, links);
     }
     return links[n % links.length]!;
   }

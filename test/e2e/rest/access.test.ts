@@ -47,6 +47,13 @@ test("a wrong login gets no token", async () => {
   expect((await rest.as({ password })).token).toBe(rest.token);
 });
 
+test("a login gets a new token after its token was revoked", async () => {
+  const revoked = await addUser("revoked", "+ping");
+  rest.server.revokeToken(revoked.token);
+  expect(await (await addUser("revoked", "+ping")).must("PING")).toBe("PONG");
+  expect(await revoked.errorOf("PING")).toStartWith("401");
+});
+
 test("the server enforces the user's rules, also in scripts, transactions and streams", async () => {
   const app = await addUser("app", "~app:* &app:* +get +set +eval +multi +exec +subscribe");
   expect(await app.must("SET", "app:k", "v")).toBe("OK");
