@@ -354,15 +354,18 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (isBlocking && this.connection.probeEof()) return this.finish();
     const bytes = this.request();
     const { redirects } = this.#set;
-    const link = this.dedicatedLink(partition);
-    link.isBlocking = isBlocking;
+    const prepare = (link: Link): Link => {
+      link.isBlocking = isBlocking;
+      return link;
+    };
+    const link = prepare(this.dedicatedLink(partition));
     if (isBlocking) this.connection.resumeInput();
     const pendingReply = this.reserveDedicatedReply();
     if (isBlocking) this.blockedRequest = bytes;
     if (redirects === undefined) return link.send(pendingReply, bytes);
     const retryContext = {
       redirects,
-      linkTo: (shard: Shard): Link => this.#dedicatedLinkTo(shard),
+      linkTo: (shard: Shard): Link => prepare(this.#dedicatedLinkTo(shard)),
       claimRetry: () => true,
     };
     new RedirectingRequest(bytes, pendingReply, retryContext, link).send();
