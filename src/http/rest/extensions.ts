@@ -63,7 +63,7 @@ async function askAllNodes(
 ): Promise<readonly (readonly ReplyValue[])[]> {
   const request = bytesOf(arrayText(words));
   const replies = await Promise.all(
-    pool.set.nodes.map((node) => sendRequest(node.link(profile, 0), request)),
+    pool.set.redirects!.servingNodes.map((node) => sendRequest(node.link(profile, 0), request)),
   );
   const texts = replies.map((reply) => byteText(reply));
   const answers = texts.filter((text) => !text.startsWith("-ERR shard "));

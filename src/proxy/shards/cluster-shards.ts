@@ -75,6 +75,10 @@ export class ClusterShards implements ShardSet, Redirects {
     return [...this.#nodes.values()];
   }
 
+  get servingNodes(): readonly Shard[] {
+    return [...new Set(this.#owners.flat())].filter((node) => node !== this.#unassigned);
+  }
+
   get #destinations(): readonly Shard[] {
     return [...this.nodes, this.#unassigned];
   }

@@ -45,6 +45,8 @@ export interface ShardSet {
 }
 
 export interface Redirects {
+  /** The masters and replicas in the slot map. `nodes` also has the seeds, which may be other names for them. */
+  readonly servingNodes: readonly Shard[];
   /**
    * Returns the target of a MOVED or ASK error, or undefined for any other error.
    * @param origin required if the error may be the reply of a script

@@ -50,7 +50,10 @@ describe("in front of a cluster", () => {
     expect(await rest.errorOf("CONFIG", "SET", "maxmemory", 1)).toContain("applies to one node");
     expect(await rest.errorOf("ACL", "SETUSER", "x")).toContain("applies to one node");
     await Promise.all([subscribe(rest), subscribe(rest)]);
-    expect(await rest.must("PUBSUB", "NUMSUB", "c", "d")).toEqual(["c", 2, "d", 0]);
+    const byName = await startRest(scope, {
+      addresses: cluster.ports.map((port) => ({ host: "localhost", port })),
+    });
+    expect(await byName.must("PUBSUB", "NUMSUB", "c", "d")).toEqual(["c", 2, "d", 0]);
     expect(await rest.must("PUBSUB", "CHANNELS")).toEqual(["c"]);
   });
 
