@@ -20,7 +20,7 @@ import type { ProxyClient } from "./client.ts";
 import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
 import { ASKING, deliverError, MAX_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirecting-request.ts";
 import type { Redirects } from "./shards/shard-set.ts";
-import { errorText, ignoreReply, isError, ReplyCollector } from "./shards/reply-collector.ts";
+import { errorBytes, errorText, ignoreReply, isError, ReplyCollector } from "./shards/reply-collector.ts";
 
 const MULTI = encodeRequest(["MULTI"]);
 const EXEC = encodeRequest(["EXEC"]);
@@ -251,7 +251,10 @@ class TransactionAttempt implements ReplyReceiver {
     this.#checkRedirect(reply);
     const redirect = this.#redirect;
     if (redirect === undefined) return deliverReply(this.receiver, reply);
-    if (++this.#tries > MAX_REDIRECTS) return deliverError(this.receiver, reply);
+    if (++this.#tries > MAX_REDIRECTS) {
+      this.client.onQueued?.(errorBytes(new ReplyError(redirect)));
+      return deliverError(this.receiver, reply);
+    }
     if (redirect.startsWith("TRYAGAIN ")) {
       if (!this.claimRetry()) return deliverReply(this.receiver, reply);
       return void after(TRY_AGAIN_MS, () => this.send(link));

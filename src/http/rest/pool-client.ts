@@ -12,7 +12,9 @@ import type { ReplyError } from "../../resp/errors.ts";
 import { HttpError } from "../http-error.ts";
 import type { LoginProfile } from "./backend.ts";
 import { ClusterRequest } from "./cluster-request.ts";
+import { splitReplies } from "./resp-text.ts";
 
+const REDIRECT = /-(?:MOVED|ASK) \d/;
 const SLOT_HAS_MOVED = "-TRYAGAIN the key has moved to another node of the cluster\r\n";
 
 /** Stands in for a socket. The replies bypass it. */
@@ -62,7 +64,6 @@ export class PoolClient extends ProxyClient {
   isTransactionUnsent = false;
   /** True if a single server has sent a redirect, because it has joined a cluster. */
   wasRedirected = false;
-  #isAtReplyStart = false;
   #replies = "";
   #missingCount = 0;
   #resolve: ((replies: string) => void) | undefined;
@@ -101,31 +102,29 @@ export class PoolClient extends ProxyClient {
       : new HttpError(503, "ERR the connection was lost; commands may have been executed");
   }
 
-  override onReplyStarted(): void {
-    super.onReplyStarted();
-    this.#isAtReplyStart = true;
-  }
-
   override send(bytes: Uint8Array, from: number, to: number): void {
     if (this.isDisconnected) return;
     this.replyBytes += to - from;
     if (this.replyBytes > this.pool.settings.outputLimitBytes) return this.close();
-    const text = byteText(bytes, from, to);
-    this.#replies += this.#isAtReplyStart && text[0] === "-" ? this.#withoutRedirect(text) : text;
-    this.#isAtReplyStart = false;
+    this.#replies += byteText(bytes, from, to);
   }
 
   /** An HTTP client cannot follow a redirect that the pool has not followed. */
-  #withoutRedirect(error: string): string {
-    if (!/^-(MOVED|ASK) \d+ .*\r\n$/.test(error)) return error;
-    this.wasRedirected = this.shardSet.redirects === undefined;
-    return SLOT_HAS_MOVED;
+  #withoutRedirects(replies: string): string {
+    if (!REDIRECT.test(replies)) return replies;
+    return splitReplies(replies)
+      .map((reply) => {
+        if (reply.search(REDIRECT) !== 0) return reply;
+        this.wasRedirected = this.shardSet.redirects === undefined;
+        return SLOT_HAS_MOVED;
+      })
+      .join("");
   }
 
   override onReplyComplete(pendingReply: PendingReply): void {
     super.onReplyComplete(pendingReply);
     if (--this.#missingCount > 0) return;
-    this.#resolve?.(this.#replies);
+    this.#resolve?.(this.#withoutRedirects(this.#replies));
     this.#replies = "";
     this.#resolve = this.#reject = undefined;
   }
@@ -135,7 +134,7 @@ export class PoolClient extends ProxyClient {
   }
 
   override onQueued(reply: Uint8Array): void {
-    if (isError(reply)) this.queueError ??= this.#withoutRedirect(byteText(reply)).slice(1, -2);
+    if (isError(reply)) this.queueError ??= this.#withoutRedirects(byteText(reply)).slice(1, -2);
   }
 
   /** In a cluster, the requests of one `run` are independent of each other, so a retry breaks no order. */

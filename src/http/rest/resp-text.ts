@@ -12,12 +12,17 @@ export function arrayText(words: Words): string {
   return text;
 }
 
-/** Parses complete replies. Their strings are byte strings. */
-export function parseReplies(replies: string): readonly ReplyValue[] {
+function readAll<T>(replies: string, read: (reader: ReplyReader) => T | undefined): readonly T[] {
   const reader = new ReplyReader();
   reader.feed(bytesOf(replies));
-  const values: ReplyValue[] = [];
-  for (let value = reader.next(byteText); value !== undefined; value = reader.next(byteText))
-    values.push(value);
+  const values: T[] = [];
+  for (let value = read(reader); value !== undefined; value = read(reader)) values.push(value);
   return values;
 }
+
+/** Parses complete replies. Their strings are byte strings. */
+export const parseReplies = (replies: string): readonly ReplyValue[] =>
+  readAll(replies, (reader) => reader.next(byteText));
+
+export const splitReplies = (replies: string): readonly string[] =>
+  readAll(replies, (reader) => reader.nextEncoded()).map((reply) => byteText(reply));

@@ -107,6 +107,25 @@ describe("in front of a cluster", () => {
     expect((await rest.post("/multi-exec", [["GETDEL", "{m}"]])).body).toEqual([{ result: "2" }]);
   });
 
+  test("a slot that is stuck in a migration gives TRYAGAIN, and no transaction runs in part", async () => {
+    const source = cluster.ownerOf("{t}");
+    const target = cluster.nodes.find((node) => node.role === "master" && node !== source)!;
+    const slot = Number(await source.command("CLUSTER", "KEYSLOT", "{t}"));
+    await rest.must("SET", "{t}old", 1);
+    await source.command("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+    // The target is not importing yet, so the two nodes redirect to each other.
+    const error = { error: expect.stringContaining("TRYAGAIN") };
+    const writes = ["{t}a", "{t}b", "{t}c"].map((key) => ["INCR", key]);
+    expect((await rest.post("/pipeline", writes)).body).toEqual([error, error, error]);
+    const mixed = [["INCR", "{t}old"], ...writes];
+    expect((await rest.post("/multi-exec", mixed)).body).toEqual(error);
+    await target.command("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
+    expect((await rest.post("/multi-exec", mixed)).body).toEqual(error);
+    for (const node of [target, source]) await node.command("CLUSTER", "SETSLOT", slot, "STABLE");
+    expect(await rest.must("MGET", "{t}old", "{t}a")).toEqual(["1", null]);
+    await rest.must("DEL", "{t}old");
+  });
+
   test("a script's redirect is followed to a new master, but not out of the cluster", async () => {
     const outsider = await startServer();
     scope.defer(() => outsider.stop());
