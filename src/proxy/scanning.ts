@@ -2,7 +2,7 @@
 // cursor formats, and why no key is missed.
 import { cursorAt, readOptions } from "../commands/generic/scan.ts";
 import type { Args } from "../engine/args.ts";
-import { monotonicMs, pause, steadyMs } from "../io/clock.ts";
+import { pause, steadyMs } from "../io/clock.ts";
 import { ShardOrder } from "./routing/shard-scan.ts";
 import {
   cursorAfter,
@@ -167,9 +167,11 @@ async function movedKeys(
 /** Returns true if the slot map changes in time. It may never change, because a slot can be unassigned. */
 export async function waitForTopologyChange(set: ShardSet): Promise<boolean> {
   const { revision } = set;
-  set.redirects?.refreshTopology();
-  for (const endMs = monotonicMs() + TOPOLOGY_WAIT_MS; set.revision === revision && monotonicMs() < endMs;)
+  // Counts polls instead of reading the clock, so a stall of this process does not end the wait.
+  for (let ms = 0; ms < TOPOLOGY_WAIT_MS && set.revision === revision; ms += POLL_INTERVAL_MS) {
+    set.redirects?.refreshTopology();
     await pause(POLL_INTERVAL_MS);
+  }
   return set.revision !== revision;
 }
 

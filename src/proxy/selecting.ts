@@ -1,7 +1,6 @@
 // Implements SELECT. Before the first use of a database, checks that every reachable shard has it.
 import { intAt } from "../commands/arguments.ts";
 import type { Args } from "../engine/args.ts";
-import { pause } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { encodeRequest } from "../resp/encode.ts";
 import { DATABASE_OUT_OF_RANGE, ReplyError, SELECT_IN_CLUSTER } from "../resp/errors.ts";
@@ -9,14 +8,13 @@ import type { PendingReply } from "./pending-reply.ts";
 import type { ProxyClient } from "./client.ts";
 import { deliverReply } from "./shards/link.ts";
 import type { Shard } from "./shards/shard.ts";
-import { errorText, isError, sendRequest } from "./shards/reply-collector.ts";
+import { errorText, isError, replyWithin } from "./shards/reply-collector.ts";
 
 const PING = encodeRequest(["PING"]);
 const OK = bytesOf("+OK\r\n");
 /** The probe result for a shard that fails or does not reply within `PROBE_TIMEOUT_MS`. */
 const UNREACHABLE = "unreached";
 const PROBE_TIMEOUT_MS = 500;
-const PROBE_STEP_MS = 50;
 
 export function select(client: ProxyClient, args: Args): void {
   const database = intAt(args, 1);
@@ -41,11 +39,7 @@ export function select(client: ProxyClient, args: Args): void {
 /** Returns the shard's error, or undefined if it has the database. A stalled shard must not block SELECT. */
 async function probeDatabase(shard: Shard, database: number): Promise<string | undefined> {
   const link = shard.openDedicatedLink({ protocol: 2, database });
-  const pending = sendRequest(link, PING);
-  let reply: Awaited<typeof pending> | undefined;
-  // Short waits keep a stall of this process from using up the timeout.
-  for (let waitedMs = 0; reply === undefined && waitedMs < PROBE_TIMEOUT_MS; waitedMs += PROBE_STEP_MS)
-    reply = (await Promise.race([pending, pause(PROBE_STEP_MS)])) ?? undefined;
+  const reply = await replyWithin(PROBE_TIMEOUT_MS, link, PING);
   shard.closeDedicatedLink(link);
   if (reply === undefined) return UNREACHABLE;
   const text = isError(reply) ? errorText(reply) : undefined;

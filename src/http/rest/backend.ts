@@ -1,7 +1,7 @@
 // The servers behind the HTTP API: one pool of the proxy, whose connections authenticate as each token's user.
 import { addressText } from "../../client/address.ts";
 import { isErrorReply, withLink } from "../../client/command-link.ts";
-import { processMs, waitAtMost } from "../../io/clock.ts";
+import { processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { StartError } from "../../io/serving/start-error.ts";
@@ -10,7 +10,7 @@ import { Pool, waitUntilLocated } from "../../proxy/pool.ts";
 import { readSlots } from "../../proxy/routing/slots.ts";
 import { waitForTopologyChange } from "../../proxy/scanning.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE, type Link } from "../../proxy/shards/link.ts";
-import { errorText, isError, sendRequest } from "../../proxy/shards/reply-collector.ts";
+import { errorText, isError, replyWithin, sendRequest } from "../../proxy/shards/reply-collector.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -122,10 +122,11 @@ export class Backend {
 
   /** Resolves to a master's reply as a byte string. In a cluster, it is empty if the master takes long. */
   async probe(link: Link, request: readonly Part[]): Promise<string> {
-    let reply = "";
-    const replied = sendRequest(link, encodeRequest(request)).then((bytes) => (reply = byteText(bytes)));
-    await (isCluster(this.pool) ? waitAtMost(PROBE_TIMEOUT_MS, replied) : replied);
-    return reply;
+    const bytes = encodeRequest(request);
+    const reply = await (isCluster(this.pool)
+      ? replyWithin(PROBE_TIMEOUT_MS, link, bytes)
+      : sendRequest(link, bytes));
+    return reply === undefined ? "" : byteText(reply);
   }
 
   /** Returns a link to a master, if possible to one that answers. */

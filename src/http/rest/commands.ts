@@ -36,9 +36,9 @@ const RUNS_CLIENT_CODE = "eval_ro";
 const ANY_MASTER =
   /^(echo|ping|info|lolwut|acl\|(whoami|cat|genpass|getuser|list|users)|config\|get|module\|list|function\|(list|dump|stats)|cluster\|(info|keyslot|nodes|shards|slots))$/;
 
-/** Returns true if a command is sent to every master of a cluster. */
+/** Returns true if a command covers every master of a cluster. No redirect corrects such a command. */
 export const needsCurrentMasters = ({ routes }: ProxyCommands, { id, fullName }: Row): boolean =>
-  routes.of[id]!.type === "everywhere" || /^(script\|(load|exists)|randomkey)$/.test(fullName);
+  routes.of[id]!.type === "everywhere" || /^(script\|(load|exists)|randomkey|scan)$/.test(fullName);
 
 /** Returns undefined for an unknown command or subcommand. */
 export function rowOf(table: CommandTable, [name = "", subcommand]: Words): Row | undefined {

@@ -1,4 +1,5 @@
 // Helpers for the replies that the proxy reads itself instead of streaming them to a client.
+import { waitAtMost } from "../../io/clock.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { ReplyError } from "../../resp/errors.ts";
@@ -6,6 +7,7 @@ import { errorLine } from "../../resp/reply.ts";
 import type { ReplyReceiver, Link } from "./link.ts";
 
 const LF = 10;
+const WAIT_STEP_MS = 50;
 
 export const errorBytes = (error: ReplyError): Uint8Array => bytesOf(errorLine(error.message));
 
@@ -46,6 +48,22 @@ export class ReplyCollector implements ReplyReceiver {
 /** Resolves with the complete reply, which may be an error reply. */
 export const sendRequest = (link: Link, request: Uint8Array): Promise<Uint8Array> =>
   new Promise((resolve) => link.send(new ReplyCollector(resolve), request));
+
+/** Like `sendRequest`, but resolves with undefined after `timeoutMs`. */
+export async function replyWithin(
+  timeoutMs: number,
+  link: Link,
+  request: Uint8Array,
+): Promise<Uint8Array | undefined> {
+  let reply: Uint8Array | undefined;
+  const received = sendRequest(link, request).then((bytes) => (reply = bytes));
+  // Short waits keep a stall of this process from using up the timeout.
+  for (let waitedMs = 0; waitedMs < timeoutMs; waitedMs += WAIT_STEP_MS) {
+    await waitAtMost(WAIT_STEP_MS, received);
+    if (reply !== undefined) break;
+  }
+  return reply;
+}
 
 export const ignoreReply: ReplyReceiver = { take: () => {}, fail: () => {} };
 

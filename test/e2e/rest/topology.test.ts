@@ -151,6 +151,47 @@ describe("in front of a cluster", () => {
   });
 });
 
+test("the first request after a failover reaches the new master", async () => {
+  await using cluster = await startCluster({
+    masters: 2,
+    replicas: 1,
+    config: { "cluster-node-timeout": 120_000 },
+  });
+  const rest = await startRest(scope, loopback(cluster.ports[0]!));
+  const failOver = (key: string): Promise<void> => cluster.failover(cluster.replicaOf(key)!);
+  await rest.must("MSET", "a", 1, "b", 1);
+  await failOver("a");
+  expect(await rest.must("FLUSHALL")).toBe("OK");
+  await failOver("b");
+  expect((await rest.post("/multi-exec", [["INCR", "b"]])).body).toEqual([{ result: 1 }]);
+  const master = cluster.ownerOf("a");
+  await failOver("a");
+  await master.kill();
+  expect(await rest.must("DBSIZE")).toBe(1);
+});
+
+test("tokens, streams and blocked requests survive an advanced and a reset clock", async () => {
+  await using server = await startServer({ users: { app: "on >secret ~* &* +@all" } });
+  const rest = await (
+    await startRest(scope, loopback(server.port))
+  ).as({ username: "app", password: "secret" });
+  const stream = await subscribe(rest);
+  const popped = rest.must("BLPOP", "list", 0);
+  await eventually(async () => String(await rest.must("INFO", "clients")).includes("blocked_clients:1"));
+  await rest.must("SET", "k", "v", "EX", 3000);
+  try {
+    await server.clock.advance(3_600_000);
+    expect(await rest.must("GET", "k")).toBeNull();
+  } finally {
+    await server.clock.reset();
+  }
+  await rest.must("SET", "k", "v", "PXAT", Date.now() + 1_800_000);
+  expect(await rest.must("GET", "k")).toBe("v");
+  await rest.must("RPUSH", "list", "x");
+  expect(await popped).toEqual(["list", "x"]);
+  await untilDelivered(rest, stream, "after");
+});
+
 test("a server may restart and be reset", async () => {
   const server = await startServer();
   scope.defer(() => server.stop());
