@@ -41,6 +41,8 @@ export interface NodeView {
  */
 const SECRET_AS_ADDRESS = /(?<=^[0-9a-f]{40} )[0-9a-f]{40}.*?(?=:\d+@\d+)/gms;
 
+export const listsSecret = (clusterNodes: string): boolean => clusterNodes.search(SECRET_AS_ADDRESS) >= 0;
+
 /** Parses the reply to CLUSTER NODES. Throws an OperatorError that quotes a malformed line. */
 export function parseView(text: string): NodeView {
   const nodes = text.replace(SECRET_AS_ADDRESS, "").split("\n").filter(Boolean).map(parseLine);

@@ -1,5 +1,6 @@
 // Runs a line of the dashboard's console. This file enforces read-only mode and confirmations, so neither depends
 // on the page.
+import { tryQuery } from "../../client/command-link.ts";
 import { parseRedirect, withoutSecret } from "../../client/redirect.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -8,6 +9,7 @@ import { count } from "../counts.ts";
 import { escapeStart } from "../keys/key-text.ts";
 import { hasCredentials } from "../keys/redaction.ts";
 import type { ConnectableNode, Monitor } from "../monitor/monitor.ts";
+import { listsSecret } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 import { type CommandLine, nameOf, parseCommandLine } from "./command-line.ts";
 import { type Effect, effectOf } from "./effects.ts";
@@ -40,7 +42,7 @@ export async function runLine(
 ): Promise<ConsoleResult> {
   const line = parseCommandLine(text);
   const nodes = await monitor.nodes();
-  const effect = leaksBusSecret(line, nodes) ? "secret" : effectOf(line);
+  const effect = effectOf(line);
   const refusal = refusalOf(line, effect, canChange);
   if (refusal !== undefined) throw new OperatorError(refusal);
 
@@ -50,6 +52,10 @@ export async function runLine(
   if (chosen.some(needsConfirmation)) return confirmationOf(line, chosen, confirmedIds);
 
   const isCluster = monitor.kind === "cluster";
+  const isGuarded = !canChange && isCluster && line.row?.group === "cluster";
+  if (isGuarded && (await Promise.all(chosen.map(mayListSecret))).includes(true))
+    throw new OperatorError(refusalOf(line, "secret", canChange)!);
+
   const request = line.words.map(bytesOf);
   const maxReplyBytes = Math.max(MIN_REPLY_BYTES, Math.floor(MAX_REPLY_BYTES / chosen.length));
   async function ask(first: ConnectableNode): Promise<NodeReply | Confirmation> {
@@ -96,11 +102,10 @@ function refusalOf(line: CommandLine, effect: Effect, canChange: boolean): strin
   return `this dashboard is read-only, and ${name} ${risk}: start it with --allow-changes`;
 }
 
-/** Valkey lists the internal secret of a Redis 8 node as that node's host. See `isInternalSecret`. */
-function leaksBusSecret(line: CommandLine, nodes: Nodes): boolean {
-  const has = (product: string): boolean =>
-    nodes.some(({ reading }) => reading.kind === "reachable" && reading.server.startsWith(product));
-  return line.row?.group === "cluster" && effectOf(line) === "read" && has("Valkey") && has("Redis");
+/** Valkey lists the internal secret of a Redis 8 node as that node's host, in every report of the topology. */
+async function mayListSecret({ reading, target }: ConnectableNode): Promise<boolean> {
+  if (reading.kind === "reachable" && !reading.server.startsWith("Valkey")) return false;
+  return (await tryQuery(target, async (link) => listsSecret(await link.text("CLUSTER", "NODES")))) ?? true;
 }
 
 function confirmationOf(line: CommandLine, nodes: Nodes, confirmedIds: readonly string[]): Confirmation {

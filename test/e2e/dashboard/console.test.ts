@@ -1,14 +1,17 @@
 // Tests the console through the dashboard's API: routing, confirmation, read-only mode and limits.
 import { beforeAll, expect, test } from "bun:test";
+import { type AddressInfo, createServer } from "node:net";
 import { runLine } from "../../../src/admin/console/console.ts";
 import type { ConsoleRequest, NodeReply } from "../../../src/admin/console/model.ts";
 import { discover } from "../../../src/admin/monitor/discovery.ts";
 import { Monitor } from "../../../src/admin/monitor/monitor.ts";
+import { NO_ANSWER } from "../../../src/admin/monitor/probe.ts";
 import type { EmbeddedCluster } from "../../../src/embed/api.ts";
 import { startCluster } from "../../../src/embed/index.ts";
 import { Dashboard } from "../../../src/http/dashboard.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { DashboardClient } from "../../support/dashboard-client.ts";
+import { eventually } from "../../support/eventually.ts";
 
 const PASSWORD = "hunter2";
 const SLOT_OF_KEY = 12_539;
@@ -121,4 +124,23 @@ test("a blocked command ends after the timeout", async () => {
   expect(await runLine(monitor, { line }, options)).toMatchObject({
     replies: [{ isError: true, text: expect.stringContaining("no reply within") }],
   });
+});
+
+test("a read-only dashboard hides the bus secret that Valkey lists as the host of a Redis 8 node", async () => {
+  let host = "5f".repeat(20);
+  const valkey = createServer((socket) =>
+    socket.on("error", () => {}).on("data", () => {
+      const text = `${"a".repeat(40)} ${host}:7000@17000 master - 0 0 1 connected\n`;
+      socket.write(`$${text.length}\r\n${text}\r\n`);
+    }),
+  );
+  await new Promise<void>((resolve) => valkey.listen(0, "127.0.0.1", resolve));
+  scope.defer(() => void valkey.close());
+  const target = { host: "127.0.0.1", port: (valkey.address() as AddressInfo).port };
+  const node = { ...page.node(owner), reading: NO_ANSWER, target, link: undefined };
+  const monitor = { kind: "cluster" as const, nodes: () => Promise.resolve([node]) };
+  const options = { canChange: false, signal: new AbortController().signal };
+  expect(await runLine(monitor, { line: "CLUSTER SHARDS" }, options).catch(String)).toContain("reveal secrets");
+  host = "127.0.0.1";
+  await eventually(() => runLine(monitor, { line: "CLUSTER SHARDS" }, options));
 });
