@@ -57,16 +57,18 @@ export async function runLine(
     throw new OperatorError(refusalOf(line, "secret", canChange)!);
 
   const request = line.words.map(bytesOf);
+  // Like the preview of a key, a read-only console should not affect eviction.
+  const noTouch = !canChange && line.keys.length > 0 ? [["CLIENT", "NO-TOUCH", "ON"]] : [];
   const maxReplyBytes = Math.max(MIN_REPLY_BYTES, Math.floor(MAX_REPLY_BYTES / chosen.length));
   async function ask(first: ConnectableNode): Promise<NodeReply | Confirmation> {
     let node = first;
     const isClusterReplica = isCluster && node.role === "replica" && line.keys.length > 0;
-    let prefix: Exchange["prefix"] = isClusterReplica ? "READONLY" : undefined;
+    let prefixes = isClusterReplica ? [["READONLY"]] : [];
     for (let redirects = 0; ; redirects++) {
       const origin = { node: node.name, redirectedFrom: node === first ? undefined : first.name };
       const options: Exchange = {
         request,
-        prefix,
+        prefixes: [...noTouch, ...prefixes],
         maxReplyBytes,
         timeoutMs,
         signal,
@@ -80,7 +82,7 @@ export async function runLine(
       if (next === undefined) return { ...origin, ...describeReply(line, reply) };
       if (needsConfirmation(next)) return confirmationOf(line, [next], confirmedIds);
       node = next;
-      prefix = redirect?.kind === "ASK" ? "ASKING" : undefined;
+      prefixes = redirect?.kind === "ASK" ? [["ASKING"]] : [];
     }
   }
   const outcomes = await Promise.all(chosen.map(ask));

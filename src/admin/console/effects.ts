@@ -46,6 +46,9 @@ const SECRETS = names(`
   config|get slowlog|get commandlog|get module|list script|show function|dump,list,stats
   acl|dryrun,getuser,list,log,users`);
 
+/** With a negative count, SRANDMEMBER and the like repeat elements, until the reply exhausts the node's memory. */
+const MAX_REPEATS = 1000;
+
 export function effectOf({ row, words, keys }: CommandLine): Effect {
   if (row === undefined) return "destructive";
   const { fullName, command, group } = row;
@@ -56,6 +59,7 @@ export function effectOf({ row, words, keys }: CommandLine): Effect {
   if (fullName === "config|get" && args.every(isPublicDirective)) return "read";
   if (fullName === "acl|log" && args.includes("reset")) return "destructive";
   if (SECRETS.has(fullName)) return "secret";
+  if (/rand(member|field)$/.test(fullName) && Number(args[1]) < -MAX_REPEATS) return "destructive";
   if (command.flags.includes("readonly")) return hasSideEffect(row) ? "write" : "read";
   if (fullName === "script|load" || (fullName === "sort" && !args.includes("store"))) return "write";
   if (group === "scripting" || categoriesOf(row).includes("dangerous")) return "destructive";

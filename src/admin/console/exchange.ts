@@ -11,8 +11,8 @@ const CONNECT_TIMEOUT_MS = 5000;
 export interface Exchange {
   readonly request: readonly Part[];
   readonly database: number;
-  /** Precedes the request. Its reply is ignored, because the node redirects the request if it failed. */
-  readonly prefix: "ASKING" | "READONLY" | undefined;
+  /** Requests that precede the request. Their replies are ignored. */
+  readonly prefixes: readonly (readonly Part[])[];
   readonly maxReplyBytes: number;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
@@ -23,7 +23,7 @@ export interface Exchange {
  * resolves to that error without sending the request. Rejects with an Error if there is no reply.
  */
 export function exchange(target: Target, options: Exchange): Promise<string> {
-  const { request, database, prefix, maxReplyBytes, timeoutMs, signal } = options;
+  const { request, database, prefixes, maxReplyBytes, timeoutMs, signal } = options;
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
     const finish = (outcome: string | Error): void => {
@@ -45,7 +45,7 @@ export function exchange(target: Target, options: Exchange): Promise<string> {
     signal.addEventListener("abort", cancel);
 
     const send = (): void => {
-      if (prefix !== undefined) client.ask([prefix], () => {});
+      for (const prefix of prefixes) client.ask(prefix, () => {});
       client.ask(request, (reply) => finish(byteText(reply)));
     };
     if (database === 0) send();

@@ -144,3 +144,12 @@ test("a read-only dashboard hides the bus secret that Valkey lists as the host o
   host = "127.0.0.1";
   await eventually(() => runLine(monitor, { line: "CLUSTER SHARDS" }, options));
 });
+
+test("a read-only dashboard does not affect eviction", async () => {
+  const idleSeconds = 1_000_000;
+  const payload = await textOf("SET {key}source value").then(() => textOf("DUMP {key}source"));
+  expect(await textOf(`RESTORE {key}idle 0 ${payload} IDLETIME ${idleSeconds}`)).toBe("OK");
+  await viewer.call("command", { line: "GET {key}idle" });
+  const reply = await textOf("OBJECT IDLETIME {key}idle");
+  expect(Number(reply.split(" ")[1])).toBeGreaterThan(idleSeconds / 2);
+});
