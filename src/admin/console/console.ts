@@ -79,7 +79,8 @@ export async function runLine(
       const redirect = isCluster && reply.startsWith("-") ? parseRedirect(reply.slice(1, -2)) : undefined;
       const canFollow = redirect !== undefined && chosen.length === 1 && redirects < MAX_REDIRECTS;
       const next = canFollow ? redirectTarget(redirect, node, nodes) : undefined;
-      if (next === undefined) return { ...origin, ...describeReply(line, reply) };
+      // Only a script redirects to its own node, and the script must not run twice.
+      if (next === undefined || next === node) return { ...origin, ...describeReply(line, reply) };
       if (needsConfirmation(next)) return confirmationOf(line, [next], confirmedIds);
       node = next;
       prefixes = redirect?.kind === "ASK" ? [["ASKING"]] : [];

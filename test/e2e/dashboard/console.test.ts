@@ -76,6 +76,12 @@ test("an ASK redirect is followed", async () => {
   for (const port of [owner, other]) await setSlot(port, "STABLE");
 });
 
+test("a script that returns a redirect to its own node runs once", async () => {
+  const script = `redis.call('INCR', KEYS[1]) return {err='MOVED ${SLOT_OF_KEY} 127.0.0.1:${owner}'}`;
+  expect(await textOf(`EVAL "${script}" 1 {key}runs`)).toContain("MOVED");
+  expect(await textOf("GET {key}runs")).toBe('"1"');
+});
+
 test("a destructive command reaches only nodes that were confirmed", async () => {
   await run("SET key value");
   const confirmedIds = [page.node(other).id];
