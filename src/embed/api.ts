@@ -284,8 +284,8 @@ export interface EmbeddedDeployment extends TlsAccess {
   /**
    * Serves the dashboard on a free loopback port until `stop`, and resolves to its URL. Later calls resolve to
    * the same URL. The URL contains the access token, which permits running commands and injecting faults.
-   * A single server whose default user is disabled or restricted gets the user `slotmesh-internal` for the
-   * dashboard. Rejects with an Error after `stop`.
+   * A single server whose default user is disabled or restricted gets the user `slotmesh-internal` when the
+   * page connects. `ACL LIST`, `ACL SAVE` and snapshots include that user, and `reset` removes it. Rejects with an Error after `stop`.
    */
   dashboard(): Promise<string>;
   /**

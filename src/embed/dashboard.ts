@@ -7,7 +7,7 @@ import { Sequence } from "../io/clock.ts";
 import { dataNodesOf, type Deployment } from "./deployment.ts";
 import { allNodesOf, restartPolicyOf } from "./faults/restarts.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
-import { admitLibrary } from "./nodes/users.ts";
+import { admitLibrary, INTERNAL_USER } from "./nodes/users.ts";
 
 const KINDS = { server: "standalone", cluster: "cluster", sentinels: "sentinel" } as const;
 
@@ -19,9 +19,7 @@ export function startDashboard(deployment: Deployment): Promise<Dashboard> {
   const targetOf = ({ host, port }: NodeAddress): Target => {
     // A node of another process is assumed to accept the first node's credentials.
     const node = nodeAt(deployment, port) ?? dataNodesOf(deployment)[0]!;
-    // A restart or a reset removes the internal user, so check before each connection.
-    if (deployment.kind === "server" && node.isRunning)
-      admitLibrary(node.running.layers.access.acl.users, node.running.config);
+    if (deployment.kind === "server") return singleServerTarget(node, { host, port });
     return { ...node.clientSettings, host, port };
   };
   return Dashboard.start(
@@ -32,6 +30,16 @@ export function startDashboard(deployment: Deployment): Promise<Dashboard> {
       excludedFaults: deployment.kind === "cluster" ? undefined : ["partition"],
     },
   );
+}
+
+/** @param address the server, its master, or an address that one of its replicas announced */
+function singleServerTarget(node: EmbeddedNode, address: NodeAddress): Target {
+  // A restart or a reset removes the internal user, so check before each connection.
+  if (node.isRunning) admitLibrary(node.running.layers.access.acl.users, node.running.config);
+  const own = node.clientSettings;
+  if (node.login.name !== INTERNAL_USER) return { ...own, ...address };
+  // The internal password opens every node of this process, and no other process accepts it.
+  return address.port === own.port ? own : { ...address, tls: own.tls };
 }
 
 const nodeAt = (deployment: Deployment, port: number): EmbeddedNode | undefined =>

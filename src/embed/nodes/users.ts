@@ -11,7 +11,7 @@ import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import type { AclUsers, Directives } from "../api.ts";
 import { ArgumentError, typeOf } from "../validation/arguments.ts";
 
-const INTERNAL_USER = "slotmesh-internal";
+export const INTERNAL_USER = "slotmesh-internal";
 const PASSWORD_BYTES = 32;
 
 let internalPassword: string | undefined;

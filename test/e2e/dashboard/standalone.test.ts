@@ -84,6 +84,25 @@ test("a solo node with TLS and users is a single server, until it gets slots", a
   await page.until(({ kind, state }) => kind === "cluster" && state === "ok");
 });
 
+test("the internal user stays on its server, and returns after a reset", async () => {
+  const server = await startServer({ users: { default: "off" } });
+  scope.defer(() => server.stop());
+  const replica = await startRedis(scope);
+  const page = await DashboardClient.open(scope, await server.dashboard());
+  await page.untilOk(1);
+  const seeded = await server.snapshot();
+  expect(await textOf(page, "ACL SETUSER copier on nopass +psync +replconf +ping")).toEndWith("OK");
+  const client = await replica.connect();
+  await client.ok("CONFIG", "SET", "masteruser", "copier", "masterauth", "any");
+  await client.ok("REPLICAOF", "127.0.0.1", server.port);
+  // This replica would reject the internal user.
+  await page.until(({ nodes }) => nodes.filter(({ reading }) => reading.kind === "reachable").length === 2);
+  await server.restore(seeded);
+  expect(await textOf(page, "ACL USERS")).toMatch(/ 1\) "default"\n2\) "slotmesh-internal"$/);
+  await server.reset();
+  expect(await textOf(page, "ACL WHOAMI")).toEndWith('"slotmesh-internal"');
+});
+
 test("an embedded Sentinel set with TLS and a password has a console and faults", async () => {
   const set = await startSentinels({
     sentinels: 1,
