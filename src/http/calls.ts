@@ -98,12 +98,7 @@ export class Calls {
     hotKeys: async (query) => readHotKeys(await this.#servers(), query),
     slowLog: async () => readSlowLog(await this.#servers()),
     doctor: async () => {
-      const { kind } = (await this.monitor.latest()).snapshot;
-      if (kind !== "cluster")
-        throw new HttpError(
-          400,
-          `a ${kind === "sentinel" ? "Sentinel set" : "standalone server"} has no findings`,
-        );
+      if (this.monitor.kind === "sentinel") throw new HttpError(400, "a Sentinel set has no findings");
       return await this.#reports.read();
     },
     commands: () => Promise.resolve({ commands: commandHelp(this.monitor.kind === "sentinel") }),

@@ -1,14 +1,14 @@
-// Keeps a recent report about a monitored cluster, for the dashboard. All pages share one survey, and a survey
-// starts only when a page asks for the report.
+// Keeps a recent report about a monitored cluster or server, for the dashboard. All pages share one survey, and a
+// survey starts only when a page asks for the report.
 import { processMs } from "../../io/clock.ts";
 import { LiveCluster } from "../live-cluster.ts";
 import type { ConnectableNode, Monitor } from "../monitor/monitor.ts";
-import { isHealthy } from "../monitor/snapshot.ts";
+import { isHealthy, servesKeys } from "../monitor/snapshot.ts";
 import { OperatorError } from "../operator-error.ts";
 import { diagnose } from "./diagnosis.ts";
 import type { FindingId, Report } from "./model.ts";
-import { TIMEOUT_MS } from "./node-reader.ts";
-import { ClusterSurveyor } from "./survey.ts";
+import { errorReplyOf, TIMEOUT_MS } from "./node-reader.ts";
+import { ClusterSurveyor, surveyServer } from "./survey.ts";
 
 /** The interval between surveys while the monitor sees no change. */
 const STEADY_INTERVAL_MS = 30_000;
@@ -32,7 +32,7 @@ export class ReportCache {
   #cluster: LiveCluster | undefined;
   #isStopped = false;
 
-  constructor(private readonly monitor: Pick<Monitor, "nodes">) {}
+  constructor(private readonly monitor: Pick<Monitor, "kind" | "nodes">) {}
 
   /**
    * Returns the latest report, and starts a survey if one is due. Waits for the survey only if there is no
@@ -68,9 +68,16 @@ export class ReportCache {
   }
 
   async #survey(nodes: readonly ConnectableNode[]): Promise<Report> {
-    const entry = nodes.find(isHealthy) ?? nodes[0]; // a slow node may still answer
+    const isStandalone = this.monitor.kind === "standalone";
+    const master = isStandalone ? nodes.find(servesKeys) : undefined;
+    const entry = master ?? nodes.find(isHealthy) ?? nodes[0]; // a slow node may still answer
     if (entry === undefined) throw new OperatorError("no node has answered yet");
-    const cluster = (this.#cluster = await LiveCluster.connect(entry.target, TIMEOUT_MS));
+    // A solo node answers CLUSTER NODES, and any other standalone server rejects it.
+    const cluster = (this.#cluster = await LiveCluster.connect(entry.target, TIMEOUT_MS).catch(
+      (error: unknown) =>
+        isStandalone && errorReplyOf(error) !== undefined ? undefined : Promise.reject(error),
+    ));
+    if (cluster === undefined) return diagnose(await surveyServer(entry.target));
     try {
       if (this.#isStopped) throw new OperatorError("the dashboard has stopped");
       return diagnose(await this.#surveyor.survey(cluster));

@@ -28,7 +28,7 @@ const VIEWS = [
 
 function isApplicable({ Content }: (typeof VIEWS)[number], { snapshot, permissions }: LiveState): boolean {
   const kind = snapshot?.kind ?? "cluster";
-  if (Content === Doctor) return kind === "cluster";
+  if (Content === Doctor) return kind !== "sentinel";
   return Content !== Actions || kind !== "standalone" || permissions.canInjectFaults;
 }
 

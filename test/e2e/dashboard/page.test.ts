@@ -262,7 +262,7 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     await redisCli(["-p", server.port, "-n", 3, "set", "third", "value"]);
     page = await openPage(scope, browser, await server.dashboard());
     await see("a single server");
-    expect(await page.getByText(/Doctor|slot\b|slots/i).count()).toBe(0);
+    expect(await page.getByText(/slot\b|slots/i).count()).toBe(0);
     await openView("Keys");
     await page.getByLabel("Database").selectOption("3 (1 key)");
     await button("third").click();

@@ -47,7 +47,9 @@ test.each(variants(SERVERS, 0))("%s: replicas that join, fail and are promoted",
   await eventually(
     async () => (await page.call("scan", { pattern: "*", database: 3 })).items[0]?.key === "key",
   );
-  expect(await page.call("doctor", {}).catch(String)).toContain("400 a standalone server");
+  await eventually(async () =>
+    (await page.call("doctor", {})).findings.some(({ id }) => id === "standalone"),
+  );
   expect(await page.call("plan", { kind: "rebalance", by: "slots" }).catch(String)).toContain(
     "needs a cluster",
   );
@@ -69,6 +71,7 @@ test("a solo node with TLS and users is a single server, until it gets slots", a
   await page.untilOk(1);
   expect(page.snapshot.kind).toBe("standalone");
   expect(await textOf(page, "SET key value", 2)).toBe(`${server.port} OK`);
+  await eventually(async () => (await page.call("doctor", {})).findings.length > 0);
 
   const nodeIds = [page.node(server.port).id];
   await page.call("fault", { kind: "restart", nodeIds });

@@ -4,6 +4,7 @@ import type { Finding } from "../../../admin/doctor/model.ts";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";
 import { Status } from "../components/status.tsx";
+import { useDashboard } from "../hooks/dashboard.ts";
 import { shortList } from "../model/format.ts";
 import { Domains } from "./domains.tsx";
 import { TONES, useReport } from "./report.ts";
@@ -12,6 +13,7 @@ import { FindingCounts } from "./summary.tsx";
 const MAX_NODES_SHOWN = 8;
 
 export function Doctor(): VNode {
+  const { kind } = useDashboard().snapshot;
   const { report, error } = useReport();
   if (report === undefined)
     return error === undefined ? <p class="empty">Checking…</p> : <Problems error={error} />;
@@ -24,7 +26,7 @@ export function Doctor(): VNode {
           ))}
         </ul>
       </Card>
-      <Domains domains={report.domains} />
+      {kind === "cluster" && <Domains domains={report.domains} />}
     </>
   );
 }
