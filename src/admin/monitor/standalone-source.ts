@@ -19,8 +19,8 @@ interface StandaloneReport extends Report {
 }
 
 export class StandaloneSource implements Source<StandaloneReport> {
-  /** The member ID behind each further address of a member, such as `127.0.0.1:6379` for `localhost:6379`. */
-  readonly #aliases = new Map<string, string>();
+  /** The member behind each further address of a member, such as `127.0.0.1:6379` for `localhost:6379`. */
+  readonly #aliases = new Map<string, Pick<StandaloneReport, "id" | "runId">>();
   /** When each member last answered or was listed. */
   readonly #seenAtMs = new Map<string, number>();
 
@@ -85,15 +85,19 @@ export class StandaloneSource implements Source<StandaloneReport> {
 
   /** Keeps the first report of each process, and records the addresses of its other reports. */
   #withoutAliases(reports: readonly StandaloneReport[]): StandaloneReport[] {
+    // A hostname can move to another server, for example in a failover.
+    for (const [alias, member] of this.#aliases)
+      if (reports.some(({ id, runId }) => id === member.id && runId !== member.runId))
+        this.#aliases.delete(alias);
     for (const { id, runId } of reports) {
       const first = reports.find((other) => runId !== undefined && other.runId === runId);
-      if (first !== undefined && first.id !== id) this.#aliases.set(id, first.id);
+      if (first !== undefined && first.id !== id) this.#aliases.set(id, first);
     }
     return reports.filter(({ id }) => !this.#aliases.has(id));
   }
 
   #idOf(address: NodeAddress): string {
-    return this.#aliases.get(addressText(address)) ?? addressText(address);
+    return this.#aliases.get(addressText(address))?.id ?? addressText(address);
   }
 }
 

@@ -30,3 +30,11 @@ test("a silent node leaves after a delay, unless it is listed or all nodes are s
   expect(topology.isServing).toBe(false);
   expect(portsAfter(DEPARTURE_MS, report(2, undefined))).toEqual([2]);
 });
+
+test("a second address of a server is hidden only while both addresses lead to that server", () => {
+  const source = new StandaloneSource([at(1)]);
+  const portsOf = (...reports: Report[]): number[] =>
+    source.merge(reports, { members: [], migrations: [], isServing: false }).members.map(({ port }) => port);
+  expect(portsOf({ ...report(1, undefined), runId: "2" }, report(2, undefined))).toEqual([1]);
+  expect(portsOf(report(1, undefined, 2))).toEqual([1, 2]);
+});
