@@ -6,8 +6,6 @@ import { byteText } from "../../resp/byte-text.ts";
 import type { Part } from "../../resp/encode.ts";
 import { withoutArguments } from "../../resp/errors.ts";
 
-const CONNECT_TIMEOUT_MS = 5000;
-
 export interface Exchange {
   readonly request: readonly Part[];
   readonly database: number;
@@ -39,7 +37,7 @@ export function exchange(target: Target, options: Exchange): Promise<string> {
     );
     const client: RespClient<Uint8Array> = new RespClient(target, {
       read: (reader) => reader.nextStart(maxReplyBytes),
-      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      connectTimeoutMs: timeoutMs,
       closed: ({ reason }) => finish(new Error(withoutArguments(reason))),
     });
     signal.addEventListener("abort", cancel);

@@ -126,6 +126,7 @@ test("a blocked command ends after the timeout", async () => {
   const line = "BLPOP {key}list 0";
   const monitor = new Monitor(await deployment());
   scope.defer(() => monitor.stop());
+  await eventually(async () => (await monitor.nodes()).length > 0);
   const options = { canChange: true, signal: new AbortController().signal, timeoutMs: 50 };
   expect(await runLine(monitor, { line }, options)).toMatchObject({
     replies: [{ isError: true, text: expect.stringContaining("no reply within") }],
@@ -135,10 +136,12 @@ test("a blocked command ends after the timeout", async () => {
 test("a read-only dashboard hides the bus secret that Valkey lists as the host of a Redis 8 node", async () => {
   let host = "5f".repeat(20);
   const valkey = createServer((socket) =>
-    socket.on("error", () => {}).on("data", () => {
-      const text = `${"a".repeat(40)} ${host}:7000@17000 master - 0 0 1 connected\n`;
-      socket.write(`$${text.length}\r\n${text}\r\n`);
-    }),
+    socket
+      .on("error", () => {})
+      .on("data", () => {
+        const text = `${"a".repeat(40)} ${host}:7000@17000 master - 0 0 1 connected\n`;
+        socket.write(`$${text.length}\r\n${text}\r\n`);
+      }),
   );
   await new Promise<void>((resolve) => valkey.listen(0, "127.0.0.1", resolve));
   scope.defer(() => void valkey.close());
@@ -146,7 +149,9 @@ test("a read-only dashboard hides the bus secret that Valkey lists as the host o
   const node = { ...page.node(owner), reading: NO_ANSWER, target, link: undefined };
   const monitor = { kind: "cluster" as const, nodes: () => Promise.resolve([node]) };
   const options = { canChange: false, signal: new AbortController().signal };
-  expect(await runLine(monitor, { line: "CLUSTER SHARDS" }, options).catch(String)).toContain("reveal secrets");
+  expect(await runLine(monitor, { line: "CLUSTER SHARDS" }, options).catch(String)).toContain(
+    "reveal secrets",
+  );
   host = "127.0.0.1";
   await eventually(() => runLine(monitor, { line: "CLUSTER SHARDS" }, options));
 });

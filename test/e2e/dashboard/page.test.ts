@@ -216,10 +216,6 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     await openView("Console");
     const [input, log] = [page.getByRole("combobox", { name: "Command" }), page.getByRole("log")];
     const last = log.getByRole("article").last();
-    const run = async (line: string): Promise<void> => {
-      await input.fill(line);
-      await button("Run").click();
-    };
     /** Repeats the keys from the same line, because the page ignores keys while this process is stalled. */
     const lineAfter = (line: string, keys: readonly string[], expected: string): Promise<true> =>
       eventually(async () => {
@@ -228,6 +224,10 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
         for (const key of keys) await input.press(key);
         return (await input.inputValue()) === expected;
       });
+    const run = async (line: string): Promise<void> => {
+      await lineAfter(line, [], line);
+      await button("Run").click();
+    };
     await lineAfter("conf", ["Tab", "ArrowDown", "Enter"], "CONFIG GET ");
     await see(/^CONFIG GET parameter/);
 
