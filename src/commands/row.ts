@@ -137,6 +137,11 @@ export interface Command {
    * promoted already, and a new configEpoch of this node would take the slots back and lose the replica's writes.
    */
   readonly waitsForFailover?: true;
+  /**
+   * The command changes the state of its connection, or turns the connection into a stream. Read this field through
+   * the function of the same name, which adds the transaction and login commands.
+   */
+  readonly usesConnectionState?: true;
   /** The command changes the client's database. */
   readonly selectsDatabase?: true;
   /** How `compat-version 8` changes the command: scripts may call it, or it fails when memory is full. */

@@ -250,3 +250,7 @@ function hashOf(bytes: Uint8Array, ptr: number, length: number, container: numbe
   );
   return hash ^ (hash >>> 15);
 }
+
+/** True if a command is useless or harmful on a connection that is shared, or that lasts for one request. */
+export const usesConnectionState = ({ command, group }: Row): boolean =>
+  command.usesConnectionState === true || group === "transactions" || command.flags.includes("no_auth");

@@ -1,7 +1,7 @@
 // Classifies a console command by its effect. The flags, categories and key specs of its row decide, and the
 // lists here cover what a row does not express. A command is a read only if a rule identifies it as one.
 import { categoriesOf } from "../../commands/categories.ts";
-import type { Row } from "../../commands/table.ts";
+import { type Row, usesConnectionState } from "../../commands/table.ts";
 import { isSecretDirective } from "../../config/config.ts";
 import { findDirective } from "../../config/directives.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
@@ -24,10 +24,6 @@ function names(text: string): ReadonlySet<string> {
   };
   return new Set(text.trim().split(/\s+/).flatMap(expand));
 }
-
-const CONNECTION_STATE = names(`
-  select asking readonly readwrite wait waitaof monitor sync psync replconf script|debug cluster|syncslots
-  client|caching,capa,no-evict,no-touch,reply,setinfo,setname,tracking`);
 
 /** Reads without the `readonly` flag, which only commands that read keys have. */
 const INSPECTIONS = names(`
@@ -55,7 +51,8 @@ export function effectOf({ row, words, keys }: CommandLine): Effect {
   const args = words.slice(row.container === undefined ? 1 : 2).map(lowerAscii);
   // A container without a subcommand only replies with an error.
   if (INSPECTIONS.has(fullName) || command.name === "help" || command.run === undefined) return "read";
-  if (usesConnectionState(row)) return "connection";
+  // WAIT and WAITAOF concern the earlier writes of their connection.
+  if (usesConnectionState(row) || fullName.startsWith("wait")) return "connection";
   if (fullName === "config|get" && args.every(isPublicDirective)) return "read";
   if (fullName === "acl|log" && args.includes("reset")) return "destructive";
   if (SECRETS.has(fullName)) return "secret";
@@ -70,12 +67,6 @@ export function effectOf({ row, words, keys }: CommandLine): Effect {
   );
   return deletes ? "destructive" : "write";
 }
-
-const usesConnectionState = (row: Row): boolean =>
-  CONNECTION_STATE.has(row.fullName) ||
-  row.group === "transactions" ||
-  row.command.whileSubscribed === true ||
-  row.command.flags.includes("no_auth");
 
 /** PFCOUNT rewrites its key, TOUCH affects eviction, and even a read-only script can occupy a node forever. */
 const hasSideEffect = ({ command }: Row): boolean =>

@@ -261,6 +261,7 @@ const migrationSubcommands: readonly Command[] = [
     complexity: "Each subcommand has its own complexity.",
     summary: "Carries internal messages between the source and target of an atomic slot migration.",
     syntax: "subcommand [argument...]",
+    usesConnectionState: true,
     run: syncSlots,
   },
 ];
@@ -472,6 +473,7 @@ export const clusterFamily = family("cluster", [
     complexity: "O(1)",
     summary: "Allows the next command to access a slot that is being imported.",
     keepsAsking: true,
+    usesConnectionState: true,
     run: asking,
   },
   {
@@ -482,6 +484,7 @@ export const clusterFamily = family("cluster", [
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Allows this connection to read from a cluster replica.",
+    usesConnectionState: true,
     run: readOnly,
   },
   {
@@ -492,6 +495,7 @@ export const clusterFamily = family("cluster", [
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Turns off READONLY mode for this connection.",
+    usesConnectionState: true,
     run: readWrite,
   },
 ]);

@@ -22,6 +22,7 @@ export const clientRow: Command = {
       complexity: "O(1)",
       syntax: "mode(YES | NO)",
       summary: "Chooses whether the next command's keys are tracked for client-side caching.",
+      usesConnectionState: true,
       run: tracking.caching,
     },
     {
@@ -32,6 +33,7 @@ export const clientRow: Command = {
       complexity: "O(1)",
       syntax: "capability...",
       summary: "Declares capabilities of the client, such as following redirects.",
+      usesConnectionState: true,
       run: client.capabilities,
     },
     {
@@ -126,6 +128,7 @@ export const clientRow: Command = {
       complexity: "O(1)",
       syntax: "enabled(ON | OFF)",
       summary: "Exempts this connection from client eviction.",
+      usesConnectionState: true,
       run: client.noEvict,
     },
     {
@@ -136,6 +139,7 @@ export const clientRow: Command = {
       complexity: "O(1)",
       syntax: "enabled(ON | OFF)",
       summary: "Stops this connection's commands from updating the LRU and LFU data of keys.",
+      usesConnectionState: true,
       run: client.noTouch,
     },
     {
@@ -157,6 +161,7 @@ export const clientRow: Command = {
       complexity: "O(1)",
       syntax: "on_off_skip(ON | OFF | SKIP)",
       summary: "Turns this connection's replies on or off, or skips the next one.",
+      usesConnectionState: true,
       run: client.replyMode,
     },
     {
@@ -168,6 +173,7 @@ export const clientRow: Command = {
       syntax: 'attr("lib-name" libname | "lib-ver" libver)',
       tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
       summary: "Records the name or version of the client library.",
+      usesConnectionState: true,
       run: client.setInfo,
     },
     {
@@ -178,6 +184,7 @@ export const clientRow: Command = {
       complexity: "O(1)",
       syntax: "connection-name",
       summary: "Sets this connection's name.",
+      usesConnectionState: true,
       run: client.setName,
     },
     {
@@ -189,6 +196,7 @@ export const clientRow: Command = {
       syntax:
         "status(ON | OFF) [REDIRECT client-id:integer] [PREFIX... prefix] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
       summary: "Turns key tracking for client-side caching on or off.",
+      usesConnectionState: true,
       run: tracking.tracking,
     },
     {
@@ -307,6 +315,7 @@ export const connectionFamily = family("connection", [
     summary: "Switches this connection to another database.",
     allowedInReplicationStream: true,
     selectsDatabase: true,
+    usesConnectionState: true,
     run: select,
   },
 ]);

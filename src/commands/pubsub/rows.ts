@@ -7,6 +7,7 @@ import * as pubsub from "./messages.ts";
 const subscribing = {
   flags: ["pubsub", "noscript", "loading", "stale"],
   whileSubscribed: true,
+  usesConnectionState: true,
 } as const satisfies Partial<Command>;
 
 const publishing = {

@@ -21,6 +21,7 @@ export const replicationFamily = family("server", [
     summary: "Exchanges internal replication settings and acknowledgements between a replica and its master.",
     system: true,
     allowedInReplicationStream: true,
+    usesConnectionState: true,
     run: replconf,
   },
   {
@@ -30,6 +31,7 @@ export const replicationFamily = family("server", [
     since: "2.8.0",
     summary: "Requests a partial resync from an offset, falling back to a full sync (sent by replicas).",
     syntax: "replicationid:string offset:integer",
+    usesConnectionState: true,
     run: psync,
   },
   {
@@ -38,6 +40,7 @@ export const replicationFamily = family("server", [
     flags: ["admin", "noscript", "no_async_loading", "no_multi"],
     since: "1.0.0",
     summary: "Requests a full sync followed by the replication stream (sent by replicas).",
+    usesConnectionState: true,
     run: sync,
   },
   { ...replicaofRow, name: "replicaof", since: "5.0.0" },

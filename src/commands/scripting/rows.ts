@@ -90,6 +90,7 @@ export const scriptFamily = family("scripting", [
         complexity: "O(1)",
         summary: "Sets the script debugging mode (only NO is supported).",
         syntax: "mode(YES | SYNC | NO)",
+        usesConnectionState: true,
         run: debug,
       },
       {

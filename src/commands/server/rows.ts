@@ -341,6 +341,7 @@ export const serverFamily = family("server", [
     flags: ["admin", "noscript", "loading", "stale"],
     since: "1.0.0",
     summary: "Streams every request that the server processes to this connection.",
+    usesConnectionState: true,
     run: monitor,
   },
   {

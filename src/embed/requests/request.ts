@@ -1,19 +1,9 @@
 // A request of `command()`, with its row of the command table.
-import type { CommandTable, Row } from "../../commands/table.ts";
+import { type CommandTable, type Row, usesConnectionState } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { decodeRequest } from "../../proxy/request-table.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { type ClientFlags, exchange } from "./local-client.ts";
-
-/** Commands that set or need the state of a connection. */
-const STATEFUL = new Set([
-  ..."select auth hello reset quit asking readonly readwrite monitor sync psync replconf".split(" "),
-  ..."multi exec discard watch unwatch script|debug".split(" "),
-  ..."subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe".split(" "),
-  ..."reply tracking caching setname setinfo capa no-evict no-touch"
-    .split(" ")
-    .map((name) => `client|${name}`),
-]);
 
 /** The pauses that a command can end. */
 const ABORTABLE_PAUSES = ["operator", "script", "shutdown", "standalone failover"] as const;
@@ -38,7 +28,7 @@ export class Request {
     const table = (this.table = node.running.layers.base.table);
     const row = table.rows[table.resolveArgs(args)];
     this.row = row !== undefined && table.acceptsCount(row.id, args.count) ? row : undefined;
-    if (row !== undefined && STATEFUL.has(row.fullName))
+    if (row !== undefined && usesConnectionState(row))
       throw new Error(
         `command() does not support ${row.fullName.replace("|", " ").toUpperCase()}, because it keeps no ` +
           "connection state between calls: use a client library",

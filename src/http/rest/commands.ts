@@ -1,6 +1,6 @@
 // Decides which commands the HTTP API accepts, and adapts the proxy's routes to it.
 import { flagBit } from "../../commands/flags.ts";
-import { type CommandTable, type Row, UNKNOWN } from "../../commands/table.ts";
+import { type CommandTable, type Row, UNKNOWN, usesConnectionState } from "../../commands/table.ts";
 import type { ProxyCommands } from "../../proxy/commands.ts";
 import { forwardToFirstShard, type LocalHandler } from "../../proxy/local-commands.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
@@ -9,12 +9,13 @@ import type { Words } from "./json-request.ts";
 
 const STATEFUL = "it depends on the state of a connection, which requests do not keep";
 
-/** Requests share their connections to the servers, so none of these commands may reach a server. */
+/**
+ * Requests share their connections to the servers, so neither these commands nor others that
+ * use connection state may reach a server.
+ */
 const REFUSALS: ReadonlyMap<string, string> = new Map(
   Object.entries({
-    [STATEFUL]:
-      "asking client cluster|syncslots debug hello psync quit readonly readwrite replconf reset script|debug " +
-      "select sync unwatch wait waitaof watch",
+    [STATEFUL]: "client debug wait waitaof",
     "use the token from ACL RESTTOKEN": "auth",
     "send the transaction to /multi-exec": "discard exec multi",
     "use /subscribe/CHANNEL or /psubscribe/PATTERN":
@@ -57,7 +58,8 @@ export const readOnlyError = (name: string): ReplyError =>
 
 export function refusalOf(table: CommandTable, row: Row, isReadOnly: boolean): ReplyError | undefined {
   const { id, fullName, container } = row;
-  const reason = REFUSALS.get(fullName) ?? (container && REFUSALS.get(container.fullName));
+  const reason =
+    REFUSALS.get((container ?? row).fullName) ?? (usesConnectionState(row) ? STATEFUL : undefined);
   if (reason !== undefined && fullName !== SET_INFO)
     return new ReplyError(`ERR the HTTP API does not support '${fullName}': ${reason}`);
   if (!isReadOnly || HARMLESS.has(fullName)) return undefined;
