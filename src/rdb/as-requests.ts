@@ -18,7 +18,7 @@ import {
 } from "./collected-value.ts";
 import type { KeyspaceSink } from "./keyspace-sink.ts";
 import { corruptValue } from "./errors.ts";
-import { payloadFooter } from "./payload.ts";
+import { PayloadBuilder } from "./payload.ts";
 import type { RdbKey, RdbSink, RdbValue } from "./sink.ts";
 
 /** Placeholder key for a command that creates no key, such as FUNCTION LOAD. */
@@ -30,13 +30,19 @@ const NO_KEY: RdbKey = {
   frequency: undefined,
 };
 
-/** Encoded once, because that costs more than the rest of a small command. */
+/** Encoded once, because encoding costs more than the rest of a small command. */
 const SET = bytesOf("SET");
+const PXAT = bytesOf("PXAT");
+const RESTORE = bytesOf("RESTORE");
+const NO_TTL = bytesOf("0");
+const RESTORE_OPTIONS = [bytesOf("ABSTTL"), bytesOf("REPLACE")];
 
 /** Receives a command that creates a key. The callback owns the bytes. */
 export type RequestCallback = (keyInfo: RdbKey, request: Uint8Array | LongRequest) => void;
 
 export class RequestSink implements RdbSink {
+  readonly #payloads: PayloadBuilder;
+
   /**
    * @param keyspace parses each value and so finds where the value ends. It receives each key before the
    * key's command is emitted, and may store or discard the key.
@@ -52,7 +58,9 @@ export class RequestSink implements RdbSink {
     private readonly add: (keyInfo: RdbKey, request: Uint8Array) => void = onRequest,
     private readonly isWanted = (): boolean => true,
     private readonly convert?: (keyInfo: RdbKey, version: number) => Uint8Array | undefined,
-  ) {}
+  ) {
+    this.#payloads = new PayloadBuilder(rdb);
+  }
 
   aux(name: string, value: string): void {
     this.keyspace.aux(name, value);
@@ -109,14 +117,12 @@ export class RequestSink implements RdbSink {
   }
 
   #restore(keyInfo: RdbKey, type: number, pieces: readonly Uint8Array[]): void {
-    const value = [Uint8Array.of(type), ...pieces];
-    const { key, expireAtMs = 0 } = keyInfo;
+    const { key, expireAtMs = NO_TTL } = keyInfo;
     const version = this.rdb.versionOfType(type);
     const converted = this.convert?.(keyInfo, version);
-    const blocks =
-      converted === undefined ? [...value, payloadFooter(this.rdb, value, version)] : [converted];
+    const blocks = converted === undefined ? this.#payloads.build(type, pieces, version) : [converted];
     const length = blocks.reduce((sum, bytes) => sum + bytes.length, 0);
-    const around = encodeAround(["RESTORE", key, expireAtMs], length, ["ABSTTL", "REPLACE"]);
+    const around = encodeAround([RESTORE, key, expireAtMs], length, RESTORE_OPTIONS);
     this.onRequest(
       keyInfo,
       length > SMALL_VALUE_BYTES ? { ...around, blocks } : joinBytes([around.head, ...blocks, around.tail]),
@@ -125,4 +131,4 @@ export class RequestSink implements RdbSink {
 }
 
 const expiryOf = ({ expireAtMs }: RdbKey): readonly Part[] =>
-  expireAtMs === undefined ? [] : ["PXAT", expireAtMs];
+  expireAtMs === undefined ? [] : [PXAT, expireAtMs];
