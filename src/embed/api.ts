@@ -294,6 +294,7 @@ export interface EmbeddedDeployment extends TlsAccess {
    * `ACL LOG`. Blocking commands time out. Clients of masters and replicas that use Pub/Sub, `MONITOR`,
    * `CLIENT TRACKING`, `MULTI` or `WATCH` are disconnected. Cached scripts are kept, because clients remember which
    * ones they have loaded. A server that started as a replica keeps its master's data. The clock is not changed.
+   * Keys that were loaded from `dir` are deleted too, and so is their copy in the files if persistence is on.
    *
    * Idle clients normally stay connected. In the following cases, `reset` restarts all nodes in their initial roles,
    * which disconnects every client:
@@ -336,7 +337,8 @@ export interface EmbeddedDeployment extends TlsAccess {
    *
    * Waits and rejects like `snapshot`. Also rejects with an Error, before anything changes, if a node is paused or
    * partitioned from its master, a server is a replica, or the snapshot has a database, a slot or a number of
-   * Sentinel masters that does not fit.
+   * Sentinel masters that does not fit. If a master's keys exceed its `memory-ceiling`, that master is left without
+   * keys, the other masters are restored, and `restore` rejects.
    */
   restore(snapshot: Snapshot): Promise<void>;
 }

@@ -11,13 +11,13 @@ import type { EmbeddedNode } from "../nodes/node.ts";
 import type { Dataset } from "./dataset.ts";
 import { keyCommands } from "./key-commands.ts";
 
-/** Throws an Error if the keys do not fit in memory. The master then has no keys. */
+/** Returns an error message if the keys do not fit in memory. The master then has no keys. */
 export function replaceData(
   node: Node,
   dataset: Dataset,
   slots: readonly SlotRange[],
   libraries: readonly Uint8Array[],
-): void {
+): string | undefined {
   const { changes, frame } = node.layers.writes;
   const { databases } = node.layers.persistence;
   // Replicas and the AOF loader do not recognize a renamed command. They get a full sync and a new base instead.
@@ -41,14 +41,14 @@ export function replaceData(
       if (isPropagated && changes.isLogged) propagateKeys(node, dataset, slots);
     } catch (error) {
       if (!isDataError(error)) throw error;
-      failure = describeDataError(error);
+      failure = `the master on port ${node.port} is now empty: ${describeDataError(error)}`;
       flush();
     }
     changes.endUnit();
     if (!isPropagated) databases.finishLoad();
   };
   inDomain(node, () => frame.run(replace));
-  if (failure !== undefined) throw new Error(`the node on port ${node.port} is now empty: ${failure}`);
+  return failure;
 }
 
 const isLive = ({ expireAtMs }: Pick<RdbKey, "expireAtMs">, nowMs: number): boolean =>

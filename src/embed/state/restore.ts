@@ -33,13 +33,15 @@ export class Restore {
       this.#findMismatch() ?? this.shards.map((shard) => this.#findObstacle(shard)).find(Boolean);
     if (obstacle !== undefined) throw new Error(`cannot restore the snapshot: ${obstacle}`);
     this.#restoreSetup();
-    for (const shard of this.shards) {
+    // A failure of one master does not stop the others, so that no node or file keeps the keys from before.
+    const failures = this.shards.flatMap((shard) => {
       const { dataset } = this.#keyspaceOf(shard);
-      replaceData(shard.master.running, dataset, shard.slots, this.#librariesOf(shard));
-    }
+      return replaceData(shard.master.running, dataset, shard.slots, this.#librariesOf(shard)) ?? [];
+    });
     await this.#untilReplicated();
     this.requireStarted();
     for (const node of this.shards.flatMap(nodesOf)) if (node.isRunning) persistData(node);
+    if (failures.length > 0) throw new Error(failures.join("; "));
   }
 
   /** Returns the reason why the snapshot does not fit the topology, if any. */

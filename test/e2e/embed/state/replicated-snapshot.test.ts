@@ -105,6 +105,20 @@ describe("a cluster", () => {
   });
 });
 
+test("a master that lacks the memory is left empty, and the next master is restored", async () => {
+  await using large = await startCluster({ masters: 1, replicas: 0 });
+  await using small = await startCluster({
+    masters: 2,
+    replicas: 0,
+    config: { ...config, "memory-ceiling": "16mb" },
+  });
+  await large.command("SETRANGE", "b", 20_000_000, "first master");
+  await large.command("SET", "a", "second master");
+  await small.fill(20);
+  await expect(small.restore(await large.snapshot())).rejects.toThrow(`port ${small.ports[0]} is now empty`);
+  expect(await small.command("KEYS", "*")).toEqual(["a"]);
+});
+
 test("each master of a Sentinel set gets its own data, also after a failover", async () => {
   await using set = await startSentinels({
     masters: 2,
@@ -123,7 +137,12 @@ test("each master of a Sentinel set gets its own data, also after a failover", a
 
   await must(set.sentinels[0]!, "SENTINEL", "DEBUG", "TILT-PERIOD", "1"); // a stall must not suspend the failover
   await eventually(async () => (await ask(set.sentinels[0]!, "SENTINEL", "FAILOVER", "mymaster")) === "OK");
-  await eventually(async () => (await ask(nodes[1]!, "FLUSHALL")) === "OK");
+  const isSwitched = async (): Promise<boolean> =>
+    String(await ask(set.sentinels[0]!, "SENTINEL", "MASTER", "mymaster")).includes(
+      `,port,${nodes[1]!.port},`,
+    );
+  await eventually(isSwitched);
+  await must(nodes[1]!, "FLUSHALL");
   await set.restore(seeded);
   expect(await describeNode(nodes[1]!)).toEqual(first);
 });
