@@ -1,4 +1,5 @@
 // Creates the handle that `startServer` returns.
+import type { FaultDomain } from "../io/fault-domain.ts";
 import type { EmbeddedServer, TlsAccess } from "./api.ts";
 import { addressOf, createRootHandle, nodeMethods } from "./handle.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
@@ -8,16 +9,21 @@ import { ServerTopology } from "./state/server-topology.ts";
 import { State } from "./state/state.ts";
 
 export function createServerHandle(node: EmbeddedNode, access: TlsAccess | undefined): EmbeddedServer {
-  /** Unlike a cluster, a server can restart after `stop`. */
-  let isStopped = false;
+  let pendingStops = 0;
+  /** Unlike a cluster, a server can restart after `stop`. Each start has a new fault domain. */
+  const stopped = new WeakSet<FaultDomain>();
   const services = new Services(() => {
-    if (isStopped && (node.isChanging || !node.isRunning)) throw new Error("the server was stopped");
+    if (pendingStops > 0 || stopped.has(node.domain)) throw new Error("the server was stopped");
   });
   const state = new State(new ServerTopology(node));
   const stop = async (): Promise<void> => {
-    isStopped = true;
+    pendingStops++;
     state.stop();
-    await Promise.all([services.stop(), node.stop()]);
+    const nodeStop = node.stop().finally(() => {
+      stopped.add(node.domain);
+      pendingStops--;
+    });
+    await Promise.all([services.stop(), nodeStop]);
   };
   const properties = { ...addressOf(node), ports: [node.port] satisfies [number], ...access };
   const shared = sharedMethods({ kind: "server", node }, services);

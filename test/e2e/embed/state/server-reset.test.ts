@@ -80,6 +80,7 @@ describe.each([
 
   test(`is fresh after ${join.join(" ")}`, async () => {
     const other = await start({ config });
+    other.pause(); // otherwise it could introduce itself again after the reset
     await server.reset();
     await must(server, ...join, String(other.port));
     await expectFreshAfterReset();
@@ -103,6 +104,20 @@ test.each(["running", "killed"])("the files of a %s server lose the keys too", a
   await server.kill();
   await server.restart();
   expect(await ask(server, "DBSIZE")).toBe(0);
+});
+
+test("the HTTP servers end with stop, start again after a reset, and outlive kill", async () => {
+  const server = await start();
+  const first = await server.rest();
+  await server.stop();
+  await expect(server.dashboard()).rejects.toThrow("the server was stopped");
+  await server.reset();
+  const second = await server.rest();
+  expect(second.token).not.toBe(first.token);
+  await server.kill();
+  expect((await fetch(await server.dashboard())).status).toBe(200);
+  await server.reset();
+  expect(await server.rest()).toEqual(second);
 });
 
 test("a server that started as a replica is a replica again, with its master's data", async () => {
