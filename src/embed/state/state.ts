@@ -67,7 +67,10 @@ export class State {
     return this.#operations.run(async () => {
       await commands;
       requireStarted();
-      return await work(requireStarted);
+      return await work(requireStarted).catch((error: unknown) => {
+        requireStarted(); // a stop is the cause of errors such as "the node is not running"
+        throw error;
+      });
     });
   }
 
