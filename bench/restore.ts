@@ -21,7 +21,7 @@ const DATA = [
   },
 ] as const;
 
-const METHODS = ["snapshot", "restore", "reset"] as const;
+const STEPS = ["snapshot()", "restore()", "restore() again", "reset()"] as const;
 
 interface Sample {
   readonly ms: number;
@@ -29,7 +29,7 @@ interface Sample {
   readonly cpuMs: number;
 }
 
-type Samples = Record<(typeof METHODS)[number], readonly Sample[]>;
+type Samples = Record<(typeof STEPS)[number], readonly Sample[]>;
 
 /** Measures in a new process. In the checkout, Node resolves `slotmesh` to dist/. */
 function measure(start: string, write: string, calls: number): Samples {
@@ -37,19 +37,20 @@ function measure(start: string, write: string, calls: number): Samples {
     import * as library from "slotmesh";
     const handle = await ${start};
     for (let i = 0; i < ${KEYS}; i++) await handle.command(...${write});
-    const samples = { snapshot: [], restore: [], reset: [] };
-    async function timed(method, argument) {
+    const samples = {};
+    async function timed(step, work) {
       const [cpuAtStart, startedAtMs] = [process.cpuUsage(), performance.now()];
-      const result = await handle[method](argument);
+      const result = await work();
       const { user, system } = process.cpuUsage(cpuAtStart);
-      samples[method].push({ ms: performance.now() - startedAtMs, cpuMs: (user + system) / 1000 });
+      (samples[step] ??= []).push({ ms: performance.now() - startedAtMs, cpuMs: (user + system) / 1000 });
       return result;
     }
     for (let call = 0; call < ${calls}; call++) {
-      const seeded = await timed("snapshot");
-      await timed("restore", seeded);
+      const seeded = await timed("snapshot()", handle.snapshot);
+      await timed("restore()", () => handle.restore(seeded));
+      await timed("restore() again", () => handle.restore(seeded));
       if ((await handle.command("DBSIZE")) !== ${KEYS}) throw new Error("the restore lost keys");
-      await timed("reset");
+      await timed("reset()", handle.reset);
       await handle.restore(seeded);
     }
     await handle.stop();
@@ -65,16 +66,16 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   const rows = HANDLES.flatMap((handle) =>
     DATA.flatMap((data) => {
       const samples = measure(handle.start, data.write, calls);
-      return METHODS.map((method) => {
-        const title = `${handle.name}, ${data.name}: ${method}()`;
-        const times = samples[method].map(({ ms }) => ms);
-        const cpuTimes = samples[method].map(({ cpuMs }) => cpuMs);
+      return STEPS.map((step) => {
+        const title = `${handle.name}, ${data.name}: ${step}`;
+        const times = samples[step].map(({ ms }) => ms);
+        const cpuTimes = samples[step].map(({ cpuMs }) => cpuMs);
         figures[`${title}, ms`] = median(times);
         return [title, times[0]!.toFixed(1), median(times).toFixed(1), median(cpuTimes).toFixed(1)];
       });
     }),
   );
-  const note = `${calls} calls each; restore() replaces ${KEYS} keys with as many`;
+  const note = `${calls} calls each; restore() replaces ${KEYS} keys with as many; "again" reuses the snapshot`;
   const columns = ["", "first call", "median", "median CPU time"];
   return { tables: [{ title: `fixtures of ${KEYS} keys under Node, ms`, note, columns, rows }], figures };
 }
