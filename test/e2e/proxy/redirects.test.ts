@@ -46,7 +46,8 @@ test("a script cannot direct the proxy to an address outside the cluster", async
   ])
     expect(await client.ask(...request)).toEndWith("but the cluster has not");
   // The shard refuses MULTI, so the script runs and its error takes the place of QUEUED.
-  await client.pipeline([["MULTI"], ["EVAL", SCRIPT, 1, "n", moved], ["EXEC"]]);
+  await client.mustAll([["MULTI"], ["EVAL", SCRIPT, 1, "n", moved]]);
+  expect(await client.ask("EXEC")).toBe("-ERR EXEC without MULTI");
   expect(await client.must("GET", "n")).toBe("3");
   expect(outsider.acceptedCount).toBe(0);
 });
