@@ -1,8 +1,9 @@
 // Reads request bodies and writes responses.
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { after } from "../io/clock.ts";
 import { builtin } from "../io/runtime.ts";
+import { toUnicode } from "../resp/byte-text.ts";
 import { HttpError } from "./http-error.ts";
 import type { PageFiles } from "./page-files.ts";
 
@@ -30,25 +31,31 @@ export async function readJson(request: IncomingMessage): Promise<unknown> {
 
 function readBody(request: IncomingMessage): Promise<string> {
   return new Promise((resolve, reject) => {
-    const refuse = (status: number, message: string): void => {
-      timer.stop();
-      reject(new HttpError(status, message));
-    };
-    const refuseSize = (): void => refuse(413, `the request body is larger than ${MAX_BODY_BYTES} bytes`);
-    const timer = after(READ_TIMEOUT_MS, () => refuse(408, "the request body did not arrive in time"));
-    if (Number(request.headers["content-length"]) > MAX_BODY_BYTES) return refuseSize();
-    const chunks: Uint8Array[] = [];
+    const timer = after(READ_TIMEOUT_MS, () =>
+      reject(new HttpError(408, "the request body did not arrive in time")),
+    );
+    collectBody(request, MAX_BODY_BYTES)
+      .finally(() => timer.stop())
+      .then((body) => {
+        if (body !== undefined) resolve(toUnicode(body));
+        else reject(new HttpError(413, `the request body is larger than ${MAX_BODY_BYTES} bytes`));
+      }, reject);
+  });
+}
+
+/** Resolves to the body as a byte string, or to undefined as soon as the body is known to be too large. */
+export function collectBody(request: IncomingMessage, maxBytes: number): Promise<string | undefined> {
+  return new Promise((resolve, reject) => {
+    if (Number(request.headers["content-length"]) > maxBytes) return resolve(undefined);
+    let body = "";
     let sizeBytes = 0;
-    request.on("data", (chunk: Uint8Array) => {
+    request.on("data", (chunk: Buffer) => {
       sizeBytes += chunk.length;
-      if (sizeBytes > MAX_BODY_BYTES) refuseSize();
-      else chunks.push(chunk);
+      if (sizeBytes > maxBytes) resolve(undefined);
+      else body += chunk.toString("latin1");
     });
-    request.on("error", () => refuse(400, "the request was aborted"));
-    request.on("end", () => {
-      timer.stop();
-      resolve(Buffer.concat(chunks).toString());
-    });
+    request.on("error", () => reject(new HttpError(400, "the request was aborted")));
+    request.on("end", () => resolve(body));
   });
 }
 

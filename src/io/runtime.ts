@@ -16,6 +16,10 @@ export const runtimeName = nameOf();
 /** Runtime name and version, for example `Bun 1.4.5`, `Deno 2.9.6` or `Node 20.20.2`. */
 export const runtime = `${runtimeName} ${versions[runtimeName.toLowerCase()]}`;
 
+/** @param version major and minor, such as `2.9` */
+export const isDenoBefore = (version: string): boolean =>
+  runtimeName === "Deno" && runtime.localeCompare(`Deno ${version}`, "en", { numeric: true }) < 0;
+
 interface Modules {
   /** Bun only. */
   "bun:ffi": typeof import("bun:ffi");

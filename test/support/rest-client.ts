@@ -1,5 +1,6 @@
 // A client of the HTTP API that shows statuses and exact bodies.
 import { connect, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
 import type { RestBackend, RestServerOptions, TokenOptions } from "../../src/http/rest/options.ts";
 import { RestServer } from "../../src/http/rest/server.ts";
 import type { Scope } from "./cleanup.ts";
@@ -32,8 +33,10 @@ export class RawHttp {
   isClosed = false;
   readonly socket: Socket;
 
-  constructor(scope: Scope, port: number, request: string) {
-    this.socket = connect(port, "127.0.0.1")
+  /** @param ca enables TLS */
+  constructor(scope: Scope, port: number, request: string, ca?: string) {
+    const host = "127.0.0.1";
+    this.socket = (ca === undefined ? connect(port, host) : connectTls({ port, host, ca }))
       .on("data", (chunk: Buffer) => (this.text += chunk.toString("latin1")))
       .on("error", () => {})
       .on("close", () => (this.isClosed = true));

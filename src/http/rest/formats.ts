@@ -1,18 +1,32 @@
-// Builds the response for RESP replies, in the format that the request's headers select.
+// Builds the responses: for RESP replies in the format that the request's headers select, and for errors.
+import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
+import { reasonOf } from "../../io/reason.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
 import { HttpError } from "../http-error.ts";
 import { repliesToJson } from "./json-reply.ts";
-import type { RequestHead } from "./wire/head.ts";
-import { JSON_TYPE, type Response } from "./wire/response.ts";
 
 export type Format = "json" | "base64" | "resp2";
 export type Endpoint = "command" | "pipeline" | "multi-exec";
 
-const RESP_TYPE = "Content-Type: application/octet-stream\r\n";
+export interface Response {
+  readonly status: number;
+  /** A new object, to which the connection adds its own headers. */
+  readonly headers: OutgoingHttpHeaders;
+  /** A byte string. */
+  readonly body: string;
+}
+
+const JSON_TYPE = "application/json; charset=utf-8";
+const RESP_TYPE = "application/octet-stream";
+const ERROR_HEADERS: Readonly<Record<number, OutgoingHttpHeaders>> = {
+  401: { "www-authenticate": "Bearer" },
+  405: { allow: "GET, HEAD, POST, PUT, OPTIONS" },
+};
 
 /** Throws an HttpError. */
-export function formatOf({ headers }: RequestHead): Format {
-  const format = headers.get("upstash-response-format")?.toLowerCase() ?? "json";
-  const encoding = headers.get("upstash-encoding")?.toLowerCase();
+export function formatOf({ headers }: IncomingMessage): Format {
+  const format = headers["upstash-response-format"]?.toString().toLowerCase() ?? "json";
+  const encoding = headers["upstash-encoding"]?.toString().toLowerCase();
   if (format !== "json" && format !== "resp2")
     throw new HttpError(400, "ERR Upstash-Response-Format must be 'json' or 'resp2'");
   if (encoding === undefined) return format;
@@ -24,11 +38,21 @@ export function formatOf({ headers }: RequestHead): Format {
 export function responseOf(replies: string, endpoint: Endpoint, format: Format, syncToken: number): Response {
   const hasFailed = endpoint !== "pipeline" && replies[0] === "-";
   const status = hasFailed ? 400 : 200;
-  const sync = `Upstash-Sync-Token: ${syncToken}\r\n`;
-  if (format === "resp2") return { status, headers: RESP_TYPE + sync, body: replies };
+  const headers = {
+    "content-type": format === "resp2" ? RESP_TYPE : JSON_TYPE,
+    "upstash-sync-token": syncToken,
+  };
+  if (format === "resp2") return { status, headers, body: replies };
   const isList = endpoint !== "command" && !hasFailed;
   // The elements of the reply to EXEC have the same form as the replies to a pipeline.
   const elements = isList && endpoint === "multi-exec" ? replies.slice(replies.indexOf("\n") + 1) : replies;
   const json = repliesToJson(elements, format === "base64");
-  return { status, headers: JSON_TYPE + sync, body: isList ? `[${json}]` : json };
+  return { status, headers, body: isList ? `[${json}]` : json };
+}
+
+export function errorResponse(error: unknown): Response {
+  const { status, message } =
+    error instanceof HttpError ? error : new HttpError(500, `ERR internal error: ${reasonOf(error)}`);
+  const body = fromUnicode(JSON.stringify({ error: message }));
+  return { status, headers: { "content-type": JSON_TYPE, ...ERROR_HEADERS[status] }, body };
 }

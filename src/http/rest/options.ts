@@ -2,7 +2,6 @@
 import type { Address } from "../../client/address.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { TlsContext } from "../../io/tls/context.ts";
-import type { ClientAuth } from "../../io/tls/handshake.ts";
 
 export interface Credentials {
   /** Default: the default user. */
@@ -40,6 +39,7 @@ export const DEFAULT_LIMITS = {
   maxReplyBytes: 64 * 1024 * 1024,
   /** Commands in a pipeline or transaction, and channels in a subscription. */
   maxPipelineLength: 10_000,
+  /** Connections that have presented a token. */
   maxConnections: 4096,
   maxStreams: 256,
   /** Requests that contain a blocking command. */
@@ -48,6 +48,7 @@ export const DEFAULT_LIMITS = {
   maxStreamBufferBytes: 8 * 1024 * 1024,
   /** Tokens from ACL RESTTOKEN. */
   maxIssuedTokens: 256,
+  /** Time for a TLS handshake, and again for the headers of a connection's first request. */
   headerTimeoutMs: 10_000,
   bodyTimeoutMs: 30_000,
   /** Time for a server's reply, except to a blocking command. 0 = no limit. */
@@ -61,8 +62,8 @@ export interface RestServerOptions {
   readonly host?: string | undefined;
   /** Default: a free port. */
   readonly port?: number | undefined;
-  /** Serves HTTPS. Each handshake reads `context` again. By default, clients need no certificate. */
-  readonly tls?: { readonly context: TlsContext; readonly clientAuth?: ClientAuth | undefined } | undefined;
+  /** Serves HTTPS. Each handshake reads `context` again. */
+  readonly tls?: { readonly context: TlsContext } | undefined;
   /** The origins of the web pages that may use the API, or `*` for all. Default: none. */
   readonly origins?: readonly string[] | undefined;
   readonly limits?: { readonly [Name in keyof Limits]?: number | undefined } | undefined;

@@ -1,6 +1,6 @@
 // A client of the proxy's pool inside this process. It receives its requests from an HTTP connection.
 
-import type { Connection } from "../../io/sockets.ts";
+import type { Socket } from "node:net";
 import type { ClientSocket } from "../../proxy/client-socket.ts";
 import { ProxyClient } from "../../proxy/client.ts";
 import type { PendingReply } from "../../proxy/pending-reply.ts";
@@ -28,13 +28,13 @@ class InnerSocket implements ClientSocket {
   isClosed = false;
   onClosed = (): void => {};
 
-  constructor(private readonly http: Connection) {
-    this.remoteAddress = http.remoteAddress;
-    this.remotePort = http.remotePort;
+  constructor(http: Socket) {
+    this.remoteAddress = http.remoteAddress ?? "";
+    this.remotePort = http.remotePort ?? 0;
   }
 
   probeEof(): boolean {
-    return this.http.probeEof();
+    return this.isClosed;
   }
 
   pauseInput(): void {}
@@ -69,7 +69,7 @@ export class PoolClient extends ProxyClient {
   #resolve: ((replies: string) => void) | undefined;
   #reject: ((error: HttpError) => void) | undefined;
 
-  constructor(http: Connection, pool: Pool, profile: LoginProfile) {
+  constructor(http: Socket, pool: Pool, profile: LoginProfile) {
     const socket = new InnerSocket(http);
     super(profile.login.id, socket, pool, undefined, profile);
     socket.onClosed = () => {

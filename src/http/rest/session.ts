@@ -1,22 +1,21 @@
 // Serves the requests of one HTTP connection: authenticates each, and runs its commands or opens its stream.
-import type { Connection } from "../../io/sockets.ts";
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { HttpError } from "../http-error.ts";
 import type { Backend, LoginProfile } from "./backend.ts";
 import { readOnlyError } from "./commands.ts";
+import { HttpConnection, type RequestHandler } from "./connection.ts";
 import { corsHeaders, preflightResponse } from "./cors.ts";
 import { runPipeline, runTransaction } from "./execution.ts";
-import { type Endpoint, formatOf, responseOf } from "./formats.ts";
+import { type Endpoint, formatOf, type Response, responseOf } from "./formats.ts";
 import { type Command, parseCommand, parseCommands, type Words } from "./json-request.ts";
 import type { Limits } from "./options.ts";
 import type { Planner, Step } from "./planner.ts";
 import { PoolClient } from "./pool-client.ts";
 import { EventStream } from "./streams.ts";
 import type { Login, Tokens } from "./tokens.ts";
-import { parseUrl, type RequestUrl } from "./url.ts";
-import { HttpConnection, type RequestHandler } from "./wire/connection.ts";
-import type { RequestHead } from "./wire/head.ts";
-import type { Response } from "./wire/response.ts";
+import { parseUrl } from "./url.ts";
 
 const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "POST", "PUT"]);
 /**
@@ -32,7 +31,7 @@ export interface SessionContext {
   readonly planner: Planner;
   readonly limits: Limits;
   readonly origins: readonly string[];
-  readonly sessions: Set<Session>;
+  readonly sessions: Map<Socket, Session>;
   /** The sessions that have not presented a valid token yet, oldest first. */
   readonly anonymous: Set<Session>;
   readonly blocked: Set<Session>;
@@ -42,67 +41,58 @@ export interface SessionContext {
 
 export class Session implements RequestHandler {
   readonly http: HttpConnection;
-  extraHeaders = "";
-  #url!: RequestUrl;
   #login: Login | undefined;
   #client: PoolClient | undefined;
 
   constructor(
-    readonly socket: Connection,
+    private readonly socket: Socket,
     private readonly context: SessionContext,
   ) {
     this.http = new HttpConnection(socket, context.limits, this);
-    context.sessions.add(this);
-    context.anonymous.add(this);
-  }
-
-  get needsLiveClient(): boolean {
-    return this.context.blocked.has(this) || this.context.streams.has(this);
   }
 
   /** Closes the connection if its last request had this login. */
   closeIfUsing(login: Login): void {
-    if (this.#login !== login) return;
-    this.socket.close();
-    this.onClosed();
+    if (this.#login === login) this.http.close();
   }
 
   onClosed(): void {
     const { sessions, anonymous, streams } = this.context;
-    sessions.delete(this);
+    sessions.delete(this.socket);
     anonymous.delete(this);
     streams.get(this)?.close();
     this.#client?.close();
   }
 
-  onHead(head: RequestHead): void {
-    const { origins, tokens, anonymous } = this.context;
-    this.extraHeaders = ""; // for the refusal of an origin
-    this.extraHeaders = corsHeaders(head, origins);
-    if (head.method === "OPTIONS" && head.bodyBytes === 0) return;
-    if (!METHODS.has(head.method)) throw new HttpError(405, "ERR the method must be GET, HEAD, POST or PUT");
-    this.#url = parseUrl(head.target);
-    const token =
-      /^bearer +(.+)/i.exec(head.headers.get("authorization") ?? "")?.[1] ?? this.#url.token ?? "";
-    if (this.#login?.hasToken(token) === true) return;
-    this.#login = tokens.find(token);
-    if (this.#login === undefined) throw new HttpError(401, "WRONGPASS invalid or missing auth token");
+  #authenticate(token: string): Login {
+    const { tokens, sessions, anonymous, limits } = this.context;
+    if (this.#login?.hasToken(token) === true) return this.#login;
+    const login = tokens.find(token);
+    if (login === undefined) throw new HttpError(401, "WRONGPASS invalid or missing auth token");
+    if (anonymous.has(this) && sessions.size - anonymous.size >= limits.maxConnections)
+      throw new HttpError(503, `ERR too many connections: the limit is ${limits.maxConnections}`);
     anonymous.delete(this);
+    return (this.#login = login);
   }
 
-  async onRequest(head: RequestHead, body: string): Promise<Response | undefined> {
-    if (head.method === "OPTIONS") return preflightResponse(head);
-    const { backend, planner, limits } = this.context;
-    const login = this.#login!;
+  async onRequest(request: IncomingMessage): Promise<Response | undefined> {
+    const { backend, planner, limits, origins } = this.context;
+    const { method = "", url = "", headers } = request;
+    this.http.extraHeaders = corsHeaders(request, origins);
+    if (method === "OPTIONS") return preflightResponse(request);
+    if (!METHODS.has(method)) throw new HttpError(405, "ERR the method must be GET, HEAD, POST or PUT");
+    const { segments, parameters, token } = parseUrl(url);
+    const login = this.#authenticate(/^bearer +(.+)/i.exec(headers.authorization ?? "")?.[1] ?? token ?? "");
+    const body = await this.http.readBody();
+    this.#requireOpen();
     if (login.needsCheck && !(await login.isAccepted()))
       throw new HttpError(401, "WRONGPASS the server no longer accepts the user and password of this token");
-    const { segments, parameters } = this.#url;
     const name = lowerAscii(segments[0] ?? "");
     if (name === "subscribe" || name === "psubscribe" || name === "monitor") {
-      if (head.method === "HEAD") throw new HttpError(405, "ERR a stream requires GET or POST");
+      if (method === "HEAD") throw new HttpError(405, "ERR a stream requires GET or POST");
       return await this.#stream(login, name, segments.slice(1));
     }
-    const format = formatOf(head);
+    const format = formatOf(request);
     const endpoint = name === "pipeline" || name === "multi-exec" ? name : "command";
     let commands: readonly Command[];
     if (endpoint !== "command") commands = parseCommands(body, limits.maxPipelineLength);
@@ -160,9 +150,9 @@ export class Session implements RequestHandler {
     return client;
   }
 
-  /** The client may have left while its request waited for a check. */
+  /** While a request waits, its client may leave, or its token may be revoked. */
   #requireOpen(): void {
-    if (this.socket.isClosed) throw new HttpError(503, "ERR the connection was closed");
+    if (this.http.isClosed) throw new HttpError(503, "ERR the connection was closed");
   }
 
   async #stream(

@@ -2,16 +2,17 @@
 // authenticate as the token's user, so a server's refusal concerns only that stream.
 import { RespClient } from "../../client/resp-client.ts";
 import { processMs } from "../../io/clock.ts";
+import { reasonOf } from "../../io/reason.ts";
 import type { Pool } from "../../proxy/pool.ts";
 import { PubSubHub } from "../../proxy/pubsub-hub.ts";
 import { bulksOf, errorText, isError } from "../../proxy/shards/reply-collector.ts";
 import { VERBS } from "../../proxy/shards/subscriber-link.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { HttpError } from "../http-error.ts";
+import type { HttpConnection } from "./connection.ts";
 import { QUERY_TIMEOUT_MS } from "./discovery.ts";
 import type { Words } from "./json-request.ts";
 import type { Login } from "./tokens.ts";
-import type { HttpConnection } from "./wire/connection.ts";
 
 /** Clients and reverse proxies close a response that stays silent. */
 const HEARTBEAT_MS = 15_000;
@@ -25,7 +26,7 @@ export class EventStream {
   #onStarted!: () => void;
   #onRefused!: (error: HttpError) => void;
   /** The events that wait for the remaining confirmations. Undefined once the response has begun. */
-  #early: string[] | undefined = [];
+  #early: string | undefined = "";
   #unconfirmedCount = 0;
   #heartbeatAtMs = processMs() + HEARTBEAT_MS;
   #isClosed = false;
@@ -98,7 +99,7 @@ export class EventStream {
   tick(): void {
     this.login.isAccepted().then(
       (isAccepted) => isAccepted || this.#end("WRONGPASS the server no longer accepts the token's login"),
-      () => this.close(),
+      (error: unknown) => this.#end(`ERR ${fromUnicode(reasonOf(error))}`),
     );
     if (this.#early !== undefined || processMs() < this.#heartbeatAtMs) return;
     this.#heartbeatAtMs = processMs() + HEARTBEAT_MS;
@@ -113,14 +114,17 @@ export class EventStream {
   #confirm(): void {
     if (--this.#unconfirmedCount !== 0 || this.#isClosed) return;
     this.http.startStream();
-    this.http.writeStream(this.#early!.join(""));
+    this.http.writeStream(this.#early!);
     this.#early = undefined;
     this.#onStarted();
   }
 
   #emit(data: string): void {
-    if (this.#early === undefined) this.http.writeStream(eventOf(data));
-    else this.#early.push(eventOf(data));
+    if (this.#isClosed) return;
+    if (this.#early === undefined) return this.http.writeStream(eventOf(data));
+    if (this.#early.length > this.http.limits.maxStreamBufferBytes)
+      this.#end("ERR a server did not confirm the stream in time");
+    else this.#early += eventOf(data);
   }
 
   #end(error: string): void {
@@ -128,6 +132,6 @@ export class EventStream {
     this.close();
     if (this.#early !== undefined) return this.#onRefused(new HttpError(400, toUnicode(error)));
     this.http.writeStream(`event: error\n${eventOf(error)}`);
-    this.http.writeStream("");
+    this.http.endStream();
   }
 }

@@ -12,6 +12,9 @@ export interface RequestUrl {
 
 /** Throws an HttpError. */
 export function parseUrl(target: string): RequestUrl {
+  // The runtimes differ in how they decode other bytes.
+  if (!/^\/[!-~]*$/.test(target))
+    throw new HttpError(400, "ERR the URL must be a path in ASCII: use percent-encoding");
   const queryAt = target.indexOf("?");
   const path = target.slice(1, queryAt < 0 ? undefined : queryAt);
   const parameters: string[] = [];

@@ -99,14 +99,18 @@ async function listenOn(
   try {
     return await listen(host, port, options);
   } catch (error) {
-    const code = codeOf(error);
-    if (isOptional && code !== "EADDRINUSE") return undefined;
-    const text = `Failed listening on port ${port} (${host}): ${reasonOf(error)}`;
-    throw code === "EADDRINUSE" ? new PortInUseError(text, port) : new StartError(text);
+    if (isOptional && codeOf(error) !== "EADDRINUSE") return undefined;
+    throw listenError(error, host, port);
   }
 }
 
-function addressOf(word: string): string {
+export function listenError(error: unknown, host: string, port: number): StartError {
+  const text = `Failed listening on port ${port} (${host}): ${reasonOf(error)}`;
+  return codeOf(error) === "EADDRINUSE" ? new PortInUseError(text, port) : new StartError(text);
+}
+
+/** Returns the address for one value of `bind`. */
+export function addressOf(word: string): string {
   const address = word.replace(/^-/, "");
   if (address === "*") return "0.0.0.0";
   return address === "::*" ? "::" : address;

@@ -1,6 +1,6 @@
 // The TLS settings that a runtime cannot apply. Such a setting is refused if connections would be less restricted
 // than the operator asked. Otherwise it is dropped with a warning.
-import { runtime, runtimeName, type RuntimeName } from "../runtime.ts";
+import { isDenoBefore, runtime, runtimeName, type RuntimeName } from "../runtime.ts";
 import { VERSIONS, versionsOf } from "./protocol-options.ts";
 import {
   DEFAULT_SESSION_CACHE_SIZE,
@@ -61,7 +61,7 @@ const SAFE_TO_IGNORE: { readonly [Key in TlsSettingKey]?: (settings: TlsSettings
 
 /** Returns the settings that this runtime applies. Throws a TlsSettingError. */
 export function supportedSettings(wanted: TlsSettings): { settings: TlsSettings; warnings: string[] } {
-  if (runtimeName === "Deno" && runtime.localeCompare(`Deno ${OLDEST_DENO}`, "en", { numeric: true }) < 0)
+  if (isDenoBefore(OLDEST_DENO))
     throw new TlsSettingError(
       wanted.certFile ? "certFile" : "caCertFile",
       `TLS requires Deno ${OLDEST_DENO} or later, but this is ${runtime}`,

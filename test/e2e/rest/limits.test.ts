@@ -61,11 +61,10 @@ test.each([
   expect(http.text).toStartWith(`HTTP/1.1 ${status}`);
 });
 
-test("requests may be chunked, split anywhere, sent ahead and followed by a half-close", async () => {
+test("requests may be chunked, split anywhere and sent ahead", async () => {
   const head = `HTTP/1.1\r\nAuthorization: Bearer ${rest.token}\r\n`;
   const requests = `POST /echo ${head}${CHUNKED}2;x=y\r\nab\r\n1\r\nc\r\n0\r\nA: b\r\n\r\nHEAD /ping ${head}\r\nGET /echo/z ${head}\r\n`;
   const [whole, split] = [rest.raw(requests), rest.raw("")];
-  whole.socket.end();
   split.socket.setNoDelay();
   for (const character of requests)
     await new Promise((resolve) => split.socket.write(character, () => setImmediate(resolve)));
@@ -80,7 +79,9 @@ test("the body, the pipeline and the reply are limited", async () => {
   expect((await small.fetch("/echo", "x".repeat(100))).status).toBe(200);
   expect((await small.fetch("/echo", "x".repeat(5_000_000))).status).toBe(413);
   await small.open("POST /echo", "Content-Length: 101\r\n\r\n").until("max request size exceeded");
-  await small.open("POST /echo", `${CHUNKED}1\r\nx\r\n64\r\n`).until("max request size exceeded");
+  await small
+    .open("POST /echo", `${CHUNKED}1\r\nx\r\n64\r\n${"x".repeat(100)}\r\n`)
+    .until("max request size exceeded");
   expect((await small.post("/pipeline", [["PING"], ["PING"]])).status).toBe(200);
   expect((await small.post("/multi-exec", [["PING"], ["PING"], ["PING"]])).status).toBe(413);
   await small.must("SETRANGE", "big", 100_000, "x");
@@ -116,13 +117,20 @@ test("a subscriber that does not read is disconnected", async () => {
   await eventually(async () => (await rest.must("PUBLISH", "slow", "x".repeat(1_000_000))) === 0);
 });
 
-test("at the connection limit, a connection without a token gives way", async () => {
-  const small = await limited({ maxConnections: 1 });
-  const anonymous = small.raw("OPTIONS / HTTP/1.1\r\n\r\n");
-  await anonymous.until("200 OK");
+test("connections without a token give way, and those with a token are limited", async () => {
+  const small = await limited({ maxConnections: 1, headerTimeoutMs: 600_000 });
+  const oldest = small.raw("OPTIONS / HTTP/1.1\r\n\r\n");
+  await oldest.until("200 OK");
   await small.open("GET /ping").until("PONG");
-  await anonymous.until("too many connections");
   await small.open("GET /ping").until("too many connections");
+  for (let i = 0; i < 128; i++) small.raw("");
+  await eventually(() => oldest.isClosed);
+});
+
+test("a client that sends too many requests ahead is disconnected", async () => {
+  const request = `GET /blpop/ahead/0?_token=${rest.token} HTTP/1.1\r\n\r\n`;
+  const http = rest.raw(request.repeat(200));
+  await eventually(() => http.isClosed);
 });
 
 test("an unfinished head or body times out", async () => {

@@ -115,3 +115,17 @@ test("a cluster starts, fails over and stops under fake timers", async () => {
   expect(await ask(cluster.ownerOf("key"), "EXISTS key")).toBe(":0\r\n");
   await expect(cluster.until(() => false, 20)).rejects.toThrow("timed out after 20 ms");
 });
+
+test("the HTTP API starts, serves and stops under fake timers, and adds none", async () => {
+  jest.useFakeTimers({ now: FAKE_DATE });
+  await using server = await startServer();
+  const { url, token } = await server.rest();
+  const get = async (path) => (await fetch(`${url}/${path}?_token=${token}`)).text();
+  expect(await get("blpop/list/0.01")).toBe('{"result":null}');
+  const blocked = get("blpop/list/0");
+  await get("ping");
+  expect(jest.getTimerCount()).toBe(0);
+  jest.advanceTimersByTime(3_600_000);
+  await get("rpush/list/a");
+  expect(await blocked).toBe('{"result":["list","a"]}');
+});

@@ -16,4 +16,10 @@ const server = await startServer();
 assert.equal(await ask(server, "BLPOP list 0.01"), "*-1\r\n");
 await ask(server, `SET key value EXAT ${startedAtSec + 3600}`);
 assert(Number((await ask(server, "TTL key")).slice(1)) <= 3600);
+const { url, token } = await server.rest();
+mock.timers.runAll();
+assert.match(
+  await ask({ port: Number(new URL(url).port) }, `GET /ping?_token=${token} HTTP/1.1\r\n`),
+  /^HTTP\/1.1 200/,
+);
 await server.stop();

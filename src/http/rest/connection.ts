@@ -1,0 +1,156 @@
+// One connection of the runtime's HTTP server. It serves its requests one at a time, whereas the runtime would
+// start all pipelined requests at once. It also keeps the deadlines: the runtime's own are subject to fake
+// timers, and Deno's end a blocked command.
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { processMs } from "../../io/clock.ts";
+import { HttpError } from "../http-error.ts";
+import { collectBody } from "../messages.ts";
+import { errorResponse, type Response } from "./formats.ts";
+import type { Limits } from "./options.ts";
+
+/** Clients are given a shorter time, so that they never send a request on a connection that is closing. */
+const IDLE_TIMEOUT_MS = 120_000;
+const KEEP_ALIVE = "timeout=60";
+/** Limit on the requests that a client sends ahead, while an earlier request runs. */
+const MAX_WAITING_REQUESTS = 128;
+
+export interface RequestHandler {
+  /** Resolves to undefined if the response is a stream. Rejects with an HttpError to refuse the request. */
+  onRequest(request: IncomingMessage): Promise<Response | undefined>;
+  onClosed(): void;
+}
+
+interface Exchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  /** True if the client waits for `100 Continue`. */
+  readonly awaitsContinue: boolean;
+}
+
+export class HttpConnection {
+  /** More headers for the response to the current request. */
+  extraHeaders: OutgoingHttpHeaders | undefined;
+  isClosed = false;
+  /** The first is the current request. */
+  readonly #exchanges: Exchange[] = [];
+  /** In real time, so advancing a test's clock does not end a request. */
+  #deadlineAtMs: number;
+  #isReadingBody = false;
+
+  constructor(
+    private readonly socket: Socket,
+    readonly limits: Limits,
+    private readonly handler: RequestHandler,
+  ) {
+    this.#deadlineAtMs = processMs() + limits.headerTimeoutMs;
+    socket.once("close", () => this.close());
+  }
+
+  /** Unsent output is lost. */
+  close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.socket.destroy();
+    this.handler.onClosed();
+  }
+
+  receive(exchange: Exchange): void {
+    if (this.isClosed) return;
+    const count = this.#exchanges.push(exchange);
+    if (count === 1) this.#serve(exchange);
+    else if (count > MAX_WAITING_REQUESTS) this.close();
+  }
+
+  /** Resolves to the body of the current request, as a byte string. Rejects with an HttpError. */
+  async readBody(): Promise<string> {
+    const { request, response, awaitsContinue } = this.#exchanges[0]!;
+    const { maxBodyBytes, bodyTimeoutMs } = this.limits;
+    if (awaitsContinue && !(Number(request.headers["content-length"]) > maxBodyBytes))
+      response.writeContinue();
+    this.#deadlineAtMs = processMs() + bodyTimeoutMs;
+    this.#isReadingBody = true;
+    const body = await collectBody(request, maxBodyBytes);
+    if (response.headersSent) throw timedOut();
+    if (body === undefined)
+      throw new HttpError(413, `ERR max request size exceeded: the limit is ${maxBodyBytes} bytes`);
+    this.#deadlineAtMs = Infinity;
+    this.#isReadingBody = false;
+    return body;
+  }
+
+  checkDeadline(): void {
+    if (processMs() < this.#deadlineAtMs) return;
+    if (this.#isReadingBody) this.#respond(this.#exchanges[0]!.response, errorResponse(timedOut()));
+    else this.close();
+  }
+
+  /** Starts a response of server-sent events, which lasts until the connection ends. */
+  startStream(): void {
+    const headers = { "content-type": "text/event-stream", "x-accel-buffering": "no", connection: "close" };
+    this.#writeHead(this.#exchanges[0]!.response, 200, headers);
+  }
+
+  /** Closes the connection if the client reads too slowly. */
+  writeStream(text: string): void {
+    if (this.isClosed) return;
+    const { response } = this.#exchanges[0]!;
+    if (response.writableLength > this.limits.maxStreamBufferBytes) this.close();
+    else response.write(text, "latin1");
+  }
+
+  endStream(): void {
+    if (!this.isClosed) this.#end(this.#exchanges[0]!.response, "");
+  }
+
+  #serve({ request, response }: Exchange): void {
+    this.extraHeaders = undefined;
+    // The next request waits until the socket has taken this response.
+    response.on("finish", this.#serveNext);
+    this.handler.onRequest(request).then(
+      (answer) => answer && this.#respond(response, answer),
+      (error: unknown) => this.#respond(response, errorResponse(error)),
+    );
+  }
+
+  readonly #serveNext = (): void => {
+    this.#exchanges.shift();
+    const next = this.#exchanges[0];
+    if (next !== undefined && !this.isClosed) this.#serve(next);
+  };
+
+  #respond(response: ServerResponse, { status, headers, body }: Response): void {
+    if (this.isClosed || response.headersSent) return;
+    this.#isReadingBody = false;
+    const hasTimedOut = status === 408;
+    headers["content-length"] = body.length;
+    if (hasTimedOut) headers.connection = "close";
+    else headers["keep-alive"] = KEEP_ALIVE;
+    if (!this.#writeHead(response, status, headers)) return;
+    if (hasTimedOut || response.req.readableEnded) return this.#end(response, body);
+    // Discard the rest of a refused request. A close would hide the reason from a client that is still sending,
+    // and Deno stops reading once the response has ended.
+    response.write(body, "latin1");
+    this.#deadlineAtMs = processMs() + this.limits.bodyTimeoutMs;
+    response.req.on("end", () => this.#end(response, "")).resume();
+  }
+
+  /** Returns false if the runtime rejects a header value, which a CORS header copies from the request. */
+  #writeHead(response: ServerResponse, status: number, headers: OutgoingHttpHeaders): boolean {
+    headers["cache-control"] = "no-store";
+    headers["x-content-type-options"] = "nosniff";
+    try {
+      response.writeHead(status, Object.assign(headers, this.extraHeaders));
+    } catch {
+      this.close();
+    }
+    return !this.isClosed;
+  }
+
+  #end(response: ServerResponse, body: string): void {
+    this.#deadlineAtMs = processMs() + IDLE_TIMEOUT_MS;
+    response.end(body, "latin1");
+  }
+}
+
+const timedOut = (): HttpError => new HttpError(408, "ERR the body of the request did not arrive in time");
