@@ -7,15 +7,24 @@ const DYNAMIC_IMPORT = /(?<!typeof )\bimport(\("[^"]+"\))(?!\.[A-Z])/g;
 const PROM_CLIENT = /[\\/]prom-client[\\/]index\.js$/;
 
 /**
- * A bundler plugin that replaces `import()` with `require()`. The module is still initialized on first use, but
- * code splitting does not move it to a file of its own.
+ * Replaces `import()` with `require()`. The module is still initialized on first use, but code splitting does not
+ * move it to a file of its own. Throws if the pattern and the parser disagree, as they do inside a string.
  */
+export function inlineImports(source: string, file: string): string {
+  const imports = new Bun.Transpiler({ loader: "ts" }).scanImports(source);
+  const count = imports.filter(({ kind }) => kind === "dynamic-import").length;
+  if (count !== (source.match(DYNAMIC_IMPORT)?.length ?? 0))
+    throw new Error(`cannot bundle ${file}: write import("…") on one line, and not in a string or a comment`);
+  return source.replace(DYNAMIC_IMPORT, "Promise.resolve().then(() => require$1)");
+}
+
+/** A bundler plugin that applies `inlineImports` to each source file. */
 export const withInlineImports: Bun.BunPlugin = {
   name: "inline-imports",
   setup(build) {
     build.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
       loader: "ts",
-      contents: readFileSync(path, "utf8").replace(DYNAMIC_IMPORT, "Promise.resolve().then(() => require$1)"),
+      contents: inlineImports(readFileSync(path, "utf8"), path),
     }));
   },
 };
@@ -38,12 +47,20 @@ export const withUsedMetricTypes: Bun.BunPlugin = {
 
 const escapeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
 
+/** Returns `code` in ASCII. Throws if an escape would change the meaning, as it does in `String.raw`. */
+export function escapeToAscii(code: string, file: string): string {
+  const escaped = code.replace(/[\u0080-\uffff]/g, escapeUnit);
+  const transpiler = new Bun.Transpiler({ loader: "js" });
+  const [before, after] = [code, escaped].map((each) => transpiler.transformSync(each).split("\n"));
+  const changed = before!.find((line, i) => line !== after![i]);
+  if (changed !== undefined) throw new Error(`cannot bundle ${file}: write this line in ASCII:\n${changed}`);
+  return escaped;
+}
+
 /** Rewrites a bundle so that V8 compiles it faster. Every statement stays on its line, for the source map. */
 export function tuneForV8(file: string): void {
-  const text = readFileSync(file, "utf8")
-    // One character outside ASCII makes V8 decode and store the whole file with two bytes per character.
-    .replace(/[\u0080-\uffff]/g, escapeUnit)
-    // The bundler wraps each module's initialization in an arrow function. V8 loads a plain function faster.
-    .replace(/^(var \w+ = __esm\()\(\) => \{/gm, "$1function() {");
-  writeFileSync(file, text);
+  // One character outside ASCII makes V8 decode and store the whole file with two bytes per character.
+  const code = escapeToAscii(readFileSync(file, "utf8"), file);
+  // The bundler wraps each module's initialization in an arrow function. V8 loads a plain function faster.
+  writeFileSync(file, code.replace(/^(var \w+ = __esm\()\(\) => \{/gm, "$1function() {"));
 }
