@@ -1,4 +1,4 @@
 import { defineConfig } from "vitest/config";
 
-// A failover takes longer than Vitest's default timeout of 5 seconds.
-export default defineConfig({ test: { testTimeout: 60_000 } });
+// A failover can outlast Vitest's default timeouts: 5 seconds for a test, and 10 for a hook.
+export default defineConfig({ test: { testTimeout: 120_000, hookTimeout: 60_000 } });

@@ -10,8 +10,14 @@ export type Files = Readonly<Record<string, string>>;
 
 const LINKED = ["@upstash", "bullmq", "ioredis", "redis", "vitest"];
 
-/** Runs Vitest in a project, with a timeout that is long enough for a busy machine. */
-export const VITEST = ["node", "node_modules/vitest/vitest.mjs", "run", "--testTimeout=60000"];
+/** Runs Vitest in a project, with timeouts that are long enough for a busy machine. */
+export const VITEST = [
+  "node",
+  "node_modules/vitest/vitest.mjs",
+  "run",
+  "--testTimeout=120000",
+  "--hookTimeout=120000",
+];
 
 /** Returns the project's directory. */
 export function linkedProject(scope: Scope, files: Files): string {
