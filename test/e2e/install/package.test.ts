@@ -44,7 +44,9 @@ async function installFresh(
     await succeeds(["npm", "install", "--no-audit", "--no-fund", "--prefer-offline", PACKED], projectDir);
   } else {
     // Bun installs the other packages much faster than npm. slotmesh is copied from an installation by npm.
-    await succeeds([process.execPath, "install"], projectDir);
+    // The lock file pins the indirect dependencies that the repository also has, such as Vite.
+    cpSync(`${ROOT}bun.lock`, `${projectDir}/bun.lock`);
+    await succeeds([process.execPath, "install", "--no-save"], projectDir);
     const installed = `${await install({ packages: [], files: {} })}/node_modules/slotmesh`;
     cpSync(installed, `${projectDir}/node_modules/slotmesh`, { recursive: true });
   }
