@@ -1,13 +1,10 @@
 import { Cluster } from "ioredis";
-import { createTest } from "slotmesh/vitest";
+import { test } from "slotmesh/vitest";
 import { expect, onTestFinished, vi } from "vitest";
 import { startMailer } from "./mailer.ts";
 
 const HOUR_MS = 3_600_000;
 const WAIT = { timeout: 45_000 };
-
-// Detect a dead master after 2 seconds instead of 15.
-const test = createTest({ cluster: { config: { "cluster-node-timeout": 2000 } } });
 
 test("mails are sent before and after a master dies", async ({ cluster }) => {
   const redis = new Cluster(cluster.ports, cluster.ioredisOptions);
@@ -21,8 +18,9 @@ test("mails are sent before and after a master dies", async ({ cluster }) => {
 
   await cluster.until("ok"); // the replica has every write
   await cluster.ownerOf("{mails}").kill();
+  await cluster.clock.advance(20_000); // the nodes detect a dead master after 15 seconds
 
-  await mailer.schedule("bob@example.com"); // waits for the failover
+  await mailer.schedule("bob@example.com"); // waits until the client has found the new master
   await expect.poll(mailer.countSent, WAIT).toBe(2);
   expect(send.mock.calls).toEqual([["ann@example.com"], ["bob@example.com"]]);
 });
