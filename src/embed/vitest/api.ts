@@ -45,7 +45,12 @@ export interface ClusterFixture extends EmbeddedCluster {
    * For ioredis: `new Cluster(cluster.ports, cluster.ioredisOptions)`. A request waits up to a minute for a
    * failover.
    */
-  readonly ioredisOptions: { readonly maxRedirections: number; readonly redisOptions: IoredisConnection };
+  readonly ioredisOptions: {
+    readonly maxRedirections: number;
+    /** False. With the check, a `connect()` during a failover never settles, which stops a BullMQ worker. */
+    readonly enableReadyCheck: boolean;
+    readonly redisOptions: IoredisConnection;
+  };
   /**
    * For node-redis: `createCluster(cluster.nodeRedisOptions)`. The client finds a new master within a second of
    * its promotion.

@@ -38,7 +38,11 @@ export const serverFixture = (server: EmbeddedServer, login: ClientLogin): Serve
 export const clusterFixture = (cluster: EmbeddedCluster, login: ClientLogin): ClusterFixture =>
   extend(cluster, {
     get ioredisOptions() {
-      return { maxRedirections: IOREDIS_ATTEMPTS, redisOptions: ioredisConnection(cluster, login) };
+      return {
+        maxRedirections: IOREDIS_ATTEMPTS,
+        enableReadyCheck: false,
+        redisOptions: ioredisConnection(cluster, login),
+      };
     },
     get nodeRedisOptions() {
       return {

@@ -48,3 +48,24 @@ describe.each([
     await cluster.until(async () => (await nodeRedis.get("key")) === "value");
   });
 });
+
+const small = createTest({ cluster: { masters: 1, replicas: 0 } });
+
+small("ioredis finishes connecting while the cluster is down, as BullMQ needs", async ({ cluster }) => {
+  const node = cluster.nodes[0]!;
+  await node.command("CLUSTER", "DELSLOTS", 0);
+  await cluster.until(async () =>
+    String(await node.command("CLUSTER", "INFO")).includes("cluster_state:fail"),
+  );
+  const ioredis = new Cluster(cluster.ports, { ...cluster.ioredisOptions, lazyConnect: true });
+  onTestFinished(() => ioredis.on("error", () => {}).disconnect());
+  // A stall can fail an attempt, and ioredis then tries again.
+  await new Promise(
+    (resolve) =>
+      void ioredis
+        .once("ready", resolve)
+        .connect()
+        .catch(() => {}),
+  );
+  expect(ioredis.status).toBe("ready");
+});
