@@ -8,6 +8,7 @@ import { eventually } from "../../support/eventually.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { type Child, run, spawn } from "../../support/process.ts";
+import { variants } from "../../support/repetitions.ts";
 import { type Server, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
@@ -123,12 +124,14 @@ test("serves a sentinels' master, and warns about plain HTTP beyond loopback", a
   await child.stop();
 });
 
-test.each<[problem: string, args: () => Arguments, env: Environment, message: string]>([
+const FAILURES: [problem: string, args: () => Arguments, env: Environment, message: string][] = [
   ["no password", () => ["rest", server.port], {}, "set the password in REDISCLI_AUTH"],
   ["an empty token", () => ["rest", server.port], { SLOTMESH_REST_TOKEN: "" }, "the token is empty"],
   ["a port in use", () => ["rest", server.port, "--http-port", server.port], AUTH, "Failed listening"],
   ["a flag without --rest", () => ["cluster", "--rest-port", 1], {}, "--rest-port needs --rest"],
-])("%s is one line and exit status 1", async (_, args, env, message) => {
+];
+
+test.each(variants(FAILURES, 0, 2))("%s is one line and exit status 1", async (_, args, env, message) => {
   const { code, output } = await run(commandOf(args()), { env });
   expect(output).toMatch(/^slotmesh \w+: .*\n$/);
   expect([code, output]).toEqual([1, expect.stringContaining(message)]);
