@@ -69,10 +69,11 @@ async function runOnOwner(
 ): Promise<Uint8Array> {
   for (let attempt = 1; ; attempt++) {
     let reply = await request.runOn(ownerOf(slot, nodes), {}, encoded);
+    if (request.hasRunScript) return reply;
     const redirect = parseRedirect(errorTextOf(reply) ?? "");
     const target = nodes.find(({ port }) => port === redirect?.port);
     if (target?.isRunning) reply = await request.runOn(target, { asking: redirect?.kind === "ASK" }, encoded);
-    if (attempt === MAX_ATTEMPTS || !isTransient(reply)) return reply;
+    if (attempt === MAX_ATTEMPTS || request.hasRunScript || !isTransient(reply)) return reply;
     await pause(RETRY_MS);
   }
 }

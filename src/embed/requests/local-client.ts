@@ -14,12 +14,15 @@ export interface Exchange {
   readonly reply: Promise<Uint8Array>;
   /** True if the request could not finish at once, for example because of CLIENT PAUSE or `slowOn`. */
   readonly isWaiting: boolean;
+  /** Returns false until the command has run, and if the node has rejected or redirected it. */
+  hasRun(): boolean;
 }
 
 /** Runs an encoded request now. Throws an Error if the node is stopped or paused. */
 export function exchange(node: EmbeddedNode, request: Uint8Array, flags: ClientFlags = {}): Exchange {
   const { clients, domain, layers } = node.responsive;
   let isWaiting = false;
+  let traffic: ClientConnection["traffic"] | undefined;
   const reply = new Promise<Uint8Array>((resolve, reject) => {
     const reader = new ReplyReader();
     let isAnswered = false;
@@ -40,11 +43,12 @@ export function exchange(node: EmbeddedNode, request: Uint8Array, flags: ClientF
       const client = Object.assign(clients.adoptSuperuser(connection), flags);
       client.recordLogOffsets(layers.connections.logs); // WAIT then covers all earlier writes
       connection.handler = client;
+      traffic = client.traffic;
       client.received(request);
       isWaiting = client.isWaiting;
     };
     domain.run(run, undefined, undefined);
     writeBatch.flush();
   });
-  return { reply, isWaiting };
+  return { reply, isWaiting, hasRun: () => (traffic?.commands ?? 0) > 0 };
 }

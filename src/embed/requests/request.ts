@@ -3,7 +3,7 @@ import { type CommandTable, type Row, usesConnectionState } from "../../commands
 import type { Args } from "../../engine/args.ts";
 import { decodeRequest } from "../../proxy/request-table.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
-import { type ClientFlags, exchange } from "./local-client.ts";
+import { type ClientFlags, type Exchange, exchange } from "./local-client.ts";
 
 /** The pauses that a command can end. */
 const ABORTABLE_PAUSES = ["operator", "script", "shutdown", "standalone failover"] as const;
@@ -13,6 +13,7 @@ export class Request {
   readonly table: CommandTable;
   /** Undefined for an unknown command or a wrong number of arguments, which any node rejects. */
   readonly row: Row | undefined;
+  #latest: Exchange | undefined;
 
   /**
    * Throws an Error if the command concerns the state of a connection.
@@ -37,10 +38,15 @@ export class Request {
 
   /** Runs the request, or one part of it, on a node. Resolves with the encoded reply. */
   runOn(node: EmbeddedNode, flags?: ClientFlags, encoded = this.encoded): Promise<Uint8Array> {
-    const { reply, isWaiting } = exchange(node, encoded, flags);
+    const { reply, isWaiting } = (this.#latest = exchange(node, encoded, flags));
     // Only a later call may be able to end the wait: LPUSH, CLIENT UNPAUSE, SCRIPT KILL or an ABORT.
     if (isWaiting && this.#mayWaitForCall(node)) this.runNext();
     return reply;
+  }
+
+  /** True if the latest reply is that of a script or a function, which can return any error. */
+  get hasRunScript(): boolean {
+    return this.row?.command.runs !== undefined && this.#latest?.hasRun() === true;
   }
 
   #mayWaitForCall({ running }: EmbeddedNode): boolean {

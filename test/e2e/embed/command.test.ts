@@ -140,6 +140,16 @@ describe("a cluster", () => {
     expect(await cluster.command("RENAME", "{a}1", "{a}2")).toBe("OK");
   });
 
+  test("runs a script once, whatever error it returns", async () => {
+    const script = "redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])";
+    const owner = cluster.ownerOf("a");
+    owner.failOn({ command: "eval", error: "TRYAGAIN later", times: 2 });
+    const errors = ["TRYAGAIN own", "LOADING own", `MOVED 15495 ${owner.host}:${owner.port}`];
+    for (const error of errors)
+      await expect(cluster.command("EVAL", script, 1, "a", error)).rejects.toThrow(error);
+    expect(await cluster.command("GET", "a")).toBe("3");
+  });
+
   test("refuses a partial result, and follows a failover", async () => {
     await cluster.command("MSET", "a", 1, "b", 2);
     await cluster.until("ok");
