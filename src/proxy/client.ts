@@ -99,6 +99,9 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   /** Receives the shard's reply to each command that a transaction queues. */
   onQueued?(reply: Uint8Array): void;
 
+  /** Called before a transaction is sent on a link. Resolves to the error reply that takes its place, if any. */
+  refusalOfTransactions?(link: Link): Promise<Uint8Array | undefined>;
+
   /** Called if a transaction's connection fails before the reply to MULTI. */
   onMultiFailed?(error: ReplyError): void;
 

@@ -213,9 +213,19 @@ class TransactionAttempt implements ReplyReceiver {
     private readonly isWatching = false,
   ) {}
 
-  send(link: Link): void {
+  send(link: Link, isAsking = false): void {
+    if (this.client.refusalOfTransactions === undefined) return this.#write(link, isAsking);
+    void this.client
+      .refusalOfTransactions(link)
+      .then((refusal) =>
+        refusal === undefined ? this.#write(link, isAsking) : deliverReply(this.receiver, refusal),
+      );
+  }
+
+  #write(link: Link, isAsking: boolean): void {
     const { redirects } = this.client.shardSet;
     this.#redirect = this.#isQueuing = undefined;
+    if (isAsking) link.send(ignoreReply, ASKING);
     link.send(this, MULTI);
     const readsReplies = redirects !== undefined || this.client.onQueued !== undefined;
     for (const bytes of this.requests)
@@ -266,8 +276,6 @@ class TransactionAttempt implements ReplyReceiver {
       const none = this.client.pool.encodeReply(this.client.profile.protocol, (to) => to.nullArray());
       return deliverReply(this.receiver, none);
     }
-    const next = found.shard.link(this.client.profile, this.client.id);
-    if (found.isAsking) next.send(ignoreReply, ASKING);
-    this.send(next);
+    this.send(found.shard.link(this.client.profile, this.client.id), found.isAsking);
   }
 }

@@ -2,7 +2,7 @@
 import { pause } from "../../io/clock.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { errorLine } from "../../resp/reply.ts";
-import { type Backend, isCluster } from "./backend.ts";
+import { isCluster } from "./backend.ts";
 import { MAX_RELOCATIONS, RELOCATE_INTERVAL_MS } from "./cluster-request.ts";
 import type { RequestStep, Step } from "./planner.ts";
 import type { PoolClient } from "./pool-client.ts";
@@ -56,17 +56,6 @@ function errorReply(error: unknown): string {
 const discarded = (reason: string): string =>
   errorLine(`EXECABORT Transaction discarded because of: ${reason}`);
 
-/**
- * Tries an empty transaction. Without MULTI, the commands would run one by one. Without EXEC, the shared
- * connection would stay inside the transaction.
- */
-async function refusalOfTransactions({ profile }: PoolClient, backend: Backend): Promise<string | undefined> {
-  const link = backend.anyLink(profile);
-  const replies = await Promise.all([backend.probe(link, ["MULTI"]), backend.probe(link, ["EXEC"])]);
-  if (replies[1].startsWith("-ERR unknown command")) link.close("the server has no EXEC command");
-  return replies.find((reply) => /^-(NOPERM|EXECABORT|ERR unknown command)/.test(reply));
-}
-
 /** If the master of a cluster is unreachable, waits for a failover, as a single command does. */
 async function sendTransaction(client: PoolClient, requests: readonly RequestStep[]): Promise<string> {
   for (let relocations = 0; ; relocations++) {
@@ -80,11 +69,7 @@ async function sendTransaction(client: PoolClient, requests: readonly RequestSte
 }
 
 /** Resolves to the reply to EXEC. If the transaction is discarded, the error names the cause. */
-export async function runTransaction(
-  client: PoolClient,
-  steps: readonly Step[],
-  backend: Backend,
-): Promise<string> {
+export async function runTransaction(client: PoolClient, steps: readonly Step[]): Promise<string> {
   const requests: RequestStep[] = [];
   for (const step of steps) {
     if (step.kind === "refusal") return discarded(step.error.message);
@@ -92,8 +77,6 @@ export async function runTransaction(
       return discarded(`ERR this form of '${step.name}' cannot run in a transaction`);
     requests.push(step);
   }
-  const refusal = await refusalOfTransactions(client, backend);
-  if (refusal !== undefined) return refusal;
   const replies = await sendTransaction(client, requests);
   let at = 0;
   for (ACCEPTED.lastIndex = 0; ACCEPTED.test(replies);) at = ACCEPTED.lastIndex;

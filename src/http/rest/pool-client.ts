@@ -6,8 +6,9 @@ import { ProxyClient } from "../../proxy/client.ts";
 import type { PendingReply } from "../../proxy/pending-reply.ts";
 import type { Pool } from "../../proxy/pool.ts";
 import { type Link, type ReplyReceiver, UnreachableError } from "../../proxy/shards/link.ts";
-import { isError } from "../../proxy/shards/reply-collector.ts";
+import { errorText, isError, sendRequest } from "../../proxy/shards/reply-collector.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import { encodeRequest } from "../../resp/encode.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import { HttpError } from "../http-error.ts";
 import type { LoginProfile } from "./backend.ts";
@@ -16,6 +17,10 @@ import { splitReplies } from "./resp-text.ts";
 
 const REDIRECT = /-(?:MOVED|ASK) \d/;
 const SLOT_HAS_MOVED = "-TRYAGAIN the key has moved to another node of the cluster\r\n";
+const CLIENT_HAS_LEFT = bytesOf("-ERR the connection was closed\r\n");
+const EMPTY_TRANSACTION = [encodeRequest(["MULTI"]), encodeRequest(["EXEC"])];
+/** After a timeout, the transaction itself would wait as long again. Other failures may be over by then. */
+const NO_TRANSACTIONS = /^(NOPERM|EXECABORT|ERR unknown command|ERR shard .*: no reply within)/;
 
 /** Stands in for a socket. The replies bypass it. */
 class InnerSocket implements ClientSocket {
@@ -127,6 +132,18 @@ export class PoolClient extends ProxyClient {
     this.#resolve?.(this.#withoutRedirects(this.#replies));
     this.#replies = "";
     this.#resolve = this.#reject = undefined;
+  }
+
+  /**
+   * Tries an empty transaction, on each node, because each has its own users. Without MULTI, the commands would
+   * run one by one. Without EXEC, the shared connection would stay inside the transaction.
+   */
+  override async refusalOfTransactions(link: Link): Promise<Uint8Array | undefined> {
+    const replies = await Promise.all(EMPTY_TRANSACTION.map((request) => sendRequest(link, request)));
+    if (errorText(replies[1]!).startsWith("ERR unknown command"))
+      link.close("the server has no EXEC command");
+    if (this.isDisconnected) return CLIENT_HAS_LEFT; // the pool may have stopped, and a request would reconnect
+    return replies.find((reply) => NO_TRANSACTIONS.test(errorText(reply)));
   }
 
   override onMultiFailed(error: ReplyError): void {

@@ -128,7 +128,7 @@ export class Session implements RequestHandler {
     const client = this.#clientFor(ownProfile ?? login.profile);
     if (canBlock) blocked.add(this);
     try {
-      return await (isTransaction ? runTransaction(client, steps, backend) : runPipeline(client, steps));
+      return await (isTransaction ? runTransaction(client, steps) : runPipeline(client, steps));
     } finally {
       if (canBlock) blocked.delete(this);
       if (ownProfile !== undefined) {

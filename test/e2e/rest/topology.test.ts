@@ -90,6 +90,19 @@ describe("in front of a cluster", () => {
     expect(await rest.must("GETDEL", "{a}n")).toBe("1");
   });
 
+  test("a transaction runs nothing on a master where the user lacks MULTI", async () => {
+    await cluster.command("ACL", "SETUSER", "uneven", "on", ">secret", "~*", "+@all");
+    const user = await rest.as({ username: "uneven", password: "secret" });
+    for (const key of ["a", "b", "c"]) {
+      await cluster.ownerOf(key).command("ACL", "SETUSER", "uneven", "-multi");
+      expect((await user.post("/multi-exec", [["INCR", key]])).body).toEqual({
+        error: expect.stringContaining("NOPERM"),
+      });
+      expect(await rest.must("GET", key)).toBeNull();
+      await cluster.ownerOf(key).command("ACL", "SETUSER", "uneven", "+multi");
+    }
+  });
+
   test("a pipeline sees its own writes across redirects", async () => {
     const source = cluster.ownerOf("{m}");
     const target = cluster.nodes.find((node) => node.role === "master" && node !== source)!;
