@@ -86,7 +86,8 @@ export class Calls {
     slots: ({ by }) => this.#slotValues.read(by),
     key: async ({ key, node, database }) => {
       const masters = await this.#masters(database);
-      if (this.monitor.kind === "cluster") return describeClusterKey(masters, key);
+      const isSolo = masters.length === 1 && masters[0]!.slots.length > 0;
+      if (this.monitor.kind === "cluster" || isSolo) return describeClusterKey(masters, key);
       const chosen = masters.filter(({ name }) => name === node); // empty after a failover
       return describeStandaloneKey(chosen.length > 0 ? chosen : masters, key);
     },

@@ -4,7 +4,7 @@ import { addressText } from "../../client/address.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import { processMs } from "../../io/clock.ts";
 import { infoFields } from "../../resp/info-fields.ts";
-import { isUnjoined, viewOf } from "../node-view.ts";
+import { ALL_SLOTS, isUnjoined, viewOf } from "../node-view.ts";
 import type { LocatedMember, NodeAddress, Report, Source, Topology } from "./source.ts";
 
 /** A node that does not answer, and that no other node lists, remains a member for this long. */
@@ -14,6 +14,8 @@ type Members = ReadonlyMap<string, LocatedMember>;
 
 interface StandaloneReport extends Report {
   readonly runId: string | undefined;
+  /** A solo node serves every slot without listing any. */
+  readonly isSolo?: boolean;
   readonly master: NodeAddress | undefined;
   readonly replicas: readonly NodeAddress[];
 }
@@ -34,10 +36,12 @@ export class StandaloneSource implements Source<StandaloneReport> {
     const info = infoFields(sections.join(""));
     const id = addressText(address);
     const maybeSolo = info.get("redis_mode") === "cluster" && this.seeds.map(addressText).includes(id);
+    const isSolo = maybeSolo && isUnjoined(await viewOf(link));
     return {
       id,
       address,
-      hasJoinedCluster: maybeSolo && !isUnjoined(await viewOf(link)),
+      isSolo,
+      hasJoinedCluster: maybeSolo && !isSolo,
       runId: info.get("run_id"),
       master: info.has("master_host")
         ? { host: info.get("master_host")!, port: Number(info.get("master_port")) }
@@ -61,7 +65,9 @@ export class StandaloneSource implements Source<StandaloneReport> {
     const members = [...this.#seenAtMs.keys()].map((id) => {
       const member = listed.get(id) ?? known.get(id)!;
       const hadAllKeys = member.role === "master" && (known.get(id)?.hasAllKeys ?? true);
+      const report = reports.find((each) => each.id === id);
       return Object.assign({}, member, {
+        slots: report === undefined ? (known.get(id)?.slots ?? []) : report.isSolo ? [ALL_SLOTS] : [],
         hasAllKeys: answering.length > 0 ? answering.includes(id) : hadAllKeys,
       });
     });

@@ -23,7 +23,8 @@ type Nodes = readonly ConnectableNode[];
 
 /** Throws an HttpError if the request does not apply to these nodes. */
 export function operationFor(request: ActionRequest, kind: Snapshot["kind"], nodes: Nodes): Operation {
-  if (kind === "standalone") throw new HttpError(400, "this action needs a cluster or a Sentinel set");
+  if (kind === "standalone" && nodes.every(({ slots }) => slots.length === 0))
+    throw new HttpError(400, "this action needs a cluster or a Sentinel set");
   if (kind === "sentinel") return sentinelOperation(request, nodes);
   const { target } = entryNode(nodes);
   const onCluster = (title: string, operate: typeof drain, options: Partial<Options>): Operation => ({

@@ -87,6 +87,21 @@ test("a solo node with TLS and users is a single server, until it gets slots", a
   await page.until(({ kind, state }) => kind === "cluster" && state === "ok");
 });
 
+test("the calls that concern slots work on a solo node", async () => {
+  const server = await startServer();
+  scope.defer(() => server.stop());
+  await server.command("SET", "key", "value");
+  const page = await DashboardClient.open(scope, await server.dashboard());
+  await page.untilOk(1);
+  expect(page.node(server.port).slots).toEqual([{ start: 0, end: 16_383 }]);
+  await eventually(async () => (await page.call("slots", { by: "keys" })).values[12_539] === 1);
+  await eventually(async () => (await page.call("key", { key: "{key}" })).slot === 12_539);
+  await eventually(async () => {
+    const action = await page.answer(await page.plan({ kind: "enable-slot-stats" }));
+    return action.phase.kind === "done";
+  });
+});
+
 test("the internal user stays on its server, and returns after a reset", async () => {
   const server = await startServer({ users: { default: "off" } });
   scope.defer(() => server.stop());
