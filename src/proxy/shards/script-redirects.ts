@@ -1,9 +1,9 @@
 // A script can return any error, including a MOVED or ASK error with an address outside the cluster. A connection
 // to that address would reveal the password, so the cluster must first confirm an unknown address.
-import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
+import { decodeRequest } from "../request-table.ts";
 import type { Link } from "./link.ts";
-import { bulksOf, errorText, isError, sendRequest } from "./reply-collector.ts";
+import { errorText, isError, sendRequest } from "./reply-collector.ts";
 import type { Shard } from "./shard.ts";
 
 const SCRIPT_COMMAND = /^(eval|evalsha|fcall)(_ro)?$/i;
@@ -15,17 +15,18 @@ export interface RedirectOrigin {
   readonly link: Link;
 }
 
+/** Uses the request decoder, because a client's request need not be well-formed RESP. */
 export const isScript = ({ request }: RedirectOrigin): boolean =>
-  SCRIPT_COMMAND.test(bulksOf(request, 1)[0]!);
+  SCRIPT_COMMAND.test(decodeRequest(request).latin1(0));
 
 /**
  * Repeats a script's request with an empty script, SHA1 or function name, and resolves to the error, if any. No
  * script can have caused that error. Unlike CLUSTER NODES, this request needs no further permission.
  */
 export async function errorWithoutScript({ request, link }: RedirectOrigin): Promise<string> {
-  const [name = "", , keyCount = "0"] = bulksOf(request, 3);
-  const keys = bulksOf(request, 3 + Number(keyCount)).slice(3);
-  const reply = await sendRequest(link, encodeRequest([name, "", keyCount, ...keys].map(bytesOf)));
+  const args = decodeRequest(request);
+  const words = Array.from({ length: args.count }, (_, i) => (i === 1 ? "" : args.view(i)));
+  const reply = await sendRequest(link, encodeRequest(words.slice(0, 3 + Number(args.latin1(2)))));
   return isError(reply) ? errorText(reply) : "";
 }
 

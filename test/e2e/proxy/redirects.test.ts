@@ -45,6 +45,10 @@ test("a script cannot direct the proxy to an address outside the cluster", async
     ["FCALL", "f", 0, ask],
   ])
     expect(await client.ask(...request)).toEndWith("but the cluster has not");
+  // Servers do not check the byte after a CR.
+  const words = ["EVAL", "return redis.error_reply(ARGV[1])", "0", moved];
+  client.write(`*4\r ${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`);
+  await client.read();
   // The shard refuses MULTI, so the script runs and its error takes the place of QUEUED.
   await client.mustAll([["MULTI"], ["EVAL", SCRIPT, 1, "n", moved]]);
   expect(await client.ask("EXEC")).toBe("-ERR EXEC without MULTI");
