@@ -1,7 +1,7 @@
 // Tests `command()` of a server, a cluster, a Sentinel set and their nodes.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { type EmbeddedCluster, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
-import { eventually } from "../../support/eventually.ts";
+import { forceFailover } from "../../support/replication/sentinels.ts";
 
 describe("a server", () => {
   test("converts arguments and replies without loss", async () => {
@@ -169,11 +169,7 @@ test("a Sentinel set uses the current master", async () => {
   const [sentinel, replica] = [set.sentinels[0]!, set.masters[0]!.replicas[0]!];
   await set.command("SET", "k", "old");
   await set.command("WAIT", 1, 0);
-  await eventually(() => sentinel.command("SENTINEL", "FAILOVER", "mymaster"), "the failover starts");
-  await eventually(async () => {
-    const address = (await sentinel.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")) as string[];
-    return address[1] === String(replica.port);
-  }, "the replica is promoted");
+  await forceFailover(sentinel, replica.port);
   expect(await set.command("GETSET", "k", "new")).toBe("old");
   expect(await replica.command("GET", "k")).toBe("new");
 });

@@ -167,7 +167,9 @@ test("HTTPS in front of a TLS server, whose renamed commands stay unreachable", 
       await fetch(`${url}${path}?_token=${token}`, { method: "POST", body, tls: { ca: certificate.pem.ca } })
     ).text();
   expect(url).toStartWith("https://127.0.0.1:");
+  // A stall can let the TLS handshake with the server time out.
+  await eventually(async () => (await post("/ping")) === '{"result":"PONG"}');
   expect(await post("/pick/1")).toContain("unknown command");
   expect(await post("/multi-exec", '[["PING"]]')).toContain("unknown command 'EXEC'");
-  expect(await post("/ping")).toBe('{"result":"PONG"}');
+  await eventually(async () => (await post("/ping")) === '{"result":"PONG"}');
 });

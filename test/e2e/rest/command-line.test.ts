@@ -147,7 +147,7 @@ test("cluster --rest serves its own nodes with TLS and without a default user", 
     "--masterauth pw",
   ];
   const child = await start(["cluster", "--rest", ...shape, ...users], {});
-  await connect(child).mset({ a: 1, b: 2 });
+  await eventually(() => connect(child).mset({ a: 1, b: 2 })); // a stall can let a TLS handshake time out
   expect(await connect(child).mget("a", "b")).toEqual([1, 2]);
   expect((await child.stop()).code).toBe(0);
 });

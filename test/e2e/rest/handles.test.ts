@@ -5,10 +5,11 @@ import type { RestEndpoint, RestOptions } from "../../../src/embed/api.ts";
 import { startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
 import { eventually } from "../../support/eventually.ts";
 import { run } from "../../support/process.ts";
+import { forceFailover } from "../../support/replication/sentinels.ts";
 import { ROOT } from "../../support/servers.ts";
 
 const connect = (endpoint: RestEndpoint): Redis => new Redis({ ...endpoint, retry: false });
-/** A request fails if it meets a connection that a fault has broken. */
+/** A request fails if a fault has broken its connection, or if a stall lets a TLS handshake time out. */
 const untilValue = (redis: Redis, key: string, value: unknown): Promise<boolean> =>
   eventually(async () => (await redis.get(key).catch(String)) === value);
 
@@ -21,11 +22,12 @@ test("a server's endpoint uses requirepass and TLS, and survives a reset and a r
   expect(endpoint.url).toStartWith("http://127.0.0.1:");
   expect(again).toEqual(endpoint);
   const redis = connect(endpoint);
+  await untilValue(redis, "key", null);
   await redis.set("key", { list: [1, "é"] });
   expect(await redis.get<unknown>("key")).toEqual({ list: [1, "é"] });
 
   const reader = connect(await server.rest({ readOnly: true }));
-  expect(await reader.exists("key")).toBe(1);
+  expect(await eventually(() => reader.exists("key"))).toBe(1);
   expect(await reader.del("key").catch(String)).toContain("NOPERM");
 
   await server.reset();
@@ -54,6 +56,7 @@ test("a cluster's endpoint keeps a narrow user through a failover, a new master 
   const config = { "cluster-node-timeout": 60_000 };
   await using cluster = await startCluster({ masters: 2, tls: true, users: USERS, config });
   const redis = connect(await cluster.rest(APP));
+  await untilValue(redis, "app:1", null);
   await redis.set("app:1", "value");
   expect(await redis.get("other").catch(String)).toContain("NOPERM");
 
@@ -72,15 +75,11 @@ test("a Sentinel set's endpoint follows the master of mymaster", async () => {
   await using set = await startSentinels({ ...options, tls: true });
   const redis = connect(await set.rest());
   const master = set.masters[0]!;
+  await untilValue(redis, "key", null);
   await redis.set("key", "before");
   expect(await master.command("GET", "key")).toBe("before");
 
-  const sentinel = set.sentinels[0]!;
-  await eventually(() => sentinel.command("SENTINEL", "FAILOVER", "mymaster").catch(() => false));
-  await eventually(async () => {
-    const address = await sentinel.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster");
-    return String(address).endsWith(`,${master.replicaPorts[0]}`);
-  });
+  await forceFailover(set.sentinels[0]!, master.replicaPorts[0]!);
   await master.kill();
   await eventually(() => redis.set("key", "after").catch(() => false));
   expect(await master.replicas[0]!.command("GET", "key")).toBe("after");

@@ -3,6 +3,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { type EmbeddedCluster, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
+import { forceFailover } from "../../support/replication/sentinels.ts";
 import { loopback, type RawHttp, type RestClient, startRest } from "../../support/rest-client.ts";
 
 const scope = fileScope();
@@ -241,7 +242,7 @@ test("requests and subscriptions follow the master that sentinels report", async
   const [sentinel, master] = [set.sentinels[0]!, set.masters[0]!];
   const rest = await startRest(scope, { ...loopback(sentinel.port), sentinel: { masterName: master.name } });
   const stream = await subscribe(rest);
-  await eventually(() => sentinel.command("SENTINEL", "FAILOVER", master.name));
+  await forceFailover(sentinel, master.replicaPorts[0]!);
   await eventually(async () =>
     String(await rest.must("INFO", "server")).includes(`tcp_port:${master.replicaPorts[0]}`),
   );

@@ -10,6 +10,7 @@ import {
 import { ask, must } from "../../../support/client.ts";
 import { info } from "../../../support/cluster.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { forceFailover } from "../../../support/replication/sentinels.ts";
 import { DEBUGGABLE, describeNode, describeNodes, seed } from "./seed.ts";
 
 const config = { ...DEBUGGABLE, "cluster-node-timeout": 600_000 };
@@ -135,13 +136,7 @@ test("each master of a Sentinel set gets its own data, also after a failover", a
   await set.restore(seeded);
   expect(await describeNodes(nodes)).toEqual([first, first, second, second]);
 
-  await must(set.sentinels[0]!, "SENTINEL", "DEBUG", "TILT-PERIOD", "1"); // a stall must not suspend the failover
-  await eventually(async () => (await ask(set.sentinels[0]!, "SENTINEL", "FAILOVER", "mymaster")) === "OK");
-  const isSwitched = async (): Promise<boolean> =>
-    String(await ask(set.sentinels[0]!, "SENTINEL", "MASTER", "mymaster")).includes(
-      `,port,${nodes[1]!.port},`,
-    );
-  await eventually(isSwitched);
+  await forceFailover(set.sentinels[0]!, nodes[1]!.port);
   await must(nodes[1]!, "FLUSHALL");
   await set.restore(seeded);
   expect(await describeNode(nodes[1]!)).toEqual(first);

@@ -4,6 +4,7 @@ import { type BreakableNode, type EmbeddedSentinels, startSentinels } from "../.
 import { ask, Client, must } from "../../../support/client.ts";
 import { info } from "../../../support/cluster.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { forceFailover } from "../../../support/replication/sentinels.ts";
 
 let set: EmbeddedSentinels;
 let master: BreakableNode;
@@ -65,9 +66,7 @@ test("a sentinel that was paused for long leaves TILT mode", async () => {
 
 test("a failover is undone", async () => {
   await must(master, "SET", "key", "value");
-  await must(sentinel, "SENTINEL", "DEBUG", "TILT-PERIOD", "1"); // a stall must not suspend the failover
-  await eventually(async () => (await ask(sentinel, "SENTINEL", "FAILOVER", "mymaster")) === "OK");
-  await eventually(async () => (await info(replica.port, "replication"))["role"] === "master");
+  await forceFailover(sentinel, replica.port);
   await expectFreshAfterReset();
 });
 
