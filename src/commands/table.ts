@@ -251,6 +251,9 @@ function hashOf(bytes: Uint8Array, ptr: number, length: number, container: numbe
   return hash ^ (hash >>> 15);
 }
 
+/** Returns the name as a user types it, such as `CONFIG SET`. */
+export const displayNameOf = ({ fullName }: Row): string => fullName.replace("|", " ").toUpperCase();
+
 /** True if a command is useless or harmful on a connection that is shared, or that lasts for one request. */
 export const usesConnectionState = ({ command, group }: Row): boolean =>
   command.usesConnectionState === true || group === "transactions" || command.flags.includes("no_auth");

@@ -5,7 +5,7 @@ import { Dashboard } from "../http/dashboard.ts";
 import type { FaultRequest } from "../http/protocol.ts";
 import { Sequence } from "../io/clock.ts";
 import { dataNodesOf, type Deployment } from "./deployment.ts";
-import { allNodesOf, restartPolicyOf } from "./faults/restarts.ts";
+import { allNodesOf, restartPolicyOf } from "./restarts.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { admitLibrary, INTERNAL_USER } from "./nodes/users.ts";
 

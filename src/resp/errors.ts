@@ -580,5 +580,4 @@ export const subscribedModeError = (name: string): ReplyError =>
  * Removes the arguments that a server quotes in its error for an unknown command. They can be values, or the password
  * on a server that has renamed AUTH.
  */
-export const withoutArguments = (error: string): string =>
-  error.replace(/, with args beginning with:.*/s, "");
+export const withoutArguments = (error: string): string => error.replace(/, with args beginning with.*/s, "");

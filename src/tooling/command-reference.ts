@@ -1,9 +1,8 @@
 // Generates the body of docs/developers/commands.md from the command tables of a server and of a sentinel.
-import { nameOf } from "../admin/console/command-line.ts";
 import { commandTable } from "../commands/families.ts";
 import type { Group } from "../commands/row.ts";
 import { syntaxText } from "../commands/syntax.ts";
-import type { Row } from "../commands/table.ts";
+import { displayNameOf, type Row } from "../commands/table.ts";
 import { markdownTable } from "./markdown-table.ts";
 import { sentinelTable } from "../sentinel/commands/rows.ts";
 
@@ -30,7 +29,7 @@ const TITLES: Readonly<Record<Group, string>> = {
 /** Longer argument lists are omitted, because they would make the tables unreadable. */
 const MAX_SYNTAX_LENGTH = 140;
 
-const byName = (a: Row, b: Row): number => (nameOf(a) < nameOf(b) ? -1 : 1);
+const byName = (a: Row, b: Row): number => (displayNameOf(a) < displayNameOf(b) ? -1 : 1);
 
 function formatSyntax({ command }: Row): string {
   const syntax = syntaxText(command);
@@ -44,7 +43,7 @@ function cellsOf(row: Row): string[] {
   // Remove the mark.
   const note =
     deprecated === undefined ? "" : ` Deprecated: use ${deprecated.replacedBy.replace("`!", "`")}.`;
-  return [`\`${nameOf(row)}\``, formatSyntax(row), summary + note, since];
+  return [`\`${displayNameOf(row)}\``, formatSyntax(row), summary + note, since];
 }
 
 /** Returns the reference as Markdown. Table columns are not aligned. */
@@ -60,5 +59,5 @@ export function commandReference(): string {
     return `## ${title}\n\n${markdownTable(["command", "arguments", "summary", "since"], cells)}\n`;
   });
   const shared = sentinel.commands.filter(({ group }) => group !== "sentinel").toSorted(byName);
-  return `${sections.join("")}A sentinel also accepts ${shared.map((row) => `\`${nameOf(row)}\``).join(", ")}.\n`;
+  return `${sections.join("")}A sentinel also accepts ${shared.map((row) => `\`${displayNameOf(row)}\``).join(", ")}.\n`;
 }

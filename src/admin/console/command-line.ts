@@ -3,7 +3,7 @@ import { commandTable } from "../../commands/families.ts";
 import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
 import type { KeyFlag } from "../../commands/row.ts";
 import { syntaxText } from "../../commands/syntax.ts";
-import type { CommandTable, Row } from "../../commands/table.ts";
+import { type CommandTable, displayNameOf, type Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { decodeRequest } from "../../proxy/request-table.ts";
 import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
@@ -24,8 +24,6 @@ export interface CommandLine {
 const sentinelCommands = sentinelTable(() => {
   throw new Error("the console only reads the command table");
 });
-
-export const nameOf = ({ fullName }: Row): string => fullName.replace("|", " ").toUpperCase();
 
 /** Throws an OperatorError if the line is empty or its quotes are invalid. */
 export function parseCommandLine(line: string): CommandLine {
@@ -53,6 +51,10 @@ function keysOf({ id, command }: Row, args: Args): CommandLine["keys"] {
 export function commandHelp(withSentinel: boolean): CommandHelp[] {
   const sentinelRows = sentinelCommands.rows.filter(({ group }) => withSentinel && group === "sentinel");
   return [...commandTable.rows, ...sentinelRows]
-    .map((row) => ({ name: nameOf(row), syntax: syntaxText(row.command), summary: row.command.summary }))
+    .map((row) => ({
+      name: displayNameOf(row),
+      syntax: syntaxText(row.command),
+      summary: row.command.summary,
+    }))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }

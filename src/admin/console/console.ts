@@ -2,6 +2,7 @@
 // on the page.
 import { tryQuery } from "../../client/command-link.ts";
 import { parseRedirect, withoutSecret } from "../../client/redirect.ts";
+import { displayNameOf } from "../../commands/table.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { withoutArguments } from "../../resp/errors.ts";
@@ -11,7 +12,7 @@ import { hasCredentials } from "../keys/redaction.ts";
 import type { ConnectableNode, Monitor } from "../monitor/monitor.ts";
 import { listsSecret } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
-import { type CommandLine, nameOf, parseCommandLine } from "./command-line.ts";
+import { type CommandLine, parseCommandLine } from "./command-line.ts";
 import { type Effect, effectOf } from "./effects.ts";
 import { type Exchange, exchange } from "./exchange.ts";
 import type { Confirmation, ConsoleRequest, ConsoleResult, NodeReply } from "./model.ts";
@@ -92,7 +93,7 @@ export async function runLine(
 }
 
 const commandNameOf = ({ row, words }: CommandLine): string =>
-  row === undefined ? `"${escapeStart(words[0]!, MAX_NAME_BYTES)}"` : nameOf(row);
+  row === undefined ? `"${escapeStart(words[0]!, MAX_NAME_BYTES)}"` : displayNameOf(row);
 
 function refusalOf(line: CommandLine, effect: Effect, canChange: boolean): string | undefined {
   const name = commandNameOf(line);

@@ -8,7 +8,7 @@ import { ALL_SLOTS, isUnjoined, viewOf } from "../node-view.ts";
 import type { LocatedMember, NodeAddress, Report, Source, Topology } from "./source.ts";
 
 /** A node that does not answer, and that no other node lists, remains a member for this long. */
-export const DEPARTURE_MS = 60_000;
+export const REMOVAL_DELAY_MS = 60_000;
 
 type Members = ReadonlyMap<string, LocatedMember>;
 
@@ -57,7 +57,7 @@ export class StandaloneSource implements Source<StandaloneReport> {
     const nowMs = this.now();
     for (const id of listed.keys()) this.#seenAtMs.set(id, nowMs);
     for (const [id, atMs] of this.#seenAtMs)
-      if (this.#aliases.has(id) || (reports.length > 0 && nowMs - atMs >= DEPARTURE_MS))
+      if (this.#aliases.has(id) || (reports.length > 0 && nowMs - atMs >= REMOVAL_DELAY_MS))
         this.#seenAtMs.delete(id);
 
     // Once a master answers, a master that does not answer has been replaced.

@@ -5,12 +5,13 @@ import { pause } from "../../io/clock.ts";
 import { canBeSplit, type KeyRun, keyRunOf } from "../../proxy/routing/key-run.ts";
 import type { Merge } from "../../proxy/routing/merge.ts";
 import { routeOf } from "../../proxy/routing/route.ts";
+import { errorText, isError } from "../../proxy/shards/reply-collector.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { CommandReply } from "../api.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { masterOfSlot, slotOfKey } from "../placement.ts";
 import { runWithoutKeys } from "./fan-out.ts";
-import { decodeReply, errorTextOf, mergeReplies } from "./reply.ts";
+import { decodeReply, mergeReplies } from "./reply.ts";
 import type { Request } from "./request.ts";
 
 /** A request is retried for about 3 seconds while its slot is changing its owner. */
@@ -18,7 +19,7 @@ const MAX_ATTEMPTS = 300;
 const RETRY_MS = 10;
 
 const isTransient = (reply: Uint8Array): boolean =>
-  /^(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING) /.test(errorTextOf(reply) ?? "");
+  isError(reply) && /^(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING) /.test(errorText(reply));
 
 const keys = new KeyPositions();
 
@@ -70,7 +71,7 @@ async function runOnOwner(
   for (let attempt = 1; ; attempt++) {
     let reply = await request.runOn(ownerOf(slot, nodes), {}, encoded);
     if (request.hasRunScript) return reply;
-    const redirect = parseRedirect(errorTextOf(reply) ?? "");
+    const redirect = isError(reply) ? parseRedirect(errorText(reply)) : undefined;
     const target = nodes.find(({ port }) => port === redirect?.port);
     if (target?.isRunning) reply = await request.runOn(target, { asking: redirect?.kind === "ASK" }, encoded);
     if (attempt === MAX_ATTEMPTS || request.hasRunScript || !isTransient(reply)) return reply;

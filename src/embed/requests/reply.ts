@@ -5,12 +5,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { CommandReply } from "../api.ts";
 
 const CR = 13;
-const MINUS = 45;
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-
-/** Returns the text of an error reply, or undefined for any other reply. */
-export const errorTextOf = (reply: Uint8Array): string | undefined =>
-  reply[0] === MINUS ? byteText(reply, 1, reply.length - 2) : undefined;
 
 /** Decodes one complete reply. Throws a ReplyError if the reply as a whole is an error. */
 export function decodeReply(bytes: Uint8Array): CommandReply {

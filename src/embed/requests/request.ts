@@ -1,5 +1,5 @@
 // A request of `command()`, with its row of the command table.
-import { type CommandTable, type Row, usesConnectionState } from "../../commands/table.ts";
+import { type CommandTable, displayNameOf, type Row, usesConnectionState } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { decodeRequest } from "../../proxy/request-table.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
@@ -31,7 +31,7 @@ export class Request {
     this.row = row !== undefined && table.acceptsCount(row.id, args.count) ? row : undefined;
     if (row !== undefined && usesConnectionState(row))
       throw new Error(
-        `command() does not support ${row.fullName.replace("|", " ").toUpperCase()}, because it keeps no ` +
+        `command() does not support ${displayNameOf(row)}, because it keeps no ` +
           "connection state between calls: use a client library",
       );
   }

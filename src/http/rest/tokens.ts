@@ -1,4 +1,5 @@
 // Maps tokens to logins. A token stands for a user name and a password, and works while the server accepts them.
+import { DEFAULT_USER } from "../../acl/users.ts";
 import { processMs } from "../../io/clock.ts";
 import { digest } from "../../io/hash.ts";
 import { randomHex } from "../../io/random.ts";
@@ -35,7 +36,7 @@ export class Login {
   }
 
   async #check(): Promise<boolean> {
-    const { username = "default", password = "" } = this.profile.login;
+    const { username = DEFAULT_USER, password = "" } = this.profile.login;
     const reply = await this.backend.probe(this.backend.anyLink(this.profile), ["AUTH", username, password]);
     if (reply.includes("WRONGPASS")) return false;
     this.#acceptedAtMs = processMs();
@@ -74,7 +75,7 @@ export class Tokens {
       throw new StartError("a token must consist of printable ASCII characters, without spaces");
     const profile = this.backend.createProfile(credentials);
     await this.backend.verify(profile).catch((error: unknown) => {
-      throw new StartError(`cannot log in as '${credentials.username ?? "default"}': ${reasonOf(error)}`);
+      throw new StartError(`cannot log in as '${credentials.username ?? DEFAULT_USER}': ${reasonOf(error)}`);
     });
     if (token === undefined) return this.#generate(this.#generated, profile, readOnly);
     if (this.find(token) !== undefined) throw new StartError("two logins have the same token");
@@ -127,4 +128,4 @@ export class Tokens {
 }
 
 const keyOf = ({ login }: LoginProfile, isReadOnly: boolean): string =>
-  JSON.stringify([login.username ?? "default", login.password, isReadOnly]);
+  JSON.stringify([login.username ?? DEFAULT_USER, login.password, isReadOnly]);

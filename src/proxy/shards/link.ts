@@ -7,14 +7,14 @@ import type { Connection } from "../../io/sockets.ts";
 import { TlsError } from "../../io/tls/errors.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
-import { ReplyError } from "../../resp/errors.ts";
+import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { addressText, connectTo, type Address } from "../../client/address.ts";
 import { isNoPasswordError } from "../../client/resp-client.ts";
 import type { ConnectOptions } from "./connect-options.ts";
 import { Fifo } from "./fifo.ts";
 import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";
-import { errorText, isError, ReplyCollector, withoutArguments } from "./reply-collector.ts";
+import { errorText, isError, ReplyCollector } from "./reply-collector.ts";
 
 export interface ReplyReceiver {
   /** Receives the next part of the reply in [from, to). The bytes are valid only during the call. */

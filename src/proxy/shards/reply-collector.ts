@@ -66,6 +66,3 @@ export async function replyWithin(
 }
 
 export const ignoreReply: ReplyReceiver = { take: () => {}, fail: () => {} };
-
-/** Removes the arguments that an "unknown command" error quotes. For AUTH, they include the password. */
-export const withoutArguments = (error: string): string => error.replace(/, with args beginning with.*/s, "");

@@ -7,7 +7,7 @@ import { every, monotonicMs, type Timer } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import { connectOptionsOf } from "./connect-options.ts";
-import { withoutArguments } from "./reply-collector.ts";
+import { withoutArguments } from "../../resp/errors.ts";
 import type { Shard } from "./shard.ts";
 
 const CONNECT_TIMEOUT_MS = 1000;

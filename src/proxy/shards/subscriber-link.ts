@@ -5,7 +5,7 @@ import { after, type Timer } from "../../io/clock.ts";
 import { TlsError } from "../../io/tls/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { ShardLogin } from "./link.ts";
-import { withoutArguments } from "./reply-collector.ts";
+import { withoutArguments } from "../../resp/errors.ts";
 import type { Shard } from "./shard.ts";
 
 export const TOPIC_KINDS = ["channel", "pattern", "shard"] as const;

@@ -102,7 +102,10 @@ test("sentinels do not enter TILT, and fail over after a reset", async () => {
   const [sentinel, master] = [set.sentinels[0]!, set.masters[0]!];
   // A stall of this process must not cause TILT. A clock that goes back still would.
   await sentinel.command("SENTINEL", "DEBUG", "TILT-TRIGGER", 2 * YEAR_MS);
-  await advanceUntil(async () => (await fieldOf(sentinel, "sentinel_tilt")) === 0, "a TILT from the start ends");
+  await advanceUntil(
+    async () => (await fieldOf(sentinel, "sentinel_tilt")) === 0,
+    "a TILT from the start ends",
+  );
   await clock.advance(5000);
   await clock.reset();
   await clock.advance(200);

@@ -1,12 +1,13 @@
 // The parts of the console that need no server: effects, reply formatting, completion and history.
 import { expect, test } from "bun:test";
-import { commandHelp, nameOf, parseCommandLine } from "../../../src/admin/console/command-line.ts";
+import { commandHelp, parseCommandLine } from "../../../src/admin/console/command-line.ts";
 import { type Effect, effectOf } from "../../../src/admin/console/effects.ts";
 import { formatReply } from "../../../src/admin/console/reply-text.ts";
 import { commandTable } from "../../../src/commands/families.ts";
 import { completionsOf, helpFor } from "../../../src/http/page/model/completion.ts";
 import { withLine, withoutCredentials } from "../../../src/http/page/model/console-history.ts";
 import { fromUnicode } from "../../../src/resp/byte-text.ts";
+import { displayNameOf } from "../../../src/commands/table.ts";
 
 const EXAMPLES: Readonly<Record<Effect, string>> = {
   read: `get k, KEYS *, INFO, PING, SORT_RO k, XREAD STREAMS s 0, CONFIG GET maxmemory hz, CLIENT LIST,
@@ -32,7 +33,7 @@ test("no command that may write is a read", () => {
   const writes = commandTable.rows.filter(
     ({ command: { flags } }) => flags.includes("write") || flags.includes("may_replicate"),
   );
-  expect(writes.map(nameOf).filter((name) => effectOf(parseCommandLine(name)) === "read")).toEqual([]);
+  expect(writes.map(displayNameOf).filter((name) => effectOf(parseCommandLine(name)) === "read")).toEqual([]);
 });
 
 const bulk = (bytes: string): string => `$${bytes.length}\r\n${bytes}\r\n`;

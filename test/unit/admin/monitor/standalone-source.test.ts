@@ -1,7 +1,7 @@
 // How the members of a standalone deployment follow from the nodes' reports.
 import { expect, test } from "bun:test";
 import type { Topology } from "../../../../src/admin/monitor/source.ts";
-import { DEPARTURE_MS, StandaloneSource } from "../../../../src/admin/monitor/standalone-source.ts";
+import { REMOVAL_DELAY_MS, StandaloneSource } from "../../../../src/admin/monitor/standalone-source.ts";
 
 type Report = Parameters<StandaloneSource["merge"]>[0][number];
 
@@ -23,12 +23,12 @@ test("a silent node leaves after a delay, unless it is listed or all nodes are s
   }
   expect(portsAfter(0)).toEqual([1]);
   expect(portsAfter(0, report(1, undefined, 2, 3))).toEqual([1, 2, 3]);
-  expect(portsAfter(DEPARTURE_MS - 1, report(1, undefined, 2))).toEqual([1, 2, 3]);
+  expect(portsAfter(REMOVAL_DELAY_MS - 1, report(1, undefined, 2))).toEqual([1, 2, 3]);
   expect(portsAfter(1, report(1, undefined, 2))).toEqual([1, 2]);
-  expect(portsAfter(DEPARTURE_MS)).toEqual([1, 2]);
-  expect(portsAfter(DEPARTURE_MS, report(2, 1))).toEqual([1, 2]);
+  expect(portsAfter(REMOVAL_DELAY_MS)).toEqual([1, 2]);
+  expect(portsAfter(REMOVAL_DELAY_MS, report(2, 1))).toEqual([1, 2]);
   expect(topology.isServing).toBe(false);
-  expect(portsAfter(DEPARTURE_MS, report(2, undefined))).toEqual([2]);
+  expect(portsAfter(REMOVAL_DELAY_MS, report(2, undefined))).toEqual([2]);
 });
 
 test("a second address of a server is hidden only while both addresses lead to that server", () => {

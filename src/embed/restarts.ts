@@ -1,12 +1,12 @@
 // Applies the restart policy, which protects the data, to the nodes behind a handle.
-import { RestartPolicy } from "../../admin/restart-policy.ts";
-import { replicationGroupOf } from "../../admin/sentinel-queries.ts";
-import { NOT_PROMOTED, untilTakenOver } from "../../admin/takeover.ts";
-import { tryQuery } from "../../client/command-link.ts";
-import type { Target } from "../../client/resp-client.ts";
-import { nowMs, pause } from "../../io/clock.ts";
-import { dataNodesOf, type Deployment } from "../deployment.ts";
-import type { EmbeddedNode } from "../nodes/node.ts";
+import { RestartPolicy } from "../admin/restart-policy.ts";
+import { replicationGroupOf } from "../admin/sentinel-queries.ts";
+import { NOT_PROMOTED, untilTakenOver } from "../admin/takeover.ts";
+import { tryQuery } from "../client/command-link.ts";
+import type { Target } from "../client/resp-client.ts";
+import { nowMs, pause } from "../io/clock.ts";
+import { dataNodesOf, type Deployment } from "./deployment.ts";
+import type { EmbeddedNode } from "./nodes/node.ts";
 
 /** Time allowed for the automatic failover of a stopped master. */
 const FAILOVER_TIMEOUT_MS = 30_000;
