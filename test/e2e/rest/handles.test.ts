@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { Redis } from "@upstash/redis";
 import type { RestEndpoint, RestOptions } from "../../../src/embed/api.ts";
 import { startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
+import { promote } from "../../support/embed/failover.ts";
 import { eventually } from "../../support/eventually.ts";
 import { run } from "../../support/process.ts";
 import { forceFailover } from "../../support/replication/sentinels.ts";
@@ -60,7 +61,7 @@ test("a cluster's endpoint keeps a narrow user through a failover, a new master 
   await redis.set("app:1", "value");
   expect(await redis.get("other").catch(String)).toContain("NOPERM");
 
-  await cluster.failover(cluster.replicaOf("app:1")!);
+  await promote(cluster, cluster.replicaOf("app:1")!);
   await untilValue(redis, "app:1", "value");
   const added = await cluster.addNode();
   const slot = Number(await added.command("CLUSTER", "KEYSLOT", "app:1"));

@@ -2,6 +2,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { type EmbeddedCluster, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
+import { promote } from "../../support/embed/failover.ts";
 import { eventually } from "../../support/eventually.ts";
 import { forceFailover } from "../../support/replication/sentinels.ts";
 import { loopback, type RawHttp, type RestClient, startRest } from "../../support/rest-client.ts";
@@ -158,7 +159,7 @@ describe("in front of a cluster", () => {
     const stream = await subscribe(rest);
     const key = KEYS.find((each) => cluster.ownerOf(each).slots.some(({ start }) => start === 0))!;
     const [master, replica] = [cluster.ownerOf(key), cluster.replicaOf(key)!];
-    await cluster.failover(replica);
+    await promote(cluster, replica);
     await master.kill();
     expect(await eventually(() => rest.must("GET", key))).toBe(key);
     await untilDelivered(rest, stream, "after");
@@ -172,7 +173,7 @@ test("the first request after a failover reaches the new master", async () => {
     config: { "cluster-node-timeout": 120_000 },
   });
   const rest = await startRest(scope, loopback(cluster.ports[0]!));
-  const failOver = (key: string): Promise<void> => cluster.failover(cluster.replicaOf(key)!);
+  const failOver = (key: string): Promise<void> => promote(cluster, cluster.replicaOf(key)!);
   await rest.must("MSET", "a", 1, "b", 1);
   await failOver("a");
   expect(await rest.must("FLUSHALL")).toBe("OK");

@@ -9,6 +9,7 @@ import {
 } from "../../../../src/embed/index.ts";
 import { ask, must } from "../../../support/client.ts";
 import { info } from "../../../support/cluster.ts";
+import { promote } from "../../../support/embed/failover.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { forceFailover } from "../../../support/replication/sentinels.ts";
 import { DEBUGGABLE, describeNode, describeNodes, seed } from "./seed.ts";
@@ -75,7 +76,7 @@ describe("a cluster", () => {
   });
 
   test("keys go to their current owners after a failover, addNode and a reshard", async () => {
-    await cluster.failover(cluster.nodes[2]!);
+    await promote(cluster, cluster.nodes[2]!);
     await cluster.reshard({ slots: [{ start: 100, end: 4000 }], to: await cluster.addNode() });
     await cluster.command("FLUSHALL");
     await cluster.restore(seeded);
