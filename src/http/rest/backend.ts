@@ -1,4 +1,5 @@
 // The servers behind the HTTP API: one pool of the proxy, whose connections authenticate as each token's user.
+import { DEFAULT_USER } from "../../acl/users.ts";
 import { addressText } from "../../client/address.ts";
 import { isErrorReply, withLink } from "../../client/command-link.ts";
 import { processMs } from "../../io/clock.ts";
@@ -118,6 +119,19 @@ export class Backend {
     await Promise.any(attempts).catch(({ errors }: AggregateError) => {
       throw errors.find((error) => error instanceof ReplyError) ?? errors[0];
     });
+  }
+
+  /** Repeats a login. Resolves to true only if a master has refused it. */
+  async rejects(profile: LoginProfile): Promise<boolean> {
+    const { username = DEFAULT_USER, password } = profile.login;
+    // A client certificate may have chosen the connection's user, and AUTH would replace that user.
+    if (password === undefined && this.options.tls !== undefined)
+      return await this.verify(profile).then(
+        () => false,
+        (error: unknown) => isErrorReply(error, "NOAUTH"),
+      );
+    const reply = await this.probe(this.anyLink(profile), ["AUTH", username, password ?? ""]);
+    return reply.includes("WRONGPASS");
   }
 
   /** Resolves to a master's reply as a byte string. In a cluster, it is empty if the master takes long. */

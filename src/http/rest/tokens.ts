@@ -11,7 +11,7 @@ import type { Backend, LoginProfile } from "./backend.ts";
 import type { Credentials, TokenOptions } from "./options.ts";
 
 const TOKEN_BYTES = 24;
-/** A connection stays authenticated when its user is disabled or gets a new password, so AUTH is repeated. */
+/** A connection stays authenticated when its user is disabled or gets a new password, so the login is repeated. */
 const RECHECK_MS = 1000;
 
 export class Login {
@@ -26,19 +26,17 @@ export class Login {
   ) {}
 
   get needsCheck(): boolean {
-    return this.profile.login.password !== undefined && processMs() - this.#acceptedAtMs > RECHECK_MS;
+    return processMs() - this.#acceptedAtMs > RECHECK_MS;
   }
 
-  /** Resolves to false if the server rejects the password. An unreachable server rejects nothing. */
+  /** Resolves to false if the server rejects the login. An unreachable server rejects nothing. */
   isAccepted(): Promise<boolean> {
     if (!this.needsCheck) return Promise.resolve(true);
     return (this.#checking ??= this.#check().finally(() => (this.#checking = undefined)));
   }
 
   async #check(): Promise<boolean> {
-    const { username = DEFAULT_USER, password = "" } = this.profile.login;
-    const reply = await this.backend.probe(this.backend.anyLink(this.profile), ["AUTH", username, password]);
-    if (reply.includes("WRONGPASS")) return false;
+    if (await this.backend.rejects(this.profile)) return false;
     this.#acceptedAtMs = processMs();
     return true;
   }

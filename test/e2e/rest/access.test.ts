@@ -122,6 +122,16 @@ test("a token works only while the server accepts its login", async () => {
   );
 });
 
+test("a token without a login stops working when the default user gets a password", async () => {
+  const server = await startSlotmesh(scope);
+  const [operator, open] = await Promise.all([server.connect(), startRest(scope, loopback(server.port))]);
+  await open.must("PING");
+  await operator.ok("CONFIG", "SET", "requirepass", password);
+  await eventually(async () => (await open.post("/", ["PING"])).status === 401);
+  await operator.ok("CONFIG", "SET", "requirepass", "");
+  await eventually(async () => (await open.post("/", ["PING"])).status === 200);
+});
+
 test("ACL RESTTOKEN issues a limited number of tokens", async () => {
   await Promise.all([addUser("first", "+acl|whoami"), addUser("second", "+ping")]);
   expect(await rest.errorOf("ACL", "RESTTOKEN", "first", "wrong")).toContain("WRONGPASS");

@@ -53,6 +53,16 @@ test("a server without a default user needs a login, and invalid options are rej
   expect(await connect(await server.rest(APP)).set("app:1", 1)).toBe("OK");
 });
 
+test("over TLS, a token without a login stops working when the default user is disabled", async () => {
+  await using server = await startServer({ tls: true });
+  const redis = connect(await server.rest());
+  await untilValue(redis, "key", null);
+  await server.command("ACL", "SETUSER", "default", "off");
+  await eventually(async () => String(await redis.get("key").catch(String)).includes("no longer accepts"));
+  await server.command("ACL", "SETUSER", "default", "on");
+  await untilValue(redis, "key", null);
+});
+
 test("a cluster's endpoint keeps a narrow user through a failover, a new master and a reset", async () => {
   const config = { "cluster-node-timeout": 60_000 };
   await using cluster = await startCluster({ masters: 2, tls: true, users: USERS, config });

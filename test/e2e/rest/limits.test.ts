@@ -88,7 +88,7 @@ test("a request that is too large for the server does not close the shared conne
   const client = await server.connect();
   await rest.must("ECHO", "");
   const sharedId = async (): Promise<string | undefined> =>
-    /^id=(\d+) .*cmd=echo/m.exec(await client.text("CLIENT", "LIST"))?.[1];
+    /^id=(\d+) .*cmd=(echo|auth)/m.exec(await client.text("CLIENT", "LIST"))?.[1];
   const before = await sharedId();
   expect(await rest.errorOf("SET", "k", "x".repeat(2_000_000))).toStartWith("400 ERR");
   expect([before, await sharedId()]).toEqual([expect.any(String), before]);
