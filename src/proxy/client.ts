@@ -268,6 +268,11 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     return commonPartition(this.pool.commands.table, id, this.pool.args, this);
   }
 
+  crossSlotError(subject: string): ReplyError {
+    const places = this.#set.redirects === undefined ? "shards" : "slots: give them the same {hash tag}";
+    return new ReplyError(`CROSSSLOT ${subject} belong to different ${places}`);
+  }
+
   get kind(): ClientKind {
     return this.subscriptionCount > 0 ? "pubsub" : "normal";
   }

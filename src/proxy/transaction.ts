@@ -111,7 +111,7 @@ export class Transaction {
       );
     const partition = this.client.partitionOfKeys(id);
     if (partition !== (this.#partition ?? partition))
-      throw new ReplyError("CROSSSLOT the keys of a transaction belong to different shards");
+      throw this.client.crossSlotError("the keys of a transaction");
     this.#partition = partition;
   }
 
@@ -136,9 +136,7 @@ export class Transaction {
     }
     if (watch.partition !== partition) {
       watch.link.send(ignoreReply, UNWATCH);
-      throw new ReplyError(
-        "CROSSSLOT the keys of the transaction and the watched keys belong to different shards",
-      );
+      throw this.client.crossSlotError("the keys of the transaction and the watched keys");
     }
     // The connection was lost, so the watched keys may have changed.
     if (watch.connection !== watch.link.nextConnection) return client.reply((reply) => reply.nullArray());
@@ -170,7 +168,7 @@ export class Transaction {
     const { client } = this;
     const partition = client.partitionOfKeys(id);
     if (partition !== (this.#watch?.partition ?? partition))
-      throw new ReplyError("CROSSSLOT the watched keys belong to different shards");
+      throw this.client.crossSlotError("the watched keys");
     const link = client.dedicatedLink(partition);
     const connection = link.nextConnection;
     client.forwardDedicated(partition, false);

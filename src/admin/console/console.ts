@@ -99,7 +99,7 @@ function refusalOf(line: CommandLine, effect: Effect, canChange: boolean): strin
   const name = commandNameOf(line);
   if (effect === "connection") {
     const advice = name === "SELECT" ? "choose the database in the menu" : "use redis-cli";
-    return `${name} needs a lasting connection, but each line has its own connection: ${advice}`;
+    return `${name} needs a persistent connection, but each line has its own connection: ${advice}`;
   }
   if (canChange || effect === "read") return undefined;
   const risk = effect === "secret" ? "may reveal secrets" : "is not known to be free of side effects";

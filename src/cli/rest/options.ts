@@ -19,6 +19,8 @@ const URL_DATABASE = /(?<!\/)\/(\d+)$/;
 
 export function readBackend(flags: Flags): RestBackend {
   const [first, ...others] = flags.words;
+  if (first !== undefined && flags.has("port"))
+    throw usageError("rest", "--port would be the server's port; --http-port sets the port of the API");
   if (others.some(isUrl)) throw usageError("rest", "only the first address may be a URL");
   const url = first !== undefined && isUrl(first) ? first : undefined;
   const entry =

@@ -75,6 +75,8 @@ async function serve(flags: Flags): Promise<void> {
 function withHint(error: unknown, { addresses, ...access }: RestBackend): unknown {
   if (!(error instanceof StartError) || /, line \d+: /.test(error.message)) return error;
   const { message } = error;
+  if (message.includes("SELECT is not allowed"))
+    return new StartError("a cluster has only database 0: remove --db, or the database in the URL");
   const hint = message.includes("it is a sentinel")
     ? " (pass it with --master)"
     : connectionHint(message, { ...access, ...addresses[0]! });

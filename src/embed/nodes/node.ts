@@ -1,7 +1,7 @@
 // Manages the lifecycle of one embedded node (a node that runs in the caller's process): start, stop,
 // restart, kill and pause.
 import { pause, Sequence } from "../../io/clock.ts";
-import { makeDirectory, removeDirectory } from "../../io/disk.ts";
+import { exists, makeDirectory, removeDirectory } from "../../io/disk.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
 import { printError } from "../../io/process.ts";
 import { runtimeName } from "../../io/runtime.ts";
@@ -88,8 +88,8 @@ export class EmbeddedNode {
 
   /** The underlying node. Throws an Error if it is not running. */
   get running(): Node {
-    if (!this.isRunning) throw new Error(`the node on port ${this.port} is not running: see its log`);
-    return this.node;
+    if (this.isRunning) return this.node;
+    throw new Error(`the node on port ${this.port} is not running${exists(this.dir) ? ": see its log" : ""}`);
   }
 
   /** Like `running`, but also throws an Error if the node is paused and would not reply. */

@@ -10,7 +10,10 @@ export function corsHeaders(
 ): OutgoingHttpHeaders | undefined {
   if (origin === undefined) return undefined;
   if (!origins.includes(origin) && !origins.includes("*"))
-    throw new HttpError(403, "ERR requests from web pages of this origin are not allowed");
+    throw new HttpError(
+      403,
+      "ERR requests from web pages of this origin are not allowed: see --allow-origin",
+    );
   return {
     "access-control-allow-origin": origin,
     "access-control-expose-headers": "Upstash-Sync-Token",

@@ -13,13 +13,16 @@ export type Command = Words | ReplyError;
 const EMPTY_COMMAND = new ReplyError("ERR empty command");
 const NULL_ARGUMENT = new ReplyError("ERR null args are not supported");
 
+const COMMAND_HINT = 'send one command such as ["GET", "key"], or several to /pipeline';
+const COMMANDS_HINT = 'send an array of commands such as [["GET", "key"]]';
+
 /** A string without escapes. */
 const PLAIN_STRING = /"[ !#-[\]-\xff]*"/y;
 const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 
 /** @param body a byte string. Throws an HttpError. */
 export function parseCommand(body: string): Command {
-  const reader = new JsonReader(body);
+  const reader = new JsonReader(body, COMMAND_HINT);
   const command = reader.command();
   reader.end();
   return command;
@@ -27,7 +30,7 @@ export function parseCommand(body: string): Command {
 
 /** Like `parseCommand`, for an array of commands. */
 export function parseCommands(body: string, maxCount: number): readonly Command[] {
-  const reader = new JsonReader(body);
+  const reader = new JsonReader(body, COMMANDS_HINT);
   const commands: Command[] = [];
   for (let hasMore = reader.openArray(); hasMore; hasMore = reader.nextElement())
     if (commands.push(reader.command()) > maxCount)
@@ -40,7 +43,11 @@ export function parseCommands(body: string, maxCount: number): readonly Command[
 class JsonReader {
   #at = 0;
 
-  constructor(private readonly text: string) {
+  /** @param hint describes a valid body, for error messages */
+  constructor(
+    private readonly text: string,
+    private readonly hint: string,
+  ) {
     if (/[\x80-\xff]/.test(text) && !isUtf8(bytesOf(text)))
       throw new HttpError(400, "ERR failed to parse the body: it is not valid UTF-8");
   }
@@ -113,6 +120,9 @@ class JsonReader {
   }
 
   #fail(expected: string): never {
-    throw new HttpError(400, `ERR failed to parse the body: expected ${expected} at byte ${this.#at}`);
+    throw new HttpError(
+      400,
+      `ERR failed to parse the body: expected ${expected} at byte ${this.#at}; ${this.hint}`,
+    );
   }
 }

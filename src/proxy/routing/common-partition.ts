@@ -2,10 +2,12 @@
 import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
-import { ReplyError } from "../../resp/errors.ts";
+import type { ReplyError } from "../../resp/errors.ts";
 
 interface KeyRouter {
   partitionOfArg(index: number): number;
+  /** Returns the CROSSSLOT error for keys in different partitions. */
+  crossSlotError(subject: string): ReplyError;
 }
 
 const keys = new KeyPositions();
@@ -18,7 +20,7 @@ export function commonPartition(table: CommandTable, id: number, args: Args, rou
   for (let n = 1; n < keys.count; n++) {
     if (router.partitionOfArg(keys.position(n)) === partition) continue;
     const [first, other] = [0, n].map((nth) => args.latin1(keys.position(nth)).slice(0, 128));
-    throw new ReplyError(`CROSSSLOT the keys '${first}' and '${other}' belong to different shards`);
+    throw router.crossSlotError(`the keys '${first}' and '${other}'`);
   }
   return partition;
 }

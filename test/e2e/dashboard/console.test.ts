@@ -106,7 +106,7 @@ test("a read-only dashboard refuses changes and secrets, even if they are confir
 });
 
 test("connection state and invalid lines are refused, and errors do not repeat a password", async () => {
-  expect(await run("MULTI").catch(String)).toContain("400 MULTI needs a lasting connection");
+  expect(await run("MULTI").catch(String)).toContain("400 MULTI needs a persistent connection");
   expect(await run('GET "key').catch(String)).toContain("400 invalid quotes");
   expect(await run(" ").catch(String)).toContain("400 the line has no command");
   for (const line of [`ACL SETUSER app ${PASSWORD}`, `AUHT ${PASSWORD}`])

@@ -249,7 +249,7 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     await see("(integer) 1", last);
 
     await run("AUTH hunter2");
-    await see(/^AUTH needs a lasting connection/, last);
+    await see(/^AUTH needs a persistent connection/, last);
     await lineAfter("", ["ArrowUp"], "EXISTS key");
     expect(await page.content()).not.toContain("hunter2");
     await page.setViewportSize({ width: 375, height: 800 });

@@ -128,6 +128,7 @@ const FAILURES: [problem: string, args: () => Arguments, env: Environment, messa
   ["no password", () => ["rest", server.port], {}, "set the password in REDISCLI_AUTH"],
   ["an empty token", () => ["rest", server.port], { SLOTMESH_REST_TOKEN: "" }, "the token is empty"],
   ["a port in use", () => ["rest", server.port, "--http-port", server.port], AUTH, "Failed listening"],
+  ["--port beside an address", () => ["rest", server.port, "--port", 1], AUTH, "--http-port"],
   ["a flag without --rest", () => ["cluster", "--rest-port", 1], {}, "--rest-port needs --rest"],
 ];
 

@@ -86,12 +86,12 @@ test("the body, the pipeline and the reply are limited", async () => {
 
 test("a request that is too large for the server does not close the shared connection", async () => {
   const client = await server.connect();
-  await rest.must("ECHO", "");
-  const sharedId = async (): Promise<string | undefined> =>
-    /^id=(\d+) .*cmd=(echo|auth)/m.exec(await client.text("CLIENT", "LIST"))?.[1];
-  const before = await sharedId();
+  const sharedId = await eventually(async () => {
+    await rest.must("ECHO", "");
+    return /^id=(\d+) .*cmd=echo/m.exec(await client.text("CLIENT", "LIST"))?.[1];
+  });
   expect(await rest.errorOf("SET", "k", "x".repeat(2_000_000))).toStartWith("400 ERR");
-  expect([before, await sharedId()]).toEqual([expect.any(String), before]);
+  expect(await client.text("CLIENT", "LIST", "ID", sharedId)).toStartWith(`id=${sharedId} `);
 });
 
 test("streams and blocked requests are limited", async () => {
