@@ -269,8 +269,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   crossSlotError(subject: string): ReplyError {
-    const places = this.#set.redirects === undefined ? "shards" : "slots: give them the same {hash tag}";
-    return new ReplyError(`CROSSSLOT ${subject} belong to different ${places}`);
+    return new ReplyError(`CROSSSLOT ${subject} belong to different shards`);
   }
 
   get kind(): ClientKind {

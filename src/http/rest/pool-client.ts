@@ -9,7 +9,7 @@ import { type Link, type ReplyReceiver, UnreachableError } from "../../proxy/sha
 import { errorText, isError, sendRequest } from "../../proxy/shards/reply-collector.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import type { ReplyError } from "../../resp/errors.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import { HttpError } from "../http-error.ts";
 import type { LoginProfile } from "./backend.ts";
 import { ClusterRequest } from "./cluster-request.ts";
@@ -144,6 +144,11 @@ export class PoolClient extends ProxyClient {
       link.close("the server has no EXEC command");
     if (this.isDisconnected) return CLIENT_HAS_LEFT; // the pool may have stopped, and a request would reconnect
     return replies.find((reply) => NO_TRANSACTIONS.test(errorText(reply)));
+  }
+
+  /** Only a cluster has several partitions here, and two slots can be on one shard. */
+  override crossSlotError(subject: string): ReplyError {
+    return new ReplyError(`CROSSSLOT ${subject} belong to different slots: give them the same {hash tag}`);
   }
 
   override onMultiFailed(error: ReplyError): void {

@@ -88,7 +88,7 @@ describe("in front of a cluster", () => {
           ["GET", "b"],
         ])
       ).body,
-    ).toEqual({ error: expect.stringContaining("CROSSSLOT") });
+    ).toEqual({ error: expect.stringContaining("belong to different slots") });
     expect(await rest.must("GETDEL", "{a}n")).toBe("1");
   });
 
