@@ -1,6 +1,7 @@
 // Tests `command()` of a server, a cluster, a Sentinel set and their nodes.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { type EmbeddedCluster, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
+import { eventually } from "../../support/eventually.ts";
 import { forceFailover } from "../../support/replication/sentinels.ts";
 
 describe("a server", () => {
@@ -34,7 +35,10 @@ describe("a server", () => {
     await using server = await startServer({ tls: true, users: { default: "off" }, config });
     await server.command("CONFIG", "SET", "maxclients", 1, "requirepass", "secret");
     expect(await server.command("EVAL", "return redis.call('INCR', 'n')", 0)).toBe(1);
-    expect(await server.command("INFO", "clients")).toContain("connected_clients:1\r");
+    // The server may not have seen the close of the connection with which `startServer` checked it.
+    await eventually(async () =>
+      /connected_clients:1\r/.test(String(await server.command("INFO", "clients"))),
+    );
     expect(await server.command("DEBUG", "SLEEP", 0)).toBe("OK");
     await expect(server.command("BEGIN")).rejects.toThrow("does not support MULTI");
   });
