@@ -10,6 +10,12 @@ export interface WatchedShard {
   readonly nodes: readonly EmbeddedNode[];
 }
 
+export interface SentinelSet {
+  readonly kind: "sentinels";
+  readonly sentinels: readonly EmbeddedNode[];
+  readonly shards: readonly WatchedShard[];
+}
+
 /** What the shared features use of a `Cluster`. That class uses them in turn, so it is not imported. */
 interface ClusterParts {
   readonly members: readonly { readonly node: EmbeddedNode; readonly handle: ClusterMember }[];
@@ -20,11 +26,7 @@ interface ClusterParts {
 export type Deployment =
   | { readonly kind: "server"; readonly node: EmbeddedNode }
   | { readonly kind: "cluster"; readonly cluster: ClusterParts }
-  | {
-      readonly kind: "sentinels";
-      readonly sentinels: readonly EmbeddedNode[];
-      readonly shards: readonly WatchedShard[];
-    };
+  | SentinelSet;
 
 /** Returns the masters and replicas, including stopped ones. */
 export function dataNodesOf(deployment: Deployment): readonly EmbeddedNode[] {

@@ -5,14 +5,12 @@ import { NOT_PROMOTED, untilTakenOver } from "../admin/takeover.ts";
 import { tryQuery } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
 import { nowMs, pause } from "../io/clock.ts";
-import { dataNodesOf, type Deployment } from "./deployment.ts";
+import { dataNodesOf, type Deployment, type SentinelSet } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 
 /** Time allowed for the automatic failover of a stopped master. */
 const FAILOVER_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 100;
-
-type SentinelSet = Extract<Deployment, { kind: "sentinels" }>;
 
 export const allNodesOf = (deployment: Deployment): readonly EmbeddedNode[] => [
   ...dataNodesOf(deployment),

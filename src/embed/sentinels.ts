@@ -7,7 +7,7 @@ import { CommandLink, withLink, withLinks } from "../client/command-link.ts";
 import { masterName, sentinelFile } from "../admin/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
 import type { EmbeddedSentinels, SentinelsOptions, TlsAccess, WatchedMaster } from "./api.ts";
-import type { Deployment, WatchedShard } from "./deployment.ts";
+import type { SentinelSet, WatchedShard } from "./deployment.ts";
 import { addressOf, createHandle, createNodeHandle, createRootHandle, nodeMethods } from "./handle.ts";
 import { type SharedOptions, startNode, startSentinelNode } from "./nodes/node-start.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
@@ -25,8 +25,6 @@ interface ResolvedOptions {
   readonly sentinels: number;
   readonly timeoutMs: number;
 }
-
-type SentinelSet = Extract<Deployment, { kind: "sentinels" }>;
 
 function createMasterHandle({ name, nodes }: WatchedShard): WatchedMaster {
   const [node, replicas] = [nodes[0]!, nodes.slice(1)];

@@ -39,3 +39,7 @@ export function infoFields(text: string): ReadonlyMap<string, string> {
   }
   return fields;
 }
+
+/** Returns the databases other than 0 that a reply to INFO keyspace lists. */
+export const otherDatabasesIn = (keyspace: string): number[] =>
+  Array.from(keyspace.matchAll(/^db([1-9]\d*):/gm), ([, database]) => Number(database));

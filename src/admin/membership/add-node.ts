@@ -28,7 +28,7 @@ import { placementWarnings } from "../placement/texts.ts";
 import { SlotMoves } from "../reshard/slot-moves.ts";
 import { type Survey, surveyCluster } from "../reshard/survey.ts";
 import { NO_COPY, openNewNode, planUserCopy } from "../users/copy.ts";
-import { infoFields } from "../../resp/info-fields.ts";
+import { infoFields, otherDatabasesIn } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
 
 const POLL_INTERVAL_MS = 50;
@@ -114,8 +114,7 @@ async function requireEmpty(node: LiveNode): Promise<void> {
 
 /** A solo node would refuse to join, but only after the new node has received users and functions. */
 async function requireOnlyDatabaseZero(node: LiveNode): Promise<void> {
-  const keyspace = await node.text("INFO", "keyspace");
-  const databases = Array.from(keyspace.matchAll(/^db([1-9]\d*):/gm), ([, number]) => Number(number));
+  const databases = otherDatabasesIn(await node.text("INFO", "keyspace"));
   if (databases.length > 0)
     throw new OperatorError(`${node.address} cannot join a cluster: ${otherDatabasesText(databases)}`);
 }

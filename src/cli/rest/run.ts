@@ -9,6 +9,7 @@ import { every, nowMs, Sequence } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf, refuseSpecialFile } from "../../io/disk.ts";
 import { enablePoller } from "../../io/poller/process-poller.ts";
 import { exit, onSignal, print, printError, printWarning } from "../../io/process.ts";
+import { isLoopbackBind } from "../../io/serving/addresses.ts";
 import { Log } from "../../io/serving/log.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { TlsContext } from "../../io/tls/context.ts";
@@ -20,7 +21,6 @@ import { RestService } from "./service.ts";
 import { readTokenFile, readTokens, type TokenEntry } from "./tokens.ts";
 
 const CERTIFICATE_POLL_INTERVAL_MS = 1000;
-const LOOPBACK = /^(127\.[\d.]+|::1|localhost)$/;
 
 class StandardErrorLog extends Log {
   override write(level: LogLevel, text: string): void {
@@ -85,7 +85,7 @@ function withHint(error: unknown, { addresses, ...access }: RestBackend): unknow
 
 function warningsOf({ host, tls }: RestServerOptions): readonly string[] {
   if (tls !== undefined) return tls.context.warnings;
-  if (host === undefined || LOOPBACK.test(host)) return [];
+  if (host === undefined || isLoopbackBind(host)) return [];
   return [
     `the HTTP API listens on ${host} without TLS, so tokens and data cross the network in plain text: pass --http-cert and --http-key`,
   ];

@@ -1,6 +1,7 @@
 // Implements `restore()`. All checks come first. Then the settings, users, function libraries and keys of all nodes
 // change in one synchronous step, so no client can see a mixture of two states.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { countSlots } from "../../admin/node-view.ts";
 import { bitmapOf, hasSlot, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { inDomain, restoreUsers } from "../nodes/node-reset.ts";
@@ -53,7 +54,7 @@ export class Restore {
       return `the number of its masters is ${keyspaces.length}, and this ${kind} has ${groups.length}`;
     for (const [i, group] of groups.entries()) {
       const ranges = group.flatMap(({ slots }) => slots);
-      if (ranges.reduce((count, { start, end }) => count + end - start + 1, 0) === SLOT_COUNT) continue;
+      if (countSlots(ranges) === SLOT_COUNT) continue;
       const served = bitmapOf(slotsIn(ranges));
       for (let slot = 0; slot < SLOT_COUNT; slot++)
         if (!hasSlot(served, slot) && keyspaces[i]!.dataset.hasKeysIn(slot))

@@ -1,5 +1,6 @@
 // The topology of a Sentinel set. A reset restarts the servers in their initial roles, and then the sentinels with
 // the configuration files that they had saved when the set became ready.
+import { ALL_SLOTS } from "../../admin/node-view.ts";
 import { readByteText, replaceFile } from "../../io/disk.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { writeLines } from "../../sentinel/configuration.ts";
@@ -15,7 +16,7 @@ import {
   READY_TIMEOUT_MS,
   type UnmetCondition,
 } from "../nodes/readiness.ts";
-import { ALL_SLOTS, type Shard, type Topology } from "./topology.ts";
+import type { Shard, Topology } from "./topology.ts";
 
 /** The lines of a sentinel's file that describe the topology. The other lines are setup. */
 const TOPOLOGY_LINE = /^(known-|config-epoch|leader-epoch|current-epoch)/;
@@ -116,7 +117,7 @@ export class SentinelTopology implements Topology {
       const replicas = shard.nodes.filter(
         (node) => node.isRunning && node.running.config.value("replicaof")?.port === master.port,
       );
-      return { master, replicas, keyspace, slots: ALL_SLOTS };
+      return { master, replicas, keyspace, slots: [ALL_SLOTS] };
     });
   }
 

@@ -1,10 +1,11 @@
 // The topology of a single server: its master if it is a replica, and in cluster mode its slots and peers.
+import { ALL_SLOTS } from "../../admin/node-view.ts";
 import { slotRanges } from "../../cluster/bus/slot-bitmap.ts";
 import { Conditions } from "../conditions.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import type { UnmetCondition } from "../nodes/readiness.ts";
 import { describeEpoch, describeView } from "./cluster-topology.ts";
-import { ALL_SLOTS, type Shard, type Topology } from "./topology.ts";
+import type { Shard, Topology } from "./topology.ts";
 
 export class ServerTopology implements Topology {
   readonly name = "server";
@@ -53,7 +54,7 @@ export class ServerTopology implements Topology {
   shards(): readonly Shard[] | string {
     const { cluster } = this.node.running;
     const hasOwnSlots = cluster !== undefined && cluster.isMaster && !cluster.state.solo;
-    const slots = hasOwnSlots ? slotRanges(cluster.state.myself.slots) : ALL_SLOTS;
+    const slots = hasOwnSlots ? slotRanges(cluster.state.myself.slots) : [ALL_SLOTS];
     const shard = { master: this.node, replicas: [], keyspace: 0, slots };
     return this.#cluster?.conditions.checkNoMigration() ?? [shard];
   }

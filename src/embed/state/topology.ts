@@ -3,8 +3,6 @@ import type { SlotRange } from "../api.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import type { UnmetCondition } from "../nodes/readiness.ts";
 
-export const ALL_SLOTS: readonly SlotRange[] = [{ start: 0, end: 16_383 }];
-
 /** A master and its replicas, in their current roles. */
 export interface Shard {
   /** A running node. It is a replica only if it is a single server that replicates some other server. */

@@ -3,7 +3,7 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { every, nowMs, type Timer } from "../../io/clock.ts";
 import { builtin, isDenoBefore, runtime } from "../../io/runtime.ts";
-import { formatAddress } from "../../io/serving/addresses.ts";
+import { formatAddress, hostOfListener } from "../../io/serving/addresses.ts";
 import { type HttpListener, listenHttp } from "../../io/serving/http-listener.ts";
 import { Log } from "../../io/serving/log.ts";
 import { StartError } from "../../io/serving/start-error.ts";
@@ -50,7 +50,7 @@ export class RestServer {
     { host = DEFAULT_HOST, tls }: RestServerOptions,
   ) {
     this.port = listener.port;
-    this.url = `${tls === undefined ? "http" : "https"}://${formatAddress(reachableHost(host), this.port)}`;
+    this.url = `${tls === undefined ? "http" : "https"}://${formatAddress(hostOfListener(host), this.port)}`;
     this.#timer = every(TICK_MS, () => this.#tick());
   }
 
@@ -146,11 +146,6 @@ function tlsOptions({ tls }: RestServerOptions, limits: Limits, log: Log): TlsLi
     admit: () => pending.count < limits.maxConnections && !openSockets.isAtLimit,
     failed: handshakeFailureLogger((level, text) => log.write(level, text)),
   };
-}
-
-function reachableHost(host: string): string {
-  if (host === "0.0.0.0" || host === "*") return DEFAULT_HOST;
-  return host === "::" || host === "::*" ? "::1" : host;
 }
 
 function silentLog(): Log {

@@ -1,6 +1,15 @@
 // IP addresses: whether one is local, and `ip:port` as text.
 import type { Connection } from "../sockets.ts";
 
+/** Returns true if a value of `bind` accepts only clients on this machine. */
+export const isLoopbackBind = (word: string): boolean => /^-?(127\.[\d.]+|::1|localhost)$/.test(word);
+
+/** Returns the host at which this machine reaches a listener. A wildcard address becomes the loopback address. */
+export function hostOfListener(address: string): string {
+  if (address === "*" || address === "0.0.0.0") return "127.0.0.1";
+  return address === "::" || address === "::*" ? "::1" : address;
+}
+
 /** Returns true if the peer is on this machine. */
 export function isLocal({ path, remoteAddress }: Pick<Connection, "path" | "remoteAddress">): boolean {
   return path !== undefined || remoteAddress.startsWith("127.") || remoteAddress === "::1";

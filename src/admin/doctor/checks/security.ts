@@ -1,4 +1,5 @@
 // Checks certificates, and the authentication of clients, replicas and the cluster bus.
+import { isLoopbackBind } from "../../../io/serving/addresses.ts";
 import { count } from "../../counts.ts";
 import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, Survey } from "../facts.ts";
@@ -14,11 +15,9 @@ const CERTIFICATES = [
   ["ca", "CA certificate", "tls-ca-cert-file"],
 ] as const;
 
-const isLoopback = (address: string): boolean => /^-?(127\.[\d.]+|::1|localhost)$/.test(address);
-
 /** Without the settings, the node's address is the only evidence. */
 const listensBeyondLoopback = ({ settings, host }: NodeFacts): boolean =>
-  !(settings?.get("bind") ?? host).split(" ").every(isLoopback);
+  !(settings?.get("bind") ?? host).split(" ").every(isLoopbackBind);
 
 /** True if the node has no plaintext port, and its TLS port admits only clients with a certificate. */
 const requiresCertificate = ({ settings }: NodeFacts): boolean =>

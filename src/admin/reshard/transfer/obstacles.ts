@@ -9,7 +9,7 @@ import {
 import { payloadVersion } from "../../../rdb/payload.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Part } from "../../../resp/encode.ts";
-import { infoFields } from "../../../resp/info-fields.ts";
+import { infoFields, otherDatabasesIn } from "../../../resp/info-fields.ts";
 import { count } from "../../counts.ts";
 import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
 import { readSettings } from "../../settings/node-settings.ts";
@@ -36,7 +36,7 @@ export async function findObstacle(
 ): Promise<string | undefined> {
   const [source, target] = [pair.source.node, pair.target.node];
   const keyspace = (await source.text("INFO", "keyspace").catch(ignoreErrorReply)) ?? "";
-  const database = /^db([1-9]\d*):/m.exec(keyspace)?.[1];
+  const [database] = otherDatabasesIn(keyspace);
   if (database !== undefined)
     return `${source.address} has keys in database ${database}, and only database 0 moves key by key.`;
   const used = slots.filter((slot) => keys[slot]! > 0);
