@@ -137,6 +137,8 @@ export const REFUSED_NO_SUCH_KEY = -6;
 export const REFUSED_CURSOR = -7;
 /** NOVALUES in a scan of a set or a sorted set. */
 export const REFUSED_NOVALUES = -8;
+/** The whole error text is at STATE_RESULT_PTR (wire/refusal.ts). */
+export const REFUSED_WITH_TEXT = -9;
 // Numbers.
 export const REFUSED_NOT_INTEGER = -10;
 export const REFUSED_NOT_FLOAT = -11;

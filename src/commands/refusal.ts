@@ -10,6 +10,7 @@ import {
   REFUSED_NO_INPUT_KEYS,
   REFUSED_FIELD_TIME_RANGE,
   REFUSED_UNKNOWN_ARGUMENT,
+  REFUSED_WITH_TEXT,
 } from "../../assembly/abi.ts";
 import type { Args } from "../engine/args.ts";
 import type { Memory } from "../engine/memory.ts";
@@ -69,6 +70,7 @@ export function engineRefusal(
   memory: Memory,
   args: Args,
 ): ReplyError {
+  if (code === REFUSED_WITH_TEXT) return new ReplyError(quoted(memory.copy(memory.result()), Infinity));
   if (code === REFUSED_ARITY) return wrongArity(table, id);
   if (code === REFUSED_SUBCOMMAND_SYNTAX)
     return subcommandSyntaxError(table.rows[id]!.container!.fullName.toUpperCase(), args.latin1(1));
