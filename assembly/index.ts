@@ -163,4 +163,5 @@ export {
 export { xpending } from "./stream/pending";
 export { xautoclaim, xclaim } from "./stream/claim";
 export { xinfoconsumers, xinfogroups, xinfostream } from "./stream/info";
+import "./extended/json/value";
 export { rdbVersionForStreams } from "./rdb/stream/type";

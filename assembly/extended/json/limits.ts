@@ -1,0 +1,21 @@
+// The limits of a JSON document and of one write. docs/developers/json.md lists them for users.
+import { refuse } from "../../wire/refusal";
+
+/** The most arrays and objects that can be nested. RedisJSON cannot load a deeper document. */
+export const MAX_DEPTH: u32 = 127;
+/** The longest text of a document, as `Measure` counts it. */
+export const MAX_TEXT_BYTES: u32 = 128 << 20;
+/** The most bytes that one command may copy. A path can match the same value many times. */
+export const MAX_EDIT_BYTES: u32 = 512 << 20;
+
+export function refuseDepth(): i32 {
+  return refuse("ERR recursion limit exceeded");
+}
+
+export function refuseSize(): i32 {
+  return refuse("ERR the JSON document would exceed the limit of 128 MiB");
+}
+
+export function refuseEditSize(): i32 {
+  return refuse("ERR the command would copy more than the limit of 512 MiB");
+}
