@@ -418,6 +418,8 @@ export const CLASS_SET = 0x800;
 export const CLASS_HASH = 0x900;
 export const CLASS_ZSET = 0xa00;
 export const CLASS_STREAM = 0xb00;
+/** The events of the data types that are modules in Redis. */
+export const CLASS_MODULE = 0xc00;
 /**
  * Selecting this class makes the engine record every modification of a key, whatever the class of the event.
  * The class itself contains only EVENT_MODIFIED, which reports a modification that has no keyspace
@@ -513,6 +515,20 @@ export const EVENT_XGROUP_SETID = 0xb82;
 export const EVENT_XGROUP_DESTROY = 0xb83;
 export const EVENT_XGROUP_CREATECONSUMER = 0xb84;
 export const EVENT_XGROUP_DELCONSUMER = 0xb85;
+export const EVENT_JSON_SET = 0xc00;
+export const EVENT_JSON_MSET = 0xc01;
+export const EVENT_JSON_MERGE = 0xc02;
+export const EVENT_JSON_DEL = 0xc03;
+export const EVENT_JSON_CLEAR = 0xc04;
+export const EVENT_JSON_TOGGLE = 0xc05;
+export const EVENT_JSON_NUMINCRBY = 0xc06;
+export const EVENT_JSON_NUMMULTBY = 0xc07;
+export const EVENT_JSON_NUMPOWBY = 0xc08;
+export const EVENT_JSON_STRAPPEND = 0xc09;
+export const EVENT_JSON_ARRAPPEND = 0xc0a;
+export const EVENT_JSON_ARRINSERT = 0xc0b;
+export const EVENT_JSON_ARRPOP = 0xc0c;
+export const EVENT_JSON_ARRTRIM = 0xc0d;
 
 // --- Lookup modes for TypeScript command handlers ----------------------------------------------------------
 /** Updates neither the hit and miss counters nor the access clock. */

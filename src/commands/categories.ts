@@ -6,12 +6,14 @@ import type { Row } from "./table.ts";
 
 /** The category that each command group implies. Groups that are not listed imply none. */
 const ofGroup: Partial<Record<Group, AclCategory>> = {
+  bf: "bloom",
   bitmap: "bitmap",
   connection: "connection",
   generic: "keyspace",
   geo: "geo",
   hash: "hash",
   hyperloglog: "hyperloglog",
+  json: "json",
   list: "list",
   pubsub: "pubsub",
   scripting: "scripting",
@@ -36,7 +38,9 @@ export function categoriesOf({ command, group }: Row): readonly AclCategory[] {
 }
 
 function flagCategories({ flags }: Command, group: Group): AclCategory[] {
-  const categories: AclCategory[] = [flags.includes("fast") ? "fast" : "slow"];
+  const categories: AclCategory[] = [];
+  // Redis's modules declare their categories, so their commands are in @fast or @slow only if the row adds that.
+  if (!flags.includes("module")) categories.push(flags.includes("fast") ? "fast" : "slow");
   if (flags.includes("write")) categories.push("write");
   // Read-only script commands are not in @read: the commands that a script calls determine what it reads.
   if (flags.includes("readonly") && group !== "scripting") categories.push("read");

@@ -5,6 +5,7 @@ export const printedFlags = [
   "write",
   "readonly",
   "denyoom",
+  "module",
   "admin",
   "pubsub",
   "noscript",
@@ -49,6 +50,7 @@ export const flagBit = {
   allow_busy: 1 << 17,
   may_replicate: 1 << 18,
   protected: 1 << 19,
+  module: 1 << 20,
 } as const satisfies Record<Flag, number>;
 
 export function bitsOf(flags: readonly Flag[]): number {

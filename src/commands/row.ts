@@ -9,6 +9,7 @@ import type { KeyFinder } from "./getkeys.ts";
 
 /** The `group` field of COMMAND DOCS. All rows of a command family have the same group. */
 export type Group =
+  | "bf"
   | "bitmap"
   | "cluster"
   | "connection"
@@ -16,6 +17,7 @@ export type Group =
   | "geo"
   | "hash"
   | "hyperloglog"
+  | "json"
   | "list"
   | "pubsub"
   | "scripting"
@@ -50,6 +52,8 @@ export const aclCategories = [
   "connection",
   "transaction",
   "scripting",
+  "json",
+  "bloom",
 ] as const;
 export type AclCategory = (typeof aclCategories)[number];
 
@@ -105,6 +109,11 @@ export interface Command {
   readonly arity: number;
   readonly flags: readonly Flag[];
   readonly keys?: readonly KeySpec[];
+  /**
+   * The key specs that COMMAND INFO shows, where Redis declares fewer keys than the command reads. Routing, ACL
+   * checks, tracking and COMMAND GETKEYS use `keys`. Default: `keys`.
+   */
+  readonly shownKeys?: readonly KeySpec[];
   /**
    * Custom key finder. Routing uses it instead of the key specs, and COMMAND GETKEYS uses it where the specs
    * are not sufficient.

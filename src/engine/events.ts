@@ -11,6 +11,7 @@ export const EVENT_CLASSES = {
   h: abi.CLASS_HASH,
   z: abi.CLASS_ZSET,
   t: abi.CLASS_STREAM,
+  d: abi.CLASS_MODULE,
   x: abi.CLASS_EXPIRED,
   e: abi.CLASS_EVICTED,
   m: abi.CLASS_MISSED,
@@ -86,6 +87,20 @@ export const EVENT_NAMES: ReadonlyMap<number, string> = new Map([
   [abi.EVENT_XGROUP_DESTROY, "xgroup-destroy"],
   [abi.EVENT_XGROUP_CREATECONSUMER, "xgroup-createconsumer"],
   [abi.EVENT_XGROUP_DELCONSUMER, "xgroup-delconsumer"],
+  [abi.EVENT_JSON_SET, "json.set"],
+  [abi.EVENT_JSON_MSET, "json.mset"],
+  [abi.EVENT_JSON_MERGE, "json.merge"],
+  [abi.EVENT_JSON_DEL, "json.del"],
+  [abi.EVENT_JSON_CLEAR, "json.clear"],
+  [abi.EVENT_JSON_TOGGLE, "json.toggle"],
+  [abi.EVENT_JSON_NUMINCRBY, "json.numincrby"],
+  [abi.EVENT_JSON_NUMMULTBY, "json.nummultby"],
+  [abi.EVENT_JSON_NUMPOWBY, "json.numpowby"],
+  [abi.EVENT_JSON_STRAPPEND, "json.strappend"],
+  [abi.EVENT_JSON_ARRAPPEND, "json.arrappend"],
+  [abi.EVENT_JSON_ARRINSERT, "json.arrinsert"],
+  [abi.EVENT_JSON_ARRPOP, "json.arrpop"],
+  [abi.EVENT_JSON_ARRTRIM, "json.arrtrim"],
 ]);
 
 /** Returns true if the event means that its key was modified. */

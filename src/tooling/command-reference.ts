@@ -17,6 +17,8 @@ const TITLES: Readonly<Record<Group, string>> = {
   stream: "Streams",
   hyperloglog: "HyperLogLog",
   geo: "Geospatial indexes",
+  json: "JSON",
+  bf: "Bloom filters",
   pubsub: "Pub/Sub",
   transactions: "Transactions",
   scripting: "Scripts and functions",

@@ -10,7 +10,7 @@ import type { Row } from "../table.ts";
 /** Writes the ten-element COMMAND INFO entry of a command. */
 export function writeInfo(row: Row, reply: Reply): void {
   const { command, fullName, subcommands } = row;
-  const keys = command.keys ?? [];
+  const keys = shownKeysOf(row);
   const { first, last, step } = rangeOf(keys);
   reply.array(10);
   reply.bulk(fullName);
@@ -33,9 +33,11 @@ export function writeInfo(row: Row, reply: Reply): void {
   for (const sub of subcommands) writeInfo(sub, reply);
 }
 
-function printedFlagsOf({ command }: Row): readonly string[] {
-  const flags: string[] = printedFlags.filter((flag) => command.flags.includes(flag));
-  if (isMovable(command.keys ?? [])) flags.push("movablekeys");
+const shownKeysOf = ({ command }: Row): readonly KeySpec[] => command.shownKeys ?? command.keys ?? [];
+
+function printedFlagsOf(row: Row): readonly string[] {
+  const flags: string[] = printedFlags.filter((flag) => row.command.flags.includes(flag));
+  if (isMovable(shownKeysOf(row))) flags.push("movablekeys");
   return flags;
 }
 
@@ -110,7 +112,7 @@ function writeDocs(row: Row, reply: Reply): void {
   if (history !== undefined) writeHistory(history, reply);
   if (syntax !== undefined) {
     reply.bulk("arguments");
-    writeArguments(parseSyntax(syntax, command.keys?.length ?? 0), reply);
+    writeArguments(parseSyntax(syntax, shownKeysOf(row).length), reply);
   }
   if (subcommands.length > 0) {
     reply.bulk("subcommands");
