@@ -36,7 +36,7 @@ const FIVES: usize = memory.data<u64>([
 export const FIVES_COUNT: i32 = 28;
 const EXACT_INTEGERS: u64 = 9007199254740992;
 /** Number of decimal digits that always fit in 64 bits. */
-const MAX_U64_DIGITS: u32 = 19;
+export const MAX_U64_DIGITS: u32 = 19;
 /**
  * Maximum number of significant digits that are kept. For rounding, it only matters whether any further digit
  * is non-zero.
@@ -239,14 +239,15 @@ function readHex(from: usize, end: usize): usize {
   return at;
 }
 
-function hexDigit(byte: u32): u32 {
+/** Returns the value of a hexadecimal digit, or 16 for another byte. */
+export function hexDigit(byte: u32): u32 {
   if (byte - 48 <= 9) return byte - 48;
   const letter = (byte | 0x20) - 97;
   return letter < 6 ? letter + 10 : 16;
 }
 
 /** Returns digits * 10^exponent. Requires 0 < digits < 10^19. */
-function fromDigits(digits: u64, exponent: i32): f64 {
+export function fromDigits(digits: u64, exponent: i32): f64 {
   if (digits <= EXACT_INTEGERS && exponent >= -EXACT_TENS && exponent <= EXACT_TENS) {
     if (exponent == 0) return <f64>digits;
     const power = load<f64>(TENS + ((<usize>abs(exponent)) << 3));

@@ -1,12 +1,15 @@
 // Formats doubles in the two notations of Redis: C's %.17g (Redis 7.0), and a short one (Redis 8) whose digits
-// come from grisu.ts. Both identify every double uniquely.
+// come from grisu.ts. A third notation is that of RedisJSON, with the digits of schubfach.ts. All identify every
+// double uniquely.
 //
 // The 17 digits are computed by scaling the number by a power of ten and rounding to an integer, with
 // ties to even. Common magnitudes use a 128-bit multiplication; all others use big-integer division.
 import { DIVIDEND, DIVISOR, compareToHalf, divideBig, multiplyFives, setBig, shiftBig } from "./bignum";
+import { Bytes } from "./bytes";
 import { FIVES_COUNT, Fives } from "./double";
 import { HIDDEN_BIT, LOG_10_OF_2, lastPower, shortDigits } from "./grisu";
 import { render } from "./integers";
+import { shortestDigits, shortestPower } from "./schubfach";
 import { multiply, productHigh } from "./wide";
 
 const DIGITS: i32 = 17;
@@ -56,6 +59,32 @@ export function renderFloating(value: f64, at: usize, isShort: bool): u32 {
   return 1 + renderPositive(-value, at + 1, isShort);
 }
 
+/** Writes a finite double at `at` like RedisJSON (1.0, 0.00001, 1e16), and returns the length: at most 24. */
+export function renderJsonDouble(value: f64, at: usize): u32 {
+  if (abs(value) < 1e16 && trunc(value) == value) {
+    const length = renderIntegral(value, at);
+    store<u16>(at + length, 0x302e);
+    return length + 2;
+  }
+  const sign = u32(value < 0);
+  store<u8>(at, 0x2d); // overwritten if the value is positive
+  const count = <i32>render(shortestDigits(mantissaOf(value), exponentOf(value)), SCRATCH);
+  const first = shortestPower + count - 1;
+  if (first >= -5 && first < 16) return sign + formatPlain(count, first, at + sign);
+  const end = formatSignificand(count, at + sign);
+  return <u32>(end - at) + render(first, end);
+}
+
+/** The magnitude of a finite double is mantissa * 2^exponent. */
+function mantissaOf(value: f64): u64 {
+  const bits = reinterpret<u64>(abs(value));
+  return bits < HIDDEN_BIT ? bits : (bits & (HIDDEN_BIT - 1)) | HIDDEN_BIT;
+}
+
+function exponentOf(value: f64): i32 {
+  return max(<i32>(reinterpret<u64>(abs(value)) >> 52), 1) - 1075;
+}
+
 function renderIntegral(value: f64, at: usize): u32 {
   if (reinterpret<u64>(value) != 0x8000000000000000) return render(<i64>value, at);
   store<u16>(at, 0x302d);
@@ -63,11 +92,8 @@ function renderIntegral(value: f64, at: usize): u32 {
 }
 
 function renderPositive(value: f64, at: usize, isShort: bool): u32 {
-  const bits = reinterpret<u64>(value);
-  const biased = <i32>(bits >> 52);
-  const fraction = bits & 0xfffffffffffff;
-  const mantissa = biased == 0 ? fraction : fraction | HIDDEN_BIT;
-  const exponent = (biased == 0 ? 1 : biased) - 1075;
+  const mantissa = mantissaOf(value);
+  const exponent = exponentOf(value);
   if (isShort) return formatShort(shortDigits(mantissa, exponent), at);
   // Estimate the decimal exponent from the binary exponent. The estimate is either exact or too low by 1.
   const length = exponent + 64 - <i32>clz(mantissa);
@@ -146,32 +172,38 @@ function formatPlain(count: i32, first: i32, at: usize): u32 {
   if (first < 0) {
     store<u16>(at, 0x2e30);
     memory.fill(at + 2, 48, -first - 1);
-    memory.copy(at + 1 - first, SCRATCH, count);
+    Bytes.copy(at + 1 - first, SCRATCH, count);
     return 1 - first + count;
   }
   const whole = first + 1;
   if (count <= whole) {
-    memory.copy(at, SCRATCH, count);
+    Bytes.copy(at, SCRATCH, count);
     memory.fill(at + count, 48, whole - count);
     return whole;
   }
-  memory.copy(at, SCRATCH, whole);
+  Bytes.copy(at, SCRATCH, whole);
   store<u8>(at + whole, 0x2e);
-  memory.copy(at + whole + 1, SCRATCH + whole, count - whole);
+  Bytes.copy(at + whole + 1, SCRATCH + whole, count - whole);
   return count + 1;
 }
 
 /** Writes scientific notation: d.ddde+XX. */
 function formatScientific(count: i32, power: i32, at: usize, padsExponent: bool): u32 {
+  let end = formatSignificand(count, at);
+  store<u8>(end++, power < 0 ? 0x2d : 0x2b);
+  if (padsExponent && abs(power) < 10) store<u8>(end++, 48);
+  return <u32>(end + render(abs(power), end) - at);
+}
+
+/** Writes the `count` digits in SCRATCH as d.ddde, and returns the address for the exponent. */
+function formatSignificand(count: i32, at: usize): usize {
   let end = at;
   store<u8>(end++, load<u8>(SCRATCH));
   if (count > 1) {
     store<u8>(end++, 0x2e);
-    memory.copy(end, SCRATCH + 1, count - 1);
+    Bytes.copy(end, SCRATCH + 1, count - 1);
     end += count - 1;
   }
-  store<u8>(end++, 0x65);
-  store<u8>(end++, power < 0 ? 0x2d : 0x2b);
-  if (padsExponent && abs(power) < 10) store<u8>(end++, 48);
-  return <u32>(end + render(abs(power), end) - at);
+  store<u8>(end, 0x65);
+  return end + 1;
 }

@@ -55,12 +55,14 @@ function digitsIn(value: u64): u32 {
 
 /** Writes the number in decimal at `ptr` and returns the length. Needs up to 20 bytes. */
 export function render(value: i64, ptr: usize): u32 {
-  let rest: u64 = value;
-  let at = ptr;
-  if (value < 0) {
-    store<u8>(at++, 0x2d);
-    rest = 0 - rest;
-  }
+  if (value >= 0) return renderUnsigned(value, ptr);
+  store<u8>(ptr, 0x2d);
+  return 1 + renderUnsigned(0 - value, ptr + 1);
+}
+
+/** Like `render`, for an unsigned number. */
+export function renderUnsigned(value: u64, at: usize): u32 {
+  let rest = value;
   const count = digitsIn(rest);
   let end = at + count;
   for (; rest > 0xffffffff; end -= 8) {
@@ -69,7 +71,7 @@ export function render(value: i64, ptr: usize): u32 {
     rest = high;
   }
   renderDigits(<u32>rest, end, <u32>(end - at));
-  return <u32>(at + count - ptr);
+  return count;
 }
 
 /**

@@ -5,6 +5,7 @@
 //   const start = openReply();   // NOT_OPEN if out of memory
 //   … replyBulk … count the elements …
 //   closeWithArray(start, count);
+import { writeHead } from "./head";
 import { Reply, replyArray, replyMap, replySet } from "./reply";
 
 /** Space reserved for the header. */
@@ -41,6 +42,16 @@ export function closeWithMap(start: u32, pairs: u32): void {
   const end = Reply.written();
   Reply.truncate(start);
   replyMap(pairs);
+  closeReply(start, end);
+}
+
+/** Closes the reply opened at `start` as a bulk string of the bytes written since. Reserve 2 bytes first. */
+export function closeWithBulk(start: u32): void {
+  const length = Reply.written() - start - MAX_HEADER_BYTES;
+  store<u16>(Reply.end(), 0x0a0d);
+  const end = Reply.written() + 2;
+  Reply.truncate(start);
+  Reply.setEnd(writeHead(Reply.end(), 0x24, length));
   closeReply(start, end);
 }
 

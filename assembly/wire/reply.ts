@@ -29,7 +29,7 @@ export const MAX_LINE_BYTES: u32 = 32;
 export abstract class Reply {
   /** Ensures capacity for `length` more bytes. Returns false if out of memory. */
   @inline static reserve(length: u32): bool {
-    return length <= load<u32>(STATE_REPLY_LIMIT) - load<u32>(STATE_REPLY_END) || reserveReply(length);
+    return length <= Reply.room() || reserveReply(length);
   }
   @inline static end(): usize {
     return load<u32>(STATE_REPLY_END);
@@ -40,6 +40,10 @@ export abstract class Reply {
   /** Returns the number of bytes in the arena. */
   @inline static written(): u32 {
     return load<u32>(STATE_REPLY_END) - load<u32>(STATE_REPLY);
+  }
+  /** Returns the number of bytes that can be written without a `reserve`. */
+  @inline static room(): u32 {
+    return load<u32>(STATE_REPLY_LIMIT) - load<u32>(STATE_REPLY_END);
   }
   /** Discards everything after the first `length` bytes. */
   @inline static truncate(length: u32): void {

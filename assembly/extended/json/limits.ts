@@ -7,6 +7,8 @@ export const MAX_DEPTH: u32 = 127;
 export const MAX_TEXT_BYTES: u32 = 128 << 20;
 /** The most bytes that one command may copy. A path can match the same value many times. */
 export const MAX_EDIT_BYTES: u32 = 512 << 20;
+/** The longest text in a reply. Indentation and repeated matches can make it much longer than the document. */
+export const MAX_REPLY_BYTES: u32 = 256 << 20;
 
 export function refuseDepth(): i32 {
   return refuse("ERR recursion limit exceeded");
@@ -18,4 +20,8 @@ export function refuseSize(): i32 {
 
 export function refuseEditSize(): i32 {
   return refuse("ERR the command would copy more than the limit of 512 MiB");
+}
+
+export function refuseReplySize(): i32 {
+  return refuse("ERR the JSON reply would exceed the limit of 256 MiB");
 }

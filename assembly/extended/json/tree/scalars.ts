@@ -1,6 +1,7 @@
 // Reads numbers, and appends numbers and strings to a document. The `add` functions return the value's cell, or
 // NO_CELL if out of memory. The cell is not yet part of the tree.
 import { Bytes } from "../../../base/bytes";
+import { Char } from "../characters";
 import {
   Cell,
   Cells,
@@ -13,6 +14,7 @@ import {
   TAG_THOUSANDTHS,
 } from "./cell";
 import { Document } from "./document";
+import { Escapes } from "./escapes";
 import { DOUBLE_BYTES, INTEGER_BYTES, StringNode } from "./nodes";
 
 /** Returns an integer. If `isUnsigned` is true for the cell, the result is the bits of a u64. */
@@ -76,12 +78,9 @@ export function addString(document: Document, ptr: usize, length: u32): Cell {
 
 /** Returns the number of bytes that escapes add to a string in JSON text. */
 export function escapeBytes(ptr: usize, length: u32): u32 {
-  const SHORT_ESCAPES: u32 = 0x3700; // \b \t \n \f \r
+  const end = ptr + length;
   let added: u32 = 0;
-  for (let i: u32 = 0; i < length; i++) {
-    const byte = <u32>load<u8>(ptr + i);
-    if (byte < 0x20) added += (SHORT_ESCAPES >> byte) & 1 ? 1 : 5;
-    else if (byte == 0x22 || byte == 0x5c) added++;
-  }
+  for (let at = Escapes.find(ptr, end); at < end; at = Escapes.find(at + 1, end))
+    added += Escapes.letter(load<u8>(at)) == Char.U ? 5 : 1;
   return added;
 }

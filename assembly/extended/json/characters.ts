@@ -1,0 +1,28 @@
+// The ASCII codes of JSON's syntax.
+
+export const enum Char {
+  TAB = 0x09,
+  LINE_FEED = 0x0a,
+  CARRIAGE_RETURN = 0x0d,
+  SPACE = 0x20,
+  QUOTE = 0x22,
+  PLUS = 0x2b,
+  COMMA = 0x2c,
+  MINUS = 0x2d,
+  POINT = 0x2e,
+  SLASH = 0x2f,
+  ZERO = 0x30,
+  COLON = 0x3a,
+  OPEN_BRACKET = 0x5b,
+  BACKSLASH = 0x5c,
+  CLOSE_BRACKET = 0x5d,
+  B = 0x62,
+  E = 0x65,
+  F = 0x66,
+  N = 0x6e,
+  R = 0x72,
+  T = 0x74,
+  U = 0x75,
+  OPEN_BRACE = 0x7b,
+  CLOSE_BRACE = 0x7d,
+}
