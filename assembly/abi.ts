@@ -565,6 +565,13 @@ export const MIGRATE_DELETED = 3;
 /** The target accepted the key in an earlier round, so it is not sent again. */
 export const MIGRATE_STORED = 4;
 
+// --- Regular expressions (env.ts) --------------------------------------------------------------------------
+/** The pattern has a syntax error. */
+export const REGEX_INVALID = 0;
+export const REGEX_TOO_LARGE = -1;
+/** The library could not be loaded, or it threw an unexpected error. */
+export const REGEX_UNAVAILABLE = -2;
+
 // --- Injected faults ---------------------------------------------------------------------------------------
 /** Read from an out-of-bounds address. */
 export const FAULT_ACCESS = 0;

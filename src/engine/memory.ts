@@ -13,6 +13,7 @@ import { withChecks, failedAssertion } from "./checked.ts";
 import { isChange } from "./events.ts";
 import type { Exports } from "./exports.ts";
 import { makeEngine } from "./instances.ts";
+import { compileRegex, testRegex } from "./regex/matcher.ts";
 
 const EVENT_HEADER_BYTES = 16;
 
@@ -60,6 +61,8 @@ export class Memory {
         this.#copyEvents({ ptr: list >>> 0, length: listLength >>> 0 });
         this.#copyEvent(header >>> 0, key >>> 0);
       },
+      compileRegex: (slot, pattern, length) => compileRegex(slot, this.#view(pattern, length)),
+      testRegex: (slot, text, length) => testRegex(slot, this.#view(text, length)),
       abort: (message, file, line) => {
         throw failedAssertion(this.bytes, message, file, line);
       },
@@ -79,6 +82,10 @@ export class Memory {
     this.f64 = new Float64Array(buffer);
     this.unaligned = new DataView(buffer);
     this.ceiling.onGrown();
+  }
+
+  #view(ptr: number, length: number): Uint8Array {
+    return this.bytes.subarray(ptr >>> 0, (ptr >>> 0) + length);
   }
 
   /** Formats a double in the notation of `compat-version`. */

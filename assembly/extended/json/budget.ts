@@ -1,0 +1,65 @@
+// Limits the work that the paths of one command can cause. The unit is a step: roughly the time to visit one
+// value. The count depends only on the paths and on the documents' values, so it is the same on every node.
+//
+// The limits grow with the largest document of the command, so that one pass over any document is possible.
+// They do not apply to a replayed write: the master has executed it, and a refusal would make this node diverge.
+import { isReplayed } from "../../base/replay";
+import { Refusal } from "../../wire/refusal";
+import { Document } from "./tree/document";
+import { MAX_UNINDEXED } from "./tree/nodes";
+
+const BASE_STEPS: u64 = 20_000_000;
+const STEPS_PER_TEXT_BYTE: u64 = 4;
+const BASE_MATCHES: u32 = 1_000_000;
+/** A value takes at least two bytes of text: a digit and a comma. */
+const TEXT_BYTES_PER_MATCH: u32 = 2;
+/** The number of bytes that one step compares or hashes. */
+const BYTES_PER_STEP: u32 = 16;
+
+let spentSteps: u64 = 0;
+let allowedSteps: u64 = BASE_STEPS;
+
+export abstract class Budget {
+  /** Raises the limit for a document on which the command evaluates a path. */
+  @inline static allowFor(document: Document): void {
+    allowedSteps = max(allowedSteps, BASE_STEPS + STEPS_PER_TEXT_BYTE * document.textBytes);
+  }
+
+  /** Counts steps. Returns false if the command must stop with `refuseWork`. */
+  @inline static spend(steps: u64): bool {
+    spentSteps += steps;
+    return spentSteps <= allowedSteps || isReplayed();
+  }
+
+  /** Returns the steps for comparing `length` bytes. */
+  @inline static forBytes(length: u32): u64 {
+    return 1 + length / BYTES_PER_STEP;
+  }
+
+  /** Returns the steps for finding a key in an object. Any object counts as scanned: an index is a matter of layout. */
+  @inline static forLookup(members: u32, keyLength: u32): u64 {
+    return Budget.forBytes(keyLength) * (1 + min(members, MAX_UNINDEXED) / 8);
+  }
+
+  /** Returns 0 if a path may have `count` matches in a document, and otherwise a refusal. */
+  @inline static checkMatches(document: Document, count: u32): i32 {
+    const limit = BASE_MATCHES + document.textBytes / TEXT_BYTES_PER_MATCH;
+    return count <= limit || isReplayed() ? 0 : refuseMatches(limit);
+  }
+
+  @inline static reset(): void {
+    spentSteps = 0;
+    allowedSteps = BASE_STEPS;
+  }
+}
+
+export function refuseWork(): i32 {
+  return Refusal.begin("ERR JSON path evaluation exceeds the limit of ")
+    .integer(allowedSteps)
+    .text(" steps")
+    .status();
+}
+
+function refuseMatches(limit: u32): i32 {
+  return Refusal.begin("ERR JSON path exceeds the limit of ").integer(limit).text(" matches").status();
+}
