@@ -16,7 +16,7 @@ import type { CommandHelp } from "./model.ts";
 export interface CommandLine {
   /** Byte strings. Never empty. */
   readonly words: readonly string[];
-  /** Undefined for an unknown command or subcommand, such as a module's or a renamed one. */
+  /** Undefined for an unknown command or subcommand, such as a renamed one or that of a loaded module. */
   readonly row: Row | undefined;
   readonly keys: readonly { readonly name: string; readonly flags: readonly KeyFlag[] }[];
 }

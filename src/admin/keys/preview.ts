@@ -1,10 +1,11 @@
 // Reads a bounded part of a value. Only a string can be read in part, so the other types limit the number of
-// elements by their estimated size.
+// elements by their estimated size, and a JSON document is read only if it is small.
 import type { CommandLink } from "../../client/command-link.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Part } from "../../resp/encode.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
+import { formatJson } from "../console/json-text.ts";
 import { count, grouped } from "../counts.ts";
 import { arrayOf, askAboutKey, ignoreRefusal, redirectOf, stringsOf } from "./key-requests.ts";
 import { escapeBytes, escapeStart } from "./key-text.ts";
@@ -13,6 +14,8 @@ import type { ValuePreview } from "./model.ts";
 const MAX_ROWS = 100;
 const MAX_CELL_BYTES = 512;
 const MAX_STRING_BYTES = 4096;
+/** A deeper document is not indented. */
+const MAX_INDENTED_DEPTH = 16;
 /** Limits the estimated size of the elements that a node sends for one preview. */
 const MAX_TRANSFER_BYTES = 1_048_576;
 
@@ -103,11 +106,13 @@ const amountOf = (reply: ReplyValue | undefined): number | undefined =>
 
 const noTable = (notice: string): Table => ({ columns: [], rows: [], notice });
 
-async function readTable(ask: Ask, type: string, memoryBytes = 0): Promise<Table> {
+async function readTable(ask: Ask, type: string, memoryBytes: number | undefined): Promise<Table> {
   if (type === "string") return readString(ask);
+  if (type === "ReJSON-RL") return readDocument(ask, memoryBytes);
+  if (type === "MBbloom--") return readFilter(ask);
   const collection = COLLECTIONS.get(type);
   if (collection === undefined) return noTable("This type has no preview.");
-  return readCollection(ask, collection, memoryBytes);
+  return readCollection(ask, collection, memoryBytes ?? 0);
 }
 
 async function readString(ask: Ask): Promise<Table> {
@@ -115,11 +120,36 @@ async function readString(ask: Ask): Promise<Table> {
     ask("STRLEN").then(Number),
     ask("GETRANGE", 0, MAX_STRING_BYTES),
   ]);
+  return textTable(escapeStart(String(start), MAX_STRING_BYTES), length);
+}
+
+/** @param length the size of the whole value in bytes */
+const textTable = (cell: string, length: number): Table => ({
+  size: count(length, "byte"),
+  columns: ["Value"],
+  rows: [[cell]],
+  notice: length > MAX_STRING_BYTES ? `Showing the first ${grouped(MAX_STRING_BYTES)} bytes.` : undefined,
+});
+
+async function readDocument(ask: Ask, memoryBytes: number | undefined): Promise<Table> {
+  if (memoryBytes === undefined)
+    return noTable("Cannot show the document: MEMORY USAGE did not report its size.");
+  if (memoryBytes > MAX_TRANSFER_BYTES)
+    return noTable("The document is too large to show. Read a part of it with JSON.GET and a path.");
+  const text = String((await ask("JSON.GET")) ?? "(deleted)");
+  if (text.length > MAX_STRING_BYTES) return textTable(escapeStart(text, MAX_STRING_BYTES), text.length);
+  return textTable(escapeBytes(formatJson(text, MAX_INDENTED_DEPTH) ?? text), text.length);
+}
+
+/** A Bloom filter cannot list its items, so the table has its properties. */
+async function readFilter(ask: Ask): Promise<Table> {
+  const properties = fieldsOf(await ask("BF.INFO"));
   return {
-    size: count(length, "byte"),
-    columns: ["Value"],
-    rows: [[escapeStart(String(start), MAX_STRING_BYTES)]],
-    notice: length > MAX_STRING_BYTES ? `Showing the first ${grouped(MAX_STRING_BYTES)} bytes.` : undefined,
+    size: count(Number(properties.get("Number of items inserted")), "item"),
+    columns: ["Property", "Value"],
+    rows: Array.from(properties, ([name, value]) =>
+      [name, String(value ?? "none")].map((cell) => escapeStart(cell, MAX_CELL_BYTES)),
+    ),
   };
 }
 
