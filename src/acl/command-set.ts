@@ -1,7 +1,7 @@
 // The commands that a selector allows, and the rules that change them: `+get`, `-@admin`, `+select|0`.
 import { lowerAscii } from "../resp/ascii.ts";
 import type { AclCommand, AclEnvironment, Catalog } from "./catalog.ts";
-import { isPeerOnlyRule } from "./peer-names.ts";
+import { isModuleRule, isPeerOnlyRule } from "./peer-names.ts";
 import { hasSeparator, RuleError } from "./rule-error.ts";
 
 export class CommandSet {
@@ -45,14 +45,29 @@ export class CommandSet {
     const { commands, categories } = this.environment.catalog;
     const command = commands.get(name);
     const named = name.startsWith("@") ? categories.get(name.slice(1)) : command && [command];
-    if (named !== undefined) {
-      assign(this.allowed, named, bit);
-      for (const { id } of named) this.#firstArguments.delete(id);
-    } else if (!isPeerOnlyRule(rule)) {
+    if (named !== undefined) this.#assign(named, bit);
+    else if (isModuleRule(rule)) this.#applyToModuleSubcommand(rule);
+    else if (!isPeerOnlyRule(rule)) {
       if (bit === 0 || !name.includes("|")) throw new RuleError("unknownName", rule);
       this.#allowFirstArgument(rule);
     }
     this.#record(name, bit);
+  }
+
+  #assign(commands: readonly AclCommand[], bit: number): void {
+    assign(this.allowed, commands, bit);
+    for (const { id } of commands) this.#firstArguments.delete(id);
+  }
+
+  /**
+   * Valkey's modules have subcommands, such as `json.debug|memory`, where slotmesh has one command. Denying one denies
+   * the whole command. A rule for a module that slotmesh lacks has no effect.
+   */
+  #applyToModuleSubcommand(rule: string): void {
+    const command = this.environment.catalog.commands.get(lowerAscii(rule.slice(1).split("|")[0]!));
+    if (command === undefined) return;
+    if (rule.startsWith("+")) this.#allowFirstArgument(rule);
+    else this.#assign([command], 0);
   }
 
   /** Appends a rule, and drops the earlier rules for the same name and for its subcommands. */
@@ -81,8 +96,10 @@ export class CommandSet {
   describe(): string[] {
     const base = this.#isSubtractive ? 1 : 0;
     const written = [...this.#written.values()];
-    // Regrouping would lose the rules for commands that slotmesh lacks.
-    const isVerbatim = this.environment.compatVersion === "8" || written.some(isPeerOnlyRule);
+    // Regrouping would lose the rules for commands that slotmesh lacks, and the categories of modules.
+    const isVerbatim =
+      this.environment.compatVersion === "8" ||
+      written.some((rule) => isPeerOnlyRule(rule) || isModuleRule(rule));
     return [`${signOf(base)}@all`, ...(isVerbatim ? written : this.#regroup(base))];
   }
 

@@ -7,16 +7,18 @@ const NAMES: ReadonlySet<string> = new Set(
   `@array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext
   arop arring arscan arseek arset
   vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim
-  @json @search @bloom @cuckoo @cms @topk @tdigest @timeseries
   client|import-source
   sentinel|get-primary-addr-by-name sentinel|is-primary-down-by-addr sentinel|primaries sentinel|primary
   host: post stralgo`.split(/\s+/),
 );
 
-/** The commands of the modules that are distributed with Redis 8 and Valkey, such as `json.get`. */
-const MODULE_COMMAND = /^(json|_?ft|search|bf|cf|cms|topk|tdigest|ts|timeseries)\.\w+(\|\w+)?$/;
+/** The categories and commands of the modules that are distributed with Redis 8 and Valkey. */
+const MODULE_CATEGORY = /^[+-]@(json|search|bloom|cuckoo|cms|topk|tdigest|timeseries)$/i;
+const MODULE_COMMAND = /^[+-](json|_?ft|search|bf|cf|cms|topk|tdigest|ts|timeseries)\.\w+(\|\w+)?$/i;
 
-export function isPeerOnlyRule(rule: string): boolean {
-  const name = lowerAscii(rule.slice(1));
-  return /^[+-]/.test(rule) && (NAMES.has(name) || MODULE_COMMAND.test(name));
-}
+/** True for a rule such as `+@json` or `-cf.add`, whether or not slotmesh has that module's commands. */
+export const isModuleRule = (rule: string): boolean =>
+  MODULE_CATEGORY.test(rule) || MODULE_COMMAND.test(rule);
+
+export const isPeerOnlyRule = (rule: string): boolean =>
+  /^[+-]/.test(rule) && NAMES.has(lowerAscii(rule.slice(1)));

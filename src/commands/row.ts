@@ -7,7 +7,10 @@ import type { Context } from "./context.ts";
 import type { Flag } from "./flags.ts";
 import type { KeyFinder } from "./getkeys.ts";
 
-/** The `group` field of COMMAND DOCS. All rows of a command family have the same group. */
+/**
+ * The `group` field of COMMAND DOCS, except that it shows `module` for a built-in module. All rows of a command
+ * family have the same group.
+ */
 export type Group =
   | "bf"
   | "bitmap"
@@ -123,6 +126,7 @@ export interface Command {
   readonly channels?: "first" | "all" | "patterns";
   /** The command moves whole slots, so its user needs read and write access to all keys. */
   readonly needsAllKeys?: true;
+  /** The version of Redis, or of the module if the command has the flag `module`. */
   readonly since: string;
   /** Starts with the big-O formula, if one applies. Like all prose in a row, it is never a peer's text. */
   readonly complexity?: string;

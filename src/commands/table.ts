@@ -49,7 +49,7 @@ export class CommandTable {
   readonly hasPlainKeys: Uint8Array;
   /** 1 if the command can have key arguments. */
   readonly hasKeys: Uint8Array;
-  /** The argument index of the command's only key. 0 if it has no key or can have several. */
+  /** The argument index of the command's only key. 0 if it can have no key or several. */
   readonly onlyKey: Uint8Array;
   /** The key finder for routing. If undefined, routing uses the key range above or the key specs. */
   readonly finders: readonly (KeyFinder | undefined)[];
@@ -105,7 +105,7 @@ export class CommandTable {
     this.hasPlainKeys = Uint8Array.from(rows, ({ command }) => (hasPlainKeys(command) ? 1 : 0));
     this.hasKeys = Uint8Array.from(rows, ({ command }) => (command.keys?.length ? 1 : 0));
     this.onlyKey = Uint8Array.from(ranges, ({ first, last }, id) =>
-      this.hasPlainKeys[id] === 1 && last === first && first > 0 ? first : 0,
+      this.hasPlainKeys[id] === 1 && last === first && first < Math.abs(this.arity[id]!) ? first : 0,
     );
     this.finders = rows.map(({ command }) => finderOf(command));
     this.isContainer = Uint8Array.from(rows, (row) => (row.subcommands.length > 0 ? 1 : 0));

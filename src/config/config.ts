@@ -7,8 +7,9 @@ import { withClusterModeHint } from "../commands/cluster-mode.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../resp/byte-text.ts";
 import type { CompatVersion } from "../resp/compatibility.ts";
 import type { Directive } from "./directive.ts";
-import { DIRECTIVES, type Name, type NameOf, NO_MODULES, type ValueOf, findDirective } from "./directives.ts";
+import { DIRECTIVES, type Name, type NameOf, type ValueOf, findDirective } from "./directives.ts";
 import { DESCRIPTIONS } from "./descriptions.ts";
+import { ignoredModuleReason } from "./peer-directives.ts";
 import { UserLines } from "./user-lines.ts";
 import { ConfigError, type Setting, listWords } from "./kinds.ts";
 import type { Line } from "./lines.ts";
@@ -226,7 +227,7 @@ export class Config implements Configuration {
       });
     const modules = (names === undefined ? this.moduleLines : []).map(
       ({ words, place, where }) =>
-        `The directive '${words[0]}' (${place ?? where}) is ignored: ${NO_MODULES}`,
+        `The directive '${words[0]}' (${place ?? where}) is ignored: ${ignoredModuleReason(words)}`,
     );
     return [...directives, ...modules];
   }

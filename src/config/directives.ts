@@ -415,11 +415,9 @@ export type ValueOf<N extends Name> = (typeof DIRECTIVES)[N] extends Directive<i
 /** Names whose value is a V: `NameOf<number>`, `NameOf<boolean>`. */
 export type NameOf<V> = { [N in Name]: [ValueOf<N>] extends [V] ? N : never }[Name];
 
-export const NO_MODULES = "modules are not supported";
-
 /** Redis keywords that are not settings, each with the reason why slotmesh rejects it. */
 export const REJECTED_DIRECTIVES: Readonly<Record<string, string>> = {
-  loadmodule: NO_MODULES,
+  loadmodule: "modules are not supported",
   "test-memory": "slotmesh has no memory test; use memtester or memtest86",
   "check-system":
     "slotmesh has no system checks: redis-server's checks concern fork(), which slotmesh does not use",

@@ -112,7 +112,7 @@ export const percentiles: Kind<readonly number[]> = {
 
 /** The event classes of `notify-keyspace-events` that `A` includes, in print order. */
 const ALL_EVENTS = "g$lshzxetd";
-/** The classes `d` (modules) and `a` (arrays) have no events here. */
+/** The class `a` (arrays) has no events here. */
 const EVENT_CLASSES = `${ALL_EVENTS}anKEm`;
 /** The classes of Redis 8 for overwritten keys, changed types and hash fields. */
 const IGNORED_CLASSES = /[ocSTIV]/g;

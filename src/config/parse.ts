@@ -6,7 +6,6 @@ import { ConfigError } from "./kinds.ts";
 import {
   REJECTED_DIRECTIVES,
   type Name,
-  NO_MODULES,
   OTHER_LINES,
   OBSOLETE_DIRECTIVES,
   findDirective,
@@ -22,7 +21,7 @@ import {
 } from "./lines.ts";
 import { describeLookalike } from "../resp/lookalikes.ts";
 import { nearest } from "./nearest.ts";
-import { isDataModuleLine } from "./peer-directives.ts";
+import { ignoredModuleReason, isDataModuleLine } from "./peer-directives.ts";
 
 /** File access for `include`. */
 export interface Files {
@@ -82,7 +81,7 @@ function applyLine(config: Config, line: Line, listener: LineListener): void {
   else if (isObsolete) return listener.onIgnored?.(line, "obsolete directive");
   else if (isDataModuleLine(line.words)) {
     config.moduleLines.push(line);
-    return listener.onIgnored?.(line, NO_MODULES);
+    return listener.onIgnored?.(line, ignoredModuleReason(line.words));
   } else throw FatalConfigError.at(line, unknownReason(name, config.isSentinel));
   listener.onApplied?.(line, directive);
 }

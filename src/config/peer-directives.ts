@@ -78,12 +78,24 @@ export const PEER_DIRECTIVES = {
 
 const DATA_MODULE =
   /(^|\/)(rejson|redisearch|redisbloom|redistimeseries|libjson|libsearch|libvalkey_bloom)\.(so|dylib)$/;
+const BUILT_IN_REASONS: Readonly<Record<string, string>> = {
+  rejson: "JSON is built in",
+  libjson: "JSON is built in",
+  redisbloom: "Bloom filters are built in, and the module's other types are not supported",
+  libvalkey_bloom: "Bloom filters are built in, with RedisBloom's format",
+};
 const DATA_MODULE_SETTING = /^(search|json|bf|cf|ts)[-.][\w-]+$/i;
 
 /**
  * True for a line that loads or configures a data type module of Redis 8 or Valkey. Such a line can be ignored,
- * because a node refuses to load module data. Any other module might restrict access.
+ * because a node refuses to load data of a type that it lacks. Any other module might restrict access.
  */
 export const isDataModuleLine = ([name = "", value]: readonly string[]): boolean =>
   value !== undefined &&
   (name.toLowerCase() === "loadmodule" ? DATA_MODULE.test(value) : DATA_MODULE_SETTING.test(name));
+
+/** Returns why a line that `isDataModuleLine` accepts is ignored. */
+export function ignoredModuleReason([name = "", value = ""]: readonly string[]): string {
+  if (name.toLowerCase() !== "loadmodule") return "the settings of modules are not supported";
+  return BUILT_IN_REASONS[DATA_MODULE.exec(value)![2]!] ?? "modules are not supported";
+}

@@ -3,6 +3,7 @@
 import { commandTable, families } from "../commands/families.ts";
 import { family } from "../commands/family.ts";
 import type { Command } from "../commands/row.ts";
+import { BUILT_IN_MODULES, type BuiltInModule } from "../commands/server/built-in-modules.ts";
 import { CommandTable, UNKNOWN } from "../commands/table.ts";
 import { canBeSplit } from "./routing/key-run.ts";
 import { learnedRows } from "./routing/learned-rows.ts";
@@ -24,9 +25,11 @@ export interface ProxyCommands {
   /** 1 for the commands in `BARRIER_COMMANDS`. */
   readonly isBarrier: Uint8Array;
   readonly localHandlers: readonly (LocalHandler | undefined)[];
+  /** The modules whose commands a shard has listed. A shard may be a Redis server without modules. */
+  readonly modules: readonly BuiltInModule[];
 }
 
-function commandsOf(table: CommandTable): ProxyCommands {
+function commandsOf(table: CommandTable, modules: readonly BuiltInModule[]): ProxyCommands {
   const of = table.rows.map(({ id, command }): Route => {
     const route = routeOf(command);
     return route.type === "split" && !canBeSplit(table, id) ? { type: "whole" } : route;
@@ -39,11 +42,12 @@ function commandsOf(table: CommandTable): ProxyCommands {
     isBarrier,
     routes: { of, onlyKey },
     localHandlers: table.rows.map(({ fullName }) => localHandler(fullName)),
+    modules,
   };
 }
 
 /** The built-in commands, used until a shard has replied to COMMAND. */
-export const knownCommands = commandsOf(commandTable);
+export const knownCommands = commandsOf(commandTable, []);
 
 /** Returns the built-in commands plus those in a shard's COMMAND reply. Throws if the reply is invalid. */
 export function commandsWith(reply: Uint8Array): ProxyCommands {
@@ -55,7 +59,9 @@ export function commandsWith(reply: Uint8Array): ProxyCommands {
     ),
   );
   const others = learned.filter(({ name }) => commandTable.named(name) === undefined);
-  return commandsOf(new CommandTable([...known, family("generic", others)]));
+  const groups = new Set(learned.map(({ name }) => commandTable.named(name)?.group));
+  const modules = BUILT_IN_MODULES.filter(({ group }) => groups.has(group));
+  return commandsOf(new CommandTable([...known, family("generic", others)]), modules);
 }
 
 /** Adds the subcommands that only the shard knows. */

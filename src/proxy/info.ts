@@ -1,4 +1,5 @@
 // Implements INFO: the fields that client libraries check on connecting, and the shards' addresses.
+import { moduleFields } from "../commands/server/built-in-modules.ts";
 import { lowerAscii } from "../resp/ascii.ts";
 import type { Args } from "../engine/args.ts";
 import { nowMs } from "../io/clock.ts";
@@ -31,6 +32,7 @@ const sectionsOf = (pool: Pool): readonly Section[] => [
   ["Clients", [["connected_clients", pool.clients.size]]],
   ["Persistence", [["loading", 0]]],
   ["Replication", [["role", "master"]]],
+  ["Modules", moduleFields(pool.commands.modules)],
   [
     "Shards",
     pool.set.shards.map(({ name, address }, i) => {

@@ -1,5 +1,6 @@
 // The commands that the proxy handles itself instead of routing them by key, such as connection commands.
 import { setClientName } from "../commands/connection/clients.ts";
+import { modulesInHello, writeModules } from "../commands/server/built-in-modules.ts";
 import type { Args } from "../engine/args.ts";
 import { REDIS_VERSIONS } from "../resp/compatibility.ts";
 import type { Merge } from "./routing/merge.ts";
@@ -92,7 +93,7 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
     else reply.bulk(value);
   }
   reply.bulk("modules");
-  reply.array(0);
+  writeModules(modulesInHello(client.pool.settings.compatVersion, client.pool.commands.modules), reply);
 }
 
 /**
@@ -149,7 +150,7 @@ const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalH
   ["script|load", onAllShards("any")],
   ["script|exists", onAllShards("every")],
   ["script|show", onAllShards("first success")],
-  ["module|list", replying((_client, _args, reply) => reply.array(0))],
+  ["module|list", replying(({ pool }, _args, reply) => writeModules(pool.commands.modules, reply))],
   ["randomkey", outsideTransaction(randomKey)],
   ["time", forwardToFirstShard],
   ["command", forwardToFirstShard],

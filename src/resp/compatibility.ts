@@ -379,6 +379,11 @@ export const DIFFERENCES = {
       v8: "ERR maxage should be greater than 0",
     },
     {
+      what: "`HELLO` lists the built-in modules; `MODULE LIST` and `INFO` always do",
+      v7: "",
+      v8: "ReJSON, bf",
+    },
+    {
       what: "A failed `HELLO` applies none of its options",
       example: "HELLO 2 SETNAME app x; CLIENT GETNAME",
       v7: "app",

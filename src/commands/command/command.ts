@@ -17,6 +17,7 @@ import { findKeysBySpecs, KeyPositions, WordsFrom } from "../getkeys.ts";
 import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
 import { aclCategories } from "../row.ts";
+import { moduleOf } from "../server/built-in-modules.ts";
 import { UNKNOWN, type CommandTable, type Row } from "../table.ts";
 
 export function all(ctx: Context, _args: Args, reply: Reply): void {
@@ -62,7 +63,10 @@ export function list(ctx: Context, args: Args, reply: Reply): void {
 }
 
 function filterOf(args: Args): (row: Row) => boolean {
-  if (args.is(3, "MODULE")) return () => false; // slotmesh does not support modules
+  if (args.is(3, "MODULE")) {
+    const name = args.latin1(4);
+    return ({ group }) => moduleOf(group)?.name === name;
+  }
   if (args.is(3, "ACLCAT")) {
     const name = lowerAscii(args.text(4));
     const wanted = aclCategories.find((category) => category === name);

@@ -4,6 +4,7 @@ import { categoriesOf } from "../categories.ts";
 import { printedFlags } from "../flags.ts";
 import { isMovable, rangeOf } from "../keyspec.ts";
 import { keyFlags, type KeyFlag, type KeySpec } from "../row.ts";
+import { moduleOf } from "../server/built-in-modules.ts";
 import { parseSyntax, type Argument } from "../syntax.ts";
 import type { Row } from "../table.ts";
 
@@ -23,7 +24,8 @@ export function writeInfo(row: Row, reply: Reply): void {
     categoriesOf(row).map((category) => `@${category}`),
     reply,
   );
-  const tips = command.tips ?? [];
+  // A routing tip would mislead a client that sees only some of the keys.
+  const tips = command.shownKeys === undefined ? (command.tips ?? []) : [];
   reply.set(tips.length);
   for (const tip of tips) reply.bulk(tip);
   reply.set(keys.length);
@@ -91,13 +93,22 @@ function writeDocs(row: Row, reply: Reply): void {
   const { command, group, subcommands } = row;
   const { complexity, history, deprecated, system, syntax } = command;
   const hasDocFlags = deprecated !== undefined || system === true;
-  const fields = [complexity, hasDocFlags || undefined, history, syntax, subcommands.length > 0 || undefined];
+  const module = moduleOf(group)?.name;
+  const fields = [
+    complexity,
+    module,
+    hasDocFlags || undefined,
+    history,
+    syntax,
+    subcommands.length > 0 || undefined,
+  ];
   const replacement = deprecated === undefined ? 0 : 2;
   reply.map(3 + fields.filter((field) => field !== undefined).length + replacement);
   writeText("summary", command.summary, reply);
   writeText("since", command.since, reply);
-  writeText("group", group, reply);
+  writeText("group", module === undefined ? group : "module", reply);
   if (complexity !== undefined) writeText("complexity", complexity, reply);
+  if (module !== undefined) writeText("module", module, reply);
   if (hasDocFlags) {
     reply.bulk("doc_flags");
     writeStatuses(

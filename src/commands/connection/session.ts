@@ -17,6 +17,7 @@ import type { Reply } from "../../resp/reply.ts";
 import { intAt, redactAfter } from "../arguments.ts";
 import { parseClientName } from "./clients.ts";
 import type { Context } from "../context.ts";
+import { BUILT_IN_MODULES, modulesInHello, writeModules } from "../server/built-in-modules.ts";
 
 export function ping({ client }: Context, args: Args, reply: Reply): void {
   if (args.count > 2) throw wrongArgumentCount("ping");
@@ -101,7 +102,7 @@ function writeHello({ client, server }: Context, reply: Reply): void {
     reply.bulk(server.admin.isReplica ? "replica" : "master");
   }
   reply.bulk("modules");
-  reply.array(0);
+  writeModules(mode === "sentinel" ? [] : modulesInHello(server.compatVersion, BUILT_IN_MODULES), reply);
   if (zone === "") return;
   reply.bulk("availability_zone");
   reply.bulk(zone);

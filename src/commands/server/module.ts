@@ -1,11 +1,10 @@
-// The MODULE command. slotmesh has no modules, but clients and tools call MODULE LIST to detect features.
+// The MODULE command. slotmesh loads no modules, but clients and tools call MODULE LIST to detect features.
 import { ReplyError } from "../../resp/errors.ts";
 import { writeHelp } from "../help.ts";
 import type { Command } from "../row.ts";
+import { BUILT_IN_MODULES, writeModules } from "./built-in-modules.ts";
 
-const HELP = [
-  ["LIST", "List the loaded modules. The list is empty: slotmesh does not support modules."],
-] as const;
+const HELP = [["LIST", "List the Redis modules whose commands are built into slotmesh."]] as const;
 
 function refuse(): never {
   throw new ReplyError("ERR slotmesh does not support modules");
@@ -35,8 +34,8 @@ export const moduleRow: Command = {
       since: "4.0.0",
       complexity: "O(N) for N modules.",
       tips: ["nondeterministic_output_order"],
-      summary: "Returns an empty list.",
-      run: (_ctx, _args, reply) => reply.array(0),
+      summary: "Lists the Redis modules whose commands are built in.",
+      run: (_ctx, _args, reply) => writeModules(BUILT_IN_MODULES, reply),
     },
     {
       name: "load",
@@ -45,7 +44,7 @@ export const moduleRow: Command = {
       since: "4.0.0",
       complexity: "O(1)",
       syntax: "path [arg...]",
-      summary: "Returns an error: modules are not supported.",
+      summary: "Returns an error: loadable modules are not supported.",
       run: refuse,
     },
     {
@@ -55,7 +54,7 @@ export const moduleRow: Command = {
       since: "7.0.0",
       complexity: "O(1)",
       syntax: "path [CONFIG... configs(name value)] [ARGS args(arg)...]",
-      summary: "Returns an error: modules are not supported.",
+      summary: "Returns an error: loadable modules are not supported.",
       run: refuse,
     },
     {
@@ -65,7 +64,7 @@ export const moduleRow: Command = {
       since: "4.0.0",
       complexity: "O(1)",
       syntax: "name",
-      summary: "Returns an error: modules are not supported.",
+      summary: "Returns an error: loadable modules are not supported.",
       run: refuse,
     },
   ],

@@ -1,5 +1,5 @@
-// Decides whether a multi-key request can be split across shards, and locates its keys. Two forms can be
-// split: `MSET key value ...`, and `MSETEX numkeys key value ... [options]`.
+// Decides whether a multi-key request can be split across shards, and locates its keys. Three forms can be
+// split: `MSET key value ...`, `JSON.MGET key ... path`, and `MSETEX numkeys key value ... [options]`.
 import { wrongArity } from "../../commands/refusal.ts";
 import type { Command } from "../../commands/row.ts";
 import type { CommandTable } from "../../commands/table.ts";
@@ -18,9 +18,11 @@ export interface KeyRun {
 /** Every part repeats the options, so their size is limited. */
 const MAX_OPTIONS = 16;
 const MAX_OPTION_BYTES = 32;
+const MAX_PATH_BYTES = 4096;
 
 export function canBeSplit(table: CommandTable, id: number): boolean {
-  if (table.hasPlainKeys[id] === 1) return table.firstKey[id] === 1 && table.lastKey[id] === -1;
+  if (table.hasPlainKeys[id] === 1)
+    return table.firstKey[id] === 1 && (table.lastKey[id] === -1 || table.lastKey[id] === -2);
   return countedStep(table.rows[id]!.command) !== undefined;
 }
 
@@ -34,9 +36,11 @@ function countedStep({ keys, atomicWith }: Command): number | undefined {
 export function keyRunOf(table: CommandTable, id: number, args: Args): KeyRun | undefined {
   if (table.hasPlainKeys[id] === 0) return countedRun(table.rows[id]!.command, args);
   const step = table.keyStep[id]!;
+  const end = args.count + 1 + table.lastKey[id]!;
   // If a key has no value, no part of the request may run.
-  if ((args.count - 1) % step !== 0) throw wrongArity(table, id);
-  return { first: 1, end: args.count, step, isCounted: false };
+  if ((end - 1) % step !== 0) throw wrongArity(table, id);
+  if (end < args.count && args.length(end) > MAX_PATH_BYTES) return undefined;
+  return { first: 1, end, step, isCounted: false };
 }
 
 function countedRun(command: Command, args: Args): KeyRun | undefined {

@@ -1,5 +1,5 @@
 // INFO: sections of `field:value` lines. Names and order are those of Redis 7.0, so that tools can parse
-// them. Fields for features that slotmesh lacks (forks, modules, I/O threads) are zero. The fields of Redis 8
+// them. Fields for features that slotmesh lacks (forks, I/O threads) are zero. The fields of Redis 8
 // follow at the end of their section.
 import type { Config } from "../../config/config.ts";
 import { type Field, renderSections, type Section } from "../../resp/info-fields.ts";

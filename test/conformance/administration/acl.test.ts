@@ -1,6 +1,6 @@
 // Compares ACL with Redis 7.0 and 8.8: the rule language, the descriptions of users, and the permission checks.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { isPeerOnlyRule } from "../../../src/acl/peer-names.ts";
+import { isModuleRule, isPeerOnlyRule } from "../../../src/acl/peer-names.ts";
 import { commandTable } from "../../../src/commands/families.ts";
 import { aclCategories } from "../../../src/commands/row.ts";
 import type { Row } from "../../../src/commands/table.ts";
@@ -31,6 +31,8 @@ async function expectSame(clients: Client[], requests: readonly Words[]): Promis
 const times = <T>(count: number, make: () => T): T[] => Array.from({ length: count }, make);
 const split = (lines: readonly string[]): Words[] => lines.map((line) => line.split(" "));
 
+/** The peers have no modules, and therefore lack their categories. */
+const CATEGORIES = aclCategories.filter((name) => !isModuleRule(`+@${name}`));
 const NAMES = ["a:1", "a:2", "b:1", "b", "a:*", "é", ""];
 const PATTERNS = ["a:*", "b*", "?:1", "[ab]:2", "é", "b", "a:\\*", "?*"];
 const HASH = new Bun.CryptoHasher("sha256").update("one").digest("hex");
@@ -48,7 +50,7 @@ const ODD_RULES = [
 function selectorRule(random: Random): string {
   const sign = random.pick(["+", "+", "-"]);
   return random.weighted([
-    [5, () => mixCase(random, `${sign}@${random.pick(aclCategories)}`)],
+    [5, () => mixCase(random, `${sign}@${random.pick(CATEGORIES)}`)],
     [3, () => mixCase(random, sign + random.pick(redis70Rows).fullName)],
     [1, () => random.pick(["+select|0", "+get|A:1", "+get|a:1", "+publish|b", "-module", "+module|list"])],
     [5, () => random.pick(["~", "~", "%R~", "%W~", "%rw~"]) + random.pick(PATTERNS)],
@@ -71,7 +73,8 @@ function requestFor({ fullName, command }: Row, word: () => string, extra = 0): 
 
 const isRunnable = ({ command, subcommands }: Row) => subcommands.length === 0 || command.run !== undefined;
 const UNSHARED = new Set(newerRows.map(({ fullName }) => fullName));
-const isShared = (name: string) => !UNSHARED.has(name) && !isPeerOnlyRule(`+${name}`);
+const isShared = (name: string) =>
+  !UNSHARED.has(name) && !isPeerOnlyRule(`+${name}`) && !isModuleRule(`+${name}`);
 
 /**
  * Sorts the command rules, which redis-server lists in hash table order, and drops the commands that only one
@@ -111,8 +114,9 @@ function compareAcl(peer?: "redis"): void {
 
   test("every category has the same commands", async () => {
     const [theirNames, ourNames] = await Promise.all(admins.map((client) => client.ask("ACL", "CAT")));
-    expect(ourNames).toEqual((theirNames as string[]).filter((name) => isShared(`@${name}`)));
-    for (const category of aclCategories) {
+    const shared = (theirNames as string[]).filter((name) => isShared(`@${name}`));
+    expect(ourNames).toEqual([...shared, "json", "bloom"]);
+    for (const category of CATEGORIES) {
       const lists = await Promise.all(admins.map((client) => client.ask("ACL", "CAT", category)));
       const [theirs, ours] = lists.map((names) => (names as string[]).filter(isComparable).toSorted());
       expect(ours).toEqual(theirs!);

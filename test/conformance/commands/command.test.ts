@@ -18,6 +18,7 @@ import { factsOf } from "../harness/command-facts.ts";
 import {
   exceedsRedis70Arity,
   isNewerThanRedis70,
+  moduleRows,
   newerRows,
   redis70Rows,
   WIDENED_COMMANDS,
@@ -135,7 +136,7 @@ test("slotmesh has all Redis commands", async () => {
   const missing = [...theirs].filter((name) => !ours.has(name));
   expect(missing).toEqual([]);
   const extra = [...ours].filter((name) => !theirs.has(name));
-  expect(extra.toSorted()).toEqual(newerRows.map(({ fullName }) => fullName).toSorted());
+  expect(extra.toSorted()).toEqual([...newerRows, ...moduleRows].map(({ fullName }) => fullName).toSorted());
 });
 
 test("the command table can represent the metadata of every Redis command", async () => {

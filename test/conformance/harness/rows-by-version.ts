@@ -1,10 +1,13 @@
-// Splits the command table into the commands that the reference server, redis-server 7.0.15, also has, and
-// the newer commands. peers/command.test.ts compares the newer commands with the peers.
+// Splits the command table into the commands that the reference server, redis-server 7.0.15, also has, the newer
+// commands, and those of modules. peers/command.test.ts compares the newer commands with the peers, which have no
+// modules.
 import { commandTable } from "../../../src/commands/families.ts";
 import type { Argument } from "../../support/resp.ts";
 
-export const redis70Rows = commandTable.rows.filter(({ command }) => !isNewerThanRedis70(command.since));
-export const newerRows = commandTable.rows.filter(({ command }) => isNewerThanRedis70(command.since));
+export const moduleRows = commandTable.rows.filter(({ command }) => command.flags.includes("module"));
+const coreRows = commandTable.rows.filter((row) => !moduleRows.includes(row));
+export const redis70Rows = coreRows.filter(({ command }) => !isNewerThanRedis70(command.since));
+export const newerRows = coreRows.filter(({ command }) => isNewerThanRedis70(command.since));
 
 /**
  * Commands with a fixed arity in Redis 7.0 that have gained an option. Their handlers reject extra arguments,
@@ -20,8 +23,8 @@ export function exceedsRedis70Arity(request: readonly Argument[]): boolean {
 }
 
 /** The names of the write commands of Redis 7.0, without subcommands. */
-export const redis70Writes = commandTable.commands
-  .filter(({ command }) => command.flags.includes("write") && !isNewerThanRedis70(command.since))
+export const redis70Writes = redis70Rows
+  .filter(({ command, container }) => command.flags.includes("write") && container === undefined)
   .map(({ fullName }) => fullName);
 
 export function isNewerThanRedis70(version: string): boolean {

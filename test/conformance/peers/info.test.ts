@@ -28,7 +28,6 @@ const OMITTED: Readonly<Record<string, readonly string[]>> = {
     "instantaneous_eventloop_cycles_per_sec",
     "instantaneous_eventloop_duration_usec",
   ],
-  "there are no modules": ["module"],
   "the Keysizes histograms would add work to every write": ["db0_distrib_strings_sizes"],
 };
 

@@ -3,6 +3,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
+import { eventually } from "../../support/eventually.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { serverLines, startProxy } from "../../support/proxy/proxy.ts";
 import { ownAllSlots, type Server, startSlotmesh } from "../../support/servers.ts";
@@ -67,7 +68,9 @@ for (const kind of ["slotmesh", ...PEERS] as const) {
     });
 
     test("answers or refuses the commands without keys", async () => {
-      expect(await clients.cluster.ask("MODULE", "LIST")).toEqual([]);
+      // The proxy names the modules whose commands its shards have. The peers have neither JSON nor Bloom filters.
+      const modules = kind === "slotmesh" ? await clients.reference.ask("MODULE", "LIST") : [];
+      await eventually(async () => Bun.deepEquals(await clients.cluster.ask("MODULE", "LIST"), modules));
       await clients.cluster.ok("CLIENT", "CAPA", "redirect");
       for (const request of [
         "CLUSTERSCAN 0",

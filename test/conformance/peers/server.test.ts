@@ -14,7 +14,8 @@ conformance("programs, Redis 8.8", programStep, { steps: 3000, peer: "redis" });
 const requests = (text: string) => text.split(/;\s+/).map((line) => splitWords(line)!);
 const send = (group: ClientGroup, name: string, text: string) => group.send(name, ...requests(text));
 
-const HELLO_REPLY = /%7.*?modules.*?\*0/g;
+/** Each module in the reply ends with its empty list of arguments. */
+const HELLO_REPLY = /%7.*?modules(\\r\\n\*0|.*args\\r\\n\*0)/g;
 /** The ID and time of a command log entry, and a client's address. */
 const LOG_VARIABLES = /:\d+\\r\\n:\d{10}|\$\d+\\r\\n127[.\d]+:\d+/g;
 

@@ -138,7 +138,7 @@ function requestsOf({ id, fullName }: Row): string[][] {
  */
 const UNSUPPORTED = TESTED_RUNTIME === "node" ? "memory|purge" : "";
 
-/** slotmesh refuses these commands with its own error, because it has no modules. */
+/** slotmesh refuses these commands with its own error, because it loads no modules. */
 const MODULE_COMMANDS = /^module\|(un)?load/;
 
 const rows = redis70Rows.filter(

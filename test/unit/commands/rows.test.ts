@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import type { Family } from "../../../src/commands/family.ts";
 import { commandTable, families } from "../../../src/commands/families.ts";
 import { categoriesOf } from "../../../src/commands/categories.ts";
+import { moduleOf } from "../../../src/commands/server/built-in-modules.ts";
 import { type Argument, parseSyntax } from "../../../src/commands/syntax.ts";
 import type { Row } from "../../../src/commands/table.ts";
 import { ROOT } from "../../support/servers.ts";
@@ -24,7 +25,7 @@ function isFamily(value: unknown): value is Family {
 const each = test.each(commandTable.rows.map((row) => [row.fullName, row] as const));
 
 each("%s has a lowercase name and is found by a case-insensitive lookup", (_, { id, command, container }) => {
-  expect(command.name).toMatch(/^[a-z][a-z0-9_-]*$/);
+  expect(command.name).toMatch(command.flags.includes("module") ? /^[a-z]+\.[a-z]+$/ : /^[a-z][a-z0-9_-]*$/);
   const bytes = Buffer.from(command.name.toUpperCase());
   expect(commandTable.lookup(bytes, 0, bytes.length, container?.id)).toBe(id);
 });
@@ -64,9 +65,11 @@ each("%s has a syntax that matches its arity and key specs", (_, row) => {
     expect(minArgs).toBeLessThanOrEqual(-command.arity);
 });
 
-each("%s is in exactly one of the ACL categories fast and slow", (_, row: Row) => {
+each("%s is in exactly one of the ACL categories fast and slow, or belongs to a module", (_, row: Row) => {
   const categories = categoriesOf(row);
-  expect(categories.includes("fast")).toBe(!categories.includes("slow"));
+  const isModule = moduleOf(row.group) !== undefined;
+  expect(row.command.flags.includes("module")).toBe(isModule);
+  expect(categories.includes("slow")).toBe(!isModule && !categories.includes("fast"));
 });
 
 function keySpecsIn(parts: readonly Argument[]): number[] {

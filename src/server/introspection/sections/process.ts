@@ -1,4 +1,5 @@
 // The INFO sections about the process.
+import { BUILT_IN_MODULES, moduleFields } from "../../../commands/server/built-in-modules.ts";
 import { poller } from "../../../io/poller/process-poller.ts";
 import type { Config } from "../../../config/config.ts";
 import { VERSION } from "../../../config/version.ts";
@@ -71,7 +72,7 @@ export function processSections(
       ...(remainingMs === undefined ? [] : [["shutdown_in_milliseconds", remainingMs] as const]),
     ];
   };
-  return { Server: serverFields, CPU: cpuFields, Modules: () => [] };
+  return { Server: serverFields, CPU: cpuFields, Modules: () => moduleFields(BUILT_IN_MODULES) };
 }
 
 function cpuFields(): readonly Field[] {

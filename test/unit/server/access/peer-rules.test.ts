@@ -33,7 +33,10 @@ test.each(["7.0", "8"])(
   "saving a list of commands grants no newer commands under compat-version %s",
   (version) => {
     const older = commandTable.rows.filter(
-      ({ command, subcommands }) => subcommands.length === 0 && Number.parseFloat(command.since) <= 7,
+      ({ command, subcommands }) =>
+        subcommands.length === 0 &&
+        !command.flags.includes("module") &&
+        Number.parseFloat(command.since) <= 7,
     );
     const node = nodeWith(older.map(({ fullName }) => `+${fullName}`).join(" "), version);
     const peer = new Peer(node);
