@@ -206,7 +206,9 @@ function checkExtended(entry: usize): void {
   const kind = Extended.kind(value);
   assert(Entry.encoding(entry) == ENCODING_RECORD, "an extended value has an invalid encoding");
   assert(Entry.valueLength(entry) == kind.valueBytes, "an extended value's record has the wrong size");
-  if (isDue(Extended.blocks(value))) kind.check(Extended.record(value));
+  // A large block counts as one element per 16 bytes.
+  const elements = max(Extended.blocks(value), <u32>(kind.bytes(Extended.record(value), 1) / 16));
+  if (isDue(elements)) kind.check(Extended.record(value));
 }
 
 /**

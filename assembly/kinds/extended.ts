@@ -49,7 +49,10 @@ export class ExtendedKind {
   check: (record: usize) => void;
   /** Sets `Field` (rdb/module/field.ts) to the next field of the RDB form, and advances the cursor. */
   save: (record: usize, cursor: usize) => void;
-  /** Adds the untrusted `Field` to the value. Returns 0, RDB_PAYLOAD_DAMAGED or REFUSED_OUT_OF_MEMORY. */
+  /**
+   * Adds the untrusted `Field` to the value. Returns 0, RDB_PAYLOAD_DAMAGED, REFUSED_OUT_OF_MEMORY, or a refusal
+   * whose text completes "slotmesh does not support".
+   */
   load: (record: usize, cursor: usize) => i32;
 
   /** Returns true if the entry's value is of this kind. */

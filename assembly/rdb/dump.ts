@@ -70,7 +70,7 @@ export function writeSmall(entry: usize, version: u32): i32 {
   LongText.resume(0, 0, 0);
   const isWritten = reserve(1) && writeHead(entry) && writeMore(SMALL_BYTES);
   const isOpen = isWriting() || LongText.isOpen();
-  if (LongText.job() != 0) free(LongText.job());
+  LongText.close();
   LongText.suspend();
   endWriting();
   if (!isWritten) return REFUSED_OUT_OF_MEMORY;

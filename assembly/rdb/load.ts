@@ -21,6 +21,7 @@ import {
   ENCODING_RAW,
   ENCODING_RECORD,
   REFUSED_OUT_OF_MEMORY,
+  REFUSED_WITH_TEXT,
   STATE_ACCESS_CLOCK,
   STATE_RESULT_LENGTH,
   STATE_RESULT_NUMBER,
@@ -228,7 +229,8 @@ function newBuilt(type: u32, key: usize, keyLength: u32, expireAtMs: f64): usize
  * - RDB_VALUE_WHOLE: the value is complete.
  * - RDB_VALUE_OPEN: the caller must pass the unconsumed bytes again, followed by at least STATE_RESULT_NUMBER
  *   more bytes.
- * - RDB_VALUE_EMPTY or an error code: the caller must call `rdbClose`.
+ * - RDB_VALUE_EMPTY or an error code: the caller must call `rdbClose`. The text of REFUSED_WITH_TEXT describes
+ *   an unsupported value.
  */
 export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
   Input.begin(ptr, length);
@@ -239,7 +241,7 @@ export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
     if (Value.isCounted(value) && Value.left(value) == 0) outcome = finishValue(value);
   }
   if (Input.isOutOfMemory()) return REFUSED_OUT_OF_MEMORY;
-  if (Input.isDamaged()) return RDB_PAYLOAD_DAMAGED;
+  if (Input.isDamaged()) return Input.isUnsupported() ? REFUSED_WITH_TEXT : RDB_PAYLOAD_DAMAGED;
   store<u32>(STATE_RESULT_LENGTH, <u32>(taken - ptr));
   store<f64>(STATE_RESULT_NUMBER, <f64>Input.wanted());
   return outcome;

@@ -44,6 +44,7 @@ let end: usize = 0;
 let wanted: u32 = 0;
 let isDamaged: bool = false;
 let isOutOfMemory: bool = false;
+let isUnsupported: bool = false;
 
 /**
  * Two decompression buffers and two digit buffers, so that two strings (a field and its value) can be valid
@@ -66,6 +67,7 @@ export abstract class Input {
     wanted = 0;
     isDamaged = false;
     isOutOfMemory = false;
+    isUnsupported = false;
   }
   @inline static at(): usize {
     return at;
@@ -78,6 +80,13 @@ export abstract class Input {
   }
   @inline static isOutOfMemory(): bool {
     return isOutOfMemory;
+  }
+  @inline static isUnsupported(): bool {
+    return isUnsupported;
+  }
+  /** Records that a refused value is not corrupt, but beyond a limit. A refusal (wire/refusal.ts) describes it. */
+  static markUnsupported(): void {
+    isUnsupported = true;
   }
   /** Marks the input as failed: out of memory if `forMemory` is true, otherwise corrupt. */
   static refuse(forMemory: bool): void {

@@ -147,7 +147,7 @@ export function rdbSlotKey(writer: usize, key: usize, length: u32): i32 {
   LongText.resume(0, 0, 0);
   const isWritten = writeEntry(entry) && writeMore(SMALL_BYTES);
   const isLong = isInside();
-  if (LongText.job() != 0) free(LongText.job());
+  LongText.close();
   LongText.suspend();
   endWriting();
   if (!isWritten) return REFUSED_OUT_OF_MEMORY;

@@ -43,6 +43,9 @@ export abstract class LongText {
   @inline static isOpen(): bool {
     return phase != NOT_BEGUN;
   }
+  @inline static isInSteps(): bool {
+    return isStepping;
+  }
   @inline static phase(): u32 {
     return phase;
   }
@@ -51,6 +54,18 @@ export abstract class LongText {
   }
   @inline static copied(): u32 {
     return copied;
+  }
+  /** Sets the state of a text that module/pieces.ts writes. */
+  static advance(nextPhase: u32, nextJob: usize, nextCopied: u32): void {
+    phase = nextPhase;
+    job = nextJob;
+    copied = nextCopied;
+  }
+  /** Ends a finished or abandoned string, and frees its job. */
+  static close(): void {
+    if (job != 0) free(job);
+    job = 0;
+    phase = NOT_BEGUN;
   }
   /**
    * Enables writing in steps, and restores the saved state of an unfinished string (all zeros if there is
@@ -123,9 +138,6 @@ function copyMore(ptr: usize, size: u32, budget: u32): bool {
   if (!reserve(piece)) return false;
   Out.bytes(from + copied, piece);
   copied += piece;
-  if (copied < length) return true;
-  if (job != 0) free(job);
-  job = 0;
-  phase = NOT_BEGUN;
+  if (copied == length) LongText.close();
   return true;
 }

@@ -26,7 +26,7 @@ import {
 import { rdbVersionOfType } from "./versions";
 
 /** Upper bound on the size of a string's header: one byte and two lengths. */
-const HEAD_ROOM: u32 = 16;
+export const HEAD_ROOM: u32 = 16;
 const FIRST_ROOM: u32 = 65536;
 /** A buffer that has grown beyond this many bytes is freed when it is next reset. */
 const KEPT_ROOM: u32 = 1048576;
@@ -58,6 +58,14 @@ export abstract class Out {
   }
   @inline static ptr(): usize {
     return block;
+  }
+  /** Returns the address of the reserved room. */
+  @inline static end(): usize {
+    return block + length;
+  }
+  /** Appends `count` bytes that the caller has stored at `end()`. */
+  @inline static extend(count: u32): void {
+    length += count;
   }
   /** Appends one byte. The caller must call `reserve` before this or any other appending method. */
   @inline static byte(value: u32): void {

@@ -24,6 +24,17 @@ export class Refusal {
     return refusal.text(text);
   }
 
+  /** Returns true if the latest text contains the ASCII `part`. */
+  static includes(part: string): bool {
+    const refusal = changetype<Refusal>(CURRENT);
+    for (let from: u32 = 0; from + part.length <= refusal.length; from++) {
+      let i = 0;
+      while (i < part.length && <i32>load<u8>(refusal.start() + from + i) == part.charCodeAt(i)) i++;
+      if (i == part.length) return true;
+    }
+    return false;
+  }
+
   /** Appends ASCII text. */
   text(text: string): Refusal {
     for (let i = 0; i < text.length && this.length < MAX_TEXT_BYTES; i++)

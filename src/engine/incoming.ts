@@ -1,7 +1,12 @@
 // Loads one value from its RDB encoding. The engine (the WebAssembly module) builds the value outside the
 // keyspace. The input arrives in chunks that may end at any byte, so the whole encoding need not be in memory
 // next to the value. Storing the finished value replaces the key atomically.
-import { REFUSED_OUT_OF_MEMORY, STATE_RESULT_LENGTH, STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
+import {
+  REFUSED_OUT_OF_MEMORY,
+  REFUSED_WITH_TEXT,
+  STATE_RESULT_LENGTH,
+  STATE_RESULT_NUMBER,
+} from "../../assembly/abi.ts";
 import {
   RDB_PAYLOAD_DAMAGED,
   RDB_VALUE_EMPTY,
@@ -9,6 +14,7 @@ import {
   RDB_VALUE_SHORT,
   RDB_VALUE_WHOLE,
 } from "../../assembly/rdb/format.ts";
+import { byteText } from "../resp/byte-text.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
@@ -19,6 +25,13 @@ import type { Memory } from "./memory.ts";
  */
 const FIRST_WINDOW = 512;
 const WINDOW = 65536;
+
+/**
+ * Throws the error for a value that cannot be loaded.
+ * @param unsupported describes a value beyond a limit, such as "a JSON document of more than 128 MiB". Undefined if
+ * the value is corrupt.
+ */
+export type RefuseValue = (unsupported: string | undefined) => never;
 
 export class IncomingValue {
   /** Minimum number of bytes that the next `feed` needs to make progress; 0 once the value is complete. */
@@ -31,8 +44,7 @@ export class IncomingValue {
 
   constructor(
     private readonly memory: Memory,
-    /** Throws the error for an RDB_PAYLOAD_ code. */
-    private readonly refuse: (code: number) => never,
+    private readonly refuse: RefuseValue,
   ) {}
 
   open(key: Slice, type: number, expireAtMs: number, isKept: boolean): void {
@@ -94,7 +106,7 @@ export class IncomingValue {
     return outcome !== RDB_VALUE_SHORT;
   }
 
-  /** Discards the value and calls `refuse` with RDB_PAYLOAD_DAMAGED. */
+  /** Discards the value and refuses it as corrupt. */
   refuseAsDamaged(): void {
     this.#check(RDB_PAYLOAD_DAMAGED);
   }
@@ -123,8 +135,10 @@ export class IncomingValue {
 
   #check(outcome: number): void {
     if (outcome >= 0) return;
+    const { memory } = this;
+    const unsupported = outcome === REFUSED_WITH_TEXT ? byteText(memory.copy(memory.result())) : undefined;
     this.abandon();
     if (outcome === REFUSED_OUT_OF_MEMORY) throw OUT_OF_MEMORY;
-    this.refuse(outcome);
+    this.refuse(unsupported);
   }
 }

@@ -11,7 +11,7 @@ import { RDB_VERSION_NEWEST } from "../../assembly/rdb/format.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { Additions } from "./additions.ts";
-import { IncomingValue } from "./incoming.ts";
+import { IncomingValue, type RefuseValue } from "./incoming.ts";
 import type { LookupMode } from "./keyspace/lookup-mode.ts";
 import type { Memory } from "./memory.ts";
 import { Scratch } from "./scratch.ts";
@@ -207,14 +207,13 @@ export class Rdb {
    * Starts loading a value that arrives in chunks.
    * @param type RDB type byte (see assembly/rdb/format.ts)
    * @param isKept false to validate the value without building it
-   * @param refuse throws the error for an RDB_PAYLOAD_ code
    */
   incoming(
     key: Uint8Array,
     type: number,
     expireAtMs: number,
     isKept: boolean,
-    refuse: (code: number) => never,
+    refuse: RefuseValue,
   ): IncomingValue {
     const incoming = new IncomingValue(this.memory, refuse);
     const ptr = this.memory.alloc(Math.max(key.length, 1));

@@ -25,6 +25,8 @@ const UNLIMITED = 0xffffffff;
 export class SteppedRestore {
   /** True once the payload has been decoded or rejected. Call `take` next. */
   isDone = false;
+  /** Describes the value if it was rejected for exceeding a limit. */
+  unsupported: string | undefined;
   /** Number of payload bytes checksummed so far, and their checksum. */
   #checksummedBytes = 0;
   #crc = 0n;
@@ -98,7 +100,10 @@ export class SteppedRestore {
     const outcome = memory.wasm.rdbCheckPayload(payload.ptr, payload.length, this.#crc);
     if (outcome === RDB_PAYLOAD_REJECTED) throw PAYLOAD_REJECTED;
     if (outcome < 0) throw PAYLOAD_DAMAGED;
-    const incoming = new IncomingValue(memory, refuseRestore);
+    const incoming = new IncomingValue(memory, (unsupported) => {
+      this.unsupported = unsupported;
+      throw PAYLOAD_DAMAGED;
+    });
     incoming.open(this.key, outcome, this.expireAtMs, true);
     this.#incoming = incoming;
     this.#isText = outcome === RDB_TYPE_STRING;
@@ -121,8 +126,4 @@ export class SteppedRestore {
     // Reject an empty collection and a truncated payload. Trailing bytes after the value are ignored.
     if (incoming.isEmpty || (!this.isDone && length === left)) incoming.refuseAsDamaged();
   }
-}
-
-function refuseRestore(): never {
-  throw PAYLOAD_DAMAGED;
 }

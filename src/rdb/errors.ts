@@ -20,6 +20,16 @@ export const keyText = (key: Uint8Array): string =>
 export const corruptValue = (key: Uint8Array): RdbError =>
   new RdbError(`the value of key ${keyText(key)} is corrupt`);
 
+/** Returns the end of an error message, such as "k: slotmesh does not support an array". */
+export const unsupportedText = (key: Uint8Array, what: string): string =>
+  `${keyText(key)}: slotmesh does not support ${what}`;
+
+/** Returns the error for a value that the engine has refused (see `RefuseValue`). */
+export const refusedValue = (key: Uint8Array, unsupported: string | undefined): RdbError =>
+  unsupported === undefined
+    ? corruptValue(key)
+    : new UnsupportedDataError(`cannot load key ${unsupportedText(key, unsupported)}`);
+
 /** Describes the content of a file or a replication stream that ran out of memory. `maxmemory` plays no part. */
 export const TOO_MUCH_DATA =
   "more data than fits in this node's memory (the limit is memory-ceiling, at most 4 GiB: " +

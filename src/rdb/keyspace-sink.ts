@@ -9,7 +9,7 @@ import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
 import type { RdbCodec, RdbKey, RdbPiece, RdbSink, RdbValue } from "./sink.ts";
 import { stagingName } from "./staging-databases.ts";
-import { corruptValue, OTHER_DATABASES_HINT, RdbError, UnsupportedDataError } from "./errors.ts";
+import { OTHER_DATABASES_HINT, RdbError, refusedValue, UnsupportedDataError } from "./errors.ts";
 import { ParkedKeys } from "./parked-keys.ts";
 
 export interface KeyspaceParts {
@@ -266,8 +266,8 @@ class CollectionSink implements RdbValue {
     private readonly isKept: boolean,
     private readonly onStored: () => void,
   ) {
-    this.#incoming = parts.rdb.incoming(keyInfo.key, type, keyInfo.expireAtMs ?? 0, isKept, () => {
-      throw corruptValue(keyInfo.key);
+    this.#incoming = parts.rdb.incoming(keyInfo.key, type, keyInfo.expireAtMs ?? 0, isKept, (unsupported) => {
+      throw refusedValue(keyInfo.key, unsupported);
     });
   }
 

@@ -7,7 +7,7 @@ import {
   RDB_TYPE_MODULE_PRE_GA,
   RDB_VERSION_FIELD_EXPIRY,
 } from "../../assembly/rdb/format.ts";
-import { keyText } from "./errors.ts";
+import { unsupportedText } from "./errors.ts";
 
 /** Size of the ID of a module type, as an RDB length: nine 6-bit characters, then a 10-bit version. */
 export const MODULE_ID_BYTES = 9;
@@ -54,7 +54,7 @@ export function isUnsupportedType(type: number, version: number): boolean {
  * @param value the start of the serialized value
  */
 export function describeUnsupported(key: Uint8Array, type: number, value: Uint8Array): string {
-  return `${keyText(key)}: slotmesh does not support ${unsupportedName(type, value)}`;
+  return unsupportedText(key, unsupportedName(type, value));
 }
 
 /** Such as "an array". */

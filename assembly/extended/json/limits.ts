@@ -10,6 +10,10 @@ export const MAX_EDIT_BYTES: u32 = 512 << 20;
 /** The longest text in a reply. Indentation and repeated matches can make it much longer than the document. */
 export const MAX_REPLY_BYTES: u32 = 256 << 20;
 
+/** Every refusal of a document's depth, or of its size, contains this text. */
+export const TOO_DEEP = "recursion limit exceeded";
+export const TOO_LARGE = "document would exceed";
+
 export function refuseDepth(): i32 {
   return refuse("ERR recursion limit exceeded");
 }

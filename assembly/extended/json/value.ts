@@ -1,10 +1,10 @@
 // JSON documents as a kind of the extended type (kinds/extended.ts), under RedisJSON's type name.
 import { registerKind } from "../../kinds/extended";
 import { RELOCATED, relocateBlock } from "../../kinds/relocation";
-import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
+import { CBOR_VERSION, TEXT_VERSION, digestText, loadField, saveField } from "./stored";
+import { checkDocument } from "./tree/check";
 import { copyDocument } from "./tree/copy";
 import { Document } from "./tree/document";
-import { Measure } from "./tree/measure";
 
 @unmanaged
 export class JsonValue extends Document {
@@ -30,22 +30,21 @@ export class JsonValue extends Document {
     return RELOCATED;
   }
 
-  digest(_digest: usize): void {
-    unreachable();
+  digest(digest: usize): void {
+    digestText(this, digest);
   }
 
   check(): void {
-    assert(this.textBytes == Measure.of(this, this.root()).textBytes, "a document's text length is wrong");
+    checkDocument(this);
   }
 
   save(_cursor: usize): void {
-    unreachable();
+    saveField(this);
   }
 
   load(_cursor: usize): i32 {
-    return RDB_PAYLOAD_DAMAGED;
+    return loadField(this);
   }
 }
 
-/** Version 3 is JSON text. Version 4, which is only loaded, is CBOR. */
-export const JSON_KIND = registerKind<JsonValue>("ReJSON-RL", "raw", 3, 4);
+export const JSON_KIND = registerKind<JsonValue>("ReJSON-RL", "raw", TEXT_VERSION, CBOR_VERSION);

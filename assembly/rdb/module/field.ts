@@ -12,6 +12,17 @@ import { RDB_MODULE_DOUBLE, RDB_MODULE_END, RDB_MODULE_INTEGER, RDB_MODULE_TEXT 
  */
 export const KIND_CURSOR_BYTES: u32 = 24;
 
+export const PRODUCER_STATE_BYTES: u32 = 2048;
+export const MIN_PIECE_ROOM: u32 = 256;
+
+/**
+ * Writes the next piece of a text to the `room` bytes at `to`. Returns its length, or 0 after the last piece.
+ * @param state PRODUCER_STATE_BYTES that are kept between the pieces, and must contain no addresses
+ * @param isFirst true to start from the beginning. The state is then undefined.
+ * @param room at least MIN_PIECE_ROOM
+ */
+export type Producer = (record: usize, state: usize, isFirst: bool, to: usize, room: u32) => u32;
+
 export abstract class Field {
   /** Number of earlier fields of the value. */
   static index: u32 = 0;
@@ -24,6 +35,9 @@ export abstract class Field {
   /** When loading, the bytes are valid only during the call. */
   static text: usize = 0;
   static textLength: u32 = 0;
+  /** When saving a text, its source if `isProduced`. `textLength` is then an upper bound. */
+  static producer: Producer = (): u32 => 0;
+  static isProduced: bool = false;
 
   @inline static isInteger(): bool {
     return Field.opcode == RDB_MODULE_INTEGER;
@@ -51,6 +65,13 @@ export abstract class Field {
     Field.opcode = RDB_MODULE_TEXT;
     Field.text = ptr;
     Field.textLength = length;
+    Field.isProduced = false;
+  }
+  /** Sets a text of at most `maxLength` bytes that is not stored in one piece. */
+  static setProducer(producer: Producer, maxLength: u32): void {
+    Field.setText(0, maxLength);
+    Field.producer = producer;
+    Field.isProduced = true;
   }
   static setEnd(): void {
     Field.opcode = RDB_MODULE_END;

@@ -2,7 +2,7 @@
 // read, so the entry under construction (builder.ts) starts with an empty inline value.
 //
 //   state, initially zeros: | version u32 | field index u32 | the kind's cursor |
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WITH_TEXT } from "../../abi";
 import { Extended, VERSION_MASK, kindAt, kindOfModule } from "../../kinds/extended";
 import { isInlineValue } from "../../kinds/kind";
 import { Entry } from "../../table/entry";
@@ -37,6 +37,7 @@ export function readModulePart(state: usize, isKept: bool): bool {
   store<u32>(state, Field.index + 1, INDEX);
   const value = Entry.value(built);
   const status = Extended.kind(value).load(Extended.record(value), state + CURSOR);
+  if (status == REFUSED_WITH_TEXT) Input.markUnsupported();
   return status == 0 || refuse(status == REFUSED_OUT_OF_MEMORY);
 }
 

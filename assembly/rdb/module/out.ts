@@ -10,6 +10,7 @@ import {
 import { LongText, writeText } from "../text";
 import { Out, reserve, writeLong } from "../write";
 import { Field, KIND_CURSOR_BYTES } from "./field";
+import { writeProduced } from "./pieces";
 
 /** The position before the next field: | field index u32 | the kind's cursor | */
 const POSITION_BYTES: u32 = 4 + KIND_CURSOR_BYTES;
@@ -43,11 +44,13 @@ export abstract class ModuleOut {
    * memory.
    */
   static more(budget: u32): bool {
-    while (current != 0 && Out.length() < budget) {
+    while (current != 0) {
       Field.index = load<u32>(POSITION);
       Field.opcode = NO_OPCODE;
       memory.copy(NEXT_CURSOR, POSITION + 4, KIND_CURSOR_BYTES);
       Extended.kind(current).save(Extended.record(current), NEXT_CURSOR);
+      // The end never waits, or a caller that allows only one step would write the whole value again.
+      if (Out.length() >= budget && !Field.isEnd()) return true;
       if (!writeField(budget)) return false;
       if (LongText.isOpen()) return true;
       store<u32>(POSITION, Field.index + 1);
@@ -78,6 +81,7 @@ function writeField(budget: u32): bool {
       Out.f64(Field.double);
       return true;
     case RDB_MODULE_TEXT:
+      if (Field.isProduced) return writeProduced(Extended.record(current), budget);
       return writeText(Field.text, Field.textLength, budget);
     case RDB_MODULE_END:
       return true;

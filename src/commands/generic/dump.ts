@@ -6,6 +6,7 @@ import { engine } from "../../engine/exports.ts";
 import { LOOKUP_READ, type Keys } from "../../engine/keys.ts";
 import type { IncomingValue } from "../../engine/incoming.ts";
 import type { SteppedRestore } from "../../engine/stepped-restore.ts";
+import { unsupportedText } from "../../rdb/errors.ts";
 import { payloadVersion } from "../../rdb/payload.ts";
 import { describeUnsupported, isExtendedValue, isUnsupportedType } from "../../rdb/unsupported.ts";
 import {
@@ -80,6 +81,8 @@ function takeValue({ rdb }: Context, args: Args, reading: SteppedRestore): Incom
     return reading.take();
   } catch (error) {
     if (error !== PAYLOAD_DAMAGED) throw error;
+    if (reading.unsupported !== undefined)
+      throw new ReplyError(UNSUPPORTED_PAYLOAD_PREFIX + unsupportedText(args.view(1), reading.unsupported));
     const payload = args.view(3);
     const version = payloadVersion(payload);
     const type = rdb.typeOfByte(payload[0]!, version);

@@ -5,7 +5,7 @@ import { Keys } from "../../../engine/keys.ts";
 import { Memory } from "../../../engine/memory.ts";
 import { Rdb } from "../../../engine/rdb.ts";
 import { randomFraction, randomWords } from "../../../io/random.ts";
-import { corruptValue } from "../../../rdb/errors.ts";
+import { refusedValue } from "../../../rdb/errors.ts";
 import { codecOf } from "../../../rdb/keyspace-sink.ts";
 import type { RdbCodec } from "../../../rdb/sink.ts";
 
@@ -44,8 +44,8 @@ export class ValueEngine {
   open(key: Uint8Array, type: number, isKept: boolean): IncomingValue {
     // Outside a node, no background task frees discarded values, so free them here.
     while (this.keys.reclaim.release(RELEASE_BUDGET));
-    return this.rdb.incoming(SCRATCH_KEY, type, 0, isKept, () => {
-      throw corruptValue(key);
+    return this.rdb.incoming(SCRATCH_KEY, type, 0, isKept, (unsupported) => {
+      throw refusedValue(key, unsupported);
     });
   }
 
