@@ -6,12 +6,17 @@ import * as abi from "../../../assembly/abi.ts";
 import { chooseEngine } from "../../../src/engine/binary.ts";
 import type { EngineName } from "../../../src/engine/exports.ts";
 import { Rdb } from "../../../src/engine/rdb.ts";
-import { codecOf, KeyspaceSink } from "../../../src/rdb/keyspace-sink.ts";
-import { RdbReader } from "../../../src/rdb/reader.ts";
 import { InProcess } from "../../support/engine/inprocess.ts";
 import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
-import { doubleField, integerField, logForm, moduleForm, textField } from "../../support/rdb/module-forms.ts";
-import { payload, text } from "../../support/rdb/rdbforms.ts";
+import {
+  doubleField,
+  integerField,
+  loadFile,
+  logForm,
+  moduleForm,
+  textField,
+} from "../../support/rdb/module-forms.ts";
+import { payload } from "../../support/rdb/rdbforms.ts";
 import { type Argument, plain } from "../../support/resp.ts";
 
 const LOG_APPEND = "logAppend" as EngineName;
@@ -21,24 +26,6 @@ const unsupported = (name: string) => `slotmesh does not support a module's valu
 const call = (engine: InProcess, ...args: Argument[]) => plain(engine.run(...args).reply.value);
 const restore = (engine: InProcess, form: number[]) =>
   call(engine, "RESTORE", "k", 0, payload(form), "REPLACE");
-
-/** Loads an RDB file in which the key "k" has the value, `chunkBytes` at a time. */
-function loadFile(engine: InProcess, [type, ...value]: number[], chunkBytes: number, isKept = true): void {
-  const file = Uint8Array.from([
-    ...bytesOf("REDIS0010"),
-    type!,
-    ...text("k"),
-    ...value,
-    255,
-    ...Buffer.alloc(8),
-  ]);
-  const { memory, keys, rdb } = engine;
-  const options = isKept ? { aux: () => {} } : { aux: () => {}, shouldKeep: () => false };
-  const sink = new KeyspaceSink({ memory, keys, rdb, loadedDatabases: 1 }, options);
-  const reader = new RdbReader(sink, codecOf(rdb));
-  for (let at = 0; at < file.length; at += chunkBytes) reader.feed(file.subarray(at, at + chunkBytes));
-  reader.finish();
-}
 
 function dumpOf({ memory, keys }: Pick<Keyspace, "memory" | "keys">): Uint8Array {
   return memory.copy(new Rdb(memory).dump(keys.copyIn(bytesOf("k")), abi.LOOKUP_PEEK)!);
