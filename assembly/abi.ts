@@ -566,11 +566,10 @@ export const MIGRATE_DELETED = 3;
 export const MIGRATE_STORED = 4;
 
 // --- Regular expressions (env.ts) --------------------------------------------------------------------------
-/** The pattern has a syntax error. */
-export const REGEX_INVALID = 0;
-export const REGEX_TOO_LARGE = -1;
+/** The pattern is valid in RedisJSON, but the host cannot run it. */
+export const REGEX_UNSUPPORTED = -1;
 /** The library could not be loaded, or it threw an unexpected error. */
-export const REGEX_UNAVAILABLE = -2;
+export const REGEX_FAILED = -2;
 
 // --- Injected faults ---------------------------------------------------------------------------------------
 /** Read from an out-of-bounds address. */

@@ -10,10 +10,13 @@ export declare function grown(): void;
 export declare function spillEvents(list: usize, listLength: u32, header: usize, key: usize): void;
 
 /**
- * Compiles a regular expression in UTF-8, which replaces the one in `slot`. Returns the number of its
- * instructions, or a REGEX_ constant.
+ * Puts a regular expression in `slot`, without compiling it yet. Writes two u32 at `cost`: the number of its
+ * instructions, and the steps (extended/json/budget.ts) to compile it.
  */
-export declare function compileRegex(slot: u32, pattern: usize, length: u32): i32;
+export declare function prepareRegex(slot: u32, pattern: usize, length: u32, cost: usize): void;
 
-/** Returns 1 if the regular expression in `slot` matches a part of a UTF-8 text, 0 if not, or REGEX_UNAVAILABLE. */
+/**
+ * Returns 1 if the regular expression in `slot` matches a part of a text, 0 if it does not or is invalid, or a
+ * REGEX_ constant.
+ */
 export declare function testRegex(slot: u32, text: usize, length: u32): i32;

@@ -11,7 +11,7 @@ export interface EngineCallbacks {
   /** Called with a key event that does not fit in linear memory: see assembly/env.ts. */
   readonly spillEvents: (list: number, listLength: number, header: number, key: number) => void;
   /** Called for `=~` in a JSON path: see assembly/env.ts. */
-  readonly compileRegex: (slot: number, pattern: number, length: number) => number;
+  readonly prepareRegex: (slot: number, pattern: number, length: number, cost: number) => void;
   readonly testRegex: (slot: number, text: number, length: number) => number;
   /** Called when an assertion fails. Must throw. */
   readonly abort: (message: number, file: number, line: number) => never;

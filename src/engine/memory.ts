@@ -13,7 +13,7 @@ import { withChecks, failedAssertion } from "./checked.ts";
 import { isChange } from "./events.ts";
 import type { Exports } from "./exports.ts";
 import { makeEngine } from "./instances.ts";
-import { compileRegex, testRegex } from "./regex/matcher.ts";
+import { prepareRegex, testRegex } from "./regex/matcher.ts";
 
 const EVENT_HEADER_BYTES = 16;
 
@@ -61,7 +61,11 @@ export class Memory {
         this.#copyEvents({ ptr: list >>> 0, length: listLength >>> 0 });
         this.#copyEvent(header >>> 0, key >>> 0);
       },
-      compileRegex: (slot, pattern, length) => compileRegex(slot, this.#view(pattern, length)),
+      prepareRegex: (slot, pattern, length, cost) => {
+        const { size, compileSteps } = prepareRegex(slot, this.#view(pattern, length));
+        this.unaligned.setUint32(cost >>> 0, size, true);
+        this.unaligned.setUint32((cost >>> 0) + 4, Math.min(compileSteps, 0xffff_ffff), true);
+      },
       testRegex: (slot, text, length) => testRegex(slot, this.#view(text, length)),
       abort: (message, file, line) => {
         throw failedAssertion(this.bytes, message, file, line);

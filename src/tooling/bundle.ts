@@ -30,6 +30,7 @@ const ESM_LIBRARY = `${ROOT}src/tooling/library.ts`;
 const MAIN = `${ROOT}src/main.ts`;
 const SHARED_FILE = "slotmesh.js";
 const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
+const REGEX_LIBRARY = /[\\/]engine[\\/]regex[\\/]library\.ts$/;
 const PAGE_FILES = /[\\/]http[\\/]page-files\.ts$/;
 
 /**
@@ -75,6 +76,17 @@ const withPage: Bun.BunPlugin = {
           export const readPageFiles = () => ({ ${files.join(", ")} });`,
       };
     });
+  },
+};
+
+/** A bundler plugin that includes re2js, which src/engine/regex/library.ts would load from node_modules. */
+const withRegexLibrary: Bun.BunPlugin = {
+  name: "regex-library",
+  setup(build) {
+    build.onLoad({ filter: REGEX_LIBRARY }, () => ({
+      loader: "js",
+      contents: `export const loadLibrary = () => require("re2js");`,
+    }));
   },
 };
 
@@ -165,7 +177,14 @@ async function buildPackage(): Promise<void> {
       target: "node",
       metafile: true,
       ...withRuntimeGlobals(output.format),
-      plugins: [withEngine, withPage, withPortableRequire, withInlineImports, withUsedMetricTypes],
+      plugins: [
+        withEngine,
+        withPage,
+        withRegexLibrary,
+        withPortableRequire,
+        withInlineImports,
+        withUsedMetricTypes,
+      ],
     });
     inputs.push(...inputsOf(build));
     for (const { kind, path } of build.outputs) (kind === "sourcemap" ? shrinkSourceMap : tuneForV8)(path);
@@ -235,7 +254,7 @@ async function buildExecutable(outfile = `${ROOT}build/slotmesh`): Promise<void>
     bytecode: true,
     format: "cjs",
     metafile: true,
-    plugins: [withEngine, withPage],
+    plugins: [withEngine, withPage, withRegexLibrary],
   });
   writeFileSync(
     join(dirname(outfile), NOTICES_FILE),

@@ -12,7 +12,7 @@ const ON_DEMAND = [
   /^src\/proxy\/(?!routing\/(slots|hashes)\.ts)/,
   /^src\/admin\/(copy|doctor|monitor|placement)\//,
   /^src\/server\/sentinel\//,
-  /^(@peculiar\/|asn1js|prom-client|valibot|yaml)/,
+  /^(@peculiar\/|asn1js|prom-client|re2js|valibot|yaml)/,
 ];
 
 /** Returns each module that importing `entry` initializes, with one module that imports it. */

@@ -1,31 +1,35 @@
 // The operator `=~`. The host compiles and runs the regular expressions (src/engine/regex/).
 //
-// A command pays for a pattern when it first uses it, whether or not the host has it in its cache, so that the
-// count of steps does not depend on earlier commands. The patterns in use are in a list, and the host knows each
-// by its position there:
+// A command pays for compiling a pattern when it first uses it, whether or not the host has it in its cache, so
+// that the count of steps does not depend on earlier commands. The command's patterns are in a list, and a
+// pattern's position there is its slot in the host:
 //
-//   | instructions u32 | length u32 | pattern |
-import { REFUSED_OUT_OF_MEMORY, REGEX_INVALID, REGEX_TOO_LARGE, REGEX_UNAVAILABLE } from "../../../abi";
+//   | size u32 | compileSteps u32 | length u32 | text |
+import { REFUSED_OUT_OF_MEMORY, REGEX_FAILED, REGEX_UNSUPPORTED } from "../../../abi";
 import { Bytes, equal } from "../../../base/bytes";
-import { compileRegex, testRegex } from "../../../env";
+import { isReplayed } from "../../../base/replay";
+import { prepareRegex, testRegex } from "../../../env";
 import { Scratch } from "../../../heap/scratch";
 import { refuse } from "../../../wire/refusal";
 import { Budget, refuseWork } from "../budget";
 import { StringNode } from "../tree/nodes";
 
 const MAX_PATTERN_BYTES: u32 = 4096;
+const MAX_INSTRUCTIONS: u32 = 10_000;
+/** When a command uses more patterns, the list starts again. */
 const MAX_PATTERNS: u32 = 16;
-const COMPILE_STEPS: u64 = 5000;
-const COMPILE_STEPS_PER_BYTE: u64 = 500;
-const COMPILE_STEPS_PER_INSTRUCTION: u64 = 100;
-const TEST_STEPS: u64 = 20;
+/** The steps for one call of the host. */
+const CALL_STEPS: u64 = 100;
+/** The steps that the host takes to translate one byte of a pattern. */
+const STEPS_PER_PATTERN_BYTE: u64 = 50;
 
 const PATTERNS = Scratch.at(memory.data(1024, 8), 1024);
 
 @unmanaged
 class Pattern {
-  /** The size of the compiled pattern, or REGEX_INVALID. */
-  instructions: i32;
+  /** The number of instructions. The host writes this field and the next one. */
+  size: u32;
+  compileSteps: u32;
   length: u32;
 
   @inline text(): usize {
@@ -33,11 +37,10 @@ class Pattern {
   }
 }
 
-/** Takes two string nodes. Returns 1 if the pattern occurs in the subject, 0 if not, or a refusal. */
+/** Takes two string nodes. Returns 1 if the pattern matches a part of the subject, 0 if not, or a refusal. */
 export function matchRegex(subject: usize, pattern: usize): i32 {
   const text = StringNode.bytes(pattern);
   const length = StringNode.length(pattern);
-  if (length > MAX_PATTERN_BYTES) return refuse("ERR regular expression exceeds the limit of 4096 bytes");
   let slot: u32 = 0;
   for (let at = PATTERNS.start; at < PATTERNS.end(); slot++) {
     const known = changetype<Pattern>(at);
@@ -46,32 +49,32 @@ export function matchRegex(subject: usize, pattern: usize): i32 {
     at = known.text() + known.length;
   }
   if (slot == MAX_PATTERNS) PATTERNS.length = slot = 0;
-  if (!Budget.spend(COMPILE_STEPS + COMPILE_STEPS_PER_BYTE * length)) return refuseWork();
-  const instructions = compileRegex(slot, text, length);
-  if (instructions == REGEX_TOO_LARGE) return refuse("ERR regular expression is too large when compiled");
-  if (instructions == REGEX_UNAVAILABLE) return refuseFailure();
-  Budget.spend(COMPILE_STEPS_PER_INSTRUCTION * instructions);
-  const at = PATTERNS.extend(offsetof<Pattern>() + length);
-  if (at == 0) return REFUSED_OUT_OF_MEMORY;
-  const added = changetype<Pattern>(at);
-  added.instructions = instructions;
-  added.length = length;
-  Bytes.copy(added.text(), text, length);
-  return test(slot, added, subject);
+  return prepareAndTest(slot, text, length, subject);
 }
 
 export function releasePatterns(): void {
   PATTERNS.clear();
 }
 
-function test(slot: u32, pattern: Pattern, subject: usize): i32 {
-  if (pattern.instructions == REGEX_INVALID) return 0;
-  const length = StringNode.length(subject);
-  if (!Budget.spend(TEST_STEPS + <u64>pattern.instructions * (length + 1))) return refuseWork();
-  const result = testRegex(slot, StringNode.bytes(subject), length);
-  return result == REGEX_UNAVAILABLE ? refuseFailure() : result;
+function prepareAndTest(slot: u32, text: usize, length: u32, subject: usize): i32 {
+  if (length > MAX_PATTERN_BYTES && !isReplayed())
+    return refuse("ERR regular expression exceeds the limit of 4096 bytes");
+  const at = PATTERNS.extend(offsetof<Pattern>() + length);
+  if (at == 0) return REFUSED_OUT_OF_MEMORY;
+  const pattern = changetype<Pattern>(at);
+  pattern.length = length;
+  Bytes.copy(pattern.text(), text, length);
+  prepareRegex(slot, text, length, at);
+  Budget.spend(CALL_STEPS + STEPS_PER_PATTERN_BYTE * length + pattern.compileSteps);
+  return test(slot, pattern, subject);
 }
 
-function refuseFailure(): i32 {
-  return refuse("ERR the regular expression library failed");
+function test(slot: u32, pattern: Pattern, subject: usize): i32 {
+  if (pattern.size > MAX_INSTRUCTIONS && !isReplayed())
+    return refuse("ERR regular expression exceeds the limit of 10000 instructions");
+  const length = StringNode.length(subject);
+  if (!Budget.spend(CALL_STEPS + <u64>max(pattern.size, 1) * (length + 1))) return refuseWork();
+  const result = testRegex(slot, StringNode.bytes(subject), length);
+  if (result == REGEX_UNSUPPORTED) return refuse("ERR regular expression uses syntax that is not supported");
+  return result == REGEX_FAILED ? refuse("ERR regular expression could not be run: re2js failed") : result;
 }
