@@ -90,6 +90,13 @@ export const STATE_LRM = 264;
 /** u32 each: set-max-listpack-entries and set-max-listpack-value. */
 export const STATE_SET_MAX_ENTRIES = 268;
 export const STATE_SET_MAX_VALUE = 272;
+/** f64: bf-error-rate. */
+export const STATE_BLOOM_ERROR_RATE = 280;
+/** u32 each: bf-initial-size and bf-expansion-factor. */
+export const STATE_BLOOM_CAPACITY = 288;
+export const STATE_BLOOM_EXPANSION = 292;
+/** f64: `maxmemory` if the policy evicts keys, otherwise 0. */
+export const STATE_EVICTION_BYTES = 296;
 /** u32: size of the reserve below STATE_MEMORY_LIMIT (heap/reserve.ts), in pages. */
 export const STATE_RESERVE_PAGES = 320;
 /** u32: a WRITE_ constant, which decides how much of the reserve the running command may use. */
@@ -139,6 +146,8 @@ export const REFUSED_CURSOR = -7;
 export const REFUSED_NOVALUES = -8;
 /** The whole error text is at STATE_RESULT_PTR (wire/refusal.ts). */
 export const REFUSED_WITH_TEXT = -9;
+/** COPY of an extended value whose kind has no `copy` method. */
+export const REFUSED_NOT_COPYABLE = -99;
 // Numbers.
 export const REFUSED_NOT_INTEGER = -10;
 export const REFUSED_NOT_FLOAT = -11;

@@ -92,19 +92,24 @@ function renderIntegral(value: f64, at: usize): u32 {
 }
 
 function renderPositive(value: f64, at: usize, isShort: bool): u32 {
+  if (isShort) return formatShort(shortDigits(mantissaOf(value), exponentOf(value)), at);
+  return renderRounded(value, at, DIGITS);
+}
+
+/** Writes a finite, positive double at `at` like %g with at most 17 digits, and returns the length. */
+export function renderRounded(value: f64, at: usize, precision: i32): u32 {
   const mantissa = mantissaOf(value);
   const exponent = exponentOf(value);
-  if (isShort) return formatShort(shortDigits(mantissa, exponent), at);
   // Estimate the decimal exponent from the binary exponent. The estimate is either exact or too low by 1.
   const length = exponent + 64 - <i32>clz(mantissa);
   let first = <i32>floor(<f64>(length - 1) * LOG_10_OF_2);
-  let digits = scale(mantissa, exponent, DIGITS - 1 - first);
-  if (digits >= TEN_POW_17) {
+  let digits = scale(mantissa, exponent, precision - 1 - first);
+  if (digits >= Fives.power(precision) << precision) {
     first++;
-    // There are 18 digits: the estimate was too low, or rounding reached a power of ten. Compute them again.
-    digits = scale(mantissa, exponent, DIGITS - 1 - first);
+    // One digit too many: the estimate was too low, or rounding reached a power of ten. Compute them again.
+    digits = scale(mantissa, exponent, precision - 1 - first);
   }
-  return formatDigits(digits, first, at);
+  return formatDigits(digits, first, precision, at);
 }
 
 /** Returns mantissa * 2^exponent * 10^power, rounded half to even. */
@@ -146,16 +151,16 @@ function shiftRight(high: u64, low: u64, by: i32): u64 {
 /**
  * Writes the digits in %g format, without trailing zeros. `first` is the decimal exponent of the first digit.
  */
-function formatDigits(digits: u64, first: i32, at: usize): u32 {
+function formatDigits(digits: u64, first: i32, precision: i32, at: usize): u32 {
   let rest = digits;
-  let count = DIGITS;
+  let count = precision;
   if (rest % TEN_POW_8 == 0) {
     rest /= TEN_POW_8;
     count -= 8;
   }
   for (; rest % 10 == 0; rest /= 10) count--;
   render(rest, SCRATCH);
-  if (first < -4 || first >= DIGITS) return formatScientific(count, first, at, true);
+  if (first < -4 || first >= precision) return formatScientific(count, first, at, true);
   return formatPlain(count, first, at);
 }
 

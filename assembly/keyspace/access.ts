@@ -9,6 +9,7 @@ import {
   LOOKUP_COUNTED,
   LOOKUP_READ,
   LOOKUP_NO_TOUCH,
+  REFUSED_NOT_COPYABLE,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_WRONG_TYPE,
   STATE_DB,
@@ -16,7 +17,7 @@ import {
   STATE_RESULT_PTR,
   TYPE_NONE,
 } from "../abi";
-import { copyOf } from "./copies";
+import { copyOf, isCopyable } from "./copies";
 import { slotOf } from "../base/crc16";
 import { Entry, createEntry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "./events";
@@ -176,11 +177,12 @@ function relocate(from: usize, fromLength: u32, database: u32, to: usize, toLeng
 
 /**
  * Copies a key and its expiry to `to` in `database`, overwriting the destination. Returns the same codes as
- * `renameKey`.
+ * `renameKey`, or REFUSED_NOT_COPYABLE.
  */
 export function copyKey(from: usize, fromLength: u32, database: u32, to: usize, toLength: u32): i32 {
   const entry = lookupByMode(from, fromLength, LOOKUP_NO_TOUCH);
   if (entry == 0) return 0;
+  if (!isCopyable(entry)) return REFUSED_NOT_COPYABLE;
   const fresh = copyOf(entry, to, toLength);
   if (fresh == 0) return REFUSED_OUT_OF_MEMORY;
   if (placeAsNew(database, fresh)) return 1;

@@ -1,10 +1,16 @@
 // Deep-copies values for the COPY command. A key's "entry" is the heap block that contains the key and its
 // value. A value that is stored entirely in the entry is copied as bytes. Any other value is copied block by
 // block (kinds/kind.ts).
+import { TYPE_EXTENDED } from "../abi";
+import { Extended } from "../kinds/extended";
 import { Entry, createEntry, isString } from "../table/entry";
 import { copyRecord, isInlineValue } from "../kinds/kind";
 import { dispose } from "./lazyfree";
 import { stringEncodingOf } from "./stringvalue";
+
+export function isCopyable(entry: usize): bool {
+  return Entry.type(entry) != TYPE_EXTENDED || Extended.kind(Entry.value(entry)).isCopyable;
+}
 
 /**
  * Returns a deep copy of an entry under another key name, or 0 if out of memory. The copy is not yet inserted

@@ -30,13 +30,16 @@ export class ExtendedKind {
   encodingName: string;
   /** The ID that starts a saved value: the name as nine 6-bit characters, then a 10-bit version. */
   moduleId: u64;
-  /** Versions from that of `moduleId` up to this one can be loaded. */
+  /** The range of versions that can be loaded. */
+  oldestVersion: u32;
   newestVersion: u32;
   valueBytes: u32;
   /** Returns about the number of heap blocks, in constant time. A value with many is freed lazily. */
   blocks: (record: usize) => u32;
   /** See `releaseRecord` in kind.ts. */
   release: (record: usize, budget: u32) => bool;
+  /** False if the record has no `copy` method. COPY then refuses the value. */
+  isCopyable: bool;
   /** See `copyRecord`. */
   copy: (record: usize, to: usize) => bool;
   /** See `externalBytes`. */
@@ -85,15 +88,19 @@ export function registerKind<T>(
   encodingName: string,
   version: u32,
   newestVersion: u32 = version,
+  oldestVersion: u32 = version,
 ): ExtendedKind {
   if (isManaged<T>()) ERROR("the class of a record must be @unmanaged");
   if (HEAD + offsetof<T>() > MAX_RECORD_BYTES) ERROR("the record is too large");
-  const kind = addKind(name, version, newestVersion);
+  const kind = addKind(name, version, newestVersion, oldestVersion);
   kind.encodingName = encodingName;
   kind.valueBytes = HEAD + offsetof<T>();
   kind.blocks = (record: usize): u32 => changetype<T>(record).blocks();
   kind.release = (record: usize, budget: u32): bool => changetype<T>(record).release(budget);
-  kind.copy = (record: usize, to: usize): bool => changetype<T>(record).copy(changetype<T>(to));
+  if (isDefined(changetype<T>(0).copy)) {
+    kind.isCopyable = true;
+    kind.copy = (record: usize, to: usize): bool => changetype<T>(record).copy(changetype<T>(to));
+  }
   kind.bytes = (record: usize, samples: u32): f64 => changetype<T>(record).bytes(samples);
   kind.relocate = (record: usize, from: u32): u32 => changetype<T>(record).relocate(from);
   kind.digest = (record: usize, digest: usize): void => changetype<T>(record).digest(digest);
@@ -104,9 +111,9 @@ export function registerKind<T>(
 }
 
 /** Traps if the name or a version is invalid, or if the name is taken. */
-function addKind(name: string, version: u32, newestVersion: u32): ExtendedKind {
+function addKind(name: string, version: u32, newestVersion: u32, oldestVersion: u32): ExtendedKind {
   if (kindCount == MAX_KINDS || name.length != NAME_LENGTH) unreachable();
-  if (version > newestVersion || newestVersion > VERSION_MASK) unreachable();
+  if (oldestVersion > version || version > newestVersion || newestVersion > VERSION_MASK) unreachable();
   let nameBits: u64 = 0;
   for (let i = 0; i < NAME_LENGTH; i++) nameBits = (nameBits << 6) | codeOf(name.charCodeAt(i));
   for (let i: u32 = 0; i < kindCount; i++) if (kindAt(i).moduleId >> 10 == nameBits) unreachable();
@@ -115,6 +122,7 @@ function addKind(name: string, version: u32, newestVersion: u32): ExtendedKind {
   kind.index = index;
   kind.name = name;
   kind.moduleId = (nameBits << 10) | version;
+  kind.oldestVersion = oldestVersion;
   kind.newestVersion = newestVersion;
   return kind;
 }
@@ -133,8 +141,9 @@ export function kindAt(index: u32): ExtendedKind {
 /** Returns the index of the kind that can load a value with this module ID, or -1. */
 export function kindOfModule(id: u64): i32 {
   for (let i: u32 = 0; i < kindCount; i++) {
-    const oldest = kindAt(i).moduleId;
-    if (id >= oldest && id <= ((oldest & ~(<u64>VERSION_MASK)) | kindAt(i).newestVersion)) return i;
+    const kind = kindAt(i);
+    const nameBits = kind.moduleId & ~(<u64>VERSION_MASK);
+    if (id >= (nameBits | kind.oldestVersion) && id <= (nameBits | kind.newestVersion)) return i;
   }
   return -1;
 }

@@ -25,6 +25,7 @@ const INITIAL_CAPACITY: u32 = 65536;
 const DOUBLE: usize = memory.data(MAX_DOUBLE_BYTES);
 /** Bytes to reserve for a one-line reply, or for the header and the CRLFs of a bulk string. */
 export const MAX_LINE_BYTES: u32 = 32;
+export const BOOLEAN_BYTES: u32 = 4;
 
 export abstract class Reply {
   /** Ensures capacity for `length` more bytes. Returns false if out of memory. */
@@ -193,12 +194,33 @@ export function replyNull(): void {
 
 /** Writes a short ASCII word as a simple string. Reserve MAX_LINE_BYTES first. */
 export function replySimple(word: string): void {
-  let at = Reply.end();
-  store<u8>(at++, 0x2b);
-  const from = changetype<usize>(word);
-  for (let i = 0; i < word.length; i++) store<u8>(at++, load<u8>(from + (i << 1)));
-  store<u16>(at, 0x0a0d);
-  Reply.setEnd(at + 2);
+  replyLine(0x2b, word);
+}
+
+/** Writes an error as an element of an array. Reserve the length of the ASCII text plus 3 first. */
+export function replyError(text: string): void {
+  replyLine(0x2d, text);
+}
+
+function replyLine(type: u8, text: string): void {
+  store<u8>(Reply.end(), type);
+  const end = writeAscii(Reply.end() + 1, text);
+  store<u16>(end, 0x0a0d);
+  Reply.setEnd(end + 2);
+}
+
+/** Writes an ASCII string at `at`, and returns its end. */
+export function writeAscii(at: usize, text: string): usize {
+  const from = changetype<usize>(text);
+  for (let i = 0; i < text.length; i++) store<u8>(at + i, load<u8>(from + (i << 1)));
+  return at + text.length;
+}
+
+/** Writes a boolean (in RESP2, 1 or 0). Reserve BOOLEAN_BYTES first. */
+export function replyBoolean(value: bool): void {
+  if (load<u32>(STATE_PROTOCOL) != 3) return replyInteger(i64(value));
+  store<u32>(Reply.end(), value ? 0x0a0d7423 : 0x0a0d6623);
+  Reply.setEnd(Reply.end() + BOOLEAN_BYTES);
 }
 
 /** Writes `+OK`. Reserve MAX_LINE_BYTES first. */

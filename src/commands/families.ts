@@ -2,6 +2,7 @@
 // families.
 import { aclFamily } from "./acl/rows.ts";
 import { bitmaps } from "./bitmap/rows.ts";
+import { bloomFilters } from "./bloom/rows.ts";
 import { clusterFamily } from "./cluster/rows.ts";
 import { commandFamily } from "./command/rows.ts";
 import { connectionFamily } from "./connection/rows.ts";
@@ -53,6 +54,7 @@ export const families: readonly Family[] = [
   blockingLists,
   blockingSortedSets,
   aclFamily,
+  bloomFilters,
 ];
 
 /** The server's command table. It is built once and is immutable. */

@@ -110,6 +110,9 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "active-defrag-threshold-lower": "minimum fragmentation, in percent, that starts defragmentation",
   "active-defrag-threshold-upper":
     "fragmentation, in percent, at which defragmentation uses the most CPU time",
+  "bf-error-rate": "default error rate of a new Bloom filter; values above 0.25 act as 0.25",
+  "bf-expansion-factor": "default growth factor of a new Bloom filter; 0 means that it does not scale",
+  "bf-initial-size": "default capacity of a new Bloom filter, in items",
   "hash-max-listpack-entries": `maximum number of fields of a hash ${LISTPACK}`,
   "hash-max-listpack-value": `maximum size in bytes of a hash field or value ${LISTPACK}`,
   "hll-sparse-max-bytes": "maximum size in bytes of a HyperLogLog in the sparse encoding",

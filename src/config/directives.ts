@@ -25,6 +25,7 @@ import {
   emptyString,
 } from "./directive.ts";
 import {
+  fraction,
   INT_MAX,
   LONG_MAX,
   address,
@@ -211,6 +212,9 @@ const keyspace = {
   "active-defrag-max-scan-fields": count(1000, 1, LONG_MAX, IGNORED),
   "active-defrag-threshold-lower": count(10, 0, 1000),
   "active-defrag-threshold-upper": count(100, 0, 1000),
+  "bf-error-rate": row(fraction(0.25), "0.01", { hidden: "row" }),
+  "bf-expansion-factor": count(2, 0, 32768, { hidden: "row" }),
+  "bf-initial-size": count(100, 1, 2 ** 30, { hidden: "row" }),
   "hash-max-listpack-entries": count(512, 0, LONG_MAX, alias("hash-max-ziplist-entries")),
   "hash-max-listpack-value": row(memory(), "64", alias("hash-max-ziplist-value")),
   "hll-sparse-max-bytes": row(memory(), "3000"),

@@ -92,6 +92,20 @@ export function integer(
   };
 }
 
+/** A decimal number between 0 and 1, exclusive. A value above `cap` is silently lowered to it. */
+export function fraction(cap: number): Kind<number> {
+  return {
+    parse(words) {
+      const word = single(words);
+      const value = Number(word);
+      if (!(value > 0 && value < 1))
+        throw new ConfigError("argument must be a number between 0 and 1 exclusive");
+      return value > cap ? { value: cap, text: String(cap) } : { value, text: word.trim() };
+    },
+    lines: ({ text }) => [text],
+  };
+}
+
 const UNITS: Record<string, bigint> = {
   "": 1n,
   b: 1n,

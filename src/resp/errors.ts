@@ -43,6 +43,7 @@ export const LCS_TOO_LARGE = fixed(
 );
 export const EXPIRE_NX_OTHERS = fixed("ERR NX and XX, GT or LT options at the same time are not compatible");
 export const EXPIRE_GT_LT = fixed("ERR GT and LT options at the same time are not compatible");
+export const NOT_COPYABLE = fixed("ERR not supported for this module key");
 export const SAME_OBJECT = fixed("ERR source and destination objects are the same");
 export const DATABASE_OUT_OF_RANGE = fixed("ERR DB index is out of range");
 export const INVALID_FIRST_DATABASE = fixed("ERR invalid first DB index");

@@ -1,10 +1,12 @@
-// Copies `compat-version` and the size limits of strings and compact encodings from the configuration to the
-// engine's state block.
+// Copies `compat-version`, size limits and the defaults of Bloom filters from the configuration to the engine's
+// state block.
 import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Config } from "../../config/config.ts";
 
 const STATE_OFFSETS = [
+  ["bf-expansion-factor", abi.STATE_BLOOM_EXPANSION],
+  ["bf-initial-size", abi.STATE_BLOOM_CAPACITY],
   ["list-max-listpack-size", abi.STATE_LIST_MAX_LISTPACK_SIZE],
   ["list-compress-depth", abi.STATE_LIST_COMPRESS_DEPTH],
   ["hash-max-listpack-entries", abi.STATE_HASH_MAX_ENTRIES],
@@ -26,6 +28,13 @@ export function watchEngineSettings(config: Config, memory: Memory): void {
   config.watch("proto-max-bulk-len", (bytes) =>
     memory.setU32(abi.STATE_STRING_MAX, Math.min(bytes, abi.LARGEST_STRING)),
   );
+  config.watch("bf-error-rate", (rate) => memory.setF64(abi.STATE_BLOOM_ERROR_RATE, rate));
+  const setEvictionBytes = (): void => {
+    const evicts = config.value("maxmemory-policy") !== "noeviction";
+    memory.setF64(abi.STATE_EVICTION_BYTES, evicts ? config.number("maxmemory") : 0);
+  };
+  config.watch("maxmemory", setEvictionBytes);
+  config.watch("maxmemory-policy", setEvictionBytes);
   for (const [name, offset] of STATE_OFFSETS)
     config.watch(name, (limit) => memory.setU32(offset, Math.min(limit, INT_MAX)));
 }

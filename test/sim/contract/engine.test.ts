@@ -6,7 +6,7 @@ import * as abi from "../../../assembly/abi.ts";
 import { Config } from "../../../src/config/config.ts";
 import type { Checks } from "../../../src/engine/checked.ts";
 import { encodingName, typeName } from "../../../src/engine/keyspace/value-types.ts";
-import { OUT_OF_MEMORY, PAYLOAD_DAMAGED } from "../../../src/resp/errors.ts";
+import { NOT_COPYABLE, OUT_OF_MEMORY, PAYLOAD_DAMAGED } from "../../../src/resp/errors.ts";
 import { watchEngineSettings } from "../../../src/server/writes/engine-settings.ts";
 import { InProcess } from "../../support/engine/inprocess.ts";
 import { MemoryPressure } from "../../support/engine/memory-pressure.ts";
@@ -80,6 +80,10 @@ function withSlice(bytes: Uint8Array, use: (slice: { ptr: number; length: number
   memory.bytes.set(bytes, ptr);
   use({ ptr, length: bytes.length });
   memory.free(ptr);
+}
+
+function restore(key: string, payload: { ptr: number; length: number }): void {
+  readAll(rdb.beginRestore(sliceOf(key), payload, EXPIRE_AT_MS)).store(0);
 }
 
 /** Moves every block that can move, in short steps. Returns the number of large blocks. */
@@ -185,7 +189,8 @@ describe.each(SAMPLES.map((sample) => [nameOf(sample), sample] as const))("%s", 
   test("is copied, renamed and moved to another database", () => {
     withoutLeak(() => {
       const state = create(sample);
-      expect(must("COPY", "key", "copy")).toBe(1);
+      expect(call("COPY", "key", "copy")).toBe(sample.refusesCopy ? `-${NOT_COPYABLE.message}` : 1);
+      if (sample.refusesCopy) withSlice(dumpOf("key"), (payload) => restore("copy", payload));
       must(...on("key", sample.change));
       must("DEL", "key");
       usedBytes();
@@ -255,10 +260,10 @@ describe.each(SAMPLES.map((sample) => [nameOf(sample), sample] as const))("%s", 
     withoutLeak(() => {
       const state = create(sample);
       const isStored = (request: Argument[]) => !String(call(...request)).startsWith("-OOM");
-      expect(countFailures(() => isStored(["COPY", "key", "copy"]))).toBeGreaterThan(0);
       withSlice(dumpOf("key"), (payload) => {
-        const restore = () => readAll(rdb.beginRestore(sliceOf("restored"), payload, EXPIRE_AT_MS)).store(0);
-        expect(countFailures(() => unlessOutOfMemory(restore))).toBeGreaterThan(0);
+        if (sample.refusesCopy) restore("copy", payload);
+        else expect(countFailures(() => isStored(["COPY", "key", "copy"]))).toBeGreaterThan(0);
+        expect(countFailures(() => unlessOutOfMemory(() => restore("restored", payload)))).toBeGreaterThan(0);
       });
       expect([stateOf(sample, "copy"), stateOf(sample, "restored")]).toEqual([state, state]);
       countFailures(() => isStored(on("key", sample.change))); // a change in place needs no memory

@@ -27,6 +27,8 @@ export interface Sample {
   readonly hasLargeBlock?: true;
   /** True if defragmentation leaves some small blocks in place. */
   readonly hasFixedBlocks?: true;
+  /** True if COPY refuses the value. */
+  readonly refusesCopy?: true;
 }
 
 /** Returns text that does not compress. */
@@ -136,6 +138,25 @@ export const SAMPLES: readonly Sample[] = [
     change: ["XADD", "50-0", "a", 1],
     read: ["XPENDING", "group"],
     hasFixedBlocks: true,
+  },
+  {
+    type: "MBbloom--",
+    encoding: "raw",
+    create: [["BF.INSERT", "CAPACITY", 1, "EXPANSION", 1, "ITEMS", ...times(100, String)]],
+    change: ["BF.MADD", "a", "b", "c"],
+    refusesCopy: true,
+  },
+  {
+    type: "MBbloom--",
+    encoding: "raw",
+    variant: "large",
+    create: [
+      ["BF.RESERVE", 0.01, 150_000],
+      ...times(2, (i): Request => ["BF.LOADCHUNK", 1 + (i + 1) * LONG.length, noise(LONG.length, i + 1)]),
+    ],
+    change: ["BF.MADD", "a", "b", "c"],
+    hasLargeBlock: true,
+    refusesCopy: true,
   },
   // The sample kind has no command that clients can call.
   {
