@@ -163,10 +163,26 @@ export {
 export { xpending } from "./stream/pending";
 export { xautoclaim, xclaim } from "./stream/claim";
 export { xinfoconsumers, xinfogroups, xinfostream } from "./stream/info";
-import "./extended/json/value";
 export { bfAdd, bfInsert, bfMadd } from "./extended/bloom/commands/add";
 export { bfLoadchunk, bfScandump } from "./extended/bloom/commands/chunks";
 export { bfExists, bfMexists } from "./extended/bloom/commands/exists";
 export { bfCard, bfDebug, bfInfo } from "./extended/bloom/commands/info";
 export { bfReserve } from "./extended/bloom/commands/reserve";
+export { jsonArrappend, jsonArrinsert, jsonArrpop, jsonArrtrim } from "./extended/json/commands/arrays";
+export { jsonGet, jsonMget } from "./extended/json/commands/get";
+export {
+  jsonArrindex,
+  jsonArrlen,
+  jsonDebug,
+  jsonObjkeys,
+  jsonObjlen,
+  jsonResp,
+  jsonStrlen,
+  jsonType,
+} from "./extended/json/commands/inspect";
+export { jsonMset } from "./extended/json/commands/mset";
+export { jsonNumincrby, jsonNummultby, jsonNumpowby } from "./extended/json/commands/numbers";
+export { jsonClear, jsonDel } from "./extended/json/commands/remove";
+export { jsonStrappend, jsonToggle } from "./extended/json/commands/scalars";
+export { jsonMerge, jsonSet } from "./extended/json/commands/set";
 export { rdbVersionForStreams } from "./rdb/stream/type";

@@ -21,6 +21,7 @@ import {
   Reply,
   replyArray,
   replyBulk,
+  replyBulkText,
   replyInteger,
   replyMap,
   replyNull,
@@ -31,22 +32,13 @@ import { ownerLength, replyOwner } from "./pending";
 
 /** Reply bytes to reserve for one field name. The names are literals of at most 32 characters. */
 const NAME_ROOM: u32 = MAX_LINE_BYTES + 32;
-const NAME: usize = memory.data(32);
 /** Reply bytes to reserve for all fixed-size fields of XINFO STREAM. */
 const FIXED_ROOM: u32 = 18 * NAME_ROOM + 14 * ID_ROOM;
 /** Reply bytes to reserve for the fixed-size fields of a group or consumer, excluding its name. */
 const GROUP_ROOM: u32 = 9 * NAME_ROOM + 6 * ID_ROOM;
 
-/** Replies with an ASCII string literal as a bulk string. */
-function replyName(name: string): void {
-  const length = <u32>name.length;
-  const from = changetype<usize>(name);
-  for (let i: u32 = 0; i < length; i++) store<u8>(NAME + i, load<u8>(from + (i << 1)));
-  replyBulk(NAME, length);
-}
-
 function replyField(name: string, value: i64): void {
-  replyName(name);
+  replyBulkText(name);
   replyInteger(value);
 }
 
@@ -60,9 +52,9 @@ export function xinfostream(): i32 {
   if (!Reply.reserve(FIXED_ROOM)) return REFUSED_OUT_OF_MEMORY;
   replyCommonFields(3);
   replyField("groups", Names.count(Stream.groups(stream)));
-  replyName("first-entry");
+  replyBulkText("first-entry");
   if (replyEnd(false)) {
-    replyName("last-entry");
+    replyBulkText("last-entry");
     if (replyEnd(true)) return 0;
   }
   Reply.truncate(written);
@@ -85,7 +77,7 @@ function replyAll(): i32 {
   const written = Reply.written();
   if (Reply.reserve(FIXED_ROOM)) {
     replyCommonFields(2);
-    replyName("entries");
+    replyBulkText("entries");
     if (replyFirst(limit) && replyAllGroups(limit)) return 0;
   }
   Reply.truncate(written);
@@ -105,7 +97,7 @@ function replyFirst(limit: u64): bool {
 function replyAllGroups(limit: u64): bool {
   const groups = Stream.groups(stream);
   if (!Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
-  replyName("groups");
+  replyBulkText("groups");
   replyArray(Names.count(groups));
   for (let i: u32 = 0; i < Names.count(groups); i++)
     if (!replyWholeGroup(Names.at(groups, i), limit)) return false;
@@ -117,25 +109,25 @@ function replyWholeGroup(group: usize, limit: u64): bool {
   const consumers = Group.consumers(group);
   if (!Reply.reserve(GROUP_ROOM + Name.length(group))) return false;
   replyMap(isCompat8() ? 8 : 7);
-  replyName("name");
+  replyBulkText("name");
   replyBulk(Name.ptr(group), Name.length(group));
   replyPosition(group);
   replyField("pel-count", IdTree.count(pending));
   if (isCompat8()) replyField("nacked-count", IdTree.count(Group.nacked(group)));
-  replyName("pending");
+  replyBulkText("pending");
   if (!replyPending(pending, 0, limit) || !Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
-  replyName("consumers");
+  replyBulkText("consumers");
   replyArray(Names.count(consumers));
   for (let i: u32 = 0; i < Names.count(consumers); i++) {
     const consumer = Names.at(consumers, i);
     if (!Reply.reserve(GROUP_ROOM + Name.length(consumer))) return false;
     replyMap(isCompat8() ? 5 : 4);
-    replyName("name");
+    replyBulkText("name");
     replyBulk(Name.ptr(consumer), Name.length(consumer));
     replyField("seen-time", Consumer.seenAt(consumer));
     if (isCompat8()) replyField("active-time", Consumer.activeAt(consumer));
     replyField("pel-count", IdTree.count(Consumer.pending(consumer)));
-    replyName("pending");
+    replyBulkText("pending");
     if (!replyPending(pending, Consumer.pending(consumer), limit)) return false;
   }
   return true;
@@ -174,12 +166,12 @@ function replyPending(pending: usize, own: usize, limit: u64): bool {
  * bytes.
  */
 function replyPosition(group: usize): void {
-  replyName("last-delivered-id");
+  replyBulkText("last-delivered-id");
   replyId(Group.lastMs(group), Group.lastSeq(group));
-  replyName("entries-read");
+  replyBulkText("entries-read");
   if (Group.read(group) == UNKNOWN) replyNull();
   else replyInteger(Group.read(group));
-  replyName("lag");
+  replyBulkText("lag");
   if (computeLag(stream, group)) replyInteger(lag);
   else replyNull();
 }
@@ -200,7 +192,7 @@ export function xinfogroups(): i32 {
       return REFUSED_OUT_OF_MEMORY;
     }
     replyMap(6);
-    replyName("name");
+    replyBulkText("name");
     replyBulk(Name.ptr(group), Name.length(group));
     replyField("consumers", Names.count(Group.consumers(group)));
     replyField("pending", IdTree.count(Group.pending(group)));
@@ -227,7 +219,7 @@ export function xinfoconsumers(): i32 {
       return REFUSED_OUT_OF_MEMORY;
     }
     replyMap(isCompat8() ? 4 : 3);
-    replyName("name");
+    replyBulkText("name");
     replyBulk(Name.ptr(consumer), Name.length(consumer));
     replyField("pending", IdTree.count(Consumer.pending(consumer)));
     replyField("idle", max(nowMs() - Consumer.seenAt(consumer), 0));
@@ -247,12 +239,12 @@ function replyCommonFields(moreFields: u32): void {
   replyField("length", Stream.length(stream));
   replyField("radix-tree-keys", IdTree.count(index));
   replyField("radix-tree-nodes", radixNodes(index));
-  replyName("last-generated-id");
+  replyBulkText("last-generated-id");
   replyId(Stream.lastMs(stream), Stream.lastSeq(stream));
-  replyName("max-deleted-entry-id");
+  replyBulkText("max-deleted-entry-id");
   replyId(Stream.deletedMs(stream), Stream.deletedSeq(stream));
   replyField("entries-added", Stream.added(stream));
-  replyName("recorded-first-entry-id");
+  replyBulkText("recorded-first-entry-id");
   replyId(Stream.firstMs(stream), Stream.firstSeq(stream));
   if (!isCompat8()) return;
   replyField("idmp-duration", IDMP_SECONDS);

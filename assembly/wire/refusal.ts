@@ -35,6 +35,15 @@ export class Refusal {
     return false;
   }
 
+  /** Returns true if `status` is the latest refusal with a text, and the text starts with the ASCII `prefix`. */
+  static startsWith(status: i32, prefix: string): bool {
+    const refusal = changetype<Refusal>(CURRENT);
+    if (status != REFUSED_WITH_TEXT || refusal.length < <u32>prefix.length) return false;
+    for (let i = 0; i < prefix.length; i++)
+      if (load<u8>(refusal.start() + i) != prefix.charCodeAt(i)) return false;
+    return true;
+  }
+
   /** Appends ASCII text. */
   text(text: string): Refusal {
     for (let i = 0; i < text.length && this.length < MAX_TEXT_BYTES; i++)

@@ -14,7 +14,7 @@ import {
   STATE_RESULT_PTR,
 } from "../abi";
 import { Bytes } from "../base/bytes";
-import { MAX_DOUBLE_BYTES } from "../base/doubletext";
+import { MAX_DOUBLE_BYTES, renderShortDouble } from "../base/doubletext";
 import { allocBuffer, resizeBuffer } from "../heap/buffers";
 import { free, roundUp } from "../heap/heap";
 import { render, width } from "../base/integers";
@@ -101,6 +101,13 @@ export function replyBulk(ptr: usize, length: u32): void {
   Reply.setEnd(at + length + 2);
 }
 
+/** Writes an ASCII string as a bulk string. Reserve its length + MAX_LINE_BYTES first. */
+export function replyBulkText(text: string): void {
+  const end = writeAscii(writeHead(Reply.end(), 0x24, text.length), text);
+  store<u16>(end, 0x0a0d);
+  Reply.setEnd(end + 2);
+}
+
 /** Returns the status that leaves a bulk string reply to the host. */
 export function replyByReference(ptr: usize, length: u32): i32 {
   store<u32>(STATE_RESULT_PTR, <u32>ptr);
@@ -162,12 +169,21 @@ export function replyBulkInteger(value: i64): void {
 
 /** Writes a double (in RESP2, a bulk string). Reserve MAX_LINE_BYTES first. */
 export function replyDouble(value: f64): void {
-  if (load<u32>(STATE_PROTOCOL) != 3) return replyBulk(DOUBLE, renderScore(value, DOUBLE));
+  replyDoubleText(renderScore(value, DOUBLE));
+}
+
+/** Writes a double in Redis 8's notation, whatever `compat-version` is. Reserve MAX_LINE_BYTES first. */
+export function replyShortDouble(value: f64): void {
+  replyDoubleText(renderShortDouble(value, DOUBLE));
+}
+
+function replyDoubleText(length: u32): void {
+  if (load<u32>(STATE_PROTOCOL) != 3) return replyBulk(DOUBLE, length);
   const at = Reply.end();
   store<u8>(at, 0x2c);
-  const end = at + 1 + renderScore(value, at + 1);
-  store<u16>(end, 0x0a0d);
-  Reply.setEnd(end + 2);
+  Bytes.copy(at + 1, DOUBLE, length);
+  store<u16>(at + 1 + length, 0x0a0d);
+  Reply.setEnd(at + length + 3);
 }
 
 /** Writes a null array. Reserve MAX_LINE_BYTES first. */

@@ -11,6 +11,7 @@ import { databases, dumpFamily, generic, migrateFamily, migrationFamily } from "
 import { geospatial } from "./geo/rows.ts";
 import { hashes } from "./hash/rows.ts";
 import { hyperLogLogs } from "./hyperloglog/rows.ts";
+import { jsonDocuments } from "./json/rows.ts";
 import { blockingLists, lists } from "./list/rows.ts";
 import { pubsubFamily } from "./pubsub/rows.ts";
 import { replicationFamily, waitFamily } from "./replication/rows.ts";
@@ -55,6 +56,7 @@ export const families: readonly Family[] = [
   blockingSortedSets,
   aclFamily,
   bloomFilters,
+  jsonDocuments,
 ];
 
 /** The server's command table. It is built once and is immutable. */

@@ -5,6 +5,7 @@
 // They do not apply to a replayed write: the master has executed it, and a refusal would make this node diverge.
 import { isReplayed } from "../../base/replay";
 import { Refusal } from "../../wire/refusal";
+import { MAX_COMMAND_BYTES, refuseCommandSize } from "./limits";
 import { Document } from "./tree/document";
 import { MAX_UNINDEXED } from "./tree/nodes";
 
@@ -18,6 +19,7 @@ const BYTES_PER_STEP: u32 = 16;
 
 let spentSteps: u64 = 0;
 let allowedSteps: u64 = BASE_STEPS;
+let chargedBytes: u64 = 0;
 
 export abstract class Budget {
   /** Raises the limit for a document on which the command evaluates a path. */
@@ -47,7 +49,17 @@ export abstract class Budget {
     return count <= limit || isReplayed() ? 0 : refuseMatches(limit);
   }
 
+  /**
+   * Counts bytes that the command copies, scans or replies with after it has found its matches, which can be the
+   * same value many times. Returns 0 or a refusal.
+   */
+  @inline static charge(bytes: u32): i32 {
+    chargedBytes += bytes;
+    return chargedBytes <= MAX_COMMAND_BYTES || isReplayed() ? 0 : refuseCommandSize();
+  }
+
   @inline static reset(): void {
+    chargedBytes = 0;
     spentSteps = 0;
     allowedSteps = BASE_STEPS;
   }

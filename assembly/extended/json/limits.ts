@@ -5,8 +5,8 @@ import { refuse } from "../../wire/refusal";
 export const MAX_DEPTH: u32 = 127;
 /** The longest text of a document, as `Measure` counts it. */
 export const MAX_TEXT_BYTES: u32 = 128 << 20;
-/** The most bytes that one command may copy. A path can match the same value many times. */
-export const MAX_EDIT_BYTES: u32 = 512 << 20;
+/** The most bytes that one command may process (budget.ts). */
+export const MAX_COMMAND_BYTES: u32 = 512 << 20;
 /** The longest text in a reply. Indentation and repeated matches can make it much longer than the document. */
 export const MAX_REPLY_BYTES: u32 = 256 << 20;
 
@@ -22,8 +22,8 @@ export function refuseSize(): i32 {
   return refuse("ERR the JSON document would exceed the limit of 128 MiB");
 }
 
-export function refuseEditSize(): i32 {
-  return refuse("ERR the command would copy more than the limit of 512 MiB");
+export function refuseCommandSize(): i32 {
+  return refuse("ERR the command would process more than the limit of 512 MiB");
 }
 
 export function refuseReplySize(): i32 {

@@ -61,10 +61,11 @@ export function markItem(document: Document, itemSlot: u32): i32 {
   return Journal.store(document, document.block + itemSlot, NO_CELL);
 }
 
-/** Removes the marked items. None is before `index`. */
-export function sweepItems(document: Document, slot: u32, index: u32): i32 {
-  const array = document.node(document.cellAt(slot));
+/** Removes the marked items of an array, of which `index` is the first. Does nothing if that is done already. */
+export function sweepItems(document: Document, cell: Cell, index: u32): i32 {
+  const array = document.node(cell);
   const count = Container.count(array);
+  if (index >= count || ArrayNode.item(array, index) != NO_CELL) return 0;
   const status = Journal.save(document, ArrayNode.itemAt(array, index), (count - index) * CELL_BYTES);
   if (status != 0) return status;
   let kept = index;

@@ -11,9 +11,9 @@
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { Bytes } from "../../../base/bytes";
 import { Scratch } from "../../../heap/scratch";
-import { MAX_EDIT_BYTES, refuseEditSize } from "../limits";
 import { compactIfNeeded } from "../tree/copy";
 import { Document } from "../tree/document";
+import { Budget } from "../budget";
 
 /** The saved bytes are a document's record. */
 const TRACKED: u32 = 0;
@@ -31,7 +31,6 @@ class Header {
 }
 
 const ENTRIES = Scratch.at(memory.data(2048, 8), 2048);
-let copiedBytes: u64 = 0;
 
 /** Unless stated otherwise, a function returns 0 or a refusal. */
 export abstract class Journal {
@@ -59,12 +58,6 @@ export abstract class Journal {
     return status;
   }
 
-  /** Counts bytes that the command is about to copy. */
-  @inline static charge(bytes: u32): i32 {
-    copiedBytes += bytes;
-    return copiedBytes > MAX_EDIT_BYTES ? refuseEditSize() : 0;
-  }
-
   /**
    * Undoes all edits if `status` is a refusal, and otherwise keeps them. Returns `status`. Afterwards, the cells
    * and slots of the documents are invalid.
@@ -77,13 +70,12 @@ export abstract class Journal {
       else if (header.kind == TRACKED) compactIfNeeded(header.document);
     }
     ENTRIES.clear();
-    copiedBytes = 0;
     return status;
   }
 }
 
 function add(kind: u32, document: Document, target: u32, saved: usize, length: u32): i32 {
-  const status = Journal.charge(length);
+  const status = Budget.charge(length);
   if (status != 0) return status;
   const at = ENTRIES.extend(length + offsetof<Header>());
   if (at == 0) return REFUSED_OUT_OF_MEMORY;

@@ -10,13 +10,14 @@ import { copyValue } from "../tree/copy";
 import { Document } from "../tree/document";
 import { Measure, scalarNodeBytes } from "../tree/measure";
 import { StringNode } from "../tree/nodes";
+import { Budget } from "../budget";
 import { Journal } from "./journal";
 
 /** Checks the limits for new content, and reserves `nodeBytes`. */
 export function makeRoom(document: Document, nodeBytes: u32, textBytes: u32, depth: u32): i32 {
   if (depth > MAX_DEPTH) return refuseDepth();
   if (<u64>document.textBytes + textBytes > MAX_TEXT_BYTES) return refuseSize();
-  const status = Journal.charge(nodeBytes);
+  const status = Budget.charge(nodeBytes);
   if (status != 0) return status;
   if (!document.reserve(nodeBytes)) return REFUSED_OUT_OF_MEMORY;
   document.textBytes += textBytes;

@@ -1,6 +1,7 @@
 // Reads the tokens of a path's text. Spaces are allowed between any two tokens; other whitespace is not.
 import { Refusal } from "../../../wire/refusal";
 
+const SYNTAX_ERROR = "ERR invalid JSON path at position ";
 export const enum Char {
   SPACE = 0x20,
   DOUBLE_QUOTE = 0x22,
@@ -96,7 +97,12 @@ export class Scanner {
 
   /** Returns the refusal for a syntax error at the current position, which counts bytes from 0. */
   expected(what: string): i32 {
-    const refusal = Refusal.begin("ERR invalid JSON path at position ").integer(this.at - this.start);
+    const refusal = Refusal.begin(SYNTAX_ERROR).integer(this.at - this.start);
     return refusal.text(": expected ").text(what).status();
   }
+}
+
+/** Returns true if the latest `compilePath` has returned `status` because of the syntax, and not because of a limit. */
+export function isInvalidPath(status: i32): bool {
+  return Refusal.startsWith(status, SYNTAX_ERROR);
 }
