@@ -57,6 +57,14 @@ describe("one cluster under three runtimes", () => {
     expect(reported.map((runtime) => runtime?.split(" ")[0]?.toLowerCase())).toEqual([...runtimes]);
   });
 
+  test.each([...RUNTIMES])("under %s, a JSON path loads the regular expression library", async (runtime) => {
+    // Each key is in a slot of the master under that runtime.
+    const key = { bun: "b", deno: "c", node: "a" }[runtime];
+    const { port } = servers[RUNTIMES.indexOf(runtime)]!;
+    await redisCli(["-c", "-p", port, "JSON.SET", key, "$", '["a1","b"]']);
+    expect((await redisCli(["-c", "-p", port, "JSON.GET", key, '$[?(@=~"[0-9]")]'])).trim()).toBe('["a1"]');
+  });
+
   test.each(variants(RUNTIMES, 2))(
     "a master under %s is killed, its replica is promoted, and it rejoins as a replica",
     async (runtime) => {
