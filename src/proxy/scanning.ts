@@ -213,7 +213,7 @@ async function filterByType(
         }),
     ),
   );
-  return keys.filter((_, i) => types[i] === type);
+  return keys.filter((_, i) => types[i]!.toLowerCase() === type);
 }
 
 const query = (shard: Shard, ...request: readonly Part[]): Promise<Uint8Array> =>
