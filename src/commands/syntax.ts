@@ -145,7 +145,8 @@ class Parser {
     const keySpec =
       explicitSpec === undefined ? Math.min(this.#nextKeySpec, this.keySpecs - 1) : Number(explicitSpec);
     this.#nextKeySpec = keySpec + 1;
-    return argumentOf({ name, type, keySpec, ...before, multiple });
+    // COMMAND INFO shows no key spec for JSON.DEBUG.
+    return argumentOf({ name, type, ...(keySpec >= 0 && { keySpec }), ...before, multiple });
   }
 
   #group(head: { name: string; token?: string }): Argument {

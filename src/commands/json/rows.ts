@@ -149,6 +149,7 @@ export const jsonDocuments = family("json", [
     complexity: "O(N) for N bytes in the reply.",
     summary: "Returns the values that a path matches in each of several keys, as JSON text.",
     syntax: "key... path",
+    tips: ["request_policy:multi_shard"],
     run: engine.jsonMget,
   },
   {

@@ -48,10 +48,12 @@ each("%s has a summary, a version and consistent flags", (_, { command }) => {
  * implementations handle such short requests.
  */
 const LOOSE_ARITY: ReadonlySet<string> = new Set([
+  "bf.debug",
   "cluster|migrateslots",
   "geohash",
   "geopos",
   "hotkeys|start",
+  "json.arrappend",
   "pfmerge",
 ]);
 
