@@ -8,6 +8,7 @@
 import { ENCODING_LISTPACK, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE, TYPE_SET, TYPE_ZSET } from "../abi";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
+import { mergeSort } from "../base/sort";
 import { Entry } from "../table/entry";
 import { lookupRead } from "../keyspace/expiry";
 import { alloc, free } from "../heap/heap";
@@ -101,34 +102,18 @@ function sizeOfSource(entry: usize): u32 {
  * order.
  */
 export function sortSources(): void {
-  let from = records;
-  let to = records + (count << RECORD_SHIFT);
-  for (let width: u32 = 1; width < count; width <<= 1) {
-    for (let low: u32 = 0; low < count; low += 2 * width) {
-      mergeRuns(from, to, low, min(low + width, count), min(low + 2 * width, count));
-    }
-    const merged = to;
-    to = from;
-    from = merged;
-  }
-  if (from != records) memory.copy(records, from, count << RECORD_SHIFT);
+  mergeSort<SizedSource>(records, records + (count << RECORD_SHIFT), count);
 }
 
-function mergeRuns(from: usize, to: usize, low: u32, middle: u32, high: u32): void {
-  let left = low;
-  let right = middle;
-  for (let i = low; i < high; i++) {
-    const takesLeft = left < middle && (right == high || sizeAt(from, left) <= sizeAt(from, right));
-    memory.copy(
-      to + (i << RECORD_SHIFT),
-      from + ((takesLeft ? left++ : right++) << RECORD_SHIFT),
-      1 << RECORD_SHIFT,
-    );
-  }
-}
+@unmanaged
+class SizedSource {
+  entry: u32;
+  size: u32;
+  weight: f64;
 
-function sizeAt(from: usize, index: u32): u32 {
-  return load<u32>(from + (index << RECORD_SHIFT), 4);
+  @inline isAfter(other: SizedSource): bool {
+    return this.size > other.size;
+  }
 }
 
 /**

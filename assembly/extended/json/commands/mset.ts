@@ -1,49 +1,48 @@
-// JSON.MSET. It changes the existing keys under one journal, and then creates the new keys.
+// JSON.MSET. As in RedisJSON, it first checks all triples against the unchanged keys, and then applies them in order.
+// A triple whose path has no match and no parent by then is skipped.
 import { EVENT_JSON_MSET, EVENT_NEW, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { Scratch } from "../../../heap/scratch";
 import { deleteKey } from "../../../keyspace/access";
 import { Events } from "../../../keyspace/events";
 import { Args } from "../../../wire/args";
 import { replyOk } from "../../../wire/reply";
+import { findFirstValue } from "../path/evaluate";
 import { Matches } from "../path/matches";
+import { Path, PathId } from "../path/program";
 import { Document } from "../tree/document";
 import { refuseNewKeyBelowRoot } from "./errors";
 import { findForWrite } from "./matches";
 import { Request, run } from "./request";
-import { addLastMember, checkCreatable, createKey, replaceMatches, replaceRoot } from "./set";
+import { addLastMember, checkCreatable, createKey, namesMember, replaceMatches, replaceRoot } from "./store";
 
 const TRIPLES = Scratch.at(memory.data(1024, 8), 1024);
 
-/** One key, path and value. The inherited record contains a root value until the command ends. */
+/** One key, path and value. The inherited record is the value; after a root was replaced, it is the old document. */
 @unmanaged
 class Triple extends Document {
-  /** The key did not exist before the command. */
-  isNew: bool;
-  /** This triple has added the key to the keyspace. */
-  isCreator: bool;
-  isChanged: bool;
   keyIndex: u32;
-
-  @inline key(): usize {
-    return Args.ptr(this.keyIndex);
-  }
-
-  @inline keyLength(): u32 {
-    return Args.length(this.keyIndex);
-  }
+  path: PathId;
+  changes: u32;
+  /** This triple has added the key to the keyspace, which the journal cannot undo. */
+  isCreator: bool;
 }
 
 /** JSON.MSET key path value [key path value …] */
 export function jsonMset(): i32 {
+  // A key that is created may have to be removed again, so its event is emitted last.
+  const wanted = Events.suppressCreated();
   const status = run(setAll);
+  Events.restoreWanted(wanted);
   let changes = 0;
   for (let at = TRIPLES.start; at < TRIPLES.end(); at += offsetof<Triple>()) {
     const triple = changetype<Triple>(at);
+    const key = Args.ptr(triple.keyIndex);
+    const length = Args.length(triple.keyIndex);
     triple.close();
-    if (status < 0 && triple.isCreator) deleteKey(triple.key(), triple.keyLength());
-    if (status < 0 || !triple.isChanged) continue;
-    if (triple.isCreator) Events.emit(EVENT_NEW, triple.key(), triple.keyLength());
-    Events.changed(EVENT_JSON_MSET, triple.key(), triple.keyLength());
+    if (status < 0 && triple.isCreator) deleteKey(key, length);
+    if (status < 0 || triple.changes == 0) continue;
+    if (triple.isCreator) Events.emit(EVENT_NEW, key, length);
+    Events.changed(EVENT_JSON_MSET, key, length);
     changes++;
   }
   TRIPLES.clear();
@@ -53,56 +52,56 @@ export function jsonMset(): i32 {
 }
 
 function setAll(request: Request): i32 {
-  // The journal refers to the records, so the list must not move.
-  if (!TRIPLES.reserve(((Args.count() + 1) / 3) * offsetof<Triple>())) return REFUSED_OUT_OF_MEMORY;
   let status = 0;
   for (let i: u32 = 1; i < Args.count() && status == 0; i += 3) {
-    const triple = changetype<Triple>(TRIPLES.extend(offsetof<Triple>()));
-    memory.fill(changetype<usize>(triple), 0, offsetof<Triple>());
-    triple.keyIndex = i;
-    status = setExisting(request, triple);
-    request.operand.close();
+    const at = TRIPLES.extend(offsetof<Triple>());
+    if (at == 0) return REFUSED_OUT_OF_MEMORY;
+    memory.fill(at, 0, offsetof<Triple>());
+    changetype<Triple>(at).keyIndex = i;
+    status = prepare(request, changetype<Triple>(at));
+  }
+  for (let at = TRIPLES.start; at < TRIPLES.end() && status == 0; at += offsetof<Triple>()) {
+    status = apply(request, changetype<Triple>(at));
+    changetype<Triple>(at).changes = request.changes;
     request.changes = 0;
   }
-  const wanted = Events.suppressCreated();
-  for (let at = TRIPLES.start; at < TRIPLES.end() && status == 0; at += offsetof<Triple>())
-    if (changetype<Triple>(at).isNew) status = setNew(request, changetype<Triple>(at));
-  Events.restoreWanted(wanted);
   return status;
 }
 
-/** Checks a triple, and applies it if its key exists. The order of the checks is RedisJSON's. */
-function setExisting(request: Request, triple: Triple): i32 {
+/** The order of the checks is RedisJSON's. */
+function prepare(request: Request, triple: Triple): i32 {
   const valueIndex = triple.keyIndex + 2;
-  let status = request.openForWrite(triple.keyIndex);
+  let status = request.openForCheck(triple.keyIndex);
   if (status != 0) return status;
   if (valueIndex > Args.count()) return REFUSED_ARITY;
   request.setPath(triple.keyIndex + 1);
-  const isRoot = request.isRoot();
-  if (!isRoot && !request.hasKey) return refuseNewKeyBelowRoot();
-  const path = request.compile();
-  if (!isRoot) status = findForWrite(request, path);
-  if (!isRoot && status == 0 && Matches.count() == 0) status = checkCreatable(path);
+  if (!request.isRoot() && !request.hasKey) return refuseNewKeyBelowRoot();
+  const path = (triple.path = request.compile());
+  if (path < 0) return path;
+  if (!request.isRoot() && !namesMember(path)) {
+    status = findFirstValue(path, request.document);
+    if (status == 0 && Matches.count() == 0) status = checkCreatable(path);
+  }
   if (status == 0) status = valueIndex == Args.count() ? REFUSED_ARITY : request.parseOperand(valueIndex);
   if (status != 0) return status;
-  if (!isRoot) {
-    status = Matches.count() > 0 ? replaceMatches(request) : addLastMember(request, path);
-    triple.isChanged = request.changes > 0;
-    return status;
-  }
   triple.swap(request.operand);
-  triple.isChanged = true;
-  triple.isNew = !request.hasKey;
-  if (request.hasKey) return replaceRoot(request.document, triple);
   triple.trim();
   return 0;
 }
 
-/** The key exists if an earlier triple has created it. */
-function setNew(request: Request, triple: Triple): i32 {
-  const status = request.openForWrite(triple.keyIndex);
+function apply(request: Request, triple: Triple): i32 {
+  let status = request.openForWrite(triple.keyIndex);
   if (status != 0) return status;
-  if (request.hasKey) return replaceRoot(request.document, triple);
-  triple.isCreator = createKey(triple.keyIndex, triple);
-  return triple.isCreator ? 0 : REFUSED_OUT_OF_MEMORY;
+  if (!request.hasKey) {
+    status = createKey(request, triple.keyIndex, triple);
+    triple.isCreator = status == 0;
+    return status;
+  }
+  if (Path.at(triple.path).isRoot()) return replaceRoot(request, triple);
+  request.operand.close();
+  request.operand.swap(triple);
+  status = findForWrite(request, triple.path);
+  if (status != 0) return status;
+  if (Matches.count() > 0) return replaceMatches(request);
+  return namesMember(triple.path) ? addLastMember(request, triple.path) : 0;
 }

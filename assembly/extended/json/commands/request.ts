@@ -51,10 +51,13 @@ export class Request {
     return this.open(lookupRead(slotOfArgument(keyIndex), Args.ptr(keyIndex), Args.length(keyIndex)));
   }
 
+  /** Looks up a key that the command may change later. */
+  openForCheck(keyIndex: u32): i32 {
+    return this.open(lookupWrite(slotOfArgument(keyIndex), Args.ptr(keyIndex), Args.length(keyIndex)));
+  }
+
   openForWrite(keyIndex: u32): i32 {
-    const status = this.open(
-      lookupWrite(slotOfArgument(keyIndex), Args.ptr(keyIndex), Args.length(keyIndex)),
-    );
+    const status = this.openForCheck(keyIndex);
     return this.hasKey ? Journal.track(this.document) : status;
   }
 
