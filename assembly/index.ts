@@ -54,7 +54,14 @@ export {
   renameKey,
 } from "./keyspace/access";
 export { setExpiry, setString, typeAndEncodingOf, stringOf, typeOf } from "./keyspace/access";
-export { kindEncodingName, kindName, kindOfModule } from "./kinds/extended";
+export {
+  kindCreatedCount,
+  kindEncodingName,
+  kindName,
+  kindOfModule,
+  kindValueCount,
+  kindVersion,
+} from "./kinds/extended";
 export { fieldOf, setField } from "./hash/access";
 export { collectionOf, freeElements, listElements, setList } from "./host/collection";
 // Fault injection and introspection

@@ -34,6 +34,9 @@ export class ExtendedKind {
   oldestVersion: u32;
   newestVersion: u32;
   valueBytes: u32;
+  /** The number of values that were ever initialized, and of those that are fully freed. Both wrap around. */
+  createdCount: u32;
+  freedCount: u32;
   /** Returns about the number of heap blocks, in constant time. A value with many is freed lazily. */
   blocks: (record: usize) => u32;
   /** See `releaseRecord` in kind.ts. */
@@ -158,6 +161,21 @@ export function kindEncodingName(index: u32): usize {
   return index < kindCount ? changetype<usize>(kindAt(index).encodingName) : 0;
 }
 
+/** Returns the version of the RDB form that a kind writes. */
+export function kindVersion(index: u32): u32 {
+  return (<u32>kindAt(index).moduleId) & VERSION_MASK;
+}
+
+/** Returns a number that changes whenever a value of the kind is created. */
+export function kindCreatedCount(index: u32): u32 {
+  return kindAt(index).createdCount;
+}
+
+/** Returns the number of a kind's values, including those that are being loaded or freed. */
+export function kindValueCount(index: u32): u32 {
+  return kindAt(index).createdCount - kindAt(index).freedCount;
+}
+
 /** Returns the record of an entry whose kind was registered with `T`. It is valid until the entry moves. */
 export function recordOf<T>(entry: usize): T {
   return changetype<T>(Extended.record(Entry.value(entry)));
@@ -168,6 +186,14 @@ export abstract class Extended {
   static init(value: usize, kind: ExtendedKind): void {
     memory.fill(value, 0, kind.valueBytes);
     store<u32>(value, kind.index | (nextSerial++ << 8));
+    kind.createdCount++;
+  }
+  /** See `releaseRecord` in kind.ts. */
+  static release(value: usize, budget: u32): bool {
+    const kind = Extended.kind(value);
+    const isFreed = kind.release(Extended.record(value), budget);
+    if (isFreed) kind.freedCount++;
+    return isFreed;
   }
   @inline static kindIndex(value: usize): u32 {
     return load<u8>(value);

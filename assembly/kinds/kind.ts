@@ -138,7 +138,7 @@ export function releaseRecord(valueType: u32, record: usize, budget: u32): bool 
     case TYPE_STREAM:
       return StreamKind.release(record, budget);
     case TYPE_EXTENDED:
-      return Extended.kind(record).release(Extended.record(record), budget);
+      return Extended.release(record, budget);
     default:
       return unreachable();
   }

@@ -13,6 +13,7 @@ import type { Slice } from "../resp/reply.ts";
 import { Additions } from "./additions.ts";
 import { IncomingValue, type RefuseValue } from "./incoming.ts";
 import type { LookupMode } from "./keyspace/lookup-mode.ts";
+import { kindIndex } from "./keyspace/value-types.ts";
 import type { Memory } from "./memory.ts";
 import { Scratch } from "./scratch.ts";
 import { SlotWriter } from "./slot-writer.ts";
@@ -21,6 +22,7 @@ import { SteppedRestore } from "./stepped-restore.ts";
 
 /** Bytes of a JavaScript buffer that are checksummed per engine call. */
 const SCRATCH = 8192;
+const MODULE_VERSION_MASK = 1023n;
 
 export class Rdb {
   /**
@@ -65,6 +67,24 @@ export class Rdb {
   /** Returns true if an extended kind can load the values that have this module ID. */
   canLoadModule(id: bigint): boolean {
     return this.memory.wasm.kindOfModule(id) >= 0;
+  }
+
+  /** Returns true if an extended kind loads the values that have this module ID, and writes an older version. */
+  isNewerModuleForm(id: bigint): boolean {
+    const { wasm } = this.memory;
+    const index = wasm.kindOfModule(id);
+    return index >= 0 && Number(id & MODULE_VERSION_MASK) > wasm.kindVersion(index);
+  }
+
+  /**
+   * Counts the values of an extended kind in constant time. `existing` includes values that are being loaded or
+   * freed. `created` changes whenever a value is created.
+   */
+  kindCounts(name: string): { readonly existing: number; readonly created: number } {
+    const { wasm } = this.memory;
+    const index = kindIndex(this.memory, name);
+    if (index === undefined) return { existing: 0, created: 0 };
+    return { existing: wasm.kindValueCount(index), created: wasm.kindCreatedCount(index) };
   }
 
   /** Returns the version for the footer of a DUMP payload that contains a value of this RDB type. */

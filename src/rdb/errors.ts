@@ -24,11 +24,19 @@ export const corruptValue = (key: Uint8Array): RdbError =>
 export const unsupportedText = (key: Uint8Array, what: string): string =>
   `${keyText(key)}: slotmesh does not support ${what}`;
 
+/** A value of a supported type that exceeds a limit. */
+export class UnsupportedValueError extends UnsupportedDataError {
+  constructor(
+    key: Uint8Array,
+    readonly description: string,
+  ) {
+    super(`cannot load key ${unsupportedText(key, description)}`);
+  }
+}
+
 /** Returns the error for a value that the engine has refused (see `RefuseValue`). */
 export const refusedValue = (key: Uint8Array, unsupported: string | undefined): RdbError =>
-  unsupported === undefined
-    ? corruptValue(key)
-    : new UnsupportedDataError(`cannot load key ${unsupportedText(key, unsupported)}`);
+  unsupported === undefined ? corruptValue(key) : new UnsupportedValueError(key, unsupported);
 
 /** Describes the content of a file or a replication stream that ran out of memory. `maxmemory` plays no part. */
 export const TOO_MUCH_DATA =

@@ -14,7 +14,7 @@ export const MODULE_ID_BYTES = 9;
 const NAME_CHARACTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 /** Decodes the ID at the start of a module's data. Returns undefined if there is none. */
-function moduleIdOf(bytes: Uint8Array): bigint | undefined {
+export function moduleIdOf(bytes: Uint8Array): bigint | undefined {
   if (bytes.length < MODULE_ID_BYTES || bytes[0] !== RDB_LENGTH_64) return undefined;
   return new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(1);
 }
@@ -32,7 +32,7 @@ export function isExtendedValue(
   return id !== undefined && engine.canLoadModule(id);
 }
 
-/** Returns the name in the ID of a module type, as TYPE prints it, such as `ReJSON-RL`. */
+/** Returns the name in the ID of a module type, as TYPE prints it, such as `TSDB-TYPE`. */
 export function moduleTypeName(id: Uint8Array): string {
   const bits = moduleIdOf(id);
   if (bits === undefined) return "unknown";

@@ -1,7 +1,22 @@
-// How a replica announces the RDB versions that it reads.
+// How a replica announces the RDB versions and the types that it reads.
 
 /** Sent as `REPLCONF capa` by a slotmesh replica that reads Redis's RDB versions up to 14. */
 export const RDB_CAPABILITY = "slotmesh-rdb-14";
+
+/** Sent likewise by a slotmesh replica that stores JSON documents and Bloom filters. */
+export const MODULE_TYPES_CAPABILITY = "slotmesh-json-bloom";
+
+/** The arguments of REPLCONF that every replication client of this release sends. */
+export const CAPABILITY_ARGUMENTS: readonly string[] = [
+  "eof",
+  "psync2",
+  RDB_CAPABILITY,
+  MODULE_TYPES_CAPABILITY,
+].flatMap((name) => ["capa", name]);
+
+/** Fields of INFO replication: the module types that the data has, and the replicas that may lack them. */
+export const TYPES_IN_USE_FIELD = "module_types_in_use";
+export const UNCONFIRMED_REPLICAS_FIELD = "module_types_unconfirmed_replicas";
 
 /** The first major release of Valkey that has its own RDB format, and expiring hash fields. */
 export const VALKEY_FORMAT_RELEASE = 9;

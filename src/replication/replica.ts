@@ -9,7 +9,7 @@ import { encodeRequest, type Part } from "../resp/encode.ts";
 import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sync-replicas.ts";
 import { PayloadReader } from "./payload.ts";
 import { parsePsyncReply } from "./psync.ts";
-import { RDB_CAPABILITY, VALKEY_FORMAT_RELEASE } from "./rdb-support.ts";
+import { CAPABILITY_ARGUMENTS, VALKEY_FORMAT_RELEASE } from "./rdb-support.ts";
 import type { ReplicaEffect, ReplicaEvent, ReplicaContext } from "./replica-events.ts";
 
 type Phase =
@@ -311,7 +311,7 @@ export class ReplicaMachine {
       ...(member === undefined ? [] : ["capa", MEMBER_CAPABILITY + member]),
       ...(masterId === undefined ? [] : ["capa", MASTER_CAPABILITY + masterId]),
     ];
-    ask("REPLCONF capa", "REPLCONF", "capa", "eof", "capa", "psync2", "capa", RDB_CAPABILITY, ...own);
+    ask("REPLCONF capa", "REPLCONF", ...CAPABILITY_ARGUMENTS, ...own);
     // Without this, Valkey refuses a full sync of data with expiring hash fields. Redis rejects the option.
     ask(VERSION_REQUEST, "REPLCONF", "version", `${VALKEY_FORMAT_RELEASE}.0.0`);
     this.#phase = { name: "replconf", pendingReplies };

@@ -37,6 +37,15 @@ export function typeName(memory: Memory, type: TypeCode): string | undefined {
   return TYPE_NAMES[type] ?? nameAt(memory, memory.wasm.kindName(type - abi.TYPE_EXTENDED));
 }
 
+/** Returns the index of the extended kind that has this name, or undefined. */
+export function kindIndex(memory: Memory, name: string): number | undefined {
+  for (let index = 0; ; index++) {
+    const each = nameAt(memory, memory.wasm.kindName(index));
+    if (each === undefined) return undefined;
+    if (each === name) return index;
+  }
+}
+
 /**
  * Returns undefined for an unknown encoding.
  * @param shape a type and an encoding, as the engine's `typeAndEncodingOf` and `inspect` return them

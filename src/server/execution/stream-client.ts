@@ -1,6 +1,7 @@
 // The internal client that replays the master's stream or the AOF. It skips admission and gets no replies. A
 // command that cannot run on this server stops the replay, because the data would diverge. A syntax error does
 // not: Redis and Valkey propagate some valid requests in a malformed form, and skip those themselves.
+import { commandTable } from "../../commands/families.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { keyText, OTHER_DATABASES_HINT, TOO_MUCH_DATA } from "../../rdb/errors.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
@@ -37,7 +38,22 @@ function fatalCauseOf(error: string): string | undefined {
   return `a RESTORE of key ${error.slice(UNSUPPORTED_PAYLOAD_PREFIX.length)}`;
 }
 
+/** RedisBloom propagates an addition that a full filter has refused. Every other propagated write has succeeded. */
+const FAILED_ON_MASTER = "ERR non scaling filter is full";
+/** The errors for a request that exceeds a limit of slotmesh, which Redis's modules may not have. */
+const EXCEEDS_LIMIT = /\b(limit|maximum size|not supported)\b/;
+
+/** Describes a failed write to a JSON document or a Bloom filter, if it must stop the replay. */
+function moduleCauseOf(error: string, command: string, canStartOver: boolean): string | undefined {
+  const row = commandTable.rows.find(({ fullName }) => fullName === command);
+  if (row?.command.flags.includes("module") !== true) return undefined;
+  const isFatal = canStartOver || EXCEEDS_LIMIT.test(error);
+  return isFatal ? `a ${command.toUpperCase()} that fails here (${toUnicode(error)})` : undefined;
+}
+
 export interface StreamListener {
+  /** True if a stop leads to a new copy of the data, as a full sync does. An AOF has no such source. */
+  readonly canStartOver?: boolean;
   /** Called with each error reply and the name of its command. */
   failed(text: string, command: string): void;
   /** Called when the replay stops. `cause` describes what the stream contains that cannot run here. */
@@ -62,8 +78,9 @@ export function createStreamClient(
     return true;
   };
   client.onError = (text, command) => {
+    if (text === FAILED_ON_MASTER) return;
     listener.failed(toUnicode(text), command);
-    const cause = fatalCauseOf(text);
+    const cause = fatalCauseOf(text) ?? moduleCauseOf(text, command, listener.canStartOver === true);
     if (cause !== undefined) stop(cause);
   };
   return client;

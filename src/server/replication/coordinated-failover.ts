@@ -110,9 +110,12 @@ export class CoordinatedFailover {
 
   #candidates(): readonly ReplicaLink[] {
     const target = this.#target;
-    const { replicas } = this.parts.master;
-    if (target === undefined) return replicas;
-    return replicas.filter(({ ip, port }) => ip === target.host && port === target.port);
+    const { replicas, types } = this.parts.master;
+    if (target !== undefined)
+      return replicas.filter(({ ip, port }) => ip === target.host && port === target.port);
+    // A replica acknowledges the commands that it has skipped, so its offset does not show that it lacks keys.
+    const confirmed = replicas.filter((link) => link.phase === "online" && !types.mayLack(link));
+    return confirmed.length > 0 ? confirmed : replicas;
   }
 
   #syncedCandidate(): ReplicaLink | undefined {

@@ -86,6 +86,7 @@ export class MasterStream {
   #createClient(connection: Connection): ClientConnection {
     const { clients, log, state } = this.parts;
     const client = createStreamClient(clients, connection, {
+      canStartOver: true,
       failed: (text, command) => {
         state.mayDifferFromStream = true;
         log.warn(

@@ -10,7 +10,7 @@ import {
   parseReplicaIdentity,
 } from "../../replication/in-sync-replicas.ts";
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
-import { RDB_CAPABILITY } from "../../replication/rdb-support.ts";
+import { MODULE_TYPES_CAPABILITY, RDB_CAPABILITY } from "../../replication/rdb-support.ts";
 import type { Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -20,6 +20,7 @@ import type { FullSyncOrigin } from "./full-sync.ts";
 import type { FullSyncScheduler } from "./full-sync-scheduler.ts";
 import { streamVersionOf } from "./replica-formats.ts";
 import { ReplicaLink } from "./replica-link.ts";
+import type { ReplicaTypes } from "./replica-types.ts";
 import { WriteAcks, type WriteAcksParts } from "./write-acks.ts";
 import type { WriteHold } from "./write-hold.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -87,6 +88,10 @@ export class ReplicationMaster {
     return Math.min(RDB_VERSION_NEWEST, ...this.replicas.map(streamVersionOf));
   }
 
+  get types(): ReplicaTypes {
+    return this.parts.fullSyncs.formats.types;
+  }
+
   get fullSyncBytes(): number {
     return this.parts.fullSyncs.memoryBytes;
   }
@@ -121,6 +126,7 @@ export class ReplicationMaster {
         if (fact.name === "psync2") link.supportsPsync2 = true;
         if (fact.name === "rdb-channel-repl") link.isRedis8 = true;
         if (fact.name === RDB_CAPABILITY) link.readsEveryVersion = true;
+        if (fact.name === MODULE_TYPES_CAPABILITY) link.hasModuleTypes = true;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
           link.member = parseReplicaIdentity(fact.name.slice(MEMBER_CAPABILITY.length));
         if (fact.name.startsWith(MASTER_CAPABILITY))
@@ -164,6 +170,7 @@ export class ReplicationMaster {
         link.reader = backlog.open("replica", answer.position);
         link.resyncedAtOffset = backlog.end;
         link.phase = "online";
+        this.types.check(link);
         log.notice(
           `Partial resynchronization request from ${link.ip}:${link.port} accepted. Continuing from offset ${request.offset}.`,
         );

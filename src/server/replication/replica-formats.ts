@@ -6,34 +6,34 @@ import type { Config } from "../../config/config.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import { steadyMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
+import { typesText } from "../../rdb/module-types.ts";
 import { VALKEY_FORMAT_RELEASE } from "../../replication/rdb-support.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
-import type { ReplicaLink } from "./replica-link.ts";
+import { addressOf, MAX_ADDRESSES, type ReplicaLink } from "./replica-link.ts";
+import { ReplicaTypes, type ReplicaTypesParts } from "./replica-types.ts";
 
 const FIRST_DELAY_MS = 2000;
 const MAX_DELAY_MS = 60_000;
-/** A replica chooses its own address, so the number of remembered addresses needs a limit. */
-const MAX_ADDRESSES = 1024;
 const WARNING_INTERVAL_MS = 60_000;
 
 const TOO_OLD = "the data has expiring hash fields, which the replica's version does not support";
 const LACKS_NACK =
   "XNACK was propagated, and a replica other than Redis 8.8 skips it, together with the rest of its transaction or script. Stop using XNACK, and give the replica a full sync before you promote it";
 
-interface ReplicaFormatsParts {
+interface ReplicaFormatsParts extends ReplicaTypesParts {
   readonly config: Config;
   readonly log: Log;
-  readonly rdb: Pick<Rdb, "nackCount">;
+  readonly rdb: Pick<Rdb, "nackCount" | "kindCounts">;
   readonly snapshots: Pick<Snapshots, "oldestVersion" | "requiredVersion">;
 }
 
 interface FailedSync {
   readonly rdbVersion: number;
+  /** False if only the module types in the data can explain the failure. */
+  readonly mayLackVersion: boolean;
   readonly atMs: number;
   readonly delayMs: number;
 }
-
-const addressOf = ({ ip, port }: ReplicaLink): string => `${ip}:${port}`;
 
 /** Returns the newest RDB version of a stream that the replica is known to read. */
 export function streamVersionOf(link: ReplicaLink): number {
@@ -42,13 +42,16 @@ export function streamVersionOf(link: ReplicaLink): number {
 }
 
 export class ReplicaFormats {
+  readonly types: ReplicaTypes;
   /** By address: the last full sync that the replica did not acknowledge. */
   readonly #failures = new Map<string, FailedSync>();
   /** The addresses that have had a warning in the current interval. */
   readonly #warned = new Set<string>();
   #intervalEndsAtMs = 0;
 
-  constructor(private readonly parts: ReplicaFormatsParts) {}
+  constructor(private readonly parts: ReplicaFormatsParts) {
+    this.types = new ReplicaTypes(parts);
+  }
 
   /** Returns the version of an RDB of the current data for this replica. */
   versionFor(link: ReplicaLink): number {
@@ -73,6 +76,7 @@ export class ReplicaFormats {
 
   /** Called periodically for an online replica, which receives commands that it may not know. */
   check(link: ReplicaLink): void {
+    this.types.check(link);
     const { nackCount } = this.parts.rdb;
     const missedNack = link.nackCount !== nackCount && streamVersionOf(link) < RDB_VERSION_NEWEST;
     if (!missedNack && !this.#isTooOld(link)) return;
@@ -83,7 +87,8 @@ export class ReplicaFormats {
   onStarted(link: ReplicaLink, rdbVersion: number): void {
     const { log, rdb, snapshots } = this.parts;
     link.nackCount = rdb.nackCount;
-    link.unacknowledgedVersion = rdbVersion;
+    link.unacknowledged = { rdbVersion, mayLackTypes: this.types.mayLack(link) };
+    this.types.check(link);
     if (link.withoutKeys || rdbVersion === RDB_VERSION_NEWEST) return;
     if (snapshots.oldestVersion("redis") === RDB_VERSION_NEWEST)
       log.notice(
@@ -92,19 +97,22 @@ export class ReplicaFormats {
   }
 
   onAcknowledged(link: ReplicaLink): void {
-    if (link.unacknowledgedVersion === undefined) return;
-    link.unacknowledgedVersion = undefined;
+    if (link.unacknowledged === undefined) return;
+    link.unacknowledged = undefined;
     this.#failures.delete(addressOf(link));
   }
 
   onClosed(link: ReplicaLink): void {
-    const { unacknowledgedVersion: rdbVersion = RDB_VERSION, valkeyRelease, port } = link;
+    const { unacknowledged, valkeyRelease, port } = link;
     // A client without a listening port, such as `redis-cli --rdb`, never acknowledges.
-    if (rdbVersion === RDB_VERSION || valkeyRelease !== undefined || port === 0) return;
+    if (unacknowledged === undefined || port === 0) return;
+    const { rdbVersion, mayLackTypes } = unacknowledged;
+    const mayLackVersion = rdbVersion !== RDB_VERSION && valkeyRelease === undefined;
+    if (!mayLackVersion && !mayLackTypes) return;
     if (this.#failures.size >= MAX_ADDRESSES) this.#failures.clear();
     const previous = this.#failures.get(addressOf(link));
     const delayMs = previous === undefined ? FIRST_DELAY_MS : Math.min(previous.delayMs * 2, MAX_DELAY_MS);
-    this.#failures.set(addressOf(link), { rdbVersion, atMs: steadyMs(), delayMs });
+    this.#failures.set(addressOf(link), { rdbVersion, mayLackVersion, atMs: steadyMs(), delayMs });
   }
 
   /** Recognizes Valkey 8, and the cluster nodes of slotmesh releases that announced no version. */
@@ -119,7 +127,12 @@ export class ReplicaFormats {
     if (failure === undefined || failure.rdbVersion !== this.versionFor(link)) return undefined;
     const seconds = Math.ceil((failure.atMs + failure.delayMs - steadyMs()) / 1000);
     if (seconds <= 0) return undefined;
-    return `the data needs RDB version ${failure.rdbVersion}, which the replica did not load. Next attempt in ${seconds} seconds`;
+    const needs = [
+      ...(failure.mayLackVersion ? [`RDB version ${failure.rdbVersion}`] : []),
+      ...(this.types.mayLack(link) ? [typesText(this.types.inUse)] : []),
+    ];
+    if (needs.length === 0) return undefined;
+    return `the data needs ${needs.join(" and ")}, which the replica did not load. Next attempt in ${seconds} seconds`;
   }
 
   /** A refused replica asks again every second, so warnings are limited. Returns true if `text` was logged. */

@@ -19,6 +19,11 @@ const KEEPALIVE_INTERVAL_MS = 1000;
 
 const LINE_BREAK = Uint8Array.of(10);
 
+/** A replica chooses its own address, so the number of remembered addresses needs a limit. */
+export const MAX_ADDRESSES = 1024;
+
+export const addressOf = ({ ip, port }: ReplicaLink): string => `${ip}:${port}`;
+
 export class ReplicaLink implements ConnectedReplica {
   phase: "handshake" | "waiting" | "transferring" | "awaitingAck" | "online" = "handshake";
   port = 0;
@@ -27,12 +32,16 @@ export class ReplicaLink implements ConnectedReplica {
   supportsPsync2 = false;
   /** True for a slotmesh replica that reads every RDB version that this node writes. */
   readsEveryVersion = false;
+  /** True for a slotmesh replica that stores JSON documents and Bloom filters. */
+  hasModuleTypes = false;
+  /** By module type: the engine's count of created values at the last check of `ReplicaTypes`. */
+  createdValues: readonly number[] | undefined;
   /** True if the replica has announced a capability that only Redis 8 and later have. */
   isRedis8 = false;
   /** The major release in REPLCONF VERSION. */
   valkeyRelease: number | undefined;
-  /** The RDB version of the full sync, until the first acknowledgement. */
-  unacknowledgedVersion: number | undefined;
+  /** What the full sync has required of the replica, until the first acknowledgement. */
+  unacknowledged: { readonly rdbVersion: number; readonly mayLackTypes: boolean } | undefined;
   /** `Rdb.nackCount` at the start of the full sync, or at the last warning about XNACK. */
   nackCount = 0;
   /** Set if the replica is a slotmesh cluster node. */

@@ -41,7 +41,7 @@ export const replicaStatus = ({ ip, port, phase, ackOffset, ackAtMs }: ReplicaLi
 
 export function replicationFields(
   { failover, history }: ReplicationState,
-  { listedReplicas: replicas, goodCount }: ReplicationMaster,
+  { listedReplicas: replicas, goodCount, types }: ReplicationMaster,
   machine: ReplicaMachine,
   backlog: Backlog,
   config: Config,
@@ -55,6 +55,7 @@ export function replicationFields(
     ["connected_slaves", replicas.length],
     ...(hasMinimum ? [["min_slaves_good_slaves", goodCount] satisfies Field] : []),
     ...replicas.map((link, i): Field => [`slave${i}`, replicaStatus(link)]),
+    ...types.fields(),
     ["master_failover_state", failover],
     ["master_replid", history.replId],
     ["master_replid2", history.replId2],

@@ -9,7 +9,7 @@ import { reasonOf } from "../../../io/reason.ts";
 import type { Connection } from "../../../io/sockets.ts";
 import { PayloadReader } from "../../../replication/payload.ts";
 import { parsePsyncReply } from "../../../replication/psync.ts";
-import { RDB_CAPABILITY, VALKEY_FORMAT_RELEASE } from "../../../replication/rdb-support.ts";
+import { CAPABILITY_ARGUMENTS, VALKEY_FORMAT_RELEASE } from "../../../replication/rdb-support.ts";
 import { encodeRequest, type Part } from "../../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../../resp/errors.ts";
 import { printableLine } from "../../../resp/printable.ts";
@@ -93,12 +93,10 @@ export class ReplicaLink {
   async #handshake({ username, password }: Target): Promise<void> {
     if (password !== undefined)
       await this.ask("AUTH", ...(username === undefined ? [] : [username]), password);
-    await this.ask("REPLCONF", "capa", "eof", "capa", "psync2", "capa", RDB_CAPABILITY).catch(
-      (error: unknown) => {
-        const isDenied = error instanceof NodeReplyError && !error.reply.startsWith("NOAUTH ");
-        throw isDenied ? new PsyncRefused(error.message) : error;
-      },
-    );
+    await this.ask("REPLCONF", ...CAPABILITY_ARGUMENTS).catch((error: unknown) => {
+      const isDenied = error instanceof NodeReplyError && !error.reply.startsWith("NOAUTH ");
+      throw isDenied ? new PsyncRefused(error.message) : error;
+    });
     // Only Valkey knows this option. It sends hash field expiries only to a replica of its own release.
     await this.ask("REPLCONF", "version", `${VALKEY_FORMAT_RELEASE}.0.0`).catch(ignoreErrorReply);
     if (this.options.isRdbOnly === true) await this.ask("REPLCONF", "rdb-only", 1).catch(ignoreErrorReply);

@@ -73,7 +73,7 @@ test("SCRIPT LOAD and SCRIPT FLUSH, which Redis 6 logs, are applied", () => {
 });
 
 test.each([
-  ["an unknown command", aofOf(["SET", "a", "1"], ["JSON.SET", "b", "$", "1"])],
+  ["an unknown command", aofOf(["SET", "a", "1"], ["TS.ADD", "b", "1", "1"])],
   [
     "corrupt data",
     Buffer.concat([aofOf(["SET", "a", "1"]), Buffer.from("rubbish"), aofOf(["SET", "b", "1"])]),

@@ -1,0 +1,141 @@
+// Tests what a master logs and refuses for replicas that may lack JSON documents and Bloom filters, and what a
+// replica does with such a write that it cannot apply.
+import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { CAPABILITY_ARGUMENTS } from "../../../../src/replication/rdb-support.ts";
+import type { Node } from "../../../../src/server/node.ts";
+import { createStreamClient } from "../../../../src/server/execution/stream-client.ts";
+import { unconnected } from "../../../../src/io/transport/connection.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { bareNode, modulesOf, Peer } from "../../../support/node.ts";
+import { encodeRequest } from "../../../support/resp.ts";
+
+const scope = fileScope();
+const REDIS = "capa rdb-channel-repl";
+const EARLIER_SLOTMESH = "capa slotmesh-rdb-14";
+const SLOTMESH = CAPABILITY_ARGUMENTS.join(" ");
+
+function run(node: Node, ...requests: string[]): Node {
+  for (const request of requests) new Peer(node).must(...request.split(" "));
+  return node;
+}
+
+const masterAfter = (...requests: string[]): Node =>
+  run(bareNode(scope, { save: "", "repl-diskless-sync-delay": "0" }), ...requests);
+
+function requestSync(node: Node, announcement: string, port = 7001): Peer {
+  const replica = new Peer(node);
+  replica.must("REPLCONF", "listening-port", port, "capa", "eof", ...announcement.split(" "));
+  replica.submit("PSYNC", "?", -1);
+  return replica;
+}
+
+async function receiveRdb(node: Node, announcement: string, port?: number): Promise<Peer> {
+  const replica = requestSync(node, announcement, port);
+  await eventually(() => /\$EOF:(.{40})\r\n.*\1/s.test(replica.peek()), "an RDB");
+  return replica;
+}
+
+async function attach(node: Node, announcement: string, port?: number): Promise<Peer> {
+  const replica = await receiveRdb(node, announcement, port);
+  replica.submit("REPLCONF", "ACK", 0);
+  return replica;
+}
+
+const warningsOf = ({ directory }: Node): string[] =>
+  readFileSync(join(directory, "node.log"), "utf8").match(/Replica \S+ (may be|runs an) .*?\)/g) ?? [];
+
+test("a full sync names each unconfirmed replica once per type, also if it reconnects", async () => {
+  const node = masterAfter("JSON.SET doc $ 1");
+  (await attach(node, REDIS)).close();
+  await attach(node, REDIS);
+  await attach(node, EARLIER_SLOTMESH, 7002);
+  await attach(node, SLOTMESH, 7003);
+  await receiveRdb(node, "rdb-only 1", 7004);
+  node.replication.master.tick();
+  expect(warningsOf(node)).toEqual([
+    "Replica 127.0.0.1:7001 may be unable to store JSON documents (ReJSON-RL)",
+    "Replica 127.0.0.1:7002 runs an earlier release of slotmesh, which cannot store JSON documents (ReJSON-RL)",
+  ]);
+  await attach(node, SLOTMESH, 7002);
+  expect(new Peer(node).ask("INFO", "replication")).toContain(
+    "module_types_in_use:ReJSON-RL\r\nmodule_types_unconfirmed_replicas:127.0.0.1:7001\r\n",
+  );
+});
+
+test("an online replica is named after a write, even if the key is gone by then", async () => {
+  const node = masterAfter("JSON.SET earlier $ 1", "DEL earlier");
+  await attach(node, REDIS);
+  node.replication.master.tick();
+  expect(warningsOf(node)).toEqual([]);
+  run(node, "BF.ADD filter item", "DEL filter").replication.master.tick();
+  expect(warningsOf(node)).toEqual([
+    "Replica 127.0.0.1:7001 may be unable to store Bloom filters (MBbloom--)",
+  ]);
+});
+
+test("INFO stops listing a type when its last value is gone, however it went", () => {
+  const node = masterAfter("JSON.SET a $ [1]", "COPY a b", "RENAME b c", "BF.ADD f x", "MOVE f 1");
+  const peer = new Peer(node);
+  for (const failing of ["JSON.SET d $ {", "JSON.SET d $.a 1", "BF.RESERVE g 0.1 0", "BF.LOADCHUNK g 1 x"])
+    expect(peer.ask(...failing.split(" "))).toStartWith("-");
+  expect(peer.ask("INFO", "replication")).toContain("module_types_in_use:ReJSON-RL MBbloom--\r\n");
+  run(node, "JSON.SET a $ 2", "SET a text", "JSON.DEL c");
+  expect(peer.ask("INFO", "replication")).toContain("module_types_in_use:MBbloom--\r\n");
+  const { keys } = modulesOf(run(node, "FLUSHALL"));
+  while (keys.reclaim.release(100_000));
+  expect(peer.ask("INFO", "replication")).not.toContain("module_types");
+});
+
+test.each([REDIS, "version 9.1.0"])(
+  "a replica with '%s' must wait after an RDB that it did not load",
+  async (kind) => {
+    const node = masterAfter("JSON.SET doc $ 1");
+    (await receiveRdb(node, kind)).close();
+    expect(requestSync(node, kind).peek()).toContain(
+      "JSON documents (ReJSON-RL), which the replica did not load",
+    );
+    await receiveRdb(run(node, "DEL doc"), kind);
+  },
+);
+
+test("FAILOVER without a target waits for a confirmed replica", async () => {
+  const node = masterAfter("JSON.SET doc $ 1");
+  const replicas = [await attach(node, REDIS), await attach(node, SLOTMESH, 7002)];
+  run(node, "FAILOVER");
+  replicas[0]!.submit("REPLCONF", "ACK", node.replication.offset);
+  await new Promise(setImmediate);
+  expect(new Peer(node).ask("INFO", "replication")).toContain("master_failover_state:waiting-for-sync");
+  run(node, "FAILOVER ABORT");
+});
+
+/** Returns the cause with which a replay of the requests stops, if it does. */
+function stopOf(canStartOver: boolean, ...requests: string[]): string | undefined {
+  const node = masterAfter();
+  let cause: string | undefined;
+  const client = createStreamClient(node.clients, unconnected(), {
+    canStartOver,
+    failed: () => {},
+    stopped: (what) => (cause ??= what),
+  });
+  modulesOf(node).dispatcher.receive(
+    client,
+    Buffer.concat(requests.map((each) => encodeRequest(each.split(" ")))),
+  );
+  return cause;
+}
+
+test("a failed write stops a replica, and stops an AOF only at a limit", () => {
+  const missingKey = "JSON.ARRAPPEND absent $ 1";
+  expect(stopOf(true, missingKey)).toStartWith("a JSON.ARRAPPEND that fails here");
+  expect(stopOf(true, "MULTI", missingKey, "EXEC")).toStartWith("a JSON.ARRAPPEND that fails here");
+  expect(stopOf(false, missingKey)).toBeUndefined();
+  expect(stopOf(false, `JSON.SET doc $ ${"[".repeat(200)}`)).toContain("limit");
+  expect(stopOf(false, "BF.RESERVE filter 0.000001 1000000000")).toStartWith("a BF.RESERVE that fails here");
+});
+
+test("an addition to a full filter, which RedisBloom propagates, does not stop a replica", () => {
+  expect(stopOf(true, "BF.RESERVE f 0.001 1 NONSCALING", "BF.ADD f a", "BF.ADD f b")).toBeUndefined();
+});
