@@ -6,6 +6,7 @@ import type { Dialogue } from "./dialogue.ts";
 import { findNode, isAlive, type LiveCluster, namesOf } from "./live-cluster.ts";
 import { countSlots, type NodeLine, viewOf } from "./node-view.ts";
 import { OperatorError } from "./operator-error.ts";
+import { requireTypesOf } from "./type-support.ts";
 
 /** The nodes themselves abort a manual failover after five seconds. */
 const CLUSTER_TIMEOUT_MS = 6000;
@@ -34,6 +35,7 @@ export async function failover(
   const replica = await findNode(nodes, options.node);
   const master = masterToReplace(replica, nodes);
   const [name, masterName] = [nameOf(replica.id), nameOf(master.id)];
+  await requireTypesOf(await cluster.connectTo(master), await cluster.connectTo(replica));
   const plan = [
     `${masterName} pauses writes until ${name} has received all of them`,
     `${name} becomes the master of ${count(countSlots(master.slots), "slot")}`,

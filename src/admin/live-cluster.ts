@@ -362,3 +362,9 @@ async function nodesAt(nodes: readonly NodeLine[], text: string): Promise<readon
   const address = await resolveHost(host);
   return there.filter(({ ip, hostname }) => [host, address].includes(ip) || hostname === host);
 }
+
+/** Returns the text of an error reply, or undefined for any other error. */
+export function errorReplyOf(error: unknown): string | undefined {
+  if (error instanceof NodeReplyError) return error.reply;
+  return error instanceof ReplyError ? error.message : undefined;
+}

@@ -45,8 +45,11 @@ export interface KeySink {
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void;
   /** Starts a large value, or a hash with field expiries. The value replaces an existing key. */
   pieces(key: SourceKey, type: PiecesType): PieceSink;
-  /** @param description names the type, such as "a module's value (type ReJSON-RL)" */
-  unsupported(key: SourceKey, description: string): void;
+  /**
+   * @param description names the type, such as "a module's value (type TSDB-TYPE)"
+   * @param server the address of the target that lacks the type, unless slotmesh itself does
+   */
+  unsupported(key: SourceKey, description: string, server?: string): void;
   /** Resolves when the sink can take more. A source awaits it after each chunk of input. Rejects if the sink failed. */
   ready(): Promise<void>;
 }

@@ -115,10 +115,10 @@ export class SelectingSink implements KeySink {
     return this.next.pieces(this.#mapped(key), type);
   }
 
-  unsupported({ key }: SourceKey, description: string): void {
+  unsupported({ key }: SourceKey, description: string, server = "slotmesh"): void {
     if (this.selection.options.skipsUnsupported !== true)
       throw new OperatorError(
-        `key ${keyText(key)} is ${description}, which slotmesh does not support. Pass --skip-unsupported to leave out such keys.`,
+        `key ${keyText(key)} is ${description}, which ${server} does not support. Pass --skip-unsupported to leave out such keys.`,
       );
     addCount(this.skippedTypes, description);
   }

@@ -28,7 +28,7 @@ export function overrideSink(sink: KeySink, overrides: Partial<KeySink>): KeySin
     string: (key, value) => sink.string(key, value),
     payload: (key, blocks) => sink.payload(key, blocks),
     pieces: (key, type) => sink.pieces(key, type),
-    unsupported: (key, description) => sink.unsupported(key, description),
+    unsupported: (key, description, server) => sink.unsupported(key, description, server),
     ready: () => sink.ready(),
     ...overrides,
   };

@@ -1,4 +1,5 @@
 // The input of the checks: what a survey has read from the nodes. It contains no password and no password hash.
+import type { ModuleType } from "../../rdb/module-types.ts";
 import type { NodeLine } from "../node-view.ts";
 import type { PlacedNode } from "../placement/model.ts";
 
@@ -39,10 +40,19 @@ export interface NodeFacts extends PlacedNode, Readings {
   readonly differingUsers?: readonly string[] | undefined;
 }
 
+/** A replica that lacks types of which its master has keys. */
+export interface TypeGap {
+  readonly address: string;
+  readonly types: readonly ModuleType[];
+  /** False if the replica has not announced the types to its master, and could not be asked. */
+  readonly isCertain: boolean;
+}
+
 export interface Survey {
   /** False for a standalone server, which is the only node. */
   readonly isCluster: boolean;
   readonly nodes: readonly NodeFacts[];
+  readonly typeGaps?: readonly TypeGap[];
   /** True if the survey connected without a password and without a client certificate. */
   readonly isAnonymous: boolean;
   /** `redis-cli` with the survey's connection flags, for remedies. */

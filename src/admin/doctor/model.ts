@@ -19,6 +19,7 @@ export const FINDING_IDS = [
   "shard-shares-domain",
   "too-few-masters",
   "no-replica",
+  "replica-lacks-type",
   "writes-refused",
   "writes-at-risk",
   "fewer-replicas",

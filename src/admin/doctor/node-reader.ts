@@ -4,10 +4,9 @@ import type { CommandLink } from "../../client/command-link.ts";
 import { isSecretDirective } from "../../config/config.ts";
 import { findDirective } from "../../config/directives.ts";
 import { daysUntil } from "../../io/tls/expiry.ts";
-import { ReplyError } from "../../resp/errors.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
-import { NodeReplyError } from "../live-cluster.ts";
+import { errorReplyOf } from "../live-cluster.ts";
 import type { Fields, OptionalRequest, Readings } from "./facts.ts";
 
 /** The timeout of a connection attempt and of each request. A node that takes longer is unreachable. */
@@ -19,12 +18,6 @@ const HIDDEN_DIRECTIVES = ["memory-ceiling", "cluster-manual-failover-timeout", 
 const HEALTH_CHECK_RULES = new Set(["+ping", "+auth", "+hello"]);
 
 export type Link = Pick<CommandLink, "ask" | "target">;
-
-/** Returns the text of an error reply, or undefined for any other error. */
-export function errorReplyOf(error: unknown): string | undefined {
-  if (error instanceof NodeReplyError) return error.reply;
-  return error instanceof ReplyError ? error.message : undefined;
-}
 
 export class NodeReader {
   /** The readings share this list, so they also include the requests that are rejected after `read`. */

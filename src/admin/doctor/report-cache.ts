@@ -1,13 +1,13 @@
 // Keeps a recent report about a monitored cluster or server, for the dashboard. All pages share one survey, and a
 // survey starts only when a page asks for the report.
 import { processMs } from "../../io/clock.ts";
-import { LiveCluster } from "../live-cluster.ts";
+import { errorReplyOf, LiveCluster } from "../live-cluster.ts";
 import type { ConnectableNode, Monitor } from "../monitor/monitor.ts";
 import { isHealthy, servesKeys } from "../monitor/snapshot.ts";
 import { OperatorError } from "../operator-error.ts";
 import { diagnose } from "./diagnosis.ts";
 import type { FindingId, Report } from "./model.ts";
-import { errorReplyOf, TIMEOUT_MS } from "./node-reader.ts";
+import { TIMEOUT_MS } from "./node-reader.ts";
 import { ClusterSurveyor, surveyServer } from "./survey.ts";
 
 /** The interval between surveys while the monitor sees no change. */

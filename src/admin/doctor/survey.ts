@@ -4,7 +4,7 @@ import { CommandLink, withLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { pause, processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
-import { isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
+import { errorReplyOf, isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
 import { UserComparison } from "../monitor/user-comparison.ts";
 import { ALL_SLOTS, type NodeLine, type NodeView, signatureOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
@@ -12,7 +12,8 @@ import type { PlacedNode } from "../placement/model.ts";
 import { domainNamesOf, placeNodes, zonesIn } from "../placement/survey.ts";
 import { redisCliFor } from "../redis-cli.ts";
 import { MAX_LAG_MS, type NodeFacts, numberIn, type OptionalRequest, type Survey } from "./facts.ts";
-import { errorReplyOf, NodeReader, TIMEOUT_MS } from "./node-reader.ts";
+import { NodeReader, TIMEOUT_MS } from "./node-reader.ts";
+import { askMember, askUnconfirmed } from "./replica-types.ts";
 
 const LAG_POLL_MS = 100;
 
@@ -62,7 +63,12 @@ export class ClusterSurveyor {
         differingUsers: differingUsers.get(id),
       };
     });
-    return { isCluster: true, nodes, ...accessOf(target) };
+    const gaps = await Promise.all(
+      visits.map(({ line, node }, i) =>
+        askMember(nodes[i]!.address, node, byId.get(line.masterId ?? "")?.facts.info),
+      ),
+    );
+    return { isCluster: true, nodes, typeGaps: gaps.flat(), ...accessOf(target) };
   }
 
   async #visit(cluster: LiveCluster, line: NodeLine): Promise<Visit> {
@@ -115,7 +121,12 @@ export async function surveyServer(target: Target): Promise<Survey> {
     slots: [],
     flags: new Set(),
   };
-  return { isCluster: false, nodes: [node], ...accessOf(target) };
+  return {
+    isCluster: false,
+    nodes: [node],
+    typeGaps: await askUnconfirmed(target, info),
+    ...accessOf(target),
+  };
 }
 
 const accessOf = (target: Target): Pick<Survey, "isAnonymous" | "redisCli"> => ({

@@ -6,6 +6,7 @@ import { promote } from "../failover.ts";
 import { isAlive, isLoadingError, type LiveCluster, namesOf, NodeReplyError } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
+import { requireTypesOf } from "../type-support.ts";
 import { applySteps, type PlacedNode, type Step } from "./model.ts";
 import { untilInSync } from "./sync.ts";
 
@@ -142,7 +143,9 @@ export class StepRunner {
   async #failOver({ node, master }: Step): Promise<void> {
     for (let attempt = 0; attempt < FAILOVER_ATTEMPTS; attempt++) {
       await this.#untilShardInSync(master);
-      if (await promote(await this.cluster.connectTo(this.#lineOf(node)))) return;
+      const replica = await this.cluster.connectTo(this.#lineOf(node));
+      await requireTypesOf(await this.cluster.connectTo(this.#lineOf(master)), replica);
+      if (await promote(replica)) return;
     }
     throw new OperatorError(
       `${this.#nameOf(node)} was not promoted in place of ${this.#nameOf(master)}: see its log`,

@@ -308,7 +308,7 @@ function adviceFor(failure: string): string {
     return "The remaining slots can move once your user, and the masteruser and masterauth of the source, have access.";
   if (failure.includes("NOREPLICAS"))
     return "The remaining slots can move once both masters have enough replicas to accept writes.";
-  if (/payload version|Bad data format|Protocol error|[Uu]nsupported/.test(failure))
+  if (/payload version|Bad data format|Protocol error|[Uu]nsupported|slotmesh does not support/.test(failure))
     return "The target cannot store this value. Change or delete the key, then run the same command again.";
   if (failure.includes(MAY_BE_OPEN))
     return "Run the same command again: it resumes, or names a slot that needs repair first.";

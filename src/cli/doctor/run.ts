@@ -1,9 +1,9 @@
 // Implements `slotmesh doctor`: reports what would take a running cluster down.
 import { diagnose } from "../../admin/doctor/diagnosis.ts";
 import type { Survey } from "../../admin/doctor/facts.ts";
-import { errorReplyOf, TIMEOUT_MS } from "../../admin/doctor/node-reader.ts";
+import { TIMEOUT_MS } from "../../admin/doctor/node-reader.ts";
 import { ClusterSurveyor, surveyServer } from "../../admin/doctor/survey.ts";
-import type { LiveCluster } from "../../admin/live-cluster.ts";
+import { errorReplyOf, type LiveCluster } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { exit, exitAtEnd, print, printError } from "../../io/process.ts";

@@ -36,7 +36,7 @@ export async function withFollower(
     surveyDeployment(options.entry ?? source.target),
     surveyDeployment(target.target),
   ]);
-  decoder.adaptTo(to);
+  await decoder.adaptTo(to);
   const writer = await TargetWriter.open(to);
   const selection = new Selection(options);
   const sink = overrideSink(new SelectingSink(selection, writer), {

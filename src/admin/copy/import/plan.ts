@@ -73,7 +73,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
       `the source denies INFO and SELECT, so it may have several databases, and ${SEVERAL_DATABASES}`,
     );
   const decoder = new ValueDecoder();
-  decoder.adaptTo(target);
+  await decoder.adaptTo(target);
   const sides: Sides = { source, target, selection, decoder, wasEmpty, prunes };
   await refuseSharedKeys(sides, census);
   const emptiesTarget = wasEmpty && destination.isRerun;

@@ -62,7 +62,7 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
   const decoder = new ValueDecoder(splitter);
   const source = openStored(path, decoder);
   const deployment = await surveyDeployment(entry);
-  decoder.adaptTo(deployment);
+  await decoder.adaptTo(deployment);
   const check = await checkSource(source, selection, dialogue);
   splitter.isFirstRead = false;
   const { needs } = check;

@@ -15,17 +15,24 @@ import {
   SMALL_VALUE_BYTES,
   STREAM_TYPES,
 } from "../../../rdb/collected-value.ts";
-import { corruptValue, keyText, RdbError } from "../../../rdb/errors.ts";
+import { corruptValue, keyText, RdbError, UnsupportedValueError } from "../../../rdb/errors.ts";
 import { PayloadBuilder, payloadVersion } from "../../../rdb/payload.ts";
 import type { RdbValue } from "../../../rdb/sink.ts";
 import { skipArray, skipModuleValue } from "../../../rdb/skipped-values.ts";
-import { isExtendedValue, isUnsupportedType, unsupportedName } from "../../../rdb/unsupported.ts";
+import {
+  isExtendedValue,
+  isUnsupportedType,
+  moduleIdOf,
+  moduleTypeName,
+  unsupportedName,
+} from "../../../rdb/unsupported.ts";
 import { type Parse, ValueParser } from "../../../rdb/value-parser.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
-import { plainBytes } from "../../../resp/copies.ts";
+import { joinBytes, plainBytes } from "../../../resp/copies.ts";
 import { OUT_OF_MEMORY } from "../../../resp/errors.ts";
 import { OperatorError } from "../../operator-error.ts";
-import type { Deployment } from "../deployment.ts";
+import { missingTypes } from "../../type-support.ts";
+import { connectServer, type Deployment, type Shard } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { rdbVersionOf } from "../rdb-versions.ts";
 import type { StreamSplitter } from "./stream-pieces.ts";
@@ -42,15 +49,27 @@ export class ValueDecoder extends ValueEngine {
    */
   streamVersion: number = RDB_VERSION;
   readonly #payloads = new PayloadBuilder(this.rdb);
+  /** By name: the module types that a master of the target lacks. */
+  readonly #missingTypes = new Map<string, { readonly description: string; readonly server: string }>();
 
   /** @param splitter without it, a stream of any size is one payload */
   constructor(private readonly splitter?: StreamSplitter) {
     super();
   }
 
-  /** Keeps every detail of streams that all masters of the target can read. */
-  adaptTo({ shards }: Deployment): void {
+  /**
+   * Keeps every detail of streams that all masters of the target can read, and treats a module type that a master
+   * lacks as unsupported.
+   */
+  async adaptTo({ shards }: Deployment): Promise<void> {
     this.streamVersion = Math.min(...shards.map(rdbVersionOf));
+    this.#missingTypes.clear();
+    const ask = async ({ target, address }: Shard): Promise<void> => {
+      const server = await connectServer(target);
+      for (const { name, noun } of await missingTypes(server).finally(() => server.close()))
+        this.#missingTypes.set(name, { description: `a ${noun} (type ${name})`, server: address });
+    };
+    await Promise.all(shards.map(ask));
   }
 
   /** Passes a DUMP payload to the sink, without calling `wants`. Throws an OperatorError if it is invalid. */
@@ -68,6 +87,7 @@ export class ValueDecoder extends ValueEngine {
    */
   collection(key: SourceKey, type: number, sink: KeySink): RdbValue {
     if (STREAM_TYPES.has(type)) return this.#stream(key, type, sink);
+    if (type === RDB_TYPE_MODULE) return this.#moduleValue(key, sink);
     const inPieces = (): RdbValue => collectionPieces(this, key, type, sink);
     if (FIELD_EXPIRY_TYPES.has(type)) return inPieces();
     return this.#collect(key, type, sink, SEQUENCE_TYPES.has(type) ? inPieces : undefined);
@@ -79,6 +99,34 @@ export class ValueDecoder extends ValueEngine {
     if (type === RDB_TYPE_MODULE) return new ValueParser(skipModuleValue);
     if (type === RDB_TYPE_ARRAY) return new ValueParser(skipArray);
     return discarded(this.open(key, type, false));
+  }
+
+  /** Collects the value before decoding it, so that an unsupported value can be skipped. */
+  #moduleValue(key: SourceKey, sink: KeySink): RdbValue {
+    const onComplete = (blocks: readonly Uint8Array[]): void => {
+      const bytes = joinBytes(blocks);
+      const missing = this.#missingTypes.get(moduleTypeName(bytes));
+      if (missing !== undefined) return sink.unsupported(key, missing.description, missing.server);
+      let payload: Uint8Array[];
+      try {
+        payload = this.#modulePayload(key.key, bytes);
+      } catch (error) {
+        if (!(error instanceof UnsupportedValueError)) throw error;
+        return sink.unsupported(key, error.description);
+      }
+      sink.payload(key, payload);
+    };
+    return new CollectedValue(new ValueParser(skipModuleValue), onComplete, always);
+  }
+
+  /** Only RedisJSON 8.8 reads its newest form. Every server with the type reads the form that the engine writes. */
+  #modulePayload(key: Uint8Array, bytes: Uint8Array): Uint8Array[] {
+    if (this.rdb.isNewerModuleForm(moduleIdOf(bytes)!))
+      return [this.convert(key, RDB_TYPE_MODULE, [bytes], RDB_VERSION)!];
+    const value = this.open(key, RDB_TYPE_MODULE, true);
+    value.feed(bytes);
+    value.abandon();
+    return this.#payloads.build(RDB_TYPE_MODULE, [bytes], RDB_VERSION);
   }
 
   #stream(key: SourceKey, type: number, sink: KeySink): RdbValue {

@@ -6,11 +6,15 @@ import {
   RDB_LENGTH_14,
   RDB_LENGTH_32,
   RDB_LENGTH_6,
+  RDB_MODULE_DOUBLE,
+  RDB_MODULE_END,
+  RDB_MODULE_TEXT,
   RDB_PAYLOAD_FOOTER,
   RDB_TYPE_HASH,
   RDB_TYPE_HASH_LISTPACK,
   RDB_TYPE_LIST,
   RDB_TYPE_LIST_QUICKLIST_2,
+  RDB_TYPE_MODULE,
   RDB_TYPE_SET,
   RDB_TYPE_SET_INTSET,
   RDB_TYPE_SET_LISTPACK,
@@ -19,6 +23,8 @@ import {
   RDB_TYPE_ZSET_LISTPACK,
 } from "../../../../assembly/rdb/format.ts";
 import { STREAM_TYPES } from "../../../rdb/collected-value.ts";
+import { JSON_TYPE } from "../../../rdb/module-types.ts";
+import { MODULE_ID_BYTES, moduleTypeName } from "../../../rdb/unsupported.ts";
 
 export interface ValueSize {
   /** The uncompressed bytes. */
@@ -48,22 +54,34 @@ const ENTRIES = new Map<number, readonly Part[]>([
   ...Array.from(STREAM_TYPES, (type) => [type, ["string", "string"]] as const),
 ]);
 
+/** A document of long numbers takes less memory than its text, and the low estimate must not exceed it. */
+const JSON_SHARE = 0.75;
+
 /** Bytes that it cannot interpret, such as consumer groups, count as they are. */
 export function measurePayload(blocks: readonly Uint8Array[], length: number): ValueSize {
   const reader = new LengthReader(blocks);
   const type = reader.byte();
   const parts = ENTRIES.get(type);
-  let entries = 0;
+  let [entries, share] = [0, 1];
   if (SINGLE_STRING_TYPES.has(type)) reader.skip("string");
+  else if (type === RDB_TYPE_MODULE) share = skipModuleValue(reader) === JSON_TYPE.name ? JSON_SHARE : 1;
   else if (parts !== undefined) {
     const total = reader.length();
     for (; entries < total && !reader.isAtEnd; entries++) for (const part of parts) reader.skip(part);
   }
   return {
-    dataBytes: Math.max(0, length - RDB_PAYLOAD_FOOTER + reader.expansionBytes),
+    dataBytes: Math.ceil(share * Math.max(0, length - RDB_PAYLOAD_FOOTER + reader.expansionBytes)),
     elements: HASHTABLE_TYPES.has(type) ? entries : 0,
     isList: type === RDB_TYPE_LIST || type === RDB_TYPE_LIST_QUICKLIST_2,
   };
+}
+
+/** Returns the name of the value's type. */
+function skipModuleValue(reader: LengthReader): string {
+  const name = moduleTypeName(Uint8Array.from({ length: MODULE_ID_BYTES }, () => reader.byte()));
+  for (let opcode = reader.length(); opcode !== RDB_MODULE_END; opcode = reader.length())
+    reader.skip(opcode === RDB_MODULE_TEXT ? "string" : opcode === RDB_MODULE_DOUBLE ? "score" : "length");
+  return name;
 }
 
 /** Returns the RDB version in the footer of a payload. */

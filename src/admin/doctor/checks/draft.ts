@@ -5,7 +5,7 @@ import type { Finding } from "../model.ts";
 
 /** One finding for all nodes that have the same problem. A draft without nodes is dropped. */
 export interface Draft extends Omit<Finding, "nodes"> {
-  readonly nodes: readonly NodeFacts[];
+  readonly nodes: readonly Pick<NodeFacts, "address">[];
 }
 
 const MAX_LISTED = 4;

@@ -1,4 +1,5 @@
 // Checks whether each shard has enough working replicas.
+import { modulesText, typesText } from "../../../rdb/module-types.ts";
 import { count } from "../../counts.ts";
 import { groupBy } from "../../placement/model.ts";
 import { sizeText } from "../../reshard/texts.ts";
@@ -11,6 +12,7 @@ import {
   servingShards,
   type ShardFacts,
   type Survey,
+  type TypeGap,
 } from "../facts.ts";
 import { ADD_REPLICA, type Draft, subject } from "./draft.ts";
 
@@ -26,6 +28,21 @@ export function* checkReplication(survey: Survey): Iterable<Draft> {
   const hasDomains = new Set(survey.nodes.map(({ domain }) => domain)).size > 1;
   for (const setting of QUORUM_SETTINGS) yield* checkQuorum(shards, setting, hasDomains);
   yield* checkLinks(survey.nodes);
+  yield* checkTypes(survey.typeGaps ?? []);
+}
+
+function* checkTypes(gaps: readonly TypeGap[]): Iterable<Draft> {
+  for (const group of groupBy(gaps, ({ types, isCertain }) => `${isCertain} ${typesText(types)}`).values()) {
+    const { types, isCertain } = group[0]!;
+    const problem = isCertain ? "cannot" : "did not answer, and may be unable to";
+    yield {
+      id: "replica-lacks-type",
+      severity: isCertain ? "serious" : "warning",
+      message: `${count(group.length, "replica")} ${problem} store the master's ${typesText(types)}. A failover to such a replica loses those keys.`,
+      remedy: `Do not promote such a replica. Replace it with an empty server that runs a current slotmesh, or Redis with ${modulesText(types)}.`,
+      nodes: group,
+    };
+  }
 }
 
 function* checkReplicaCounts(shards: readonly ShardFacts[]): Iterable<Draft> {

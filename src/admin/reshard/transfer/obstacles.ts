@@ -6,6 +6,7 @@ import {
   RDB_VERSION_SHARED,
   RDB_VERSION_VALKEY,
 } from "../../../../assembly/rdb/format.ts";
+import { type ModuleType, MODULE_TYPES } from "../../../rdb/module-types.ts";
 import { payloadVersion } from "../../../rdb/payload.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Part } from "../../../resp/encode.ts";
@@ -13,6 +14,7 @@ import { infoFields, otherDatabasesIn } from "../../../resp/info-fields.ts";
 import { count } from "../../counts.ts";
 import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
 import { readSettings } from "../../settings/node-settings.ts";
+import { missingTypes, readTypesInUse } from "../../type-support.ts";
 import { groupBySize } from "../slot-plan.ts";
 import type { MoveEnd, Pair } from "./dialect.ts";
 import { keysInSlot, keyText } from "./key-sender.ts";
@@ -53,7 +55,13 @@ export async function findObstacle(
   const search = (problemOf: ProblemOf): Promise<string | undefined> =>
     findKey(source, used, keys, problemOf).catch(ignoreErrorReply);
   if (pair.source.dialect !== "slotmesh")
-    return pair.target.dialect === "slotmesh" ? await search(unsupportedType(source, target)) : undefined;
+    return pair.target.dialect === "slotmesh"
+      ? await search(unsupportedType(source, target, await missingTypes(target)))
+      : undefined;
+  const missing = await missingTypes(target, await readTypesInUse(source));
+  const typeObstacle =
+    missing.length > 0 ? await search(unsupportedType(source, target, missing)) : undefined;
+  if (typeObstacle !== undefined) return typeObstacle;
   const lacksFieldExpiry = readable !== undefined && readable < RDB_VERSION_FIELD_EXPIRY;
   return lacksFieldExpiry && !/\bsubexpiry=0\b/.test(keyspace)
     ? await search(expiringFields(source, target))
@@ -94,11 +102,13 @@ async function canRead(target: LiveNode, own: number, version: number): Promise<
 /** Returns the end of a sentence about a key that the target would reject. */
 type ProblemOf = (key: Part) => Promise<string | undefined>;
 
+/** @param missing the module types of slotmesh that the target lacks */
 const unsupportedType =
-  (source: LiveNode, target: LiveNode): ProblemOf =>
+  (source: LiveNode, target: LiveNode, missing: readonly ModuleType[]): ProblemOf =>
   async (key) => {
     const type = await source.text("TYPE", key);
-    return COMMON_TYPES.has(type)
+    const moduleType = MODULE_TYPES.find(({ name }) => name === type);
+    return (moduleType === undefined ? COMMON_TYPES.has(type) : !missing.includes(moduleType))
       ? undefined
       : `has the type ${keyText(type)}, which ${target.address} does not support`;
   };

@@ -21,6 +21,8 @@ export async function seed({ command }: EmbeddedDeployment): Promise<void> {
   await command("XADD", "stream", "1-1", "field", "value");
   await command("XGROUP", "CREATE", "stream", "group", 0);
   await command("XREADGROUP", "GROUP", "group", "consumer", "STREAMS", "stream", ">");
+  await command("JSON.SET", "document", "$", JSON.stringify({ numbers: numbers(20_000) }));
+  await command("BF.MADD", "filter", ...numbers(300));
   await command("FUNCTION", "LOAD", LIBRARY);
 }
 

@@ -150,7 +150,7 @@ describe("unsupported data", () => {
     const file = rdbOf(
       "REDIS0014",
       auxOf(fields),
-      [252, 1, 0, 0, 0, 0, 0, 0, 0, ...entry("json", moduleForm("ReJSON-RL", 3, fields))],
+      [252, 1, 0, 0, 0, 0, 0, 0, 0, ...entry("series", moduleForm("TSDB-TYPE", 3, fields))],
       stringEntry("first"),
       ...arrays.map((form, i) => entry(`array${i}`, form)),
       [...metadata, ...stringEntry("tagged")],
@@ -159,7 +159,7 @@ describe("unsupported data", () => {
     );
     expect(read(file, chunkBytes).forms).toEqual({
       ft_index0: "a module's data outside the keyspace (type ft_index0)",
-      json: "a module's value (type ReJSON-RL)",
+      series: "a module's value (type TSDB-TYPE)",
       first: "string",
       array0: "an array",
       array1: "an array",

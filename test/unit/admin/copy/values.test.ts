@@ -1,13 +1,16 @@
 // Decodes DUMP payloads in every encoding, and compares the result with a node that has restored them.
 import { describe, expect, test } from "bun:test";
 import { rdbVersionOf } from "../../../../src/admin/copy/rdb-versions.ts";
+import { NO_VALUES } from "../../../../src/admin/copy/sinks.ts";
 import { ValueDecoder } from "../../../../src/admin/copy/source/values.ts";
+import { measurePayload } from "../../../../src/admin/copy/target/payload-size.ts";
 import { VERSION } from "../../../../src/config/version.ts";
 import { LzfStream } from "../../../../src/rdb/lzf-stream.ts";
 import { bytesOf } from "../../../../src/resp/byte-text.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { ReplayingSink } from "../../../support/copy/replaying-sink.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
+import { moduleForm, textField } from "../../../support/rdb/module-forms.ts";
 import { RECORDED_RELEASES, recordedPayloads, withParsedReplies } from "../../../support/rdb/peer-data.ts";
 import {
   hashForms,
@@ -162,4 +165,42 @@ test("refuses LZF data with a wrong length, an incomplete instruction or a refer
     [5, 1, 97, 98, 32, 2],
   ])
     expect(() => expand(input[0]!, ...input.slice(1))).toThrow("invalid LZF");
+});
+
+describe("a module's value", () => {
+  function blocksOf(form: readonly number[]): readonly Uint8Array[] {
+    let received: readonly Uint8Array[] = [];
+    decoder.dump(KEY, payloadOf(form, 14), { ...NO_VALUES, payload: (_, blocks) => (received = blocks) });
+    return received;
+  }
+
+  test("arrives in the encoding that every server with the type reads", () => {
+    const blocks = blocksOf(moduleForm("ReJSON-RL", 4, [textField("\x82\x01\xf5")]));
+    const expected = payloadOf(moduleForm("ReJSON-RL", 3, [textField("[1,true]")]), 10);
+    expect(Buffer.concat(blocks)).toEqual(Buffer.from(expected));
+  });
+
+  test.each([
+    [3, `${"[".repeat(200)}${"]".repeat(200)}`],
+    [4, `${"\x81".repeat(200)}\x01`],
+  ])("in encoding %d is reported as unsupported if it exceeds a limit", (version, content) => {
+    expect(decode(payloadOf(moduleForm("ReJSON-RL", version, [textField(content)])))).toContain("nesting");
+  });
+
+  test("is refused if it is corrupt", () => {
+    expect(() => blocksOf(moduleForm("ReJSON-RL", 3, [textField("{")]))).toThrow("is corrupt");
+  });
+
+  test("is measured without its compression", () => {
+    peer.must("BF.RESERVE", "filter", "0.01", 100_000);
+    const bytes = Buffer.from(
+      peer
+        .must("DUMP", "filter")
+        .replace(/^.*\r\n/, "")
+        .slice(0, -2),
+      "latin1",
+    );
+    expect(bytes.length).toBeLessThan(10_000);
+    expect(measurePayload([bytes], bytes.length).dataBytes).toBeGreaterThan(100_000);
+  });
 });

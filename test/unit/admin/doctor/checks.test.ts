@@ -8,6 +8,7 @@ import { openUsersIn, settingsIn } from "../../../../src/admin/doctor/node-reade
 import { type NodeLine, splitSlots } from "../../../../src/admin/node-view.ts";
 import { COMMANDS } from "../../../../src/cli/command-line/commands.ts";
 import { reportText } from "../../../../src/cli/doctor/texts.ts";
+import { MODULE_TYPES } from "../../../../src/rdb/module-types.ts";
 import { ROOT } from "../../../support/servers.ts";
 
 type Values = Record<string, string | number | undefined>;
@@ -86,6 +87,10 @@ const resident = (bytes: number, secondProcess = 2): Survey =>
     all: { info: { total_system_memory: 1000, used_memory_rss: 400, process_id: 1 } },
     "a:3": { info: { used_memory_rss: bytes - 400, process_id: secondProcess } },
   });
+const lacking = (isCertain: boolean): Survey => ({
+  ...safe({}),
+  typeGaps: [{ address: "b:1", types: MODULE_TYPES, isCertain }],
+});
 
 const DOWN: Change = { failure: { kind: "unreachable", reason: "no answer" } };
 const DENIED: Change = { failure: { kind: "denied", reason: "WRONGPASS" } };
@@ -159,6 +164,11 @@ const CASES: Record<FindingId, readonly Case[]> = {
     ["another one may be elected", cluster("abc bc ca", { "b:1": NO_FAILOVER })],
     ["it rejects the login", safe({ "b:1": DENIED })],
     ["a spare master", cluster("abc bc ca", { "c:1": { masterId: undefined } })],
+  ],
+  "replica-lacks-type": [
+    ["it does not know the commands", lacking(true), "serious", "b:1"],
+    ["it could not be asked", lacking(false), "warning", "b:1"],
+    ["no gap", safe({})],
   ],
   "writes-refused": [
     ["1 of 2 replicas", acks("ab bca cab", 2), "serious", "a:1"],

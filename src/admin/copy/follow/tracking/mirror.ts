@@ -119,8 +119,8 @@ export class Mirror {
 /** A key that now has a skipped type must not keep its earlier value on the target. */
 function replacingSink({ sink, selection, writer }: FollowOptions): KeySink {
   return overrideSink(sink, {
-    unsupported(key, description) {
-      sink.unsupported(key, description);
+    unsupported(key, description, server) {
+      sink.unsupported(key, description, server);
       writer.delete(selection.targetDatabase(key.database)!, key.key);
     },
   });
