@@ -4,7 +4,7 @@ import { isUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { quote } from "../../resp/words.ts";
 import { escapeBytes } from "../keys/key-text.ts";
-import { formatJson } from "./json-text.ts";
+import { formatJson } from "../keys/json-text.ts";
 
 /** Indentation makes the text of a deeply nested reply much longer than the reply. */
 const MAX_DEPTH = 32;

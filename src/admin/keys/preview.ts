@@ -5,7 +5,7 @@ import { reasonOf } from "../../io/reason.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Part } from "../../resp/encode.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
-import { formatJson } from "../console/json-text.ts";
+import { formatJson } from "./json-text.ts";
 import { count, grouped } from "../counts.ts";
 import { arrayOf, askAboutKey, ignoreRefusal, redirectOf, stringsOf } from "./key-requests.ts";
 import { escapeBytes, escapeStart } from "./key-text.ts";

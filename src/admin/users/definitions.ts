@@ -1,7 +1,7 @@
 // User definitions that can be sent to any kind of node. They come from an ACL file or from ACL LIST, and may
 // contain rules that only a newer Redis or Valkey knows. All text is a byte string (resp/byte-text.ts).
 import { parseAclFile, parseUser, splitUserLine } from "../../acl/acl-file.ts";
-import { isPeerOnlyRule } from "../../acl/peer-names.ts";
+import { isModuleRule, isPeerOnlyRule } from "../../acl/peer-names.ts";
 import { RuleError } from "../../acl/rule-error.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
 import { commandTable } from "../../commands/families.ts";
@@ -55,14 +55,23 @@ export function parseUserLines(lines: readonly string[]): Definitions {
 function define(all: readonly string[]): Definition {
   const words = all.filter((word) => !/^[><#!]/.test(word));
   const rules = tryParse(all);
-  if (rules !== undefined) return { rules, words, foreignRules: words.map(ruleIn).filter(isPeerOnlyRule) };
+  if (rules !== undefined)
+    return { rules, words, foreignRules: words.map(ruleIn).filter(namesMissingCommands) };
   const foreignRules = words
     .map(ruleIn)
-    .filter((rule) => isPeerOnlyRule(rule) || tryParse([rule]) === undefined);
+    .filter((rule) => namesMissingCommands(rule) || tryParse([rule]) === undefined);
   const rest = tryParse(without(all, (rule) => foreignRules.includes(rule)));
   if (rest !== undefined) return { rules: rest, words, foreignRules };
   const loginRules = all.filter((word) => /^(on|nopass|#[0-9a-f]{64})$/.test(word));
   return { rules: parseUser(environment, "", loginRules), words, foreignRules: words };
+}
+
+/** True for a rule that slotmesh accepts, although it lacks the command or the category. */
+function namesMissingCommands(rule: string): boolean {
+  if (!isModuleRule(rule)) return isPeerOnlyRule(rule);
+  const { categories, commands } = environment.catalog;
+  const name = rule.slice(1).toLowerCase();
+  return !(name.startsWith("@") ? categories.has(name.slice(1)) : commands.has(name));
 }
 
 function tryParse(words: readonly string[]): UserRules | undefined {

@@ -5,12 +5,17 @@ import { parseUserLines, replacementRules } from "../../../src/admin/users/defin
 import { differences } from "../../../src/admin/users/differences.ts";
 
 const define = (rules: string) => parseUserLines([`user app ${rules}`]).get("app")!;
-const hasName = (name: string): boolean => !["waitaof", "@json"].includes(name);
+const hasName = (name: string): boolean => !/^(waitaof$|@json$|json\.)/.test(name);
 
 test.each([
   ["on >a >b ~x ~y +get +set", "on >b >a ~y ~x -@all +set +get sanitize-payload", ""],
   ["(~a +get) (~b +set)", "(~b +set) (alldbs ~a +get) alldbs", ""],
   ["+get +waitaof (+set +@json)", "+get (+set)", ""],
+  [
+    "+get +@search +bf.add",
+    "+get +cf.add",
+    "remove commands bf.add; add rules +cf.add; remove rules +@search",
+  ],
   ["+get +future db=1", "+get", "remove rules +future db=1"],
   ["off nopass", "on >a", "enable; require a password; add 1 password"],
   ["~a &b", "%R~a", "add keys %R~a; remove keys ~a; remove channels &b"],
