@@ -60,7 +60,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "crash-memcheck-enabled": "slotmesh runs no memory test after a crash",
   "enable-protected-configs": "allow CONFIG SET to change dir and dbfilename: no, yes or local",
   "enable-debug-command": "allow the DEBUG command: no, yes or local",
-  "enable-module-command": "modules are not supported",
+  "enable-module-command": "loadable modules are not supported",
   "shutdown-timeout": "maximum time in seconds that a shutdown waits for lagging replicas",
   "shutdown-on-sigint": "shutdown options for SIGINT: default, save, nosave, now, force, safe, failover",
   "shutdown-on-sigterm": "shutdown options for SIGTERM: default, save, nosave, now, force, safe, failover",

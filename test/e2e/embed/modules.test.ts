@@ -1,6 +1,7 @@
 // Tests JSON documents and Bloom filters on a cluster, through each way to reach it: `command()`, client libraries, the
 // proxy, the HTTP API, the dashboard's key queries and redis-cli.
 import { beforeAll, beforeEach, expect, test } from "bun:test";
+import { Cluster } from "ioredis";
 import { createCluster } from "redis";
 import { findBigKeys } from "../../../src/admin/keys/big-keys.ts";
 import { describeClusterKey } from "../../../src/admin/keys/details.ts";
@@ -82,6 +83,13 @@ test("node-redis's cluster client finds the keys", async () => {
   await expect(client.json.mGet(["a", "b"], "$.n")).rejects.toThrow("CROSSSLOT");
   expect(await client.json.debugMemory("b")).toBeGreaterThan(0);
   expect(await client.bf.mExists("{a}filter", ["x", "z"])).toEqual([true, false]);
+});
+
+test("ioredis's cluster client reaches the owner of a key", async () => {
+  const client = new Cluster(cluster.urls, { slotsRefreshTimeout: 60_000 });
+  scope.defer(() => client.disconnect());
+  expect(await client.call("JSON.MGET", "a", "{a}2", "$.n")).toEqual(["[1]", "[3]"]);
+  expect(await client.call("JSON.DEBUG", "MEMORY", "b")).toBeGreaterThan(0);
 });
 
 test("the proxy splits JSON.MGET, checks all its keys, and names the modules", async () => {

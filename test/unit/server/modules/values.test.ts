@@ -99,6 +99,13 @@ test("every key of JSON.MGET is tracked, and its path is not", () => {
   expect(tracker.takeMessages()).toEqual(["b", "c"].map((key) => ["invalidate", [key]]));
 });
 
+test("HOTKEYS counts every key of JSON.MGET", () => {
+  const report = String(
+    client.must("HOTKEYS START METRICS 1 NET; JSON.MGET one two .path; HOTKEYS STOP; HOTKEYS GET"),
+  );
+  expect(["one", "two", ".path"].filter((word) => report.includes(`,${word},`))).toEqual(["one", "two"]);
+});
+
 test("each JSON write has its notification in the class d, and a filter has none", () => {
   const subscriber = connect("CONFIG SET notify-keyspace-events Kd; SUBSCRIBE __keyspace@0__:k");
   const requests = `SET k $ ${DOCUMENT}; MSET k $.n 3; MERGE k $.n 4; NUMINCRBY k $.n 1; NUMMULTBY k $.n 2;
