@@ -79,14 +79,29 @@ const withPage: Bun.BunPlugin = {
   },
 };
 
-/** A bundler plugin that includes re2js, which src/engine/regex/library.ts would load from node_modules. */
+/**
+ * A bundler plugin that replaces src/engine/regex/library.ts, which loads re2js from node_modules. The replacement
+ * embeds the package as a string, so that only a process that runs a regular expression parses it.
+ */
 const withRegexLibrary: Bun.BunPlugin = {
   name: "regex-library",
   setup(build) {
-    build.onLoad({ filter: REGEX_LIBRARY }, () => ({
-      loader: "js",
-      contents: `export const loadLibrary = () => require("re2js");`,
-    }));
+    build.onLoad({ filter: REGEX_LIBRARY }, () => {
+      const transpiler = new Bun.Transpiler({ loader: "js", minifyWhitespace: true });
+      const source = transpiler.transformSync(readFileSync(`${ROOT}node_modules/re2js/build/index.cjs`));
+      return {
+        loader: "js",
+        contents: `
+          import { builtin } from ${JSON.stringify(`${ROOT}src/io/runtime.ts`)};
+          let library;
+          export function loadLibrary() {
+            if (library !== undefined) return library;
+            const loaded = {};
+            builtin("node:vm").compileFunction(${JSON.stringify(source)}, ["exports"])(loaded);
+            return (library = loaded);
+          }`,
+      };
+    });
   },
 };
 

@@ -9,10 +9,10 @@ const RULE = "=".repeat(80);
 export const NOTICES_FILE = "THIRD-PARTY-NOTICES.txt";
 
 /**
- * Packages whose code is embedded as WebAssembly. They are listed here because they are not among the
- * bundler's input files.
+ * Packages whose code is embedded as WebAssembly or as a string. They are listed here because they are not among
+ * the bundler's input files.
  */
-const WASM_PACKAGES = ["assemblyscript", "wasmoon-lua5.1"];
+const EMBEDDED_PACKAGES = ["assemblyscript", "re2js", "wasmoon-lua5.1"];
 
 /**
  * MIT-licensed projects compiled into the Lua interpreter, with their copyright holders. The interpreter's
@@ -70,7 +70,7 @@ export function thirdPartyNotices(
 ): string {
   const folders = new Set([
     ...bundledFiles.flatMap((file) => packageFolderOf(file) ?? []),
-    ...WASM_PACKAGES.map((name) => join(ROOT, "node_modules", name)),
+    ...EMBEDDED_PACKAGES.map((name) => join(ROOT, "node_modules", name)),
   ]);
   return [
     "slotmesh includes the following third-party software.\n",

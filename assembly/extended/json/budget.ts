@@ -10,7 +10,7 @@ import { Document } from "./tree/document";
 import { MAX_UNINDEXED } from "./tree/nodes";
 
 const BASE_STEPS: u64 = 20_000_000;
-const STEPS_PER_TEXT_BYTE: u64 = 4;
+const STEPS_PER_TEXT_BYTE: u64 = 2;
 const BASE_MATCHES: u32 = 1_000_000;
 /** A value takes at least two bytes of text: a digit and a comma. */
 const TEXT_BYTES_PER_MATCH: u32 = 2;

@@ -42,10 +42,10 @@ test("under Node, the first server needs neither Intl nor a large built-in modul
 });
 
 test.each(["library.js", "slotmesh.js", "index.cjs"])(
-  "dist/%s is ASCII and lacks the command line",
+  "dist/%s is ASCII, and has neither the command line nor re2js as code",
   (file) => {
     const text = readFileSync(`${ROOT}dist/${file}`, "latin1");
     expect(text.match(/[\x80-\xff].*/)?.[0]).toBeUndefined();
-    expect(text.match(/^\/\/ (src\/cli|node_modules\/yaml)\/.*/m)?.[0]).toBeUndefined();
+    expect(text.match(/^\/\/ (src\/cli|node_modules\/(yaml|re2js))\/.*/m)?.[0]).toBeUndefined();
   },
 );

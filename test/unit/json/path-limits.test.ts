@@ -73,9 +73,9 @@ test("a path has a million matches, plus one for two bytes of the document", () 
 
 test("the steps are limited, and grow with the document", () => {
   storeEqualStrings();
-  // A comparison takes 10000 steps. The document adds 1280000 to the 20 million of any command.
-  expect(call("JSON.GET", "k", comparing(2120))).toBe("[]");
-  expect(call("JSON.GET", "k", comparing(2130))).toMatch(TOO_MUCH_WORK);
+  // A comparison takes 10000 steps. The document adds 640000 to the 20 million of any command.
+  expect(call("JSON.GET", "k", comparing(2060))).toBe("[]");
+  expect(call("JSON.GET", "k", comparing(2070))).toMatch(TOO_MUCH_WORK);
 });
 
 test("the paths and keys of one command share its steps", () => {
