@@ -4,7 +4,7 @@
 // A decimal number is an integer (its digits) times a power of ten. There are three exact conversion paths:
 //   1. Digits up to 2^53 and powers up to 10^22: both are exact doubles, so one multiplication or division
 //      rounds correctly.
-//   2. Up to 19 digits and powers up to 10^27: multiply or divide by a power of five in 128-bit arithmetic.
+//   2. The first 19 digits times the leading bits of the power, if the omitted bits cannot change the rounding.
 //   3. Everything else: big-integer division. The result depends on 63 quotient bits and on whether the
 //      remainder is zero.
 import {
@@ -18,7 +18,8 @@ import {
   shiftBig,
 } from "./bignum";
 import { Big } from "./bignum";
-import { divide, multiply, productHigh, remainder } from "./wide";
+import { MIN_POWER, binaryExponent, powerOfTen, scaledToOdd } from "./powers";
+import { multiply, productHigh } from "./wide";
 
 /** Powers of ten that a double represents exactly. */
 const TENS: usize = memory.data<f64>([
@@ -166,8 +167,11 @@ function readDecimal(from: usize, end: usize): usize {
     }
   }
   if (count == 0) return at;
-  parsedDouble =
-    count <= MAX_U64_DIGITS ? fromDigits(digits, clamp(exponent)) : fromText(first, last, count, exponent);
+  const power = clamp(exponent + <i64>(count - min(count, MAX_U64_DIGITS)));
+  parsedDouble = fromDigits(digits, power);
+  // Further digits matter only if the next higher 19 digits round to another double.
+  if (count > MAX_U64_DIGITS && parsedDouble != fromDigits(digits + 1, power))
+    parsedDouble = fromText(first, last, count, exponent);
   isOutOfRange = parsedDouble == 0 || parsedDouble == Infinity;
   return at;
 }
@@ -246,7 +250,7 @@ export function hexDigit(byte: u32): u32 {
   return letter < 6 ? letter + 10 : 16;
 }
 
-/** Returns digits * 10^exponent. Requires 0 < digits < 10^19. */
+/** Returns digits * 10^exponent. Requires 0 < digits <= 10^19. */
 export function fromDigits(digits: u64, exponent: i32): f64 {
   if (digits <= EXACT_INTEGERS && exponent >= -EXACT_TENS && exponent <= EXACT_TENS) {
     if (exponent == 0) return <f64>digits;
@@ -254,9 +258,12 @@ export function fromDigits(digits: u64, exponent: i32): f64 {
     return exponent < 0 ? <f64>digits / power : <f64>digits * power;
   }
   if (exponent >= 0 && exponent < FIVES_COUNT) return multiplyByFives(digits, exponent);
-  if (exponent < 0 && exponent > -FIVES_COUNT) return divideByFives(digits, -exponent);
   if (exponent > 310) return Infinity;
-  if (exponent < -345) return 0;
+  if (exponent < MIN_POWER) return 0;
+  const shift = clz(digits);
+  const bits = scaledToOdd(digits << shift, powerOfTen(exponent));
+  if ((bits & 1) != 0)
+    return assemble(bits << clz(bits), binaryExponent(exponent) + 1 - <i32>(shift + clz(bits)), true);
   setBig(DIVIDEND, digits);
   return fromBig(exponent);
 }
@@ -268,19 +275,6 @@ function multiplyByFives(digits: u64, power: i32): f64 {
   const shift = clz(high);
   const top = shift == 0 ? high : (high << shift) | (low >> (64 - shift));
   return assemble(top, power + 64 - <i32>shift, low << shift != 0);
-}
-
-function divideByFives(digits: u64, power: i32): f64 {
-  const five = Fives.power(power);
-  const up = clz(digits);
-  const upFive = clz(five);
-  const a = digits << up;
-  const b = five << upFive;
-  // Shift the dividend right by one bit if the quotient would otherwise exceed 64 bits.
-  const less: u64 = a >= b ? 1 : 0;
-  const quotient = divide(a >> less, less == 0 ? 0 : a << 63, b);
-  const exponent = -power - 64 + <i32>(less + upFive - up);
-  return assemble(quotient, exponent, remainder != 0);
 }
 
 /**

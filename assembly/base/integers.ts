@@ -1,6 +1,12 @@
 // Parses and formats 64-bit decimal integers. Only the canonical form counts as an integer, because a string
 // that is stored as a number must be returned with exactly its original bytes.
 
+const TENS: usize = memory.data<u64>([
+  1, 10, 100, 1000, 10000, 100000, 1000000, 10000000, 100000000, 1000000000, 10000000000, 100000000000,
+  1000000000000, 10000000000000, 100000000000000, 1000000000000000, 10000000000000000, 100000000000000000,
+  1000000000000000000, 10000000000000000000,
+]);
+
 /** Result of the last successful `parse`. */
 export let parsed: i64 = 0;
 
@@ -45,12 +51,11 @@ export function width(value: i64): u32 {
   return value < 0 ? 1 + digitsIn(0 - value) : digitsIn(value);
 }
 
-function digitsIn(value: u64): u32 {
-  let count: u32 = 1;
-  for (let limit: u64 = 10; value >= limit; limit *= 10) {
-    if (++count == 20) break; // the next limit would overflow 64 bits
-  }
-  return count;
+/** Returns the length of an unsigned number in decimal. */
+export function digitsIn(value: u64): u32 {
+  // 1233 / 2^12 approximates log10(2). The estimate is exact or too low by 1.
+  const estimate = (<u32>(64 - clz(value | 1)) * 1233) >> 12;
+  return estimate + u32((value | 1) >= load<u64>(TENS + (estimate << 3)));
 }
 
 /** Writes the number in decimal at `ptr` and returns the length. Needs up to 20 bytes. */

@@ -6,6 +6,7 @@ import { Char } from "../characters";
 import { Builder } from "../tree/builder";
 import { Cell } from "../tree/cell";
 import { Document } from "../tree/document";
+import { scalarTextBytes } from "../tree/measure";
 
 export const FAILED: usize = 0;
 export const EOF_IN_VALUE = "EOF while parsing a value";
@@ -17,15 +18,23 @@ export class Input {
   end: usize;
   errorPrefix: string;
   status: i32;
+  /** Starts as the length of the text, and is corrected to the value's `Measure.textBytes`. */
+  textBytes: u32;
 
   /** Returns the byte at `at`, or 0 at the end of the text. */
   @inline peek(at: usize): u32 {
     return at < this.end ? <u32>load<u8>(at) : 0;
   }
 
-  /** Pushes a value whose text ends before `next`. */
+  /** Pushes a value whose text ends before `next`, and is as long as `Measure` counts it. */
   @inline push(cell: Cell, next: usize): usize {
     return Builder.push(cell) ? next : this.failForMemory();
+  }
+
+  /** Pushes a float or a string that may have escapes. Such a value can have another length when it is written. */
+  pushRespelled(cell: Cell, from: usize, next: usize): usize {
+    this.textBytes += scalarTextBytes(this.document, cell) - <u32>(next - from);
+    return this.push(cell, next);
   }
 
   failForMemory(): usize {

@@ -5,12 +5,29 @@
 // exponent; here a saved document must load with exactly the same numbers.
 import { MAX_U64_DIGITS, fromDigits, parseDouble, parsedDouble } from "../../../base/double";
 import { Char } from "../characters";
+import { Cells, TAG_SMALL_INTEGER, TAG_THOUSANDTHS } from "../tree/cell";
 import { addDouble, addInteger, addUnsigned } from "../tree/scalars";
 import { Input } from "./input";
 
 const INVALID_NUMBER = "invalid number";
 const OUT_OF_RANGE = "number out of range";
 const TEN_POW_19: u64 = 10000000000000000000;
+const MAX_SHORT_DIGITS: u32 = 8;
+
+export abstract class Numbers {
+  /** The fast path: an integer of up to MAX_SHORT_DIGITS digits, in a compact container. */
+  @inline static readShort(input: Input, from: usize): usize {
+    if (input.end - from <= MAX_SHORT_DIGITS) return readNumber(input, from);
+    let digits: u32 = 0;
+    let at = from;
+    let byte = <u32>load<u8>(at);
+    for (; byte - Char.ZERO <= 9 && at < from + MAX_SHORT_DIGITS; byte = load<u8>(++at))
+      digits = digits * 10 + byte - Char.ZERO;
+    const isEnd = byte == Char.COMMA || byte == Char.CLOSE_BRACE || byte == Char.CLOSE_BRACKET;
+    if (!isEnd || (load<u8>(from) == Char.ZERO && at > from + 1)) return readNumber(input, from);
+    return input.push(Cells.make(TAG_SMALL_INTEGER, digits), at);
+  }
+}
 
 export function readNumber(input: Input, from: usize): usize {
   const isNegative = load<u8>(from) == Char.MINUS;
@@ -32,8 +49,24 @@ export function readNumber(input: Input, from: usize): usize {
     if (<i64>(0 - digits) < 0) return input.push(addInteger(input.document, 0 - digits), at);
   }
   if (at == point || at - first > MAX_U64_DIGITS + 1 || digits == 0) return convert(input, from, at);
-  const magnitude = fromDigits(digits, <i32>(point + 1 - at));
-  return input.push(addDouble(input.document, isNegative ? -magnitude : magnitude), at);
+  return pushDecimal(input, from, point, at, digits);
+}
+
+/** Pushes a number without an exponent. `digits` is not 0, and has all its digits. */
+function pushDecimal(input: Input, from: usize, point: usize, end: usize, digits: u64): usize {
+  const isNegative = load<u8>(from) == Char.MINUS;
+  const decimals = <i32>(end - point) - 1;
+  // Five digits before the point and three after it fit in a cell.
+  if (decimals <= 3 && point - from <= 5) {
+    const thousandths = <i32>digits * (decimals == 1 ? 100 : decimals == 2 ? 10 : 1);
+    return input.pushRespelled(
+      Cells.make(TAG_THOUSANDTHS, isNegative ? -thousandths : thousandths),
+      from,
+      end,
+    );
+  }
+  const magnitude = fromDigits(digits, -decimals);
+  return input.pushRespelled(addDouble(input.document, isNegative ? -magnitude : magnitude), from, end);
 }
 
 /** Returns true if the `count` digits at `first` did not wrap around to `digits`. */
@@ -62,5 +95,5 @@ function readExponent(input: Input, from: usize, letter: usize): usize {
 function convert(input: Input, from: usize, end: usize, errorEnd: usize = end): usize {
   parseDouble(from, <u32>(end - from)); // also fails for an underflow, whose result 0 is accepted here
   if (!isFinite(parsedDouble)) return input.fail(errorEnd, OUT_OF_RANGE);
-  return input.push(addDouble(input.document, parsedDouble), end);
+  return input.pushRespelled(addDouble(input.document, parsedDouble), from, end);
 }

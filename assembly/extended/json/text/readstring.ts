@@ -13,6 +13,8 @@ const CONTROL_CHARACTER = "control character (\\u0000-\\u001F) found while parsi
 const INVALID_ESCAPE = "invalid escape";
 const LONE_SURROGATE = "lone leading surrogate in hex escape";
 const UNPAIRED_SURROGATE = "unexpected end of hex escape";
+/** The size of the longest node with a one-byte header. */
+const SHORT_STRING_BYTES: u32 = 127;
 /** Not a code point. */
 const NO_CODE: u32 = u32.MAX_VALUE;
 /** The length of \u0000. */
@@ -22,26 +24,37 @@ const LOW_SURROGATE: u32 = 0xdc00;
 /** The number of high surrogates, and of low ones. */
 const SURROGATES: u32 = 0x400;
 
-export function readString(input: Input, quote: usize): usize {
-  const from = quote + 1;
-  const stop = Escapes.find(from, input.end);
-  if (input.peek(stop) != Char.QUOTE) return readEscapedString(input, from);
-  const document = input.document;
-  const length = <u32>(stop - from);
-  const size = StringNode.sizeFor(length);
-  if (!document.reserve(size)) return input.failForMemory();
-  const cell = document.append(TAG_STRING, size);
-  Bytes.copy(StringNode.init(document.node(cell), length, false), from, length);
-  return input.push(cell, stop + 1);
+export abstract class Strings {
+  /** The fast path: copies a short string without escapes while it looks for the end, 16 bytes at a time. */
+  @inline static readShort(input: Input, quote: usize): usize {
+    const document = input.document;
+    const from = quote + 1;
+    const node = document.block + document.usedBytes;
+    const room = min(
+      min(<u32>(input.end - from) + 1, document.capacity - document.usedBytes),
+      SHORT_STRING_BYTES,
+    );
+    for (let length: u32 = 0; length + 16 < room; length += 16) {
+      const bytes = v128.load(from + length);
+      v128.store(node + length, bytes, 1);
+      const found = Escapes.mask(bytes);
+      if (found == 0) continue;
+      length += ctz(found);
+      if (load<u8>(from + length) != Char.QUOTE) break;
+      StringNode.init(node, length, false);
+      return input.push(document.append(TAG_STRING, length + 1), from + length + 1);
+    }
+    return readString(input, quote);
+  }
 }
 
 /** Appends the string piece by piece, after the header of a short string. */
-function readEscapedString(input: Input, from: usize): usize {
+export function readString(input: Input, quote: usize): usize {
   const document = input.document;
   if (!document.reserve(StringNode.headBytes(0))) return input.failForMemory();
   const cell = document.append(TAG_STRING, StringNode.headBytes(0));
   let hasEscapes = false;
-  let at = from;
+  let at = quote + 1;
   while (true) {
     const plainBytes = <u32>(Escapes.find(at, input.end) - at);
     // Four more bytes hold the next character, or the rest of a long string's header.
@@ -58,7 +71,7 @@ function readEscapedString(input: Input, from: usize): usize {
     at += !isHex ? 2 : code > 0xffff ? 2 * HEX_ESCAPE_BYTES : HEX_ESCAPE_BYTES;
   }
   finishString(input, cell, hasEscapes);
-  return input.push(cell, at + 1);
+  return input.pushRespelled(cell, quote, at + 1);
 }
 
 /** Writes the header of the document's last node, and moves the bytes if the string is long. */

@@ -1,43 +1,109 @@
 // Validates and encodes UTF-8.
+import { Bytes } from "../../../base/bytes";
+
+/** The last bytes of a text, followed by zeros. */
+const TAIL: usize = memory.data(16, 16);
 
 /** Returns false for overlong forms, surrogates, code points above U+10FFFF and incomplete sequences. */
 export function isUtf8(ptr: usize, length: u32): bool {
   const end = ptr + length;
   let at = ptr;
-  while (at < end) {
-    if (load<i8>(at) < 0) {
-      const bytes = sequenceBytes(at, end);
-      if (bytes == 0) return false;
-      at += bytes;
-    } else {
-      at = skipAscii(at + 1, end);
+  for (; end - at >= 32; at += 32) {
+    if (i8x16.bitmask(v128.or(v128.load(at), v128.load(at, 16))) != 0) break;
+  }
+  let previous = i8x16.splat(0);
+  // At least one zero follows the tail, and so reveals an incomplete sequence.
+  for (let isTail = false; !isTail; at += 16) {
+    isTail = end - at < 16;
+    if (isTail) {
+      v128.store(TAIL, i8x16.splat(0));
+      Bytes.copy(TAIL, at, <u32>(end - at));
     }
+    const bytes = v128.load(isTail ? TAIL : at);
+    if (i8x16.bitmask(v128.or(previous, bytes)) != 0 && v128.any_true(invalidBytes(previous, bytes)))
+      return false;
+    previous = bytes;
   }
   return true;
 }
 
-function skipAscii(from: usize, end: usize): usize {
-  let at = from;
-  for (; end - at >= 16; at += 16) {
-    const high = i8x16.bitmask(v128.load(at));
-    if (high != 0) return at + ctz(high);
-  }
-  while (at < end && load<i8>(at) >= 0) at++;
-  return at;
+/** Marks each of 16 bytes that is invalid after the three bytes before it. */
+function invalidBytes(previous: v128, bytes: v128): v128 {
+  const back1 = i8x16.shuffle(
+    previous,
+    bytes,
+    15,
+    16,
+    17,
+    18,
+    19,
+    20,
+    21,
+    22,
+    23,
+    24,
+    25,
+    26,
+    27,
+    28,
+    29,
+    30,
+  );
+  const back2 = i8x16.shuffle(
+    previous,
+    bytes,
+    14,
+    15,
+    16,
+    17,
+    18,
+    19,
+    20,
+    21,
+    22,
+    23,
+    24,
+    25,
+    26,
+    27,
+    28,
+    29,
+  );
+  const back3 = i8x16.shuffle(
+    previous,
+    bytes,
+    13,
+    14,
+    15,
+    16,
+    17,
+    18,
+    19,
+    20,
+    21,
+    22,
+    23,
+    24,
+    25,
+    26,
+    27,
+    28,
+  );
+  const mustContinue = v128.or(atLeast(back1, 0xc0), v128.or(atLeast(back2, 0xe0), atLeast(back3, 0xf0)));
+  const continues = i8x16.lt_s(bytes, i8x16.splat(<i8>0xc0));
+  const neverValid = v128.or(atLeast(bytes, 0xf5), v128.or(equalTo(bytes, 0xc0), equalTo(bytes, 0xc1)));
+  // A surrogate or an overlong form of three bytes; too large a code point or an overlong form of four.
+  const badOfThree = v128.bitselect(equalTo(back1, 0xed), equalTo(back1, 0xe0), atLeast(bytes, 0xa0));
+  const badOfFour = v128.bitselect(equalTo(back1, 0xf4), equalTo(back1, 0xf0), atLeast(bytes, 0x90));
+  return v128.or(v128.or(v128.xor(mustContinue, continues), neverValid), v128.or(badOfThree, badOfFour));
 }
 
-/** Returns the length of the multi-byte sequence at `at`, or 0 if it is invalid. */
-function sequenceBytes(at: usize, end: usize): u32 {
-  const first = <u32>load<u8>(at);
-  const bytes = clz(~first << 24);
-  if (first < 0xc2 || bytes > 4 || bytes > <u32>(end - at)) return 0;
-  let code = first & (0x7f >> bytes);
-  for (let i: u32 = 1; i < bytes; i++) {
-    const bits = (<u32>load<u8>(at + i)) ^ 0x80;
-    if (bits > 0x3f) return 0;
-    code = (code << 6) | bits;
-  }
-  return encodedBytes(code) == bytes && code <= 0x10ffff && code - 0xd800 >= 0x800 ? bytes : 0;
+function atLeast(bytes: v128, byte: u8): v128 {
+  return i8x16.ge_u(bytes, i8x16.splat(byte));
+}
+
+function equalTo(bytes: v128, byte: u8): v128 {
+  return i8x16.eq(bytes, i8x16.splat(byte));
 }
 
 /** Returns the length of a code point in UTF-8. */

@@ -8,7 +8,7 @@
 import { Bytes } from "../../../base/bytes";
 import { Char } from "../characters";
 import { MAX_DEPTH } from "../limits";
-import { CELL_BYTES, Cell, Cells, FALSE, NO_CELL, TAG_CONSTANT, TRUE } from "../tree/cell";
+import { CELL_BYTES, Cell, Cells, Constants, NO_CELL, TAG_CONSTANT } from "../tree/cell";
 import { Document } from "../tree/document";
 import { Escapes } from "../tree/escapes";
 import { Container, StringNode } from "../tree/nodes";
@@ -55,6 +55,7 @@ export class TextWriter {
     assert(room >= MIN_PIECE_BYTES && !this.isDone());
     const limit = to + room - MARGIN_BYTES;
     const block = document.block;
+    const lastVector = block + max(document.capacity, 16) - 16;
     let frame = this.frame(this.depth);
     let cell = this.cell;
     let at = to;
@@ -64,7 +65,9 @@ export class TextWriter {
         const length = StringNode.length(node);
         if (!StringNode.hasEscapes(node) && length <= <u32>(limit - at) && this.stringProgress == 0) {
           store<u8>(at, Char.QUOTE);
-          Bytes.copy(at + 1, StringNode.bytes(node), length);
+          // Copying a whole vector is faster, and the margin has room for it.
+          if (length <= 16 && node < lastVector) v128.store(at, v128.load(node, 1), 1);
+          else Bytes.copy(at + 1, StringNode.bytes(node), length);
           store<u8>(at + length, Char.QUOTE, 1);
           at += length + 2;
         } else {
@@ -83,8 +86,11 @@ export class TextWriter {
           frame.slot += CELL_BYTES;
           continue;
         }
+      } else if (Cells.tag(cell) == TAG_CONSTANT) {
+        store<u64>(at, Constants.text(cell));
+        at += Constants.textBytes(cell);
       } else {
-        at += Cells.tag(cell) == TAG_CONSTANT ? renderConstant(cell, at) : renderNumber(document, cell, at);
+        at += renderNumber(document, cell, at);
       }
       for (; frame.slot == frame.endSlot; frame = this.frame(--this.depth)) {
         if (frame.closer == 0) {
@@ -148,9 +154,4 @@ export function writeEscaped(to: usize, ptr: usize, length: u32): usize {
     at += 4;
   }
   return at;
-}
-
-function renderConstant(cell: Cell, at: usize): u32 {
-  store<u64>(at, cell == FALSE ? 0x65736c6166 : cell == TRUE ? 0x65757274 : 0x6c6c756e); // false, true, null
-  return cell == FALSE ? 5 : 4;
 }

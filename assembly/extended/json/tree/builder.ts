@@ -11,9 +11,10 @@ import { Scratch } from "../../../heap/scratch";
 import { MAX_TEXT_BYTES, refuseSize } from "../limits";
 import { CELL_BYTES, Cell, NO_CELL, TAG_ARRAY, TAG_OBJECT } from "./cell";
 import { Document } from "./document";
+import { mayHaveDuplicates } from "./duplicates";
 import { Measure, scalarNodeBytes } from "./measure";
 import { Index, NOT_FOUND, findMember } from "./members";
-import { Container, MEMBER_BYTES, ObjectNode, StringNode } from "./nodes";
+import { Container, MAX_UNINDEXED, MEMBER_BYTES, ObjectNode, StringNode } from "./nodes";
 
 const STACK = Scratch.at(memory.data(4096, 8), 4096);
 
@@ -47,20 +48,24 @@ export abstract class Builder {
     if (!document.reserve(size)) return false;
     const object = document.append(TAG_OBJECT, size);
     const node = document.node(object);
-    Container.init(node, 0, capacity);
-    Index.build(document, node);
-    for (let at = STACK.start + start; at < STACK.end(); at += MEMBER_BYTES)
-      putMember(document, node, load<Cell>(at), load<Cell>(at, CELL_BYTES));
+    const members = STACK.start + start;
+    if (capacity > MAX_UNINDEXED || mayHaveDuplicates(document, members, capacity))
+      putMembers(document, node, members, capacity);
+    else Bytes.copy(Container.init(node, capacity, capacity), members, capacity * MEMBER_BYTES);
     STACK.length = start;
     return Builder.push(object);
   }
 
-  /** Makes the only value on the stack the document's root. Returns 0 or a refusal. */
-  static finish(document: Document): i32 {
+  /**
+   * Makes the only value on the stack the document's root. Returns 0 or a refusal.
+   * @param textBytes the value's `Measure.textBytes` including duplicate members, or 0 if unknown
+   */
+  static finish(document: Document, textBytes: u32 = 0): i32 {
     assert(STACK.length == CELL_BYTES);
     store<Cell>(document.block, load<Cell>(STACK.start));
     STACK.clear();
-    document.textBytes = Measure.of(document, document.root()).textBytes;
+    const isKnown = textBytes != 0 && document.garbageBytes == 0;
+    document.textBytes = isKnown ? textBytes : Measure.of(document, document.root()).textBytes;
     return document.textBytes > MAX_TEXT_BYTES ? refuseSize() : 0;
   }
 
@@ -68,6 +73,13 @@ export abstract class Builder {
   static abandon(): void {
     STACK.clear();
   }
+}
+
+function putMembers(document: Document, object: usize, members: usize, count: u32): void {
+  Container.init(object, 0, count);
+  Index.build(document, object);
+  for (let at = members; at < members + count * MEMBER_BYTES; at += MEMBER_BYTES)
+    putMember(document, object, load<Cell>(at), load<Cell>(at, CELL_BYTES));
 }
 
 function putMember(document: Document, object: usize, key: Cell, value: Cell): void {

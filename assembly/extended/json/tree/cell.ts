@@ -68,3 +68,13 @@ export abstract class Cells {
     return Cells.tag(cell) >= TAG_ARRAY;
   }
 }
+
+export abstract class Constants {
+  /** Returns the ASCII bytes of "null", "false" or "true", with the first in the lowest bits. */
+  @inline static text(cell: Cell): u64 {
+    return cell == FALSE ? 0x65736c6166 : cell == TRUE ? 0x65757274 : 0x6c6c756e;
+  }
+  @inline static textBytes(cell: Cell): u32 {
+    return cell == FALSE ? 5 : 4;
+  }
+}

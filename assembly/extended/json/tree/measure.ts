@@ -1,11 +1,11 @@
 // Measures a value and everything in it. The text length is exact, except that a float with a node counts as the
 // longest float, and that each item counts with a comma.
-import { width } from "../../../base/integers";
+import { digitsIn, width } from "../../../base/integers";
 import {
   CELL_BYTES,
   Cell,
   Cells,
-  FALSE,
+  Constants,
   NO_CELL,
   TAG_CONSTANT,
   TAG_DOUBLE,
@@ -66,7 +66,8 @@ export function scalarNodeBytes(document: Document, cell: Cell): u32 {
   return tag == TAG_INTEGER ? INTEGER_BYTES : tag == TAG_DOUBLE ? DOUBLE_BYTES : 0;
 }
 
-function scalarTextBytes(document: Document, cell: Cell): u32 {
+/** Returns what a scalar adds to `Measure.textBytes`. */
+export function scalarTextBytes(document: Document, cell: Cell): u32 {
   switch (Cells.tag(cell)) {
     case TAG_STRING: {
       const node = document.node(cell);
@@ -74,10 +75,12 @@ function scalarTextBytes(document: Document, cell: Cell): u32 {
       return 2 + length + (StringNode.hasEscapes(node) ? escapeBytes(StringNode.bytes(node), length) : 0);
     }
     case TAG_CONSTANT:
-      return cell == NO_CELL ? 0 : cell == FALSE ? 5 : 4;
+      return cell == NO_CELL ? 0 : Constants.textBytes(cell);
     case TAG_SMALL_INTEGER:
     case TAG_INTEGER:
-      return isUnsigned(document, cell) ? 20 : width(integerOf(document, cell));
+      return isUnsigned(document, cell)
+        ? digitsIn(integerOf(document, cell))
+        : width(integerOf(document, cell));
     case TAG_THOUSANDTHS:
       return max(width(Cells.signed(cell)) + 1, 6); // -0.001
     case TAG_DOUBLE:
