@@ -17,7 +17,7 @@ import { Cell, Cells, NO_CELL, NULL } from "../tree/cell";
 import { Container } from "../tree/nodes";
 import { addDouble, doubleOf, isUnsigned } from "../tree/scalars";
 import { WideInteger } from "./arithmetic";
-import { Filter, isArrayOf, isFloat, isInteger, isNumber } from "./filters";
+import { isArrayOf, isFloat, isInteger, isNumber } from "./filters";
 import { editTargets, findTargets, replyAllResults, replyResults } from "./matches";
 import { replyNumber } from "./replies";
 import { Request, isResp3, run } from "./request";
@@ -29,6 +29,10 @@ const RIGHT = changetype<WideInteger>(memory.data(offsetof<WideInteger>(), 8));
 const ADD: u32 = 0;
 const MULTIPLY: u32 = 1;
 const RAISE: u32 = 2;
+
+/** The latest result of `isAmongIntegers`, so that an array is not scanned for each of its items. */
+let scannedParent: Cell = NO_CELL;
+let hasOnlyIntegers = false;
 
 /** JSON.NUMINCRBY key path number */
 export function jsonNumincrby(): i32 {
@@ -48,6 +52,7 @@ export function jsonNumpowby(): i32 {
 /** The operand is checked only if the path matches a number. In RESP3, a legacy path also gets an array. */
 function calculateAll(request: Request, operator: u32): i32 {
   request.option = operator;
+  scannedParent = NO_CELL;
   let status = findTargets(request, isNumber);
   if (status == 0 && Targets.count() > 0) status = request.parseOperand(3, "ERR ");
   if (status == 0) status = editTargets(request, calculate);
@@ -75,7 +80,7 @@ function calculate(request: Request, slot: u32, target: Target): i32 {
   if (!Cells.isNumber(right)) return refuse("bad input number");
   const hasUnsigned = isUnsigned(request.document, left) || isUnsigned(request.operand, right);
   const isExact =
-    Cells.isInteger(left) && Cells.isInteger(right) && (!hasUnsigned || isAmong(target, isInteger));
+    Cells.isInteger(left) && Cells.isInteger(right) && (!hasUnsigned || isAmongIntegers(target));
   const status = isExact ? calculateInteger(request, left, target) : calculateFloat(request, left, target);
   if (status != 0) return status;
   if (request.result == NO_CELL) return REFUSED_OUT_OF_MEMORY;
@@ -89,8 +94,7 @@ function calculateInteger(request: Request, left: Cell, target: Target): i32 {
   RIGHT.read(request.operand, request.operand.root());
   const fits =
     operator == ADD ? LEFT.add(RIGHT) : operator == MULTIPLY ? LEFT.multiply(RIGHT) : LEFT.raise(RIGHT);
-  if (!fits || !(LEFT.fitsSigned() || (!LEFT.isNegative && isAmong(target, isInteger))))
-    return refuseOverflow();
+  if (!fits || !(LEFT.fitsSigned() || (!LEFT.isNegative && isAmongIntegers(target)))) return refuseOverflow();
   request.result = LEFT.addTo(request.operand);
   return 0;
 }
@@ -100,16 +104,24 @@ function calculateFloat(request: Request, left: Cell, target: Target): i32 {
   const b = doubleOf(request.operand, request.operand.root());
   const result = request.option == ADD ? a + b : request.option == MULTIPLY ? a * b : Math.pow(a, b);
   if (!isFinite(result))
-    return isAmong(target, isFloat) ? refuseOverflow() : refuse("ERR result is not a number");
+    return isAmongFloats(target) ? refuseOverflow() : refuse("ERR result is not a number");
   request.result = addDouble(request.operand, result);
   return 0;
 }
 
-/** Returns true if the target is in an array whose items all pass the filter. The target's edit checks the budget. */
-function isAmong(target: Target, filter: Filter): bool {
+/** Returns true if the target is in an array of integers. The target's edit checks the budget. */
+function isAmongIntegers(target: Target): bool {
   if (target.depth == 0) return false;
-  Budget.charge(Container.count(target.document.node(target.parent())));
-  return isArrayOf(target.document, target.parent(), filter);
+  if (target.parent() != scannedParent) {
+    scannedParent = target.parent();
+    Budget.charge(Container.count(target.document.node(scannedParent)));
+    hasOnlyIntegers = isArrayOf(target.document, scannedParent, isInteger);
+  }
+  return hasOnlyIntegers;
+}
+
+function isAmongFloats(target: Target): bool {
+  return target.depth > 0 && isArrayOf(target.document, target.parent(), isFloat);
 }
 
 function refuseOverflow(): i32 {

@@ -2,7 +2,7 @@
 // hash table with linear probing, whose buckets contain a member's position plus one, or 0.
 import { equal } from "../../../base/bytes";
 import { hashOf } from "../../../base/siphash";
-import { Cell } from "./cell";
+import { Cell, Cells } from "./cell";
 import { Document } from "./document";
 import { Container, MAX_UNINDEXED, MEMBER_BYTES, ObjectNode, StringNode } from "./nodes";
 
@@ -12,19 +12,19 @@ export const NOT_FOUND: u32 = u32.MAX_VALUE;
 export function findMember(document: Document, object: usize, key: usize, length: u32): u32 {
   // An empty bucket contains 0, which gives NOT_FOUND.
   if (Index.exists(object)) return load<u32>(Index.find(document, object, key, length)) - 1;
+  const block = document.block;
   const count = Container.count(object);
   const members = Container.items(object);
+  // Keys of one length often share a prefix, so the last byte rejects most of them without a call.
+  const lastByte = length == 0 ? 0 : load<u8>(key + length - 1);
   for (let position: u32 = 0; position < count; position++) {
-    if (Key.is(document, load<Cell>(members + position * MEMBER_BYTES), key, length)) return position;
+    const node = block + Cells.offset(load<Cell>(members + position * MEMBER_BYTES));
+    if (StringNode.length(node) != length) continue;
+    const bytes = StringNode.bytes(node);
+    if (length == 0 || (load<u8>(bytes + length - 1) == lastByte && equal(bytes, key, length)))
+      return position;
   }
   return NOT_FOUND;
-}
-
-abstract class Key {
-  @inline static is(document: Document, cell: Cell, key: usize, length: u32): bool {
-    const node = document.node(cell);
-    return StringNode.length(node) == length && equal(StringNode.bytes(node), key, length);
-  }
 }
 
 /** The functions return and take the addresses of buckets. */
@@ -51,7 +51,8 @@ export abstract class Index {
   static find(document: Document, object: usize, key: usize, length: u32): usize {
     let bucket = Index.home(object, key, length);
     for (; load<u32>(bucket) != 0; bucket = Index.next(object, bucket)) {
-      if (Key.is(document, ObjectNode.key(object, load<u32>(bucket) - 1), key, length)) break;
+      const node = document.node(ObjectNode.key(object, load<u32>(bucket) - 1));
+      if (StringNode.length(node) == length && equal(StringNode.bytes(node), key, length)) break;
     }
     return bucket;
   }
