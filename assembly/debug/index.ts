@@ -6,4 +6,5 @@ export * from "../index";
 export { checkAll, checkBytes, checkKey, checkRequest, checkSome, noteBytes, noteRequest } from "./check";
 export { beginFullDefrag, moveLargeBlocks, quarantinedBytes } from "./move";
 export { logAppend, logLine } from "../extended/sample/commands";
+export { failAllocationsAfter } from "../heap/heap";
 export { countModification, modificationCount } from "../keyspace/events";

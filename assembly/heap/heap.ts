@@ -97,6 +97,7 @@ let used: u64 = 0;
 /** Bytes at the ends of all slabs that are too short for a block. */
 let tailBytes: u32 = 0;
 let allocatedSinceReclaim: u64 = 0;
+let allocationsLeft: i32 = -1;
 /** Number of size classes, at most 128. */
 export let classes: u32 = 0;
 let fineEnd: u32 = 0;
@@ -184,8 +185,17 @@ function reclaimForAllocations(): void {
   for (let steps: u32 = 0; steps < MAX_RECLAIM_STEPS && used > target && reclaim(); steps++) {}
 }
 
+/** Debug build only: lets `count` more allocations succeed, and fails the rest. A negative count ends the failures. */
+export function failAllocationsAfter(count: i32): void {
+  allocationsLeft = count;
+}
+
 /** Allocates at least `size` bytes, and may free lazily deleted values. Returns 0 if out of memory. */
 export function alloc(size: u32): usize {
+  if (!ASC_NO_ASSERT && allocationsLeft >= 0) {
+    if (allocationsLeft == 0) return 0;
+    allocationsLeft--;
+  }
   allocatedSinceReclaim += size;
   if (allocatedSinceReclaim >= RECLAIM_INTERVAL_BYTES) reclaimForAllocations();
   if (size > SMALL_LIMIT) return allocRun(size);

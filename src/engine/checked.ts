@@ -14,6 +14,8 @@ export interface Checks {
    */
   noteBytes(ptr: number, length: number): void;
   checkBytes(ptr: number, length: number): void;
+  /** Lets `count` more allocations succeed, and fails the rest. A negative count ends the failures. */
+  failAllocationsAfter(count: number): void;
   /** Validates one key of the selected database. */
   checkKey(key: number, length: number): void;
   /** Validates a few keys. Each call continues where the previous call stopped. */
