@@ -77,7 +77,7 @@ export function clampIndex(index: i64, count: i64): i64 {
 /** @param movesItems true if the edit changes the indexes of items, which may be targets themselves */
 function editArrays(request: Request, edit: Edit, reply: Replier, movesItems: bool): i32 {
   let status = findTargets(request, isArray);
-  if (status == 0 && movesItems) status = Targets.sort();
+  if (status == 0 && movesItems) status = Targets.putInEditOrder();
   if (status == 0) status = editTargets(request, edit);
   return status != 0 ? status : replyResults(request, reply, "not an array");
 }

@@ -89,7 +89,7 @@ export abstract class Targets {
   static selectOutermost(document: Document): i32 {
     let status = Targets.select(document, isAnyValue);
     if (status != 0 || Targets.count() < 2) return status;
-    status = Targets.sort();
+    status = Targets.putInEditOrder();
     if (status != 0) return status;
     let kept = LIST.end() - offsetof<Target>();
     for (let at = kept - offsetof<Target>(); at >= LIST.start; at -= offsetof<Target>()) {
@@ -102,8 +102,7 @@ export abstract class Targets {
     return Budget.charge(0);
   }
 
-  /** Puts the targets in edit order. */
-  static sort(): i32 {
+  static putInEditOrder(): i32 {
     if (!LIST.reserve(LIST.length)) return REFUSED_OUT_OF_MEMORY;
     mergeSort<Target>(LIST.start, LIST.end(), Targets.count());
     return Budget.charge(0);
