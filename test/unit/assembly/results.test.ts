@@ -24,6 +24,8 @@ const IGNORABLE_RESULTS = new Set([
   "writePair",
   "replaceBytes",
   "render",
+  "Container.init",
+  "StringNode.init",
   // This function cannot fail. Its result matters only to a caller that uses the entry again.
   "keepSmaller",
   // These functions are called for a side effect, such as recording an insertion position or deleting an

@@ -73,7 +73,7 @@ test("strings of every length keep their text, with an escape at either end", ()
   }
 });
 
-test("a long text is written in pieces that can end anywhere", () =>
+test("a text that outgrows the reply buffer is written completely", () =>
   seeded((random) => {
     // A new engine has a small reply buffer, which the text outgrows several times.
     const engine = new TextEngine();

@@ -3,9 +3,9 @@
 //
 //   item  | major type, 3 bits | info, 5 bits | big-endian argument, if `info` is 24 to 27 | content |
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { isUtf8 } from "../../../base/utf8";
 import { RDB_PAYLOAD_DAMAGED } from "../../../rdb/format";
 import { MAX_DEPTH, MAX_TEXT_BYTES, refuseDepth, refuseSize } from "../limits";
-import { isUtf8 } from "../text/utf8";
 import { Builder } from "../tree/builder";
 import { Cell, FALSE, NULL, TRUE } from "../tree/cell";
 import { Document } from "../tree/document";

@@ -1,5 +1,6 @@
 // JSON.GET and JSON.MGET.
 import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { isUtf8 } from "../../../base/utf8";
 import { Scratch } from "../../../heap/scratch";
 import { Args, isWord } from "../../../wire/args";
 import { MAX_LINE_BYTES, Reply, replyArray, replyNull } from "../../../wire/reply";
@@ -7,7 +8,6 @@ import { findFirstValue, findValues } from "../path/evaluate";
 import { Matches } from "../path/matches";
 import { isInvalidPath } from "../path/scanner";
 import { JsonReply } from "../text/reply";
-import { isUtf8 } from "../text/utf8";
 import { Builder } from "../tree/builder";
 import { Cell, Cells, TAG_SMALL_INTEGER } from "../tree/cell";
 import { Document } from "../tree/document";

@@ -2,7 +2,7 @@
 // literals. The caller reserves the room. The functions that return an i32 return 0 or a refusal.
 import { parseBound, parsedDouble } from "../../../base/double";
 import { parse, parsed } from "../../../base/integers";
-import { isUtf8 } from "../text/utf8";
+import { isUtf8 } from "../../../base/utf8";
 import {
   CELL_BYTES,
   Cell,

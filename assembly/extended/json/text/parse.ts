@@ -1,6 +1,7 @@
 // Parses JSON text into a document. The accepted language, the error texts and their positions are those of
 // RedisJSON. See input.ts for the conventions.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { isUtf8 } from "../../../base/utf8";
 import { refuse } from "../../../wire/refusal";
 import { Char } from "../characters";
 import { MAX_DEPTH, MAX_TEXT_BYTES, refuseSize } from "../limits";
@@ -10,7 +11,6 @@ import { Document } from "../tree/document";
 import { FAILED, Input } from "./input";
 import { Numbers, readNumber } from "./readnumber";
 import { Strings, readString } from "./readstring";
-import { isUtf8 } from "./utf8";
 
 const INPUT: usize = memory.data(offsetof<Input>(), 4);
 const EOF_IN_LIST = "EOF while parsing a list";
@@ -116,11 +116,8 @@ function readObject(input: Input, from: usize, depth: u32): usize {
   if (at == input.end) return input.fail(at, EOF_IN_OBJECT);
   if (input.peek(at) != Char.CLOSE_BRACE) {
     while (true) {
-      if (input.peek(at) != Char.QUOTE)
-        return input.reject(
-          at,
-          input.peek(at) == Char.CLOSE_BRACE ? "trailing comma" : "key must be a string",
-        );
+      if (input.peek(at) == Char.CLOSE_BRACE) return input.reject(at, "trailing comma");
+      if (input.peek(at) != Char.QUOTE) return input.reject(at, "key must be a string");
       at = Strings.readShort(input, at);
       if (at == FAILED) return FAILED;
       if (input.peek(at) != Char.COLON) {

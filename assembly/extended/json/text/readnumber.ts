@@ -59,11 +59,8 @@ function pushDecimal(input: Input, from: usize, point: usize, end: usize, digits
   // Five digits before the point and three after it fit in a cell.
   if (decimals <= 3 && point - from <= 5) {
     const thousandths = <i32>digits * (decimals == 1 ? 100 : decimals == 2 ? 10 : 1);
-    return input.pushRespelled(
-      Cells.make(TAG_THOUSANDTHS, isNegative ? -thousandths : thousandths),
-      from,
-      end,
-    );
+    const cell = Cells.make(TAG_THOUSANDTHS, isNegative ? -thousandths : thousandths);
+    return input.pushRespelled(cell, from, end);
   }
   const magnitude = fromDigits(digits, -decimals);
   return input.pushRespelled(addDouble(input.document, isNegative ? -magnitude : magnitude), from, end);

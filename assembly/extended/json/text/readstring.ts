@@ -1,12 +1,12 @@
 // Parses a string of JSON text, which is valid UTF-8. See input.ts for the conventions.
 import { Bytes } from "../../../base/bytes";
 import { hexDigit } from "../../../base/double";
+import { encodeUtf8, encodedBytes } from "../../../base/utf8";
 import { Char } from "../characters";
 import { Cell, Cells, TAG_STRING } from "../tree/cell";
 import { Escapes } from "../tree/escapes";
 import { StringNode } from "../tree/nodes";
 import { FAILED, Input } from "./input";
-import { encodeUtf8, encodedBytes } from "./utf8";
 
 const EOF_IN_STRING = "EOF while parsing a string";
 const CONTROL_CHARACTER = "control character (\\u0000-\\u001F) found while parsing a string";
@@ -30,10 +30,8 @@ export abstract class Strings {
     const document = input.document;
     const from = quote + 1;
     const node = document.block + document.usedBytes;
-    const room = min(
-      min(<u32>(input.end - from) + 1, document.capacity - document.usedBytes),
-      SHORT_STRING_BYTES,
-    );
+    const nodeRoom = min(document.capacity - document.usedBytes, SHORT_STRING_BYTES);
+    const room = min(<u32>(input.end - from), nodeRoom);
     for (let length: u32 = 0; length + 16 < room; length += 16) {
       const bytes = v128.load(from + length);
       v128.store(node + length, bytes, 1);

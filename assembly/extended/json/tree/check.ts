@@ -1,7 +1,7 @@
 // Asserts the invariants of a document. Only the debug build contains this code.
+import { isUtf8 } from "../../../base/utf8";
 import { sizeOf } from "../../../heap/heap";
 import { MAX_DEPTH, MAX_TEXT_BYTES } from "../limits";
-import { isUtf8 } from "../text/utf8";
 import { CELL_BYTES, Cell, Cells, NULL, PAYLOAD_LIMIT, TAG_CONSTANT, TAG_DOUBLE, TAG_INTEGER } from "./cell";
 import { Document } from "./document";
 import { Measure, scalarNodeBytes } from "./measure";

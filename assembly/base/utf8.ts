@@ -1,5 +1,5 @@
 // Validates and encodes UTF-8.
-import { Bytes } from "../../../base/bytes";
+import { Bytes } from "./bytes";
 
 /** The last bytes of a text, followed by zeros. */
 const TAIL: usize = memory.data(16, 16);
