@@ -34,6 +34,12 @@ export abstract class Spares {
     return Spares.first == null ? 0 : allocateBitmaps(Spares.first, chain.bitmapBytes);
   }
 
+  static capacity(): u64 {
+    let capacity: u64 = 0;
+    for (let spare = Spares.first; spare != null; spare = spare!.next) capacity += spare.capacity;
+    return capacity;
+  }
+
   /** Moves the next spare to the chain. Returns false if there is none. */
   static use(chain: Chain): bool {
     const spare = Spares.first;

@@ -7,6 +7,7 @@
 import { REFUSED_OUT_OF_MEMORY } from "../../abi";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
 import { Field } from "../../rdb/module/field";
+import { refuse } from "../../wire/refusal";
 import { Chain, areKnownOptions } from "./chain";
 import { MAX_BITMAP_BYTES, MAX_SUB_FILTERS } from "./limits";
 import { SubFilter } from "./subfilter";
@@ -127,7 +128,7 @@ function loadBitmap(chain: Chain): i32 {
   const filter = chain.newest!;
   if (!Field.isText() || !filter.isValid() || Field.textLength != filter.bytes()) return RDB_PAYLOAD_DAMAGED;
   chain.bitmapBytes += filter.bytes();
-  if (chain.bitmapBytes > MAX_BITMAP_BYTES) return RDB_PAYLOAD_DAMAGED;
+  if (chain.bitmapBytes > MAX_BITMAP_BYTES) return refuse("a Bloom filter of more than 2 GiB");
   if (!filter.allocateBitmap()) return REFUSED_OUT_OF_MEMORY;
   memory.copy(filter.bitmap, Field.text, Field.textLength);
   return 0;

@@ -7,6 +7,7 @@ import { alloc, free } from "../../heap/heap";
 import { MAX_BITMAP_BYTES, MAX_HASHES, MAX_ITEMS } from "./limits";
 
 // RedisBloom rounds both constants to 15 digits, which shows in the stored `bitsPerItem`.
+// oxlint-disable-next-line approx-constant
 const LN_2: f64 = 0.693147180559945;
 const LN_2_SQUARED: f64 = 0.480453013918201;
 
@@ -97,13 +98,24 @@ export class SubFilter {
     return true;
   }
 
-  /** Returns true if all bits of the item are set. An absent item usually takes one or two probes. */
+  /**
+   * Returns true if all bits of the item are set. Half of the bits of a full bitmap are set, so a branch on one bit
+   * is unpredictable. A branch on the first four is not, and their cache misses overlap.
+   */
   has(first: u64, step: u64): bool {
-    for (let hash = first, left = this.hashes; left > 0; hash += step, left--) {
-      const bit = hash % this.modulus;
-      if ((load<u8>(this.bitmap + <usize>(bit >> 3)) & (1 << ((<u8>bit) & 7))) == 0) return false;
+    let i: u64 = 0;
+    if (this.hashes >= 4) {
+      const pair = this.bitAt(first) & this.bitAt(first + step);
+      if ((pair & this.bitAt(first + 2 * step) & this.bitAt(first + 3 * step)) == 0) return false;
+      i = 4;
     }
+    for (; i < this.hashes; i++) if (this.bitAt(first + i * step) == 0) return false;
     return true;
+  }
+
+  @inline private bitAt(hash: u64): u32 {
+    const bit = hash % this.modulus;
+    return ((<u32>load<u8>(this.bitmap + <usize>(bit >> 3))) >> ((<u32>bit) & 7)) & 1;
   }
 
   /**

@@ -93,14 +93,16 @@ function addItems(found: usize, first: u32, parameters: Parameters, isMultiple: 
 /** Allocates the sub-filters and the reply that the items need at most. Returns a status. */
 function prepare(chain: Chain, first: u32): i32 {
   const count = Args.count() - first;
-  let absent: u32 = 0;
-  if (!chain.hasOption(NON_SCALING) && chain.newest!.room() < count) {
+  const room = chain.newest!.room();
+  let bytes = FRAME_BYTES + <u64>count * BOOLEAN_BYTES;
+  if (!chain.hasOption(NON_SCALING) && room < count) {
+    let absent: u32 = 0;
     for (let i = first; i < Args.count(); i++) absent += u32(!chain.has(Args.ptr(i), Args.length(i)));
     const status = Spares.prepare(chain, absent);
     if (status != 0) return status;
+    // If the filter cannot scale any further, each absent item may get an error.
+    if (room + Spares.capacity() < absent) bytes += ERROR_BYTES * absent;
   }
-  // If the filter cannot scale any further, each absent item gets an error.
-  const bytes = FRAME_BYTES + <u64>count * BOOLEAN_BYTES + ERROR_BYTES * absent;
   return bytes <= u32.MAX_VALUE && Reply.reserve(<u32>bytes) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
