@@ -62,10 +62,10 @@ test("an unassigned slot is reported", async () => {
 });
 
 test("a module's type gets a notice, and the first master with the key is its owner", async () => {
-  const nodes = ["none", "ReJSON-RL", "string"].map((type, i) => startMaster(`m${i}`, () => `+${type}`));
+  const nodes = ["none", "TSDB-TYPE", "string"].map((type, i) => startMaster(`m${i}`, () => `+${type}`));
   expect(await describeStandaloneKey(nodes, "k")).toMatchObject({
     owner: "m1",
-    value: { type: "ReJSON-RL", rows: [], notice: "This type has no preview." },
+    value: { type: "TSDB-TYPE", rows: [], notice: "This type has no preview." },
   });
 });
 
