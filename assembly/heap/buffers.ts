@@ -3,7 +3,7 @@
 import { STATE_WRITE_KIND, WRITE_NONE } from "../abi";
 import { NewAddress, alloc, resize } from "./heap";
 import { KIND, LARGE, Page } from "./pages";
-import { trackLarge, untrackLarge } from "./reserve";
+import { BUFFER_WEIGHT, setWeight } from "./reserve";
 
 /** Like `alloc`. */
 export function allocBuffer(size: u32): usize {
@@ -21,9 +21,6 @@ function acquire(ptr: usize, keep: u32, size: u32): usize {
   const buffer = ptr == 0 ? alloc(size) : resize(ptr, keep, size);
   store<u32>(STATE_WRITE_KIND, kind);
   const page = Page.of(buffer);
-  if (buffer != 0 && load<u8>(Page.record(page), KIND) == LARGE) {
-    untrackLarge(page);
-    trackLarge(page, true);
-  }
+  if (buffer != 0 && load<u8>(Page.record(page), KIND) == LARGE) setWeight(page, BUFFER_WEIGHT);
   return buffer;
 }

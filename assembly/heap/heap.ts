@@ -40,14 +40,15 @@ import {
 } from "./pages";
 import { reclaim } from "./reclaim";
 import {
+  PLAIN_WEIGHT,
   bufferPages,
-  isBuffer,
   largestPages,
   lendablePages,
   mayTake,
   reportLack,
   trackLarge,
   untrackLarge,
+  weightOf,
 } from "./reserve";
 
 /** Maximum size in bytes of a block in a slab. */
@@ -394,7 +395,7 @@ function allocRun(size: u32): usize {
   const record = Page.record(page);
   store<u8>(record, LARGE, KIND);
   store<u32>(record, length, FIRST);
-  trackLarge(page, false);
+  trackLarge(page, PLAIN_WEIGHT);
   used += (<u64>length) << PAGE_SHIFT;
   return (<usize>page) << PAGE_SHIFT;
 }
@@ -406,7 +407,7 @@ function resizeLarge(ptr: usize, size: u32): bool {
   if (size > oldSize && !mayTake(length - Page.span(page), length)) return false;
   untrackLarge(page);
   const isResized = resizeRun(page, length);
-  trackLarge(page, isBuffer(page));
+  trackLarge(page, weightOf(page));
   used += <u64>sizeOf(ptr) - <u64>oldSize;
   return isResized;
 }

@@ -7,7 +7,7 @@
 //   | kind u8 | class u8 | touched u8 | fixed u8 | free u32 | used u16 | carved u16 | prev u16 | next u16 |
 //
 //   slab          a page divided into small blocks; heap.ts describes its fields
-//   large block   `free` = length in pages, stored in the first page's record; `class` = 1 for a buffer
+//   large block   `free` = length in pages, stored in the first page's record; `class` = its weight
 //                 (reserve.ts); the last 8 bytes and `fixed` are used only during compaction (slide.ts)
 //   free run      `free` = length in pages, stored in the first and last page's records;
 //                 `prev` and `next` link runs of similar length

@@ -6,7 +6,7 @@
 // the reserve, and any other write a quarter.
 //
 // The reserve grows by the largest block of data, because reading or loading that block needs a buffer of its
-// size.
+// size. A block that needs more, such as a JSON document, has a "weight": it counts as that multiple of its size.
 import {
   STATE_LACKED_PAGES,
   STATE_LACKED_RUN,
@@ -15,34 +15,63 @@ import {
   WRITE_ADDS,
   WRITE_NONE,
 } from "../abi";
-import { CLASS, KIND, LARGE, Page, availablePages } from "./pages";
+import { CLASS, KIND, LARGE, PAGE_SHIFT, Page, availablePages } from "./pages";
 import { reclaim } from "./reclaim";
 
 /** The fixed part of the reserve covers blocks of up to this many pages. */
 const COVERED_PAGES: u32 = 16;
+/** The weights of a buffer and of a new block of data. */
+export const BUFFER_WEIGHT: u32 = 0;
+export const PLAIN_WEIGHT: u32 = 1;
 
 /** Pages of the large blocks that are buffers (buffers.ts). */
 export let bufferPages: u32 = 0;
-/** Length of the largest block of data, or 0 if all are covered. Only an upper bound while `isLargestStale`. */
+/** The greatest weighted length of a block, or 0 if all are covered. Only an upper bound while `isLargestStale`. */
 let largest: u32 = 0;
 let isLargestStale: bool = false;
 
+export function weightOf(page: u32): u32 {
+  return load<u8>(Page.record(page), CLASS);
+}
+
 export function isBuffer(page: u32): bool {
-  return load<u8>(Page.record(page), CLASS) != 0;
+  return weightOf(page) == BUFFER_WEIGHT;
 }
 
 /** Call after a large block was allocated or resized. */
-export function trackLarge(page: u32, asBuffer: bool): void {
+export function trackLarge(page: u32, weight: u32): void {
   const length = Page.span(page);
-  store<u8>(Page.record(page), <u8>asBuffer, CLASS);
-  if (asBuffer) bufferPages += length;
-  else if (length > COVERED_PAGES) largest = max(largest, length);
+  store<u8>(Page.record(page), <u8>weight, CLASS);
+  if (weight == BUFFER_WEIGHT) bufferPages += length;
+  else if (length * weight > COVERED_PAGES) largest = max(largest, length * weight);
 }
 
 /** Call before a large block is freed or resized. */
 export function untrackLarge(page: u32): void {
   if (isBuffer(page)) bufferPages -= Page.span(page);
-  else if (Page.span(page) == largest) isLargestStale = true;
+  else if (Page.span(page) * weightOf(page) == largest) isLargestStale = true;
+}
+
+/** Returns the weight with which a large block counts as at least `bytes`. */
+export function weightFor(page: u32, bytes: u32): u32 {
+  return min<u32>((bytes >> PAGE_SHIFT) / Page.span(page) + 1, u8.MAX_VALUE);
+}
+
+/** Changes the weight of a large block. A block that `resize` moves loses its weight. */
+export function setWeight(page: u32, weight: u32): void {
+  if (weight == weightOf(page)) return;
+  untrackLarge(page);
+  trackLarge(page, weight);
+}
+
+/** Like `setWeight`, but returns false if a command that adds data would leave no room for the larger reserve. */
+export function claimWeight(page: u32, weight: u32): bool {
+  const pages = Page.span(page) * weight;
+  const isRefused =
+    load<u32>(STATE_WRITE_KIND) == WRITE_ADDS && weight > weightOf(page) && !mayTake(0, pages);
+  if (isRefused) reportLack(0, pages, 1);
+  else setWeight(page, weight);
+  return !isRefused;
 }
 
 /** Returns the pages that the reserve has for the largest block. May scan every page. */
@@ -51,7 +80,7 @@ export function largestPages(): u32 {
   isLargestStale = false;
   largest = 0;
   for (let page = Page.first(); page < Page.end(); page += Page.span(page))
-    if (load<u8>(Page.record(page), KIND) == LARGE && !isBuffer(page)) trackLarge(page, false);
+    if (load<u8>(Page.record(page), KIND) == LARGE && !isBuffer(page)) trackLarge(page, weightOf(page));
   return largest;
 }
 

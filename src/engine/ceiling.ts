@@ -21,6 +21,10 @@ const MIN_WORKING_BYTES = 8 * PAGE_BYTES;
 /** The most and the least that loaded data grows in the reserve between two passes of `shrinkEncodings`. */
 const MAX_SHRINK_STEP_SHARE = 1 / 4;
 const MIN_SHRINK_STEP_BYTES = 4 * PAGE_BYTES;
+/** The most memory that loading takes, per byte of JSON text. */
+const MAX_DOCUMENT_LOAD_FACTOR = 12;
+/** The share of the free memory that compaction can usually make contiguous. */
+const JOINABLE_SHARE = 7 / 8;
 const RELEASE_BLOCKS = 65_536;
 
 /** What a failed allocation needed. */
@@ -172,5 +176,13 @@ export class Ceiling {
     if (this.compact(2 * (bytes + 2 * PAGE_BYTES), isForced)) return true;
     this.compact(bytes, isForced);
     return false;
+  }
+
+  /**
+   * Like a forced `compact`, for `bytes` of a module's value. A JSON document can need many times its text while it
+   * loads. The reserve has that room, but the text's size does not tell how much it is.
+   */
+  compactForModuleValue(bytes: number): void {
+    this.compact(Math.min(bytes * MAX_DOCUMENT_LOAD_FACTOR, this.availableBytes * JOINABLE_SHARE), true);
   }
 }

@@ -2,7 +2,7 @@
 // engine (the WebAssembly module). On the fast path, the engine loads keys directly from a chunk of input.
 // All other keys are parsed by `RdbReader` and passed to this sink one at a time.
 import { LARGEST_STRING } from "../../assembly/abi.ts";
-import { RDB_TYPE_STRING } from "../../assembly/rdb/format.ts";
+import { RDB_TYPE_MODULE, RDB_TYPE_STRING } from "../../assembly/rdb/format.ts";
 import type { IncomingValue } from "../engine/incoming.ts";
 import type { Keys } from "../engine/keys.ts";
 import type { Memory } from "../engine/memory.ts";
@@ -81,6 +81,7 @@ export class KeyspaceSink implements RdbSink {
   /** The `used-mem` AUX field: memory usage of the server that wrote the RDB, in bytes. 0 if absent. */
   usedMemory = 0;
   readonly #parked: ParkedKeys | undefined;
+  #isInModuleValue = false;
 
   constructor(
     private readonly parts: KeyspaceParts,
@@ -141,8 +142,10 @@ export class KeyspaceSink implements RdbSink {
   collection(keyInfo: RdbKey, type: number): RdbValue {
     const target = { ...this.#withTargetDatabase(keyInfo), key: keyInfo.key.slice() }; // the reader reuses its buffer
     this.#parked?.beginCollection(target);
+    this.#isInModuleValue = type === RDB_TYPE_MODULE;
     return new CollectionSink(this.parts, target, type, this.#shouldKeep(keyInfo), () => {
       this.#parked?.endCollection();
+      this.#isInModuleValue = false;
       this.keys++;
     });
   }
@@ -159,6 +162,7 @@ export class KeyspaceSink implements RdbSink {
     if (inputBytes <= MAX_CHUNK_BYTES) return ceiling.keepWorkingRoom();
     this.#parked?.noteLargeElement(inputBytes);
     while (!ceiling.compactForInput(inputBytes, true) && this.#parked?.park(inputBytes) === true);
+    if (this.#isInModuleValue) ceiling.compactForModuleValue(inputBytes);
   }
 
   #withTargetDatabase(keyInfo: RdbKey): RdbKey {

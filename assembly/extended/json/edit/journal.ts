@@ -97,4 +97,5 @@ function undo(header: Header, saved: usize): void {
   document.garbageBytes = before.garbageBytes;
   document.textBytes = before.textBytes;
   if (document.capacity > before.capacity) document.trim();
+  else document.updateReserve();
 }

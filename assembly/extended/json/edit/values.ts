@@ -21,7 +21,7 @@ export function makeRoom(document: Document, nodeBytes: u32, textBytes: u32, dep
   if (status != 0) return status;
   if (!document.reserve(nodeBytes)) return REFUSED_OUT_OF_MEMORY;
   document.textBytes += textBytes;
-  return 0;
+  return document.claimReserve(nodeBytes) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
 /** Accounts for a value that leaves the tree. */

@@ -6,6 +6,7 @@
 //   Builder.closeObject(document, start);
 //
 // The functions that return a bool return false if out of memory.
+import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { Bytes } from "../../../base/bytes";
 import { Scratch } from "../../../heap/scratch";
 import { MAX_TEXT_BYTES, refuseSize } from "../limits";
@@ -66,7 +67,8 @@ export abstract class Builder {
     STACK.clear();
     const isKnown = textBytes != 0 && document.garbageBytes == 0;
     document.textBytes = isKnown ? textBytes : Measure.of(document, document.root()).textBytes;
-    return document.textBytes > MAX_TEXT_BYTES ? refuseSize() : 0;
+    if (document.textBytes > MAX_TEXT_BYTES) return refuseSize();
+    return document.claimReserve() ? 0 : REFUSED_OUT_OF_MEMORY;
   }
 
   /** Empties the stack after a failure. */

@@ -1,6 +1,8 @@
 // Asserts the invariants of a document. Only the debug build contains this code.
 import { isUtf8 } from "../../../base/utf8";
 import { sizeOf } from "../../../heap/heap";
+import { Page } from "../../../heap/pages";
+import { weightOf } from "../../../heap/reserve";
 import { MAX_DEPTH, MAX_TEXT_BYTES } from "../limits";
 import { CELL_BYTES, Cell, Cells, NULL, PAYLOAD_LIMIT, TAG_CONSTANT, TAG_DOUBLE, TAG_INTEGER } from "./cell";
 import { Document } from "./document";
@@ -13,6 +15,8 @@ export function checkDocument(document: Document): void {
   if (document.block == 0) return;
   assert(document.capacity == sizeOf(document.block), "a document's capacity is not the size of its block");
   assert(document.usedBytes <= document.capacity, "a document extends beyond its block");
+  const isCovered = !document.isLarge() || weightOf(Page.of(document.block)) >= document.weight();
+  assert(isCovered, "the reserve does not cover a document");
   checkValue(document, document.root(), 0);
   const measure = Measure.of(document, document.root());
   assert(CELL_BYTES + measure.nodeBytes <= document.usedBytes, "a document's nodes overlap");

@@ -37,16 +37,20 @@ function copyContainer(to: Document, from: Document, cell: Cell): Cell {
   return copy;
 }
 
-/** Makes the zeroed record `to` a copy of a document, without garbage. Returns false if out of memory. */
+/**
+ * Makes the zeroed record `to` a copy of a document, without garbage. Returns false if out of memory; the caller
+ * then closes `to`.
+ */
 export function copyDocument(to: Document, from: Document): bool {
   if (!to.open(Measure.of(from, from.root()).nodeBytes)) return false;
   store<Cell>(to.block, copyValue(to, from, from.root()));
   to.textBytes = from.textBytes;
-  return true;
+  return to.claimReserve();
 }
 
 /** Compacts a document if a quarter of it is garbage. The cost is proportional to the writes that left it. */
 export function compactIfNeeded(document: Document): void {
+  document.updateReserve();
   if (document.garbageBytes < max(MIN_GARBAGE_BYTES, document.usedBytes >> 2)) return;
   if (copyDocument(COMPACTED, document)) document.swap(COMPACTED);
   else document.garbageBytes >>= 1; // without memory, do not measure the document again at every write

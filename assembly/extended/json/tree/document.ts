@@ -8,6 +8,8 @@
 //
 // Appending may move the block: keep cells and slots across a write, not addresses.
 import { alloc, free, resize, sizeOf } from "../../../heap/heap";
+import { PAGE, Page } from "../../../heap/pages";
+import { claimWeight, setWeight, weightFor } from "../../../heap/reserve";
 import { CELL_BYTES, Cell, Cells, NULL } from "./cell";
 
 export const ROOT_SLOT: u32 = 0;
@@ -78,6 +80,33 @@ export class Document {
   /** Releases the free space, if memory allows. */
   trim(): void {
     this.resizeTo(this.usedBytes);
+    this.updateReserve();
+  }
+
+  /**
+   * Makes the memory reserve (heap/reserve.ts) cover a document that has grown, or will by `addedBytes` of nodes.
+   * Returns false if out of memory.
+   */
+  @inline claimReserve(addedBytes: u32 = 0): bool {
+    return !this.isLarge() || claimWeight(Page.of(this.block), this.weight(addedBytes));
+  }
+
+  /** Like `claimReserve`, for a change that cannot be refused. */
+  @inline updateReserve(): void {
+    if (this.isLarge()) setWeight(Page.of(this.block), this.weight());
+  }
+
+  /** The fixed part of the reserve covers a smaller document. */
+  @inline isLarge(): bool {
+    return this.capacity >= PAGE;
+  }
+
+  /**
+   * Loading needs the most memory besides the block: the text, a first block for that much text, the builder's
+   * stack of up to twice the cells, and the gaps that the block and the stack leave as they grow.
+   */
+  weight(addedBytes: u32 = 0): u32 {
+    return weightFor(Page.of(this.block), 2 * this.textBytes + 3 * (this.usedBytes + addedBytes));
   }
 
   /** Exchanges the contents of two documents. */

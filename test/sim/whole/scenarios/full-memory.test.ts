@@ -119,6 +119,40 @@ describe.each(variants(SHAPES, 0, 1))("a node that is full of %s", (_, shape) =>
   });
 });
 
+/** Items of a JSON array: the text is six times the block, half of it, or about as large. */
+const JSON_ITEMS: [string, string][] = [
+  ["escapes", JSON.stringify("\u0001".repeat(2000))],
+  ["digits", "0"],
+  ["small arrays", "[0]"],
+  ["records", '{"id":1234,"name":"some text","score":0.123456789}'],
+];
+
+describe.each(variants(JSON_ITEMS, 0))("a full node with a large JSON document of %s", (_, item) => {
+  scenario("reads, saves, syncs, restarts and shrinks it", async (sim) => {
+    const directives = { "memory-ceiling": "36mb", save: "3600 1" };
+    const master = await startStandalone(sim, 1, directives);
+    const part = `[${`${item},`.repeat(400_000 / item.length)}0]`;
+    // A snapshot reaches the slot of this key after those of the other keys.
+    await master.must("JSON.SET", "a", "$", "[]");
+    await master.must("MSET", "{b}1", text(300_000), "{b}2", text(300_000));
+    let parts = 0;
+    while (!isError(await master.call("JSON.ARRAPPEND", "a", "$", part))) parts++;
+    for (let index = 0; !isError(await master.call("SET", `{c}${index}`, text(60_000))); index++);
+    expect(Number((await master.info("memory"))["memory_reserve"])).toBeGreaterThan(24 * 2 ** 20);
+
+    expect(((await master.must("JSON.GET", "a")) as string).length).toBe(parts * (part.length + 1) + 1);
+    const replica = await attachReplica(sim, await startStandalone(sim, 2, directives), master);
+    expect(await replica.must("JSON.ARRLEN", "a")).toBe(parts);
+    await shutDown(sim, master);
+    await start(sim, master);
+    expect(await master.must("JSON.ARRLEN", "a")).toBe(parts);
+    const before = (await master.must("MEMORY", "USAGE", "a")) as number;
+    await master.must("JSON.DEL", "a", "$[1:]");
+    expect(await master.must("MEMORY", "USAGE", "a")).toBeLessThan(before / 2);
+    expect(await master.call("SET", "new", text(4_000_000))).toBe("OK");
+  });
+});
+
 scenario("a replica keeps its data and backs off if its master has more than fits", async (sim) => {
   const master = await startStandalone(sim, 1);
   await master.must("DEBUG", "POPULATE", 200, "key", 100_000);
