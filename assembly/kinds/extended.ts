@@ -7,7 +7,8 @@
 //   | kind index u8 | serial number, 24 bits | the kind's record |
 //
 // The record is a fixed-size header that points to the kind's heap blocks. It moves with its entry, so
-// nothing may point to it. The serial number distinguishes a value from a later one under the same key.
+// nothing may point to it. The serial number distinguishes a value from a later one under the same key, and
+// from its own later versions (`noteChange`).
 import { ENCODING_RECORD, TYPE_EXTENDED } from "../abi";
 import { Entry, createEntry } from "../table/entry";
 
@@ -179,6 +180,12 @@ export function kindValueCount(index: u32): u32 {
 /** Returns the record of an entry whose kind was registered with `T`. It is valid until the entry moves. */
 export function recordOf<T>(entry: usize): T {
   return changetype<T>(Extended.record(Entry.value(entry)));
+}
+
+/** Gives the value of a record a new serial number, which ends any stepped dump of it (rdb/dump.ts). */
+export function noteChange<T>(record: T): void {
+  const value = changetype<usize>(record) - HEAD;
+  store<u32>(value, Extended.kindIndex(value) | (nextSerial++ << 8));
 }
 
 /** Accessors for an extended value. `value` is the address of its first byte. */

@@ -5,7 +5,7 @@ import { slotOf } from "../../../base/crc16";
 import { parse } from "../../../base/integers";
 import { Events } from "../../../keyspace/events";
 import { lookupRead, lookupWrite } from "../../../keyspace/expiry";
-import { recordOf } from "../../../kinds/extended";
+import { noteChange, recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
 import { MAX_LINE_BYTES, Reply } from "../../../wire/reply";
@@ -58,7 +58,9 @@ export class Request {
 
   openForWrite(keyIndex: u32): i32 {
     const status = this.openForCheck(keyIndex);
-    return this.hasKey ? Journal.track(this.document) : status;
+    if (!this.hasKey) return status;
+    noteChange(this.document);
+    return Journal.track(this.document);
   }
 
   /** Takes the path from an argument, if the request has that argument. */
