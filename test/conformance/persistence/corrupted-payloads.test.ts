@@ -2,6 +2,7 @@
 // slotmesh accepts a payload, redis-server with `sanitize-dump-payload yes` must accept slotmesh's DUMP of
 // that key and compute the same digest.
 import { expect, test } from "bun:test";
+import { RDB_TYPE_MODULE } from "../../../assembly/rdb/format.ts";
 import { payloadVersion } from "../../../src/rdb/payload.ts";
 import { mutated } from "../../support/fuzz/mutations.ts";
 import { RestoreFuzzer } from "../../support/fuzz/restore-fuzzer.ts";
@@ -75,6 +76,7 @@ test("every corrupted payload that slotmesh accepts results in a value that Redi
       }
       accepted++;
       const again = await dump(subject, "k");
+      if (again[0] === RDB_TYPE_MODULE) continue; // these servers have no modules
       if (payloadVersion(again) > 10) {
         // Only Redis 8 reads this type. It drops fields that have expired, so the digests may differ.
         if (redis8 !== undefined) expect(await redis8.ask("RESTORE", "k", 0, again, "REPLACE")).toBe("OK");

@@ -158,6 +158,27 @@ export const SAMPLES: readonly Sample[] = [
     hasLargeBlock: true,
     refusesCopy: true,
   },
+  {
+    type: "ReJSON-RL",
+    encoding: "raw",
+    create: [["JSON.SET", "$", '{"list":[1,2.5,"é\\n",null],"id":18446744073709551615}']],
+    change: ["JSON.ARRAPPEND", "$.list", '{"a":true}'],
+  },
+  {
+    type: "ReJSON-RL",
+    encoding: "raw",
+    variant: "large",
+    create: [
+      [
+        "JSON.SET",
+        "$",
+        JSON.stringify(Object.fromEntries(WORDS.map((word, i) => [word, [i / 7, "\u0001"]]))),
+      ],
+      ["JSON.SET", "$.long", JSON.stringify([`${LONG}"`])],
+    ],
+    change: ["JSON.ARRAPPEND", "$.long", JSON.stringify(LONG)],
+    hasLargeBlock: true,
+  },
   // The sample kind has no command that clients can call.
   {
     type: "SampleLog",

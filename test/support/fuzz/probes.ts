@@ -100,6 +100,14 @@ function checkStream(probe: Probe): void {
   probe.same("XREVRANGE", entriesOf(probe.ask("XREVRANGE", "+", "-")).toReversed(), all);
 }
 
+function checkDocument(probe: Probe): void {
+  const value: unknown = JSON.parse(probe.text("JSON.GET") ?? "");
+  if (Array.isArray(value)) probe.same("JSON.ARRLEN", probe.text("JSON.ARRLEN"), value.length);
+  else if (typeof value === "string") probe.same("JSON.TYPE", probe.text("JSON.TYPE"), "string");
+  else if (value instanceof Object)
+    probe.same("JSON.OBJLEN", probe.text("JSON.OBJLEN"), Object.keys(value).length);
+}
+
 /**
  * Reads a value with several commands, which must agree. Also checks that DUMP and RESTORE produce an equal
  * copy.
@@ -113,6 +121,7 @@ export function checkValue(executor: InProcess, key: Argument): void {
   else if (type === "hash") executor.memory.withExpired(EXPIRED_ALIVE, () => checkHash(probe));
   else if (type === "zset") checkScored(probe);
   else if (type === "stream") checkStream(probe);
+  else if (type === "ReJSON-RL") checkDocument(probe);
   else if (type === "string") probe.same("STRLEN", probe.text("STRLEN"), probe.text("GET")?.length);
   if (type === "none") return;
   const dumped = probe.ask("DUMP");
@@ -125,6 +134,8 @@ export function checkValue(executor: InProcess, key: Argument): void {
 function contents(executor: InProcess, key: Argument, type: string | undefined): string {
   const probe = new Probe(executor, key);
   if (type === "string") return probe.text("GET") ?? "";
+  if (type === "ReJSON-RL") return probe.text("JSON.GET") ?? "";
+  if (type === "MBbloom--") return probe.text("DUMP") ?? "";
   if (type === "list") return probe.list("LRANGE", 0, -1).map(latin).join(",");
   if (type === "stream") return entriesOf(probe.ask("XRANGE", "-", "+")).join(",");
   if (type === "zset") return scored(probe.list("ZRANGE", 0, -1, "WITHSCORES").map(latin)).join(",");
@@ -140,6 +151,8 @@ function scored(cells: readonly string[]): string[] {
 type Use = (random: Random, known: Argument, text: Argument) => readonly Argument[];
 const some = (random: Random): number => random.between(-6, 6);
 const many = (random: Random): number => random.pick([1, 2, 3, 10, 100]);
+const somePath = (random: Random): string =>
+  random.pick(["$", "$.*", "$..*", "$[0]", "$..[-1]", "$.k1", ".k69", "$..k0", "$..[?(@ > 1)]"]);
 
 const USES: Readonly<Record<string, readonly Use[]>> = {
   string: [
@@ -235,6 +248,24 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     (r) => ["XGROUP", "DESTROY", "k", r.pick(["g", "b"])],
     () => ["XINFO", "STREAM", "k", "FULL"],
     () => ["XINFO", "GROUPS", "k"],
+  ],
+  // The values are short, because a path can have hundreds of matches.
+  "ReJSON-RL": [
+    (r) => ["JSON.GET", "k", "INDENT", " ", somePath(r), somePath(r)],
+    (r) => ["JSON.SET", "k", somePath(r), '{"k1":["text"]}'],
+    (r) => ["JSON.MERGE", "k", somePath(r), '{"k0":null,"k1":2}'],
+    (r) => [r.pick(["JSON.DEL", "JSON.CLEAR", "JSON.TOGGLE", "JSON.ARRPOP", "JSON.RESP"]), "k", somePath(r)],
+    (r) => [r.pick(["JSON.NUMINCRBY", "JSON.NUMMULTBY"]), "k", somePath(r), r.pick([1, -2.5, 1e300])],
+    (r) => [r.pick(["JSON.STRAPPEND", "JSON.ARRAPPEND"]), "k", somePath(r), '"a\\n"'],
+    (r) => ["JSON.ARRINSERT", "k", somePath(r), some(r), 1, "[]"],
+    (r) => ["JSON.ARRTRIM", "k", somePath(r), some(r), some(r)],
+  ],
+  "MBbloom--": [
+    (_r, _k, text) => ["BF.ADD", "k", text],
+    (r) => ["BF.MADD", "k", ...Array.from({ length: many(r) }, (_, i) => i)],
+    (_r, _k, text) => ["BF.MEXISTS", "k", text, 1],
+    (r) => [r.pick(["BF.INFO", "BF.CARD", "BF.DEBUG"]), "k"],
+    (r) => ["BF.SCANDUMP", "k", r.below(40)],
   ],
 };
 

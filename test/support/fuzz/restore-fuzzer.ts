@@ -124,7 +124,7 @@ export class RestoreFuzzer implements Fuzzer {
     }
     return random.chance(0.15) && (type === 16 || type === 17 || type === 20)
       ? Uint8Array.from([18, 1, 2, ...string([...wrong])])
-      : withBlob(type, wrong);
+      : withBlob(value, wrong);
   }
 
   /** Fills the request buffer with `byte`, then runs RESTORE. Returns true if the payload is accepted. */

@@ -2,6 +2,8 @@
 // various Redis versions write them. Some encodings, such as listpacks, store the whole value as one RDB
 // string, called a blob here. This file also has helpers to extract and replace a blob.
 import type { InProcess } from "../engine/inprocess.ts";
+import { type Encoded, randomValue } from "../json/cbor.ts";
+import { jsonForm } from "../rdb/module-forms.ts";
 import { FAR_FUTURE_MS, RECORDED_RELEASES, recordedPayloads } from "../rdb/peer-data.ts";
 import type { Random } from "../random.ts";
 import {
@@ -50,6 +52,10 @@ const BLOBS = new Set([0, 9, 10, 11, 12, 13, 16, 17, 20, 23]);
 /** Size of a DUMP payload's footer: the RDB version and the checksum. */
 const FOOTER = 10;
 const LONG = 4200;
+const FILTER_OPTIONS = ["ERROR", 0.01, "EXPANSION", 2, "CAPACITY"];
+/** What precedes the blob of a JSON document: the type, the module ID and an opcode. One byte follows it. */
+const JSON_HEAD_BYTES = 11;
+const JSON_NAME = Buffer.from(jsonForm(3, "").slice(0, 8));
 
 /** The recorded values whose types Redis 7.0 lacks. */
 const RECORDED_VALUES = RECORDED_RELEASES.flatMap((release) => Object.values(recordedPayloads(release).keys))
@@ -115,6 +121,8 @@ function foreignStream(random: Random, members: readonly string[]): number[][] {
   return streamForms(entries, groups);
 }
 
+const jsonForms = ({ text, bytes }: Encoded): number[][] => [jsonForm(3, text), jsonForm(4, bytes)];
+
 /** Returns a random value in one of Redis's current or former encodings. */
 function foreignValue(random: Random): Uint8Array {
   const count = random.pick([1, 2, 3, 5, 8, 20, 40]);
@@ -128,6 +136,7 @@ function foreignValue(random: Random): Uint8Array {
     [3, () => hashForms(pairs)],
     [3, () => zsetForms(scored)],
     [5, () => foreignStream(random, members)],
+    [4, () => jsonForms(randomValue(random, 2))],
   ]);
   return Uint8Array.from(random.pick(forms));
 }
@@ -157,6 +166,8 @@ function ownValue(random: Random, executor: InProcess): Uint8Array {
     [4, () => run("ZADD", "seed", ...distinct.flatMap((each) => [random.pick(SCORES), each]))],
     [4, () => makeExpiringHash(random, executor, distinct)],
     [6, () => makeStream(random, executor, elements)],
+    [2, () => run("JSON.SET", "seed", "$", randomValue(random, 2).text)],
+    [3, () => run("BF.INSERT", "seed", ...FILTER_OPTIONS, random.pick([2, 20, 100]), "ITEMS", ...elements)],
   ]);
   const { value } = executor.run("DUMP", "seed").reply;
   run("DEL", "seed");
@@ -200,14 +211,21 @@ function makeStream(random: Random, executor: InProcess, elements: readonly stri
  * Returns the blob of a value that is stored as one uncompressed string, or undefined for any other value.
  */
 export function blobOf(value: Uint8Array): Uint8Array | undefined {
-  const head = value[1] ?? 0xff;
-  if (!BLOBS.has(value[0]!)) return undefined;
-  if (head < 0x40) return value.subarray(2);
-  if (head < 0x80) return value.subarray(3);
-  return head === 0x80 ? value.subarray(6) : undefined;
+  if (isJson(value)) return contentOf(value.subarray(JSON_HEAD_BYTES, -1));
+  return BLOBS.has(value[0]!) ? contentOf(value.subarray(1)) : undefined;
 }
 
-/** Builds an RDB value from a type and a blob. */
-export function withBlob(type: number, blob: Uint8Array): Uint8Array {
-  return Uint8Array.from([type, ...string([...blob])]);
+function contentOf(encoded: Uint8Array): Uint8Array | undefined {
+  const head = encoded[0] ?? 0xff;
+  if (head < 0x40) return encoded.subarray(1);
+  if (head < 0x80) return encoded.subarray(2);
+  return head === 0x80 ? encoded.subarray(5) : undefined;
+}
+
+const isJson = (value: Uint8Array): boolean => JSON_NAME.equals(value.subarray(0, JSON_NAME.length));
+
+/** Replaces the blob of an RDB value. */
+export function withBlob(value: Uint8Array, blob: Uint8Array): Uint8Array {
+  if (isJson(value)) return Uint8Array.from([...value.subarray(0, JSON_HEAD_BYTES), ...string([...blob]), 0]);
+  return Uint8Array.from([value[0]!, ...string([...blob])]);
 }
