@@ -22,6 +22,11 @@ function sampleHistory(): TagHistory {
   history.fields.set(20, { set: acknowledged(20), ttlMs: undefined });
   history.fields.set(21, { set: acknowledged(21), ttlMs: 100 });
   history.jobs.push(acknowledged(22));
+  history.entries.push(acknowledged(30, 1), write(31, "unknown"), write(32, "rejected"));
+  history.entryReads.push({ ids: [30, 31], acknowledgedLength: 1, isFromReplacedMaster: false });
+  history.members.set(33, { set: acknowledged(33), ttlMs: undefined });
+  history.members.set(34, { set: acknowledged(34), ttlMs: undefined, deletion: acknowledged(35, 1) });
+  history.additions.push(acknowledged(40, 1), acknowledged(41, 0), write(42, "rejected"));
   return history;
 }
 
@@ -35,6 +40,9 @@ const CORRECT: FinalState = {
   queue: [12],
   fields: keys(20),
   jobs: [22],
+  document: { entries: [30, 31], count: 2 },
+  members: keys(33),
+  filter: { ids: [40, 41, 42], count: 1 },
 };
 
 const ALWAYS_WRONG: [Partial<FinalState>, string][] = [
@@ -47,6 +55,13 @@ const ALWAYS_WRONG: [Partial<FinalState>, string][] = [
   [{ keys: new Map([[6, { value: valueOf(6), ttlMs: 5 }]]) }, "key 6 has a wrong TTL"],
   [{ fields: keys(20, 21) }, "field 21 has not expired"],
   [{ from: -2 }, "a transfer is partial"],
+  [
+    { document: { entries: [30, 31, 32], count: 3 } },
+    "element 32 of the JSON array is duplicated or was never",
+  ],
+  [{ document: { entries: [30, 31], count: 3 } }, "the JSON document has 2 entries but counts 3"],
+  [{ members: keys(33, 99) }, "member 99 exists but was never written"],
+  [{ filter: { ids: [40, 41], count: 3 } }, "the Bloom filter has 3 items after at most 2 additions"],
 ];
 
 const LOSSES: [Partial<FinalState>, string][] = [
@@ -60,6 +75,12 @@ const LOSSES: [Partial<FinalState>, string][] = [
   [{ jobs: [] }, "job 22 is lost"],
   [{ queue: [11, 12] }, "a popped element came back"],
   [{ queue: [] }, "pushed elements are lost: 12"],
+  [{ document: { entries: [31], count: 1 } }, "JSON entry 30 was acknowledged at position 1 and is lost"],
+  [{ document: { entries: [30], count: 1 } }, "a read of 2 elements is lost, up to JSON entry 31"],
+  [{ members: keys() }, "member 33 is lost"],
+  [{ members: keys(33, 34) }, "deleted member 34 is back"],
+  [{ filter: { ids: [40], count: 1 } }, "item 41 of the Bloom filter is lost"],
+  [{ filter: { ids: [40, 41], count: 0 } }, "the Bloom filter counts 0 of 1 new items"],
 ];
 
 test("a correct history has no problems", () => {
@@ -103,6 +124,15 @@ test("only a replaced master may miss an acknowledged append", () => {
   expect(check(history, CORRECT, true)).toEqual([]);
   history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: false });
   expect(check(history, CORRECT, true).join()).toContain("a read returned 0 of 1 acknowledged elements");
+});
+
+test("only a replaced master may miss an entry of the JSON document or an item of the Bloom filter", () => {
+  for (const isFromReplacedMaster of [true, false]) {
+    const history = sampleHistory();
+    history.entryReads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster });
+    history.filterReads.push({ missingIds: [40], isFromReplacedMaster });
+    expect(check(history, CORRECT, true)).toHaveLength(isFromReplacedMaster ? 0 : 2);
+  }
 });
 
 test("an interrupted migration excuses losses and partial transfers, but no invented data", () => {

@@ -1,7 +1,9 @@
 // Verifies a history against the statements in docs/contributors/simulator.md.
 import {
+  acknowledged,
   type FinalState,
   type KeyHistory,
+  type ListRead,
   SHORT_TTL_MS,
   type StoredValues,
   type TagHistory,
@@ -19,13 +21,17 @@ export function check(history: TagHistory, final: FinalState, isDurable: boolean
   if (!history.wasInterrupted) {
     problems.push(...partialTransfers(history, final));
     if (isDurable)
-      problems.push(...lostWrites(history, final), ...lostElements(history, final), ...staleReads(history));
+      problems.push(
+        ...lostWrites(history, final),
+        ...lostElements(history, final),
+        ...lostItems(history, final),
+        ...staleReads("list", history.reads),
+        ...staleReads("JSON array", history.entryReads),
+      );
   }
   return problems.map((problem) => `{${history.tag}} in slot ${history.slot}: ${problem}`);
 }
 
-const acknowledged = (writes: readonly Write[]): Write[] =>
-  writes.filter(({ outcome }) => outcome === "acknowledged");
 const mayHaveRun = (writes: readonly Write[]): Write[] =>
   writes.filter(({ outcome }) => outcome !== "rejected");
 const poppedIds = (history: TagHistory): number[] =>
@@ -44,6 +50,15 @@ function* inventedData(history: TagHistory, final: FinalState): Generator<string
   yield* inventedElements("the jobs", final.jobs, history.jobs);
   yield* inventedValues("key", history.keys, final.keys);
   yield* inventedValues("field", history.fields, final.fields);
+  yield* inventedValues("member", history.members, final.members);
+  const { entries, count } = final.document;
+  for (const ids of [entries, ...history.entryReads.map((read) => read.ids)])
+    yield* inventedElements("the JSON array", ids, history.entries);
+  if (count !== entries.length) yield `the JSON document has ${entries.length} entries but counts ${count}`;
+  // A false positive looks like an invented item, so only the count can be checked.
+  const additions = mayHaveRun(history.additions).length;
+  if (final.filter.count > additions)
+    yield `the Bloom filter has ${final.filter.count} items after at most ${additions} additions`;
 }
 
 function* inventedValues(
@@ -82,14 +97,9 @@ function* partialTransfers(history: TagHistory, final: FinalState): Generator<st
 
 /** No acknowledged write is lost, no value that was read disappears, and no deleted key comes back. */
 function* lostWrites(history: TagHistory, final: FinalState): Generator<string> {
-  for (const { id, result } of acknowledged(history.appends))
-    if (final.list[result! - 1] !== id)
-      yield `append ${id} was acknowledged at position ${result} and is lost`;
-  for (const { id, result } of acknowledged(history.transfers))
-    if (final.ledger[result! - 1] !== id)
-      yield `transfer ${id} was acknowledged at position ${result} and is lost`;
-  for (const { ids: read } of history.reads)
-    if (read.some((id, at) => final.list[at] !== id)) yield `a read of ${read.length} elements is lost`;
+  yield* lostAppends("append", history.appends, history.reads, final.list);
+  yield* lostAppends("transfer", history.transfers, [], final.ledger);
+  yield* lostAppends("JSON entry", history.entries, history.entryReads, final.document.entries);
 
   const counts = acknowledged(history.increments).map(({ result }) => result!);
   if (new Set(counts).size < counts.length || counts.some((count) => count > final.counter))
@@ -97,6 +107,20 @@ function* lostWrites(history: TagHistory, final: FinalState): Generator<string> 
 
   yield* lostValues("key", history.keys, final.keys);
   yield* lostValues("field", history.fields, final.fields);
+  yield* lostValues("member", history.members, final.members);
+}
+
+function* lostAppends(
+  noun: string,
+  appends: readonly Write[],
+  reads: readonly ListRead[],
+  list: readonly number[],
+): Generator<string> {
+  for (const { id, result } of acknowledged(appends))
+    if (list[result! - 1] !== id) yield `${noun} ${id} was acknowledged at position ${result} and is lost`;
+  for (const { ids: read } of reads)
+    if (read.some((id, at) => list[at] !== id))
+      yield `a read of ${read.length} elements is lost, up to ${noun} ${read.at(-1)}`;
 }
 
 function* lostValues(
@@ -131,9 +155,21 @@ function* lostElements(history: TagHistory, final: FinalState): Generator<string
     yield `pushed elements are lost: ${missing.map(({ id }) => id)}`;
 }
 
+/** The Bloom filter has no false negatives, and counts each addition that it reported as new. */
+function* lostItems(history: TagHistory, { filter }: FinalState): Generator<string> {
+  const additions = acknowledged(history.additions);
+  for (const { id } of additions)
+    if (!filter.ids.includes(id)) yield `item ${id} of the Bloom filter is lost`;
+  const count = additions.filter(({ result }) => result === 1).length;
+  if (filter.count < count) yield `the Bloom filter counts ${filter.count} of ${count} new items`;
+  for (const { missingIds, isFromReplacedMaster } of history.filterReads)
+    if (missingIds.length > 0 && !isFromReplacedMaster)
+      yield `a read of the Bloom filter missed the items ${missingIds}`;
+}
+
 /** A read returns every append that was acknowledged before the read was sent. */
-function* staleReads(history: TagHistory): Generator<string> {
-  for (const { ids, acknowledgedLength, isFromReplacedMaster } of history.reads)
+function* staleReads(noun: string, reads: readonly ListRead[]): Generator<string> {
+  for (const { ids, acknowledgedLength, isFromReplacedMaster } of reads)
     if (ids.length < acknowledgedLength && !isFromReplacedMaster)
-      yield `a read returned ${ids.length} of ${acknowledgedLength} acknowledged elements`;
+      yield `a read returned ${ids.length} of ${acknowledgedLength} acknowledged elements of the ${noun}`;
 }

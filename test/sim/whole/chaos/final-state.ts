@@ -1,9 +1,16 @@
 // Reads the clients' data after a run.
 import type { Argument, Plain } from "../../../support/resp.ts";
 import type { Cluster } from "../cluster.ts";
-import type { FinalState, StoredValues, TagHistory } from "./history.ts";
+import {
+  type Document,
+  EMPTY_DOCUMENT,
+  type FinalState,
+  type StoredValues,
+  type TagHistory,
+} from "./history.ts";
 
 export const numbersOf = (reply: Plain): number[] => (reply as Plain[]).map(Number);
+export const documentOf = (reply: Plain): Document => JSON.parse(String(reply)) ?? EMPTY_DOCUMENT;
 
 /** Reads all data of a hash tag from the owner of its slot. The cluster must be healthy. */
 export async function readFinalState(cluster: Cluster, history: TagHistory): Promise<FinalState> {
@@ -23,6 +30,11 @@ export async function readFinalState(cluster: Cluster, history: TagHistory): Pro
     return stored;
   };
   const hash = history.key("hash");
+  const members: Record<string, string> =
+    JSON.parse(String(await owner.must("JSON.GET", history.key("members")))) ?? {};
+  const filter = history.key("filter");
+  const added = history.additions.map(({ id }) => id);
+  const isPresent = await Promise.all(added.map((id) => owner.must("BF.EXISTS", filter, id)));
   return {
     list: await list("list"),
     counter: await number("counter"),
@@ -39,5 +51,11 @@ export async function readFinalState(cluster: Cluster, history: TagHistory): Pro
     ledger: await list("ledger"),
     queue: await list("queue"),
     jobs: (await Promise.all(history.jobs.map(({ id }) => list(`job${id}`)))).flat(),
+    document: documentOf(await owner.must("JSON.GET", history.key("document"))),
+    members: new Map(Object.entries(members).map(([id, value]) => [Number(id), { value, ttlMs: -1 }])),
+    filter: {
+      ids: added.filter((_, i) => isPresent[i] === 1),
+      count: Number(await owner.must("BF.CARD", filter)),
+    },
   };
 }

@@ -14,7 +14,7 @@ export interface Write {
   result?: number;
 }
 
-/** A key or hash field that is written once and possibly deleted afterwards. */
+/** A key, hash field or JSON member that is written once and possibly deleted afterwards. */
 export interface KeyHistory {
   readonly set: Write;
   /** The time to live in milliseconds, if the key has one. */
@@ -23,12 +23,18 @@ export interface KeyHistory {
   deletion?: Write;
 }
 
-/** A read of the list from a master. */
+/** A read of a list or a JSON array from a master. */
 export interface ListRead {
   readonly ids: readonly number[];
   /** The greatest length that an append had returned when the read was sent. */
   readonly acknowledgedLength: number;
   /** True if a replica had been elected in place of that master when the read was sent. */
+  readonly isFromReplacedMaster: boolean;
+}
+
+/** A read of all acknowledged items of the Bloom filter from a master. */
+export interface FilterRead {
+  readonly missingIds: readonly number[];
   readonly isFromReplacedMaster: boolean;
 }
 
@@ -56,6 +62,14 @@ export class TagHistory {
   readonly pops: Write[] = [];
   /** Each job is pushed to a list of its own, whose only consumer has closed while it was blocked. */
   readonly jobs: Write[] = [];
+  /** Each entry appends its ID to the array in the JSON document, and increments the number in it. */
+  readonly entries: Write[] = [];
+  readonly entryReads: ListRead[] = [];
+  /** The members of a second JSON document by the ID of their JSON.MERGE. */
+  readonly members = new Map<number, KeyHistory>();
+  /** Additions to the Bloom filter. The result is 0 for a false positive. */
+  readonly additions: Write[] = [];
+  readonly filterReads: FilterRead[] = [];
   /** True if a fault interrupted a key-by-key migration of the slot. */
   wasInterrupted = false;
   /** When all replicas had the result of the slot's last key-by-key migration. Infinity while one is running. */
@@ -71,15 +85,23 @@ export class TagHistory {
   }
 
   get writes(): Write[] {
-    const keys = [...this.keys.values(), ...this.fields.values()].flatMap(({ set, deletion }) =>
-      deletion ? [set, deletion] : [set],
+    const keys = [...this.keys.values(), ...this.fields.values(), ...this.members.values()].flatMap(
+      ({ set, deletion }) => (deletion ? [set, deletion] : [set]),
     );
-    return [this.appends, this.increments, keys, this.transfers, this.pushes, this.pops, this.jobs].flat();
+    const { appends, increments, transfers, pushes, pops, jobs, entries, additions } = this;
+    return [appends, increments, keys, transfers, pushes, pops, jobs, entries, additions].flat();
   }
 }
 
-/** Keys or hash fields by ID. Without an expiry, `ttlMs` is -1. */
+/** Keys, hash fields or JSON members by ID. Without an expiry, `ttlMs` is -1. */
 export type StoredValues = ReadonlyMap<number, { readonly value: string; readonly ttlMs: number }>;
+
+export interface Document {
+  readonly entries: readonly number[];
+  readonly count: number;
+}
+
+export const EMPTY_DOCUMENT: Document = { entries: [], count: 0 };
 
 /** The data of one hash tag after the faults have ended. */
 export interface FinalState {
@@ -92,7 +114,14 @@ export interface FinalState {
   readonly ledger: readonly number[];
   readonly queue: readonly number[];
   readonly jobs: readonly number[];
+  readonly document: Document;
+  readonly members: StoredValues;
+  /** The additions that the Bloom filter reports as present, and its count of items. */
+  readonly filter: { readonly ids: readonly number[]; readonly count: number };
 }
+
+export const acknowledged = (writes: readonly Write[]): Write[] =>
+  writes.filter(({ outcome }) => outcome === "acknowledged");
 
 /** A key with a time to live of at most this expires during the run. Other keys outlive the run. */
 export const SHORT_TTL_MS = 500;

@@ -4,14 +4,16 @@ import { luaComputingFor } from "../../io/simulation.ts";
 import type { Cluster } from "../cluster.ts";
 import { Connection, isError, NO_REPLY } from "../connection.ts";
 import { Router } from "../router.ts";
-import { numbersOf } from "./final-state.ts";
-import { SHORT_TTL_MS, TagHistory, valueOf, type Write } from "./history.ts";
+import { documentOf, numbersOf } from "./final-state.ts";
+import { acknowledged, EMPTY_DOCUMENT, SHORT_TTL_MS, TagHistory, valueOf, type Write } from "./history.ts";
 import { replacedMasters } from "./sync-monitor.ts";
 
 const TAG_COUNT = 9;
 const CLIENT_COUNT = 6;
 const CLIENT_TIMEOUT_MS = 1200;
 const LONG_TTL_MS = 3_600_000;
+/** So small that a Bloom filter scales several times in a run. */
+const FILTER_CAPACITY = 1;
 
 /**
  * The errors that the faults can cause. Each means that the request did not run. As in Redis, a rejected EXEC
@@ -27,6 +29,13 @@ redis.call('DECR', KEYS[1])
 for _ = 1, tonumber(ARGV[2]) do ${luaComputingFor(80)} end
 redis.call('INCR', KEYS[2])
 return redis.call('RPUSH', KEYS[3], ARGV[1])`;
+
+/** BF.ADD would create a filter with the default capacity, so BF.INSERT adds the first items. */
+function additionOf(history: TagHistory, id: number): Argument[] {
+  return acknowledged(history.additions).length === 0
+    ? ["BF.INSERT", history.key("filter"), "CAPACITY", FILTER_CAPACITY, "ITEMS", id]
+    : ["BF.ADD", history.key("filter"), id];
+}
 
 export class Workload {
   readonly histories: TagHistory[] = [];
@@ -81,10 +90,11 @@ export class Workload {
       return this.#run(router, history, entry, requestsOf(entry.id));
     };
     const [from, to, ledger] = [history.key("from"), history.key("to"), history.key("ledger")];
+    const document = history.key("document");
     const spin = random.chance(0.04) ? random.between(1, 4) : 0;
     return random.weighted<Promise<unknown>>([
       [4, () => write(history.appends, (id) => [["RPUSH", history.key("list"), id]])],
-      [2, () => this.#readList(router, history)],
+      [2, () => this.#readList(router, history, "list")],
       [2, () => write(history.increments, () => [["INCR", history.key("counter")]])],
       [2.5, () => this.#set(router, history, "keys")],
       [1.5, () => this.#set(router, history, "fields")],
@@ -106,6 +116,22 @@ export class Workload {
       [1, () => this.#readBalances(history)],
       [1.5, () => write(history.pushes, (id) => [["RPUSH", history.key("queue"), id]])],
       [1.5, () => write(history.pops, () => [["BLPOP", history.key("queue"), 0.15]])],
+      [
+        1.5,
+        () =>
+          write(history.entries, (id) => [
+            ["MULTI"],
+            ["JSON.SET", document, "$", JSON.stringify(EMPTY_DOCUMENT), "NX"],
+            ["JSON.NUMINCRBY", document, "$.count", 1],
+            ["JSON.ARRAPPEND", document, ".entries", id],
+            ["EXEC"],
+          ]),
+      ],
+      [0.5, () => this.#readList(router, history, "document")],
+      [1, () => this.#mergeMember(router, history)],
+      [0.5, () => this.#delete(router, history, "members")],
+      [1.5, () => write(history.additions, (id) => [additionOf(history, id)])],
+      [0.5, () => this.#readFilter(router, history)],
     ]);
   }
 
@@ -140,7 +166,14 @@ export class Workload {
     return this.#run(router, history, set, [request]);
   }
 
-  async #delete(router: Router, history: TagHistory, kind: "keys" | "fields"): Promise<void> {
+  #mergeMember(router: Router, history: TagHistory): Promise<void> {
+    const set = this.#newWrite();
+    history.members.set(set.id, { set, ttlMs: undefined });
+    const patch = JSON.stringify({ [set.id]: valueOf(set.id) });
+    return this.#run(router, history, set, [["JSON.MERGE", history.key("members"), "$", patch]]);
+  }
+
+  async #delete(router: Router, history: TagHistory, kind: "keys" | "fields" | "members"): Promise<void> {
     const keys = [...history[kind].values()].filter(
       ({ set, deletion }) => set.outcome === "acknowledged" && !deletion,
     );
@@ -148,8 +181,12 @@ export class Workload {
     const key = this.cluster.sim.random.pick(keys);
     key.deletion = this.#newWrite();
     const { id } = key.set;
-    const request = kind === "keys" ? ["DEL", history.key(id)] : ["HDEL", history.key("hash"), id];
-    await this.#run(router, history, key.deletion, [request]);
+    const requests = {
+      keys: ["DEL", history.key(id)],
+      fields: ["HDEL", history.key("hash"), id],
+      members: ["JSON.DEL", history.key("members"), `$["${id}"]`],
+    };
+    await this.#run(router, history, key.deletion, [requests[kind]]);
   }
 
   /** A consumer blocks on a new list and closes. A job is pushed as soon as the server has seen the close. */
@@ -173,13 +210,37 @@ export class Workload {
     await this.#run(router, history, job, [["RPUSH", key, job.id]]);
   }
 
-  async #readList(router: Router, history: TagHistory): Promise<void> {
-    const acknowledgedLength = Math.max(0, ...history.appends.map(({ result }) => result ?? 0));
-    const replaced = replacedMasters(this.cluster);
-    const reply = await router.call(history.slot, "LRANGE", history.key("list"), 0, -1);
+  async #readList(router: Router, history: TagHistory, name: "list" | "document"): Promise<void> {
+    const isList = name === "list";
+    const [appends, reads] = isList
+      ? [history.appends, history.reads]
+      : [history.entries, history.entryReads];
+    const acknowledgedLength = Math.max(0, ...appends.map(({ result }) => result ?? 0));
+    const request = isList ? ["LRANGE", history.key(name), 0, -1] : ["JSON.GET", history.key(name)];
+    const { reply, isFromReplacedMaster } = await this.#read(router, history, request);
     if (isError(reply)) return;
-    const isFromReplacedMaster = replaced.some(({ host }) => host === router.lastConnection!.host);
-    history.reads.push({ ids: numbersOf(reply), acknowledgedLength, isFromReplacedMaster });
+    const ids = isList ? numbersOf(reply) : documentOf(reply).entries;
+    reads.push({ ids, acknowledgedLength, isFromReplacedMaster });
+  }
+
+  async #readFilter(router: Router, history: TagHistory): Promise<void> {
+    const ids = acknowledged(history.additions).map(({ id }) => id);
+    if (ids.length === 0) return;
+    const request = ["BF.MEXISTS", history.key("filter"), ...ids];
+    const { reply, isFromReplacedMaster } = await this.#read(router, history, request);
+    if (isError(reply)) return;
+    const missingIds = ids.filter((_, i) => numbersOf(reply)[i] !== 1);
+    history.filterReads.push({ missingIds, isFromReplacedMaster });
+  }
+
+  async #read(
+    router: Router,
+    { slot }: TagHistory,
+    request: readonly Argument[],
+  ): Promise<{ reply: Plain; isFromReplacedMaster: boolean }> {
+    const replaced = replacedMasters(this.cluster);
+    const reply = await router.call(slot, ...request);
+    return { reply, isFromReplacedMaster: replaced.some(({ host }) => host === router.lastConnection!.host) };
   }
 
   /** Reads from any server, so replicas are checked too. Most servers reply with a redirect. */
