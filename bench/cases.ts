@@ -17,6 +17,7 @@ import { run as expiry } from "./expiry.ts";
 import { run as fields } from "./field-expiry.ts";
 import { run as heap } from "./heap.ts";
 import { run as hotkeys } from "./hotkeys.ts";
+import { run as json } from "./json.ts";
 import { run as memory } from "./memory.ts";
 import { run as migration, runOwnershipTransfer as handover } from "./migration.ts";
 import { run as pauses } from "./pauses.ts";
@@ -87,6 +88,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     seconds: 240,
     topic: "CPU time and memory of hash field expiry, compared with Redis 8 and Valkey",
     needs: ["redis-benchmark"],
+  },
+  json: {
+    run: json,
+    seconds: 100,
+    topic: "CPU time of JSON and Bloom filter commands, and memory per document",
+    needs: [BENCHMARK_PROGRAM],
+    rounds: 5,
   },
   commands: {
     run: commands,

@@ -7,12 +7,15 @@ import { type Driver, RANDOM, type Timing, timingOf, type Traffic } from "./driv
 import { Sockets, STALL_MS } from "./sockets.ts";
 
 const ZERO = 48;
+const SPACE = 32;
 
 export interface Exchange {
   /** The commands of one request. They share one random number, so they can address the same key. */
   readonly commands: readonly (readonly string[])[];
   /** The exact replies to the commands. Any other reply fails the run. */
   readonly reply: string;
+  /** If true, spaces replace the leading zeros of the random number. */
+  readonly padsWithSpaces?: boolean;
   /** Requests per second, sent without waiting for replies. Default: each client waits for its replies. */
   readonly rate?: number;
   /** Additional connections. Each must receive `message` once per request. */
@@ -98,10 +101,13 @@ class LoadGenerator {
     const { clients, pipeline, range } = this.traffic;
     const bytes = this.#batch;
     const offsets = this.#randomOffsets;
+    const padding = this.exchange.padsWithSpaces === true ? SPACE : ZERO;
     for (let start = 0; start < bytes.length; start += bytes.length / pipeline) {
       let rest = Math.floor(Math.random() * range);
-      for (let digit = RANDOM.length - 1; digit >= 0; digit--, rest = Math.floor(rest / 10))
-        for (let i = 0; i < offsets.length; i++) bytes[start + offsets[i]! + digit] = ZERO + (rest % 10);
+      for (let digit = RANDOM.length - 1; digit >= 0; digit--, rest = Math.floor(rest / 10)) {
+        const byte = rest > 0 || digit === RANDOM.length - 1 ? ZERO + (rest % 10) : padding;
+        for (let i = 0; i < offsets.length; i++) bytes[start + offsets[i]! + digit] = byte;
+      }
     }
     this.#dueAtMs[batch] = dueAtMs;
     this.#sockets.write(batch % clients, bytes);

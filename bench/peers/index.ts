@@ -14,7 +14,7 @@ const COLD_WARM_UPS = 4;
 /** The limit of redis-benchmark's `-r`. */
 const MAX_RANGE = 2 ** 31 - 1;
 
-async function deploy(scope: Scope, topology: Topology, product: Product): Promise<Deployment> {
+export async function deploy(scope: Scope, topology: Topology, product: Product): Promise<Deployment> {
   const servers = await topology(scope, product);
   return {
     name: product.name,

@@ -6,7 +6,7 @@ import { parseInfo } from "../../test/support/info.ts";
 import { feed } from "../feed.ts";
 import { ceilingTarget, processorMs } from "../load.ts";
 import { median, type Options } from "../report.ts";
-import type { Sender, Timing } from "./driver.ts";
+import type { Driver, Sender, Timing } from "./driver.ts";
 import { FLOOR } from "./products.ts";
 import { rotate } from "./statistics.ts";
 import type { Workload } from "./workloads.ts";
@@ -18,6 +18,8 @@ export interface Deployment {
   readonly pids: readonly number[];
   /** One connection per node, for INFO. The minimal server has none. */
   readonly admins: readonly Client[];
+  /** Replaces the load's driver, to compare different commands. */
+  readonly driver?: Driver;
 }
 
 export interface Sample extends Timing {
@@ -123,8 +125,10 @@ export async function measureWorkload(
     all.push({ name: FLOOR, port, pids: [pid], admins: [] });
   }
   const contenders: Contender[] = [];
-  for (const each of all)
-    contenders.push({ ...each, send: await driver(scope, { port: each.port, clients, pipeline, range }) });
+  for (const each of all) {
+    const send = await (each.driver ?? driver)(scope, { port: each.port, clients, pipeline, range });
+    contenders.push({ ...each, send });
+  }
 
   let requests = PROBE_REQUESTS;
   for (let warmUp = 0; warmUp <= (isQuick ? 0 : workload.warmUps); warmUp++) {

@@ -50,7 +50,7 @@ const RATE_LIMITER =
 
 const HIT = { keyspace_hits: 1 };
 /** redis-benchmark sometimes repeats the random numbers of an earlier run, and a repeated add changes nothing. */
-const EXECUTED = { total_commands_processed: 1 };
+export const EXECUTED = { total_commands_processed: 1 };
 const changes = (count: number): Workload["counters"] => ({ rdb_changes_since_last_save: count });
 const repeat = (count: number, item: RequestOf): Argument[] =>
   Array.from({ length: count }, (_, i) => item(i)).flat();
@@ -67,7 +67,7 @@ const STRINGS = strings(1, VALUE_BYTES);
 const STRINGS_256 = strings(0.1, 256);
 const STRINGS_4K = strings(0.02, 4096);
 
-function workload(definition: Definition): Workload {
+export function workload(definition: Definition): Workload {
   return {
     section: "other loads",
     topology: singleNode,
