@@ -157,6 +157,12 @@ test.each([
   ["two texts", [textField("[]"), textField("[]")]],
 ])("version 3 with %s is corrupt", (_, fields) => expectCorrupt(moduleForm("ReJSON-RL", 3, fields)));
 
+test.each([0, 2, 5])("encoding %d is unsupported, not corrupt", (version) => {
+  const cause = `key k: slotmesh does not support a JSON document in encoding ${version} (type ReJSON-RL)`;
+  expect(restore(jsonForm(version, "{}"))).toBe(`-ERR cannot restore ${cause}`);
+  expect(() => loadFile(engine, jsonForm(version, "{}"), 1000)).toThrow(`cannot load ${cause}`);
+});
+
 describe.each([
   ["an array", cbor.array()],
   ["a typed array", cbor.typed(72, 1, [1n])],
