@@ -3,6 +3,7 @@
 // is finished before the command ends, and the next run plans from the resulting state.
 import { rangesOf } from "../../cluster/bus/slot-bitmap.ts";
 import { nowMs, waitAtMost } from "../../io/clock.ts";
+import { MODULE_TYPES } from "../../rdb/module-types.ts";
 import { OperatorError } from "../operator-error.ts";
 import { copyFunctions } from "../functions.ts";
 import { CLEANUP_TIMEOUT_MS, type Dialogue } from "../dialogue.ts";
@@ -308,7 +309,10 @@ function adviceFor(failure: string): string {
     return "The remaining slots can move once your user, and the masteruser and masterauth of the source, have access.";
   if (failure.includes("NOREPLICAS"))
     return "The remaining slots can move once both masters have enough replicas to accept writes.";
-  if (/payload version|Bad data format|Protocol error|[Uu]nsupported|slotmesh does not support/.test(failure))
+  const lacksType = MODULE_TYPES.some(({ name }) => failure.includes(`(type ${name})`));
+  if (lacksType || failure.includes("the source sent the unknown command"))
+    return "The target runs an earlier release. Upgrade it, then run the same command again.";
+  if (/payload version|Bad data format|Protocol error|[Uu]nsupported/.test(failure))
     return "The target cannot store this value. Change or delete the key, then run the same command again.";
   if (failure.includes(MAY_BE_OPEN))
     return "Run the same command again: it resumes, or names a slot that needs repair first.";

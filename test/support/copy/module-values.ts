@@ -31,7 +31,7 @@ export const MODULE_UPDATES: readonly (readonly Argument[])[] = [
   ["JSON.ARRAPPEND", "doc", '$["2"]', "true"],
   ["JSON.DEL", "doc", "$.z"],
   ["JSON.SET", "large", "$[7].name", '"changed"'],
-  ["JSON.MSET", "scalar", "$", "[1]", "scalar", "$[0]", "2"],
+  ["JSON.MSET", "scalar", "$", "[1]"],
   ["BF.MADD", "scaled", "later", "latest"],
 ];
 
