@@ -41,6 +41,10 @@ const IGNORABLE_RESULTS = new Set([
   "seekWeight",
   "endCell",
   "parseDouble",
+  "parseBound",
+  // A budget stays exceeded, so a later call returns the refusal.
+  "Budget.spend",
+  "Budget.charge",
   // The caller of this function knows that the iteration has not ended.
   "nextCell",
   // These functions are best effort: work that is skipped for lack of memory is retried later.

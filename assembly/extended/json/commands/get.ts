@@ -100,8 +100,7 @@ function readOptions(request: Request): i32 {
     } else if (!isWord(i, "NOESCAPE") && !addPath(i)) return REFUSED_OUT_OF_MEMORY;
     if (i == Args.count()) return REFUSED_ARITY;
   }
-  if (pathCount() == 0) addPath(NO_PATH);
-  return 0;
+  return pathCount() > 0 || addPath(NO_PATH) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
 /** Returns false if out of memory. */

@@ -39,7 +39,7 @@ export function jsonMset(): i32 {
     const key = Args.ptr(triple.keyIndex);
     const length = Args.length(triple.keyIndex);
     triple.close();
-    if (status < 0 && triple.isCreator) deleteKey(key, length);
+    if (status < 0 && triple.isCreator) assert(deleteKey(key, length));
     if (status < 0 || triple.changes == 0) continue;
     if (triple.isCreator) Events.emit(EVENT_NEW, key, length);
     Events.changed(EVENT_JSON_MSET, key, length);

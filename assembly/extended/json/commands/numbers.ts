@@ -36,22 +36,21 @@ let hasOnlyIntegers = false;
 
 /** JSON.NUMINCRBY key path number */
 export function jsonNumincrby(): i32 {
-  return run((request: Request): i32 => calculateAll(request, ADD), EVENT_JSON_NUMINCRBY);
+  return run(calculateAll, EVENT_JSON_NUMINCRBY, ADD);
 }
 
 /** JSON.NUMMULTBY key path number */
 export function jsonNummultby(): i32 {
-  return run((request: Request): i32 => calculateAll(request, MULTIPLY), EVENT_JSON_NUMMULTBY);
+  return run(calculateAll, EVENT_JSON_NUMMULTBY, MULTIPLY);
 }
 
 /** JSON.NUMPOWBY key path number */
 export function jsonNumpowby(): i32 {
-  return run((request: Request): i32 => calculateAll(request, RAISE), EVENT_JSON_NUMPOWBY);
+  return run(calculateAll, EVENT_JSON_NUMPOWBY, RAISE);
 }
 
 /** The operand is checked only if the path matches a number. In RESP3, a legacy path also gets an array. */
-function calculateAll(request: Request, operator: u32): i32 {
-  request.option = operator;
+function calculateAll(request: Request): i32 {
   scannedParent = NO_CELL;
   let status = findTargets(request, isNumber);
   if (status == 0 && Targets.count() > 0) status = request.parseOperand(3, "ERR ");

@@ -27,7 +27,7 @@ export function jsonDel(): i32 {
     else if (request.hasKey) status = deleteMatches(request);
     if (Journal.finish(status) != 0) return status;
     if (request.changes > 0 && (isWhole || !isClearable(request.document, request.document.root())))
-      deleteKey(Args.ptr(1), Args.length(1));
+      assert(deleteKey(Args.ptr(1), Args.length(1)));
     replyInteger(request.changes);
     return 0;
   }, EVENT_JSON_DEL);

@@ -105,11 +105,12 @@ export type Body = (request: Request) => i32;
  * Runs a command whose path is argument 2, unless the body sets another. Returns the number of changes or a refusal.
  * @param event the EVENT_ constant for the first key, if the body counts a change
  */
-export function run(body: Body, event: u32 = 0): i32 {
+export function run(body: Body, event: u32 = 0, option: u32 = 0): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const replyStart = Reply.written();
   REQUEST.start = REQUEST.stop = 0;
   REQUEST.changes = 0;
+  REQUEST.option = option;
   REQUEST.setPath(2);
   const status = Journal.finish(body(REQUEST));
   OPERAND.close();
