@@ -30,8 +30,10 @@ export class PermissionCheck {
   readonly #keys = new KeyPositions();
 
   constructor(private readonly table: CommandTable) {
-    this.#accessOf = Int8Array.from(table.rows, ({ id, command: { keys, channels } }) =>
-      table.onlyKey[id] === 0 || channels !== undefined ? OTHER_KEYS : accessFor(keys![0]!.flags),
+    this.#accessOf = Int8Array.from(table.rows, ({ id, command: { keys, channels, readsKey } }) =>
+      table.onlyKey[id] === 0 || channels !== undefined
+        ? OTHER_KEYS
+        : accessFor(keys![0]!.flags) | (readsKey === undefined ? 0 : READ),
     );
   }
 
@@ -96,7 +98,8 @@ export class PermissionCheck {
     const found = this.#keys;
     for (let n = 0; n < found.count; n++) {
       const index = found.position(n);
-      if (!selector.keys.allows(args.buffer, args.ptr(index), args.length(index), accessFor(found.flags(n))))
+      const access = accessFor(found.flags(n)) | (row.command.readsKey?.(args, index) === true ? READ : 0);
+      if (!selector.keys.allows(args.buffer, args.ptr(index), args.length(index), access))
         return { reason: "key", index };
     }
     return channelDenial(selector, row, args);

@@ -124,6 +124,8 @@ export interface Command {
   readonly findKeys?: KeyFinder;
   /** The arguments that ACL checks as channels: the first one, all of them, or all of them as patterns. */
   readonly channels?: "first" | "all" | "patterns";
+  /** True if the request needs read permission for the key at index `at`, although its spec lacks `access`. */
+  readonly readsKey?: (args: Args, at: number) => boolean;
   /** The command moves whole slots, so its user needs read and write access to all keys. */
   readonly needsAllKeys?: true;
   /** The version of Redis, or of the module if the command has the flag `module`. */

@@ -1,7 +1,17 @@
 // Command table entries for JSON documents. The engine implements all of them, in assembly/extended/json/commands/.
 // `since` is the version of RedisJSON. A complexity leaves out the evaluation of the path.
+import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt, keysFrom } from "../family.ts";
+
+const QUESTION_MARK = 0x3f;
+
+/**
+ * True if the path after a key may have a filter. The reply to a write shows whether the filter matched, so a series
+ * of writes could reveal the whole document.
+ */
+const hasFilter = (args: Args, at: number): boolean =>
+  at + 1 < args.count && args.view(at + 1).includes(QUESTION_MARK);
 
 export const jsonDocuments = family("json", [
   {
@@ -9,6 +19,7 @@ export const jsonDocuments = family("json", [
     arity: -3,
     flags: ["write", "denyoom", "module"],
     keys: [keyAt(1, "RW", "insert")],
+    readsKey: hasFilter,
     since: "1.0.0",
     complexity: "O(N) for N bytes of values, for each match.",
     summary: "Appends values to each array that a path matches.",
@@ -31,6 +42,7 @@ export const jsonDocuments = family("json", [
     arity: -5,
     flags: ["write", "denyoom", "module"],
     keys: [keyAt(1, "RW", "insert")],
+    readsKey: hasFilter,
     since: "1.0.0",
     complexity: "O(N) for N items after the index, for each match.",
     summary: "Inserts values before an index in each array that a path matches.",
@@ -64,6 +76,7 @@ export const jsonDocuments = family("json", [
     arity: 5,
     flags: ["write", "module"],
     keys: [keyAt(1, "RW", "delete")],
+    readsKey: hasFilter,
     since: "1.0.0",
     complexity: "O(N) for an array of N items, for each match.",
     summary: "Keeps only a range of items in each array that a path matches.",
@@ -75,6 +88,7 @@ export const jsonDocuments = family("json", [
     arity: -2,
     flags: ["write", "module"],
     keys: [keyAt(1, "RW", "delete")],
+    readsKey: hasFilter,
     since: "2.0.0",
     complexity: "O(N) for N bytes removed.",
     summary: "Empties the arrays and objects that a path matches, and sets the numbers to 0.",
@@ -98,6 +112,7 @@ export const jsonDocuments = family("json", [
     arity: -2,
     flags: ["write", "module"],
     keys: [keyAt(1, "RW", "delete")],
+    readsKey: hasFilter,
     since: "1.0.0",
     complexity: "O(N + M log M) for N bytes removed or moved, and M matches.",
     summary: "Deletes the values that a path matches, and the key if its document becomes empty.",
@@ -109,6 +124,7 @@ export const jsonDocuments = family("json", [
     arity: -2,
     flags: ["write", "module"],
     keys: [keyAt(1, "RW", "delete")],
+    readsKey: hasFilter,
     since: "1.0.0",
     complexity: "O(N + M log M) for N bytes removed or moved, and M matches.",
     summary: "An alias of JSON.DEL.",
@@ -132,6 +148,7 @@ export const jsonDocuments = family("json", [
     arity: -4,
     flags: ["write", "denyoom", "module"],
     keys: [keyAt(1, "RW", "update")],
+    readsKey: hasFilter,
     since: "2.6.0",
     complexity: "O(N) for N bytes in the patch and in the replaced values, for each match.",
     summary:
@@ -157,6 +174,7 @@ export const jsonDocuments = family("json", [
     arity: -4,
     flags: ["write", "denyoom", "module"],
     keys: [keysFrom(1, -1, 3, "RW", "update")],
+    readsKey: hasFilter,
     since: "2.6.0",
     complexity: "O(N) for N bytes in the new and the replaced values.",
     summary: "Sets values in one or more keys atomically.",
@@ -234,6 +252,7 @@ export const jsonDocuments = family("json", [
     arity: -4,
     flags: ["write", "denyoom", "module"],
     keys: [keyAt(1, "RW", "update")],
+    readsKey: hasFilter,
     since: "1.0.0",
     complexity: "O(N) for N bytes in the new and the replaced value, for each match.",
     summary: "Replaces the values that a path matches, or adds a member or a document.",
@@ -245,6 +264,7 @@ export const jsonDocuments = family("json", [
     arity: -3,
     flags: ["write", "denyoom", "module"],
     keys: [keyAt(1, "RW", "insert")],
+    readsKey: (args, at) => args.count > 3 && hasFilter(args, at),
     since: "1.0.0",
     complexity: "O(N) for a string of N bytes, for each match.",
     summary: "Appends a JSON string to each string that a path matches.",

@@ -62,6 +62,24 @@ test.each([
   expect(allowed.map(displayNameOf)).toEqual([]);
 });
 
+test("a write whose path has a filter also needs read permission", () => {
+  admin.must("ACL SETUSER app reset on nopass +@all %W~k ~mine");
+  const isAllowed = (request: string): boolean => admin.must(`ACL DRYRUN app ${request}`) === "OK";
+  const writes = commandTable.rows.filter(
+    ({ group, command }) => group === "json" && command.flags.includes("write"),
+  );
+  const requestsWith = (keyAndPath: string): string[] =>
+    writes.map(({ fullName, command: { arity } }) => {
+      const valueCount = arity > 0 ? arity - 3 : Math.max(1, -arity - 3);
+      return `${fullName} ${keyAndPath}${" 1".repeat(valueCount)}`;
+    });
+  expect(requestsWith("k $[?(@>1)]").filter(isAllowed)).toEqual([]);
+  expect(requestsWith("mine $[?(@>1)]").filter(isAllowed)).toHaveLength(writes.length);
+  expect(isAllowed("JSON.MSET mine $ 1 k $[?(@>1)] 1")).toBeFalse();
+  for (const request of [`JSON.SET k $.a '"?"'`, `JSON.STRAPPEND k '"?"'`, "JSON.DEL k"])
+    expect(isAllowed(request)).toBeTrue();
+});
+
 test("a rule for a subcommand of Valkey's JSON.DEBUG never allows more than it names", () => {
   const allowed = userWith("~* +json.debug|memory");
   allowed.must("JSON.DEBUG MEMORY mine");
