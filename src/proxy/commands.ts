@@ -55,7 +55,7 @@ export function commandsWith(reply: Uint8Array): ProxyCommands {
   const known = families.map(({ group, rows }) =>
     family(
       group,
-      rows.map((row) => withLearnedSubcommands(row, learned)),
+      rows.map((row) => withLearnedArity(withLearnedSubcommands(row, learned), learned)),
     ),
   );
   const others = learned.filter(({ name }) => commandTable.named(name) === undefined);
@@ -71,4 +71,10 @@ function withLearnedSubcommands(row: Command, learned: readonly Command[]): Comm
   const learnedSubcommands = learned.find(({ name }) => name === row.name)?.subcommands ?? [];
   const extra = learnedSubcommands.filter(({ name }) => !subcommands.some((known) => known.name === name));
   return { ...row, subcommands: [...subcommands, ...extra] };
+}
+
+/** A shard's own module may accept more forms, such as Valkey's JSON.TOGGLE without a path. */
+function withLearnedArity(row: Command, learned: readonly Command[]): Command {
+  if (!row.flags.includes("module")) return row;
+  return { ...row, arity: learned.find(({ name }) => name.toLowerCase() === row.name)?.arity ?? row.arity };
 }

@@ -38,7 +38,7 @@ export function keyRunOf(table: CommandTable, id: number, args: Args): KeyRun | 
   const step = table.keyStep[id]!;
   const end = args.count + 1 + table.lastKey[id]!;
   // If a key has no value, no part of the request may run.
-  if ((end - 1) % step !== 0) throw wrongArity(table, id);
+  if (end <= 1 || (end - 1) % step !== 0) throw wrongArity(table, id);
   if (end < args.count && args.length(end) > MAX_PATH_BYTES) return undefined;
   return { first: 1, end, step, isCounted: false };
 }

@@ -95,6 +95,15 @@ test("only an unrestricted user can run scripts and learned commands", async () 
   expect(await app.ask("SELECT", 1)).toMatch(/^-NOPERM .* 'select'/);
 });
 
+test("a module's command has the arity that the shard reports, and its keys are still checked", async () => {
+  const app = await logIn("app");
+  const reply = "*2 *6 +JSON.TOGGLE :-2 *0 :1 :1 :1 *6 +json.mget :-1 *0 :1 :1 :1 ";
+  pool.proxy.pools[0]!.commands = commandsWith(Buffer.from(reply.replaceAll(" ", "\r\n")));
+  expect(await app.ask("JSON.TOGGLE", "app:1")).toMatch(/^-ERR unknown/); // these shards have no modules
+  expect(await app.ask("JSON.TOGGLE", "other")).toMatch(/^-NOPERM/);
+  expect(await app.ask("JSON.MGET", "app:1")).toMatch(/^-ERR wrong number/);
+});
+
 test.each([
   "SET wo:1 x GET\0",
   "BITFIELD ro:1 SET\0 u8 0 1",
