@@ -16,9 +16,12 @@ const BASE_MATCHES: u32 = 1_000_000;
 const TEXT_BYTES_PER_MATCH: u32 = 2;
 /** The number of bytes that one step compares or hashes. */
 const BYTES_PER_STEP: u32 = 16;
+/** An operation with more steps is costly (see `noteRepeated`). */
+const CHEAP_STEPS: u64 = 256;
 
 let spentSteps: u64 = 0;
 let allowedSteps: u64 = BASE_STEPS;
+let costlySteps: u64 = 0;
 let chargedBytes: u64 = 0;
 
 export abstract class Budget {
@@ -31,6 +34,21 @@ export abstract class Budget {
   @inline static spend(steps: u64): bool {
     spentSteps += steps;
     return spentSteps <= allowedSteps || isReplayed();
+  }
+
+  @inline static spent(): u64 {
+    return spentSteps;
+  }
+
+  /**
+   * Notes the steps of an operation that a filter repeats for each value: a `$` operand, a comparison with a list,
+   * or `=~`. The costly ones share BASE_STEPS in a document of any size, so that a quadratic filter is refused
+   * quickly. The steps must also be spent.
+   */
+  @inline static noteRepeated(steps: u64): void {
+    if (steps <= CHEAP_STEPS) return;
+    costlySteps += steps;
+    if (costlySteps > BASE_STEPS) allowedSteps = BASE_STEPS;
   }
 
   /** Returns the steps for comparing `length` bytes. */
@@ -60,7 +78,7 @@ export abstract class Budget {
 
   @inline static reset(): void {
     chargedBytes = 0;
-    spentSteps = 0;
+    spentSteps = costlySteps = 0;
     allowedSteps = BASE_STEPS;
   }
 }

@@ -35,7 +35,7 @@ const UNICODE_CLASSES: ReadonlyMap<string, string> = new Map([
 
 const ESCAPE = String.raw`\\(?:[pPxuU]\{[\w =:!^-]*\}|b\{[a-z-]+\}|[pP].|x\w\w|u\w{4}|U\w{8}|.)`;
 const GROUP_START = String.raw`\(\?(?:P?<\w*>|[a-zA-Z-]*[:)])`;
-const REPETITION = String.raw`\{ *\d+ *(?:, *\d* *)?\}`;
+const REPETITION = String.raw`\{ *\d+ *(?:, *(?:\d+ *)?)?\}`;
 const OUTER_TOKEN = new RegExp(String.raw`${ESCAPE}|${GROUP_START}|${REPETITION}|\[\^?\]?|.`, "suy");
 const CLASS_TOKEN = new RegExp(String.raw`${ESCAPE}|\[:\^?[a-z]+:\]|&&|--|~~|.`, "suy");
 const HEX_ESCAPE = /^\\[xuU]\{?([\da-fA-F]+)\}?$/;
@@ -112,9 +112,11 @@ class SizeEstimate {
     return this.#groupStarts.length === 0;
   }
 
-  /** Adds a token outside a class. Returns false for a parenthesis that closes no group. */
+  /** Adds a token outside a class. Returns false for a parenthesis that closes no group, or a leading `?`. */
   add(token: string): boolean {
     if (token === ")" && this.isBalanced) return false;
+    // matcher.ts puts the pattern in a group, whose flags a leading `?` would start.
+    if (token === "?" && this.#lastSize === 0) return false;
     const start = token === ")" ? this.#groupStarts.pop()! : this.total;
     if (token.startsWith("(") && !token.endsWith(")")) this.#groupStarts.push(this.total);
     if (/^[{*+?]/.test(token)) {

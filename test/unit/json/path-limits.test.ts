@@ -78,6 +78,13 @@ test("the steps are limited, and grow with the document", () => {
   expect(call("JSON.GET", "k", comparing(2070))).toMatch(TOO_MUCH_WORK);
 });
 
+test("a large document adds no steps for `$` operands, so a quadratic filter ends early", () => {
+  storeEqualStrings();
+  const tooMuch = "-ERR JSON path evaluation exceeds the limit of 20000000 steps";
+  expect(call("JSON.GET", "k", `$[?(${comparing(990)})]`)).toBe("[]");
+  expect(call("JSON.GET", "k", `$[?(${comparing(1010)} || @.none)]`)).toBe(tooMuch);
+});
+
 test("the paths and keys of one command share its steps", () => {
   storeEqualStrings();
   expect(call("JSON.MGET", "k", "k", comparing(1000))).toEqual(["[]", "[]"]);
@@ -104,4 +111,6 @@ longTest("filters that start again at the root are refused", () => {
   store(repeated("0", 1000));
   expect(call("JSON.GET", "k", "$[?($[?($[?($[?(@==1)])])])]")).toMatch(TOO_MUCH_WORK);
   expect(call("JSON.GET", "k", "$[?($[*]<$[*])]")).toMatch(TOO_MUCH_WORK);
+  store(`[${repeated("0", 5000)}]`);
+  expect(call("JSON.GET", "k", "$[?(@[*]<@[*])]")).toEndWith("limit of 20000000 steps");
 });

@@ -37,9 +37,22 @@ test.each<[string, string[], unknown[]]>([
   expect(matching(pattern, [...hits, ...misses])).toBe(JSON.stringify(hits));
 });
 
-test.each(["(", "a)(b", "[a", "*a", "a\\", "a{", "a{,2}", "a{2,1}", "(a)\\1", "(?=a)", "\\Qa\\E", "[b-a]"])(
-  "the invalid pattern %j matches nothing",
-  (pattern) => expect(matching(pattern, ["a", "aa", "ab", pattern])).toBe("[]"),
+test.each([
+  "(",
+  "a)(b",
+  "[a",
+  "*a",
+  "?i",
+  "a\\",
+  "a{",
+  "a{,2}",
+  "a{2,1}",
+  "(a)\\1",
+  "(?=a)",
+  "\\Qa\\E",
+  "[b-a]",
+])("the invalid pattern %j matches nothing", (pattern) =>
+  expect(matching(pattern, ["a", "aa", "ab", pattern])).toBe("[]"),
 );
 
 test.each(["(?x) a", "(?-u:a)", "[a-z&&b]", "[a[b]]", "\\<a", "\\b{end}", "a**", "a{1001}", "\\p{Letter}"])(
@@ -78,6 +91,8 @@ test("compiling and matching count as work", () => {
   expect(matching(`(?i)${"[B-\\x{1e900}]".repeat(20)}`, ["a"])).toMatch(tooMuch);
   expect(matching("a{999}b", ["a".repeat(19_000)])).toBe("[]");
   expect(matching("a{999}b", ["a".repeat(21_000)])).toMatch(tooMuch);
+  // The steps that a large document adds do not apply.
+  expect(matching("a{999}b", ["a".repeat(20_100), ["x".repeat(400_000)]])).toEndWith("of 20000000 steps");
 });
 
 const seed = pickSeed();

@@ -20,6 +20,7 @@ import {
   EXISTS,
   FILTER,
   FROM_CURRENT,
+  FROM_ROOT,
   INDEXES,
   Instruction,
   LITERAL,
@@ -208,7 +209,10 @@ export class Query {
     const start = operand.kind == FROM_CURRENT ? current : this.root;
     const query = changetype<Query>(changetype<usize>(this) + offsetof<Query>());
     query.begin(this.document, start, operand.end(), isFirstOnly, this.depth);
-    return query.select(operand.first(), start, NO_LOCATION);
+    const spentBefore = Budget.spent();
+    const status = query.select(operand.first(), start, NO_LOCATION);
+    if (operand.kind == FROM_ROOT) Budget.noteRepeated(Budget.spent() - spentBefore);
+    return status;
   }
 
   /** The values of the left operand are the matches from `start`, and those of the right one from `middle`. */
@@ -218,6 +222,7 @@ export class Query {
     const right = this.documentOf(condition.first().next(), 1);
     let result = 0;
     for (let i = start; result == 0 && i < middle; i++) {
+      if (i > start) Budget.noteRepeated(Matches.count() - middle);
       for (let j = middle; result == 0 && j < Matches.count(); j++)
         result = compareValues(kind, left, Matches.entry(i), right, Matches.entry(j));
     }

@@ -65,7 +65,10 @@ function prepareAndTest(slot: u32, text: usize, length: u32, subject: usize): i3
   pattern.length = length;
   Bytes.copy(pattern.text(), text, length);
   prepareRegex(slot, text, length, at);
-  Budget.spend(CALL_STEPS + STEPS_PER_PATTERN_BYTE * length + pattern.compileSteps);
+  // `test` checks these steps before the host compiles the pattern.
+  const steps = CALL_STEPS + STEPS_PER_PATTERN_BYTE * length + pattern.compileSteps;
+  Budget.noteRepeated(steps);
+  Budget.spend(steps);
   return test(slot, pattern, subject);
 }
 
@@ -73,7 +76,9 @@ function test(slot: u32, pattern: Pattern, subject: usize): i32 {
   if (pattern.size > MAX_INSTRUCTIONS && !isReplayed())
     return refuse("ERR regular expression exceeds the limit of 10000 instructions");
   const length = StringNode.length(subject);
-  if (!Budget.spend(CALL_STEPS + <u64>max(pattern.size, 1) * (length + 1))) return refuseWork();
+  const steps = CALL_STEPS + <u64>max(pattern.size, 1) * (length + 1);
+  Budget.noteRepeated(steps);
+  if (!Budget.spend(steps)) return refuseWork();
   const result = testRegex(slot, StringNode.bytes(subject), length);
   if (result == REGEX_UNSUPPORTED) return refuse("ERR regular expression uses syntax that is not supported");
   return result == REGEX_FAILED ? refuse("ERR regular expression could not be run: re2js failed") : result;
