@@ -6,6 +6,7 @@ import type { RequestArena } from "../engine/request-memory.ts";
 import { byteText } from "../resp/byte-text.ts";
 import { REDIS_VERSIONS } from "../resp/compatibility.ts";
 import { LUA_TSTRING, type Pointer } from "./lua/c-api.ts";
+import { POLL_INTERVAL } from "./lua/imports.ts";
 import type { HostFunction, Lua } from "./lua/lua.ts";
 import { REPLICATE_ALL, REPLICATE_AOF, REPLICATE_REPLICAS, type ScriptHost } from "./script-host.ts";
 import type { BadArguments, CallArguments } from "./values/call-arguments.ts";
@@ -24,6 +25,8 @@ const ARGC = STATE_ARGC >> 2;
  * the arguments are removed from the stack first.
  */
 const MAX_ARGUMENTS_KEPT_ON_STACK = 64;
+/** The hook alone would notice a slow script only after thousands of calls. With this fuel, it takes eight. */
+const COSTLY_CALL_FUEL = POLL_INTERVAL / 8;
 
 const DEBUG = 0;
 const WARNING = 3;
@@ -80,6 +83,7 @@ export function pushRedisApi(
           // Discard the reply even if Lua runs out of memory. Otherwise the client would receive it.
           host.discardReply();
         }
+        if (host.wasCostly) lua.spendFuel(COSTLY_CALL_FUEL);
         if (!isError) return 1;
       }
       return raises ? api.lua_error(at) : 1;

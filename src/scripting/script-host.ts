@@ -21,6 +21,8 @@ export interface ScriptHost {
   checkProgress(canSuspend: boolean): Verdict;
   /** Offset of the last command's reply from the start of the reply arena. */
   readonly replyAt: number;
+  /** True if the last command can be slow even for little data, as the evaluation of a JSON path can. */
+  readonly wasCostly: boolean;
   /** Removes the last command's reply from the reply arena. */
   discardReply(): void;
   /** True while a script is running. Otherwise `redis.call` and similar functions are rejected. */

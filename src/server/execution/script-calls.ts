@@ -62,6 +62,8 @@ interface ScriptCallParts
 export class ScriptCalls {
   /** Offset of the last command's reply in the reply arena. */
   replyAt = 0;
+  /** The last command belongs to one of Redis's modules. */
+  wasCostly = false;
   /** The script has run a write command, successfully or not. */
   hasWritten = false;
   #client: ClientConnection | undefined;
@@ -199,6 +201,7 @@ export class ScriptCalls {
     const { writtenBytes } = client;
     const replyAt = replies.length;
     this.runner.run(client, id, this.#source);
+    this.wasCostly = (this.parts.table.flags[id]! & flagBit.module) !== 0;
     this.replyAt = client.writtenBytes === writtenBytes ? replyAt : 0; // earlier replies may be sent
     return undefined;
   }

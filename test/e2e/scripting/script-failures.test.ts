@@ -232,6 +232,14 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
       await expectIntact();
     });
 
+    test("a script is interrupted after a few slow JSON paths", async () => {
+      await client.ok("JSON.SET", "zeros", "$", JSON.stringify(Array(1000).fill(0)));
+      // These calls are too few for the hook, which counts Lua instructions.
+      const script = "for i = 1, 10000 do redis.call('JSON.GET', 'zeros', '$[?($[*] == 1)]') end";
+      await client.mustAll([["MULTI"], ["EVAL", script, 0]]);
+      expect(await client.ask("EXEC")).toEqual([expect.stringContaining(TOO_LONG)]);
+    });
+
     test("SCRIPT KILL stops a script that spreads its instructions over many pcalls", async () => {
       const killer = await server.connect();
       const reply = evaluate(

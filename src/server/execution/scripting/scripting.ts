@@ -300,6 +300,10 @@ export class NodeScripting implements Scripting, ScriptHost {
     return this.calls.replyAt;
   }
 
+  get wasCostly(): boolean {
+    return this.calls.wasCostly;
+  }
+
   discardReply(): void {
     this.parts.replies.truncate(this.calls.replyAt);
   }
