@@ -4,6 +4,7 @@
 // has a sample kind of the extended type, as an example and for tests. No command row names its commands.
 export * from "../index";
 export { checkAll, checkBytes, checkKey, checkRequest, checkSome, noteBytes, noteRequest } from "./check";
+export { rewriteJson } from "./jsontext";
 export { beginFullDefrag, moveLargeBlocks, quarantinedBytes } from "./move";
 export { logAppend, logLine } from "../extended/sample/commands";
 export { failAllocationsAfter } from "../heap/heap";
