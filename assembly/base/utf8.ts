@@ -29,66 +29,9 @@ export function isUtf8(ptr: usize, length: u32): bool {
 
 /** Marks each of 16 bytes that is invalid after the three bytes before it. */
 function invalidBytes(previous: v128, bytes: v128): v128 {
-  const back1 = i8x16.shuffle(
-    previous,
-    bytes,
-    15,
-    16,
-    17,
-    18,
-    19,
-    20,
-    21,
-    22,
-    23,
-    24,
-    25,
-    26,
-    27,
-    28,
-    29,
-    30,
-  );
-  const back2 = i8x16.shuffle(
-    previous,
-    bytes,
-    14,
-    15,
-    16,
-    17,
-    18,
-    19,
-    20,
-    21,
-    22,
-    23,
-    24,
-    25,
-    26,
-    27,
-    28,
-    29,
-  );
-  const back3 = i8x16.shuffle(
-    previous,
-    bytes,
-    13,
-    14,
-    15,
-    16,
-    17,
-    18,
-    19,
-    20,
-    21,
-    22,
-    23,
-    24,
-    25,
-    26,
-    27,
-    28,
-  );
+  const back1 = i8x16.shuffle(previous, bytes, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30); // prettier-ignore
+  const back2 = i8x16.shuffle(previous, bytes, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29); // prettier-ignore
+  const back3 = i8x16.shuffle(previous, bytes, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28); // prettier-ignore
   const mustContinue = v128.or(atLeast(back1, 0xc0), v128.or(atLeast(back2, 0xe0), atLeast(back3, 0xf0)));
   const continues = i8x16.lt_s(bytes, i8x16.splat(<i8>0xc0));
   const neverValid = v128.or(atLeast(bytes, 0xf5), v128.or(equalTo(bytes, 0xc0), equalTo(bytes, 0xc1)));

@@ -1,4 +1,4 @@
-// The ASCII codes of JSON's syntax.
+// The ASCII codes in the syntax of JSON and of its paths.
 
 export const enum Char {
   TAB = 0x09,
@@ -6,6 +6,11 @@ export const enum Char {
   CARRIAGE_RETURN = 0x0d,
   SPACE = 0x20,
   QUOTE = 0x22,
+  DOLLAR = 0x24,
+  SINGLE_QUOTE = 0x27,
+  OPEN_PARENTHESIS = 0x28,
+  CLOSE_PARENTHESIS = 0x29,
+  STAR = 0x2a,
   PLUS = 0x2b,
   COMMA = 0x2c,
   MINUS = 0x2d,
@@ -13,6 +18,8 @@ export const enum Char {
   SLASH = 0x2f,
   ZERO = 0x30,
   COLON = 0x3a,
+  QUESTION_MARK = 0x3f,
+  AT = 0x40,
   OPEN_BRACKET = 0x5b,
   BACKSLASH = 0x5c,
   CLOSE_BRACKET = 0x5d,

@@ -9,6 +9,7 @@
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { isReplayed } from "../../../base/replay";
 import { refuse } from "../../../wire/refusal";
+import { Char } from "../characters";
 import {
   COMPILED,
   DESCENDANTS,
@@ -32,7 +33,7 @@ import {
   ROOT_PATH,
   WILDCARD,
 } from "./program";
-import { Char, END_OF_TEXT, isNameCharacter, isQuote } from "./scanner";
+import { END_OF_TEXT, isNameCharacter, isQuote } from "./scanner";
 import { Writer } from "./writer";
 
 const MAX_PATH_BYTES: u32 = 65_536;
@@ -43,11 +44,11 @@ const MAX_OUTPUT_PER_BYTE: u64 = 32;
 
 export function isLegacyPath(ptr: usize, length: u32): bool {
   if (length == 0 || load<u8>(ptr) != Char.DOLLAR) return true;
-  return length > 1 && load<u8>(ptr, 1) != Char.DOT && load<u8>(ptr, 1) != Char.OPEN_BRACKET;
+  return length > 1 && load<u8>(ptr, 1) != Char.POINT && load<u8>(ptr, 1) != Char.OPEN_BRACKET;
 }
 
 export function isRootPath(ptr: usize, length: u32): bool {
-  return length == 1 && (load<u8>(ptr) == Char.DOLLAR || load<u8>(ptr) == Char.DOT);
+  return length == 1 && (load<u8>(ptr) == Char.DOLLAR || load<u8>(ptr) == Char.POINT);
 }
 
 /** Returns a PathId or a refusal. The compiled path does not refer to the text. */
@@ -92,7 +93,7 @@ function isSingular(segment: Instruction): bool {
 @unmanaged
 class Compiler extends Writer {
   path(isLegacy: bool): i32 {
-    let status = isLegacy && this.current() != Char.DOT ? this.selector(0) : 0;
+    let status = isLegacy && this.current() != Char.POINT ? this.selector(0) : 0;
     if (status == 0) status = this.segments(0);
     return status != 0 || this.peek() == END_OF_TEXT
       ? status
@@ -102,8 +103,8 @@ class Compiler extends Writer {
   private segments(nesting: u32): i32 {
     let status = 0;
     while (status == 0) {
-      if (this.accept(Char.DOT)) {
-        if (this.current() == Char.DOT) {
+      if (this.accept(Char.POINT)) {
+        if (this.current() == Char.POINT) {
           this.at++;
           this.close(this.open(DESCENDANTS));
         }

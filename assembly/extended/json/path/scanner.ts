@@ -1,26 +1,8 @@
 // Reads the tokens of a path's text. Spaces are allowed between any two tokens; other whitespace is not.
 import { Refusal } from "../../../wire/refusal";
+import { Char } from "../characters";
 
 const SYNTAX_ERROR = "ERR invalid JSON path at position ";
-export const enum Char {
-  SPACE = 0x20,
-  DOUBLE_QUOTE = 0x22,
-  DOLLAR = 0x24,
-  SINGLE_QUOTE = 0x27,
-  OPEN_PARENTHESIS = 0x28,
-  CLOSE_PARENTHESIS = 0x29,
-  STAR = 0x2a,
-  COMMA = 0x2c,
-  MINUS = 0x2d,
-  DOT = 0x2e,
-  ZERO = 0x30,
-  COLON = 0x3a,
-  QUESTION_MARK = 0x3f,
-  AT = 0x40,
-  OPEN_BRACKET = 0x5b,
-  BACKSLASH = 0x5c,
-  CLOSE_BRACKET = 0x5d,
-}
 
 /** The result of `peek` at the end of the text. */
 export const END_OF_TEXT: i32 = -1;
@@ -36,7 +18,7 @@ export function isDigit(byte: i32): bool {
 }
 
 export function isQuote(byte: i32): bool {
-  return byte == Char.DOUBLE_QUOTE || byte == Char.SINGLE_QUOTE;
+  return byte == Char.QUOTE || byte == Char.SINGLE_QUOTE;
 }
 
 export function isNameCharacter(byte: i32): bool {

@@ -3,6 +3,7 @@
 import { parseBound, parsedDouble } from "../../../base/double";
 import { parse, parsed } from "../../../base/integers";
 import { isUtf8 } from "../../../base/utf8";
+import { Char } from "../characters";
 import {
   CELL_BYTES,
   Cell,
@@ -16,7 +17,7 @@ import {
 } from "../tree/cell";
 import { StringNode } from "../tree/nodes";
 import { INDEXES, Instruction, LITERAL, NAMES, SLICE } from "./program";
-import { Char, END_OF_TEXT, MAX_INDEX, Scanner, isNameCharacter, isQuote } from "./scanner";
+import { END_OF_TEXT, MAX_INDEX, Scanner, isNameCharacter, isQuote } from "./scanner";
 
 @unmanaged
 export class Writer extends Scanner {
@@ -116,7 +117,7 @@ export class Writer extends Scanner {
   private numberLiteral(): void {
     const start = this.at;
     this.integer();
-    if (this.current() == Char.DOT && this.isDigitAt(this.at + 1)) {
+    if (this.current() == Char.POINT && this.isDigitAt(this.at + 1)) {
       do this.at++;
       while (this.isDigitAt(this.at));
     }
