@@ -33,7 +33,7 @@ const FLOATS = [0, -0, 1, 0.1, 0.001, 0.0005, 1e-5, 1e-6, 1 / 3, 1e15, 1e16, 1e3
 export class RandomValues {
   constructor(private readonly random: Random) {}
 
-  /** Returns a short name, or one of the names of a wide object. */
+  /** Returns a frequent name, or one that is probably new. */
   name(): string {
     return this.random.chance(0.8) ? this.random.pick(NAMES) : `m${this.random.below(400)}`;
   }
@@ -83,6 +83,14 @@ export class RandomValues {
   /** Returns an object for JSON.MERGE. A null removes a member. */
   patch(names: readonly string[], depth = 2): JsonObject {
     const { random } = this;
+    // Some of so many removals from an index wrap around its end.
+    if (names.length >= INDEXED_MEMBERS && random.chance(0.7))
+      return new Map(
+        random
+          .shuffle(names)
+          .slice(0, names.length >> 1)
+          .map((name) => [name, null]),
+      );
     const member = (): [string, Json] => [
       names.length > 0 && random.chance(0.6) ? random.pick(names) : this.name(),
       random.chance(0.35) ? null : depth > 0 && random.chance(0.3) ? this.patch([], depth - 1) : this.value(),
@@ -96,9 +104,10 @@ export class RandomValues {
     const size = (): number =>
       random.pick([44, 170, INDEXED_MEMBERS, INDEXED_MEMBERS, LARGE_COUNT, LARGE_COUNT]) - random.below(3);
     const item = (): Json => (random.chance(0.05) ? this.value() : BigInt(random.below(9)));
+    const first = random.below(100_000); // other names occupy other buckets of an index
     const large = random.weighted<Json>([
       [4, () => this.#container(4)],
-      [4, () => new Map(this.list(size(), (i) => [`m${i}`, item()]))],
+      [4, () => new Map(this.list(size(), (i) => [`m${first + i}`, item()]))],
       [3, () => this.list(size(), item)],
       [1.5, () => this.#nested(MAX_DEPTH - random.between(1, 2))],
     ]);
