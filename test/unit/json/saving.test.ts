@@ -2,6 +2,7 @@
 import "../../support/debug-engine.ts";
 import { beforeEach, describe, expect, test } from "bun:test";
 import { LOOKUP_PEEK } from "../../../assembly/abi.ts";
+import type { Checks } from "../../../src/engine/checked.ts";
 import { InProcess } from "../../support/engine/inprocess.ts";
 import { usedWhenEmpty } from "../../support/fuzz/fuzzer.ts";
 import { jsonForm } from "../../support/rdb/module-forms.ts";
@@ -93,6 +94,25 @@ test.each([
   engine.must("RESTORE", "k", 0, memory.copy(rdb.dump(key(), LOOKUP_PEEK)!), "REPLACE");
   expect(usage()).toBeLessThanOrEqual(grown);
   expect(grown).toBeLessThan(2.5 * usage());
+});
+
+test("JSON.STRAPPEND rarely copies a long string", () => {
+  const checks = memory.wasm as typeof memory.wasm & Checks;
+  const expected = { short: "s".repeat(120), long: "l".repeat(50_000) };
+  set(expected);
+  for (let i = 0; i < 100; i++) {
+    const suffix = i === 50 ? "\n" : "x".repeat(i % 4);
+    for (const name of ["short", "long"] as const) {
+      // After the first copy, only the parsed argument gets memory, so no compaction can hide further copies.
+      if (i > 1 && name === "long") checks.failAllocationsAfter(2);
+      const { reply } = engine.run("JSON.STRAPPEND", "k", `.${name}`, JSON.stringify(suffix));
+      checks.failAllocationsAfter(-1);
+      expected[name] += suffix;
+      expect(plain(reply.value)).toBe(expected[name].length);
+    }
+  }
+  expect(usage()).toBeLessThan(3 * expected.long.length);
+  expect(plain(engine.must("JSON.GET", "k").reply.value)).toBe(JSON.stringify(expected));
 });
 
 test("the reserve follows the largest document", () => {

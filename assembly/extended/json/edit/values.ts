@@ -51,26 +51,30 @@ export function setValue(document: Document, slot: u32, depth: u32, source: Docu
   return 0;
 }
 
-/** Appends the string `suffix` to the string in `slot`. */
+/** Appends the string `suffix` to the string in `slot`. The string is copied only if its padding is too short. */
 export function appendString(document: Document, slot: u32, source: Document, suffix: Cell): i32 {
   const old = document.cellAt(slot);
   const oldLength = StringNode.length(document.node(old));
+  const oldSize = StringNode.size(document.node(old));
   const tail = source.node(suffix);
   const length = oldLength + StringNode.length(tail);
+  if (length == oldLength) return 0;
+  const isInPlace = StringNode.sizeFor(length) <= oldSize;
+  const addedBytes = isInPlace ? 0 : StringNode.paddedSizeFor(length);
   const QUOTES: u32 = 2;
-  const status = makeRoom(
-    document,
-    StringNode.sizeFor(length),
-    Measure.of(source, suffix).textBytes - QUOTES,
-    0,
-  );
+  let status = makeRoom(document, addedBytes, Measure.of(source, suffix).textBytes - QUOTES, 0);
   if (status != 0) return status;
   const head = document.node(old);
-  const joined = document.append(TAG_STRING, StringNode.sizeFor(length));
+  const joined = isInPlace ? old : document.append(TAG_STRING, addedBytes);
+  status = isInPlace
+    ? Journal.save(document, head, StringNode.headBytes(length))
+    : Journal.store(document, document.block + slot, joined);
+  if (status != 0) return status;
   const hasEscapes = StringNode.hasEscapes(head) || StringNode.hasEscapes(tail);
-  const bytes = StringNode.init(document.node(joined), length, hasEscapes);
-  Bytes.copy(bytes, StringNode.bytes(head), oldLength);
+  const bytes = StringNode.initPadded(document.node(joined), length, hasEscapes);
   Bytes.copy(bytes + oldLength, StringNode.bytes(tail), StringNode.length(tail));
-  document.garbageBytes += StringNode.sizeFor(oldLength);
-  return Journal.store(document, document.block + slot, joined);
+  if (isInPlace) return 0;
+  Bytes.copy(bytes, StringNode.bytes(head), oldLength);
+  document.garbageBytes += oldSize;
+  return 0;
 }

@@ -62,7 +62,7 @@ export class Measure {
 /** Returns the size of a scalar's node, or 0 if it has none. */
 export function scalarNodeBytes(document: Document, cell: Cell): u32 {
   const tag = Cells.tag(cell);
-  if (tag == TAG_STRING) return StringNode.sizeFor(StringNode.length(document.node(cell)));
+  if (tag == TAG_STRING) return StringNode.size(document.node(cell));
   return tag == TAG_INTEGER ? INTEGER_BYTES : tag == TAG_DOUBLE ? DOUBLE_BYTES : 0;
 }
 

@@ -4,6 +4,7 @@
 //   double        | f64 |
 //   short string  | length * 2 + escapes u8 | UTF-8 |      `escapes` is 1 if the JSON text needs an escape
 //   long string   | 254 + escapes u8 | length u32 | UTF-8 |
+//   padded string | 254 + escapes u8 | PADDED + length u32 | UTF-8 | room for appends |
 //   container     | count u8 | capacity u8 | items |
 //   large one     | 255 | count u32 | capacity u32 | items |
 //
@@ -19,6 +20,7 @@ export const MEMBER_BYTES: u32 = 2 * CELL_BYTES;
 export const MAX_UNINDEXED: u32 = 64;
 
 const LONG_STRING: u32 = 254;
+const PADDED: u32 = 1 << 31;
 const LARGE_CONTAINER: u32 = 255;
 
 export abstract class StringNode {
@@ -37,7 +39,23 @@ export abstract class StringNode {
   }
   @inline static length(node: usize): u32 {
     const head = <u32>load<u8>(node);
-    return head < LONG_STRING ? head >> 1 : load<u32>(node, 1);
+    return head < LONG_STRING ? head >> 1 : load<u32>(node, 1) & ~PADDED;
+  }
+  @inline static size(node: usize): u32 {
+    const length = StringNode.length(node);
+    const isPadded = <u32>load<u8>(node) >= LONG_STRING && (load<u32>(node, 1) & PADDED) != 0;
+    return isPadded ? StringNode.paddedSizeFor(length) : StringNode.sizeFor(length);
+  }
+  /** Rounds the length of a long string up by less than a quarter. A short string has no padding. */
+  static paddedSizeFor(length: u32): u32 {
+    const mask = StringNode.headBytes(length) == 1 ? 0 : u32.MAX_VALUE >> (clz(length) + 3);
+    return StringNode.sizeFor((length + mask) & ~mask);
+  }
+  /** Like `init`, for a node of `paddedSizeFor(length)` bytes. */
+  static initPadded(node: usize, length: u32, hasEscapes: bool): usize {
+    const bytes = StringNode.init(node, length, hasEscapes);
+    if (StringNode.headBytes(length) != 1) store<u32>(node, length | PADDED, 1);
+    return bytes;
   }
   @inline static bytes(node: usize): usize {
     return node + (<u32>load<u8>(node) < LONG_STRING ? 1 : 5);

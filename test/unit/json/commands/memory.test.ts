@@ -49,6 +49,7 @@ test.each([
   "TOGGLE k $..b",
   "NUMINCRBY k $..* 1e-9",
   'STRAPPEND k $..s "suffix"',
+  `STRAPPEND k $.rows[0,0,0,0,0,0,0,0,0,0,0,0].s ${LONG}`,
   'ARRAPPEND k $..* 1 "two"',
   "ARRINSERT k $..* 0 {}",
   "ARRPOP k $..* 0",
