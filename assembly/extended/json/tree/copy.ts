@@ -1,4 +1,5 @@
 // Copies values between documents. Compaction is such a copy: the garbage stays behind.
+import { STATE_WRITE_KIND, WRITE_NONE } from "../../../abi";
 import { Bytes } from "../../../base/bytes";
 import { CELL_BYTES, Cell, Cells } from "./cell";
 import { Document } from "./document";
@@ -52,7 +53,11 @@ export function copyDocument(to: Document, from: Document): bool {
 export function compactIfNeeded(document: Document): void {
   document.updateReserve();
   if (document.garbageBytes < max(MIN_GARBAGE_BYTES, document.usedBytes >> 2)) return;
+  // The copy may use the reserve, because the original is freed. Otherwise a full node would never compact.
+  const writeKind = load<u32>(STATE_WRITE_KIND);
+  store<u32>(STATE_WRITE_KIND, WRITE_NONE);
   if (copyDocument(COMPACTED, document)) document.swap(COMPACTED);
   else document.garbageBytes >>= 1; // without memory, do not measure the document again at every write
+  store<u32>(STATE_WRITE_KIND, writeKind);
   COMPACTED.close();
 }
