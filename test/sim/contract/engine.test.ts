@@ -72,6 +72,7 @@ function withoutLeak(work: () => void): void {
     return usedBytes();
   });
   expect(second).toBe(first!);
+  for (const { type } of SAMPLES) expect(rdb.kindCounts(type).existing).toBe(0);
 }
 
 /** Calls `use` with a copy of the bytes in the engine's memory. */
