@@ -126,9 +126,10 @@ function pop(request: Request, slot: u32, _target: Target): i32 {
   const document = request.document;
   const count = countAt(document, slot);
   request.result = NO_CELL;
+  // As in RedisJSON, a legacy path causes a notification also for an empty array.
+  if (count > 0 || request.isLegacy()) request.changes++;
   if (count == 0) return 0;
   const index = <u32>clampIndex(request.start, count);
-  request.changes++;
   request.result = ArrayNode.item(document.node(document.cellAt(slot)), index);
   return removeItems(document, slot, index, 1);
 }

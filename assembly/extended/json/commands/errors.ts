@@ -22,6 +22,10 @@ export function refuseNewKeyBelowRoot(): i32 {
   return refuse("ERR new objects must be created at the root");
 }
 
+export function refuseDynamicPath(): i32 {
+  return refuse("Err wrong static path");
+}
+
 export function refuseInteger(): i32 {
   return refuse("Couldn't parse as integer");
 }

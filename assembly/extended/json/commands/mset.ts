@@ -1,28 +1,34 @@
-// JSON.MSET. As in RedisJSON, it first checks all triples against the unchanged keys, and then applies them in order.
-// A triple whose path has no match and no parent by then is skipped.
+// JSON.MSET. As in RedisJSON, it first evaluates all paths on the unchanged keys, and then applies the triples in
+// order. So a path does not see what an earlier triple adds, and a match that an earlier triple removes is skipped.
 import { EVENT_JSON_MSET, EVENT_NEW, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { Scratch } from "../../../heap/scratch";
 import { deleteKey } from "../../../keyspace/access";
 import { Events } from "../../../keyspace/events";
 import { Args } from "../../../wire/args";
 import { replyOk } from "../../../wire/reply";
-import { findFirstValue } from "../path/evaluate";
 import { Matches } from "../path/matches";
 import { Path, PathId } from "../path/program";
 import { Document } from "../tree/document";
 import { refuseNewKeyBelowRoot } from "./errors";
 import { findForWrite } from "./matches";
 import { Request, run } from "./request";
-import { addLastMember, checkCreatable, createKey, namesMember, replaceMatches, replaceRoot } from "./store";
+import { addLastMember, createKey, findNewParent, replaceMatches, replaceRoot } from "./store";
 
 const TRIPLES = Scratch.at(memory.data(1024, 8), 1024);
+/** The LocationIds of the matches of all triples. */
+const LOCATIONS = Scratch.at(memory.data(256, 8), 256);
 
 /** One key, path and value. The inherited record is the value; after a root was replaced, it is the old document. */
 @unmanaged
 class Triple extends Document {
   keyIndex: u32;
   path: PathId;
+  /** The triple's range of bytes in LOCATIONS. */
+  firstMatch: u32;
+  matchBytes: u32;
   changes: u32;
+  /** The path has no match. The range has its parent, if that exists. */
+  isNewMember: bool;
   /** This triple has added the key to the keyspace, which the journal cannot undo. */
   isCreator: bool;
 }
@@ -46,6 +52,7 @@ export function jsonMset(): i32 {
     changes++;
   }
   TRIPLES.clear();
+  LOCATIONS.clear();
   if (status < 0) return status;
   replyOk();
   return changes;
@@ -58,6 +65,7 @@ function setAll(request: Request): i32 {
     if (at == 0) return REFUSED_OUT_OF_MEMORY;
     memory.fill(at, 0, offsetof<Triple>());
     changetype<Triple>(at).keyIndex = i;
+    changetype<Triple>(at).firstMatch = LOCATIONS.length;
     status = prepare(request, changetype<Triple>(at));
   }
   for (let at = TRIPLES.start; at < TRIPLES.end() && status == 0; at += offsetof<Triple>()) {
@@ -77,16 +85,22 @@ function prepare(request: Request, triple: Triple): i32 {
   request.setPath(triple.keyIndex + 1);
   if (!request.isRoot() && !request.hasKey) return refuseNewKeyBelowRoot();
   const path = (triple.path = request.compile());
-  if (path < 0) return path;
-  if (!request.isRoot() && !namesMember(path)) {
-    status = findFirstValue(path, request.document);
-    if (status == 0 && Matches.count() == 0) status = checkCreatable(path);
-  }
+  if (!request.isRoot()) status = locate(request, triple, path);
   if (status == 0) status = valueIndex == Args.count() ? REFUSED_ARITY : request.parseOperand(valueIndex);
   if (status != 0) return status;
   triple.swap(request.operand);
   triple.trim();
   return 0;
+}
+
+/** Saves the matches of a path, or else the parent of the member that the path names. */
+function locate(request: Request, triple: Triple, path: PathId): i32 {
+  let status = findForWrite(request, path);
+  triple.isNewMember = Matches.count() == 0;
+  if (status == 0 && triple.isNewMember) status = findNewParent(path, request.document);
+  if (status != 0) return status;
+  triple.matchBytes = Matches.list.length;
+  return append(LOCATIONS, Matches.list.start, triple.matchBytes) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
 function apply(request: Request, triple: Triple): i32 {
@@ -97,11 +111,24 @@ function apply(request: Request, triple: Triple): i32 {
     triple.isCreator = status == 0;
     return status;
   }
-  if (Path.at(triple.path).isRoot()) return replaceRoot(request, triple);
+  const isRoot = Path.at(triple.path).isRoot();
+  // The locations of later triples refer to keys in the document's block, which `replaceRoot` would take away.
+  if (isRoot && triple.firstMatch == LOCATIONS.length) return replaceRoot(request, triple);
   request.operand.close();
   request.operand.swap(triple);
-  status = findForWrite(request, triple.path);
+  if (isRoot) status = findForWrite(request, triple.path);
+  else {
+    Matches.truncate(0);
+    if (!append(Matches.list, LOCATIONS.start + triple.firstMatch, triple.matchBytes))
+      return REFUSED_OUT_OF_MEMORY;
+  }
   if (status != 0) return status;
-  if (Matches.count() > 0) return replaceMatches(request);
-  return namesMember(triple.path) ? addLastMember(request, triple.path) : 0;
+  return triple.isNewMember ? addLastMember(request, triple.path) : replaceMatches(request);
+}
+
+/** Returns false if out of memory. */
+function append(list: Scratch, from: usize, bytes: u32): bool {
+  const at = list.extend(bytes);
+  if (at != 0) memory.copy(at, from, bytes);
+  return at != 0;
 }

@@ -5,13 +5,14 @@ import { refuse } from "../../../wire/refusal";
 import { replyNull, replyOk } from "../../../wire/reply";
 import { mergeValue } from "../edit/merge";
 import { Matches } from "../path/matches";
-import { refuseNewKeyBelowRoot } from "./errors";
+import { Path, PathId } from "../path/program";
+import { refuseDynamicPath, refuseNewKeyBelowRoot } from "./errors";
 import { isAnyValue } from "./filters";
 import { checkFloatRange, floatLimitOf } from "./floats";
 import { editTargets, findForWrite } from "./matches";
 import { isExactly } from "./replies";
 import { Request, run } from "./request";
-import { addLastMember, checkCreatable, createKey, replaceMatches, replaceRoot } from "./store";
+import { addLastMember, createKey, findNewParent, replaceMatches, replaceRoot } from "./store";
 import { Target, Targets } from "./targets";
 
 const ALWAYS: u32 = 0;
@@ -70,12 +71,11 @@ function set(request: Request, condition: u32): i32 {
   if (!request.hasKey) return condition == IF_PRESENT ? 0 : create(request);
   if (request.isRoot()) return condition == IF_MISSING ? 0 : replaceRoot(request, request.operand);
   const path = request.compile();
-  let status = findForWrite(request, path);
+  const status = findForWrite(request, path);
   if (status != 0) return status;
-  if (Matches.count() > 0 && condition != IF_MISSING) return replaceMatches(request);
-  if (condition == IF_PRESENT) return 0;
-  status = checkCreatable(path);
-  return status != 0 || Matches.count() > 0 ? status : addLastMember(request, path);
+  if (Matches.count() == 0) return condition == IF_PRESENT ? 0 : add(request, path);
+  if (condition != IF_MISSING) return replaceMatches(request);
+  return Path.at(path).isStatic ? 0 : refuseDynamicPath();
 }
 
 function merge(request: Request): i32 {
@@ -83,10 +83,7 @@ function merge(request: Request): i32 {
   const path = request.compile();
   let status = findForWrite(request, path);
   if (status != 0) return status;
-  if (Matches.count() == 0) {
-    status = checkCreatable(path);
-    return status != 0 ? status : addLastMember(request, path);
-  }
+  if (Matches.count() == 0) return add(request, path);
   status = Targets.select(request.document, isAnyValue);
   return status != 0 ? status : editTargets(request, mergeInto);
 }
@@ -94,6 +91,11 @@ function merge(request: Request): i32 {
 function mergeInto(request: Request, slot: u32, target: Target): i32 {
   request.changes++;
   return mergeValue(request.document, slot, target.depth, request.operand, request.operand.root());
+}
+
+function add(request: Request, path: PathId): i32 {
+  const status = findNewParent(path, request.document);
+  return status != 0 ? status : addLastMember(request, path);
 }
 
 /** Nothing may fail after this function, because the journal cannot remove the key. */

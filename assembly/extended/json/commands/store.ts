@@ -14,9 +14,11 @@ import { Matches } from "../path/matches";
 import { Path, PathId } from "../path/program";
 import { Cells } from "../tree/cell";
 import { compactIfNeeded } from "../tree/copy";
-import { Document } from "../tree/document";
+import { Document, NO_SLOT } from "../tree/document";
 import { Location } from "../tree/location";
+import { NOT_FOUND, findMember } from "../tree/members";
 import { JSON_KIND } from "../value";
+import { refuseDynamicPath } from "./errors";
 import { editTargets } from "./matches";
 import { Request } from "./request";
 import { Target, Targets } from "./targets";
@@ -56,32 +58,22 @@ function replace(request: Request, slot: u32, target: Target): i32 {
   return setValue(request.document, slot, target.depth, request.operand, request.operand.root());
 }
 
-/** Returns 0 if the path, whose matches are current, may be used to add a value. */
-export function checkCreatable(path: PathId): i32 {
-  if (!Path.at(path).isStatic) return refuse("Err wrong static path");
-  return Path.at(path).endsWithName() || Matches.count() > 0 ? 0 : refuse("ERR array index out of range");
+/** For a path without a match: makes the parent of the member that it names the only match, if that exists. */
+export function findNewParent(id: PathId, document: Document): i32 {
+  if (!Path.at(id).isStatic) return refuseDynamicPath();
+  return Path.at(id).endsWithName() ? findParent(id, document) : refuse("ERR array index out of range");
 }
 
-/** Adds the operand as the missing member that a static path names. Does nothing unless its parent is an object. */
+/** Adds the operand to the match of `findNewParent`, if that is an object without the member that the path names. */
 export function addLastMember(request: Request, id: PathId): i32 {
+  if (Matches.count() == 0) return 0;
   const document = request.document;
-  const status = findParent(id, document);
-  if (status != 0 || Matches.count() == 0 || !Cells.isObject(Matches.value(0))) return status;
   const parent = Location.at(Matches.location(0));
-  const path = Path.at(id);
+  const slot = parent.slot(document);
+  if (slot == NO_SLOT || !Cells.isObject(document.cellAt(slot))) return 0;
+  const name = Path.at(id).lastName();
+  const length = Path.at(id).lastNameLength();
+  if (findMember(document, document.node(document.cellAt(slot)), name, length) != NOT_FOUND) return 0;
   request.changes++;
-  return addMember(
-    document,
-    parent.slot(document),
-    parent.depth(),
-    path.lastName(),
-    path.lastNameLength(),
-    request.operand,
-    request.operand.root(),
-  );
-}
-
-/** Returns true for a path of single names and indexes that ends with a name. */
-export function namesMember(path: PathId): bool {
-  return Path.at(path).isStatic && Path.at(path).endsWithName();
+  return addMember(document, slot, parent.depth(), name, length, request.operand, request.operand.root());
 }

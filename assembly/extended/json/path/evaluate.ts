@@ -1,5 +1,6 @@
 // Evaluates a compiled path on a document. Each `find` function returns 0 or a refusal, and replaces the previous
-// `Matches` and locations. The matches are in RedisJSON's order, and a value can be matched several times.
+// `Matches`. The matches are in RedisJSON's order, and a value can be matched several times. Locations stay valid
+// until `releasePaths`.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { Budget } from "../budget";
 import { NO_CELL } from "../tree/cell";
@@ -41,7 +42,6 @@ export function releasePaths(): void {
 function find(path: Path, end: usize, document: Document, hasLocations: bool, isFirstOnly: bool): i32 {
   Matches.truncate(0);
   Matches.hasLocations = hasLocations;
-  Location.dropFrom(0);
   Budget.allowFor(document);
   const root = document.root();
   const location = hasLocations ? Location.add(NO_LOCATION, 0, NO_CELL, root) : NO_LOCATION;

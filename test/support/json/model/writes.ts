@@ -14,13 +14,18 @@ export function set(documents: Documents, [key, path, value]: Triple, option?: "
   return trails.length > 0 ? "OK" : null;
 }
 
-/** Checks all paths before the first write. Each write then evaluates its path again, and may find nothing. */
+/** Evaluates all paths before the first write. A value is replaced only if it still exists, and added only if not. */
 export function mset(documents: Documents, triples: readonly Triple[]): Plain {
-  for (const [key, path] of triples) trailsToSet(documents, key, path);
-  for (const [key, path, value] of triples) {
-    const isSkipped =
-      !namesMember(path) && select(documents.at(key, []) ?? null, path.selectors).length === 0;
-    if (!isSkipped) set(documents, [key, path, value]);
+  const writes = triples.flatMap(([key, path, value]) =>
+    trailsToSet(documents, key, path).map((trail) => {
+      const isNew = documents.at(key, trail) === undefined;
+      return { key, trail, value, isNew };
+    }),
+  );
+  for (const { key, trail, value, isNew } of writes) {
+    const exists = documents.at(key, trail) !== undefined;
+    const isApplied = isNew ? !exists && isObject(documents.at(key, trail.slice(0, -1))) : exists;
+    if (isApplied || trail.length === 0) documents.put(key, trail, value);
   }
   return "OK";
 }

@@ -52,6 +52,7 @@ test.each<[EngineName, string, string[]]>([
   ["jsonArrinsert", "k $['a','e'] 1 1", []],
   ["jsonArrpop", "k $.a", ["json.arrpop k"]],
   ["jsonArrpop", "k $.e", []],
+  ["jsonArrpop", "k .e", ["json.arrpop k"]],
   ["jsonArrtrim", "k $.a 0 0", ["json.arrtrim k"]],
 ])("%s %s", (name, args, events) => {
   reset();
