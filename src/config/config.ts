@@ -9,7 +9,6 @@ import type { CompatVersion } from "../resp/compatibility.ts";
 import type { Directive } from "./directive.ts";
 import { DIRECTIVES, type Name, type NameOf, type ValueOf, findDirective } from "./directives.ts";
 import { DESCRIPTIONS } from "./descriptions.ts";
-import { ignoredModuleReason } from "./peer-directives.ts";
 import { UserLines } from "./user-lines.ts";
 import { ConfigError, type Setting, listWords } from "./kinds.ts";
 import type { Line } from "./lines.ts";
@@ -99,7 +98,7 @@ export class Config implements Configuration {
   /** Warnings about lines that were applied, each with the line's origin. */
   readonly lineWarnings: string[] = [];
   /** Ignored lines that load or configure a module. */
-  readonly moduleLines: Line[] = [];
+  readonly moduleLines: (Line & { readonly reason: string })[] = [];
   readonly userLines = new UserLines();
   /** Every value that a `requirepass` line has set, including those that later lines override. */
   readonly loadedPasswords: string[] = [];
@@ -226,8 +225,8 @@ export class Config implements Configuration {
         return `The directive '${name}' ${outcome} (${DESCRIPTIONS[name]})`;
       });
     const modules = (names === undefined ? this.moduleLines : []).map(
-      ({ words, place, where }) =>
-        `The directive '${words[0]}' (${place ?? where}) is ignored: ${ignoredModuleReason(words)}`,
+      ({ words, place, where, reason }) =>
+        `The directive '${words[0]}' (${place ?? where}) is ignored: ${reason}`,
     );
     return [...directives, ...modules];
   }

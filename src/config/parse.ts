@@ -77,26 +77,33 @@ function applyLine(config: Config, line: Line, listener: LineListener): void {
   if (name.toLowerCase() === "sentinel") addSentinelLine(config, line);
   else if (name.toLowerCase() === "user") config.userLines.add(line);
   else if (name.toLowerCase() === "rename-command" && words.length === 2) config.renames.push(line);
-  else if (directive !== undefined) setDirective(config, line, directive);
+  else if (directive !== undefined) return setDirective(config, line, directive, listener);
   else if (isObsolete) return listener.onIgnored?.(line, "obsolete directive");
-  else if (isDataModuleLine(line.words)) {
-    config.moduleLines.push(line);
-    return listener.onIgnored?.(line, ignoredModuleReason(line.words));
-  } else throw FatalConfigError.at(line, unknownReason(name, config.isSentinel));
-  listener.onApplied?.(line, directive);
+  else if (isDataModuleLine(line.words))
+    return ignoreModuleLine(config, line, ignoredModuleReason(line.words), listener);
+  else throw FatalConfigError.at(line, unknownReason(name, config.isSentinel));
+  listener.onApplied?.(line, undefined);
 }
 
-function setDirective(config: Config, line: Line, name: Name): void {
+function ignoreModuleLine(config: Config, line: Line, reason: string, listener: LineListener): void {
+  config.moduleLines.push({ ...line, reason });
+  listener.onIgnored?.(line, reason);
+}
+
+function setDirective(config: Config, line: Line, name: Name, listener: LineListener): void {
   const before = config.isDefault("dir") ? undefined : config.path("dir");
   try {
     config.load(name, line.words.slice(1));
   } catch (error) {
-    if (error instanceof ConfigError) throw FatalConfigError.at(line, error.message);
-    throw error;
+    if (!(error instanceof ConfigError)) throw error;
+    // Earlier releases start with any value of a module's setting.
+    if (isDataModuleLine(line.words)) return ignoreModuleLine(config, line, error.message, listener);
+    throw FatalConfigError.at(line, error.message);
   }
   // redis-server changes directory immediately, so each `dir` is relative to the previous one.
   if (name === "dir" && before !== undefined) config.recordPath("dir", absolute(config.path("dir"), before));
   if (line.isIncluded === true) config.included.add(name);
+  listener.onApplied?.(line, name);
 }
 
 function warnAt(config: Config, { place, where }: Line, text: string): void {

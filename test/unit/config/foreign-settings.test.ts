@@ -28,6 +28,18 @@ test.each([
   expect(rewriteConfiguration(line, config)).toBe(`${line}\n`);
 });
 
+test.each([
+  ["bf-error-rate", "1", "0.01"],
+  ["bf-error-rate", "0.1 0.2", "0.01"],
+  ["bf-initial-size", '""', "100"],
+  ["bf-expansion-factor", "32769", "2"],
+])("the line %s %s gives a warning, and CONFIG SET refuses its value", (name, value, initial) => {
+  const config = fromFile(`${name} ${value}`);
+  expect(config.ignoredDirectiveWarnings()).toEqual([expect.stringMatching(/is ignored: .*argument/)]);
+  expect(config.set([[name, value]])).toBeDefined();
+  expect(rewriteConfiguration(`${name} ${value}`, config)).toBe(`${name} ${initial}\n`);
+});
+
 test("CONFIG GET shows the value that is in effect", () => {
   const config = fromFile("databases 17\ncluster-databases 2\nnotify-keyspace-events Exo");
   const values = config.get(["databases", "cluster-databases", "notify-keyspace-events"]).values();

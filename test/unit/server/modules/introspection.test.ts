@@ -62,7 +62,7 @@ test.each([
   ["loadmodule /usr/lib/redis/modules/rejson.so", "JSON is built in"],
   ["loadmodule redisbloom.so", "Bloom filters are built in"],
   ["loadmodule redistimeseries.so", "modules are not supported"],
-  ["bf-error-rate 0.1", "the settings of modules are not supported"],
+  ["cf-bucket-size 4", "the settings of modules are not supported"],
 ])("the line %j is ignored with its reason", (line, reason) => {
   expect(ignoredModuleReason(line.split(" "))).toStartWith(reason);
 });
