@@ -142,6 +142,9 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     await see(clientName, region("Slow log"));
     await button("Scan").click();
     await see(MARKUP, region("Big keys"));
+    await redisCli(["-c", "-p", ports[0]!, "json.set", "document", "$", JSON.stringify([MARKUP])]);
+    await page.getByLabel("Key name").fill("document");
+    await see(`[ "${MARKUP}" ]`, region("Look up a key").getByRole("table"));
     expect(await page.locator("main img").count()).toBe(0);
   });
 
