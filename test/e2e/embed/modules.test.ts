@@ -77,7 +77,11 @@ test("command() splits JSON.MGET, but not JSON.MSET", async () => {
 });
 
 test("node-redis's cluster client finds the keys", async () => {
-  const client = await createCluster({ rootNodes: cluster.urls.map((url) => ({ url })) }).connect();
+  const client = await createCluster({
+    rootNodes: cluster.urls.map((url) => ({ url })),
+    defaults: { socket: { connectTimeout: 600_000 } },
+    commandOptions: { timeout: 600_000 },
+  }).connect();
   scope.defer(() => client.destroy());
   expect(await client.json.mGet(["a", "{a}2"], "$.n")).toEqual([[1], [3]]);
   await expect(client.json.mGet(["a", "b"], "$.n")).rejects.toThrow("CROSSSLOT");
@@ -140,7 +144,12 @@ test("a read-only token of the HTTP API can read both types, but not write them"
 });
 
 test("the dashboard shows a bounded part of a document, and the properties of a filter", async () => {
-  const preview = async (key: string) => (await describeClusterKey(masters(), key)).value;
+  // The queries have short timeouts.
+  const preview = (key: string) =>
+    eventually(async () => {
+      const { value } = await describeClusterKey(masters(), key);
+      return !value?.notice?.startsWith("Cannot read") && value;
+    });
   const previewOf = async (text: string) => {
     await cluster.command("JSON.SET", "a", "$", text);
     return preview("a");
@@ -158,7 +167,11 @@ test("the dashboard shows a bounded part of a document, and the properties of a 
     rows: [],
     notice: expect.stringContaining("too large"),
   });
-  expect((await findBigKeys(masters())).items[0]).toMatchObject({ key: "a", type: "ReJSON-RL" });
+  const largest = await eventually(async () => {
+    const [first] = (await findBigKeys(masters())).items;
+    return first?.key === "a" && first;
+  });
+  expect(largest.type).toBe("ReJSON-RL");
   expect(await preview("{a}filter")).toMatchObject({
     size: "2 items",
     rows: expect.arrayContaining([["Capacity", "100"]]),

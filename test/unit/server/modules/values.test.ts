@@ -6,7 +6,7 @@ import { eventually } from "../../../support/eventually.ts";
 import { type LineClient, lineClient } from "../../../support/line-client.ts";
 import { bareNode } from "../../../support/node.ts";
 
-const node = bareNode(fileScope());
+const node = bareNode(fileScope(), { "maxmemory-eviction-tenacity": "100" });
 const client = lineClient(node);
 const DOCUMENT = `'{"n":2,"s":"x","on":true,"list":[1,2,3]}'`;
 
