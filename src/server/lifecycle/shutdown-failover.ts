@@ -10,6 +10,7 @@ import type { Log } from "../../io/serving/log.ts";
 import { after, type Timer } from "../../io/clock.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { PeerLink } from "../migration/peer-link.ts";
+import type { ReplicationMaster } from "../replication/master.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import type { ReplicaLink } from "../replication/replica-link.ts";
 
@@ -20,11 +21,16 @@ const INVITATION_TIMEOUT_MS = 500;
 
 /**
  * Returns the replicas that may take over, or none if this master has no slots. Sorts by bus link, then by
- * replication link, then by offset: a disconnected replica's offset may belong to another history.
+ * replication link, then by offset: a disconnected replica's offset may belong to another history. Among the
+ * connected replicas, those that may lack a type of the data come last.
  */
-function failoverCandidates(state: Readonly<ClusterState>, links: readonly ReplicaLink[]): ClusterNode[] {
+function failoverCandidates(
+  state: Readonly<ClusterState>,
+  { replicas, types }: ReplicationMaster,
+): ClusterNode[] {
   const { myself } = state;
-  const isOnline = ({ id, ip, port }: ClusterNode): boolean =>
+  const confirmed = replicas.filter((link) => !types.mayLack(link));
+  const isOnline = ({ id, ip, port }: ClusterNode, links: readonly ReplicaLink[] = replicas): boolean =>
     links.some(
       (link) => link.phase === "online" && (link.member?.id === id || (link.ip === ip && link.port === port)),
     );
@@ -37,6 +43,7 @@ function failoverCandidates(state: Readonly<ClusterState>, links: readonly Repli
       (a, b) =>
         Number(b.linkUp) - Number(a.linkUp) ||
         Number(isOnline(b)) - Number(isOnline(a)) ||
+        Number(isOnline(b, confirmed)) - Number(isOnline(a, confirmed)) ||
         b.replicationOffset - a.replicationOffset,
     );
 }
@@ -89,7 +96,7 @@ export class ShutdownFailover {
   #askNext(): void {
     const { cluster, log, replication } = this.parts;
     // Recompute the candidates: a replica that has switched masters meanwhile would replace the wrong master.
-    const candidate = failoverCandidates(this.state, replication.master.replicas).find(
+    const candidate = failoverCandidates(this.state, replication.master).find(
       (replica) => !this.#asked.has(replica),
     );
     if (candidate === undefined) return;

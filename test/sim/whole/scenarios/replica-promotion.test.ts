@@ -81,6 +81,11 @@ const DISABLERS: Readonly<Record<string, (replica: Server, master: Server) => un
     spyOn(master.node!.cluster!, "ask").mockReturnValue({ status: "OK" });
     return replica.must("CONFIG", "SET", "requirepass", "unknown");
   },
+  "may lack a type of the data": async (replica, master) => {
+    await master.must("JSON.SET", "doc", "$", "{}");
+    master.node!.replication.master.replicas.find(({ member }) => member?.id === replica.id)!.hasModuleTypes =
+      false;
+  },
   "is paused": (replica) => (replica.process!.isPaused = true),
 };
 
