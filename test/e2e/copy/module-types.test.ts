@@ -3,15 +3,18 @@ import { beforeEach, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Selection } from "../../../src/admin/copy/selection.ts";
+import type { VerifyReport } from "../../../src/admin/copy/verify/report.ts";
+import { verify } from "../../../src/admin/copy/verify/verify.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { takeBackup } from "../../support/copy/backups.ts";
-import { runCli } from "../../support/copy/cli.ts";
-import { startDeployment } from "../../support/copy/deployments.ts";
+import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
+import { RecordingDialogue } from "../../support/copy/dialogue.ts";
 import { Following, runImport } from "../../support/copy/imports.ts";
 import { MODULE_UPDATES, readModuleValues, writeAll } from "../../support/copy/module-values.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
 import { moduleForm, textField } from "../../support/rdb/module-forms.ts";
 import { text } from "../../support/rdb/rdbforms.ts";
+import { variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -31,6 +34,15 @@ async function expectCopied(): Promise<void> {
   expect(await readModuleValues(cluster.client)).toEqual(await readModuleValues(source.client));
 }
 
+function verifyFile(
+  path: string,
+  { target }: TestDeployment,
+  skipsUnsupported = false,
+): Promise<VerifyReport> {
+  const selection = new Selection({ skipsUnsupported });
+  return verify({ path }, { server: target }, { selection }, new RecordingDialogue());
+}
+
 test("a backup restores the values, and verify finds a changed document and a changed filter", async () => {
   const directory = join(tempDir(scope), "backup");
   await takeBackup(source.target, directory);
@@ -38,8 +50,7 @@ test("a backup restores the values, and verify finds a changed document and a ch
   await expectCopied();
   await cluster.client.must("JSON.SET", "doc", "$.n", "1.0");
   await cluster.client.must("BF.ADD", "sparse", "two");
-  const { stdout } = await runCli(["verify", directory, cluster.address, "--json"]);
-  expect(JSON.parse(stdout)).toMatchObject({ ok: false, differingKeys: 2 });
+  expect(await verifyFile(directory, cluster)).toMatchObject({ ok: false, differingKeys: 2 });
 });
 
 test("a document in RedisJSON's encoding 4 equals its copy in encoding 3", async () => {
@@ -49,7 +60,7 @@ test("a document in RedisJSON's encoding 4 equals its copy in encoding 3", async
   writeFileSync(path, Buffer.from([...Buffer.from("REDIS0014"), ...record, 255, ...Buffer.alloc(8)]));
   await restoreFile(path, cluster);
   expect(await cluster.client.must("JSON.GET", "doc")).toBe('{"k":[1,true]}');
-  expect((await runCli(["verify", path, cluster.address])).code).toBe(0);
+  expect(await verifyFile(path, cluster)).toMatchObject({ ok: true });
 });
 
 test.each([...METHODS])("import with %s copies the values and follows their writes", async (method) => {
@@ -58,6 +69,8 @@ test.each([...METHODS])("import with %s copies the values and follows their writ
   await writeAll(source.client, MODULE_UPDATES);
   // These keys have different slots on the target.
   await source.client.must("JSON.MSET", "doc", "$.n", 7, "scalar", "$[0]", 8);
+  // These writes depend on a key that the import copies again, and each must apply exactly once.
+  for (let i = 0; i < 20; i++) await source.client.must("JSON.NUMINCRBY", "doc", "$.n", 1);
   await following.finish();
   await expectCopied();
 });
@@ -72,9 +85,11 @@ describe("a target without the types", () => {
     expect(await redis.keyCount()).toBe(0);
     const report = await restoreFile(path, redis, { skipsUnsupported: true });
     expect(report).toMatchObject({ ok: true, keys: 1, unsupportedKeys: SKIPPED });
+    expect(await verifyFile(path, redis, true)).toMatchObject({ ok: true });
+    expect(await verifyFile(path, redis)).toMatchObject({ ok: false, differingKeys: 5 });
   });
 
-  test.each([...METHODS])("stops an import with %s, unless the keys are skipped", async (method) => {
+  test.each(variants(METHODS, 0))("stops an import with %s, unless the keys are skipped", async (method) => {
     await expect(runImport(source, redis, { method })).rejects.toThrow(REFUSAL);
     await redis.empty();
     const selection = new Selection({ skipsUnsupported: true });

@@ -57,13 +57,14 @@ export class ValueDecoder extends ValueEngine {
     super();
   }
 
-  /**
-   * Keeps every detail of streams that all masters of the target can read, and treats a module type that a master
-   * lacks as unsupported.
-   */
-  async adaptTo({ shards }: Deployment): Promise<void> {
-    this.streamVersion = Math.min(...shards.map(rdbVersionOf));
-    this.#missingTypes.clear();
+  /** Keeps every detail of streams that all masters of the target can read, and excludes the types that they lack. */
+  async adaptTo(target: Deployment): Promise<void> {
+    this.streamVersion = Math.min(...target.shards.map(rdbVersionOf));
+    await this.excludeTypesMissingIn(target);
+  }
+
+  /** Treats a module type that a master lacks as unsupported. */
+  async excludeTypesMissingIn({ shards }: Deployment): Promise<void> {
     const ask = async ({ target, address }: Shard): Promise<void> => {
       const server = await connectServer(target);
       for (const { name, noun } of await missingTypes(server).finally(() => server.close()))

@@ -1,6 +1,7 @@
 // The operation behind `slotmesh verify`: compares two deployments, backups or RDB files, and prints the result.
 import { monotonicMs } from "../../../io/clock.ts";
 import type { Dialogue } from "../../dialogue.ts";
+import { surveyDeployment } from "../deployment.ts";
 import type { Selection } from "../selection.ts";
 import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
@@ -28,6 +29,8 @@ export async function verify(
   const startedAtMs = monotonicMs();
   dialogue.interruptMessage = () => "The comparison is incomplete. Nothing was changed.";
   const decoder = new ValueDecoder(new StreamSplitter());
+  if (selection.options.skipsUnsupported === true && "server" in b)
+    await decoder.excludeTypesMissingIn(await surveyDeployment(b.server, { allowsUnassigned: true }));
   const sides = {
     A: await openSide(a, selection, decoder),
     B: await openSide(b, selectionOfB(selection), decoder),

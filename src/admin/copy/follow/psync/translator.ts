@@ -92,8 +92,7 @@ export class Translator {
       );
     if (row === undefined || !findKeysBySpecs(commandTable, id, args, this.#found))
       return this.#isSkipped(database) ? [] : [{ type: "unknown", database, args }];
-    const { tips, flags } = row.command;
-    const isSplittable = tips?.includes("request_policy:multi_shard") === true && !flags.includes("module");
+    const isSplittable = row.command.tips?.includes("request_policy:multi_shard") === true;
     return isSplittable ? this.#split(args, database) : this.#keyed(row, args, encoded, database);
   }
 
