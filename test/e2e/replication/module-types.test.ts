@@ -1,14 +1,23 @@
 // JSON documents and Bloom filters on disk, on replicas and in slot migrations, also with a Redis that lacks them.
+// In the default run, sim/contract/node.test.ts covers what the long tests here check with real processes.
 import { afterEach, expect, test } from "bun:test";
-import type { Report } from "../../../src/admin/doctor/model.ts";
+import { diagnose } from "../../../src/admin/doctor/diagnosis.ts";
+import type { Survey } from "../../../src/admin/doctor/facts.ts";
+import { ClusterSurveyor, surveyServer } from "../../../src/admin/doctor/survey.ts";
+import { failover } from "../../../src/admin/failover.ts";
+import { LiveCluster } from "../../../src/admin/live-cluster.ts";
+import { StepRunner } from "../../../src/admin/placement/step-runner.ts";
+import { placeNodes } from "../../../src/admin/placement/survey.ts";
 import { Scope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { runCli } from "../../support/copy/cli.ts";
 import { startDeployment } from "../../support/copy/deployments.ts";
+import { RecordingDialogue } from "../../support/copy/dialogue.ts";
 import { MODULE_KEYS, MODULE_UPDATES, readModuleValues, writeAll } from "../../support/copy/module-values.ts";
 import { eventually } from "../../support/eventually.ts";
+import { longTest } from "../../support/repetitions.ts";
 import { attachReplica, replicationInfo, untilCaughtUp } from "../../support/replication/replication.ts";
-import { ownAllSlots, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { ownAllSlots, startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
@@ -25,64 +34,75 @@ async function expectReplicated(master: Client, replica: Client): Promise<void> 
 }
 
 /** Returns the severity and the nodes of each finding about types. */
-async function typeFindings({ address }: Server, ...flags: string[]): Promise<string[]> {
-  const { findings } = JSON.parse((await runCli(["doctor", address, "--json", ...flags])).stdout) as Report;
-  return findings
-    .filter(({ id }) => id === "replica-lacks-type")
+const typeFindings = (survey: Survey): string[] =>
+  diagnose(survey)
+    .findings.filter(({ id }) => id === "replica-lacks-type")
     .map(({ severity, nodes }) => `${severity} ${nodes.join(" ")}`);
-}
 
-test("the values survive an RDB, both forms of the AOF, MIGRATE, a full sync and a partial resync", async () => {
-  const [server, other] = await Promise.all([
-    startSlotmesh(scope, { ...STANDALONE, appendonly: "yes" }),
-    startSlotmesh(scope, STANDALONE),
-  ]);
-  const master = await server.connect();
-  await writeAll(master);
-  const expected = await readModuleValues(master);
-  const expectReloaded = async (how: string): Promise<void> => {
-    await untilText(master, ["INFO", "persistence"], "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0");
-    await master.ok("DEBUG", how);
-    expect(await readModuleValues(master)).toEqual(expected);
-  };
-  await expectReloaded("LOADAOF");
-  for (const preamble of ["no", "yes"]) {
-    await master.ok("CONFIG", "SET", "aof-use-rdb-preamble", preamble);
-    await master.must("BGREWRITEAOF");
+longTest(
+  "the values survive an RDB, both forms of the AOF, MIGRATE, a full sync and a partial resync",
+  async () => {
+    const [server, other] = await Promise.all([
+      startSlotmesh(scope, { ...STANDALONE, appendonly: "yes" }),
+      startSlotmesh(scope, STANDALONE),
+    ]);
+    const master = await server.connect();
+    await writeAll(master);
+    const expected = await readModuleValues(master);
+    const expectReloaded = async (how: string): Promise<void> => {
+      await untilText(
+        master,
+        ["INFO", "persistence"],
+        "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0",
+      );
+      await master.ok("DEBUG", how);
+      expect(await readModuleValues(master)).toEqual(expected);
+    };
     await expectReloaded("LOADAOF");
-  }
-  await expectReloaded("RELOAD");
+    for (const preamble of ["no", "yes"]) {
+      await master.ok("CONFIG", "SET", "aof-use-rdb-preamble", preamble);
+      await master.must("BGREWRITEAOF");
+      await expectReloaded("LOADAOF");
+    }
+    await expectReloaded("RELOAD");
 
-  await master.ok("MIGRATE", "127.0.0.1", other.port, "", 0, 600_000, "COPY", "KEYS", ...MODULE_KEYS);
-  expect(await (await other.connect()).must("DEBUG", "DIGEST")).toBe(await master.text("DEBUG", "DIGEST"));
+    await master.ok("MIGRATE", "127.0.0.1", other.port, "", 0, 600_000, "COPY", "KEYS", ...MODULE_KEYS);
+    expect(await (await other.connect()).must("DEBUG", "DIGEST")).toBe(await master.text("DEBUG", "DIGEST"));
 
-  const replica = await attachReplica(other, server);
-  await expectReplicated(master, replica);
-  await master.must("CLIENT", "KILL", "TYPE", "replica");
-  await writeAll(master, MODULE_UPDATES);
-  await expectReplicated(master, replica);
-  expect(await master.text("INFO", "stats")).toContain("sync_full:1\r\n");
-  expect((await replicationInfo(master)).get("module_types_unconfirmed_replicas")).toBe("");
-});
+    const replica = await attachReplica(other, server);
+    await expectReplicated(master, replica);
+    await master.must("CLIENT", "KILL", "TYPE", "replica");
+    await writeAll(master, MODULE_UPDATES);
+    await expectReplicated(master, replica);
+    expect(await master.text("INFO", "stats")).toContain("sync_full:1\r\n");
+    expect((await replicationInfo(master)).get("module_types_unconfirmed_replicas")).toBe("");
+  },
+);
 
-test("an atomic slot migration moves the values, and the target logs them", async () => {
+longTest("an atomic migration and MIGRATE move a large document that is being changed", async () => {
   const cluster = await startDeployment(scope, { masters: 2, flags: { appendonly: "yes" } });
   const [source, target] = await Promise.all([cluster.masters[0]!.connect(), cluster.masters[1]!.connect()]);
-  await writeAll(cluster.client);
-  const expected = await readModuleValues(cluster.client);
-  await source.ok(
-    "CLUSTER",
-    "MIGRATESLOTS",
-    "SLOTSRANGE",
-    1,
-    8191,
-    "NODE",
-    await target.text("CLUSTER", "MYID"),
-  );
-  await untilText(source, ["CLUSTER", "GETSLOTMIGRATIONS"], "success");
-  expect(await readModuleValues(target)).toEqual(expected);
+  const padding = Array.from({ length: 200_000 }, (_, i) => `item ${i}`);
+  const log: number[] = [];
+  const appendDuring = async (work: Promise<unknown>): Promise<void> => {
+    const state = { isDone: false };
+    const done = work.finally(() => (state.isDone = true));
+    do await cluster.client.must("JSON.ARRAPPEND", "b", "$.log", log.push(log.length + 1));
+    while (!state.isDone);
+    await done;
+    expect(await cluster.client.must("JSON.GET", "b")).toBe(JSON.stringify({ log, padding }));
+  };
+  await source.ok("JSON.SET", "b", "$", JSON.stringify({ log, padding }));
+  const slot = Number(await source.must("CLUSTER", "KEYSLOT", "b"));
+  const [sourceId, targetId] = [await source.text("CLUSTER", "MYID"), await target.text("CLUSTER", "MYID")];
+
+  await source.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", targetId);
+  await appendDuring(untilText(source, ["CLUSTER", "GETSLOTMIGRATIONS"], "success"));
   await target.ok("DEBUG", "LOADAOF");
-  expect(await readModuleValues(target)).toEqual(expected);
+
+  await source.ok("CLUSTER", "SETSLOT", slot, "IMPORTING", targetId);
+  await target.ok("CLUSTER", "SETSLOT", slot, "MIGRATING", sourceId);
+  await appendDuring(target.ok("MIGRATE", "127.0.0.1", cluster.port, "b", 0, 600_000));
 });
 
 test("doctor names a standalone Redis replica only while the master has such keys", async () => {
@@ -93,16 +113,15 @@ test("doctor names a standalone Redis replica only while the master has such key
   await master.ok("ACL", "SETUSER", "narrow", "on", ">secret", "+info", "+cluster|nodes");
   await master.ok("JSON.SET", "doc", "$", "{}");
   await untilText(master, ["INFO", "replication"], `unconfirmed_replicas:${redis.address}`);
-  expect(await typeFindings(server, "--user", "narrow", "--pass", "secret")).toEqual([
-    `serious ${redis.address}`,
-  ]);
+  const narrow = { host: "127.0.0.1", port: server.port, username: "narrow", password: "secret" };
+  expect(typeFindings(await surveyServer(narrow))).toEqual([`serious ${redis.address}`]);
   await redis.stop();
-  expect(await typeFindings(server)).toEqual([`warning ${redis.address}`]);
+  expect(typeFindings(await surveyServer(narrow))).toEqual([`warning ${redis.address}`]);
   await master.must("DEL", "doc");
-  expect(await typeFindings(server)).toEqual([]);
+  expect(typeFindings(await surveyServer(narrow))).toEqual([]);
 });
 
-test("a Redis cluster node gets neither a failover nor slots with such keys", async () => {
+test("a Redis cluster node gets neither a failover, also for placement, nor slots with such keys", async () => {
   const servers = await Promise.all([
     startSlotmesh(scope, CLUSTER),
     startRedis(scope, CLUSTER),
@@ -125,11 +144,19 @@ test("a Redis cluster node gets neither a failover nor slots with such keys", as
   for (const client of clients) await untilText(client, ["CLUSTER", "NODES"], `slave ${masterId}`);
   await master.must("BF.ADD", "filter", "item");
 
-  expect(await typeFindings(server)).toEqual([`serious ${redisReplica.address}`]);
+  const cluster = await LiveCluster.connect({ host: "127.0.0.1", port: server.port });
+  scope.defer(() => cluster.close());
+  const { nodes } = await cluster.untilAgreed();
+  expect(typeFindings(await new ClusterSurveyor().survey(cluster))).toEqual([
+    `serious ${redisReplica.address}`,
+  ]);
+  const refusal = `${redisReplica.address} cannot store the Bloom filters (MBbloom--) of ${server.address}`;
+  const node = await replica.text("CLUSTER", "MYID");
+  const dialogue = new RecordingDialogue();
+  await expect(failover(cluster, { node }, dialogue)).rejects.toThrow(refusal);
+  const placement = new StepRunner(cluster, placeNodes(nodes, new Map()), {}, dialogue);
+  await expect(placement.run([{ kind: "failover", node, master: masterId }])).rejects.toThrow(refusal);
   const flags = ["--port", String(server.port), "--yes"];
-  expect((await runCli(["failover", String(redisReplica.port), ...flags])).output).toContain(
-    `${redisReplica.address} cannot store the Bloom filters (MBbloom--) of ${server.address}`,
-  );
   expect((await runCli(["rebalance", "--weight", `${server.port}=0`, ...flags])).output).toContain(
     `has the type "MBbloom--", which ${redisMaster.address} does not support`,
   );
