@@ -1,6 +1,7 @@
 // The internal client that replays the master's stream or the AOF. It skips admission and gets no replies. A
 // command that cannot run on this server stops the replay, because the data would diverge. A syntax error does
-// not: Redis and Valkey propagate some valid requests in a malformed form, and skip those themselves.
+// not: Redis and Valkey propagate some valid requests in a malformed form, and skip those themselves. Their
+// modules do not, so any failed write to a JSON document or a Bloom filter stops the replay.
 import { commandTable } from "../../commands/families.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { keyText, OTHER_DATABASES_HINT, TOO_MUCH_DATA } from "../../rdb/errors.ts";
@@ -39,21 +40,18 @@ function fatalCauseOf(error: string): string | undefined {
 }
 
 /** RedisBloom propagates an addition that a full filter has refused. Every other propagated write has succeeded. */
-const FAILED_ON_MASTER = "ERR non scaling filter is full";
-/** The errors for a request that exceeds a limit of slotmesh, which Redis's modules may not have. */
-const EXCEEDS_LIMIT = /\b(limit|maximum size|not supported)\b/;
+const FILTER_IS_FULL = "ERR non scaling filter is full";
 
-/** Describes a failed write to a JSON document or a Bloom filter, if it must stop the replay. */
-function moduleCauseOf(error: string, command: string, canStartOver: boolean): string | undefined {
+/** Describes a failed write to a JSON document or a Bloom filter, if it has succeeded on its origin. */
+function moduleCauseOf(error: string, command: string): string | undefined {
   const row = commandTable.rows.find(({ fullName }) => fullName === command);
-  if (row?.command.flags.includes("module") !== true) return undefined;
-  const isFatal = canStartOver || EXCEEDS_LIMIT.test(error);
-  return isFatal ? `a ${command.toUpperCase()} that fails here (${toUnicode(error)})` : undefined;
+  if (row?.command.flags.includes("module") !== true || error === FILTER_IS_FULL) return undefined;
+  return `a ${command.toUpperCase()} that fails here (${toUnicode(error)})`;
 }
 
 export interface StreamListener {
-  /** True if a stop leads to a new copy of the data, as a full sync does. An AOF has no such source. */
-  readonly canStartOver?: boolean;
+  /** Returns true if this node has changed the data on its own, which can make any write fail. */
+  hasLocalWrites?(): boolean;
   /** Called with each error reply and the name of its command. */
   failed(text: string, command: string): void;
   /** Called when the replay stops. `cause` describes what the stream contains that cannot run here. */
@@ -78,9 +76,9 @@ export function createStreamClient(
     return true;
   };
   client.onError = (text, command) => {
-    if (text === FAILED_ON_MASTER) return;
     listener.failed(toUnicode(text), command);
-    const cause = fatalCauseOf(text) ?? moduleCauseOf(text, command, listener.canStartOver === true);
+    const cause =
+      fatalCauseOf(text) ?? (listener.hasLocalWrites?.() === true ? undefined : moduleCauseOf(text, command));
     if (cause !== undefined) stop(cause);
   };
   return client;

@@ -18,11 +18,12 @@ export class LocalWrites implements RecordReader {
 
   get wantsRecords(): boolean {
     const { role, state, stream } = this.parts;
-    return role.isReplica && !stream.isApplying && !state.mayDifferFromStream;
+    return role.isReplica && !stream.isApplying && !state.hasLocalWrites;
   }
 
   append(): void {
-    this.parts.state.mayDifferFromStream = true;
+    const { state } = this.parts;
+    state.hasLocalWrites = state.mayDifferFromStream = true;
   }
 
   beginUnit(): void {}

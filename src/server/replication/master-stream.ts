@@ -86,7 +86,8 @@ export class MasterStream {
   #createClient(connection: Connection): ClientConnection {
     const { clients, log, state } = this.parts;
     const client = createStreamClient(clients, connection, {
-      canStartOver: true,
+      // Otherwise a replica that evicts keys would ask for one full sync after another.
+      hasLocalWrites: () => state.hasLocalWrites,
       failed: (text, command) => {
         state.mayDifferFromStream = true;
         log.warn(

@@ -221,7 +221,7 @@ export class ReplicaLoader {
     changes.sinceSave += keyspace.keys.databases.total(); // the keys are only in memory, so they count for `save`
     state.historyStatus = replId === undefined ? "lost" : "valid";
     state.restored = undefined;
-    state.mayDifferFromStream = changes.log.hasExcludedRecords = false;
+    state.mayDifferFromStream = state.hasLocalWrites = changes.log.hasExcludedRecords = false;
     state.history.renew(replId ?? randomHex(20));
     // The sender was replaced during the load by a replica that was not in sync (see cluster/roles.ts).
     const { masterId } = state;

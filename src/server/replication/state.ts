@@ -45,6 +45,8 @@ export class ReplicationState {
   historyStatus: "valid" | "unconfirmed" | "lost" = "valid";
   /** True if this node, as a replica, has made its own write or skipped a command since the last full sync. */
   mayDifferFromStream = false;
+  /** True if the reason is a write that this replica has made on its own (local-writes.ts). */
+  hasLocalWrites = false;
   /** The position that the AOF has restored, until this node's first sync as a master or a replica. */
   restored: { readonly replId: string; readonly offset: number } | undefined;
   /** On a replica, the database that is selected in the master's stream. */

@@ -57,7 +57,6 @@ export class SlotTarget {
     this.machine = new SlotImport(cluster.state.options.nodeTimeoutMs / 2, monotonicMs());
     importStaging.clearNow(spec.slots);
     this.client = createStreamClient(clients, connection, {
-      canStartOver: true,
       failed: () => {}, // the command failed on the source too
       stopped: (cause) => this.handleEvent({ type: "failed", reason: `the source sent ${cause}` }),
     });

@@ -1,11 +1,12 @@
 // Tests what a master logs and refuses for replicas that may lack JSON documents and Bloom filters, and what a
 // replica does with such a write that it cannot apply.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import * as clock from "../../../../src/io/clock.ts";
 import { CAPABILITY_ARGUMENTS } from "../../../../src/replication/rdb-support.ts";
 import type { Node } from "../../../../src/server/node.ts";
-import { createStreamClient } from "../../../../src/server/execution/stream-client.ts";
+import { MasterStream } from "../../../../src/server/replication/master-stream.ts";
 import { unconnected } from "../../../../src/io/transport/connection.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -44,8 +45,9 @@ async function attach(node: Node, announcement: string, port?: number): Promise<
   return replica;
 }
 
-const warningsOf = ({ directory }: Node): string[] =>
-  readFileSync(join(directory, "node.log"), "utf8").match(/Replica \S+ (may be|runs an) .*?\)/g) ?? [];
+const logOf = ({ directory }: Node): string => readFileSync(join(directory, "node.log"), "utf8");
+
+const warningsOf = (node: Node): string[] => logOf(node).match(/Replica \S+ (may be|runs an) .*?\)/g) ?? [];
 
 test("a full sync names each unconfirmed replica once per type, also if it reconnects", async () => {
   const node = masterAfter("JSON.SET doc $ 1");
@@ -93,10 +95,17 @@ test.each([REDIS, "version 9.1.0"])(
   "a replica with '%s' must wait after an RDB that it did not load",
   async (kind) => {
     const node = masterAfter("JSON.SET doc $ 1");
-    (await receiveRdb(node, kind)).close();
-    expect(requestSync(node, kind).peek()).toContain(
-      "JSON documents (ReJSON-RL), which the replica did not load",
-    );
+    const replica = await receiveRdb(node, kind);
+    // A stall of this process must not use up the delay.
+    const stoppedClock = spyOn(clock, "steadyMs").mockReturnValue(clock.nowMs());
+    try {
+      replica.close();
+      expect(requestSync(node, kind).peek()).toContain(
+        "JSON documents (ReJSON-RL), which the replica did not load",
+      );
+    } finally {
+      stoppedClock.mockRestore();
+    }
     await receiveRdb(run(node, "DEL doc"), kind);
   },
 );
@@ -111,31 +120,34 @@ test("FAILOVER without a target waits for a confirmed replica", async () => {
   run(node, "FAILOVER ABORT");
 });
 
-/** Returns the cause with which a replay of the requests stops, if it does. */
-function stopOf(canStartOver: boolean, ...requests: string[]): string | undefined {
-  const node = masterAfter();
-  let cause: string | undefined;
-  const client = createStreamClient(node.clients, unconnected(), {
-    canStartOver,
-    failed: () => {},
-    stopped: (what) => (cause ??= what),
+/** Applies requests as the master's stream. Returns the reason for which the replica ends the link, if it does. */
+function stopOf(node: Node, ...requests: string[]): string | undefined {
+  const stream = new MasterStream({
+    ...modulesOf(node),
+    clients: node.clients,
+    state: node.replication.state,
   });
-  modulesOf(node).dispatcher.receive(
-    client,
+  const event = stream.apply(
+    unconnected(),
     Buffer.concat(requests.map((each) => encodeRequest(each.split(" ")))),
   );
-  return cause;
+  stream.close();
+  return event?.type === "unsupported" ? event.reason : undefined;
 }
 
-test("a failed write stops a replica, and stops an AOF only at a limit", () => {
-  const missingKey = "JSON.ARRAPPEND absent $ 1";
-  expect(stopOf(true, missingKey)).toStartWith("a JSON.ARRAPPEND that fails here");
-  expect(stopOf(true, "MULTI", missingKey, "EXEC")).toStartWith("a JSON.ARRAPPEND that fails here");
-  expect(stopOf(false, missingKey)).toBeUndefined();
-  expect(stopOf(false, `JSON.SET doc $ ${"[".repeat(200)}`)).toContain("limit");
-  expect(stopOf(false, "BF.RESERVE filter 0.000001 1000000000")).toStartWith("a BF.RESERVE that fails here");
+const APPEND_TO_MISSING = "JSON.ARRAPPEND absent $ 1";
+
+test("a failed write stops a replica, unless the replica evicts keys", () => {
+  const node = masterAfter("JSON.SET doc $ []", "REPLICAOF 127.0.0.1 0");
+  expect(stopOf(node, APPEND_TO_MISSING)).toContain("a JSON.ARRAPPEND that fails here");
+  expect(stopOf(node, "MULTI", APPEND_TO_MISSING, "EXEC")).toContain("a JSON.ARRAPPEND that fails here");
+  run(node, "CONFIG SET replica-ignore-maxmemory no maxmemory-policy allkeys-random maxmemory 1", "GET doc");
+  expect(stopOf(node, "JSON.ARRAPPEND doc $ 1")).toBeUndefined();
+  expect(logOf(node).match(/CRITICAL.*json.arrappend/g)).toHaveLength(3);
 });
 
-test("an addition to a full filter, which RedisBloom propagates, does not stop a replica", () => {
-  expect(stopOf(true, "BF.RESERVE f 0.001 1 NONSCALING", "BF.ADD f a", "BF.ADD f b")).toBeUndefined();
+test("an addition to a full filter, which RedisBloom propagates, is only logged", () => {
+  const node = masterAfter();
+  expect(stopOf(node, "BF.RESERVE f 0.001 1 NONSCALING", "BF.ADD f a", "BF.ADD f b")).toBeUndefined();
+  expect(logOf(node)).toContain("filter is full");
 });

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { Node } from "../../../../../src/server/node.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { bareNode, loadDump, Peer } from "../../../../support/node.ts";
-import { encodeRequest } from "../../../../support/resp.ts";
+import { type Argument, encodeRequest } from "../../../../support/resp.ts";
 
 const scope = fileScope();
 const SCRIPT = "return redis.call('incr', KEYS[1])";
@@ -14,7 +14,7 @@ const SHA = new Bun.CryptoHasher("sha1").update(SCRIPT).digest("hex");
 /** An RDB file of a future Valkey: the header, one AUX field and the end marker, without a checksum. */
 const VALKEY_RDB = Buffer.from(`VALKEY099\xfa\x0avalkey-ver\x059.1.0\xff${"\0".repeat(8)}`, "latin1");
 
-const aofOf = (...requests: readonly (readonly string[])[]): Buffer =>
+const aofOf = (...requests: readonly (readonly Argument[])[]): Buffer =>
   Buffer.concat(requests.map(encodeRequest));
 
 function nodeWith(files: Readonly<Record<string, Uint8Array | string>>): Node {
@@ -74,6 +74,8 @@ test("SCRIPT LOAD and SCRIPT FLUSH, which Redis 6 logs, are applied", () => {
 
 test.each([
   ["an unknown command", aofOf(["SET", "a", "1"], ["TS.ADD", "b", "1", "1"])],
+  ["a JSON write that fails", aofOf(["JSON.SET", "doc", "$", "1"], ["JSON.ARRAPPEND", "doc", ".", "1"])],
+  ["a Bloom filter above the size limit", aofOf(["BF.RESERVE", "filter", "0.000001", "1000000000"])],
   [
     "corrupt data",
     Buffer.concat([aofOf(["SET", "a", "1"]), Buffer.from("rubbish"), aofOf(["SET", "b", "1"])]),
@@ -93,6 +95,30 @@ test("a command that a peer logged with a syntax error is counted and skipped", 
   const peer = new Peer(node);
   expect(peer.ask("KEYS", "*")).toBe("*1\r\n$5\r\nafter\r\n");
   expect(peer.ask("INFO", "stats")).toContain("unexpected_error_replies:1");
+});
+
+test("writes to a document that has expired since then do not stop the load", () => {
+  const origin = new Peer(bareNode(scope));
+  origin.must("JSON.SET", "doc", "$", "[]");
+  const payload = Buffer.from(
+    origin
+      .must("DUMP", "doc")
+      .replace(/^.*\r\n/, "")
+      .slice(0, -2),
+    "latin1",
+  );
+  const node = nodeWith({
+    "appendonly.aof": aofOf(
+      ["RESTORE", "restored", "1", payload, "ABSTTL"],
+      ["JSON.SET", "set", "$", "[]"],
+      ["PEXPIREAT", "set", "1"],
+      ["RENAME", "set", "renamed"],
+      ["COPY", "renamed", "copied"],
+      ...["restored", "renamed", "copied"].map((key) => ["JSON.ARRAPPEND", key, "$", "1"]),
+    ),
+  });
+  loadDump(node);
+  expect(new Peer(node).ask("INFO", "stats")).toContain("unexpected_error_replies:0");
 });
 
 test.each(["7.0", "8"])("compat-version %s replays the writes that only another version accepts", (mode) => {
