@@ -69,6 +69,12 @@ test.each([...METHODS])("import with %s copies the values and follows their writ
   await writeAll(source.client, MODULE_UPDATES);
   // These keys have different slots on the target.
   await source.client.must("JSON.MSET", "doc", "$.n", 7, "scalar", "$[0]", 8);
+  // The target refuses this option in RESP2.
+  const writer = await source.masters[0]!.connect();
+  await writer.mustAll([
+    ["HELLO", 3],
+    ["JSON.ARRPOP", "large", "FORMAT", "EXPAND", "$"],
+  ]);
   // These writes depend on a key that the import copies again, and each must apply exactly once.
   for (let i = 0; i < 20; i++) await source.client.must("JSON.NUMINCRBY", "doc", "$.n", 1);
   await following.finish();

@@ -8,6 +8,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
 } from "../../../abi";
 import { parsed } from "../../../base/integers";
+import { isReplayed } from "../../../base/replay";
 import { Args, isWord } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
 import { insertItems, removeItems } from "../edit/arrays";
@@ -48,7 +49,8 @@ export function jsonArrpop(): i32 {
     const hasFormat = Args.count() > 3 && isWord(2, "FORMAT");
     request.option = hasFormat ? formatOf(3, "STRINGS") : FORMAT_TEXT;
     if (request.option == FORMAT_UNKNOWN) return refuseReplyFormat();
-    if (hasFormat && !isResp3()) return refuseFormatInResp2();
+    // The replication stream and the AOF do not record that the client used RESP3.
+    if (hasFormat && !isResp3() && !isReplayed()) return refuseFormatInResp2();
     const pathIndex: u32 = hasFormat ? 4 : 2;
     request.setPath(pathIndex);
     request.start = pathIndex + 1 < Args.count() && parseInteger(pathIndex + 1) ? parsed : -1;

@@ -146,6 +146,14 @@ test("a failed write stops a replica, unless the replica evicts keys", () => {
   expect(logOf(node).match(/CRITICAL.*json.arrappend/g)).toHaveLength(3);
 });
 
+test("a write with an option that needs RESP3 succeeds in the stream, which is RESP2", () => {
+  const node = masterAfter('JSON.SET doc $ [1,2,{"a":[1.5,true,null]}]');
+  expect(
+    stopOf(node, "JSON.ARRPOP doc FORMAT EXPAND $", "JSON.ARRPOP doc FORMAT STRINGS . 0"),
+  ).toBeUndefined();
+  expect(new Peer(node).must("JSON.GET", "doc")).toBe("$3\r\n[2]\r\n");
+});
+
 test("an addition to a full filter, which RedisBloom propagates, is only logged", () => {
   const node = masterAfter();
   expect(stopOf(node, "BF.RESERVE f 0.001 1 NONSCALING", "BF.ADD f a", "BF.ADD f b")).toBeUndefined();
