@@ -163,7 +163,7 @@ export class CommandRunner {
     if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
     this.#count(client, id, source.at - source.start, sentBytes + this.parts.replies.length - replyAt);
     const { observer, feed } = this.parts;
-    if (requests.memory.u32[EVENT_COUNT] !== 0 || feed.isActive || observer.hasMonitors)
+    if (this.#needsUnit(id, status) || feed.isActive || observer.hasMonitors)
       return this.#propagateAndNotify(client, id, source, status, replyAt);
     this.#propagate(client, source, status);
     if (observer.isTimingEachCall) this.timer.stop(client);
@@ -215,7 +215,17 @@ export class CommandRunner {
     return status;
   }
 
-  /** The slow path after an engine command: there are key events, key listeners or monitors. */
+  /**
+   * True if an engine command may log several records that readers must apply together: the expiry of a key and
+   * the write that replaces it, or the creation of a Bloom filter and its first items.
+   */
+  #needsUnit(id: number, status: number): boolean {
+    const { requests, table } = this.parts;
+    if (requests.memory.u32[EVENT_COUNT] !== 0) return true;
+    return status >= RECORDED && table.rows[id]!.group === "bf";
+  }
+
+  /** The slow path after an engine command: it needs a unit, or there are key listeners or monitors. */
   #propagateAndNotify(
     client: ClientConnection,
     id: number,
@@ -227,8 +237,7 @@ export class CommandRunner {
     if (feed.isActive) feed.currentClient = client;
     if (!client.isExecuting) pushes.begin(client, replyAt);
     const hasEvents = requests.memory.u32[EVENT_COUNT] !== 0;
-    // Propagate the expiry of a key and the write that replaces it as one unit.
-    const isUnit = hasEvents && !client.isExecuting;
+    const isUnit = this.#needsUnit(id, status) && !client.isExecuting;
     if (isUnit) changes.beginUnit();
     if (hasEvents) this.#handleEvents(id);
     this.#propagate(client, source, status);

@@ -31,6 +31,16 @@ scenario("a replica and a restart build the master's filters, whatever their own
   expect(await master.must("DEBUG", "DIGEST")).toBe(digest);
 });
 
+scenario("a creation and its first items are logged in one transaction", async (sim) => {
+  const server = await startStandalone(sim, 1, { appendonly: "yes", appendfsync: "always" });
+  await server.must("BF.ADD", "plain", "a");
+  await server.must("EVAL", "return redis.call('BF.ADD', KEYS[1], 'a')", 1, "scripted");
+  await server.must("BF.RESERVE", "empty", 0.1, 1);
+  const log = String(server.volume.read("appendonlydir/appendonly.aof.1.incr.aof"));
+  const unit = ["MULTI", "BF.LOADCHUNK", "BF.ADD", "EXEC"];
+  expect<unknown>(log.match(/MULTI|EXEC|BF\.[A-Z]+/g)).toEqual([...unit, ...unit, "BF.LOADCHUNK"]);
+});
+
 scenario("a filter that could never fit evicts nothing", async (sim) => {
   const server = await startStandalone(sim, 1, {
     "memory-ceiling": "64mb",
