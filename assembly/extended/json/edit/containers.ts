@@ -1,6 +1,6 @@
 // The edits that arrays and objects share. See values.ts for the conventions.
 import { Cells } from "../tree/cell";
-import { Document } from "../tree/document";
+import { Document, MAX_BLOCK_BYTES } from "../tree/document";
 import { Measure } from "../tree/measure";
 import { Index } from "../tree/members";
 import { Container } from "../tree/nodes";
@@ -14,7 +14,11 @@ export function growContainer(document: Document, slot: u32, added: u32): i32 {
   const count = Container.count(document.node(old));
   const oldCapacity = Container.capacity(document.node(old));
   if (added <= oldCapacity - count) return 0;
-  const capacity = max(count + added, Container.grown(count + 1));
+  const needed = count + added;
+  let capacity = max(needed, Container.grown(count + 1));
+  // The block contains both nodes until it is compacted, so one of the largest containers gets less room to grow.
+  while (capacity > needed && Container.sizeFor(tag, capacity) > MAX_BLOCK_BYTES - document.usedBytes)
+    capacity = needed + ((capacity - needed) >> 1);
   const status = makeRoom(document, Container.sizeFor(tag, capacity), 0, 0);
   if (status != 0) return status;
   const grown = document.append(tag, Container.sizeFor(tag, capacity));

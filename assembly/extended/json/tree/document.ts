@@ -15,7 +15,7 @@ import { CELL_BYTES, Cell, Cells, NULL } from "./cell";
 export const ROOT_SLOT: u32 = 0;
 export const NO_SLOT: u32 = u32.MAX_VALUE;
 /** An offset must fit in a cell's payload. */
-const MAX_BLOCK_BYTES: u32 = 1 << 29;
+export const MAX_BLOCK_BYTES: u32 = 1 << 29;
 
 /** A zeroed record is a document without a block. Its value is null. */
 @unmanaged

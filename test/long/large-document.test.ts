@@ -1,0 +1,14 @@
+// A JSON document near its size limit. The server needs about 1.5 GB of memory.
+import { expect, test } from "bun:test";
+import { fileScope } from "../support/cleanup.ts";
+import { startSlotmesh } from "../support/servers.ts";
+
+const scope = fileScope();
+
+test("an array grows although its usual spare capacity would exceed the largest block", async () => {
+  const items = 55_000_000;
+  const client = await (await startSlotmesh(scope, { "cluster-enabled": "no" })).connect();
+  await client.must("JSON.SET", "k", "$", `[${"0,".repeat(items - 1)}0]`);
+  expect(await client.must("JSON.ARRAPPEND", "k", "$", 1, 2)).toEqual([items + 2]);
+  expect(await client.text("JSON.GET", "k", "$[-3:]")).toBe("[0,1,2]");
+}, 300_000);
