@@ -180,7 +180,7 @@ export class Ceiling {
 
   /**
    * Like a forced `compact`, for `bytes` of a module's value. A JSON document can need many times its text while it
-   * loads. The reserve has that room, but the text's size does not tell how much it is.
+   * loads. The reserve has that room, but its size is unknown before the text is parsed.
    */
   compactForModuleValue(bytes: number): void {
     this.compact(Math.min(bytes * MAX_DOCUMENT_LOAD_FACTOR, this.availableBytes * JOINABLE_SHARE), true);
