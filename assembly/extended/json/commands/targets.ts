@@ -7,7 +7,7 @@ import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { compare } from "../../../base/bytes";
 import { mergeSort } from "../../../base/sort";
 import { Scratch } from "../../../heap/scratch";
-import { Budget } from "../budget";
+import { Budget, refuseWork } from "../budget";
 import { Matches } from "../path/matches";
 import { CELL_BYTES, Cell, NO_CELL } from "../tree/cell";
 import { Document } from "../tree/document";
@@ -22,6 +22,8 @@ const NOT_A_NUMBER: u64 = u64.MAX_VALUE;
 const MAX_NUMBER_DIGITS: u32 = 19;
 /** Only a comparison of longer names counts towards the budget. */
 const SHORT_NAME_BYTES: u32 = 64;
+/** Finding a target's slot takes a step per level. The steps of its match cover this many levels. */
+const FREE_LEVELS: u32 = 16;
 
 @unmanaged
 export class Target {
@@ -72,15 +74,16 @@ export abstract class Targets {
   /** Makes targets of the current matches that pass the filter, in the order of the matches. */
   static select(document: Document, filter: Filter): i32 {
     LIST.length = 0;
-    if (!RESULTS.reserve(Matches.count() * CELL_BYTES)) return REFUSED_OUT_OF_MEMORY;
+    if (!RESULTS.reserve(Matches.count() * CELL_BYTES) || !LIST.reserve(Matches.count() * offsetof<Target>()))
+      return REFUSED_OUT_OF_MEMORY;
     for (let match: u32 = 0; match < Matches.count(); match++) {
       Targets.setResult(match, NO_CELL);
       if (!filter(document, Matches.value(match))) continue;
       const target = changetype<Target>(LIST.extend(offsetof<Target>()));
-      if (changetype<usize>(target) == 0) return REFUSED_OUT_OF_MEMORY;
       target.document = document;
       target.match = match;
       target.depth = target.location().depth();
+      if (target.depth > FREE_LEVELS && !Budget.spend(target.depth - FREE_LEVELS)) return refuseWork();
     }
     return 0;
   }

@@ -63,6 +63,12 @@ test("the limits cover reads of the same value", () => {
   );
 });
 
+test("the depth of a write's matches counts as steps", () => {
+  engine.store(nested(126, "0"));
+  const path = `$${"[0]".repeat(124)}${repeated("0", 450).repeat(2)}`;
+  expect(send(`NUMINCRBY k ${path} 1`)).toStartWith("-ERR JSON path evaluation exceeds");
+});
+
 // Quadratic work would exceed the limit of 512 MiB.
 test("many items of one array are changed in linear work", () => {
   engine.store("[]");
