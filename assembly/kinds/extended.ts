@@ -50,6 +50,10 @@ export class ExtendedKind {
   bytes: (record: usize, samples: u32) => f64;
   /** See `relocateRecord`. The value may have changed since the previous call. */
   relocate: (record: usize, from: u32) => u32;
+  /** False if the record has no `prefetch` method. */
+  isPrefetched: bool;
+  /** Reads the memory that most commands need, to bring it into the CPU cache. Returns a value that depends on it. */
+  prefetch: (record: usize) => u32;
   /** Mixes the data into a digest (base/digest.ts). */
   digest: (record: usize, digest: usize) => void;
   /** Asserts the invariants. Only the debug build has this function. */
@@ -104,6 +108,10 @@ export function registerKind<T>(
   if (isDefined(changetype<T>(0).copy)) {
     kind.isCopyable = true;
     kind.copy = (record: usize, to: usize): bool => changetype<T>(record).copy(changetype<T>(to));
+  }
+  if (isDefined(changetype<T>(0).prefetch)) {
+    kind.isPrefetched = true;
+    kind.prefetch = (record: usize): u32 => changetype<T>(record).prefetch();
   }
   kind.bytes = (record: usize, samples: u32): f64 => changetype<T>(record).bytes(samples);
   kind.relocate = (record: usize, from: u32): u32 => changetype<T>(record).relocate(from);
@@ -175,6 +183,13 @@ export function kindCreatedCount(index: u32): u32 {
 /** Returns the number of a kind's values, including those that are being loaded or freed. */
 export function kindValueCount(index: u32): u32 {
   return kindAt(index).createdCount - kindAt(index).freedCount;
+}
+
+/** Returns the number of values whose kind has a `prefetch` method. */
+export function prefetchedValueCount(): u32 {
+  let count: u32 = 0;
+  for (let i: u32 = 0; i < kindCount; i++) if (kindAt(i).isPrefetched) count += kindValueCount(i);
+  return count;
 }
 
 /** Returns the record of an entry whose kind was registered with `T`. It is valid until the entry moves. */

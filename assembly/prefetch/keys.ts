@@ -4,16 +4,21 @@
 // (the heap block with the key and its value). Running requests one at a time serialises these misses. This
 // code loads the buckets of all keys and then their entries, so that the misses overlap. members.ts then does
 // the same for members of large collections. Prefetching affects only performance.
+import { TYPE_EXTENDED } from "../abi";
 import { slotOf } from "../base/crc16";
 import { Database } from "../keyspace/database";
+import { Extended, prefetchedValueCount } from "../kinds/extended";
 import { hashOf } from "../base/siphash";
 import { Bucket, bucketOf } from "../table/bucket";
+import { Entry } from "../table/entry";
 import { bigTableLookups } from "../table/members";
 import { TableRecord } from "../table/record";
 import { prefetchMembers } from "./members";
 
 /** A keyspace with fewer keys is assumed to fit in the CPU cache. */
 const MIN_KEYS: u32 = 32768;
+/** A value with its own prefetching, such as a JSON document, takes the cache of about this many keys. */
+const KEYS_PER_VALUE: u32 = 8;
 /** Members are prefetched for this many batches after a lookup in a large collection. */
 const MEMBER_PREFETCH_BATCHES: u32 = 16;
 /** The keys to prefetch: | ptr u32 | length u32 | per key. */
@@ -38,12 +43,16 @@ function wantsMembers(): bool {
   return batchesLeft != 0;
 }
 
+function hasManyValues(): bool {
+  return prefetchedValueCount() >= MIN_KEYS / KEYS_PER_VALUE;
+}
+
 /**
  * Returns true if requests on the selected database are likely to miss the CPU cache. Call it once per batch.
  */
 export function isWorthPrefetching(): bool {
   const wants = wantsMembers();
-  return wants || Database.keys(Database.selected()) >= MIN_KEYS;
+  return wants || Database.keys(Database.selected()) >= MIN_KEYS || hasManyValues();
 }
 
 /**
@@ -64,6 +73,7 @@ export function prefetchKeys(count: u32): u32 {
     sink ^= load<u32>(record);
   }
   sink ^= prefetchLines(count);
+  if (hasManyValues()) sink ^= prefetchValues(count);
   return batchesLeft == 0 ? sink : sink ^ prefetchMembers(ENTRIES, count);
 }
 
@@ -84,6 +94,17 @@ function prefetchLines(count: u32): u32 {
     if (entry != 0) sink ^= load<u32>(entry) ^ load<u8>(secondLine(entry));
     // The bucket's first cache line has no match, so prefetch its overflow line.
     else if (line != 0 && Bucket.next(line) != 0) sink ^= load<u32>(Bucket.next(line));
+  }
+  return sink;
+}
+
+function prefetchValues(count: u32): u32 {
+  let sink: u32 = 0;
+  for (let i: u32 = 0; i < count; i++) {
+    const entry: usize = load<u32>(ENTRIES + (i << 2));
+    if (entry == 0 || Entry.type(entry) != TYPE_EXTENDED) continue;
+    const kind = Extended.kind(Entry.value(entry));
+    if (kind.isPrefetched) sink ^= kind.prefetch(Extended.record(Entry.value(entry)));
   }
   return sink;
 }

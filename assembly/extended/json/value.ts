@@ -6,6 +6,9 @@ import { checkDocument } from "./tree/check";
 import { copyDocument } from "./tree/copy";
 import { Document } from "./tree/document";
 
+const CACHE_LINE_BYTES: u32 = 64;
+const PREFETCHED_BYTES: u32 = 1536;
+
 @unmanaged
 export class JsonValue extends Document {
   blocks(): u32 {
@@ -28,6 +31,15 @@ export class JsonValue extends Document {
   relocate(_from: u32): u32 {
     relocateBlock(changetype<usize>(this) + offsetof<Document>("block"));
     return RELOCATED;
+  }
+
+  /** Reads all of a small document. Of a larger one, reads the root cell, and the end, which has the root's node. */
+  prefetch(): u32 {
+    if (this.block == 0) return 0;
+    let sink = this.root() ^ load<u8>(this.block + this.usedBytes - 1);
+    const end = this.usedBytes <= PREFETCHED_BYTES ? this.usedBytes : 0;
+    for (let at = CACHE_LINE_BYTES; at < end; at += CACHE_LINE_BYTES) sink ^= load<u8>(this.block + at);
+    return sink;
   }
 
   digest(digest: usize): void {

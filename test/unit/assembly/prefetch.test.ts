@@ -63,6 +63,21 @@ test("prefetching members changes nothing, whatever the key's type and encoding"
   expect(before.slice(0, 4)).toEqual([":1\r\n", ":20000\r\n", "$1\r\nv\r\n", "$1\r\n9\r\n"]);
 });
 
+test("many JSON documents are prefetched in a small keyspace", () => {
+  const space = new Keyspace(2);
+  space.must("jsonSet", "large", "$", JSON.stringify(members(500)));
+  space.must("bfReserve", "filter", "0.01", "100");
+  const requests = Array.from({ length: 32 }, (_, i) => [
+    "JSON.GET",
+    ["large", "filter", "none"][i] ?? `${i}`,
+  ]);
+  for (let i = 0; i < 4094; i++) space.must("jsonSet", `${i}`, "$", `[${i}]`);
+  expect(lookAhead(space, ...requests)).toBe(1); // the whole pipeline is skipped
+  space.must("jsonSet", "last", "$", "null");
+  expect(lookAhead(space, ...requests)).toBeLessThan(1);
+  expect(space.run("jsonGet", "7")).toBe("$3\r\n[7]\r\n");
+});
+
 test("prefetching does not read a large stream as a hashtable", () => {
   const space = new Keyspace(2);
   space.must("sadd", "set", ...members(20_000));

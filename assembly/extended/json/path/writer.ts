@@ -1,5 +1,6 @@
 // Writes instructions (program.ts), and compiles the parts of a path that cannot nest: names, indexes, slices and
 // literals. The caller reserves the room. The functions that return an i32 return 0 or a refusal.
+import { Bytes } from "../../../base/bytes";
 import { parseBound, parsedDouble } from "../../../base/double";
 import { parse, parsed } from "../../../base/integers";
 import { isUtf8 } from "../../../base/utf8";
@@ -47,9 +48,13 @@ export class Writer extends Scanner {
   bareName(): i32 {
     const segment = this.open(NAMES);
     const start = this.at;
-    this.put<u32>(0);
-    while (isNameCharacter(this.current())) this.put<u8>(load<u8>(this.at++));
-    store<u32>(segment.body(), this.at - start);
+    let at = start;
+    while (at < this.end && isNameCharacter(load<u8>(at))) at++;
+    const length = <u32>(at - start);
+    this.put<u32>(length);
+    Bytes.copy(this.out, start, length);
+    this.out += length;
+    this.at = at;
     return this.close(segment);
   }
 
