@@ -146,6 +146,8 @@ export const REFUSED_CURSOR = -7;
 export const REFUSED_NOVALUES = -8;
 /** The whole error text is at STATE_RESULT_PTR (wire/refusal.ts). */
 export const REFUSED_WITH_TEXT = -9;
+/** Ends that text if a replayed command has met a limit or a missing feature of slotmesh. */
+export const UNSUPPORTED_SUFFIX = " (unsupported)";
 /** COPY of an extended value whose kind has no `copy` method. */
 export const REFUSED_NOT_COPYABLE = -99;
 // Numbers.

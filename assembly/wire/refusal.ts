@@ -4,44 +4,43 @@
 //   return Refusal.begin("expected value at line ").integer(line).status();
 //
 // The host sends the text unchanged, so the text includes the error code, if it has one.
-import { REFUSED_WITH_TEXT, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
+import { REFUSED_WITH_TEXT, STATE_RESULT_LENGTH, STATE_RESULT_PTR, UNSUPPORTED_SUFFIX } from "../abi";
 import { render } from "../base/integers";
+import { isReplayed } from "../base/replay";
 
 /** A longer text is truncated. */
 const MAX_TEXT_BYTES: u32 = 256;
 const MAX_INTEGER_BYTES: u32 = 20;
-const CURRENT: usize = memory.data(4 + MAX_TEXT_BYTES + MAX_INTEGER_BYTES, 4);
+const CURRENT: usize = memory.data(8 + MAX_TEXT_BYTES + MAX_INTEGER_BYTES, 4);
 
-/** | length u32 | text | */
+/** With any cause but `Request`, Redis may accept the same input, so a replay must not skip the command. */
+export const enum Cause {
+  /** The request is wrong, or does not fit the data. */
+  Request,
+  Depth,
+  Size,
+  PathSyntax,
+  /** Another limit, or a missing feature. */
+  Unsupported,
+}
+
+/** | length u32 | cause u32 | text | */
 @unmanaged
 export class Refusal {
   length: u32;
+  cause: Cause;
 
   /** Starts a text, and discards the previous one. */
-  static begin(text: string): Refusal {
+  static begin(text: string, cause: Cause = Cause.Request): Refusal {
     const refusal = changetype<Refusal>(CURRENT);
     refusal.length = 0;
+    refusal.cause = cause;
     return refusal.text(text);
   }
 
-  /** Returns true if the latest text contains the ASCII `part`. */
-  static includes(part: string): bool {
-    const refusal = changetype<Refusal>(CURRENT);
-    for (let from: u32 = 0; from + part.length <= refusal.length; from++) {
-      let i = 0;
-      while (i < part.length && <i32>load<u8>(refusal.start() + from + i) == part.charCodeAt(i)) i++;
-      if (i == part.length) return true;
-    }
-    return false;
-  }
-
-  /** Returns true if `status` is the latest refusal with a text, and the text starts with the ASCII `prefix`. */
-  static startsWith(status: i32, prefix: string): bool {
-    const refusal = changetype<Refusal>(CURRENT);
-    if (status != REFUSED_WITH_TEXT || refusal.length < <u32>prefix.length) return false;
-    for (let i = 0; i < prefix.length; i++)
-      if (load<u8>(refusal.start() + i) != prefix.charCodeAt(i)) return false;
-    return true;
+  /** Returns true if `status`, the latest result, is a refusal with this cause. */
+  static hasCause(status: i32, cause: Cause): bool {
+    return status == REFUSED_WITH_TEXT && changetype<Refusal>(CURRENT).cause == cause;
   }
 
   /** Appends ASCII text. */
@@ -58,6 +57,7 @@ export class Refusal {
 
   /** Returns the status for the command to return. */
   status(): i32 {
+    if (this.cause != Cause.Request && isReplayed()) this.text(UNSUPPORTED_SUFFIX);
     store<usize>(STATE_RESULT_PTR, this.start());
     store<u32>(STATE_RESULT_LENGTH, this.length);
     return REFUSED_WITH_TEXT;
@@ -69,6 +69,6 @@ export class Refusal {
 }
 
 /** Returns the status of an error reply with a fixed text. */
-export function refuse(text: string): i32 {
-  return Refusal.begin(text).status();
+export function refuse(text: string, cause: Cause = Cause.Request): i32 {
+  return Refusal.begin(text, cause).status();
 }

@@ -28,7 +28,7 @@ const WINDOW = 65536;
 
 /**
  * Throws the error for a value that cannot be loaded.
- * @param unsupported describes a value beyond a limit, such as "a JSON document of more than 128 MiB". Undefined if
+ * @param unsupported describes a value beyond a limit, such as "a JSON document of more than 96 MiB". Undefined if
  * the value is corrupt.
  */
 export type RefuseValue = (unsupported: string | undefined) => never;

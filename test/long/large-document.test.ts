@@ -6,9 +6,14 @@ import { startSlotmesh } from "../support/servers.ts";
 const scope = fileScope();
 
 test("an array grows although its usual spare capacity would exceed the largest block", async () => {
-  const items = 55_000_000;
+  const items = 50_000_000;
   const client = await (await startSlotmesh(scope, { "cluster-enabled": "no" })).connect();
   await client.must("JSON.SET", "k", "$", `[${"0,".repeat(items - 1)}0]`);
+  // The replaced strings leave 50 MB of garbage.
+  for (let i = 0; i < 100; i++) {
+    await client.must("JSON.SET", "k", "$[0]", `"${"x".repeat(500_000)}"`);
+    await client.must("JSON.SET", "k", "$[0]", 0);
+  }
   expect(await client.must("JSON.ARRAPPEND", "k", "$", 1, 2)).toEqual([items + 2]);
   expect(await client.text("JSON.GET", "k", "$[-3:]")).toBe("[0,1,2]");
 }, 300_000);

@@ -2,7 +2,7 @@
 import { PAGE_BYTES, REFUSED_OUT_OF_MEMORY, STATE_EVICTION_BYTES, STATE_RESERVE_PAGES } from "../../abi";
 import { isReplayed } from "../../base/replay";
 import { heapPages } from "../../heap/pages";
-import { refuse } from "../../wire/refusal";
+import { Cause, refuse } from "../../wire/refusal";
 import { Chain, EXACT_SIZE, NON_SCALING } from "./chain";
 import { MAX_BITMAP_BYTES, MAX_SUB_FILTERS } from "./limits";
 import { SubFilter, freeSubFilters } from "./subfilter";
@@ -72,7 +72,8 @@ export function allocateBitmaps(list: SubFilter | null, otherBytes: u64): i32 {
   for (let filter = list; filter != null; filter = filter!.next) {
     total += filter.bytes();
     largest = max(largest, filter.bytes());
-    if (total > MAX_BITMAP_BYTES) return refuse("ERR Bloom filter would exceed the maximum size of 2 GiB");
+    if (total > MAX_BITMAP_BYTES)
+      return refuse("ERR Bloom filter would exceed the maximum size of 2 GiB", Cause.Unsupported);
   }
   // No allocation has failed, so the host evicts nothing for this refusal.
   if (!isReplayed() && !fitsEmptyNode(<f64>total, <f64>largest)) return REFUSED_OUT_OF_MEMORY;

@@ -3,9 +3,8 @@ import { REFUSED_WITH_TEXT } from "../../abi";
 import { mix } from "../../base/digest";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
 import { Field, MIN_PIECE_ROOM, PRODUCER_STATE_BYTES } from "../../rdb/module/field";
-import { Refusal, refuse } from "../../wire/refusal";
+import { Cause, Refusal, refuse } from "../../wire/refusal";
 import { readCbor } from "./cbor/read";
-import { TOO_DEEP, TOO_LARGE } from "./limits";
 import { parseDocument } from "./text/parse";
 import { MIN_PIECE_BYTES, TEXT_WRITER_BYTES, TextWriter } from "./text/writer";
 import { compactIfNeeded } from "./tree/copy";
@@ -45,15 +44,16 @@ export function loadField(document: Document): i32 {
     Field.version == CBOR_VERSION
       ? readCbor(document, Field.text, Field.textLength)
       : parseDocument(document, Field.text, Field.textLength);
-  if (status != 0) return status == REFUSED_WITH_TEXT ? explainRefusal() : status;
+  if (status != 0) return explainRefusal(status);
   compactIfNeeded(document); // duplicate keys leave garbage
   document.trim();
   return 0;
 }
 
 /** Distinguishes a document beyond the limits from a syntax error. */
-function explainRefusal(): i32 {
-  if (Refusal.includes(TOO_DEEP)) return refuse("a JSON document with more than 127 levels of nesting");
-  if (Refusal.includes(TOO_LARGE)) return refuse("a JSON document of more than 128 MiB");
-  return RDB_PAYLOAD_DAMAGED;
+function explainRefusal(status: i32): i32 {
+  if (Refusal.hasCause(status, Cause.Depth))
+    return refuse("a JSON document with more than 127 levels of nesting");
+  if (Refusal.hasCause(status, Cause.Size)) return refuse("a JSON document of more than 96 MiB");
+  return status == REFUSED_WITH_TEXT ? RDB_PAYLOAD_DAMAGED : status;
 }

@@ -1,7 +1,8 @@
 // The internal client that replays the master's stream or the AOF. It skips admission and gets no replies. A
 // command that cannot run on this server stops the replay, because the data would diverge. A syntax error does
 // not: Redis and Valkey propagate some valid requests in a malformed form, and skip those themselves. Their
-// modules do not, so any failed write to a JSON document or a Bloom filter stops the replay.
+// modules do not, so a failed write to a JSON document or a Bloom filter shows that the data has diverged.
+import { UNSUPPORTED_SUFFIX } from "../../../assembly/abi.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { keyText, OTHER_DATABASES_HINT, TOO_MUCH_DATA } from "../../rdb/errors.ts";
@@ -42,16 +43,17 @@ function fatalCauseOf(error: string): string | undefined {
 /** RedisBloom propagates an addition that a full filter has refused. Every other propagated write has succeeded. */
 const FILTER_IS_FULL = "ERR non scaling filter is full";
 
-/** Describes a failed write to a JSON document or a Bloom filter, if it has succeeded on its origin. */
-function moduleCauseOf(error: string, command: string): string | undefined {
+/** Describes a failed write to a JSON document or a Bloom filter, if it must stop the replay. */
+function moduleCauseOf(error: string, command: string, listener: StreamListener): string | undefined {
+  if (listener.mayHaveOtherData?.() === true && !error.endsWith(UNSUPPORTED_SUFFIX)) return undefined;
   const row = commandTable.rows.find(({ fullName }) => fullName === command);
   if (row?.command.flags.includes("module") !== true || error === FILTER_IS_FULL) return undefined;
   return `a ${command.toUpperCase()} that fails here (${toUnicode(error)})`;
 }
 
 export interface StreamListener {
-  /** Returns true if this node has changed the data on its own, which can make any write fail. */
-  hasLocalWrites?(): boolean;
+  /** Returns true if a write may rightly find other data here than on its origin, and fail because of that. */
+  mayHaveOtherData?(): boolean;
   /** Called with each error reply and the name of its command. */
   failed(text: string, command: string): void;
   /** Called when the replay stops. `cause` describes what the stream contains that cannot run here. */
@@ -77,8 +79,7 @@ export function createStreamClient(
   };
   client.onError = (text, command) => {
     listener.failed(toUnicode(text), command);
-    const cause =
-      fatalCauseOf(text) ?? (listener.hasLocalWrites?.() === true ? undefined : moduleCauseOf(text, command));
+    const cause = fatalCauseOf(text) ?? moduleCauseOf(text, command, listener);
     if (cause !== undefined) stop(cause);
   };
   return client;

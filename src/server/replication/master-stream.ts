@@ -87,7 +87,7 @@ export class MasterStream {
     const { clients, log, state } = this.parts;
     const client = createStreamClient(clients, connection, {
       // Otherwise a replica that evicts keys would ask for one full sync after another.
-      hasLocalWrites: () => state.hasLocalWrites,
+      mayHaveOtherData: () => state.hasLocalWrites,
       failed: (text, command) => {
         state.mayDifferFromStream = true;
         log.warn(

@@ -1,6 +1,8 @@
 // JSON documents and Bloom filters on disk, on replicas and in slot migrations, also with a Redis that lacks them.
 // In the default run, sim/contract/node.test.ts covers what the long tests here check with real processes.
 import { afterEach, expect, test } from "bun:test";
+import { appendFileSync, readdirSync } from "node:fs";
+import { join } from "node:path";
 import { diagnose } from "../../../src/admin/doctor/diagnosis.ts";
 import type { Survey } from "../../../src/admin/doctor/facts.ts";
 import { ClusterSurveyor, surveyServer } from "../../../src/admin/doctor/survey.ts";
@@ -17,6 +19,7 @@ import { MODULE_KEYS, MODULE_UPDATES, readModuleValues, writeAll } from "../../s
 import { eventually } from "../../support/eventually.ts";
 import { longTest } from "../../support/repetitions.ts";
 import { attachReplica, replicationInfo, untilCaughtUp } from "../../support/replication/replication.ts";
+import { encodeRequest } from "../../support/resp.ts";
 import { ownAllSlots, startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const scope = new Scope();
@@ -78,6 +81,23 @@ longTest(
     expect((await replicationInfo(master)).get("module_types_unconfirmed_replicas")).toBe("");
   },
 );
+
+test("an AOF loads without a write that a script has hidden, but not with a write beyond a limit", async () => {
+  const server = await startSlotmesh(scope, { ...STANDALONE, appendonly: "yes", appendfsync: "always" });
+  const client = await server.connect();
+  await client.must("EVAL", "redis.set_repl(redis.REPL_NONE) redis.call('JSON.SET', 'hidden', '$', '[]')", 0);
+  await client.must("JSON.ARRAPPEND", "hidden", "$", 1);
+  await client.ok("JSON.SET", "kept", "$", "[]");
+  await client.ok("DEBUG", "LOADAOF");
+  expect(await client.must("KEYS", "*")).toEqual(["kept"]);
+
+  const folder = join(server.dir, "appendonlydir");
+  const file = readdirSync(folder).find((name) => name.endsWith(".incr.aof"))!;
+  const tooDeep = "[".repeat(127) + "]".repeat(127);
+  appendFileSync(join(folder, file), encodeRequest(["JSON.ARRAPPEND", "kept", "$", tooDeep]));
+  await expect(client.ok("DEBUG", "LOADAOF")).rejects.toThrow();
+  await server.child.waitForOutput("a JSON.ARRAPPEND that fails here (ERR recursion limit exceeded");
+});
 
 longTest("an atomic migration and MIGRATE move a large document that is being changed", async () => {
   const cluster = await startDeployment(scope, { masters: 2, flags: { appendonly: "yes" } });

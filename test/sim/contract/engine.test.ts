@@ -137,7 +137,7 @@ test("every type has a large sample, and every encoding has a sample", () => {
   for (let type = abi.TYPE_STRING; typeName(memory, type) !== undefined; type++) {
     expect(large.map((sample) => sample.type)).toContain(typeName(memory, type)!);
     for (const [, encoding] of encodings) {
-      const name = encodingName(memory, type | (encoding << 8));
+      const name = encodingName(memory, type | (Number(encoding) << 8));
       if (name !== undefined) expect(SAMPLES.map((sample) => sample.encoding)).toContain(name);
     }
   }

@@ -46,7 +46,7 @@ test.each(["-1.2345678901234568e-300", `"${"\\u0001".repeat(20)}"`, `"${"x".repe
   },
 );
 
-test("a text above 128 MiB is refused before it is read", () => {
-  for (const length of [2 ** 27 + 1, 2 ** 32 - 1])
+test("a text above 96 MiB is refused before it is read", () => {
+  for (const length of [96 * 2 ** 20 + 1, 2 ** 32 - 1])
     expect(rewriteJson(memory.bytes.length, length, output)).toBe(REFUSED_WITH_TEXT);
 });

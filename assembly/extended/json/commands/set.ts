@@ -1,7 +1,7 @@
 // JSON.SET and JSON.MERGE.
 import { EVENT_JSON_MERGE, EVENT_JSON_SET, REFUSED_ARITY, REFUSED_SYNTAX } from "../../../abi";
 import { Args, isWord } from "../../../wire/args";
-import { refuse } from "../../../wire/refusal";
+import { Cause, refuse } from "../../../wire/refusal";
 import { replyNull, replyOk } from "../../../wire/reply";
 import { mergeValue } from "../edit/merge";
 import { Matches } from "../path/matches";
@@ -53,7 +53,8 @@ function checkFormatOption(index: u32): i32 {
   if (!isWord(index, "FORMAT")) return REFUSED_SYNTAX;
   if (index + 1 == Args.count()) return REFUSED_ARITY;
   if (isExactly(index + 1, "JSON") || isExactly(index + 1, "STRING")) return 0;
-  return refuse(isExactly(index + 1, "BSON") ? "ERR FORMAT BSON is not supported" : "ERR wrong format");
+  if (isExactly(index + 1, "BSON")) return refuse("ERR FORMAT BSON is not supported", Cause.Unsupported);
+  return refuse("ERR wrong format");
 }
 
 function openAndParse(request: Request): i32 {

@@ -8,7 +8,7 @@
 //   operand    ("@" | "$") (name | "*")? segment*  |  literal
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { isReplayed } from "../../../base/replay";
-import { refuse } from "../../../wire/refusal";
+import { Cause, refuse } from "../../../wire/refusal";
 import { Char } from "../characters";
 import {
   COMPILED,
@@ -56,7 +56,7 @@ export function compilePath(ptr: usize, length: u32): i32 {
   const isLegacy = isLegacyPath(ptr, length);
   if (isRootPath(ptr, length)) return isLegacy ? LEGACY_ROOT_PATH : ROOT_PATH;
   if (length > MAX_PATH_BYTES && !isReplayed())
-    return refuse("ERR JSON path exceeds the limit of 65536 bytes");
+    return refuse("ERR JSON path exceeds the limit of 65536 bytes", Cause.Unsupported);
   const room = offsetof<Path>() + MAX_OUTPUT_PER_BYTE * length;
   if (room > u32.MAX_VALUE || !COMPILED.reserve(<u32>room)) return REFUSED_OUT_OF_MEMORY;
   const path = changetype<Path>(COMPILED.end());
@@ -132,7 +132,10 @@ class Compiler extends Writer {
 
   private filter(nesting: u32): i32 {
     if (nesting > MAX_NESTING)
-      return refuse("ERR JSON path exceeds the limit of 64 nested filters and parentheses");
+      return refuse(
+        "ERR JSON path exceeds the limit of 64 nested filters and parentheses",
+        Cause.Unsupported,
+      );
     const filter = this.open(FILTER);
     let status = this.condition(nesting);
     while (status == 0) {

@@ -4,7 +4,7 @@
 // A `location` is NO_LOCATION if only values are wanted. The functions that select return 0 to continue, FOUND to
 // stop after the first match, or a refusal. The functions that test return 1 for true, 0 for false, or a refusal.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
-import { refuse } from "../../../wire/refusal";
+import { Cause, refuse } from "../../../wire/refusal";
 import { Budget, refuseWork } from "../budget";
 import { Cell, Cells, NO_CELL } from "../tree/cell";
 import { Document } from "../tree/document";
@@ -147,7 +147,8 @@ export class Query {
 
   /** Selects from a child. Keeps the child's location only if it leads to a match. */
   private enter(segment: Instruction, container: Cell, position: u32, parent: LocationId): i32 {
-    if (this.depth == MAX_DEPTH) return refuse("ERR JSON path evaluation exceeds the limit of 512 levels");
+    if (this.depth == MAX_DEPTH)
+      return refuse("ERR JSON path evaluation exceeds the limit of 512 levels", Cause.Unsupported);
     const child = this.child(container, position);
     let location = NO_LOCATION;
     if (parent != NO_LOCATION) {

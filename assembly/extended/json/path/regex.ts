@@ -10,7 +10,7 @@ import { Bytes, equal } from "../../../base/bytes";
 import { isReplayed } from "../../../base/replay";
 import { prepareRegex, testRegex } from "../../../env";
 import { Scratch } from "../../../heap/scratch";
-import { refuse } from "../../../wire/refusal";
+import { Cause, refuse } from "../../../wire/refusal";
 import { Budget, refuseWork } from "../budget";
 import { StringNode } from "../tree/nodes";
 
@@ -58,7 +58,7 @@ export function releasePatterns(): void {
 
 function prepareAndTest(slot: u32, text: usize, length: u32, subject: usize): i32 {
   if (length > MAX_PATTERN_BYTES && !isReplayed())
-    return refuse("ERR regular expression exceeds the limit of 4096 bytes");
+    return refuse("ERR regular expression exceeds the limit of 4096 bytes", Cause.Unsupported);
   const at = PATTERNS.extend(offsetof<Pattern>() + length);
   if (at == 0) return REFUSED_OUT_OF_MEMORY;
   const pattern = changetype<Pattern>(at);
@@ -74,12 +74,15 @@ function prepareAndTest(slot: u32, text: usize, length: u32, subject: usize): i3
 
 function test(slot: u32, pattern: Pattern, subject: usize): i32 {
   if (pattern.size > MAX_INSTRUCTIONS && !isReplayed())
-    return refuse("ERR regular expression exceeds the limit of 10000 instructions");
+    return refuse("ERR regular expression exceeds the limit of 10000 instructions", Cause.Unsupported);
   const length = StringNode.length(subject);
   const steps = CALL_STEPS + <u64>max(pattern.size, 1) * (length + 1);
   Budget.noteRepeated(steps);
   if (!Budget.spend(steps)) return refuseWork();
   const result = testRegex(slot, StringNode.bytes(subject), length);
-  if (result == REGEX_UNSUPPORTED) return refuse("ERR regular expression uses syntax that is not supported");
-  return result == REGEX_FAILED ? refuse("ERR regular expression could not be run: re2js failed") : result;
+  if (result == REGEX_UNSUPPORTED)
+    return refuse("ERR regular expression uses syntax that is not supported", Cause.Unsupported);
+  return result == REGEX_FAILED
+    ? refuse("ERR regular expression could not be run: re2js failed", Cause.Unsupported)
+    : result;
 }

@@ -1,8 +1,6 @@
 // Reads the tokens of a path's text. Spaces are allowed between any two tokens; other whitespace is not.
-import { Refusal } from "../../../wire/refusal";
+import { Cause, Refusal } from "../../../wire/refusal";
 import { Char } from "../characters";
-
-const SYNTAX_ERROR = "ERR invalid JSON path at position ";
 
 /** The result of `peek` at the end of the text. */
 export const END_OF_TEXT: i32 = -1;
@@ -79,12 +77,16 @@ export class Scanner {
 
   /** Returns the refusal for a syntax error at the current position, which counts bytes from 0. */
   expected(what: string): i32 {
-    const refusal = Refusal.begin(SYNTAX_ERROR).integer(this.at - this.start);
-    return refusal.text(": expected ").text(what).status();
+    const refusal = Refusal.begin("ERR invalid JSON path at position ", Cause.PathSyntax);
+    return refusal
+      .integer(this.at - this.start)
+      .text(": expected ")
+      .text(what)
+      .status();
   }
 }
 
 /** Returns true if the latest `compilePath` has returned `status` because of the syntax, and not because of a limit. */
 export function isInvalidPath(status: i32): bool {
-  return Refusal.startsWith(status, SYNTAX_ERROR);
+  return Refusal.hasCause(status, Cause.PathSyntax);
 }

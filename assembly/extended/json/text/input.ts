@@ -1,7 +1,7 @@
 // The state that the parser's functions share. Each function takes the address at which its token starts, pushes
 // the value on the Builder, and returns the address after the token. It returns FAILED after setting `status`.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
-import { Refusal } from "../../../wire/refusal";
+import { Cause, Refusal } from "../../../wire/refusal";
 import { Char } from "../characters";
 import { Builder } from "../tree/builder";
 import { Cell } from "../tree/cell";
@@ -48,7 +48,7 @@ export class Input {
   }
 
   /** Reports an error after the bytes before `next`. Columns count bytes; after a line feed, the column is 0. */
-  fail(next: usize, message: string): usize {
+  fail(next: usize, message: string, cause: Cause = Cause.Request): usize {
     let line: u32 = 1;
     let lineStart = this.start;
     for (let at = this.start; at < next; at++) {
@@ -56,7 +56,7 @@ export class Input {
       line++;
       lineStart = at + 1;
     }
-    const refusal = Refusal.begin(this.errorPrefix).text(message).text(" at line ").integer(line);
+    const refusal = Refusal.begin(this.errorPrefix, cause).text(message).text(" at line ").integer(line);
     this.status = refusal
       .text(" column ")
       .integer(next - lineStart)

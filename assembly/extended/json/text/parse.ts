@@ -2,7 +2,7 @@
 // RedisJSON. See input.ts for the conventions.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { isUtf8 } from "../../../base/utf8";
-import { refuse } from "../../../wire/refusal";
+import { Cause, refuse } from "../../../wire/refusal";
 import { Char } from "../characters";
 import { MAX_DEPTH, MAX_TEXT_BYTES, refuseSize } from "../limits";
 import { Builder } from "../tree/builder";
@@ -72,7 +72,7 @@ function readValue(input: Input, at: usize, depth: u32): usize {
   if (byte == Char.QUOTE) return readString(input, at);
   if (byte - Char.ZERO <= 9 || byte == Char.MINUS) return readNumber(input, at);
   if (byte == Char.OPEN_BRACE || byte == Char.OPEN_BRACKET) {
-    if (depth == MAX_DEPTH) return input.reject(at, "recursion limit exceeded");
+    if (depth == MAX_DEPTH) return input.fail(at + 1, "recursion limit exceeded", Cause.Depth);
     return byte == Char.OPEN_BRACE ? readObject(input, at, depth + 1) : readArray(input, at, depth + 1);
   }
   if (byte != Char.T && byte != Char.F && byte != Char.N) return input.reject(at, "expected value");

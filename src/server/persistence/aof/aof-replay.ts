@@ -135,6 +135,8 @@ export abstract class AofReplay implements DataReader {
 
   #createClient(): ClientConnection {
     const client = createStreamClient(this.parts.clients, unconnected(), {
+      // A script can keep earlier writes out of the file with `redis.set_repl`.
+      mayHaveOtherData: () => true,
       failed: (text, command) =>
         this.parts.log.warn(`A command from the append only file failed: ${text} (command '${command}')`),
       stopped: (what) => {

@@ -34,14 +34,14 @@ test("MERGE counts the objects that it creates", () => {
   expect(send(`MERGE k ${path} {"a":1}`)).toBe("OK");
 });
 
-longTest("a document has at most 128 MiB of text", () => {
+longTest("a document has at most 96 MiB of text", () => {
   const large = new JsonEngine();
   const request = (count: number) => ["JSON.SET", "k", `$[:${count}]`, `"${"x".repeat(2 ** 14 - 3)}"`];
-  const document = repeated("0", 2 ** 13);
+  const document = repeated("0", 6144);
   large.store(document);
-  expect(large.call(...request(2 ** 13))).toBe("-ERR the JSON document would exceed the limit of 128 MiB");
+  expect(large.call(...request(6144))).toBe("-ERR the JSON document would exceed the limit of 96 MiB");
   expect(large.stored()).toBe(document);
-  expect(large.call(...request(2 ** 13 - 1))).toBe("OK");
+  expect(large.call(...request(6144 - 1))).toBe("OK");
 });
 
 test("a command processes at most 512 MiB, unless it is replayed", () => {
