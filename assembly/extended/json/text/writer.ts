@@ -56,7 +56,11 @@ export class TextWriter {
     const limit = to + room - MARGIN_BYTES;
     const block = document.block;
     const lastVector = block + max(document.capacity, 16) - 16;
+    // The innermost frame is kept in variables, because each output byte would force its fields to be read again.
     let frame = this.frame(this.depth);
+    let slot = frame.slot;
+    let endSlot = frame.endSlot;
+    let closer = frame.closer;
     let cell = this.cell;
     let at = to;
     while (at < limit) {
@@ -76,14 +80,15 @@ export class TextWriter {
         }
       } else if (Cells.isContainer(cell)) {
         assert(this.depth < MAX_DEPTH);
+        frame.slot = slot;
         frame = this.frame(++this.depth);
-        frame.slot = <u32>(Container.items(node) - block);
-        frame.endSlot = frame.slot + Container.count(node) * Container.itemBytes(Cells.tag(cell));
-        frame.closer = Cells.isObject(cell) ? Char.CLOSE_BRACE : Char.CLOSE_BRACKET;
+        slot = <u32>(Container.items(node) - block);
+        frame.endSlot = endSlot = slot + Container.count(node) * Container.itemBytes(Cells.tag(cell));
+        frame.closer = closer = Cells.isObject(cell) ? Char.CLOSE_BRACE : Char.CLOSE_BRACKET;
         store<u8>(at++, Cells.isObject(cell) ? Char.OPEN_BRACE : Char.OPEN_BRACKET);
-        if (frame.slot != frame.endSlot) {
-          cell = load<Cell>(block + frame.slot);
-          frame.slot += CELL_BYTES;
+        if (slot != endSlot) {
+          cell = load<Cell>(block + slot);
+          slot += CELL_BYTES;
           continue;
         }
       } else if (Cells.tag(cell) == TAG_CONSTANT) {
@@ -92,19 +97,24 @@ export class TextWriter {
       } else {
         at += renderNumber(document, cell, at);
       }
-      for (; frame.slot == frame.endSlot; frame = this.frame(--this.depth)) {
-        if (frame.closer == 0) {
+      while (slot == endSlot) {
+        if (closer == 0) {
           this.cell = NO_CELL;
           return <u32>(at - to);
         }
-        store<u8>(at++, frame.closer);
+        store<u8>(at++, closer);
+        frame = this.frame(--this.depth);
+        slot = frame.slot;
+        endSlot = frame.endSlot;
+        closer = frame.closer;
       }
       // In an object, an odd number of cells remains after a key.
-      const isAfterKey = frame.closer == Char.CLOSE_BRACE && ((frame.endSlot - frame.slot) & CELL_BYTES) != 0;
-      store<u8>(at++, isAfterKey ? Char.COLON : Char.COMMA);
-      cell = load<Cell>(block + frame.slot);
-      frame.slot += CELL_BYTES;
+      const isAfterKey = u32(closer == Char.CLOSE_BRACE) & ((endSlot - slot) / CELL_BYTES);
+      store<u8>(at++, select(Char.COLON, Char.COMMA, isAfterKey));
+      cell = load<Cell>(block + slot);
+      slot += CELL_BYTES;
     }
+    frame.slot = slot;
     this.cell = cell;
     return <u32>(at - to);
   }
