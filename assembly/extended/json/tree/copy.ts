@@ -49,10 +49,10 @@ export function copyDocument(to: Document, from: Document): bool {
   return to.claimReserve();
 }
 
-/** Compacts a document if a quarter of it is garbage. The cost is proportional to the writes that left it. */
+/** Compacts a document if an eighth of it is garbage. The cost is proportional to the writes that left it. */
 export function compactIfNeeded(document: Document): void {
   document.updateReserve();
-  if (document.garbageBytes < max(MIN_GARBAGE_BYTES, document.usedBytes >> 2)) return;
+  if (document.garbageBytes < max(MIN_GARBAGE_BYTES, document.usedBytes >> 3)) return;
   // The copy may use the reserve, because the original is freed. Otherwise a full node would never compact.
   const writeKind = load<u32>(STATE_WRITE_KIND);
   store<u32>(STATE_WRITE_KIND, WRITE_NONE);

@@ -121,7 +121,9 @@ export class Document {
   private grow(bytes: u32): bool {
     if (bytes > MAX_BLOCK_BYTES - this.usedBytes) return false;
     const needed = this.usedBytes + bytes;
-    return this.resizeTo(min(needed + (needed >> 3), MAX_BLOCK_BYTES)) || this.resizeTo(needed);
+    // The heap's size classes give a small block enough room to grow.
+    const spare = this.isLarge() ? needed >> 3 : 0;
+    return this.resizeTo(min(needed + spare, MAX_BLOCK_BYTES)) || this.resizeTo(needed);
   }
 
   private resizeTo(bytes: u32): bool {
