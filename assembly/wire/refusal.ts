@@ -20,7 +20,7 @@ export const enum Cause {
   Depth,
   Size,
   PathSyntax,
-  /** Another limit, or a missing feature. */
+  /** Another limit, a missing feature, or syntax that another server may know. */
   Unsupported,
 }
 

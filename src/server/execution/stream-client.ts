@@ -14,7 +14,9 @@ import {
   PAYLOAD_DAMAGED,
   PAYLOAD_REJECTED,
   SELECT_IN_CLUSTER,
+  SYNTAX,
   UNSUPPORTED_PAYLOAD_PREFIX,
+  wrongArgumentCount,
 } from "../../resp/errors.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
@@ -43,9 +45,15 @@ function fatalCauseOf(error: string): string | undefined {
 /** RedisBloom propagates an addition that a full filter has refused. Every other propagated write has succeeded. */
 const FILTER_IS_FULL = "ERR non scaling filter is full";
 
+/** True if a module's command has failed for a limit or for its form, which other data cannot excuse. */
+const isUnsupported = (error: string, command: string): boolean =>
+  error.endsWith(UNSUPPORTED_SUFFIX) ||
+  error === SYNTAX.message ||
+  error === wrongArgumentCount(command).message;
+
 /** Describes a failed write to a JSON document or a Bloom filter, if it must stop the replay. */
 function moduleCauseOf(error: string, command: string, listener: StreamListener): string | undefined {
-  if (listener.mayHaveOtherData?.() === true && !error.endsWith(UNSUPPORTED_SUFFIX)) return undefined;
+  if (listener.mayHaveOtherData?.() === true && !isUnsupported(error, command)) return undefined;
   const row = commandTable.rows.find(({ fullName }) => fullName === command);
   if (row?.command.flags.includes("module") !== true || error === FILTER_IS_FULL) return undefined;
   return `a ${command.toUpperCase()} that fails here (${toUnicode(error)})`;

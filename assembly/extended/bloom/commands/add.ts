@@ -4,7 +4,7 @@ import { Events } from "../../../keyspace/events";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { NOT_OPEN, closeWithArray, openReply } from "../../../wire/deferred";
-import { refuse } from "../../../wire/refusal";
+import { Cause, refuse } from "../../../wire/refusal";
 import { BOOLEAN_BYTES, MAX_LINE_BYTES, Reply, replyBoolean, replyError } from "../../../wire/reply";
 import { ADDED, Chain, FULL, NON_SCALING } from "../chain";
 import { Spares } from "../growth";
@@ -57,7 +57,7 @@ export function bfInsert(): i32 {
 
 function parseNumericOption(parameters: Parameters, at: u32): i32 {
   const isCapacity = hasLetter(at, 0, "c");
-  if (!isCapacity && !hasLetter(at, 0, "e")) return refuse("Unknown argument received");
+  if (!isCapacity && !hasLetter(at, 0, "e")) return refuse("Unknown argument received", Cause.Unsupported);
   if (at + 1 == Args.count()) return REFUSED_ARITY;
   if (isCapacity) return parameters.parseCapacity(at + 1) == VALID ? 0 : refuse("Bad capacity");
   if (hasLetter(at, 1, "r")) return parameters.parseErrorRate(at + 1) == VALID ? 0 : refuse("Bad error rate");

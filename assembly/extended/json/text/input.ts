@@ -48,7 +48,7 @@ export class Input {
   }
 
   /** Reports an error after the bytes before `next`. Columns count bytes; after a line feed, the column is 0. */
-  fail(next: usize, message: string, cause: Cause = Cause.Request): usize {
+  fail(next: usize, message: string, cause: Cause = Cause.Unsupported): usize {
     let line: u32 = 1;
     let lineStart = this.start;
     for (let at = this.start; at < next; at++) {

@@ -146,6 +146,19 @@ test("a failed write stops a replica, unless the replica evicts keys", () => {
   expect(logOf(node).match(/CRITICAL.*json.arrappend/g)).toHaveLength(3);
 });
 
+test("a write in a form that slotmesh lacks stops a replay that may have other data", () => {
+  const node = masterAfter("JSON.SET doc $ []", "REPLICAOF 127.0.0.1 0");
+  node.replication.state.hasLocalWrites = true;
+  expect(stopOf(node, APPEND_TO_MISSING)).toBeUndefined();
+  const requests = [
+    "BF.INSERT filter TIGHTENING 0.5 ITEMS a",
+    "JSON.TOGGLE doc",
+    "JSON.SET doc $ 1 UNKNOWN",
+    "JSON.SET doc $ Infinity",
+  ];
+  expect(requests.filter((request) => stopOf(node, request) === undefined)).toEqual([]);
+});
+
 test("a write with an option that needs RESP3 succeeds in the stream, which is RESP2", () => {
   const node = masterAfter('JSON.SET doc $ [1,2,{"a":[1.5,true,null]}]');
   expect(
