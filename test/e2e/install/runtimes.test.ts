@@ -61,8 +61,12 @@ describe("one cluster under three runtimes", () => {
     // Each key is in a slot of the master under that runtime.
     const key = { bun: "b", deno: "c", node: "a" }[runtime];
     const { port } = servers[RUNTIMES.indexOf(runtime)]!;
-    await redisCli(["-c", "-p", port, "JSON.SET", key, "$", '["a1","b"]']);
-    expect((await redisCli(["-c", "-p", port, "JSON.GET", key, '$[?(@=~"[0-9]")]'])).trim()).toBe('["a1"]');
+    // With the short node timeout, a stall can take the cluster down for a moment.
+    await eventually(async () => {
+      await redisCli(["-c", "-p", port, "JSON.SET", key, "$", '["a1","b"]']);
+      expect((await redisCli(["-c", "-p", port, "JSON.GET", key, '$[?(@=~"[0-9]")]'])).trim()).toBe('["a1"]');
+      return true;
+    });
   });
 
   test.each(variants(RUNTIMES, 2))(

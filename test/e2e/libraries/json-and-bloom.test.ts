@@ -4,19 +4,27 @@ import { createClient, createCluster } from "redis";
 import { startCluster, startServer } from "../../../src/embed/index.ts";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
 
+/** node-redis's timeouts of 5 s are too short for a busy machine. */
+const socket = { connectTimeout: 600_000 };
+const commandOptions = { timeout: 600_000 };
+
 /** Starts a server. Returns a function that creates a client of it. */
 async function serverClients(scope: Scope) {
   const server = await startServer();
   scope.defer(() => server.stop());
-  return (RESP: 2 | 3) => createClient({ url: server.url, RESP });
+  return (RESP: 2 | 3) => createClient({ url: server.url, RESP, socket, commandOptions });
 }
 
 /** Starts three masters. Returns a function that creates a client of them. */
 async function clusterClients(scope: Scope) {
-  const cluster = await startCluster({ masters: 3, replicas: 0, config: { "cluster-node-timeout": 60_000 } });
+  const cluster = await startCluster({
+    masters: 3,
+    replicas: 0,
+    config: { "cluster-node-timeout": 600_000 },
+  });
   scope.defer(() => cluster.stop());
   const rootNodes = cluster.ports.map((port) => ({ url: `redis://127.0.0.1:${port}` }));
-  return (RESP: 2 | 3) => createCluster({ rootNodes, RESP });
+  return (RESP: 2 | 3) => createCluster({ rootNodes, RESP, defaults: { socket }, commandOptions });
 }
 
 /** In a cluster of three masters, each of these hash tags belongs to another master. */

@@ -36,11 +36,13 @@ async function expectReplicated(master: Client, replica: Client): Promise<void> 
   expect(await replica.must("DEBUG", "DIGEST")).toBe(await master.text("DEBUG", "DIGEST"));
 }
 
-/** Returns the severity and the nodes of each finding about types. */
-const typeFindings = (survey: Survey): string[] =>
-  diagnose(survey)
-    .findings.filter(({ id }) => id === "replica-lacks-type")
-    .map(({ severity, nodes }) => `${severity} ${nodes.join(" ")}`);
+/** Compares the severity and the nodes of each finding about types. Polls, because a survey waits only 5 s for a node. */
+const untilTypeFindings = (survey: () => Promise<Survey>, expected: string[]): Promise<true> =>
+  eventually(async () => {
+    const findings = diagnose(await survey()).findings.filter(({ id }) => id === "replica-lacks-type");
+    expect(findings.map(({ severity, nodes }) => `${severity} ${nodes.join(" ")}`)).toEqual(expected);
+    return true;
+  }, "the findings about types");
 
 longTest(
   "the values survive an RDB, both forms of the AOF, MIGRATE, a full sync and a partial resync",
@@ -134,11 +136,11 @@ test("doctor names a standalone Redis replica only while the master has such key
   await master.ok("JSON.SET", "doc", "$", "{}");
   await untilText(master, ["INFO", "replication"], `unconfirmed_replicas:${redis.address}`);
   const narrow = { host: "127.0.0.1", port: server.port, username: "narrow", password: "secret" };
-  expect(typeFindings(await surveyServer(narrow))).toEqual([`serious ${redis.address}`]);
+  await untilTypeFindings(() => surveyServer(narrow), [`serious ${redis.address}`]);
   await redis.stop();
-  expect(typeFindings(await surveyServer(narrow))).toEqual([`warning ${redis.address}`]);
+  await untilTypeFindings(() => surveyServer(narrow), [`warning ${redis.address}`]);
   await master.must("DEL", "doc");
-  expect(typeFindings(await surveyServer(narrow))).toEqual([]);
+  await untilTypeFindings(() => surveyServer(narrow), []);
 });
 
 test("a Redis cluster node gets neither a failover, also for placement, nor slots with such keys", async () => {
@@ -167,9 +169,7 @@ test("a Redis cluster node gets neither a failover, also for placement, nor slot
   const cluster = await LiveCluster.connect({ host: "127.0.0.1", port: server.port });
   scope.defer(() => cluster.close());
   const { nodes } = await cluster.untilAgreed();
-  expect(typeFindings(await new ClusterSurveyor().survey(cluster))).toEqual([
-    `serious ${redisReplica.address}`,
-  ]);
+  await untilTypeFindings(() => new ClusterSurveyor().survey(cluster), [`serious ${redisReplica.address}`]);
   const refusal = `${redisReplica.address} cannot store the Bloom filters (MBbloom--) of ${server.address}`;
   const node = await replica.text("CLUSTER", "MYID");
   const dialogue = new RecordingDialogue();
