@@ -5,12 +5,12 @@ import { startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 
-test("an array grows although its usual spare capacity would exceed the largest block", async () => {
+test("one of the largest arrays grows in a block with the most garbage", async () => {
   const items = 50_000_000;
   const client = await (await startSlotmesh(scope, { "cluster-enabled": "no" })).connect();
   await client.must("JSON.SET", "k", "$", `[${"0,".repeat(items - 1)}0]`);
-  // The replaced strings leave 50 MB of garbage.
-  for (let i = 0; i < 100; i++) {
+  // The replaced strings leave just under an eighth of garbage, so the document is not compacted.
+  for (let i = 0; i < 55; i++) {
     await client.must("JSON.SET", "k", "$[0]", `"${"x".repeat(500_000)}"`);
     await client.must("JSON.SET", "k", "$[0]", 0);
   }
