@@ -421,7 +421,7 @@ export type NameOf<V> = { [N in Name]: [ValueOf<N>] extends [V] ? N : never }[Na
 
 /** Redis keywords that are not settings, each with the reason why slotmesh rejects it. */
 export const REJECTED_DIRECTIVES: Readonly<Record<string, string>> = {
-  loadmodule: "modules are not supported",
+  loadmodule: "loadable modules are not supported",
   "test-memory": "slotmesh has no memory test; use memtester or memtest86",
   "check-system":
     "slotmesh has no system checks: redis-server's checks concern fork(), which slotmesh does not use",

@@ -97,5 +97,5 @@ export const isDataModuleLine = ([name = "", value]: readonly string[]): boolean
 /** Returns why a line that `isDataModuleLine` accepts is ignored. */
 export function ignoredModuleReason([name = "", value = ""]: readonly string[]): string {
   if (name.toLowerCase() !== "loadmodule") return "the settings of modules are not supported";
-  return BUILT_IN_REASONS[DATA_MODULE.exec(value)![2]!] ?? "modules are not supported";
+  return BUILT_IN_REASONS[DATA_MODULE.exec(value)![2]!] ?? "loadable modules are not supported";
 }

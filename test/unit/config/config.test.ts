@@ -291,7 +291,7 @@ describe("configuration at startup", () => {
     ["replicaof 127.0.0.1", "wrong number of arguments"],
     ["replicaof 127.0.0.1 99999", "Invalid master port"],
     ["logfile 'a", "Unbalanced quotes in configuration line"],
-    ["loadmodule x", "modules are not supported"],
+    ["loadmodule x", "loadable modules are not supported"],
     ["rename-command GET", "Bad directive or wrong number of arguments"],
     ["rename-comand GET x", "Bad directive or wrong number of arguments: did you mean 'rename-command'?"],
     [

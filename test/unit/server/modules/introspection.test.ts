@@ -61,7 +61,7 @@ test("the statistics count an error without a code under its first word, as Redi
 test.each([
   ["loadmodule /usr/lib/redis/modules/rejson.so", "JSON is built in"],
   ["loadmodule redisbloom.so", "Bloom filters are built in"],
-  ["loadmodule redistimeseries.so", "modules are not supported"],
+  ["loadmodule redistimeseries.so", "loadable modules are not supported"],
   ["cf-bucket-size 4", "the settings of modules are not supported"],
 ])("the line %j is ignored with its reason", (line, reason) => {
   expect(ignoredModuleReason(line.split(" "))).toStartWith(reason);
