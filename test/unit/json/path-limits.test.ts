@@ -3,6 +3,7 @@ import "../../support/debug-engine.ts";
 import { expect, test } from "bun:test";
 import { EXPIRED_ALIVE } from "../../../assembly/abi.ts";
 import { InProcess } from "../../support/engine/inprocess.ts";
+import { repeated } from "../../support/json/command-cases.ts";
 import { longTest } from "../../support/repetitions.ts";
 import { type Argument, plain } from "../../support/resp.ts";
 
@@ -13,7 +14,6 @@ const call = (...args: Argument[]) => plain(engine.run(...args).reply.value);
 const replay = (...args: Argument[]) => engine.memory.withExpired(EXPIRED_ALIVE, () => call(...args));
 const store = (text: string) => engine.must("JSON.SET", "k", "$", text);
 const nested = (depth: number) => `${"[".repeat(depth)}1${"]".repeat(depth)}`;
-const repeated = (item: string, count: number) => `[${Array(count).fill(item).join()}]`;
 
 /** Returns a path that compares two equal strings `count` times, which is many steps in little time. */
 const comparing = (count: number) => `$.a${repeated("0", count)}[?(@ != $.b)]`;

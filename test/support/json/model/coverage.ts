@@ -3,7 +3,7 @@ import { type Match, outermost, valueAt } from "./paths.ts";
 import { CELL_LIMIT, INDEXED_MEMBERS, LARGE_COUNT, LONG_STRING_BYTES } from "./random-values.ts";
 import { childrenOf, depthOf, isArray, isObject, isString, type Json, MAX_DEPTH } from "./values.ts";
 
-/** Each function tells whether a value is above a threshold, and returns undefined for other types. */
+/** Each function returns whether a value is above a threshold, and returns undefined for other types. */
 const THRESHOLDS: Readonly<Record<string, (value: Json) => boolean | undefined>> = {
   "long string": (value) => (isString(value) ? Buffer.byteLength(value) >= LONG_STRING_BYTES : undefined),
   "large array": (value) => (isArray(value) ? value.length >= LARGE_COUNT : undefined),

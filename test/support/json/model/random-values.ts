@@ -83,7 +83,7 @@ export class RandomValues {
   /** Returns an object for JSON.MERGE. A null removes a member. */
   patch(names: readonly string[], depth = 2): JsonObject {
     const { random } = this;
-    // Some of so many removals from an index wrap around its end.
+    // With many removals, some wrap around the end of the index.
     if (names.length >= INDEXED_MEMBERS && random.chance(0.7))
       return new Map(
         random
