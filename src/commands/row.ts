@@ -126,6 +126,11 @@ export interface Command {
   readonly channels?: "first" | "all" | "patterns";
   /** True if the request needs read permission for the key at index `at`, although its spec lacks `access`. */
   readonly readsKey?: (args: Args, at: number) => boolean;
+  /**
+   * The most memory that the command can need per byte of its request, if it finds out only while it runs. No key is
+   * evicted for a request whose worst case exceeds an empty node.
+   */
+  readonly maxGrowth?: (args: Args) => number;
   /** The command moves whole slots, so its user needs read and write access to all keys. */
   readonly needsAllKeys?: true;
   /** The version of Redis, or of the module if the command has the flag `module`. */

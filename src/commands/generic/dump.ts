@@ -1,6 +1,7 @@
 // DUMP and RESTORE, which serialize and deserialize a value in Redis's RDB payload format. RESTORE-ASKING is
 // the variant that MIGRATE sends: it is also accepted for a slot that is being imported.
 import { EVENT_DEL, EVENT_RESTORE } from "../../../assembly/abi.ts";
+import { RDB_TYPE_MODULE } from "../../../assembly/rdb/format.ts";
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
 import { LOOKUP_READ, type Keys } from "../../engine/keys.ts";
@@ -24,6 +25,7 @@ import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { hasPassed, MAX_EXPIRY_MS, formatExpiry } from "../expiry.ts";
 import { keyAt } from "../family.ts";
+import { documentGrowth } from "../json/rows.ts";
 import type { Command } from "../row.ts";
 import { propagatePortably } from "./portable-restore.ts";
 
@@ -160,6 +162,7 @@ export const restoreRow = {
     "key ttl:integer serialized-value [REPLACE ^3.0.0] [ABSTTL ^5.0.0] [IDLETIME seconds:integer ^5.0.0] " +
     "[FREQ frequency:integer ^5.0.0]",
   isIncremental: true,
+  maxGrowth: (args) => (args.view(3)[0] === RDB_TYPE_MODULE ? documentGrowth() : 0),
   run: restore,
   shortcut: { run: engine.restore },
 } as const satisfies Partial<Command>;

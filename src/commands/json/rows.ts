@@ -13,11 +13,15 @@ const QUESTION_MARK = 0x3f;
 const hasFilter = (args: Args, at: number): boolean =>
   at + 1 < args.count && args.view(at + 1).includes(QUESTION_MARK);
 
+/** The worst case for a document and its part of the memory reserve: an array of floats such as `1e-9`. */
+export const documentGrowth = (): number => 24;
+
 export const jsonDocuments = family("json", [
   {
     name: "json.arrappend",
     arity: -3,
     flags: ["write", "denyoom", "module"],
+    maxGrowth: documentGrowth,
     keys: [keyAt(1, "RW", "insert")],
     readsKey: hasFilter,
     since: "1.0.0",
@@ -41,6 +45,7 @@ export const jsonDocuments = family("json", [
     name: "json.arrinsert",
     arity: -5,
     flags: ["write", "denyoom", "module"],
+    maxGrowth: documentGrowth,
     keys: [keyAt(1, "RW", "insert")],
     readsKey: hasFilter,
     since: "1.0.0",
@@ -147,6 +152,7 @@ export const jsonDocuments = family("json", [
     name: "json.merge",
     arity: -4,
     flags: ["write", "denyoom", "module"],
+    maxGrowth: documentGrowth,
     keys: [keyAt(1, "RW", "update")],
     readsKey: hasFilter,
     since: "2.6.0",
@@ -173,6 +179,7 @@ export const jsonDocuments = family("json", [
     name: "json.mset",
     arity: -4,
     flags: ["write", "denyoom", "module"],
+    maxGrowth: documentGrowth,
     keys: [keysFrom(1, -1, 3, "RW", "update")],
     readsKey: hasFilter,
     since: "2.6.0",
@@ -251,6 +258,7 @@ export const jsonDocuments = family("json", [
     name: "json.set",
     arity: -4,
     flags: ["write", "denyoom", "module"],
+    maxGrowth: documentGrowth,
     keys: [keyAt(1, "RW", "update")],
     readsKey: hasFilter,
     since: "1.0.0",
@@ -263,6 +271,7 @@ export const jsonDocuments = family("json", [
     name: "json.strappend",
     arity: -3,
     flags: ["write", "denyoom", "module"],
+    maxGrowth: documentGrowth,
     keys: [keyAt(1, "RW", "insert")],
     readsKey: (args, at) => args.count > 3 && hasFilter(args, at),
     since: "1.0.0",

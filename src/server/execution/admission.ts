@@ -54,7 +54,15 @@ interface InFlightGuard {
 }
 
 interface AdmissionParts extends Parts<
-  "table" | "config" | "conditions" | "databaseScope" | "clients" | "eviction" | "tracking"
+  | "table"
+  | "args"
+  | "config"
+  | "conditions"
+  | "databaseScope"
+  | "clients"
+  | "eviction"
+  | "memoryCeiling"
+  | "tracking"
 > {
   readonly scripting: { readonly busy: ReplyError | undefined };
   readonly router: Router;
@@ -102,7 +110,7 @@ export class Admission {
     if (redirect !== undefined) return redirect;
     const { busy } = scripting;
     if (busy !== undefined) return (table.flags[id]! & flagBit.allow_busy) === 0 ? busy : undefined;
-    if ((closed & NEEDS_EVICTION) !== 0 && this.lacksMemory(client) && this.#needsMemory(closed, id))
+    if ((closed & NEEDS_EVICTION) !== 0 && this.lacksMemory(client, id) && this.#needsMemory(closed, id))
       return errors.OUT_OF_MEMORY;
     const diskError = this.#diskError(closed);
     if (diskError !== undefined) return diskError;
@@ -140,13 +148,16 @@ export class Admission {
   }
 
   /** Evicts keys as far as the policy allows. Returns true if the node is still too full for the request. */
-  lacksMemory(client: ClientConnection): boolean {
-    const { conditions, eviction, tracking } = this.parts;
+  lacksMemory(client: ClientConnection, id?: number): boolean {
+    const { args, conditions, eviction, memoryCeiling, table, tracking } = this.parts;
     if (!conditions.isMemoryLimited) return false;
     const { decoder, transaction } = client;
     const requestBytes = decoder.at - decoder.start + (transaction?.queue.length ?? 0);
     // EXEC has already made room for the scripts in its transaction.
-    const hasRoom = eviction.freeMemory(client.isExecuting ? 0 : requestBytes);
+    const needsRoom =
+      !client.isExecuting &&
+      (id === undefined || memoryCeiling.mayEvictFor(client, table.rows[id]!.command, args));
+    const hasRoom = eviction.freeMemory(needsRoom ? requestBytes : 0);
     tracking.onEvicted(client);
     return !hasRoom;
   }

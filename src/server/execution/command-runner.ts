@@ -191,9 +191,11 @@ export class CommandRunner {
   }
 
   #makeRoom(client: ClientConnection, id: number, attempt: number): boolean {
-    const { memoryCeiling, replies } = this.parts;
+    const { args, memoryCeiling, replies, table } = this.parts;
     if (replies.length === 0) replies.reset();
-    return memoryCeiling.makeRoom(client, this.#writeKinds[id] === WRITE_ADDS, attempt);
+    const mayEvict =
+      this.#writeKinds[id] === WRITE_ADDS && memoryCeiling.mayEvictFor(client, table.rows[id]!.command, args);
+    return memoryCeiling.makeRoom(client, mayEvict, attempt);
   }
 
   /** Sends a REPLY_BY_REFERENCE. Returns the bytes sent, or 0 if the reply must go through the arena. */

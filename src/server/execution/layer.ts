@@ -225,7 +225,7 @@ function createChecks(
   const { args, conditions, config, databaseScope, gates, keys, links, memory, rdb, requests, table } =
     lower.base;
   const { clients, logs } = lower.connections;
-  const { changes, eviction, feed } = lower.writes;
+  const { changes, eviction, memoryCeiling, feed } = lower.writes;
   const { tracking } = lower.pubsub;
 
   const router = new Router(table, requests, args, declared);
@@ -245,12 +245,14 @@ function createChecks(
   const restores = new SteppedRestores({ args, changes, keys, memory, rdb, runRequests });
   const faults = new RequestFaults({ gates, memory, router, table });
   const admission = new Admission({
+    args,
     clients,
     conditions,
     config,
     databaseScope,
     eviction,
     faults,
+    memoryCeiling,
     restores,
     router,
     scripting,

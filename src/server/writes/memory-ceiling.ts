@@ -1,6 +1,8 @@
 // Applies `memory-ceiling`, and makes room when an allocation has failed although its request was admitted. That
 // happens if free memory is fragmented, or if a command creates more data than its request contains.
+import type { Command } from "../../commands/row.ts";
 import type { Config } from "../../config/config.ts";
+import type { Args } from "../../engine/args.ts";
 import type { Ceiling, Shortage } from "../../engine/ceiling.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -42,6 +44,13 @@ export class MemoryCeiling {
             "less a reserve). maxmemory-policy applies at that size. Add masters to store more.",
         );
     });
+  }
+
+  /** Returns false if the client's current request might fail even after all keys have been evicted. */
+  mayEvictFor({ decoder }: ClientConnection, { maxGrowth }: Command, args: Args): boolean {
+    if (maxGrowth === undefined) return true;
+    const { heapBytes, fixedReserveBytes } = this.#ceiling;
+    return maxGrowth(args) * (decoder.at - decoder.start) <= heapBytes - fixedReserveBytes;
   }
 
   /**

@@ -8,9 +8,12 @@ import { heapShape } from "../../../../src/engine/shapes.ts";
 import { unconnected } from "../../../../src/io/sockets.ts";
 import { createStreamClient } from "../../../../src/server/execution/stream-client.ts";
 import { fileScope } from "../../../support/cleanup.ts";
+import { eventually } from "../../../support/eventually.ts";
 import { slotOf } from "../../../support/load/slots.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";
 import { pickSeeds, Random } from "../../../support/random.ts";
+import { jsonForm } from "../../../support/rdb/module-forms.ts";
+import { payload } from "../../../support/rdb/rdbforms.ts";
 import { repetitions, variants } from "../../../support/repetitions.ts";
 import { type Argument, encodeRequest } from "../../../support/resp.ts";
 
@@ -143,6 +146,23 @@ describe("with an eviction policy", () => {
     expect(subject.ask("SET", "huge", bytes(70 * MIB))).toStartWith("-OOM");
     expect(subject.peer.isFinished).toBe(true);
     expect(subject.node.keys.databases.total()).toBe(100);
+  });
+
+  test("a JSON document evicts keys only if it is certain to fit", async () => {
+    const subject = new Subject({ ...LRU, "memory-ceiling": "16mb" });
+    const documentOf = (kib: number) => JSON.stringify(Array(kib * 8).fill("x".repeat(125)));
+    const evicted = () => subject.field("evicted_keys");
+    subject.must("DEBUG", "POPULATE", 900, "key", 1500);
+    const tooLarge = documentOf(1536);
+    expect(subject.ask("JSON.SET", "document", "$", tooLarge)).toStartWith("-OOM");
+    const restored = subject.ask("RESTORE", "document", 0, payload(jsonForm(3, tooLarge)));
+    expect(
+      await eventually(() => restored || subject.peer.takeOutput() || undefined, "the reply"),
+    ).toStartWith("-OOM");
+    expect(evicted()).toBe(0);
+    for (let i = 0; i < 30; i++)
+      expect(subject.ask("JSON.SET", `document${i}`, "$", documentOf(100))).toBe(OK);
+    expect(evicted()).toBeGreaterThan(0);
   });
 });
 
