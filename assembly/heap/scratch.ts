@@ -36,6 +36,14 @@ export class Scratch {
     return this.end() - bytes;
   }
 
+  /** Adds a u32. Returns false if out of memory. */
+  @inline push(value: u32): bool {
+    if (!this.reserve(sizeof<u32>())) return false;
+    store<u32>(this.end(), value);
+    this.length += sizeof<u32>();
+    return true;
+  }
+
   /** Empties the list and frees its buffer. Call it before the command returns. */
   @inline clear(): void {
     this.length = 0;

@@ -1,7 +1,7 @@
 // Limits the work that the paths of one command can cause. The unit is a step: roughly the time to visit one
 // value. The count depends only on the paths and on the documents' values, so it is the same on every node.
 //
-// The limits grow with the largest document of the command, so that one pass over any document is possible.
+// The limits grow with the largest document of the command, so that a path can scan any document once.
 // They do not apply to a replayed write: the master has executed it, and a refusal would make this node diverge.
 import { isReplayed } from "../../base/replay";
 import { Refusal } from "../../wire/refusal";

@@ -7,7 +7,7 @@ import { Cause, Refusal, refuse } from "../../wire/refusal";
 import { readCbor } from "./cbor/read";
 import { parseDocument } from "./text/parse";
 import { MIN_PIECE_BYTES, TEXT_WRITER_BYTES, TextWriter } from "./text/writer";
-import { compactIfNeeded } from "./tree/copy";
+import { shrinkToFit } from "./tree/copy";
 import { Document } from "./tree/document";
 
 export const TEXT_VERSION: u32 = 3;
@@ -45,8 +45,7 @@ export function loadField(document: Document): i32 {
       ? readCbor(document, Field.text, Field.textLength)
       : parseDocument(document, Field.text, Field.textLength);
   if (status != 0) return explainRefusal(status);
-  compactIfNeeded(document); // duplicate keys leave garbage
-  document.trim();
+  shrinkToFit(document);
   return 0;
 }
 

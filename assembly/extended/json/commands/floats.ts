@@ -4,7 +4,7 @@ import { isWord } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
 import { Cell, Cells } from "../tree/cell";
 import { Document } from "../tree/document";
-import { ArrayNode, Container, ObjectNode } from "../tree/nodes";
+import { Container } from "../tree/nodes";
 import { doubleOf } from "../tree/scalars";
 import { isArrayOf, isFloat } from "./filters";
 
@@ -23,7 +23,7 @@ export function checkFloatRange(document: Document, cell: Cell, limit: f64): i32
   const hasFloats = isArrayOf(document, cell, isFloat);
   let status = 0;
   for (let i: u32 = 0; i < Container.count(node) && status == 0; i++) {
-    const item = Cells.isArray(cell) ? ArrayNode.item(node, i) : ObjectNode.value(node, i);
+    const item = document.child(cell, i);
     if (!hasFloats) status = checkFloatRange(document, item, limit);
     else if (abs(doubleOf(document, item)) >= limit)
       status = refuse("ERR value out of range for the FPHA type");

@@ -97,17 +97,10 @@ function readOptions(request: Request): i32 {
       if (!isResp3() && pathCount() == 0) return refuseFormatInResp2();
       if (++i < Args.count()) request.option = formatOf(i, "STRING");
       if (request.option == FORMAT_UNKNOWN) return refuseReplyFormat();
-    } else if (!isWord(i, "NOESCAPE") && !addPath(i)) return REFUSED_OUT_OF_MEMORY;
+    } else if (!isWord(i, "NOESCAPE") && !PATHS.push(i)) return REFUSED_OUT_OF_MEMORY;
     if (i == Args.count()) return REFUSED_ARITY;
   }
-  return pathCount() > 0 || addPath(NO_PATH) ? 0 : REFUSED_OUT_OF_MEMORY;
-}
-
-/** Returns false if out of memory. */
-function addPath(index: u32): bool {
-  const at = PATHS.extend(sizeof<u32>());
-  if (at != 0) store<u32>(at, index);
-  return at != 0;
+  return pathCount() > 0 || PATHS.push(NO_PATH) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
 function pathCount(): u32 {

@@ -13,7 +13,7 @@ import { findParent } from "../path/evaluate";
 import { Matches } from "../path/matches";
 import { Path, PathId } from "../path/program";
 import { Cells } from "../tree/cell";
-import { compactIfNeeded } from "../tree/copy";
+import { shrinkToFit } from "../tree/copy";
 import { Document, NO_SLOT } from "../tree/document";
 import { Location } from "../tree/location";
 import { NOT_FOUND, findMember } from "../tree/members";
@@ -40,11 +40,6 @@ export function replaceRoot(request: Request, value: Document): i32 {
   request.changes++;
   shrinkToFit(value);
   return Journal.swap(request.document, value);
-}
-
-function shrinkToFit(parsed: Document): void {
-  compactIfNeeded(parsed);
-  parsed.trim();
 }
 
 /** Replaces the matches with the operand. */

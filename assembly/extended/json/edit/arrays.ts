@@ -2,7 +2,7 @@
 import { CELL_BYTES, Cell, NO_CELL } from "../tree/cell";
 import { copyValue } from "../tree/copy";
 import { Document } from "../tree/document";
-import { Measure } from "../tree/measure";
+import { Measure, DELIMITER_BYTES } from "../tree/measure";
 import { ArrayNode, Container } from "../tree/nodes";
 import { growContainer, setCount } from "./containers";
 import { Journal } from "./journal";
@@ -20,10 +20,9 @@ export function insertItems(
   const added = Container.count(source.node(items));
   let status = growContainer(document, slot, added);
   if (status != 0) return status;
-  const BRACKETS: u32 = 2;
   const measure = Measure.of(source, items);
   const nodeBytes = measure.nodeBytes - added * CELL_BYTES - Container.headBytes(added);
-  status = makeRoom(document, nodeBytes, measure.textBytes - BRACKETS, depth + measure.depth);
+  status = makeRoom(document, nodeBytes, measure.textBytes - DELIMITER_BYTES, depth + measure.depth);
   if (status != 0) return status;
   const array = document.node(document.cellAt(slot));
   const count = Container.count(array);

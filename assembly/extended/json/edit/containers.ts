@@ -1,7 +1,7 @@
 // The edits that arrays and objects share. See values.ts for the conventions.
 import { Cells } from "../tree/cell";
 import { Document, MAX_BLOCK_BYTES } from "../tree/document";
-import { Measure } from "../tree/measure";
+import { Measure, DELIMITER_BYTES } from "../tree/measure";
 import { Index } from "../tree/members";
 import { Container } from "../tree/nodes";
 import { Journal } from "./journal";
@@ -41,10 +41,9 @@ export function clearContainer(document: Document, slot: u32): i32 {
   const node = document.node(document.cellAt(slot));
   const status = Journal.save(document, node, Container.headBytes(0));
   if (status != 0) return status;
-  const BRACKETS: u32 = 2;
   const measure = Measure.of(document, document.cellAt(slot));
   document.garbageBytes += measure.nodeBytes - Container.headBytes(0);
-  document.textBytes -= measure.textBytes - BRACKETS;
+  document.textBytes -= measure.textBytes - DELIMITER_BYTES;
   Container.init(node, 0, 0);
   return 0;
 }

@@ -7,6 +7,7 @@ import { Budget } from "../budget";
 import { Journal } from "./journal";
 import { addMember, removeMember } from "./objects";
 import { discard, makeRoom, setValue } from "./values";
+import { DELIMITER_BYTES } from "../tree/measure";
 
 /** The cost of one lookup, apart from its key. */
 const LOOKUP_BYTES: u32 = 16;
@@ -54,10 +55,9 @@ function mergeMember(
 }
 
 function setEmptyObject(document: Document, slot: u32, depth: u32, capacity: u32): i32 {
-  const BRACES: u32 = 2;
   const size = Container.sizeFor(TAG_OBJECT, capacity);
   discard(document, document.cellAt(slot));
-  const status = makeRoom(document, size, BRACES, depth + 1);
+  const status = makeRoom(document, size, DELIMITER_BYTES, depth + 1);
   if (status != 0) return status;
   const object = document.append(TAG_OBJECT, size);
   Container.init(document.node(object), 0, capacity);

@@ -2,7 +2,7 @@
 import { Cell } from "../tree/cell";
 import { copyValue } from "../tree/copy";
 import { Document } from "../tree/document";
-import { Measure } from "../tree/measure";
+import { Measure, DELIMITER_BYTES } from "../tree/measure";
 import { Index } from "../tree/members";
 import { Container, MEMBER_BYTES, ObjectNode, StringNode } from "../tree/nodes";
 import { addString, escapeBytes } from "../tree/scalars";
@@ -12,7 +12,6 @@ import { discard, makeRoom } from "./values";
 
 /** A colon and a comma. */
 const SEPARATORS: u32 = 2;
-const QUOTES: u32 = 2;
 
 /**
  * Adds a member at the end.
@@ -31,7 +30,8 @@ export function addMember(
   if (status != 0) return status;
   const measure = Measure.of(source, value);
   const nodeBytes = StringNode.sizeFor(keyLength) + measure.nodeBytes;
-  const textBytes = QUOTES + keyLength + escapeBytes(key, keyLength) + SEPARATORS + measure.textBytes;
+  const textBytes =
+    DELIMITER_BYTES + keyLength + escapeBytes(key, keyLength) + SEPARATORS + measure.textBytes;
   status = makeRoom(document, nodeBytes, textBytes, depth + 1 + measure.depth);
   if (status != 0) return status;
   const object = document.node(document.cellAt(slot));

@@ -8,7 +8,7 @@ import { MAX_DEPTH, MAX_TEXT_BYTES, refuseDepth, refuseSize } from "../limits";
 import { Cell, Cells, TAG_STRING } from "../tree/cell";
 import { copyValue } from "../tree/copy";
 import { Document } from "../tree/document";
-import { Measure, scalarNodeBytes } from "../tree/measure";
+import { Measure, scalarNodeBytes, DELIMITER_BYTES } from "../tree/measure";
 import { StringNode } from "../tree/nodes";
 import { Budget } from "../budget";
 import { Journal } from "./journal";
@@ -61,8 +61,7 @@ export function appendString(document: Document, slot: u32, source: Document, su
   if (length == oldLength) return 0;
   const isInPlace = StringNode.sizeFor(length) <= oldSize;
   const addedBytes = isInPlace ? 0 : StringNode.paddedSizeFor(length);
-  const QUOTES: u32 = 2;
-  let status = makeRoom(document, addedBytes, Measure.of(source, suffix).textBytes - QUOTES, 0);
+  let status = makeRoom(document, addedBytes, Measure.of(source, suffix).textBytes - DELIMITER_BYTES, 0);
   if (status != 0) return status;
   const head = document.node(old);
   const joined = isInPlace ? old : document.append(TAG_STRING, addedBytes);

@@ -28,9 +28,7 @@ export abstract class Matches {
 
   /** Returns false if out of memory. */
   @inline static add(entry: u32): bool {
-    const at = Matches.list.extend(4);
-    if (at != 0) store<u32>(at, entry);
-    return at != 0;
+    return Matches.list.push(entry);
   }
 
   @inline static truncate(count: u32): void {

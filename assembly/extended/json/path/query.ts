@@ -10,7 +10,7 @@ import { Cell, Cells, NO_CELL } from "../tree/cell";
 import { Document } from "../tree/document";
 import { Location, LocationId, NO_LOCATION } from "../tree/location";
 import { NOT_FOUND, findMember } from "../tree/members";
-import { ArrayNode, Container, ObjectNode } from "../tree/nodes";
+import { Container, ObjectNode } from "../tree/nodes";
 import { compareValues } from "./compare";
 import { MAX_NESTING } from "./compile";
 import { Matches } from "./matches";
@@ -128,7 +128,7 @@ export class Query {
     const count = Container.count(this.document.node(container));
     let status = isRecursive ? this.select(segment.next(), container, location) : 0;
     for (let position: u32 = 0; status == 0 && position < count; position++) {
-      const child = this.child(container, position);
+      const child = this.document.child(container, position);
       if (isRecursive && !Cells.isContainer(child)) {
         if (!Budget.spend(1)) return refuseWork();
         continue;
@@ -140,16 +140,11 @@ export class Query {
     return status;
   }
 
-  @inline private child(container: Cell, position: u32): Cell {
-    const node = this.document.node(container);
-    return Cells.isArray(container) ? ArrayNode.item(node, position) : ObjectNode.value(node, position);
-  }
-
   /** Selects from a child. Keeps the child's location only if it leads to a match. */
   private enter(segment: Instruction, container: Cell, position: u32, parent: LocationId): i32 {
     if (this.depth == MAX_DEPTH)
       return refuse("ERR JSON path evaluation exceeds the limit of 512 levels", Cause.Unsupported);
-    const child = this.child(container, position);
+    const child = this.document.child(container, position);
     let location = NO_LOCATION;
     if (parent != NO_LOCATION) {
       const key = Cells.isObject(container)

@@ -14,7 +14,7 @@ import { Char } from "../characters";
 import { MAX_REPLY_BYTES, refuseReplySize } from "../limits";
 import { Cell, Cells } from "../tree/cell";
 import { Document } from "../tree/document";
-import { ArrayNode, Container, ObjectNode } from "../tree/nodes";
+import { Container, ObjectNode } from "../tree/nodes";
 import { escapeBytes } from "../tree/scalars";
 import { MIN_PIECE_BYTES, TEXT_WRITER_BYTES, TextWriter, writeEscaped } from "./writer";
 
@@ -148,7 +148,7 @@ export class JsonReply {
         this.compact(document, ObjectNode.key(node, i));
         this.colon();
       }
-      this.formatted(document, isArray ? ArrayNode.item(node, i) : ObjectNode.value(node, i));
+      this.formatted(document, document.child(cell, i));
     }
     this.close(isArray ? Char.CLOSE_BRACKET : Char.CLOSE_BRACE);
   }
@@ -162,11 +162,7 @@ export class JsonReply {
     const isArray = Cells.isArray(cell);
     let bytes = (this.lineBreakBytes(depth + 1) + (isArray ? 0 : this.spaceLength)) * count;
     for (let i: u32 = 0; i < count && bytes <= MAX_REPLY_BYTES; i++)
-      bytes += this.whitespaceBytes(
-        document,
-        isArray ? ArrayNode.item(node, i) : ObjectNode.value(node, i),
-        depth + 1,
-      );
+      bytes += this.whitespaceBytes(document, document.child(cell, i), depth + 1);
     return bytes + this.lineBreakBytes(depth);
   }
 

@@ -26,10 +26,7 @@ export abstract class Builder {
 
   /** Also returns false for NO_CELL, so the result of an `add` function (scalars.ts) needs no check. */
   @inline static push(cell: Cell): bool {
-    if (cell == NO_CELL || !STACK.reserve(CELL_BYTES)) return false;
-    store<Cell>(STACK.end(), cell);
-    STACK.length += CELL_BYTES;
-    return true;
+    return cell != NO_CELL && STACK.push(cell);
   }
 
   static closeArray(document: Document, start: u32): bool {

@@ -8,7 +8,7 @@ import { CELL_BYTES, Cell, Cells, NULL, PAYLOAD_LIMIT, TAG_CONSTANT, TAG_DOUBLE,
 import { Document } from "./document";
 import { Measure, scalarNodeBytes } from "./measure";
 import { Index, findMember } from "./members";
-import { ArrayNode, Container, ObjectNode, StringNode } from "./nodes";
+import { Container, ObjectNode, StringNode } from "./nodes";
 import { doubleOf, escapeBytes, integerOf, isUnsigned } from "./scalars";
 
 export function checkDocument(document: Document): void {
@@ -60,8 +60,7 @@ function checkContainer(document: Document, cell: Cell, depth: u32): void {
   assert(depth <= MAX_DEPTH, "a document is nested too deeply");
   assert(count <= Container.capacity(node), "a container has more items than room");
   checkExtent(document, cell, Container.sizeFor(Cells.tag(cell), Container.capacity(node)));
-  for (let i: u32 = 0; i < count; i++)
-    checkValue(document, Cells.isArray(cell) ? ArrayNode.item(node, i) : ObjectNode.value(node, i), depth);
+  for (let i: u32 = 0; i < count; i++) checkValue(document, document.child(cell, i), depth);
   if (Cells.isArray(cell)) return;
   if (Index.exists(node)) checkIndex(node);
   checkKeys(document, node);

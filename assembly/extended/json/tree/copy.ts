@@ -61,3 +61,9 @@ export function compactIfNeeded(document: Document): void {
   store<u32>(STATE_WRITE_KIND, writeKind);
   COMPACTED.close();
 }
+
+/** Prepares a parsed document for the keyspace. It has free space, and duplicate keys have left garbage. */
+export function shrinkToFit(parsed: Document): void {
+  compactIfNeeded(parsed);
+  parsed.trim();
+}

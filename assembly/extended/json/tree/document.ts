@@ -11,6 +11,7 @@ import { alloc, free, resize, sizeOf } from "../../../heap/heap";
 import { PAGE, Page } from "../../../heap/pages";
 import { claimWeight, setWeight, weightFor } from "../../../heap/reserve";
 import { CELL_BYTES, Cell, Cells, NULL } from "./cell";
+import { ArrayNode, ObjectNode } from "./nodes";
 
 export const ROOT_SLOT: u32 = 0;
 export const NO_SLOT: u32 = u32.MAX_VALUE;
@@ -58,6 +59,12 @@ export class Document {
   /** Returns the address of a cell's node. */
   @inline node(cell: Cell): usize {
     return this.block + Cells.offset(cell);
+  }
+
+  /** Returns an array's item, or the value of an object's member. */
+  @inline child(container: Cell, position: u32): Cell {
+    const node = this.node(container);
+    return Cells.isArray(container) ? ArrayNode.item(node, position) : ObjectNode.value(node, position);
   }
 
   /** Returns the offset of an address in the block. */

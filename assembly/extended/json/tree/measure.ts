@@ -20,6 +20,8 @@ import { escapeBytes, integerOf, isUnsigned } from "./scalars";
 
 /** The length of -1.2345678901234567e-308. */
 export const MAX_NUMBER_TEXT_BYTES: u32 = 24;
+/** The quotes around a string, or the brackets around a container. */
+export const DELIMITER_BYTES: u32 = 2;
 const RESULT: usize = memory.data(16, 4);
 
 @unmanaged
@@ -44,8 +46,8 @@ export class Measure {
     const bytes = Container.count(node) * Container.itemBytes(Cells.tag(cell));
     this.depth = max(this.depth, depth);
     this.nodeBytes += Container.sizeFor(Cells.tag(cell), Container.keptCapacity(node));
-    // Two brackets, and a colon or a comma after each cell.
-    this.textBytes += 2 + bytes / CELL_BYTES;
+    // A colon or a comma follows each cell.
+    this.textBytes += DELIMITER_BYTES + bytes / CELL_BYTES;
     for (let at = Container.items(node), end = at + bytes; at < end; at += CELL_BYTES) {
       const item = load<Cell>(at);
       if (Cells.isContainer(item)) this.addContainer(document, item, depth + 1);
@@ -72,7 +74,11 @@ export function scalarTextBytes(document: Document, cell: Cell): u32 {
     case TAG_STRING: {
       const node = document.node(cell);
       const length = StringNode.length(node);
-      return 2 + length + (StringNode.hasEscapes(node) ? escapeBytes(StringNode.bytes(node), length) : 0);
+      return (
+        DELIMITER_BYTES +
+        length +
+        (StringNode.hasEscapes(node) ? escapeBytes(StringNode.bytes(node), length) : 0)
+      );
     }
     case TAG_CONSTANT:
       return cell == NO_CELL ? 0 : Constants.textBytes(cell);
