@@ -15,6 +15,7 @@ import {
 import type { Args } from "../engine/args.ts";
 import type { Memory } from "../engine/memory.ts";
 import { refusal, refusalWithArguments } from "../engine/refused.ts";
+import { byteText } from "../resp/byte-text.ts";
 import type { CompatVersion } from "../resp/compatibility.ts";
 import {
   ReplyError,
@@ -70,7 +71,7 @@ export function engineRefusal(
   memory: Memory,
   args: Args,
 ): ReplyError {
-  if (code === REFUSED_WITH_TEXT) return new ReplyError(quoted(memory.copy(memory.result()), Infinity));
+  if (code === REFUSED_WITH_TEXT) return new ReplyError(byteText(memory.copy(memory.result())));
   if (code === REFUSED_ARITY) return wrongArity(table, id);
   if (code === REFUSED_SUBCOMMAND_SYNTAX)
     return subcommandSyntaxError(table.rows[id]!.container!.fullName.toUpperCase(), args.latin1(1));

@@ -22,7 +22,8 @@ import { SteppedRestore } from "./stepped-restore.ts";
 
 /** Bytes of a JavaScript buffer that are checksummed per engine call. */
 const SCRATCH = 8192;
-const MODULE_VERSION_MASK = 1023n;
+/** The low bits of a module ID are the version of the RDB form. */
+export const MODULE_VERSION_MASK = 1023n;
 
 export class Rdb {
   /**

@@ -18,11 +18,15 @@ export const JSON_TYPE: ModuleType = {
   probe: "JSON.GET",
 };
 
-export const MODULE_TYPES: readonly ModuleType[] = [
-  JSON_TYPE,
+export const BLOOM_TYPE: ModuleType = {
+  name: "MBbloom--",
+  noun: "Bloom filter",
+  module: "RedisBloom",
   // valkey-bloom has most BF commands, but not this one, and its values have another type.
-  { name: "MBbloom--", noun: "Bloom filter", module: "RedisBloom", probe: "BF.SCANDUMP" },
-];
+  probe: "BF.SCANDUMP",
+};
+
+export const MODULE_TYPES: readonly ModuleType[] = [JSON_TYPE, BLOOM_TYPE];
 
 /** Such as "JSON documents (ReJSON-RL) and Bloom filters (MBbloom--)". */
 export const typesText = (types: readonly ModuleType[]): string =>

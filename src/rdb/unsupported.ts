@@ -9,11 +9,11 @@ import {
 } from "../../assembly/rdb/format.ts";
 import { unsupportedText } from "./errors.ts";
 import { MODULE_TYPES } from "./module-types.ts";
+import { MODULE_VERSION_MASK } from "../engine/rdb.ts";
 
 /** Size of the ID of a module type, as an RDB length: nine 6-bit characters, then a 10-bit version. */
 export const MODULE_ID_BYTES = 9;
 const NAME_CHARACTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-const VERSION_MASK = 1023n;
 
 /** Decodes the ID at the start of a module's data. Returns undefined if there is none. */
 export function moduleIdOf(bytes: Uint8Array): bigint | undefined {
@@ -67,6 +67,6 @@ export function unsupportedName(type: number, value: Uint8Array): string {
   // Of these types, only some encodings are unsupported.
   const known = MODULE_TYPES.find((one) => one.name === name);
   if (known !== undefined)
-    return `a ${known.noun} in encoding ${moduleIdOf(value)! & VERSION_MASK} (type ${name})`;
+    return `a ${known.noun} in encoding ${moduleIdOf(value)! & MODULE_VERSION_MASK} (type ${name})`;
   return name === "vectorset" ? "a vector set" : `a module's value (type ${name})`;
 }

@@ -10,6 +10,7 @@ import { count, grouped } from "../counts.ts";
 import { arrayOf, askAboutKey, ignoreRefusal, redirectOf, stringsOf } from "./key-requests.ts";
 import { escapeBytes, escapeStart } from "./key-text.ts";
 import type { ValuePreview } from "./model.ts";
+import { BLOOM_TYPE, JSON_TYPE } from "../../rdb/module-types.ts";
 
 const MAX_ROWS = 100;
 const MAX_CELL_BYTES = 512;
@@ -108,8 +109,8 @@ const noTable = (notice: string): Table => ({ columns: [], rows: [], notice });
 
 async function readTable(ask: Ask, type: string, memoryBytes: number | undefined): Promise<Table> {
   if (type === "string") return readString(ask);
-  if (type === "ReJSON-RL") return readDocument(ask, memoryBytes);
-  if (type === "MBbloom--") return readFilter(ask);
+  if (type === JSON_TYPE.name) return readDocument(ask, memoryBytes);
+  if (type === BLOOM_TYPE.name) return readFilter(ask);
   const collection = COLLECTIONS.get(type);
   if (collection === undefined) return noTable("This type has no preview.");
   return readCollection(ask, collection, memoryBytes ?? 0);

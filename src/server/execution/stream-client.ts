@@ -54,7 +54,7 @@ const isUnsupported = (error: string, command: string): boolean =>
 /** Describes a failed write to a JSON document or a Bloom filter, if it must stop the replay. */
 function moduleCauseOf(error: string, command: string, listener: StreamListener): string | undefined {
   if (listener.mayHaveOtherData?.() === true && !isUnsupported(error, command)) return undefined;
-  const row = commandTable.rows.find(({ fullName }) => fullName === command);
+  const row = commandTable.named(command);
   if (row?.command.flags.includes("module") !== true || error === FILTER_IS_FULL) return undefined;
   return `a ${command.toUpperCase()} that fails here (${toUnicode(error)})`;
 }
