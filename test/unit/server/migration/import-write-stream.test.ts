@@ -21,9 +21,9 @@ const ALL = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
  * the target's staging database.
  */
 function sourceAndTarget(): { readonly source: Node; readonly target: Node; readonly follow: () => void } {
-  const [source, target] = [0, 1].map(() => bareNode(scope, { "cluster-enabled": "yes" })) as [Node, Node];
   // The nodes are solo nodes, but slots migrate only between cluster members, which have one database.
-  for (const node of [source, target]) node.layers.base.databaseScope.hasAll = false;
+  const directives = { "cluster-enabled": "yes", databases: "1" };
+  const [source, target] = [bareNode(scope, directives), bareNode(scope, directives)];
   const stream = streamTo(target);
   const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1), { onWritten: () => {}, onFlushed: () => {} });
   const reader = log.open("target")!;
