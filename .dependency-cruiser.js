@@ -2,12 +2,12 @@
 
 /** The folders of each directory, lowest first. A folder may import only the folders listed before it. */
 const LAYERS = {
-  src: `resp engine rdb log cluster replication migration acl scripting commands sentinel io config client proxy
-    server admin http cli embed tooling`,
-  "src/server": `base connections access writes pubsub execution persistence replication migration cluster sentinel
-    introspection lifecycle`,
+  src: `resp engine rdb log cluster replication migration acl scripting search commands sentinel io config client
+    proxy server admin http cli embed tooling`,
+  "src/server": `base connections access writes pubsub execution persistence replication migration cluster search
+    sentinel introspection lifecycle`,
   assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch string bitmap
-    hyperloglog keys list hash set zset geo stream rdb extended host debug lua`,
+    hyperloglog keys list hash set zset geo stream rdb extended search host debug lua`,
 };
 
 const forbid = (name, from, to) => ({ name, severity: "error", from, to });

@@ -16,6 +16,7 @@ import type { Log } from "../../io/serving/log.ts";
 import { MutationLog } from "../../log/mutation-log.ts";
 import { Backlog } from "../../replication/backlog.ts";
 import { Reply } from "../../resp/reply.ts";
+import { Catalog } from "../../search/catalog.ts";
 import { Conditions } from "./conditions.ts";
 import { Gates } from "./gates.ts";
 import { LatencyMonitor } from "./latency-monitor.ts";
@@ -44,6 +45,8 @@ export interface BaseLayer {
   readonly keys: Keys;
   readonly databaseScope: DatabaseScope;
   readonly rdb: Rdb;
+  /** The definitions of the search indexes. */
+  readonly catalog: Catalog;
   readonly mutations: MutationLog;
   readonly backlog: Backlog;
   readonly role: NodeRole;
@@ -100,6 +103,7 @@ export function createBase(config: Config, commands: CommandTable, isDurable: bo
     keys,
     databaseScope: { count: config.number("databases"), hasAll: true, hasUsedOthers: false },
     rdb,
+    catalog: new Catalog(),
     mutations,
     backlog,
     role,

@@ -1,0 +1,155 @@
+// What the engine's search indexes store, and what they can be asked. Keys, terms, tags and patterns are byte
+// strings (resp/byte-text.ts). A field is identified by its position in the schema.
+
+/** A vector index stores 32-bit floats, whatever type the client sends. */
+export interface VectorLayout {
+  readonly algorithm: "FLAT" | "HNSW";
+  readonly metric: "L2" | "IP" | "COSINE";
+  readonly dimensions: number;
+  /** HNSW only: the links per node and level, and the candidates that an insertion considers. */
+  readonly m: number;
+  readonly efConstruction: number;
+}
+
+export type FieldLayout =
+  { readonly type: "TEXT" | "TAG" | "NUMERIC" | "GEO" } | ({ readonly type: "VECTOR" } & VectorLayout);
+
+/** A set of TEXT fields. Bit n stands for the schema's TEXT field number n, of at most 32. */
+export type FieldMask = number;
+
+export interface Point {
+  readonly longitude: number;
+  readonly latitude: number;
+}
+
+/** The occurrences of one term in all TEXT fields of a document. */
+export interface Occurrences {
+  fields: FieldMask;
+  /** Weighted by the fields' weights. */
+  frequency: number;
+  /**
+   * Ascending word numbers: see `positionOf`. The values of a JSON array are more than one word apart, so that no
+   * phrase spans two.
+   */
+  readonly positions: number[];
+}
+
+/** Bits of a position that number the words within a field. The TEXT field's number is above them. */
+export const WORD_BITS = 26;
+
+export const positionOf = (textField: number, word: number): number => (textField << WORD_BITS) | word;
+
+/** The values of one field, by its type. A JSON field can have several. TEXT fields have `terms` instead. */
+export type FieldValues = readonly string[] | readonly number[] | readonly Point[] | readonly Float32Array[];
+
+/** Numbers sort by value, and byte strings by their bytes. */
+export type SortValue = number | string;
+
+/** What an index stores about one key. */
+export interface IndexedDocument {
+  /** Words, and terms derived from them. A derived term starts with a mark: see `DERIVED_MARKS`. */
+  readonly terms: ReadonlyMap<string, Occurrences>;
+  /** The document's length for BM25. */
+  readonly length: number;
+  /** Multiplies the document's text score. */
+  readonly score: number;
+  /** By field. Undefined if the document lacks the field, or if the field is TEXT or NOINDEX. */
+  readonly values: readonly (FieldValues | undefined)[];
+  /** By field. Defined for the NUMERIC and SORTABLE fields that the document has. */
+  readonly sortValues: readonly (SortValue | undefined)[];
+}
+
+/**
+ * The first byte of a stem and of a phonetic code. No word starts with a control character, and prefixes and
+ * fuzzy terms match words only.
+ */
+export const DERIVED_MARKS = { stem: "\x01", phonetic: "\x02" } as const;
+
+/** Selects terms of the dictionary: the words of the TEXT fields, or the tags of one field. */
+export type TermPattern =
+  | { readonly kind: "exact" | "prefix" | "suffix" | "infix"; readonly text: string }
+  /** `distance` is the Levenshtein distance in code points, from 1 to 3. */
+  | { readonly kind: "fuzzy"; readonly text: string; readonly distance: number };
+
+export interface NumericRange {
+  readonly min: number;
+  readonly max: number;
+  readonly isMinExcluded: boolean;
+  readonly isMaxExcluded: boolean;
+}
+
+/** A condition on a document. `weight` multiplies the text score of a match. */
+export type Filter =
+  | { readonly kind: "all" | "none" }
+  | {
+      readonly kind: "term";
+      readonly pattern: TermPattern;
+      readonly fields: FieldMask;
+      readonly weight: number;
+    }
+  /** Consecutive words in one field. Each word is a list of terms, any of which may be at its position. */
+  | { readonly kind: "phrase"; readonly words: readonly (readonly string[])[]; readonly fields: FieldMask }
+  | { readonly kind: "tag"; readonly field: number; readonly pattern: TermPattern }
+  | ({ readonly kind: "range"; readonly field: number } & NumericRange)
+  | { readonly kind: "radius"; readonly field: number; readonly center: Point; readonly meters: number }
+  | {
+      readonly kind: "within";
+      readonly field: number;
+      readonly vector: Float32Array;
+      readonly distance: number;
+    }
+  | { readonly kind: "and" | "or"; readonly children: readonly Filter[] }
+  /** `optional` matches every document, and adds to the score of those that match its child. */
+  | { readonly kind: "not" | "optional"; readonly child: Filter };
+
+/** Of the documents that match the filter, only the `count` nearest are results. */
+export interface Nearest {
+  readonly field: number;
+  readonly vector: Float32Array;
+  readonly count: number;
+  /** HNSW only: the candidates that the search keeps. */
+  readonly efRuntime: number;
+}
+
+/**
+ * The order of the results. The highest score comes first, and a document without a sort value comes last. Keys
+ * break ties, in the order's direction (ascending for `score`), so every node and replica pages alike.
+ */
+export type Order =
+  | { readonly by: "score" }
+  | { readonly by: "distance"; readonly isDescending: boolean }
+  | { readonly by: "field"; readonly field: number; readonly isDescending: boolean };
+
+/** The documents that a query may see. No other document is counted, or takes the place of a neighbour. */
+export interface Visibility {
+  /** A bitmap of hash slots. Undefined: all slots. */
+  readonly slots: Uint8Array | undefined;
+  /** Glob patterns, one of which the key must match. Undefined: all keys. */
+  readonly keyPatterns: readonly string[] | undefined;
+}
+
+export interface Query {
+  readonly filter: Filter;
+  readonly nearest: Nearest | undefined;
+  readonly order: Order;
+  /** The page of the ordered results to return. */
+  readonly offset: number;
+  readonly limit: number;
+  /** True if the hits need their scores although the order does not. */
+  readonly needsScores: boolean;
+}
+
+export interface Hit {
+  readonly key: string;
+  /** BM25. */
+  readonly score: number;
+  /** Defined if the query has `nearest` or a `within` filter that the document matches. */
+  readonly distance: number | undefined;
+  /** Defined if the order is by a field for which the document has a sort value. */
+  readonly sortValue: SortValue | undefined;
+}
+
+export interface Hits {
+  readonly total: number;
+  readonly hits: readonly Hit[];
+}

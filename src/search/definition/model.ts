@@ -1,0 +1,57 @@
+// The definition of a search index, as FT.CREATE states it. All texts are byte strings (resp/byte-text.ts).
+import type { VectorLayout } from "../../engine/search/model.ts";
+
+interface CommonField {
+  /** A field of the hash, or a JSON path. */
+  readonly identifier: string;
+  /** The name in queries: the alias after AS, or else the identifier. */
+  readonly name: string;
+  readonly isSortable: boolean;
+  /** UNF: sorts by the text as stored, not by its lower case. */
+  readonly isUnnormalized: boolean;
+  /** False for NOINDEX. */
+  readonly isIndexed: boolean;
+}
+
+export interface TextField extends CommonField {
+  readonly type: "TEXT";
+  /** The field's bit in a FieldMask. */
+  readonly textNumber: number;
+  readonly weight: number;
+  readonly isStemmed: boolean;
+  readonly isPhonetic: boolean;
+}
+
+export interface TagField extends CommonField {
+  readonly type: "TAG";
+  /** Empty if a value is one tag, which is the default for JSON. */
+  readonly separator: string;
+  readonly isCaseSensitive: boolean;
+}
+
+export interface ScalarField extends CommonField {
+  readonly type: "NUMERIC" | "GEO";
+}
+
+export type ElementType = "FLOAT32" | "FLOAT64" | "FLOAT16" | "BFLOAT16" | "INT8" | "UINT8";
+
+export interface VectorField extends CommonField, VectorLayout {
+  readonly type: "VECTOR";
+  readonly elementType: ElementType;
+  readonly efRuntime: number;
+}
+
+export type Field = TextField | TagField | ScalarField | VectorField;
+
+export interface IndexDefinition {
+  readonly name: string;
+  readonly keyType: "HASH" | "JSON";
+  /** `[""]` if the index covers all keys. */
+  readonly prefixes: readonly string[];
+  readonly defaultScore: number;
+  /** Undefined for the default list. */
+  readonly stopWords: readonly string[] | undefined;
+  /** TEMPORARY: the index is dropped after this many seconds without use. */
+  readonly idleSeconds: number | undefined;
+  readonly fields: readonly Field[];
+}

@@ -1,0 +1,22 @@
+// FT.SEARCH after parsing. All texts are byte strings (resp/byte-text.ts).
+import type { Query } from "../../engine/search/model.ts";
+
+/** One entry of RETURN. */
+export interface ReturnedField {
+  /** A name in the schema, a field of the hash, a JSON path, or the name of the distance. */
+  readonly source: string;
+  /** The name in the reply: the alias after AS, or else the source. */
+  readonly label: string;
+}
+
+export interface SearchRequest extends Query {
+  readonly dialect: number;
+  /** `all` without RETURN; `none` with NOCONTENT or `RETURN 0`. */
+  readonly content: "all" | "none" | readonly ReturnedField[];
+  /** The name under which the reply has the distance of a vector query. */
+  readonly distanceName: string | undefined;
+  /** WITHSCORES. */
+  readonly showsScores: boolean;
+  /** TIMEOUT. */
+  readonly timeoutMs: number | undefined;
+}

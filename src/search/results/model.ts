@@ -1,0 +1,14 @@
+// The results of a search, before they become a reply. All texts are byte strings (resp/byte-text.ts).
+import type { Hit } from "../../engine/search/model.ts";
+
+export type Content = readonly (readonly [label: string, value: string])[];
+
+export interface Row extends Hit {
+  /** The fields for the reply. Empty if the request asks for none. */
+  readonly content: Content;
+}
+
+export interface Results {
+  readonly total: number;
+  readonly rows: readonly Row[];
+}
