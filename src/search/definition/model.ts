@@ -1,5 +1,5 @@
 // The definition of a search index, as FT.CREATE states it. All texts are byte strings (resp/byte-text.ts).
-import type { VectorLayout } from "../../engine/search/model.ts";
+import type { FieldLayout, VectorLayout } from "../../engine/search/model.ts";
 
 interface CommonField {
   /** A field of the hash, or a JSON path. */
@@ -20,6 +20,8 @@ export interface TextField extends CommonField {
   readonly weight: number;
   readonly isStemmed: boolean;
   readonly isPhonetic: boolean;
+  /** WITHSUFFIXTRIE, which changes only FT.INFO. */
+  readonly hasSuffixTrie: boolean;
 }
 
 export interface TagField extends CommonField {
@@ -27,6 +29,7 @@ export interface TagField extends CommonField {
   /** Empty if a value is one tag, which is the default for JSON. */
   readonly separator: string;
   readonly isCaseSensitive: boolean;
+  readonly hasSuffixTrie: boolean;
 }
 
 export interface ScalarField extends CommonField {
@@ -43,15 +46,24 @@ export interface VectorField extends CommonField, VectorLayout {
 
 export type Field = TextField | TagField | ScalarField | VectorField;
 
+export const STORAGE_HINTS = ["NOHL", "MAXTEXTFIELDS"] as const;
+
+export type StorageHint = (typeof STORAGE_HINTS)[number];
+
 export interface IndexDefinition {
   readonly name: string;
   readonly keyType: "HASH" | "JSON";
   /** `[""]` if the index covers all keys. */
   readonly prefixes: readonly string[];
   readonly defaultScore: number;
-  /** Undefined for the default list. */
+  /** Options that change only FT.INFO, in the order of `STORAGE_HINTS`. */
+  readonly hints: readonly StorageHint[];
+  /** In lower case, sorted and distinct. Undefined for the default list. */
   readonly stopWords: readonly string[] | undefined;
   /** TEMPORARY: the index is dropped after this many seconds without use. */
   readonly idleSeconds: number | undefined;
   readonly fields: readonly Field[];
 }
+
+/** Returns what the engine must know about the fields. A field has the properties of its layout. */
+export const layoutsOf = (definition: IndexDefinition): readonly FieldLayout[] => definition.fields;

@@ -1,0 +1,42 @@
+// Numbers and points in text form.
+import type { Point } from "../../engine/search/model.ts";
+
+const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
+
+/** Returns NaN unless the whole text is a decimal number. */
+export const parseDecimal = (text: string): number => (DECIMAL.test(text) ? Number(text) : NaN);
+
+/** Parses the value of a NUMERIC field, which may be infinite. Returns NaN if the text is not a number. */
+export function parseNumeric(text: string): number {
+  if (/^[+-]?inf(?:inity)?$/i.test(text)) return text.startsWith("-") ? -Infinity : Infinity;
+  const value = parseDecimal(text);
+  return Number.isFinite(value) ? value : NaN;
+}
+
+/** The limits of a geohash. */
+const MAX_LONGITUDE = 180;
+const MAX_LATITUDE = 85.05112878;
+
+export const isOnMap = ({ longitude, latitude }: Point): boolean =>
+  Math.abs(longitude) <= MAX_LONGITUDE && Math.abs(latitude) <= MAX_LATITUDE;
+
+/** Parses `longitude,latitude`. A space may replace the comma, or follow it. */
+export function parsePoint(text: string): Point | undefined {
+  const separator = text.search(/[ ,]/);
+  if (separator < 0) return undefined;
+  const longitude = parseDecimal(text.slice(0, separator));
+  const latitude = parseDecimal(text.slice(separator + 1).trimStart());
+  return Number.isNaN(longitude) || Number.isNaN(latitude) ? undefined : { longitude, latitude };
+}
+
+/** Formats a number with at most `digits` significant digits, like `%.{digits}g` in C. */
+export function formatNumber(value: number, digits: number): string {
+  if (Number.isNaN(value)) return "nan";
+  if (!Number.isFinite(value)) return value < 0 ? "-inf" : "inf";
+  const [mantissa, power] = value.toExponential(digits - 1).split("e") as [string, string];
+  const exponent = Number(power);
+  if (exponent >= -4 && exponent < digits) return withoutZeros(value.toFixed(digits - 1 - exponent));
+  return `${withoutZeros(mantissa)}e${power[0]}${power.slice(1).padStart(2, "0")}`;
+}
+
+const withoutZeros = (text: string): string => (text.includes(".") ? text.replace(/\.?0*$/, "") : text);

@@ -1,0 +1,59 @@
+// The terms that stand for a word, in documents and in queries alike. All texts are byte strings.
+import { doubleMetaphone } from "double-metaphone";
+import { stem } from "porter2";
+import { DERIVED_MARKS } from "../../engine/search/model.ts";
+import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import type { IndexDefinition } from "../definition/model.ts";
+
+/** A longer word has no stem and no phonetic code. */
+const MAX_DERIVED_BYTES = 256;
+const PHONETIC_CODE_LENGTH = 4;
+
+const DEFAULT_STOP_WORDS =
+  "a an and are as at be but by for if in into is it no not of on or such that the their then there these they " +
+  "this to was will with";
+
+const NON_ASCII = /[\x80-\xff]/;
+
+/** Converts UTF-8 text to lower case. In text that is not valid UTF-8, only the ASCII letters change. */
+export function lowerCase(text: string): string {
+  if (!NON_ASCII.test(text)) return text.toLowerCase();
+  // `toLowerCase` has a special form for a sigma at the end of a word, with which a prefix would not match.
+  const lower = mapUnicode(text, (unicode) => unicode.replaceAll("\u03a3", "\u03c3").toLowerCase());
+  return lower ?? text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+}
+
+/** Returns the English stem of a lower-case word, with its mark, even if the word is its own stem. */
+export function stemTerm(word: string): string | undefined {
+  if (word.length > MAX_DERIVED_BYTES) return undefined;
+  const stemmed = NON_ASCII.test(word) ? mapUnicode(word, stem) : stem(word);
+  return stemmed ? DERIVED_MARKS.stem + stemmed : undefined;
+}
+
+/** Returns the primary Double Metaphone code of a word, with its mark. Undefined if no letter of it has a code. */
+export function phoneticTerm(word: string): string | undefined {
+  if (word.length > MAX_DERIVED_BYTES) return undefined;
+  const [code] = doubleMetaphone(word.replace(/[\x80-\xff]/g, "?"));
+  return code === "" ? undefined : DERIVED_MARKS.phonetic + code.slice(0, PHONETIC_CODE_LENGTH);
+}
+
+const stopWordSets = new WeakMap<IndexDefinition, ReadonlySet<string>>();
+
+export function stopWordsOf(definition: IndexDefinition): ReadonlySet<string> {
+  let words = stopWordSets.get(definition);
+  if (words === undefined) {
+    words = new Set(definition.stopWords ?? DEFAULT_STOP_WORDS.split(" "));
+    stopWordSets.set(definition, words);
+  }
+  return words;
+}
+
+/** Ignores the case of the word. */
+export const isStopWord = (definition: IndexDefinition, word: string): boolean =>
+  stopWordsOf(definition).has(lowerCase(word));
+
+/** Applies a function to the characters of UTF-8 text. Returns undefined if the text is not valid UTF-8. */
+function mapUnicode(text: string, map: (unicode: string) => string): string | undefined {
+  const unicode = toUnicode(text);
+  return unicode.includes("\ufffd") && fromUnicode(unicode) !== text ? undefined : fromUnicode(map(unicode));
+}

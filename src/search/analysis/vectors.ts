@@ -1,0 +1,44 @@
+// Converts the vectors that clients send to the 32-bit floats that an index stores.
+import { bytesOf } from "../../resp/byte-text.ts";
+import type { ElementType, VectorField } from "../definition/model.ts";
+
+const ELEMENT_BYTES: Readonly<Record<ElementType, number>> = {
+  FLOAT32: 4,
+  FLOAT64: 8,
+  FLOAT16: 2,
+  BFLOAT16: 2,
+  INT8: 1,
+  UINT8: 1,
+};
+
+/** Returns the size of one vector as a client sends it. */
+export const vectorBytes = (field: VectorField): number =>
+  field.dimensions * ELEMENT_BYTES[field.elementType];
+
+/** Decodes little-endian elements. The caller checks that there are `vectorBytes(field)` bytes. */
+export function decodeVector(field: VectorField, bytes: string | Uint8Array): Float32Array {
+  // The copy is aligned, and does not refer to the engine's memory.
+  const { buffer } = new Uint8Array(typeof bytes === "string" ? bytesOf(bytes) : bytes);
+  switch (field.elementType) {
+    case "FLOAT32":
+      return new Float32Array(buffer);
+    case "FLOAT64":
+      return new Float32Array(new Float64Array(buffer));
+    case "FLOAT16":
+      return Float32Array.from(new Uint16Array(buffer), decodeHalf);
+    case "BFLOAT16":
+      return new Float32Array(Uint32Array.from(new Uint16Array(buffer), (bits) => bits << 16).buffer);
+    case "INT8":
+      return new Float32Array(new Int8Array(buffer));
+    case "UINT8":
+      return new Float32Array(new Uint8Array(buffer));
+  }
+}
+
+/** Decodes an IEEE 754 binary16. */
+function decodeHalf(bits: number): number {
+  const sign = bits & 0x8000 ? -1 : 1;
+  const [exponent, fraction] = [(bits >> 10) & 31, bits & 1023];
+  if (exponent === 31) return fraction === 0 ? sign * Infinity : NaN;
+  return sign * (exponent === 0 ? fraction * 2 ** -24 : (1024 + fraction) * 2 ** (exponent - 25));
+}

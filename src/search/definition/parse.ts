@@ -1,0 +1,84 @@
+// Parses FT.CREATE. Definitions from files and from other nodes pass through the same parser: see words.ts.
+import { ReplyError } from "../../resp/errors.ts";
+import { parseDecimal } from "../analysis/numbers.ts";
+import { lowerCase } from "../analysis/terms.ts";
+import { Cursor, isKeyword, unsupported } from "./cursor.ts";
+import { MAX_DEFINITION_BYTES, MAX_IDLE_SECONDS, MAX_PREFIXES, MAX_STOP_WORDS } from "./limits.ts";
+import { type IndexDefinition, STORAGE_HINTS } from "./model.ts";
+import { parseSchema } from "./schema.ts";
+import { definitionWords } from "./words.ts";
+
+/** Ignoring one of these options would change the results of a search. */
+const UNSUPPORTED_OPTIONS = [
+  "FILTER",
+  "SCORE_FIELD",
+  "LANGUAGE_FIELD",
+  "PAYLOAD_FIELD",
+  "NOOFFSETS",
+  "NOFIELDS",
+  "NOFREQS",
+  "SKIPINITIALSCAN",
+  "INDEXALL",
+];
+
+/** @param words the arguments of FT.CREATE, starting with the name of the index */
+export function parseDefinition(words: readonly string[]): IndexDefinition {
+  const cursor = new Cursor(words);
+  const name = cursor.word("the index name");
+  const options = parseOptions(cursor);
+  if (cursor.isAtEnd) throw new ReplyError("No schema found");
+  if (!cursor.accept("SCHEMA")) throw new ReplyError(`Unknown argument \`${cursor.word("SCHEMA")}\``);
+  const definition = { name, ...options, fields: parseSchema(cursor, options.keyType) };
+  // The limit applies to the stored form, so that a definition that was accepted can always be loaded.
+  if (definitionWords(definition).reduce((bytes, word) => bytes + word.length, 0) > MAX_DEFINITION_BYTES)
+    throw new ReplyError(`Index definition is limited to ${MAX_DEFINITION_BYTES} bytes`);
+  return definition;
+}
+
+/** The last of several occurrences of an option counts. */
+function parseOptions(cursor: Cursor): Omit<IndexDefinition, "name" | "fields"> {
+  let [keyType, score, language] = ["HASH", "1", "english"];
+  let prefixes: string[] = [];
+  let stopWords: string[] | undefined;
+  let idleSeconds = -1;
+  const flags = new Set<string>();
+  for (;;) {
+    cursor.refuse(...UNSUPPORTED_OPTIONS);
+    const flag = cursor.accept(...STORAGE_HINTS, "ASYNC", "NOSCOREIDX");
+    if (flag !== undefined) flags.add(flag);
+    else if (cursor.accept("ON")) keyType = cursor.word("ON");
+    else if (cursor.accept("PREFIX")) prefixes = cursor.list("PREFIX");
+    else if (cursor.accept("SCORE")) score = cursor.word("SCORE");
+    else if (cursor.accept("LANGUAGE")) language = cursor.word("LANGUAGE");
+    else if (cursor.accept("STOPWORDS")) stopWords = cursor.list("STOPWORDS");
+    else if (cursor.accept("TEMPORARY")) idleSeconds = cursor.integer("TEMPORARY", -1, MAX_IDLE_SECONDS);
+    else break;
+  }
+  if (prefixes.length > MAX_PREFIXES) throw new ReplyError(`Index is limited to ${MAX_PREFIXES} prefixes`);
+  if (!isKeyword(language, "english")) throw unsupported(`LANGUAGE ${language}: only english`);
+  return {
+    keyType: parseKeyType(keyType),
+    prefixes: prefixes.length === 0 ? [""] : prefixes,
+    defaultScore: parseScore(score),
+    hints: STORAGE_HINTS.filter((hint) => flags.has(hint)),
+    stopWords: stopWords && normalizeStopWords(stopWords),
+    idleSeconds: idleSeconds === -1 ? undefined : idleSeconds,
+  };
+}
+
+function parseKeyType(word: string): IndexDefinition["keyType"] {
+  if (isKeyword(word, "HASH")) return "HASH";
+  if (isKeyword(word, "JSON")) return "JSON";
+  throw new ReplyError(`Invalid rule type: ${word}`);
+}
+
+function parseScore(word: string): number {
+  const score = parseDecimal(word);
+  if (!(score >= 0 && score <= 1)) throw new ReplyError("Invalid score");
+  return Math.abs(score);
+}
+
+function normalizeStopWords(words: readonly string[]): string[] {
+  if (words.length > MAX_STOP_WORDS) throw new ReplyError(`Index is limited to ${MAX_STOP_WORDS} stop words`);
+  return [...new Set(words.map(lowerCase))].sort();
+}

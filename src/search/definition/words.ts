@@ -1,0 +1,40 @@
+// Converts a definition back to the arguments of FT.CREATE. This is the form in which a definition is stored and
+// transmitted, so that `parseDefinition` validates every definition, whatever its source.
+import type { Field, IndexDefinition, VectorField } from "./model.ts";
+
+/** Returns words, starting with the name, from which `parseDefinition` builds an equal definition. */
+export function definitionWords(definition: IndexDefinition): string[] {
+  const { name, keyType, prefixes, defaultScore, hints, stopWords, idleSeconds, fields } = definition;
+  const words = [name, "ON", keyType, "PREFIX", ...counted(prefixes), ...hints];
+  if (defaultScore !== 1) words.push("SCORE", String(defaultScore));
+  if (stopWords !== undefined) words.push("STOPWORDS", ...counted(stopWords));
+  if (idleSeconds !== undefined) words.push("TEMPORARY", String(idleSeconds));
+  return [...words, "SCHEMA", ...fields.flatMap(fieldWords)];
+}
+
+const counted = (words: readonly string[]): string[] => [String(words.length), ...words];
+
+function fieldWords(field: Field): string[] {
+  const words = [field.identifier];
+  if (field.name !== field.identifier) words.push("AS", field.name);
+  words.push(field.type);
+  if (field.type === "TEXT") {
+    if (field.weight !== 1) words.push("WEIGHT", String(field.weight));
+    if (!field.isStemmed) words.push("NOSTEM");
+    if (field.isPhonetic) words.push("PHONETIC", "dm:en");
+  } else if (field.type === "TAG") {
+    if (field.separator !== "") words.push("SEPARATOR", field.separator);
+    if (field.isCaseSensitive) words.push("CASESENSITIVE");
+  } else if (field.type === "VECTOR") words.push(field.algorithm, ...counted(vectorParameters(field)));
+  if ("hasSuffixTrie" in field && field.hasSuffixTrie) words.push("WITHSUFFIXTRIE");
+  if (field.isSortable) words.push("SORTABLE");
+  if (field.isUnnormalized) words.push("UNF");
+  if (!field.isIndexed) words.push("NOINDEX");
+  return words;
+}
+
+function vectorParameters(field: VectorField): string[] {
+  const common = ["TYPE", field.elementType, "DIM", field.dimensions, "DISTANCE_METRIC", field.metric];
+  const graph = ["M", field.m, "EF_CONSTRUCTION", field.efConstruction, "EF_RUNTIME", field.efRuntime];
+  return (field.algorithm === "HNSW" ? [...common, ...graph] : common).map(String);
+}
