@@ -582,6 +582,14 @@ export const REGEX_UNSUPPORTED = -1;
 /** The library could not be loaded, or it threw an unexpected error. */
 export const REGEX_FAILED = -2;
 
+// --- Vector indexes (search/vector/) -----------------------------------------------------------------------
+export const VECTOR_FLAT = 0;
+export const VECTOR_HNSW = 1;
+export const VECTOR_L2 = 0;
+export const VECTOR_IP = 1;
+export const VECTOR_COSINE = 2;
+export const VECTOR_MAX_DIMENSIONS = 32768;
+
 // --- Injected faults ---------------------------------------------------------------------------------------
 /** Read from an out-of-bounds address. */
 export const FAULT_ACCESS = 0;

@@ -6,6 +6,7 @@ export * from "../index";
 export { checkAll, checkBytes, checkKey, checkRequest, checkSome, noteBytes, noteRequest } from "./check";
 export { rewriteJson } from "./jsontext";
 export { beginFullDefrag, moveLargeBlocks, quarantinedBytes } from "./move";
+export * from "./vectors";
 export { logAppend, logLine } from "../extended/sample/commands";
 export { failAllocationsAfter } from "../heap/heap";
 export { countModification, modificationCount } from "../keyspace/events";

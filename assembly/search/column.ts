@@ -38,6 +38,14 @@ export class Column {
     return true;
   }
 
+  /** Frees the chunks that are well beyond the first `rows` rows, or all chunks if `rows` is 0. */
+  shrink(rows: u32): void {
+    if (rows == 0) return this.release();
+    const chunkRows: u32 = 1 << this.shift;
+    for (; this.capacity - rows > chunkRows + (chunkRows >> 1); this.capacity -= chunkRows)
+      free(load<u32>(this.owner(--this.chunks)));
+  }
+
   /** Frees all rows, which leaves an empty column. */
   release(): void {
     for (let chunk: u32 = 0; chunk < this.chunks; chunk++) free(load<u32>(this.owner(chunk)));

@@ -1,0 +1,161 @@
+// The index of one VECTOR field: the documents' vectors, and for HNSW a graph over them.
+import { VECTOR_HNSW } from "../../abi";
+import { alloc, free } from "../../heap/heap";
+import { relocate } from "../../heap/sparse";
+import { DefragBudget, RELOCATED } from "../../kinds/relocation";
+import { Graph } from "./graph";
+import { insertNode } from "./insertion";
+import { prepareVector } from "./kernels";
+import { Accepts, IsOverdue, Offer, scanStore, searchGraph } from "./query";
+import { removeNode } from "./removal";
+import { NO_NODE, VectorStore } from "./store";
+
+/** Visiting this many nodes costs one unit of a budget, because few nodes have a block of their own. */
+const NODES_PER_UNIT: u32 = 8;
+
+@unmanaged
+export class VectorIndex {
+  store: VectorStore;
+  /** 0 for FLAT. */
+  graphBlock: usize;
+
+  /** Returns 0 if out of memory. `m` and `efConstruction` are clamped (graph.ts). */
+  static create(algorithm: u32, metric: u32, dimensions: u32, m: u32, efConstruction: u32): usize {
+    const block = alloc(offsetof<VectorIndex>());
+    if (block == 0) return 0;
+    const vectors = VectorStore.create(metric, dimensions);
+    if (vectors != 0) {
+      const index = changetype<VectorIndex>(block);
+      index.store = changetype<VectorStore>(vectors);
+      index.graphBlock = algorithm == VECTOR_HNSW ? Graph.create(index.store, m, efConstruction) : 0;
+      if (algorithm != VECTOR_HNSW || index.hasGraph()) return block;
+      free(vectors);
+    }
+    free(block);
+    return 0;
+  }
+
+  /**
+   * Replaces a document's vectors with the `count` vectors at `vectors`, which the call may overwrite. Returns false
+   * if out of memory, and the document then has none.
+   */
+  set(doc: u32, vectors: usize, count: u32): bool {
+    const bytes = this.store.vectorBytes;
+    for (let i: u32 = 0; i < count; i++) prepareVector(this.store.metric, vectors + i * bytes, bytes);
+    if (this.store.hasVectors(doc, vectors, count)) return true;
+    this.removeNodes(doc);
+    const hasRoom =
+      this.store.reserve(doc, count) && (!this.hasGraph() || this.graph().reserve(this.count() + count));
+    for (let i: u32 = 0; hasRoom && i < count; i++) {
+      const node = this.store.add(doc, vectors + i * bytes);
+      if (this.hasGraph()) insertNode(this.graph(), node);
+    }
+    this.shrink();
+    return hasRoom;
+  }
+
+  /** Removes a document's vectors, if it has any. Never fails. */
+  remove(doc: u32): void {
+    this.removeNodes(doc);
+    this.shrink();
+  }
+
+  @inline has(doc: u32): bool {
+    return this.store.firstNode(doc) != NO_NODE;
+  }
+
+  /** Returns the number of vectors. */
+  @inline count(): u32 {
+    return this.store.count;
+  }
+
+  /** Converts a query vector, in place, to the form that `distance`, `search` and `scan` expect. */
+  prepareQuery(query: usize): void {
+    prepareVector(this.store.metric, query, this.store.vectorBytes);
+  }
+
+  /** Returns the distance to the document's nearest vector, or NaN if it has none. */
+  distance(doc: u32, query: usize): f32 {
+    return this.has(doc) ? this.store.leastDistance(query, this.store.firstNode(doc)) : NaN;
+  }
+
+  /**
+   * Offers at least `ef` near documents, or all accepted ones if there are fewer: each once, in no order. The
+   * callbacks may call only `has` and `distance`. Returns a status (query.ts).
+   */
+  search(query: usize, ef: u32, accepts: Accepts, offer: Offer, isOverdue: IsOverdue): i32 {
+    if (!this.hasGraph()) return this.scan(query, accepts, offer, isOverdue);
+    return searchGraph(this.graph(), query, ef, accepts, offer, isOverdue);
+  }
+
+  /** Like `search`, but offers every accepted document. */
+  scan(query: usize, accepts: Accepts, offer: Offer, isOverdue: IsOverdue): i32 {
+    return scanStore(this.store, query, accepts, offer, isOverdue);
+  }
+
+  /** Frees a part of the index, which is then unusable. Returns true once everything is freed, this record too. */
+  release(budget: u32): bool {
+    const vectors = this.store;
+    const steps = this.hasGraph()
+      ? <u32>min<u64>(vectors.count, <u64>max(budget, 1) * NODES_PER_UNIT)
+      : vectors.count;
+    const left = vectors.count - steps;
+    if (this.hasGraph()) for (let node = left; node < vectors.count; node++) this.graph().freeLevels(node);
+    vectors.count = left;
+    this.shrink();
+    if (left != 0) return false;
+    if (this.hasGraph()) free(this.graphBlock);
+    free(changetype<usize>(vectors));
+    free(changetype<usize>(this));
+    return true;
+  }
+
+  /** Defragments all blocks but this record, within the `DefragBudget`. Returns the next cursor, or RELOCATED. */
+  relocate(cursor: u32): u32 {
+    if (cursor == 0) this.relocateRecords();
+    if (!this.hasGraph()) return RELOCATED;
+    for (let node = cursor; node < this.count();) {
+      const vertex = this.graph().vertex(node++);
+      if (vertex.upperLinks != 0) vertex.upperLinks = relocate(vertex.upperLinks);
+      if (node % NODES_PER_UNIT == 0 && --DefragBudget.left <= 0) return node;
+    }
+    return RELOCATED;
+  }
+
+  bytes(): f64 {
+    return this.store.bytes() + (this.hasGraph() ? this.graph().bytes() : 0);
+  }
+
+  @inline hasGraph(): bool {
+    return this.graphBlock != 0;
+  }
+
+  @inline graph(): Graph {
+    return changetype<Graph>(this.graphBlock);
+  }
+
+  private removeNodes(doc: u32): void {
+    while (this.has(doc)) {
+      if (this.hasGraph()) {
+        const node = this.store.firstNode(doc);
+        removeNode(this.graph(), node);
+        if (node != this.count() - 1) this.graph().renumber(this.count() - 1, node);
+      }
+      this.store.removeFirst(doc);
+    }
+  }
+
+  private shrink(): void {
+    this.store.shrink();
+    if (this.hasGraph()) this.graph().shrink();
+  }
+
+  private relocateRecords(): void {
+    this.store = changetype<VectorStore>(relocate(changetype<usize>(this.store)));
+    this.store.relocateColumns();
+    if (!this.hasGraph()) return;
+    this.graphBlock = relocate(this.graphBlock);
+    this.graph().store = this.store;
+    this.graph().relocateColumns();
+  }
+}

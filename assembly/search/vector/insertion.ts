@@ -1,0 +1,142 @@
+// Adds a node to an HNSW graph. An insertion never disconnects a level, and never fails: without memory for a queue
+// or for upper levels, the node only gets worse links.
+import { VECTOR_L2 } from "../../abi";
+import { equal } from "../../base/bytes";
+import { murmur64 } from "../../base/murmur";
+import { Graph, Vertex } from "./graph";
+import { isFiniteVector } from "./kernels";
+import { Links, MAX_LINKS } from "./links";
+import { Candidate, Candidates } from "./queue";
+import { joinRing, startRing } from "./ring";
+import { NO_NODE } from "./store";
+import { Walk } from "./walk";
+
+const MAX_LEVELS: u32 = 12;
+/** An insertion stops searching after it has compared this many bytes of vectors. */
+const MAX_COMPARED_BYTES: u32 = 1 << 27;
+/** The distances from a node to its neighbours. */
+const LENGTHS: usize = memory.data(MAX_LINKS << 2, 16);
+
+/** Adds a node whose vector is in the store, and whose rows are reserved. */
+export function insertNode(graph: Graph, node: u32): void {
+  memory.fill(changetype<usize>(graph.vertex(node)), 0, offsetof<Vertex>());
+  startRing(graph.vertices(), node);
+  const vector = graph.store.vector(node);
+  if (!isFiniteVector(vector, graph.store.vectorBytes)) return;
+  if (graph.entry == NO_NODE) {
+    graph.addLevels(node, 1);
+    graph.entry = node;
+    return;
+  }
+  const walk = Walk.towards(graph, VECTOR_L2, vector);
+  findCandidates(walk, 0);
+  const nearest = Candidates.id(walk.result(0));
+  if (equal(vector, graph.store.vector(nearest), graph.store.vectorBytes))
+    joinRing(graph.vertices(), node, nearest);
+  else linkAllLevels(walk, node);
+  walk.end();
+}
+
+/** Links from the bottom up, so that no descent meets the node itself. The walk has the candidates of level 0. */
+function linkAllLevels(walk: Walk, node: u32): void {
+  const graph = walk.graph;
+  const graphLevels = graph.vertex(graph.entry).levels;
+  graph.addLevels(node, drawLevels(graph));
+  const levels = graph.vertex(node).levels;
+  for (let level: u32 = 0; level < min(levels, graphLevels); level++) {
+    if (level != 0) findCandidates(walk, level);
+    linkToCandidates(walk, node, level);
+  }
+  if (levels > graphLevels) graph.entry = node;
+}
+
+/** Each level has one in M nodes of the level below. The same writes give the same levels. */
+function drawLevels(graph: Graph): u32 {
+  graph.draws++;
+  let bits = murmur64(changetype<usize>(graph) + offsetof<Graph>("draws"), sizeof<u32>(), 0);
+  let levels: u32 = 1;
+  for (; levels < MAX_LEVELS && bits % graph.m == 0; bits /= graph.m) levels++;
+  return levels;
+}
+
+/** Leaves at least one node in the walk's results, nearest first. */
+function findCandidates(walk: Walk, level: u32): void {
+  const maxVisits = MAX_COMPARED_BYTES / walk.graph.store.vectorBytes;
+  walk.begin(level, walk.graph.efConstruction);
+  do {
+    for (let i: u32 = 0; i < walk.stepCount; i++) {
+      const candidate = walk.visited(i);
+      if (!walk.isNear(candidate)) continue;
+      walk.follow(candidate);
+      walk.keep(candidate);
+    }
+  } while (walk.visits < maxVisits && walk.step());
+  walk.sortResults();
+}
+
+/** SELECT-NEIGHBORS-HEURISTIC in the paper. Pruned candidates fill up to the minimum number of links. */
+function linkToCandidates(walk: Walk, node: u32, level: u32): void {
+  const graph = walk.graph;
+  const links = graph.links(node, level);
+  // Asking a full node for room costs a distance per link, so the number of attempts is limited.
+  let attempts = graph.maxLinks();
+  for (let i: u32 = 0; i < walk.resultCount() && links.count < graph.m && attempts != 0; i++) {
+    if (isOccluded(graph, links, walk.result(i))) continue;
+    tryLink(graph, node, walk.result(i), level);
+    attempts--;
+  }
+  for (let i: u32 = 0; i < min(walk.resultCount(), graph.m) && links.count < graph.minLinks(); i++)
+    if (!links.has(Candidates.id(walk.result(i)))) tryLink(graph, node, walk.result(i), level);
+}
+
+/** True if one of the node's neighbours is at least as near to the candidate as the node is. */
+function isOccluded(graph: Graph, links: Links, candidate: Candidate): bool {
+  for (let i: u32 = 0; i < links.count; i++)
+    if (graph.distance(links.at(i), Candidates.id(candidate)) <= Candidates.distance(candidate)) return true;
+  return false;
+}
+
+/** Links a node to a candidate, unless the candidate is full of better links. A node's first link always succeeds. */
+function tryLink(graph: Graph, node: u32, candidate: Candidate, level: u32): void {
+  const other = Candidates.id(candidate);
+  if (!graph.hasRoom(other, level)) {
+    const links = graph.links(other, level);
+    graph.store.measure(VECTOR_L2, graph.store.vector(other), links.nodes(), links.count, LENGTHS);
+    const redundant = longestRedundantLink(graph, links, level, Candidates.distance(candidate));
+    if (redundant != NO_NODE) graph.unlink(other, redundant, level);
+    else if (graph.links(node, level).count == 0) divertShortestLink(graph, other, node, level);
+    else return;
+  }
+  graph.link(node, other, level);
+}
+
+/**
+ * Returns the farthest neighbour beyond `minLength` that can spare a link, and that stays reachable through another
+ * neighbour. Returns NO_NODE if there is none. Expects `LENGTHS`.
+ */
+function longestRedundantLink(graph: Graph, links: Links, level: u32, minLength: f32): u32 {
+  graph.clearMarks();
+  for (let i: u32 = 0; i < links.count; i++) graph.visit(links.at(i));
+  let longest = NO_NODE;
+  let length = minLength;
+  for (let i: u32 = 0; i < links.count; i++) {
+    if (load<f32>(LENGTHS + (i << 2)) <= length) continue;
+    const theirs = graph.links(links.at(i), level);
+    if (theirs.count <= graph.minLinks() || !hasVisitedNode(graph, theirs)) continue;
+    longest = links.at(i);
+    length = load<f32>(LENGTHS + (i << 2));
+  }
+  return longest;
+}
+
+function hasVisitedNode(graph: Graph, links: Links): bool {
+  for (let i: u32 = 0; i < links.count; i++) if (graph.isVisited(links.at(i))) return true;
+  return false;
+}
+
+/** Links the nearest neighbour of `full` to `node` instead. Expects `LENGTHS`. */
+function divertShortestLink(graph: Graph, full: u32, node: u32, level: u32): void {
+  const neighbour = graph.links(full, level).nearest(LENGTHS);
+  graph.unlink(full, neighbour, level);
+  graph.link(node, neighbour, level);
+}

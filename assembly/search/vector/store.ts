@@ -1,0 +1,165 @@
+// The vectors of one field, and their documents. Each vector is a node. Nodes are numbered without gaps: the last
+// node takes the number of a removed one, so a scan reads contiguous memory and removals free memory.
+//
+//   | VectorStore | vectors: Column | owners: Column | firstNodes: Column |
+//
+//   vectors     by node: the components
+//   owners      by node: an `Owner`
+//   firstNodes  by document: its first node + 1, or 0
+import { equal } from "../../base/bytes";
+import { alloc } from "../../heap/heap";
+import { Column } from "../column";
+import { distanceBetween, distancesToFour } from "./kernels";
+import { Ring, joinRing, leaveRing, replaceInRing, startRing } from "./ring";
+
+export const NO_NODE: u32 = 0xffffffff;
+const COLUMNS: u32 = 3;
+
+/** A node's document. The ring has that document's nodes, in order. */
+@unmanaged
+export class Owner extends Ring {
+  doc: u32;
+}
+
+@unmanaged
+export class VectorStore {
+  metric: u32;
+  vectorBytes: u32;
+  count: u32;
+
+  /** Returns 0 if out of memory. */
+  static create(metric: u32, dimensions: u32): usize {
+    const block = alloc(offsetof<VectorStore>() + COLUMNS * offsetof<Column>());
+    if (block == 0) return 0;
+    const created = changetype<VectorStore>(block);
+    created.metric = metric;
+    created.vectorBytes = dimensions << 2;
+    created.count = 0;
+    created.vectors().init(created.vectorBytes);
+    created.owners().init(offsetof<Owner>());
+    created.firstNodes().init(sizeof<u32>());
+    return block;
+  }
+
+  @inline vector(node: u32): usize {
+    return this.vectors().at(node);
+  }
+
+  @inline owner(node: u32): Owner {
+    return changetype<Owner>(this.owners().at(node));
+  }
+
+  /** Returns NO_NODE if the document has no vector. */
+  @inline firstNode(doc: u32): u32 {
+    return doc < this.firstNodes().capacity ? load<u32>(this.firstNodes().at(doc)) - 1 : NO_NODE;
+  }
+
+  /** True if the document's vectors are the `count` vectors at `vectors`. */
+  hasVectors(doc: u32, vectors: usize, count: u32): bool {
+    const first = this.firstNode(doc);
+    if (first == NO_NODE) return count == 0;
+    let node = first;
+    for (let i: u32 = 0; i < count; i++) {
+      if (!equal(this.vector(node), vectors + i * this.vectorBytes, this.vectorBytes)) return false;
+      node = this.owner(node).next;
+      if (node == first) return i + 1 == count;
+    }
+    return false;
+  }
+
+  /** Returns the distance to the nearest vector of the document that has `member`. */
+  leastDistance(target: usize, member: u32): f32 {
+    let least: f32 = Infinity;
+    let node = member;
+    do {
+      least = min(least, distanceBetween(this.metric, target, this.vector(node), this.vectorBytes));
+      node = this.owner(node).next;
+    } while (node != member);
+    return least;
+  }
+
+  /** Writes an f32 at `distances` for each u32 at `nodes`. Both have room for a multiple of four entries. */
+  measure(metric: u32, target: usize, nodes: usize, count: u32, distances: usize): void {
+    const end = count << 2;
+    let at: u32 = 0;
+    for (; at + 4 < end; at += 16) {
+      const a = this.vector(load<u32>(nodes + at));
+      const b = this.vector(load<u32>(nodes + at, 4));
+      const c = at + 8 < end ? this.vector(load<u32>(nodes + at, 8)) : a;
+      const d = at + 12 < end ? this.vector(load<u32>(nodes + at, 12)) : a;
+      v128.store(distances + at, distancesToFour(metric, target, a, b, c, d, this.vectorBytes));
+    }
+    if (at >= end) return;
+    const last = this.vector(load<u32>(nodes + at));
+    store<f32>(distances + at, distanceBetween(metric, target, last, this.vectorBytes));
+  }
+
+  /** Makes room for a document with `count` vectors. Returns false if out of memory. */
+  reserve(doc: u32, count: u32): bool {
+    const nodes = this.count + count;
+    return (
+      this.vectors().reserve(nodes) && this.owners().reserve(nodes) && this.firstNodes().reserve(doc + 1)
+    );
+  }
+
+  /** Adds a vector to a document, after `reserve`. Returns its node. */
+  add(doc: u32, vector: usize): u32 {
+    const node = this.count++;
+    memory.copy(this.vector(node), vector, this.vectorBytes);
+    this.owner(node).doc = doc;
+    startRing(this.owners(), node);
+    if (this.firstNode(doc) == NO_NODE) this.setFirstNode(doc, node);
+    else joinRing(this.owners(), node, this.firstNode(doc));
+    return node;
+  }
+
+  /** Removes a document's first node, and gives its number to the last node. */
+  removeFirst(doc: u32): void {
+    const node = this.firstNode(doc);
+    const next = this.owner(node).next;
+    this.setFirstNode(doc, next == node ? NO_NODE : next);
+    leaveRing(this.owners(), node);
+    const last = --this.count;
+    if (node == last) return;
+    const movedDoc = this.owner(last).doc;
+    memory.copy(this.vector(node), this.vector(last), this.vectorBytes);
+    this.owner(node).doc = movedDoc;
+    replaceInRing(this.owners(), last, node);
+    if (this.firstNode(movedDoc) == last) this.setFirstNode(movedDoc, node);
+  }
+
+  /** Frees spare rows. An empty store keeps only its record. */
+  shrink(): void {
+    this.vectors().shrink(this.count);
+    this.owners().shrink(this.count);
+    if (this.count == 0) this.firstNodes().release();
+  }
+
+  relocateColumns(): void {
+    for (let i: u32 = 0; i < COLUMNS; i++) this.column(i).relocate();
+  }
+
+  bytes(): f64 {
+    return this.vectors().bytes() + this.owners().bytes() + this.firstNodes().bytes();
+  }
+
+  @inline private setFirstNode(doc: u32, node: u32): void {
+    store<u32>(this.firstNodes().at(doc), node + 1);
+  }
+
+  @inline private vectors(): Column {
+    return this.column(0);
+  }
+
+  @inline private owners(): Column {
+    return this.column(1);
+  }
+
+  @inline private firstNodes(): Column {
+    return this.column(2);
+  }
+
+  @inline private column(index: u32): Column {
+    return changetype<Column>(changetype<usize>(this) + offsetof<VectorStore>() + index * offsetof<Column>());
+  }
+}

@@ -1,0 +1,141 @@
+// A best-first search on one level of an HNSW graph (SEARCH-LAYER in the paper). The caller decides what is a
+// result: an insertion keeps nodes, and a query keeps the documents that its filter accepts. The queues are static,
+// so only one walk exists at a time.
+import { Scratch } from "../../heap/scratch";
+import { Graph } from "./graph";
+import { distanceBetween } from "./kernels";
+import { MAX_LINKS } from "./links";
+import { Candidate, Candidates, Queue } from "./queue";
+
+/** The nodes whose links the walk has yet to follow. */
+const frontier = changetype<Queue>(Scratch.at(memory.data(8192, 8), 8192));
+/** The complements of the results, so that the farthest result is the least item. */
+const results = changetype<Queue>(Scratch.at(memory.data(4096, 8), 4096));
+/** The nodes that the last step visited, and their distances. */
+const NODES: usize = memory.data(MAX_LINKS << 2, 16);
+const DISTANCES: usize = memory.data(MAX_LINKS << 2, 16);
+
+@unmanaged
+export class Walk {
+  graph: Graph;
+  metric: u32;
+  target: usize;
+  level: u32;
+  /** The number of results to keep. */
+  width: u32;
+  /** Once there are `width` results, the farthest one. */
+  bound: Candidate;
+  /** The number of nodes that the last step visited, and that all steps visited. */
+  stepCount: u32;
+  visits: u32;
+  /** True if a queue could not grow, and has dropped an item. */
+  isOutOfMemory: bool;
+
+  /** Returns the walk for a target vector. The graph must have an entry. Call `end` afterwards. */
+  static towards(graph: Graph, metric: u32, target: usize): Walk {
+    const walk = changetype<Walk>(memory.data(offsetof<Walk>(), 8));
+    walk.graph = graph;
+    walk.metric = metric;
+    walk.target = target;
+    walk.visits = 0;
+    walk.isOutOfMemory = false;
+    return walk;
+  }
+
+  /** Descends to `level`, and makes the nearest node on the way the only node of the first step. */
+  begin(level: u32, width: u32): void {
+    const graph = this.graph;
+    const vectors = graph.store;
+    let node = graph.entry;
+    let distance = distanceBetween(this.metric, this.target, vectors.vector(node), vectors.vectorBytes);
+    graph.clearMarks();
+    graph.visit(node);
+    for (this.level = graph.vertex(node).levels - 1; this.level > level;) {
+      const from = node;
+      this.visitNeighbours(from);
+      for (let i: u32 = 0; i < this.stepCount; i++) {
+        if (load<f32>(DISTANCES + (i << 2)) >= distance) continue;
+        distance = load<f32>(DISTANCES + (i << 2));
+        node = load<u32>(NODES + (i << 2));
+      }
+      if (node == from) this.level--;
+    }
+    graph.clearMarks();
+    graph.visit(node);
+    store<u32>(NODES, node);
+    store<f32>(DISTANCES, distance);
+    this.stepCount = 1;
+    this.width = width;
+    this.bound = u64.MAX_VALUE;
+    frontier.length = results.length = 0;
+  }
+
+  /** Visits the neighbours of the frontier's nearest node. Returns false if the walk is complete. */
+  step(): bool {
+    if (frontier.length == 0 || !this.isWithinBound(frontier.item(0))) return false;
+    this.visitNeighbours(Candidates.id(frontier.takeLeast()));
+    return true;
+  }
+
+  /** Returns a node of the last step. */
+  @inline visited(index: u32): Candidate {
+    return Candidates.of(load<f32>(DISTANCES + (index << 2)), load<u32>(NODES + (index << 2)));
+  }
+
+  /** True if a candidate is nearer than the farthest result, or if results are missing. */
+  @inline isNear(candidate: Candidate): bool {
+    return candidate >> 32 < this.bound >> 32;
+  }
+
+  /** Adds a node to the frontier. */
+  @inline follow(node: Candidate): void {
+    if (!frontier.insert(node)) this.isOutOfMemory = true;
+  }
+
+  /** Adds a result for which `isNear` is true, and drops the farthest one if there are too many. */
+  keep(result: Candidate): void {
+    if (this.isFull()) results.replaceLeast(~result);
+    else if (!results.insert(~result)) this.isOutOfMemory = true;
+    if (this.isFull()) this.bound = ~results.item(0);
+  }
+
+  @inline isFull(): bool {
+    return results.count() == this.width;
+  }
+
+  @inline resultCount(): u32 {
+    return results.count();
+  }
+
+  @inline result(index: u32): Candidate {
+    return ~results.item(index);
+  }
+
+  /** Puts the nearest result first. The walk cannot continue afterwards. */
+  sortResults(): void {
+    results.sort();
+  }
+
+  end(): void {
+    frontier.clear();
+    results.clear();
+  }
+
+  @inline private isWithinBound(candidate: Candidate): bool {
+    return candidate >> 32 <= this.bound >> 32;
+  }
+
+  private visitNeighbours(node: u32): void {
+    const graph = this.graph;
+    const links = graph.links(node, this.level);
+    let count: u32 = 0;
+    for (let i: u32 = 0; i < links.count; i++) {
+      const neighbour = links.at(i);
+      store<u32>(NODES + (count << 2), neighbour);
+      count += u32(graph.visit(neighbour));
+    }
+    graph.store.measure(this.metric, this.target, NODES, count, DISTANCES);
+    this.stepCount = count;
+    this.visits += count;
+  }
+}
