@@ -1,4 +1,4 @@
-// Reads the arguments of FT.CREATE one at a time, with RediSearch's errors for missing and malformed values.
+// Reads the arguments of FT.CREATE and FT.SEARCH in turn, with RediSearch's errors for missing and malformed values.
 import { lowerAscii } from "../../resp/ascii.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { parseDecimal } from "../analysis/numbers.ts";
@@ -24,6 +24,11 @@ export class Cursor {
 
   constructor(words: readonly string[]) {
     this.#words = words;
+  }
+
+  /** The index of the next word. */
+  get position(): number {
+    return this.#position;
   }
 
   get isAtEnd(): boolean {

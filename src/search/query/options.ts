@@ -1,0 +1,167 @@
+// Parses the arguments of FT.SEARCH that follow the query string.
+import { ReplyError } from "../../resp/errors.ts";
+import { parseDecimal } from "../analysis/numbers.ts";
+import { Cursor, isKeyword } from "../definition/cursor.ts";
+import { echo, overLimit, unsupported } from "./errors.ts";
+import { MAX_ARGUMENTS, MAX_LISTED_FIELDS, MAX_PARAMETERS, MAX_RESULTS } from "./limits.ts";
+import type { ReturnedField } from "./request.ts";
+import type { Dialect } from "./syntax/lexer.ts";
+
+export interface SearchOptions {
+  dialect: Dialect;
+  offset: number;
+  limit: number;
+  sortBy?: { readonly name: string; readonly isDescending: boolean };
+  returned?: readonly ReturnedField[];
+  parameters?: ReadonlyMap<string, string>;
+  inFields?: readonly string[];
+  timeoutMs?: number;
+  readonly flags: Set<(typeof FLAGS)[number]>;
+}
+
+/** WITHCOUNT and WITHOUTCOUNT are performance hints: the total is always exact. */
+const FLAGS = ["NOCONTENT", "WITHSCORES", "VERBATIM", "NOSTOPWORDS", "WITHCOUNT", "WITHOUTCOUNT"] as const;
+
+const UNSUPPORTED = [
+  "ADDSCORES",
+  "BM25STD_TANH_FACTOR",
+  "EXPANDER",
+  "EXPLAINSCORE",
+  "FILTER",
+  "FORMAT",
+  "GEOFILTER",
+  "HIGHLIGHT",
+  "INKEYS",
+  "INORDER",
+  "PAYLOAD",
+  "SLOP",
+  "SUMMARIZE",
+  "WITHCURSOR",
+  "WITHPAYLOADS",
+  "WITHSORTKEYS",
+];
+
+const READERS: Readonly<Record<string, (cursor: Cursor, options: SearchOptions) => void>> = {
+  LIMIT: readLimit,
+  SORTBY: readSortBy,
+  RETURN: readReturn,
+  PARAMS: readParameters,
+  DIALECT: readDialect,
+  TIMEOUT: readTimeout,
+  INFIELDS: (cursor, options) => (options.inFields = readFieldList(cursor, "INFIELDS")),
+  LANGUAGE: (cursor) => expectDefault(cursor, "LANGUAGE", "english"),
+  SCORER: (cursor) => expectDefault(cursor, "SCORER", "BM25STD"),
+};
+
+/** `words` starts with the query string, which this function skips. */
+export function parseOptions(words: readonly string[]): SearchOptions {
+  const options: SearchOptions = { dialect: 1, offset: 0, limit: 10, flags: new Set() };
+  if (words.length > MAX_ARGUMENTS) throw overLimit(MAX_ARGUMENTS, "arguments");
+  const cursor = new Cursor(words);
+  cursor.word("the query");
+  while (!cursor.isAtEnd) {
+    const name = cursor.accept(...Object.keys(READERS));
+    if (name === undefined) options.flags.add(cursor.accept(...FLAGS) ?? refuse(cursor));
+    else READERS[name]!(cursor, options);
+  }
+  return options;
+}
+
+function refuse(cursor: Cursor): never {
+  const feature = cursor.accept(...UNSUPPORTED);
+  if (feature !== undefined) throw unsupported(feature);
+  const { position } = cursor;
+  throw new ReplyError(
+    `Unknown argument \`${echo(cursor.word("FT.SEARCH"))}\` at position ${position} for <main>`,
+  );
+}
+
+function readWord(cursor: Cursor, errorIfMissing: string): string {
+  if (cursor.isAtEnd) throw new ReplyError(errorIfMissing);
+  return cursor.word("FT.SEARCH");
+}
+
+/** Returns undefined unless the text is an integer that is not negative. */
+export function parseCount(text: string): number | undefined {
+  const value = parseDecimal(text);
+  return Number.isInteger(value) && value >= 0 ? Math.abs(value) : undefined;
+}
+
+function readLimit(cursor: Cursor, options: SearchOptions): void {
+  const readCount = (): number | undefined => parseCount(readWord(cursor, "LIMIT requires two arguments"));
+  const [offset, limit] = [readCount(), readCount()];
+  if (offset === undefined || limit === undefined) throw new ReplyError("LIMIT needs two numeric arguments");
+  if (limit === 0 && offset > 0) throw new ReplyError("The `offset` of the LIMIT must be 0 when `num` is 0");
+  if (limit > MAX_RESULTS) throw new ReplyError(`LIMIT exceeds maximum of ${MAX_RESULTS}`);
+  if (offset > MAX_RESULTS) throw new ReplyError(`OFFSET exceeds maximum of ${MAX_RESULTS}`);
+  options.offset = offset;
+  options.limit = limit;
+}
+
+function readSortBy(cursor: Cursor, options: SearchOptions): void {
+  if (options.sortBy !== undefined) throw new ReplyError("Multiple SORTBY steps are not allowed");
+  const name = readWord(cursor, "Bad SORTBY arguments");
+  options.sortBy = { name, isDescending: cursor.accept("ASC", "DESC") === "DESC" };
+  if (cursor.accept("MAX")) throw new ReplyError("SORTBY MAX is not supported by FT.SEARCH");
+}
+
+function readFieldList(cursor: Cursor, option: string): string[] {
+  const words = cursor.list(option);
+  if (words.length > MAX_LISTED_FIELDS) throw overLimit(MAX_LISTED_FIELDS, `fields in ${option}`);
+  return words;
+}
+
+/** Of several fields with one label, the first is returned. */
+function readReturn(cursor: Cursor, options: SearchOptions): void {
+  const list = new Cursor(cursor.list("RETURN"));
+  const fields = new Map<string, ReturnedField>();
+  for (let count = 0; !list.isAtEnd; count++) {
+    if (count === MAX_LISTED_FIELDS) throw overLimit(MAX_LISTED_FIELDS, "fields in RETURN");
+    const source = list.word("RETURN");
+    let label = source;
+    if (list.accept("AS")) {
+      label = readWord(list, "RETURN path AS name - must be accompanied with NAME");
+      if (isKeyword(label, "AS")) throw new ReplyError("Alias for RETURN cannot be `AS`");
+    }
+    if (!fields.has(label)) fields.set(label, { source, label });
+  }
+  options.returned = [...fields.values()];
+}
+
+function readParameters(cursor: Cursor, options: SearchOptions): void {
+  const words = cursor.list("PARAMS");
+  if (options.parameters !== undefined) {
+    throw new ReplyError("Multiple PARAMS are not allowed. Parameters can be defined only once");
+  }
+  if (words.length === 0 || words.length % 2 === 1) {
+    throw new ReplyError("Parameters must be specified in PARAM VALUE pairs");
+  }
+  if (words.length > 2 * MAX_PARAMETERS) throw overLimit(MAX_PARAMETERS, "parameters");
+  const parameters = new Map<string, string>();
+  for (let at = 0; at < words.length; at += 2) {
+    const name = words[at]!;
+    if (parameters.has(name)) throw new ReplyError(`Duplicate parameter \`${echo(name)}\``);
+    parameters.set(name, words[at + 1]!);
+  }
+  options.parameters = parameters;
+}
+
+function readDialect(cursor: Cursor, options: SearchOptions): void {
+  const dialect = parseCount(readWord(cursor, "Need an argument for DIALECT"));
+  if (dialect === 3 || dialect === 4) throw unsupported(`DIALECT ${dialect}`);
+  if (dialect !== 1 && dialect !== 2)
+    throw new ReplyError("DIALECT requires a non negative integer >=1 and <= 4");
+  options.dialect = dialect;
+}
+
+function readTimeout(cursor: Cursor, options: SearchOptions): void {
+  const timeoutMs = parseCount(readWord(cursor, "Need argument for TIMEOUT"));
+  if (timeoutMs === undefined) throw new ReplyError("TIMEOUT requires a non negative integer");
+  options.timeoutMs = timeoutMs;
+}
+
+/** Reads an option of which only the default value is supported. */
+function expectDefault(cursor: Cursor, option: string, supported: string): void {
+  const value = cursor.word(option);
+  if (!isKeyword(value, supported)) throw unsupported(`${option} ${value}`);
+}

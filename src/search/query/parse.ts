@@ -1,0 +1,76 @@
+// Parses FT.SEARCH: first the options, then the query string into a syntax tree (syntax/), whose names are then
+// resolved against the index's definition (resolve/).
+import type { FieldMask, Order } from "../../engine/search/model.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { IndexDefinition } from "../definition/model.ts";
+import { echo, unsupported } from "./errors.ts";
+import { parseOptions } from "./options.ts";
+import type { SearchRequest } from "./request.ts";
+import { Bindings } from "./resolve/bindings.ts";
+import { NOTHING } from "./resolve/combine.ts";
+import { ALL_FIELDS, maskOf } from "./resolve/fields.ts";
+import { FilterBuilder } from "./resolve/filter.ts";
+import { resolveKnn } from "./resolve/vectors.ts";
+import { parseQuery } from "./syntax/parser.ts";
+
+/** `words` starts with the query string. Throws a ReplyError for every request that cannot run. */
+export function parseSearch(definition: IndexDefinition, words: readonly string[]): SearchRequest {
+  const options = parseOptions(words);
+  const { dialect, offset, limit, returned, flags, timeoutMs } = options;
+  const bindings = new Bindings(definition, options, words[0]!);
+  const tree = parseQuery(words[0]!, dialect, bindings.isStopWord);
+
+  const builder = new FilterBuilder(bindings);
+  const filter =
+    tree.expression && builder.build(tree.expression, { fields: defaultFields(bindings), weight: 1 });
+  const knn = tree.knn && resolveKnn(bindings, tree.knn, filter !== undefined && filter.kind !== "all");
+  const distanceName = chooseDistanceName(bindings, knn?.distanceName, builder.rangeNames);
+  const showsScores = flags.has("WITHSCORES");
+  return {
+    filter: filter ?? (knn ? { kind: "all" } : NOTHING),
+    nearest: knn?.nearest,
+    order: chooseOrder(bindings, distanceName, knn !== undefined && !showsScores),
+    offset,
+    limit,
+    needsScores: showsScores,
+    dialect,
+    content: flags.has("NOCONTENT") || returned?.length === 0 ? "none" : (returned ?? "all"),
+    distanceName,
+    showsScores,
+    timeoutMs,
+  };
+}
+
+/** Returns the TEXT fields that INFIELDS names. Its other names select nothing. */
+function defaultFields({ options: { inFields = [] }, fields }: Bindings): FieldMask {
+  if (inFields.length === 0) return ALL_FIELDS;
+  return maskOf(inFields.map((name) => fields.byName.get(name)).filter((field) => field?.type === "TEXT"));
+}
+
+/** A hit has one distance: that of the KNN clause, or else that of the query's only VECTOR_RANGE. */
+function chooseDistanceName(
+  { fields }: Bindings,
+  knnName: string | undefined,
+  rangeNames: readonly (string | undefined)[],
+): string | undefined {
+  const rangeName = rangeNames.find((name) => name !== undefined);
+  if (rangeName !== undefined && (knnName !== undefined || rangeNames.length > 1)) {
+    throw unsupported("$yield_distance_as on a VECTOR_RANGE beside another vector clause");
+  }
+  const name = knnName ?? rangeName;
+  if (name !== undefined && fields.byName.has(name)) {
+    throw new ReplyError(`Property \`${echo(name)}\` already exists in schema`);
+  }
+  return name;
+}
+
+function chooseOrder(bindings: Bindings, distanceName: string | undefined, prefersDistance: boolean): Order {
+  const { sortBy } = bindings.options;
+  if (sortBy === undefined)
+    return prefersDistance ? { by: "distance", isDescending: false } : { by: "score" };
+  const { name, isDescending } = sortBy;
+  if (name === distanceName) return { by: "distance", isDescending };
+  const field = bindings.fields.byName.get(name);
+  if (field === undefined) throw new ReplyError(`Property \`${echo(name)}\` not loaded nor in schema`);
+  return { by: "field", field: field.position, isDescending };
+}

@@ -1,0 +1,91 @@
+// Turns words, phrases and patterns into filters on the terms that the index stores.
+import {
+  DERIVED_MARKS,
+  type FieldMask,
+  type Filter,
+  type TermPattern,
+} from "../../../engine/search/model.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import { parseNumeric } from "../../analysis/numbers.ts";
+import { lowerCase, phoneticTerm, stemTerm } from "../../analysis/terms.ts";
+import { type Token, unescaped } from "../syntax/lexer.ts";
+import type { TextCondition } from "../syntax/tree.ts";
+import type { Bindings } from "./bindings.ts";
+import { combine, NOTHING } from "./combine.ts";
+import { ALL_FIELDS, commonFields } from "./fields.ts";
+
+/** What a text condition inherits from the expressions around it. */
+export interface TextScope {
+  readonly fields: FieldMask;
+  readonly weight: number;
+  /** The `$phonetic` attribute. */
+  readonly isPhonetic?: boolean | undefined;
+}
+
+/** A shorter prefix, suffix or infix matches nothing. */
+export const MIN_AFFIX_BYTES = 2;
+
+export const normalized = (text: string): string => lowerCase(unescaped(text));
+
+export function nonEmpty(text: string): string {
+  if (text !== "") return text;
+  throw new ReplyError("Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
+}
+
+/** Only a parameter or a quoted text can contain a mark. It must not select stems or phonetic codes. */
+const isWord = (text: string): boolean =>
+  text[0] !== DERIVED_MARKS.stem && text[0] !== DERIVED_MARKS.phonetic;
+
+function term(pattern: TermPattern, { fields, weight }: TextScope): Filter {
+  return fields === 0 ? NOTHING : { kind: "term", pattern, fields, weight };
+}
+
+const exact = (text: string | undefined, scope: TextScope): Filter =>
+  text === undefined ? NOTHING : term({ kind: "exact", text }, scope);
+
+/** Returns undefined for a stop word. */
+export function textFilter(
+  bindings: Bindings,
+  condition: TextCondition,
+  scope: TextScope,
+): Filter | undefined {
+  if (condition.kind === "phrase") return phraseFilter(condition.words.map(normalized), scope);
+  if (condition.kind === "word") return wordFilter(bindings, condition.value, scope);
+  const text = normalized(bindings.text(condition.value));
+  if (condition.kind === "fuzzy") return term({ kind: "fuzzy", text, distance: condition.distance }, scope);
+  return text.length < MIN_AFFIX_BYTES ? NOTHING : term({ kind: condition.kind, text }, scope);
+}
+
+/** The words of a phrase are not stemmed. Stop words are not indexed, so a phrase with one matches nothing. */
+function phraseFilter(words: readonly string[], scope: TextScope): Filter {
+  if (words.length === 0 || scope.fields === 0 || !words.every(isWord)) return NOTHING;
+  if (words.length === 1) return exact(words[0], scope);
+  return { kind: "phrase", words: words.map((word) => [word]), fields: scope.fields };
+}
+
+function wordFilter(bindings: Bindings, token: Token, scope: TextScope): Filter | undefined {
+  if (token.kind === "stopWord" || (token.kind === "word" && bindings.isStopWord(token.text)))
+    return undefined;
+  const word = nonEmpty(normalized(bindings.text(token)));
+  if (!isWord(word)) return NOTHING;
+  const { dialect, flags } = bindings.options;
+  const isVerbatim = flags.has("VERBATIM") || (dialect === 2 && !Number.isNaN(parseNumeric(word)));
+  return combine("or", [exact(word, scope), ...(isVerbatim ? [] : derivedTerms(bindings, word, scope))]);
+}
+
+/** RediSearch derives nothing for NOSTEM fields, not even a phonetic code. */
+function derivedTerms({ fields }: Bindings, word: string, scope: TextScope): Filter[] {
+  const stemmed = { ...scope, fields: commonFields(scope.fields, fields.stemmed) };
+  if (stemmed.fields === 0 && scope.fields !== ALL_FIELDS) return [];
+  const hasPhonetics = commonFields(scope.fields, fields.phonetic) !== 0;
+  if (scope.isPhonetic !== undefined && !hasPhonetics)
+    throw new ReplyError("field does not support phonetics");
+  const stem = stemTerm(word);
+  // A document has no marked stem for a word that is its own stem.
+  const stemAsWord = stem?.slice(1);
+  return [
+    exact((scope.isPhonetic ?? hasPhonetics) ? phoneticTerm(word) : undefined, scope),
+    exact(stem, stemmed),
+    exact(stemAsWord === word ? undefined : stemAsWord, stemmed),
+  ];
+}

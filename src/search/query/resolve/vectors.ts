@@ -1,0 +1,118 @@
+// Resolves KNN clauses and VECTOR_RANGE conditions.
+import type { Filter, Nearest } from "../../../engine/search/model.ts";
+import { lowerAscii } from "../../../resp/ascii.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import { formatNumber, parseNumeric } from "../../analysis/numbers.ts";
+import { decodeVector, vectorBytes } from "../../analysis/vectors.ts";
+import type { VectorField } from "../../definition/model.ts";
+import { echo } from "../errors.ts";
+import type { Token } from "../syntax/lexer.ts";
+import type { Attribute, FieldCondition, KnnClause } from "../syntax/tree.ts";
+import { readAttributes } from "./attributes.ts";
+import type { Bindings } from "./bindings.ts";
+
+/** `hybrid` is KNN with a filter. */
+type SearchKind = "knn" | "hybrid" | "range";
+
+/** More documents than an index can contain. Larger counts are reduced to this one. */
+const ALL_DOCUMENTS = 2 ** 30;
+
+const queryError = (problem: string): ReplyError =>
+  new ReplyError(`Error parsing vector similarity query: ${problem}`);
+
+const optionError = (problem: string): ReplyError =>
+  new ReplyError(`Error parsing vector similarity parameters: ${problem}`);
+
+export function resolveKnn(
+  bindings: Bindings,
+  clause: KnnClause,
+  hasFilter: boolean,
+): { nearest: Nearest; distanceName: string } {
+  const field = bindings.field(clause.field, "VECTOR")!;
+  const attributes = readAttributes(bindings, clause.attributes, true);
+  const count = bindings.text(clause.count);
+  if (!/^\+?\d+$/.test(count)) throw bindings.invalidNumber(clause.count);
+  const vector = readVector(bindings, field, clause.vector);
+
+  const defaultName = `__${field.name}_score`;
+  const alias = clause.alias ? bindings.text(clause.alias) : defaultName;
+  if (attributes.distanceName !== undefined && alias !== defaultName) {
+    const names = `${echo(alias)} and ${echo(attributes.distanceName)}`;
+    throw new ReplyError(`Distance field was specified twice for vector query: ${names}`);
+  }
+  const options = [...clause.options, ...attributes.vectorOptions];
+  const efRuntime = readOptions(bindings, field, options, hasFilter ? "hybrid" : "knn") ?? field.efRuntime;
+  return {
+    nearest: {
+      field: field.position,
+      vector,
+      count: Math.min(Number(count), ALL_DOCUMENTS),
+      efRuntime: Math.min(efRuntime, ALL_DOCUMENTS),
+    },
+    distanceName: attributes.distanceName ?? alias,
+  };
+}
+
+export function vectorRangeFilter(
+  bindings: Bindings,
+  condition: Extract<FieldCondition, { kind: "vectorRange" }>,
+  options: readonly Attribute[],
+): Filter {
+  const field = bindings.field(condition.field, "VECTOR")!;
+  const distance = bindings.number(condition.radius);
+  const vector = readVector(bindings, field, condition.vector);
+  if (distance < 0) throw queryError(`negative radius (${formatNumber(distance, 6)}) given in a range query`);
+  readOptions(bindings, field, options, "range");
+  return { kind: "within", field: field.position, vector, distance };
+}
+
+function readVector(bindings: Bindings, field: VectorField, parameter: Token): Float32Array {
+  const bytes = bindings.parameter(parameter);
+  const expected = vectorBytes(field);
+  if (bytes.length === expected) return decodeVector(field, bytes);
+  throw queryError(
+    `query vector blob size (${bytes.length}) does not match index's expected size (${expected}).`,
+  );
+}
+
+/** Validates the options, and returns EF_RUNTIME. The others are performance hints, which the engine does not need. */
+function readOptions(
+  bindings: Bindings,
+  field: VectorField,
+  options: readonly Attribute[],
+  kind: SearchKind,
+): number | undefined {
+  const values = new Map<string, string>();
+  for (const option of options) {
+    const [name, value] = [lowerAscii(option.name), lowerAscii(bindings.text(option.value))];
+    const problem =
+      misplacement(name, field, kind) ??
+      (values.has(name) ? "Parameter was specified twice" : valueProblem(name, value));
+    if (problem !== undefined) throw optionError(problem);
+    values.set(name, value);
+  }
+  if (values.get("hybrid_policy") === "adhoc_bf") {
+    if (values.has("batch_size")) throw optionError("'batch size' is irrelevant for 'ADHOC_BF' policy");
+    if (values.has("ef_runtime")) throw optionError("'EF_RUNTIME' is irrelevant for 'ADHOC_BF' policy");
+  }
+  return values.has("ef_runtime") ? Number(values.get("ef_runtime")) : undefined;
+}
+
+/** Returns why the search cannot have the option, or undefined if it can. */
+function misplacement(name: string, { algorithm }: VectorField, kind: SearchKind): string | undefined {
+  if (name === "hybrid_policy" || name === "batch_size") {
+    return kind === "hybrid" ? undefined : "hybrid query attributes were sent for a non-hybrid query";
+  }
+  if (name === "epsilon" && algorithm === "HNSW") {
+    return kind === "range" ? undefined : "range query attributes were sent for a non-range query";
+  }
+  return name === "ef_runtime" && algorithm === "HNSW" && kind !== "range" ? undefined : "Invalid option";
+}
+
+function valueProblem(name: string, value: string): string | undefined {
+  if (name === "hybrid_policy") {
+    return value === "batches" || value === "adhoc_bf" ? undefined : "invalid hybrid policy was given";
+  }
+  const isValid = parseNumeric(value) > 0 && (name === "epsilon" || /^\+?\d+$/.test(value));
+  return isValid ? undefined : "Invalid value was given";
+}
