@@ -7,7 +7,11 @@
 //
 // Data that only replicas need (PING, offsets, the stream from a master) does not pass through this log. The
 // replication backlog handles that data itself.
+import { NO_SLOT } from "../../assembly/abi.ts";
 import type { LongRequest } from "../resp/encode.ts";
+
+/** The slot of a record that concerns no key at all, so that no slot migration carries it or fails for it. */
+export const UNRELATED_SLOT = NO_SLOT + 1;
 
 /**
  * One or more complete RESP commands. A Uint8Array may be a view into the memory of the engine (the
@@ -38,7 +42,7 @@ export interface RecordReader {
   beginUnit(database: number): void;
   /**
    * @param slot slot of the record's first key, or NO_SLOT (abi.ts) if the record has no key and concerns all
-   * slots
+   * slots, or UNRELATED_SLOT
    */
   append(database: number, slot: number, record: LogRecord): void;
   endUnit(): void;

@@ -20,6 +20,7 @@ import type { KeyspaceSink } from "./keyspace-sink.ts";
 import { corruptValue } from "./errors.ts";
 import { PayloadBuilder } from "./payload.ts";
 import type { RdbKey, RdbSink, RdbValue } from "./sink.ts";
+import { formatIndexChange, type StoredIndex } from "./indexes/stored-index.ts";
 
 /** Placeholder key for a command that creates no key, such as FUNCTION LOAD. */
 const NO_KEY: RdbKey = {
@@ -68,6 +69,10 @@ export class RequestSink implements RdbSink {
 
   library(code: Uint8Array): void {
     this.onRequest(NO_KEY, encodeRequest(["FUNCTION", "LOAD", code]));
+  }
+
+  index(index: StoredIndex): void {
+    this.onRequest(NO_KEY, encodeRequest(["ECHO", formatIndexChange({ type: "store", index })]));
   }
 
   string(keyInfo: RdbKey, value: Uint8Array): void {

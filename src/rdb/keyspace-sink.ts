@@ -11,6 +11,7 @@ import type { RdbCodec, RdbKey, RdbPiece, RdbSink, RdbValue } from "./sink.ts";
 import { stagingName } from "./staging-databases.ts";
 import { OTHER_DATABASES_HINT, RdbError, refusedValue, UnsupportedDataError } from "./errors.ts";
 import { ParkedKeys } from "./parked-keys.ts";
+import type { StoredIndex } from "./indexes/stored-index.ts";
 
 export interface KeyspaceParts {
   readonly memory: Memory;
@@ -47,11 +48,21 @@ export function isDatabase({ loadedDatabases }: KeyspaceParts, database: number)
   return Number.isInteger(database) && database >= 0 && database < loadedDatabases;
 }
 
+/** Receives the search indexes of one RDB. */
+export interface IndexLoader {
+  /** Throws RdbError. */
+  add(index: StoredIndex): void;
+  /** Called after the last key of a valid RDB. */
+  commit(): void;
+}
+
 export interface KeyspaceSinkOptions {
   /** Receives each AUX field. */
   aux(name: string, value: string): void;
   /** Receives the source code of each function library. Default: libraries are skipped. */
   library?(code: Uint8Array): void;
+  /** Default: search indexes are skipped. */
+  readonly indexes?: IndexLoader | undefined;
   /** Returns false to skip a key; its value is still validated. Default: all keys are kept. */
   shouldKeep?(keyInfo: RdbKey): boolean;
   /** True if the sink may run in the middle of a command, where it must not compact memory. Default: false. */
@@ -100,6 +111,10 @@ export class KeyspaceSink implements RdbSink {
 
   library(code: Uint8Array): void {
     this.options.library?.(code);
+  }
+
+  index(index: StoredIndex): void {
+    this.options.indexes?.add(index);
   }
 
   piece(bytes: Uint8Array): RdbPiece | undefined {
@@ -152,6 +167,7 @@ export class KeyspaceSink implements RdbSink {
 
   end(): void {
     this.#parked?.restore();
+    this.options.indexes?.commit();
   }
 
   /** A value that runs out of memory cannot be loaded again, so fragmented memory is compacted beforehand. */

@@ -62,6 +62,8 @@ import {
 } from "../../assembly/rdb/format.ts";
 import { RdbError, UnsupportedDataError } from "./errors.ts";
 import { parseHeader, RDB_HEADER_BYTES } from "./header.ts";
+import { searchDataParser } from "./indexes/redisearch.ts";
+import { INDEX_FIELD, parseIndex } from "./indexes/stored-index.ts";
 import type { RdbCodec, RdbKey, RdbSink, RdbValue } from "./sink.ts";
 import {
   describeUnsupported,
@@ -69,6 +71,7 @@ import {
   isUnsupportedType,
   MODULE_ID_BYTES,
   moduleTypeName,
+  moduleVersionOf,
   unsupportedName,
 } from "./unsupported.ts";
 import { stagingDatabase, stagingName } from "./staging-databases.ts";
@@ -279,6 +282,7 @@ export class RdbReader {
       case RDB_AUX: {
         const name = decoder.decode(this.#string());
         const value = decoder.decode(this.#string());
+        if (name === INDEX_FIELD) return this.sink.index?.(parseIndex(value));
         if (name === STAGING_FIELD) this.#database = stagingDatabase(value) ?? this.#database;
         return this.sink.aux(name, value);
       }
@@ -304,8 +308,17 @@ export class RdbReader {
   }
 
   #moduleAux(): void {
-    const typeName = moduleTypeName(this.#raw(MODULE_ID_BYTES));
-    this.#value = this.sink.moduleAux?.(typeName);
+    const { codec, sink } = this;
+    const id = this.#raw(MODULE_ID_BYTES);
+    const typeName = moduleTypeName(id);
+    const searchData = searchDataParser(typeName, moduleVersionOf(id), codec, {
+      index: (index) => sink.index?.(index),
+      unsupported(error) {
+        if (sink.unsupportedSearch === undefined) throw error;
+        sink.unsupportedSearch(error);
+      },
+    });
+    this.#value = searchData ?? sink.moduleAux?.(typeName);
     if (this.#value === undefined)
       throw new UnsupportedDataError(
         `the RDB contains module data (type ${typeName}), and slotmesh does not support modules`,

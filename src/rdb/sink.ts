@@ -1,5 +1,6 @@
 // The interfaces through which `RdbReader` passes on what it has parsed, and the functions that it needs for parsing.
 import type { Checksum } from "./writer.ts";
+import type { StoredIndex, UnsupportedSearchError } from "./indexes/stored-index.ts";
 
 export interface RdbKey {
   readonly database: number;
@@ -19,6 +20,10 @@ export interface RdbSink {
   aux(name: string, value: string): void;
   /** Receives the source code of a function library. The sink owns the bytes. */
   library?(code: Uint8Array): void;
+  /** Receives the definition or the tombstone of a search index, which slotmesh or RediSearch has saved. */
+  index?(index: StoredIndex): void;
+  /** Receives data of RediSearch that slotmesh cannot use. Without this method, the error is thrown. */
+  unsupportedSearch?(error: UnsupportedSearchError): void;
   /**
    * Receives the RESIZEDB hint: the expected number of keys. A sink whose tables grow incrementally does not
    * need the hint.
@@ -49,8 +54,8 @@ export interface RdbSink {
    */
   unsupported?(key: RdbKey, type: number, description: string): RdbValue;
   /**
-   * Starts the fields that a module stores outside the keyspace. Without this method, they are an
-   * UnsupportedDataError.
+   * Starts the fields that a module other than RediSearch stores outside the keyspace. Without this method, they
+   * are an UnsupportedDataError.
    */
   moduleAux?(typeName: string): RdbValue;
   /** Receives a range of slots that Valkey was importing. The keys of these slots follow like any others. */

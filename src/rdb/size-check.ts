@@ -40,6 +40,7 @@ export function withSizeCheck(sink: KeyspaceSink, limitBytes: number): RdbSink {
   return {
     aux: (name, value) => sink.aux(name, value),
     library: (code) => sink.library(code),
+    index: (index) => sink.index(index),
     piece: (bytes) => sink.piece(bytes),
     string(keyInfo, value) {
       add(keyInfo.key.length + (value.length < MIN_TEXT_BYTES ? 0 : value.length));

@@ -43,6 +43,10 @@ export function moduleTypeName(id: Uint8Array): string {
   return name;
 }
 
+/** Returns the encoding version in the ID of a module type. */
+export const moduleVersionOf = (id: Uint8Array): number =>
+  Number((moduleIdOf(id) ?? 0n) & MODULE_VERSION_MASK);
+
 /**
  * Returns true if the type is valid in this RDB version, but slotmesh can store at most an `isExtendedValue`.
  */
@@ -66,7 +70,6 @@ export function unsupportedName(type: number, value: Uint8Array): string {
   const name = moduleTypeName(value);
   // Of these types, only some encodings are unsupported.
   const known = MODULE_TYPES.find((one) => one.name === name);
-  if (known !== undefined)
-    return `a ${known.noun} in encoding ${moduleIdOf(value)! & MODULE_VERSION_MASK} (type ${name})`;
+  if (known !== undefined) return `a ${known.noun} in encoding ${moduleVersionOf(value)} (type ${name})`;
   return name === "vectorset" ? "a vector set" : `a module's value (type ${name})`;
 }

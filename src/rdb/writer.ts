@@ -17,6 +17,7 @@ import {
 } from "../../assembly/rdb/format.ts";
 import { REDIS_VERSIONS } from "../resp/compatibility.ts";
 import { encodeHeader } from "./header.ts";
+import { formatIndex, INDEX_FIELD, type StoredIndex } from "./indexes/stored-index.ts";
 import { stagingName } from "./staging-databases.ts";
 
 /**
@@ -64,6 +65,8 @@ export interface RdbOrigin {
   readonly controlRecords?: readonly string[];
   /** Source code of the function libraries, each already encoded as an RDB string. */
   readonly libraries?: readonly Uint8Array[];
+  /** The definitions and tombstones of the search indexes. */
+  readonly indexes?: readonly StoredIndex[];
 }
 
 /** Name of the AUX field for `newerThan`. redis-server ignores unknown AUX fields. */
@@ -104,6 +107,7 @@ export class RdbWriter {
     this.#aux("aof-base", origin.aofBase ? 1 : 0);
     if (origin.newerThan !== undefined) this.#aux(NEWER_THAN, origin.newerThan);
     for (const record of origin.controlRecords ?? []) this.#aux(CONTROL_RECORD_FIELD, record);
+    for (const index of origin.indexes ?? []) this.#aux(INDEX_FIELD, formatIndex(index));
     for (const library of origin.libraries ?? []) {
       this.#put(Uint8Array.of(RDB_FUNCTION2));
       this.#put(library);
@@ -136,7 +140,7 @@ export class RdbWriter {
   }
 
   #aux(name: string, value: string | number): void {
-    this.#put(Uint8Array.of(RDB_AUX, ...rdbString(name), ...rdbString(value)));
+    this.#put(Uint8Array.from([RDB_AUX, ...rdbString(name), ...rdbString(value)]));
   }
 
   #put(bytes: Uint8Array): void {

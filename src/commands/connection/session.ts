@@ -32,7 +32,8 @@ export function ping({ client }: Context, args: Args, reply: Reply): void {
 }
 
 export function echo(ctx: Context, args: Args, reply: Reply): void {
-  ctx.client.onControlRecord?.(args.latin1(1));
+  // A master before Redis 7 may propagate a whole script, whose ECHO is a client's.
+  if (!ctx.client.isInScript) ctx.client.onControlRecord?.(args.latin1(1));
   reply.bulk(args.at(1));
 }
 

@@ -103,7 +103,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   /** Called with each error reply. Set for the master, which receives no replies. */
   onError: ((text: string, command: string) => void) | undefined;
   /** Returns true if it has handled the unknown command. */
-  onUnknownCommand: ((name: string, firstArgument: Uint8Array | undefined) => boolean) | undefined;
+  onUnknownCommand: ((args: Args) => boolean) | undefined;
   /** Called with the argument of each ECHO. */
   onControlRecord: ((text: string) => void) | undefined;
 

@@ -42,9 +42,12 @@ export class RequestQueue {
 
   constructor(private readonly arena: RequestArena) {}
 
-  /** Adds the request that was just decoded. Returns false if out of memory. */
-  add(decoder: Decoder, args: Args, maySpill: boolean): boolean {
-    const encoded = decoder.multibulk ? undefined : encodeInlineRequest(args);
+  /**
+   * Adds the request that was just decoded. Returns false if out of memory.
+   * @param substitute is added instead. It must not have more arguments.
+   */
+  add(decoder: Decoder, args: Args, maySpill: boolean, substitute?: Uint8Array): boolean {
+    const encoded = substitute ?? (decoder.multibulk ? undefined : encodeInlineRequest(args));
     const length = encoded?.length ?? decoder.at - decoder.start;
     const block = this.#blockFor(length, maySpill);
     if (block === undefined) return false;

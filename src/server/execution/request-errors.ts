@@ -24,7 +24,7 @@ export class RequestErrors {
       return client.close(
         "Possible SECURITY ATTACK detected: received POST or Host:, which suggests Cross Protocol Scripting",
       );
-    if (client.onUnknownCommand?.(args.text(0), args.count > 1 ? args.view(1) : undefined) === true) return;
+    if (client.onUnknownCommand?.(args) === true) return;
     if (client.transaction === undefined) client.asking = false;
     else client.transaction.isAborted = true;
     if (tracking.isActive) tracking.onRejected(client, undefined);

@@ -4,8 +4,12 @@
 // modules do not, so a failed write to a JSON document or a Bloom filter shows that the data has diverged.
 import { UNSUPPORTED_SUFFIX } from "../../../assembly/abi.ts";
 import { commandTable } from "../../commands/families.ts";
+import type { Args } from "../../engine/args.ts";
 import type { Connection } from "../../io/sockets.ts";
-import { keyText, OTHER_DATABASES_HINT, TOO_MUCH_DATA } from "../../rdb/errors.ts";
+import { keyText, OTHER_DATABASES_HINT, RdbError, TOO_MUCH_DATA } from "../../rdb/errors.ts";
+import { formatRediSearchRecord, isRediSearchCommand } from "../../rdb/indexes/redisearch-commands.ts";
+import { UnsupportedSearchError } from "../../rdb/indexes/stored-index.ts";
+import { encodeRequest } from "../../resp/encode.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import {
   DATABASE_OUT_OF_RANGE,
@@ -66,6 +70,22 @@ export interface StreamListener {
   failed(text: string, command: string): void;
   /** Called when the replay stops. `cause` describes what the stream contains that cannot run here. */
   stopped(cause: string): void;
+  /** Applies a control record, or throws an RdbError. Default: control records are ignored. */
+  controlRecord?(text: string): void;
+}
+
+const recordCauseOf = (error: RdbError): string =>
+  error instanceof UnsupportedSearchError
+    ? `the ${error.subject} (${error.reason})`
+    : `an invalid record (${error.message})`;
+
+/** Runs a command of RediSearch as a control record: at once, or in its turn if a transaction is open. */
+function replayRediSearch(client: ClientConnection, args: Args, stop: (cause: string) => void): void {
+  const { decoder, transaction } = client;
+  const record = formatRediSearchRecord(Array.from({ length: args.count }, (_, i) => args.latin1(i)));
+  if (transaction === undefined) return client.onControlRecord?.(record);
+  transaction.streamBytes += decoder.at - decoder.start;
+  if (!transaction.queue.add(decoder, args, true, encodeRequest(["ECHO", record]))) stop(TOO_MUCH_DATA);
 }
 
 export function createStreamClient(
@@ -80,9 +100,19 @@ export function createStreamClient(
     listener.stopped(cause);
     client.finish();
   };
-  client.onUnknownCommand = (name, firstArgument) => {
-    const detail = firstArgument === undefined ? "" : ` (first argument: ${keyText(firstArgument)})`;
-    if (!IGNORABLE_COMMANDS.has(name.toUpperCase())) stop(`the unknown command '${name}'${detail}`);
+  client.onControlRecord = (text) => {
+    try {
+      listener.controlRecord?.(text);
+    } catch (error) {
+      if (!(error instanceof RdbError)) throw error;
+      stop(recordCauseOf(error));
+    }
+  };
+  client.onUnknownCommand = (args) => {
+    const name = args.text(0);
+    const detail = args.count > 1 ? ` (first argument: ${keyText(args.view(1))})` : "";
+    if (args.count > 1 && isRediSearchCommand(name)) replayRediSearch(client, args, stop);
+    else if (!IGNORABLE_COMMANDS.has(name.toUpperCase())) stop(`the unknown command '${name}'${detail}`);
     return true;
   };
   client.onError = (text, command) => {

@@ -22,6 +22,7 @@ import type { KeyTracking } from "../pubsub/tracking.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { Changes } from "../writes/changes.ts";
+import type { StoredCatalog } from "./stored-catalog.ts";
 
 /** Keys per DEL record of a flushed slot. */
 const KEYS_PER_RECORD = 1024;
@@ -37,6 +38,7 @@ interface DatabasesParts {
   readonly log: Log;
   readonly frame: ExecutionFrame;
   readonly snapshots: Snapshots;
+  readonly storedCatalog: StoredCatalog;
   readonly tracking: KeyTracking;
   readonly transactions: NodeTransactions;
 }
@@ -101,7 +103,7 @@ export class NodeDatabases implements Databases {
   }
 
   /**
-   * Deletes all keys and functions without a log record. Aborts running snapshots, and leaves the AOF
+   * Deletes all keys, functions and search indexes without a log record. Aborts running snapshots, and leaves the AOF
    * unchanged until `finishLoad`.
    * @param isReplaced true if another dataset is loaded next
    */
@@ -116,6 +118,7 @@ export class NodeDatabases implements Databases {
     keys.databases.flush(IMPORTING_DATABASE);
     keys.databases.flush(EXPORTED_DATABASE);
     functions.clear();
+    this.parts.storedCatalog.clear();
     tracking.onFlushed();
   }
 

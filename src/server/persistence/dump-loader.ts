@@ -6,6 +6,7 @@ import type { RdbKey } from "../../rdb/sink.ts";
 import { isOffset, isReplId } from "../../replication/history.ts";
 import {
   codecOf,
+  type IndexLoader,
   isDatabase,
   KeyspaceSink,
   type KeyspaceParts,
@@ -32,6 +33,7 @@ export interface LoadOptions {
   onHistory(history: NonNullable<RdbOrigin["replication"]>): void;
   /** Receives the source of a function library. Throws RdbError. */
   library?(code: Uint8Array): void;
+  readonly indexes?: IndexLoader;
   /** Called for a skipped key. `key` is valid only during the call. */
   expired(database: number, key: Uint8Array): void;
   notice(text: string): void;
@@ -106,6 +108,10 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
 
   library(code: Uint8Array): void {
     this.options.library?.(code);
+  }
+
+  get indexes(): IndexLoader | undefined {
+    return this.options.indexes;
   }
 
   shouldKeep(entry: RdbKey): boolean {

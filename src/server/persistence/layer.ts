@@ -1,5 +1,5 @@
 // Builds the persistence layer: snapshots, the RDB file, the AOF, and operations on whole databases.
-import type { KeyspaceParts } from "../../rdb/keyspace-sink.ts";
+import { codecOf, type KeyspaceParts } from "../../rdb/keyspace-sink.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { BaseLayer } from "../base/layer.ts";
 import type { ClientConnection } from "../connections/client.ts";
@@ -13,6 +13,7 @@ import { NodeDatabases } from "./databases.ts";
 import { NodePersistence } from "./persistence.ts";
 import { Snapshots } from "./snapshots.ts";
 import type { SnapshotFileParts } from "./snapshot-file.ts";
+import { StoredCatalog } from "./stored-catalog.ts";
 
 interface LowerLayers {
   readonly base: BaseLayer;
@@ -26,6 +27,7 @@ export interface PersistenceLayer {
   /** What loaders write keys into. */
   readonly keyspace: KeyspaceParts;
   readonly snapshots: Snapshots;
+  readonly storedCatalog: StoredCatalog;
   readonly dataDirectory: DataDirectory;
   readonly aof: NodeAof;
   readonly persistence: NodePersistence;
@@ -36,7 +38,7 @@ export interface PersistenceLayer {
 
 export function createPersistence(lower: LowerLayers): PersistenceLayer {
   const { conditions, config, directory, gates, isDurable, keys, latencyMonitor, links } = lower.base;
-  const { databaseScope, log, memory, rdb, role, stats, status } = lower.base;
+  const { catalog, databaseScope, log, memory, rdb, role, stats, status } = lower.base;
   const { clients, logs, replyBarrier } = lower.connections;
   const { changes, frame, pauses } = lower.writes;
   const { blocking, tracking } = lower.pubsub;
@@ -53,6 +55,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     onOtherDatabase: () => void (databaseScope.hasUsedOthers = true),
   };
   const snapshots = new Snapshots({ blocking, frame, gates, keys, rdb, router });
+  const storedCatalog = new StoredCatalog(catalog, changes, codecOf(rdb));
   const dataDirectory = new DataDirectory(config, conditions, directory, isDurable);
   const snapshotFile: SnapshotFileParts = {
     changes,
@@ -62,6 +65,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     keyspace,
     snapshots,
     stats,
+    storedCatalog,
   };
   const controlRecord = new Emitter<[ClientConnection, string]>();
   const aof = new NodeAof({
@@ -72,7 +76,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     latencyMonitor,
     log,
     pauses,
-    replay: { changes, clients, config, controlRecord, dispatcher, functions, keyspace, log },
+    replay: { changes, clients, config, controlRecord, dispatcher, functions, keyspace, log, storedCatalog },
     replyBarrier,
     role,
     scripting,
@@ -102,6 +106,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     memory,
     persistence,
     snapshots,
+    storedCatalog,
     tracking,
     transactions,
   });
@@ -112,5 +117,5 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
   links.connect(admission, "snapshots", snapshots);
   links.declare(aof, "onSyncStart", "onSynced", "bus");
   links.declare(persistence, "currentHistory");
-  return { keyspace, snapshots, dataDirectory, aof, persistence, databases, controlRecord };
+  return { keyspace, snapshots, storedCatalog, dataDirectory, aof, persistence, databases, controlRecord };
 }

@@ -311,7 +311,7 @@ export class NodePersistence implements Persistence {
    * @param adds true if the file's keys and functions must not exist yet
    */
   validateFile(adds: boolean): boolean {
-    const { functions, keyspace } = this.parts.snapshotFile;
+    const { functions, keyspace, storedCatalog } = this.parts.snapshotFile;
     const validation = {
       notice: () => {},
       keeps: ({ database, key }: RdbKey): boolean => {
@@ -320,6 +320,7 @@ export class NodePersistence implements Persistence {
         return false;
       },
       library: (code: Uint8Array): void => functions.check(code, adds),
+      indexes: storedCatalog.checker,
     };
     try {
       if (this.#loadBlocking(validation) === undefined) throw new StartError(`${this.path} does not exist`);
@@ -352,12 +353,13 @@ export class NodePersistence implements Persistence {
 
   #loadOptions(isMaster: boolean): Omit<LoadOptions, "onHistory"> {
     const { changes, config, log } = this.parts;
-    const { functions, keyspace } = this.parts.snapshotFile;
+    const { functions, keyspace, storedCatalog } = this.parts.snapshotFile;
     return {
       isMaster,
       verifiesChecksum: verifiesRdb(config, keyspace.rdb),
       expired: (database, key) => changes.propagate(database, ["DEL", key]),
       library: (code) => functions.loadFromRdb(code),
+      indexes: storedCatalog.createLoader(),
       notice: (text) => log.notice(text),
     };
   }

@@ -18,6 +18,7 @@ import type { Stats } from "../base/stats.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { Snapshots } from "./snapshots.ts";
 import { StepPacer } from "../base/step-pacer.ts";
+import type { StoredCatalog } from "./stored-catalog.ts";
 
 /** Time limit of one background step. */
 const BUDGET_US = 500;
@@ -31,6 +32,7 @@ export interface SnapshotFileParts {
   readonly changes: Changes;
   readonly functions: NodeFunctions;
   readonly snapshots: Snapshots;
+  readonly storedCatalog: StoredCatalog;
   readonly isDurable: boolean;
 }
 
@@ -85,6 +87,7 @@ export class SnapshotFile {
       usedMemory: memory.usedBytes,
       aofBase: options.isAofBase,
       libraries: parts.functions.serializedLibraries,
+      indexes: parts.storedCatalog.indexes,
       ...(replication === undefined ? {} : { replication }),
       ...(newerThan === undefined ? {} : { newerThan }),
     };

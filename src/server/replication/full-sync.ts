@@ -14,6 +14,7 @@ import type { Memory } from "../../engine/memory.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import type { NodeFunctions } from "../execution/scripting/functions.ts";
 import type { ReplicationState } from "./state.ts";
+import type { StoredCatalog } from "../persistence/stored-catalog.ts";
 
 /** Bytes of the RDB kept in memory while every replica is reading. */
 export const FULL_SYNC_WINDOW_BYTES = 16 << 20;
@@ -55,6 +56,7 @@ export interface FullSyncParts {
   readonly memory: Memory;
   readonly rdb: Rdb;
   readonly state: ReplicationState;
+  readonly storedCatalog: StoredCatalog;
 }
 
 export class FullSync {
@@ -71,7 +73,7 @@ export class FullSync {
     private readonly parts: FullSyncParts,
     readonly origin: FullSyncOrigin,
   ) {
-    const { functions, memory, rdb, state } = parts;
+    const { functions, memory, rdb, state, storedCatalog } = parts;
     const { replId, offset, database, inSyncReplicas, createdAtMs } = origin;
     const writer = new RdbWriter(
       (crc, bytes) => rdb.crc64(crc, bytes),
@@ -88,6 +90,7 @@ export class FullSync {
         ...(inSyncReplicas === undefined ? [] : [formatInSyncReplicas(inSyncReplicas)]),
       ],
       libraries: functions.serializedLibraries,
+      indexes: storedCatalog.indexes,
     });
   }
 

@@ -38,7 +38,8 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   const { changes, cron, frame, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
   const { admission, dispatcher, functions, longScripts, scripting } = lower.execution;
-  const { aof, databases, dataDirectory, keyspace, persistence, snapshots } = lower.persistence;
+  const { aof, databases, dataDirectory, keyspace, persistence, snapshots, storedCatalog } =
+    lower.persistence;
 
   const state = new ReplicationState();
   const fullSyncs = new FullSyncScheduler({
@@ -53,6 +54,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     scripting,
     snapshots,
     state,
+    storedCatalog,
   });
   const writeHold = new WriteHold({ fullSyncs, pauses, role, snapshots, state });
   const master = new ReplicationMaster({
@@ -72,7 +74,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   });
   const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, config, master });
 
-  const stream = new MasterStream({ backlog, clients, dispatcher, log, memory, role, state });
+  const stream = new MasterStream({ backlog, clients, dispatcher, log, memory, role, state, storedCatalog });
   changes.log.add(new LocalWrites({ role, state, stream }));
   const replica = new ReplicationReplica(
     { aof, backlog, conditions, config, log, master, persistence, role, state, stats, stream, tls },
@@ -89,6 +91,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
       persistence,
       state,
       stats,
+      storedCatalog,
     },
   );
   longScripts.suspended.on(() => replica.pauseInput());

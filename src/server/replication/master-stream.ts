@@ -13,6 +13,7 @@ import type { NodeRole } from "../base/role.ts";
 import type { Clients } from "../connections/clients.ts";
 import type { Dispatcher } from "../execution/dispatch.ts";
 import type { ReplicationState } from "./state.ts";
+import type { StoredCatalog } from "../persistence/stored-catalog.ts";
 
 interface MasterStreamParts {
   readonly backlog: Backlog;
@@ -22,6 +23,7 @@ interface MasterStreamParts {
   readonly memory: Memory;
   readonly role: NodeRole;
   readonly state: ReplicationState;
+  readonly storedCatalog: StoredCatalog;
 }
 
 export class MasterStream {
@@ -84,7 +86,7 @@ export class MasterStream {
   }
 
   #createClient(connection: Connection): ClientConnection {
-    const { clients, log, state } = this.parts;
+    const { clients, log, state, storedCatalog } = this.parts;
     const client = createStreamClient(clients, connection, {
       // Otherwise a replica that evicts keys would ask for one full sync after another.
       mayHaveOtherData: () => state.hasLocalWrites,
@@ -95,13 +97,14 @@ export class MasterStream {
         );
       },
       stopped: (what) => (this.#error ??= `the replication stream contains ${what}`),
+      controlRecord: (text) => {
+        storedCatalog.replay(text);
+        const inSyncReplicas = parseInSyncReplicas(text);
+        if (inSyncReplicas === undefined) state.controlRecordReceived.emit(client, text);
+        else state.inSyncReplicas = inSyncReplicas.requiredAcks === 0 ? undefined : inSyncReplicas;
+      },
     });
     client.database = state.streamDatabase;
-    client.onControlRecord = (text) => {
-      const inSyncReplicas = parseInSyncReplicas(text);
-      if (inSyncReplicas === undefined) state.controlRecordReceived.emit(client, text);
-      else state.inSyncReplicas = inSyncReplicas.requiredAcks === 0 ? undefined : inSyncReplicas;
-    };
     return client;
   }
 }

@@ -37,6 +37,7 @@ import type { Changes } from "../writes/changes.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { ReplicationMaster } from "./master.ts";
 import type { ReplicationState } from "./state.ts";
+import type { StoredCatalog } from "../persistence/stored-catalog.ts";
 
 /** An RDB up to this size is loaded in one step of a few milliseconds. */
 const MAX_BUFFERED_BYTES = 1_048_576;
@@ -54,6 +55,7 @@ export interface ReplicaLoaderParts {
   readonly persistence: NodePersistence;
   readonly state: ReplicationState;
   readonly stats: Stats;
+  readonly storedCatalog: StoredCatalog;
 }
 
 export class ReplicaLoader {
@@ -87,7 +89,7 @@ export class ReplicaLoader {
     private readonly synced: Pick<SyncedOffset, "reset">,
     private readonly onEnded: (event: ReplicaEvent) => void,
   ) {
-    const { aof, functions, keyspace, persistence, state, stats } = parts;
+    const { aof, functions, keyspace, persistence, state, stats, storedCatalog } = parts;
     this.#hadData = keyspace.keys.databases.total() > 0 || state.isInSync;
     this.#senderId = state.masterId;
     if (!this.#hadData) state.historyStatus = "lost";
@@ -97,6 +99,7 @@ export class ReplicaLoader {
     this.#sink = new KeyspaceSink(keyspace, {
       aux: (name, value) => this.#onAuxField(name, value),
       library: (code) => functions.loadFromRdb(code),
+      indexes: storedCatalog.createLoader(),
       mayParkKeys: true,
     });
     this.#reader = new RdbReader(this.#sink, codec);
@@ -104,6 +107,7 @@ export class ReplicaLoader {
       aux: () => {},
       shouldKeep: () => false,
       library: (code) => functions.check(code),
+      indexes: storedCatalog.checker,
     });
     this.#checker = new RdbReader(withSizeCheck(checkOnly, keyspace.memory.ceiling.heapBytes), codec);
     for (const reader of [this.#reader, this.#checker]) reader.expect(transfer.size ?? Infinity);

@@ -154,6 +154,14 @@ export class Changes {
     if (this.isLogged) this.#unit.append(0, slot, encodeRequest(["ECHO", text]), false);
   }
 
+  /** Logs a control record that is a write of its own, and leaves the record of the current request unchanged. */
+  logControlWrite(text: string, slot: number): void {
+    this.handleEvents();
+    this.sinceSave++;
+    if (this.isLogged) this.loggedWrites++;
+    this.logControlRecord(text, slot);
+  }
+
   /** Logs the pending run. Call it before the run's bytes move and before the log is read. */
   flush(): void {
     if (this.#runFrom === this.#runTo) return;

@@ -18,6 +18,7 @@ import { createStreamClient } from "../../execution/stream-client.ts";
 import type { Config } from "../../../config/config.ts";
 import type { Emitter } from "../../base/emitter.ts";
 import { verifiesRdb } from "../dump-loader.ts";
+import type { StoredCatalog } from "../stored-catalog.ts";
 
 /** A file of commands starts with a RESP array or an annotation. */
 const FIRST_BYTES = "*#";
@@ -30,6 +31,7 @@ export interface AofReplayParts {
   readonly clients: Clients;
   readonly dispatcher: Pick<Dispatcher, "receive">;
   readonly functions: NodeFunctions;
+  readonly storedCatalog: StoredCatalog;
   readonly controlRecord: Emitter<[client: ClientConnection, text: string]>;
 }
 
@@ -100,9 +102,10 @@ export abstract class AofReplay implements DataReader {
     this.#head = new Uint8Array(0);
     if (all.length === 0 || FIRST_BYTES.includes(String.fromCharCode(all[0]!))) return this.#scan(all);
     if (!hasRdbSignature(all)) throw new AofError("unknown file format, neither an RDB nor RESP commands", 0);
-    const { config, functions, keyspace } = this.parts;
+    const { config, functions, keyspace, storedCatalog } = this.parts;
     const library = (code: Uint8Array): void => functions.loadFromRdb(code);
-    this.#sink = new KeyspaceSink(keyspace, { aux: () => {}, library, mayParkKeys: true });
+    const indexes = storedCatalog.createLoader();
+    this.#sink = new KeyspaceSink(keyspace, { aux: () => {}, library, indexes, mayParkKeys: true });
     const verifies = verifiesRdb(config, keyspace.rdb);
     this.#rdb = new RdbReader(this.#sink, codecOf(keyspace.rdb), verifies, (rest) => this.#scan(rest));
     this.#rdb.expect(this.#inputBytes);
@@ -144,8 +147,11 @@ export abstract class AofReplay implements DataReader {
         const bytesBeforeEnd = input.isSpilled ? input.bufferedBytes : input.end - decoder.start;
         this.#unsupported ??= { what, bytesBeforeEnd };
       },
+      controlRecord: (text) => {
+        this.parts.storedCatalog.replay(text);
+        this.parts.controlRecord.emit(client, text);
+      },
     });
-    client.onControlRecord = (text) => this.parts.controlRecord.emit(client, text);
     return client;
   }
 }

@@ -1,0 +1,92 @@
+// Translates the commands that RediSearch writes to its replication stream and its AOF. They are not the commands
+// of its clients, and only a replay accepts them.
+import { bytesOf } from "../../resp/byte-text.ts";
+import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
+import { RdbError } from "../errors.ts";
+import type { RdbCodec } from "../sink.ts";
+import {
+  readSerializedIndex,
+  type SearchDataSink,
+  unsupportedAlias,
+  unsupportedDictionary,
+  unsupportedSynonyms,
+  unversionedIndex,
+} from "./redisearch.ts";
+import { indexText } from "./stored-index.ts";
+
+const RECORD_PREFIX = "slotmesh:redisearch ";
+
+export interface SearchCommandSink extends SearchDataSink {
+  /** Returns the arguments of an existing index's FT.CREATE, after the name. */
+  optionsOf(name: string): readonly string[] | undefined;
+  hasField(name: string, field: string): boolean;
+  /** Drops an index, if it exists. The deletions of its documents are separate commands. */
+  remove(name: string): void;
+}
+
+type Translation = (words: readonly string[], sink: SearchCommandSink, codec: RdbCodec) => void;
+
+const create: Translation = ([name = "", ...options], sink, codec) => {
+  if (options.length === 0) throw new RdbError(`${indexText(name)} has no schema`);
+  if (sink.optionsOf(name) === undefined) sink.index(unversionedIndex(name, options, codec));
+};
+
+/** `name [SKIPINITIALSCAN] SCHEMA ADD field ...` */
+const alter: Translation = ([name = "", ...words], sink, codec) => {
+  const options = sink.optionsOf(name);
+  const fields = words.slice(words.findIndex((word) => word.toUpperCase() === "ADD") + 1);
+  const first = (fields[1]?.toUpperCase() === "AS" ? fields[2] : fields[0]) ?? "";
+  if (options !== undefined && !sink.hasField(name, first))
+    sink.index(unversionedIndex(name, [...options, ...fields], codec));
+};
+
+/** `SCHEMA version bytes` */
+const restore: Translation = ([, version, bytes = ""], sink, codec) =>
+  readSerializedIndex(bytesOf(bytes), Number(version), codec, {
+    index(index) {
+      if (sink.optionsOf(index.name) === undefined) sink.index(index);
+    },
+    unsupported: (error) => sink.unsupported(error),
+  });
+
+const drop: Translation = ([name = ""], sink) => sink.remove(name);
+const addAlias: Translation = ([alias = ""], sink) => sink.unsupported(unsupportedAlias(alias));
+/** There is never an alias or a dictionary to delete from. */
+const ignore: Translation = () => {};
+
+const TRANSLATIONS: ReadonlyMap<string, Translation> = new Map<string, Translation>([
+  ["FT._CREATEIFNX", create],
+  ["FT._ALTERIFNX", alter],
+  ["FT._RESTOREIFNX", restore],
+  ["FT._DROPINDEXIFX", drop],
+  ["FT._DROPIFX", drop],
+  ["FT._ALIASADDIFNX", addAlias],
+  ["FT.ALIASUPDATE", addAlias],
+  ["FT._ALIASDELIFX", ignore],
+  ["FT.SYNUPDATE", ([name = ""], sink) => sink.unsupported(unsupportedSynonyms(name))],
+  ["FT.DICTADD", ([name = ""], sink) => sink.unsupported(unsupportedDictionary(name))],
+  ["FT.DICTDEL", ignore],
+]);
+
+/** Builds that include the cluster coordinator put an underscore before each name. */
+const translationOf = (command: string): Translation | undefined =>
+  TRANSLATIONS.get(command.replace(/^_/, "").toUpperCase());
+
+export const isRediSearchCommand = (command: string): boolean => translationOf(command) !== undefined;
+
+/** Wraps a command in a control record, so that a replayed transaction can queue it. Such a record is never logged. */
+export const formatRediSearchRecord = (command: readonly string[]): string =>
+  RECORD_PREFIX + command.map(quoteIfNeeded).join(" ");
+
+/** Returns undefined for any other control record. */
+export const parseRediSearchRecord = (text: string): string[] | undefined =>
+  text.startsWith(RECORD_PREFIX) ? splitWords(text.slice(RECORD_PREFIX.length)) : undefined;
+
+/** Passes the effect of a command to the sink. Throws RdbError. */
+export function translateRediSearchCommand(
+  [command = "", ...words]: readonly string[],
+  sink: SearchCommandSink,
+  codec: RdbCodec,
+): void {
+  translationOf(command)?.(words, sink, codec);
+}

@@ -1,0 +1,155 @@
+// Reads the global data of RediSearch 2.0 and later, and converts each index to the arguments of FT.CREATE. An
+// option that slotmesh lacks is converted too, so that the parser of FT.CREATE refuses it by name.
+//
+//   ft_index0   | count | per index: name, flags, fields, key rule, stop words, synonyms, timeout, aliases |
+//   scdtype00   | count | per spelling dictionary: name, count, per term: text, score |
+import { bytesOf } from "../../resp/byte-text.ts";
+import { quoteIfNeeded } from "../../resp/words.ts";
+import { RdbError } from "../errors.ts";
+import type { RdbCodec } from "../sink.ts";
+import { type Parse, ValueParser } from "../value-parser.ts";
+import { ModuleFields } from "./module-fields.ts";
+import { counted, readField, SINCE } from "./redisearch-fields.ts";
+import {
+  indexText,
+  type StoredIndex,
+  unsupportedFeature,
+  type UnsupportedSearchError,
+} from "./stored-index.ts";
+
+const NEWEST_VERSION = 27;
+
+// The flags of an index.
+const HAS_OFFSETS = 0x01;
+const HAS_FIELD_FLAGS = 0x02;
+const HAS_STOP_WORDS = 0x08;
+const HAS_FREQUENCIES = 0x10;
+const HAS_BYTE_OFFSETS = 0x40;
+const IS_WIDE = 0x80;
+const HAS_SYNONYMS = 0x100;
+const IS_TEMPORARY = 0x200;
+
+/** The options that name a field of each document, and the name that RediSearch 2.0 saves by default. */
+const SPECIAL_FIELDS = [
+  ["LANGUAGE_FIELD", "__language"],
+  ["SCORE_FIELD", "__score"],
+  ["PAYLOAD_FIELD", "__payload"],
+] as const;
+
+export interface SearchDataSink {
+  index(index: StoredIndex): void;
+  /** Receives what is left out: an alias, a dictionary, or an index that FT.CREATE cannot describe. */
+  unsupported(error: UnsupportedSearchError): void;
+}
+
+export const unsupportedAlias = (alias: string): UnsupportedSearchError =>
+  unsupportedFeature(`search alias ${quoteIfNeeded(alias.slice(0, 100))}`, "aliases (FT.ALIASADD)");
+export const unsupportedDictionary = (name: string): UnsupportedSearchError =>
+  unsupportedFeature(`search dictionary ${quoteIfNeeded(name.slice(0, 100))}`, "dictionaries (FT.DICTADD)");
+export const unsupportedSynonyms = (index: string): UnsupportedSearchError =>
+  unsupportedFeature(indexText(index), "synonyms (FT.SYNUPDATE)");
+
+/**
+ * RediSearch's definitions have no version, so this one derives from the text. Nodes that load the same definition
+ * then agree on it, and any FT.CREATE on slotmesh is newer.
+ */
+export function unversionedIndex(name: string, options: readonly string[], codec: RdbCodec): StoredIndex {
+  const origin = codec.crc64(0n, bytesOf(options.join(" "))).toString(16);
+  return { version: { counter: 1, origin }, name, options };
+}
+
+/** Returns a parser for a module's global data, or undefined if the data is not RediSearch's. */
+export function searchDataParser(
+  typeName: string,
+  version: number,
+  codec: RdbCodec,
+  sink: SearchDataSink,
+): ValueParser | undefined {
+  const isIndexes = typeName === "ft_index0" && isKnownVersion(version);
+  if (!isIndexes && typeName !== "scdtype00") return undefined;
+  return new ValueParser(function* (parser) {
+    const input = new ModuleFields(parser, codec, version);
+    yield* input.skipIntegers(1); // whether the data precedes or follows the keys
+    for (let left = yield* input.integer(); left > 0; left--)
+      yield* isIndexes ? readIndex(input, codec, sink) : readDictionary(input, sink);
+    yield* input.end();
+  });
+}
+
+/** Reads the one index that a slot migration of RediSearch carries in a command. Throws RdbError. */
+export function readSerializedIndex(
+  bytes: Uint8Array,
+  version: number,
+  codec: RdbCodec,
+  sink: SearchDataSink,
+): void {
+  if (!isKnownVersion(version)) throw unsupportedFeature("a search index", `its encoding (${version})`);
+  const parser = new ValueParser((input) => readIndex(new ModuleFields(input, codec, version), codec, sink));
+  parser.feed(bytes);
+  if (parser.needed > 0) throw new RdbError("the definition of a search index is truncated");
+}
+
+const isKnownVersion = (version: number): boolean => version >= SINCE.oldest && version <= NEWEST_VERSION;
+
+function* readIndex(input: ModuleFields, codec: RdbCodec, sink: SearchDataSink): Parse {
+  const name = yield* input.name();
+  const flags = yield* input.integer();
+  const fields = yield* input.list(() => readField(input));
+  const rule = yield* readKeyRule(input);
+  const stopWords = (flags & HAS_STOP_WORDS) === 0 ? undefined : yield* input.list(() => input.text());
+  const synonyms = (flags & HAS_SYNONYMS) === 0 ? [] : yield* input.list(() => skipSynonym(input));
+  const timeoutMs = yield* input.integer();
+  const aliases = yield* input.list(() => input.name());
+  const options = [
+    ...rule.words,
+    ...flagWords(flags),
+    ...(stopWords === undefined ? [] : ["STOPWORDS", ...counted(stopWords)]),
+    ...((flags & IS_TEMPORARY) === 0 ? [] : ["TEMPORARY", String(Math.ceil(timeoutMs / 1000))]),
+    "SCHEMA",
+    ...fields.flat(),
+  ];
+  if (!rule.isEnglish) sink.unsupported(unsupportedFeature(indexText(name), "a LANGUAGE other than english"));
+  else if (synonyms.length > 0) sink.unsupported(unsupportedSynonyms(name));
+  else sink.index(unversionedIndex(name, options, codec));
+  for (const alias of aliases) sink.unsupported(unsupportedAlias(alias));
+}
+
+/** SKIPINITIALSCAN is left out, because RediSearch too indexes all keys that it loads. */
+function flagWords(flags: number): string[] {
+  const words = (flags & IS_WIDE) === 0 ? [] : ["MAXTEXTFIELDS"];
+  if ((flags & HAS_OFFSETS) === 0) words.push("NOOFFSETS");
+  if ((flags & HAS_BYTE_OFFSETS) === 0) words.push("NOHL");
+  if ((flags & HAS_FIELD_FLAGS) === 0) words.push("NOFIELDS");
+  if ((flags & HAS_FREQUENCIES) === 0) words.push("NOFREQS");
+  return words;
+}
+
+function* readKeyRule(input: ModuleFields): Parse<{ words: string[]; isEnglish: boolean }> {
+  const words = ["ON", yield* input.name(), "PREFIX", ...counted(yield* input.list(() => input.name()))];
+  const filter = yield* input.optionalName();
+  if (filter !== undefined) words.push("FILTER", filter);
+  for (const [option, implicit] of SPECIAL_FIELDS) {
+    const field = yield* input.optionalName();
+    if (field !== undefined && !(field === implicit && input.version === SINCE.oldest))
+      words.push(option, field);
+  }
+  words.push("SCORE", String(yield* input.double()));
+  const isEnglish = (yield* input.integer()) === 0;
+  if (input.version >= SINCE.indexAll && (yield* input.integer()) !== 0) words.push("INDEXALL", "ENABLE");
+  return { words, isEnglish };
+}
+
+function* skipSynonym(input: ModuleFields): Parse {
+  yield* input.text();
+  yield* input.list(() => input.text());
+}
+
+function* readDictionary(input: ModuleFields, sink: SearchDataSink): Parse {
+  const name = yield* input.name();
+  const terms = yield* input.integer();
+  if (terms > 0) sink.unsupported(unsupportedDictionary(name));
+  for (let i = 0; i < terms; i++) {
+    yield* input.text();
+    yield* input.double();
+  }
+}

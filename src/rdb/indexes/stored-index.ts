@@ -1,0 +1,71 @@
+// The stored form of a search index: its version and the arguments of its FT.CREATE, as one line of ASCII text.
+//
+//   counter origin name ON HASH PREFIX ...   a definition
+//   counter origin name                      a tombstone
+//
+// An RDB has one AUX field per line, and the mutation log has one control record per change. Redis, Valkey and
+// earlier releases ignore both.
+//
+//   ECHO slotmesh:index LINE     stores the entry, whatever its version
+//   ECHO slotmesh:unindex NAME   removes the entry without a tombstone
+import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
+import { RdbError, UnsupportedDataError } from "../errors.ts";
+
+/** Name of the AUX field. */
+export const INDEX_FIELD = "slotmesh-index";
+const STORE_PREFIX = "slotmesh:index ";
+const REMOVE_PREFIX = "slotmesh:unindex ";
+
+export interface StoredIndex {
+  readonly version: { readonly counter: number; readonly origin: string };
+  readonly name: string;
+  /** The arguments of FT.CREATE after the name, as byte strings. Empty for a tombstone. */
+  readonly options: readonly string[];
+}
+
+export type IndexChange =
+  | { readonly type: "store"; readonly index: StoredIndex }
+  | { readonly type: "remove"; readonly name: string };
+
+export const formatIndex = ({ version, name, options }: StoredIndex): string =>
+  [String(version.counter), version.origin, name, ...options].map(quoteIfNeeded).join(" ");
+
+/** Throws RdbError. */
+export function parseIndex(line: string): StoredIndex {
+  const [counter = "", origin = "", name, ...options] = (/[^ -~]/.test(line) ? [] : splitWords(line)) ?? [];
+  if (name === undefined || !/^\d{1,16}$/.test(counter) || !Number.isSafeInteger(Number(counter)))
+    throw new RdbError("the definition of a search index is corrupt");
+  return { version: { counter: Number(counter), origin }, name, options };
+}
+
+export const formatIndexChange = (change: IndexChange): string =>
+  change.type === "store"
+    ? STORE_PREFIX + formatIndex(change.index)
+    : REMOVE_PREFIX + quoteIfNeeded(change.name);
+
+/** Returns undefined for any other control record. Throws RdbError. */
+export function parseIndexChange(text: string): IndexChange | undefined {
+  if (text.startsWith(STORE_PREFIX))
+    return { type: "store", index: parseIndex(text.slice(STORE_PREFIX.length)) };
+  if (!text.startsWith(REMOVE_PREFIX)) return undefined;
+  const name = splitWords(text.slice(REMOVE_PREFIX.length))?.[0];
+  if (name === undefined) throw new RdbError("the name of a dropped search index is corrupt");
+  return { type: "remove", name };
+}
+
+/** Search data that slotmesh cannot use: an index with an unsupported option, an alias or a dictionary. */
+export class UnsupportedSearchError extends UnsupportedDataError {
+  /** @param subject such as "search index books" */
+  constructor(
+    readonly subject: string,
+    readonly reason: string,
+  ) {
+    super(`cannot load ${subject}: ${reason}`);
+  }
+}
+
+export const indexText = (name: string): string => `search index ${quoteIfNeeded(name.slice(0, 100))}`;
+
+/** @param feature such as "synonyms" */
+export const unsupportedFeature = (subject: string, feature: string): UnsupportedSearchError =>
+  new UnsupportedSearchError(subject, `slotmesh does not support ${feature}`);

@@ -1,0 +1,88 @@
+// Saves, loads, logs and replays the definitions of the search indexes.
+import { UNRELATED_SLOT } from "../../log/mutation-log.ts";
+import { parseRediSearchRecord, translateRediSearchCommand } from "../../rdb/indexes/redisearch-commands.ts";
+import {
+  formatIndexChange,
+  type IndexChange,
+  parseIndexChange,
+  type StoredIndex,
+} from "../../rdb/indexes/stored-index.ts";
+import type { IndexLoader } from "../../rdb/keyspace-sink.ts";
+import type { RdbCodec } from "../../rdb/sink.ts";
+import type { Catalog, CatalogEntry } from "../../search/catalog.ts";
+import { fromStored, toStored } from "../../search/stored.ts";
+import type { Changes } from "../writes/changes.ts";
+
+export class StoredCatalog {
+  /** Validates the definitions of an RDB without loading them. */
+  readonly checker: IndexLoader = { add: (index) => void fromStored(index), commit: () => {} };
+
+  constructor(
+    private readonly catalog: Catalog,
+    private readonly changes: Changes,
+    private readonly codec: RdbCodec,
+  ) {
+    catalog.onChange((name, entry, source) => {
+      if (source === "replayed") return;
+      this.#log(entry === undefined ? { type: "remove", name } : { type: "store", index: toStored(entry) });
+    });
+  }
+
+  /** The current entries, tombstones included. */
+  get indexes(): readonly StoredIndex[] {
+    return this.catalog.entries().map(toStored);
+  }
+
+  /** The entries take effect after the last key of the RDB, so each index is built once, from complete data. */
+  createLoader(): IndexLoader {
+    const entries: CatalogEntry[] = [];
+    return {
+      add: (index) => void entries.push(fromStored(index)),
+      commit: () => {
+        for (const entry of entries) this.catalog.put(entry, "replayed");
+      },
+    };
+  }
+
+  /** Forgets all entries without a log record. */
+  clear(): void {
+    this.catalog.replace([], "replayed");
+  }
+
+  /** Applies a control record of the master or the AOF, if it concerns an index. Throws RdbError. */
+  replay(record: string): void {
+    const change = parseIndexChange(record);
+    if (change !== undefined) return this.#apply(change);
+    const command = parseRediSearchRecord(record);
+    if (command !== undefined) this.#replayRediSearch(command);
+  }
+
+  #replayRediSearch(command: readonly string[]): void {
+    const { catalog } = this;
+    const sink = {
+      optionsOf(name: string): readonly string[] | undefined {
+        const entry = catalog.get(name);
+        return entry?.definition && toStored(entry).options;
+      },
+      hasField: (name: string, field: string): boolean =>
+        catalog.get(name)?.definition?.fields.some((one) => one.name === field) === true,
+      index: (index: StoredIndex): void => this.#apply({ type: "store", index }),
+      remove: (name: string): void => this.#apply({ type: "remove", name }),
+      unsupported(error: Error): never {
+        throw error;
+      },
+    };
+    translateRediSearchCommand(command, sink, this.codec);
+  }
+
+  #apply(change: IndexChange): void {
+    if (change.type === "remove") this.catalog.forget(change.name, "replayed");
+    else this.catalog.put(fromStored(change.index), "replayed");
+    this.#log(change); // for the AOF of a replica
+  }
+
+  /** A slot migration does not carry the record: definitions spread through the cluster by themselves. */
+  #log(change: IndexChange): void {
+    this.changes.logControlWrite(formatIndexChange(change), UNRELATED_SLOT);
+  }
+}
