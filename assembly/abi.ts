@@ -595,3 +595,15 @@ export const VECTOR_MAX_DIMENSIONS = 32768;
 export const FAULT_ACCESS = 0;
 /** Execute an `unreachable` instruction. */
 export const FAULT_UNREACHABLE = 1;
+
+// The documents of a search index (search/source/).
+export const SOURCE_BUFFER_BYTES = 4096;
+/** Differs from every REFUSED_ code. */
+export const SOURCE_INVALID_PATH = -1000;
+// The types of JSON values.
+export const SOURCE_NULL = 0;
+export const SOURCE_BOOLEAN = 1;
+export const SOURCE_NUMBER = 2;
+export const SOURCE_STRING = 3;
+export const SOURCE_ARRAY = 4;
+export const SOURCE_OBJECT = 5;

@@ -192,4 +192,7 @@ export { jsonNumincrby, jsonNummultby, jsonNumpowby } from "./extended/json/comm
 export { jsonClear, jsonDel } from "./extended/json/commands/remove";
 export { jsonStrappend, jsonToggle } from "./extended/json/commands/scalars";
 export { jsonMerge, jsonSet } from "./extended/json/commands/set";
+export { sourceBuffer, sourceExpiry, sourceOpen } from "./search/source/document";
+export * from "./search/source/hash";
+export * from "./search/source/json";
 export { rdbVersionForStreams } from "./rdb/stream/type";

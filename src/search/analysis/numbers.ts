@@ -40,3 +40,10 @@ export function formatNumber(value: number, digits: number): string {
 }
 
 const withoutZeros = (text: string): string => (text.includes(".") ? text.replace(/\.?0*$/, "") : text);
+
+/** Formats a number in a result: an integer of 64 bits in full, and any other number with 12 digits. */
+export function formatValue(value: number): string {
+  if (Number.isSafeInteger(value)) return String(value);
+  const isLong = Number.isInteger(value) && value >= -(2 ** 63) && value < 2 ** 63;
+  return isLong ? String(BigInt(value)) : formatNumber(value, 12);
+}

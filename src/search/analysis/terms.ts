@@ -15,18 +15,24 @@ const DEFAULT_STOP_WORDS =
 
 const NON_ASCII = /[\x80-\xff]/;
 
+export const isAscii = (text: string): boolean => !NON_ASCII.test(text);
+
 /** Converts UTF-8 text to lower case. In text that is not valid UTF-8, only the ASCII letters change. */
 export function lowerCase(text: string): string {
-  if (!NON_ASCII.test(text)) return text.toLowerCase();
+  if (isAscii(text)) return text.toLowerCase();
   // `toLowerCase` has a special form for a sigma at the end of a word, with which a prefix would not match.
   const lower = mapUnicode(text, (unicode) => unicode.replaceAll("\u03a3", "\u03c3").toLowerCase());
   return lower ?? text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 
+/** Returns the form by which a SORTABLE field sorts. Unlike `lowerCase`, it expands letters such as the sharp s. */
+export const foldCase = (text: string): string =>
+  lowerCase(isAscii(text) ? text : (mapUnicode(text, (unicode) => unicode.toUpperCase()) ?? text));
+
 /** Returns the English stem of a lower-case word, with its mark, even if the word is its own stem. */
 export function stemTerm(word: string): string | undefined {
   if (word.length > MAX_DERIVED_BYTES) return undefined;
-  const stemmed = NON_ASCII.test(word) ? mapUnicode(word, stem) : stem(word);
+  const stemmed = isAscii(word) ? stem(word) : mapUnicode(word, stem);
   return stemmed ? DERIVED_MARKS.stem + stemmed : undefined;
 }
 

@@ -11,6 +11,9 @@ const ELEMENT_BYTES: Readonly<Record<ElementType, number>> = {
   UINT8: 1,
 };
 
+/** The largest finite FLOAT16. */
+const MAX_HALF = 65_504;
+
 /** Returns the size of one vector as a client sends it. */
 export const vectorBytes = (field: VectorField): number =>
   field.dimensions * ELEMENT_BYTES[field.elementType];
@@ -41,4 +44,33 @@ function decodeHalf(bits: number): number {
   const [exponent, fraction] = [(bits >> 10) & 31, bits & 1023];
   if (exponent === 31) return fraction === 0 ? sign * Infinity : NaN;
   return sign * (exponent === 0 ? fraction * 2 ** -24 : (1024 + fraction) * 2 ** (exponent - 25));
+}
+
+/**
+ * Rounds a number of a JSON array to the precision of the element type, so that the vector is equal to its binary
+ * form in a query. Returns NaN if an integer type cannot represent the number.
+ */
+export function roundElement(type: ElementType, value: number): number {
+  switch (type) {
+    case "FLOAT32":
+    case "FLOAT64":
+      return value;
+    case "FLOAT16": {
+      const rounded = roundToBits(value, 10, -14);
+      return Math.abs(rounded) > MAX_HALF ? rounded * Infinity : rounded;
+    }
+    case "BFLOAT16":
+      return roundToBits(value, 7, -126);
+    case "INT8":
+      return value === (value << 24) >> 24 ? value : NaN;
+    case "UINT8":
+      return value === (value & 255) ? value : NaN;
+  }
+}
+
+/** Rounds to the nearest float with `fractionBits`, and to the even one of two. */
+function roundToBits(value: number, fractionBits: number, minExponent: number): number {
+  const unit = 2 ** (Math.max(Math.floor(Math.log2(Math.abs(value))), minExponent) - fractionBits);
+  const units = value / unit;
+  return unit * (Math.abs(units % 1) === 0.5 ? 2 * Math.round(units / 2) : Math.round(units));
 }

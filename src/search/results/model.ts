@@ -1,7 +1,8 @@
 // The results of a search, before they become a reply. All texts are byte strings (resp/byte-text.ts).
 import type { Hit } from "../../engine/search/model.ts";
 
-export type Content = readonly (readonly [label: string, value: string])[];
+/** A value is null if it is a JSON null. */
+export type Content = readonly (readonly [label: string, value: string | null])[];
 
 export interface Row extends Hit {
   /** The fields for the reply. Empty if the request asks for none. */

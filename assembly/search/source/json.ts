@@ -1,0 +1,82 @@
+// WebAssembly exports that read the values of a JSON document for a search index. A value is identified by its cell.
+import {
+  SOURCE_ARRAY,
+  SOURCE_BOOLEAN,
+  SOURCE_BUFFER_BYTES,
+  SOURCE_INVALID_PATH,
+  SOURCE_NULL,
+  SOURCE_NUMBER,
+  SOURCE_OBJECT,
+  SOURCE_STRING,
+} from "../../abi";
+import { compilePath } from "../../extended/json/path/compile";
+import { findValues, releasePaths } from "../../extended/json/path/evaluate";
+import { Matches } from "../../extended/json/path/matches";
+import { isInvalidPath } from "../../extended/json/path/scanner";
+import { TEXT_WRITER_BYTES, TextWriter } from "../../extended/json/text/writer";
+import { Cell, Cells, NULL, TRUE } from "../../extended/json/tree/cell";
+import { Document } from "../../extended/json/tree/document";
+import { ArrayNode, Container, StringNode } from "../../extended/json/tree/nodes";
+import { doubleOf } from "../../extended/json/tree/scalars";
+import { recordOf } from "../../kinds/extended";
+import { setResult, sourceBuffer } from "./document";
+
+const WRITER = changetype<TextWriter>(memory.data(TEXT_WRITER_BYTES, 4));
+
+/**
+ * Evaluates a path, or only compiles it if `entry` is 0. All paths until `sourceReleasePaths` share the budget of one
+ * command.
+ * @returns the number of matches, SOURCE_INVALID_PATH or a REFUSED_ code
+ */
+export function sourceMatch(entry: usize, text: usize, length: u32): i32 {
+  const path = compilePath(text, length);
+  if (path < 0) return isInvalidPath(path) ? SOURCE_INVALID_PATH : path;
+  if (entry == 0) return 0;
+  const status = findValues(path, recordOf<Document>(entry));
+  return status < 0 ? status : Matches.count();
+}
+
+export function sourceMatchAt(index: u32): Cell {
+  return Matches.value(index);
+}
+
+export function sourceReleasePaths(): void {
+  releasePaths();
+}
+
+/** Returns a SOURCE_ constant. */
+export function sourceType(cell: Cell): u32 {
+  if (Cells.isNumber(cell)) return SOURCE_NUMBER;
+  if (Cells.isString(cell)) return SOURCE_STRING;
+  if (Cells.isContainer(cell)) return Cells.isArray(cell) ? SOURCE_ARRAY : SOURCE_OBJECT;
+  return cell == NULL ? SOURCE_NULL : SOURCE_BOOLEAN;
+}
+
+/** Returns a number, 1 or 0 for a boolean, and NaN for any other value. */
+export function sourceNumber(entry: usize, cell: Cell): f64 {
+  if (Cells.isNumber(cell)) return doubleOf(recordOf<Document>(entry), cell);
+  return Cells.isBoolean(cell) ? f64(cell == TRUE) : NaN;
+}
+
+export function sourceString(entry: usize, cell: Cell): void {
+  const node = recordOf<Document>(entry).node(cell);
+  setResult(StringNode.bytes(node), StringNode.length(node));
+}
+
+export function sourceItemCount(entry: usize, array: Cell): u32 {
+  return Container.count(recordOf<Document>(entry).node(array));
+}
+
+export function sourceItem(entry: usize, array: Cell, index: u32): Cell {
+  return ArrayNode.item(recordOf<Document>(entry).node(array), index);
+}
+
+export function sourceBeginText(cell: Cell): void {
+  WRITER.begin(cell);
+}
+
+/** Writes the next piece of the value's JSON text. Returns true if it is the last piece. */
+export function sourceWriteText(entry: usize): bool {
+  setResult(sourceBuffer(), WRITER.write(recordOf<Document>(entry), sourceBuffer(), SOURCE_BUFFER_BYTES));
+  return WRITER.isDone();
+}

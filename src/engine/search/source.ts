@@ -1,0 +1,205 @@
+// Reads the hashes and JSON documents of database 0 for a search index. Reading has no side effects: it deletes no
+// expired key, and touches no access time, statistic, event or reply. It gives the same result on a master and on a
+// replica, even during a replayed command. All texts are byte strings.
+import * as abi from "../../../assembly/abi.ts";
+import { byteText } from "../../resp/byte-text.ts";
+import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
+import type { Memory } from "../memory.ts";
+
+/** A value in the JSON document that is open. */
+export type JsonCell = number & { readonly brand: "JsonCell" };
+
+export type JsonType = "null" | "boolean" | "number" | "string" | "array" | "object";
+
+const JSON_TYPES: Readonly<Record<number, JsonType>> = {
+  [abi.SOURCE_NULL]: "null",
+  [abi.SOURCE_BOOLEAN]: "boolean",
+  [abi.SOURCE_NUMBER]: "number",
+  [abi.SOURCE_STRING]: "string",
+  [abi.SOURCE_ARRAY]: "array",
+  [abi.SOURCE_OBJECT]: "object",
+};
+
+/** Bounds the data that is copied to the JavaScript heap. `spend` throws if too many bytes have been spent. */
+export interface ByteBudget {
+  spend(bytes: number): void;
+}
+
+/** What each value costs at least, so that a budget also bounds the number of values. */
+const MIN_VALUE_BYTES = 8;
+
+export class HashSource {
+  readonly type = "HASH";
+
+  constructor(
+    private readonly memory: Memory,
+    private readonly entry: number,
+    private readonly budget: ByteBudget,
+    /** The time until which the key certainly exists, and the values that have been read stay valid. */
+    public expiresAtMs: number,
+  ) {}
+
+  get(name: string): string | undefined {
+    return this.#read(name) ? resultText(this.memory, this.budget) : undefined;
+  }
+
+  /** The result is valid until the next call. */
+  getBytes(name: string): Uint8Array | undefined {
+    if (!this.#read(name)) return undefined;
+    const { ptr, length } = this.memory.result();
+    this.budget.spend(length);
+    return this.memory.bytes.subarray(ptr, ptr + length);
+  }
+
+  forEach(visit: (name: string, value: string) => void): void {
+    const { memory, entry, budget } = this;
+    const { wasm } = memory;
+    for (let at = wasm.sourceNextField(entry, 0); at !== 0; at = wasm.sourceNextField(entry, at)) {
+      wasm.sourceFieldName(entry, at);
+      const name = resultText(memory, budget);
+      wasm.sourceFieldValue(entry, at);
+      visit(name, resultText(memory, budget));
+    }
+  }
+
+  #read(name: string): boolean {
+    const { wasm } = this.memory;
+    const position = withText(this.memory, name, (ptr) => wasm.sourceFindField(this.entry, ptr, name.length));
+    if (position === 0) return false;
+    this.expiresAtMs = Math.min(this.expiresAtMs, wasm.sourceFieldExpiry(this.entry, position));
+    wasm.sourceFieldValue(this.entry, position);
+    return true;
+  }
+}
+
+export class JsonSource {
+  readonly type = "JSON";
+
+  constructor(
+    private readonly memory: Memory,
+    private readonly entry: number,
+    private readonly budget: ByteBudget,
+    readonly expiresAtMs: number,
+  ) {}
+
+  /** Returns the first `limit` matches. An invalid path has none. Throws if the path exceeds a limit of JSON.GET. */
+  match(path: string, limit = Infinity): JsonCell[] {
+    const count = Math.min(countMatches(this.memory, this.entry, path) ?? 0, limit);
+    return this.#cells(count, (i) => this.memory.wasm.sourceMatchAt(i));
+  }
+
+  items(array: JsonCell): JsonCell[] {
+    const { wasm } = this.memory;
+    return this.#cells(wasm.sourceItemCount(this.entry, array), (i) => wasm.sourceItem(this.entry, array, i));
+  }
+
+  firstItem(array: JsonCell): JsonCell | undefined {
+    const { wasm } = this.memory;
+    if (wasm.sourceItemCount(this.entry, array) === 0) return undefined;
+    return wasm.sourceItem(this.entry, array, 0) as JsonCell;
+  }
+
+  typeOf(cell: JsonCell): JsonType {
+    return JSON_TYPES[this.memory.wasm.sourceType(cell)]!;
+  }
+
+  /** Returns 1 or 0 for a boolean. */
+  number(cell: JsonCell): number {
+    return this.memory.wasm.sourceNumber(this.entry, cell);
+  }
+
+  string(cell: JsonCell): string {
+    this.memory.wasm.sourceString(this.entry, cell);
+    return resultText(this.memory, this.budget);
+  }
+
+  /** Returns any value as compact JSON. */
+  text(cell: JsonCell): string {
+    this.memory.wasm.sourceBeginText(cell);
+    for (let text = ""; ;) {
+      const isLast = this.memory.wasm.sourceWriteText(this.entry);
+      text += resultText(this.memory, this.budget);
+      if (isLast) return text;
+    }
+  }
+
+  #cells(count: number, cellAt: (index: number) => number): JsonCell[] {
+    this.budget.spend(count * MIN_VALUE_BYTES);
+    const cells: JsonCell[] = [];
+    for (let i = 0; i < count; i++) cells.push(cellAt(i) as JsonCell);
+    return cells;
+  }
+}
+
+export type Source = HashSource | JsonSource;
+
+/**
+ * Calls `use` with a key's value, which is valid only during the call. Returns undefined if the key is missing, has
+ * expired or has another type. Throws OUT_OF_MEMORY.
+ */
+export function withSource<T>(
+  memory: Memory,
+  key: string,
+  type: Source["type"],
+  budget: ByteBudget,
+  use: (source: Source) => T,
+): T | undefined {
+  const selected = memory.database;
+  memory.database = 0;
+  try {
+    return memory.withExpired(abi.EXPIRED_HIDDEN, () => {
+      const source = open(memory, key, type, budget);
+      return source && use(source);
+    });
+  } finally {
+    memory.database = selected;
+    if (type === "JSON") memory.wasm.sourceReleasePaths();
+  }
+}
+
+export function isValidPath(memory: Memory, path: string): boolean {
+  try {
+    return countMatches(memory, 0, path) !== undefined;
+  } finally {
+    memory.wasm.sourceReleasePaths();
+  }
+}
+
+function open(memory: Memory, key: string, type: Source["type"], budget: ByteBudget): Source | undefined {
+  const { wasm } = memory;
+  const entry = withText(memory, key, (ptr) => wasm.sourceOpen(ptr, key.length, type === "JSON" ? 1 : 0));
+  if (entry === 0) return undefined;
+  const expiresAtMs = wasm.sourceExpiry(entry);
+  if (type === "JSON") return new JsonSource(memory, entry, budget, expiresAtMs);
+  // A hash exists at least as long as any one of its fields.
+  const field = wasm.sourceNextField(entry, 0);
+  if (field === 0) return undefined;
+  return new HashSource(memory, entry, budget, Math.min(expiresAtMs, wasm.sourceFieldExpiry(entry, field)));
+}
+
+/** Returns undefined if the path is invalid. */
+function countMatches(memory: Memory, entry: number, path: string): number | undefined {
+  const count = withText(memory, path, (ptr) => memory.wasm.sourceMatch(entry, ptr, path.length));
+  if (count >= 0) return count;
+  if (count === abi.SOURCE_INVALID_PATH) return undefined;
+  if (count === abi.REFUSED_OUT_OF_MEMORY) throw OUT_OF_MEMORY;
+  const { ptr, length } = memory.result();
+  throw new ReplyError(byteText(memory.bytes, ptr, ptr + length));
+}
+
+/** Calls `use` with the address of a copy of the text. */
+function withText(memory: Memory, text: string, use: (ptr: number) => number): number {
+  const isLong = text.length > abi.SOURCE_BUFFER_BYTES;
+  const ptr = isLong ? memory.alloc(text.length) : memory.wasm.sourceBuffer();
+  const { bytes } = memory;
+  for (let i = 0; i < text.length; i++) bytes[ptr + i] = text.charCodeAt(i);
+  const result = use(ptr);
+  if (isLong) memory.free(ptr);
+  return result;
+}
+
+function resultText(memory: Memory, budget: ByteBudget): string {
+  const { ptr, length } = memory.result();
+  budget.spend(Math.max(length, MIN_VALUE_BYTES));
+  return byteText(memory.bytes, ptr, ptr + length);
+}

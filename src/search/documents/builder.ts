@@ -1,0 +1,48 @@
+// Builds what an index stores about one document, field by field.
+import type { FieldValues, IndexedDocument, SortValue } from "../../engine/search/model.ts";
+import type { Source } from "../../engine/search/source.ts";
+import { tagsOf } from "../analysis/tags.ts";
+import { foldCase, stopWordsOf } from "../analysis/terms.ts";
+import { TermCollector } from "../analysis/text.ts";
+import type { Field, IndexDefinition } from "../definition/model.ts";
+import { pointOf, readNumbers, readTexts, readVectors } from "./values.ts";
+
+export class DocumentBuilder {
+  readonly #score: number;
+  readonly #collector: TermCollector;
+  readonly #values: (FieldValues | undefined)[] = [];
+  readonly #sortValues: (SortValue | undefined)[] = [];
+
+  constructor(definition: IndexDefinition) {
+    this.#score = definition.defaultScore;
+    this.#collector = new TermCollector(stopWordsOf(definition));
+  }
+
+  /** Call it for each field, in the order of the schema. Throws a ReplyError if a value does not fit the field. */
+  add(source: Source, field: Field): void {
+    if (field.type === "VECTOR") return this.#push(field, readVectors(source, field), undefined);
+    if (field.type === "NUMERIC") {
+      const numbers = readNumbers(source, field);
+      return this.#push(field, numbers, numbers[0]);
+    }
+    const texts = readTexts(source, field);
+    const sortValue = field.isSortable ? sortText(field, texts[0]) : undefined;
+    if (field.type === "TEXT" && field.isIndexed) this.#collector.add(field, texts);
+    if (field.type === "TEXT") this.#push(field, [], sortValue);
+    else this.#push(field, field.type === "TAG" ? tagsOf(field, texts) : texts.map(pointOf), sortValue);
+  }
+
+  finish(): IndexedDocument {
+    const { terms, length } = this.#collector;
+    return { terms, length, score: this.#score, values: this.#values, sortValues: this.#sortValues };
+  }
+
+  #push(field: Field, values: FieldValues, sortValue: SortValue | undefined): void {
+    this.#values.push(field.isIndexed && values.length > 0 ? values : undefined);
+    this.#sortValues.push(sortValue);
+  }
+}
+
+/** Returns the sort value of a SORTABLE field. */
+export const sortText = (field: Field, text: string | undefined): string | undefined =>
+  text === undefined || field.isUnnormalized ? text : foldCase(text);

@@ -1,0 +1,110 @@
+// Builds the fields that a search returns for one document.
+import type { Hit } from "../../engine/search/model.ts";
+import type { JsonCell, JsonSource, Source } from "../../engine/search/source.ts";
+import { formatValue, parseNumeric } from "../analysis/numbers.ts";
+import type { Field, IndexDefinition } from "../definition/model.ts";
+import type { ReturnedField, SearchRequest } from "../query/request.ts";
+import type { Content } from "../results/model.ts";
+import { sortText } from "./builder.ts";
+
+/** Null is a JSON null, and undefined is a missing value. */
+type Value = string | null | undefined;
+
+/** In RETURN, this name stands for the key. */
+const KEY_NAME = "__key";
+
+export class ContentBuilder {
+  readonly #fields: readonly Field[];
+  readonly #fieldsByName: ReadonlyMap<string, Field>;
+
+  constructor({ fields }: IndexDefinition) {
+    this.#fields = fields;
+    this.#fieldsByName = new Map(fields.map((field) => [field.name, field]));
+  }
+
+  build(source: Source, request: SearchRequest, hit: Hit): Content {
+    if (request.content === "none") return [];
+    const values =
+      request.content === "all"
+        ? this.#whole(source, request, hit)
+        : this.#selected(source, request.content, request, hit);
+    return [...values].filter((entry): entry is [string, string | null] => entry[1] !== undefined);
+  }
+
+  /** Without RETURN, the distance and the sort field precede the document. */
+  #whole(source: Source, { distanceName, order }: SearchRequest, hit: Hit): Map<string, Value> {
+    const values = new Map<string, Value>();
+    if (distanceName !== undefined) values.set(distanceName, distanceOf(hit));
+    if (order.by === "field") {
+      const field = this.#fields[order.field]!;
+      const value = fieldValue(source, field);
+      values.set(field.name, field.isSortable ? sortText(field, value ?? undefined) : value);
+    }
+    if (source.type === "JSON") values.set("$", source.text(source.match("$")[0]!));
+    else source.forEach((name, value) => name !== distanceName && values.set(name, value));
+    return values;
+  }
+
+  /** Of several entries with one label, the first counts. */
+  #selected(
+    source: Source,
+    returned: readonly ReturnedField[],
+    { distanceName }: SearchRequest,
+    hit: Hit,
+  ): Map<string, Value> {
+    const values = new Map<string, Value>();
+    for (const { source: name, label } of returned) {
+      if (values.has(label)) continue;
+      values.set(label, name === distanceName ? distanceOf(hit) : this.#named(source, name, hit.key));
+    }
+    return values;
+  }
+
+  #named(source: Source, name: string, key: string): Value {
+    const field = this.#fieldsByName.get(name);
+    if (field !== undefined) return fieldValue(source, field);
+    const value = source.type === "HASH" ? source.get(name) : pathValue(source, name);
+    return value === undefined && name === KEY_NAME ? key : value;
+  }
+}
+
+const distanceOf = ({ distance }: Hit): Value => (distance === undefined ? undefined : formatValue(distance));
+
+/** Returns the value of a field of the schema. Of several matches of a JSON path, the first counts. */
+export function fieldValue(source: Source, field: Field): Value {
+  if (source.type === "JSON") {
+    const [cell] = source.match(field.identifier, 1);
+    if (cell === undefined) return undefined;
+    return field.isSortable ? sortedValue(source, cell) : jsonValue(source, cell);
+  }
+  const text = source.get(field.identifier);
+  return text !== undefined && field.type === "NUMERIC" ? formatValue(parseNumeric(text)) : text;
+}
+
+function pathValue(source: JsonSource, path: string): Value {
+  const [cell] = path.startsWith("$") ? source.match(path, 1) : [];
+  return cell === undefined ? undefined : jsonValue(source, cell);
+}
+
+function jsonValue(source: JsonSource, cell: JsonCell): Value {
+  switch (source.typeOf(cell)) {
+    case "null":
+      return null;
+    case "boolean":
+    case "number":
+      return formatValue(source.number(cell));
+    case "string":
+      return source.string(cell);
+    case "array":
+    case "object":
+      return source.text(cell);
+  }
+}
+
+/** RediSearch returns a SORTABLE field as it is sorted: an array as its first item, and a boolean as a word. */
+function sortedValue(source: JsonSource, cell: JsonCell): Value {
+  const type = source.typeOf(cell);
+  if (type === "boolean") return source.text(cell);
+  const value = type === "array" ? source.firstItem(cell) : cell;
+  return value === undefined ? undefined : (jsonValue(source, value) ?? undefined);
+}
