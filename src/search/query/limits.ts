@@ -17,6 +17,9 @@ export const MAX_PARAMETERS = 4096;
 /** Fields in RETURN, and in INFIELDS. */
 export const MAX_LISTED_FIELDS = 1024;
 
+/** Bytes of a name in RETURN, INFIELDS or PARAMS. V8 hashes much longer strings by their length alone. */
+export const MAX_NAME_BYTES = 4096;
+
 /** Arguments after the name of the index. An option can be repeated, so the other limits do not bound them. */
 export const MAX_ARGUMENTS = 16_384;
 

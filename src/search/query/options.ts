@@ -3,7 +3,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import { parseDecimal } from "../analysis/numbers.ts";
 import { Cursor, isKeyword } from "../definition/cursor.ts";
 import { echo, overLimit, unsupported } from "./errors.ts";
-import { MAX_ARGUMENTS, MAX_LISTED_FIELDS, MAX_PARAMETERS, MAX_RESULTS } from "./limits.ts";
+import { MAX_ARGUMENTS, MAX_LISTED_FIELDS, MAX_NAME_BYTES, MAX_PARAMETERS, MAX_RESULTS } from "./limits.ts";
 import type { ReturnedField } from "./request.ts";
 import type { Dialect } from "./syntax/lexer.ts";
 
@@ -48,7 +48,7 @@ const READERS: Readonly<Record<string, (cursor: Cursor, options: SearchOptions) 
   PARAMS: readParameters,
   DIALECT: readDialect,
   TIMEOUT: readTimeout,
-  INFIELDS: (cursor, options) => (options.inFields = readFieldList(cursor, "INFIELDS")),
+  INFIELDS: readInFields,
   LANGUAGE: (cursor) => expectDefault(cursor, "LANGUAGE", "english"),
   SCORER: (cursor) => expectDefault(cursor, "SCORER", "BM25STD"),
 };
@@ -105,15 +105,20 @@ function readSortBy(cursor: Cursor, options: SearchOptions): void {
   if (cursor.accept("MAX")) throw new ReplyError("SORTBY MAX is not supported by FT.SEARCH");
 }
 
-function readFieldList(cursor: Cursor, option: string): string[] {
-  const words = cursor.list(option);
-  if (words.length > MAX_LISTED_FIELDS) throw overLimit(MAX_LISTED_FIELDS, `fields in ${option}`);
-  return words;
+function checkedName(name: string): string {
+  if (name.length > MAX_NAME_BYTES) throw overLimit(MAX_NAME_BYTES, "bytes in a name");
+  return name;
+}
+
+function readInFields(cursor: Cursor, options: SearchOptions): void {
+  const names = cursor.list("INFIELDS");
+  if (names.length > MAX_LISTED_FIELDS) throw overLimit(MAX_LISTED_FIELDS, "fields in INFIELDS");
+  options.inFields = names.map(checkedName);
 }
 
 /** Of several fields with one label, the first is returned. */
 function readReturn(cursor: Cursor, options: SearchOptions): void {
-  const list = new Cursor(cursor.list("RETURN"));
+  const list = new Cursor(cursor.list("RETURN").map(checkedName));
   const fields = new Map<string, ReturnedField>();
   for (let count = 0; !list.isAtEnd; count++) {
     if (count === MAX_LISTED_FIELDS) throw overLimit(MAX_LISTED_FIELDS, "fields in RETURN");
@@ -139,7 +144,7 @@ function readParameters(cursor: Cursor, options: SearchOptions): void {
   if (words.length > 2 * MAX_PARAMETERS) throw overLimit(MAX_PARAMETERS, "parameters");
   const parameters = new Map<string, string>();
   for (let at = 0; at < words.length; at += 2) {
-    const name = words[at]!;
+    const name = checkedName(words[at]!);
     if (parameters.has(name)) throw new ReplyError(`Duplicate parameter \`${echo(name)}\``);
     parameters.set(name, words[at + 1]!);
   }

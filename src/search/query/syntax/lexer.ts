@@ -36,7 +36,7 @@ export interface Token {
 }
 
 const PUNCTUATION = /=>|["|(){}[\]:;~*%-]/y;
-const COMPARISON = /[!=<>]=|[<>]/y;
+const COMPARISON = /[\t-\r ]*(?:[!=<>]=|[<>])(?=[\t-\r ]*[+-]?(?:\.?\d|\$|inf))/iy;
 const WORD_PART = /[\w\x80-\xff]+|\\[\t-\r -/:-@[-`{-~]/y;
 const ESCAPE = /\\([\t-\r -/:-@[-`{-~])/g;
 
@@ -62,13 +62,12 @@ export class Lexer {
 
   /** Returns the token that follows `previous`, or the first token. */
   after(previous: Token | undefined): Token {
-    const allowsComparison = this.#dialect === 2 && previous?.kind === "field";
+    if (this.#dialect === 2 && previous?.kind === "field") {
+      const operator = this.#match(COMPARISON, previous.end, "comparison");
+      if (operator !== undefined) return { ...operator, text: operator.text.trimStart() };
+    }
     for (let at = previous?.end ?? 0; at < this.#query.length; at++) {
-      const token =
-        this.#term(at) ??
-        this.#name("@", "field", at) ??
-        this.#match(PUNCTUATION, at) ??
-        (allowsComparison ? this.#match(COMPARISON, at, "comparison") : undefined);
+      const token = this.#term(at) ?? this.#name("@", "field", at) ?? this.#match(PUNCTUATION, at);
       if (token !== undefined) return token;
     }
     return {

@@ -11,7 +11,10 @@ import type { Expression, QueryTree } from "./tree.ts";
 /** What encloses an expression. */
 interface Context {
   readonly depth: number;
-  /** True after `@field:` in dialect 2, where no other field may be named. */
+  /**
+   * True where dialect 2 allows no `@field`: after `@field:`, and after two alternatives that name no field. So
+   * `a | b | c @f:d` is `(a | b | c) @f:d`, and `a | b | @f:d` is a syntax error, as in RediSearch.
+   */
   readonly isTextOnly: boolean;
 }
 
@@ -44,8 +47,11 @@ function acceptAll(tokens: Tokens): Expression | undefined {
 function parseExpression(tokens: Tokens, operator: Operator, context: Context): Expression {
   const continuations = CONTINUATIONS[tokens.dialect][operator];
   const mayPrecedeKnn = operator === "group" && context.depth === 0;
+  const { fieldCount } = tokens;
   let left = parseOperand(tokens, context);
+  let isUnion = false;
   while (continuations.includes(tokens.next.kind)) {
+    if (context.isTextOnly && tokens.isAt("field")) break;
     if (tokens.isAt("=>")) {
       if (mayPrecedeKnn && tokens.peekAfter(tokens.next).kind === "[") break;
       tokens.take();
@@ -53,7 +59,10 @@ function parseExpression(tokens: Tokens, operator: Operator, context: Context): 
       parseAttributes(tokens, left.attributes);
     } else {
       const kind = tokens.accept("|") ? "or" : "and";
-      const right = parseExpression(tokens, kind, context);
+      const isTextUnion =
+        tokens.dialect === 2 && kind === "or" && isUnion && tokens.fieldCount === fieldCount;
+      const right = parseExpression(tokens, kind, isTextUnion ? { ...context, isTextOnly: true } : context);
+      isUnion = kind === "or";
       if (left.kind === kind) left.children.push(right);
       else left = { kind, children: [left, right] };
     }

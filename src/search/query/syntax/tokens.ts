@@ -9,6 +9,8 @@ const VALUES = { 1: ["word", "number"], 2: ["word", "number", "quoted", "paramet
 
 export class Tokens {
   readonly dialect: Dialect;
+  /** The `@name` tokens that have been consumed. */
+  fieldCount = 0;
   readonly #lexer: Lexer;
   #next: Token;
   /** The last text that was consumed. An error at punctuation quotes it. */
@@ -36,6 +38,7 @@ export class Tokens {
 
   take(): Token {
     const token = this.#next;
+    if (token.kind === "field") this.fieldCount++;
     this.#lastText = token.text || this.#lastText;
     this.#next = this.#lexer.after(token);
     return token;
