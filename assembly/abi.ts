@@ -576,6 +576,46 @@ export const MIGRATE_DELETED = 3;
 /** The target accepted the key in an earlier round, so it is not sent again. */
 export const MIGRATE_STORED = 4;
 
+// --- Search indexes (search/) ------------------------------------------------------------------------------
+/** A term starts with the number of its range in the dictionary, big-endian. Each field's tags are a range. */
+export const SEARCH_RANGE_BYTES = 2;
+export const SEARCH_WORD_RANGE = 0;
+export const SEARCH_DERIVED_RANGE = 1;
+export const SEARCH_FIRST_TAG_RANGE = 2;
+/** Bits of a position that number the words within a TEXT field. */
+export const SEARCH_WORD_BITS = 26;
+/** The parts of a document's record: see search/store/record.ts. An entry's id is one of these plus a field. */
+export const SEARCH_NUMBERS_ID = 0x40000000;
+export const SEARCH_SORT_VALUE_ID = 0x50000000;
+export const SEARCH_TEXT_FLAG = 0x40000000;
+export const SEARCH_INLINE_FREQUENCY_BITS = 7;
+export const SEARCH_INLINE_WORD_BITS = 19;
+/** The kinds of a filter's nodes: see search/query/filter.ts. */
+export const FILTER_ALL = 0;
+export const FILTER_TERMS = 1;
+export const FILTER_PHRASE = 2;
+export const FILTER_RANGE = 3;
+export const FILTER_RADIUS = 4;
+export const FILTER_WITHIN = 5;
+export const FILTER_AND = 6;
+export const FILTER_OR = 7;
+export const FILTER_NOT = 8;
+export const FILTER_OPTIONAL = 9;
+export const PATTERN_EXACT = 0;
+export const PATTERN_PREFIX = 1;
+export const PATTERN_SUFFIX = 2;
+export const PATTERN_INFIX = 3;
+export const PATTERN_FUZZY = 4;
+export const ORDER_BY_SCORE = 0;
+export const ORDER_BY_DISTANCE = 1;
+export const ORDER_BY_FIELD = 2;
+/** The most terms that the prefix, suffix, infix and fuzzy patterns of one query may match together. */
+export const SEARCH_MAX_EXPANSIONS = 250000;
+/** The reasons for which a query fails. */
+export const SEARCH_NO_MEMORY = -1;
+export const SEARCH_OVERDUE = -2;
+export const SEARCH_TOO_MANY_TERMS = -3;
+
 // --- Regular expressions (env.ts) --------------------------------------------------------------------------
 /** The pattern is valid in RedisJSON, but the host cannot run it. */
 export const REGEX_UNSUPPORTED = -1;

@@ -20,3 +20,6 @@ export declare function prepareRegex(slot: u32, pattern: usize, length: u32, cos
  * REGEX_ constant.
  */
 export declare function testRegex(slot: u32, text: usize, length: u32): i32;
+
+/** Returns true if the running search query has used up its time. */
+export declare function isSearchOverdue(): bool;

@@ -196,3 +196,21 @@ export { sourceBuffer, sourceExpiry, sourceOpen } from "./search/source/document
 export * from "./search/source/hash";
 export * from "./search/source/json";
 export { rdbVersionForStreams } from "./rdb/stream/type";
+export {
+  searchAddVectors,
+  searchDue,
+  searchEnd,
+  searchFind,
+  searchFindByLength,
+  searchInput,
+  searchKeyOf,
+  searchPut,
+  searchReadKey,
+  searchRemove,
+  searchRemoveSlots,
+  searchRun,
+} from "./search/exports";
+export { geohashOf as searchGeohash } from "./search/query/spans";
+export { searchFieldBytes, searchStats } from "./search/stats";
+export { createIndex as searchCreate } from "./search/store/index";
+export { releaseIndex as searchRelease } from "./search/store/release";

@@ -1,5 +1,5 @@
-// Active defragmentation. A pass visits every key and value. It moves each heap block that is in a sparsely
-// used page selected for emptying (heap/quarantine.ts), and updates the pointers to the block. The pass runs
+// Active defragmentation. A pass visits every key, value and search index. It moves each heap block that is in a
+// sparsely used page selected for emptying (heap/quarantine.ts), and updates the pointers to the block. The pass runs
 // in small steps between requests. An "entry" is the heap block that contains a key and its value.
 //
 // The cursor between steps consists of a database, a slot, a bucket and a position within a large value.
@@ -18,6 +18,7 @@ import { TableRecord } from "../table/record";
 import { FieldSchedule } from "../keyspace/fieldschedule";
 import { TimedHash } from "../kinds/timedhash";
 import { NewAddress, free } from "../heap/heap";
+import { beginRelocatingIndexes, relocateIndexes } from "../search/store/relocate";
 
 let database: u32 = 0;
 let slot: u32 = 0;
@@ -31,6 +32,7 @@ export function beginDefrag(): void {
   slot = 0;
   bucket = 0;
   currentEntry = 0;
+  beginRelocatingIndexes();
 }
 
 /**
@@ -49,7 +51,7 @@ export function defrag(budget: u32): bool {
     slot = 0;
     bucket = 0;
   }
-  return false;
+  return relocateIndexes();
 }
 
 function defragSlot(db: usize): void {

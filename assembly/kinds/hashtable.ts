@@ -113,7 +113,7 @@ export function relocateItems(record: usize, from: u32, tree: usize): u32 {
         const queuedAt = ItemExpiry.indexOf(record, item);
         if (queuedAt != NOT_QUEUED) Deadlines.setBlock(queue, queuedAt, moved);
         // `movedItem` searches the tree, which still reads the old item. Free the old item only afterwards.
-        if (tree != 0) movedItem(tree, moved);
+        if (tree != 0) movedItem(tree, Item.score(moved), moved);
         free(item);
       }
     }

@@ -9,8 +9,7 @@ import { foundCell, foundLeaf, searchMember, updateFirstCell } from "./search";
  * Updates the tree after a member has been copied to the new address `item`. The member and its score are
  * unchanged.
  */
-export function movedItem(tree: usize, item: usize): void {
-  const score = Item.score(item);
+export function movedItem(tree: usize, score: f64, item: usize): void {
   searchMember(tree, score, Item.key(item), Item.keyLength(item), true);
   Leaf.put(foundLeaf, foundCell - 1, score, item);
   if (foundCell == 1) updateFirstCell(Tree.height(tree), score, item);

@@ -9,7 +9,7 @@
 // While a cell points to an item, the item's member and address must not change.
 import { Item } from "../table/item";
 import { growLeaf } from "./grow";
-import { Inner, LEAF_CELLS, Leaf, Tree, createLeaf } from "./node";
+import { Inner, LEAF_CELLS, Leaf, Tree, cellsBelow, createLeaf } from "./node";
 import { adjustPathCounts, foundCell, foundLeaf, searchMember, seekRank, updateFirstCell } from "./search";
 import { shrinkLeaf } from "./shrink";
 import { free, sizeOf } from "../heap/heap";
@@ -125,4 +125,10 @@ function bytesFrom(node: usize, level: u32): f64 {
   if (level == 1) return bytes + <f64>count * sizeOf(Inner.child(node, 0));
   for (let i: u32 = 0; i < count; i++) bytes += bytesFrom(Inner.child(node, i), level - 1);
   return bytes;
+}
+
+export function countCells(tree: usize): u32 {
+  const root = Tree.root(tree);
+  if (root == 0) return 0;
+  return Tree.height(tree) == 0 ? Leaf.count(root) : cellsBelow(root);
 }

@@ -13,6 +13,8 @@ export interface EngineCallbacks {
   /** Called for `=~` in a JSON path: see assembly/env.ts. */
   readonly prepareRegex: (slot: number, pattern: number, length: number, cost: number) => void;
   readonly testRegex: (slot: number, text: number, length: number) => number;
+  /** Polled by a long search query. Returns 1 to stop the query. */
+  readonly isSearchOverdue: () => number;
   /** Called when an assertion fails. Must throw. */
   readonly abort: (message: number, file: number, line: number) => never;
 }

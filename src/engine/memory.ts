@@ -51,6 +51,8 @@ export class Memory {
   readonly ceiling: Ceiling = new Ceiling(this);
   /** All scratch spaces (scratch.ts). Compaction cannot move one that has grown. */
   readonly scratches: { shrink(): void }[] = [];
+  /** The deadline of the running search query. */
+  isSearchOverdue: (() => boolean) | undefined;
   /** Events that precede those in the engine's buffer. */
   #events: EngineEvent[] = [];
 
@@ -67,6 +69,7 @@ export class Memory {
         this.unaligned.setUint32((cost >>> 0) + 4, Math.min(compileSteps, 0xffff_ffff), true);
       },
       testRegex: (slot, text, length) => testRegex(slot, this.#view(text, length)),
+      isSearchOverdue: () => Number(this.isSearchOverdue?.() ?? false),
       abort: (message, file, line) => {
         throw failedAssertion(this.bytes, message, file, line);
       },

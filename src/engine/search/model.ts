@@ -1,5 +1,6 @@
 // What the engine's search indexes store, and what they can be asked. Keys, terms, tags and patterns are byte
 // strings (resp/byte-text.ts). A field is identified by its position in the schema.
+import { SEARCH_WORD_BITS } from "../../../assembly/abi.ts";
 
 /** A vector index stores 32-bit floats, whatever type the client sends. */
 export interface VectorLayout {
@@ -35,7 +36,7 @@ export interface Occurrences {
 }
 
 /** Bits of a position that number the words within a field. The TEXT field's number is above them. */
-export const WORD_BITS = 26;
+export const WORD_BITS: number = SEARCH_WORD_BITS;
 
 export const positionOf = (textField: number, word: number): number => (textField << WORD_BITS) | word;
 
@@ -152,4 +153,23 @@ export interface Hit {
 export interface Hits {
   readonly total: number;
   readonly hits: readonly Hit[];
+}
+
+export interface EngineIndexStats {
+  /** Does not count excluded keys. */
+  readonly documents: number;
+  /** The number of document ids in use or free for reuse. */
+  readonly documentIds: number;
+  /** The distinct words and derived terms of the TEXT fields. */
+  readonly terms: number;
+  /** The entries of all posting lists. */
+  readonly records: number;
+  /** The size of the dictionary and the posting lists. */
+  readonly postingBytes: number;
+  /** The size of the documents' keys and records. */
+  readonly documentBytes: number;
+  /** By field. 0 unless the field is a VECTOR. */
+  readonly vectorBytes: readonly number[];
+  /** The size of the whole index, which includes the other sizes. */
+  readonly totalBytes: number;
 }

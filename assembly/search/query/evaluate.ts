@@ -1,0 +1,141 @@
+// Decides whether one document is visible, whether it matches a filter, and with what score. The work depends on the
+// document and the filter, but not on the size of the index.
+import {
+  FILTER_ALL,
+  FILTER_AND,
+  FILTER_NOT,
+  FILTER_OPTIONAL,
+  FILTER_OR,
+  FILTER_PHRASE,
+  FILTER_RADIUS,
+  FILTER_RANGE,
+  FILTER_TERMS,
+  FILTER_WITHIN,
+  SEARCH_WORD_BITS,
+} from "../../abi";
+import { matchesGlob } from "../../base/glob";
+import { Item } from "../../table/item";
+import { idOf } from "../store/dictionary";
+import { Document } from "../store/index";
+import { DocumentRecord } from "../store/record";
+import { NO_MATCH, termScore } from "./bm25";
+import { Node, RadiusNode, RangeNode, WithinNode } from "./filter";
+import { Run } from "./run";
+import { isInCircle } from "./spans";
+import { hasTermAt, scoreTerms, termOf } from "./terms";
+
+export function isVisible(run: Run, document: Document): bool {
+  const request = run.request;
+  if (request.slotsAt != 0 && !document.isInSlots(request.part(request.slotsAt))) return false;
+  return request.keyPatternsAt == 0 || isPermitted(run, document.item);
+}
+
+function isPermitted(run: Run, item: usize): bool {
+  const list = run.request.part(run.request.keyPatternsAt);
+  let at = list + 4;
+  for (let left = load<u32>(list); left != 0 && run.spend(1 + (Item.keyLength(item) >> 4)); left--) {
+    const length = load<u32>(at);
+    if (matchesGlob(at + 4, length, Item.key(item), Item.keyLength(item))) return true;
+    at += 4 + ((length + 3) & ~3);
+  }
+  return false;
+}
+
+/**
+ * Returns a document's score for a node, or NO_MATCH. Without `isScoring`, only the sign of the result has a meaning.
+ * Once the query has failed, the result has none.
+ */
+export function evaluate(run: Run, node: Node, document: Document, isScoring: bool): f64 {
+  if (node.estimate == 0 || !run.spend(1)) return NO_MATCH;
+  switch (node.kind) {
+    case FILTER_ALL:
+      return termScore(1, 1, document.length, run.averageLength);
+    case FILTER_TERMS:
+      return scoreTerms(run, node, document, isScoring);
+    case FILTER_PHRASE: {
+      const score = evaluateAll(run, node, document, isScoring);
+      return score != NO_MATCH && hasPhrase(run, node, document.record) ? score : NO_MATCH;
+    }
+    case FILTER_RANGE:
+    case FILTER_RADIUS:
+      return hasValue(run, node, document.record) ? 0 : NO_MATCH;
+    case FILTER_WITHIN:
+      return isNaN(distanceWithin(run, changetype<WithinNode>(node), document)) ? NO_MATCH : 0;
+    case FILTER_AND:
+      return evaluateAll(run, node, document, isScoring);
+    case FILTER_OR:
+      return evaluateAny(run, node, document, isScoring);
+    case FILTER_NOT:
+      return evaluate(run, node.child(), document, false) == NO_MATCH ? 0 : NO_MATCH;
+    case FILTER_OPTIONAL:
+      return isScoring ? max(evaluate(run, node.child(), document, true), 0) : 0;
+    default:
+      return unreachable();
+  }
+}
+
+function evaluateAll(run: Run, node: Node, document: Document, isScoring: bool): f64 {
+  let sum: f64 = 0;
+  for (let child = node.child(); node.contains(child); child = child.sibling()) {
+    const score = evaluate(run, child, document, isScoring);
+    if (score == NO_MATCH) return NO_MATCH;
+    sum += score;
+  }
+  return sum;
+}
+
+function evaluateAny(run: Run, node: Node, document: Document, isScoring: bool): f64 {
+  let sum = NO_MATCH;
+  for (let child = node.child(); node.contains(child) && run.spend(1); child = child.sibling()) {
+    const score = evaluate(run, child, document, isScoring);
+    if (score == NO_MATCH) continue;
+    if (!isScoring) return score;
+    sum = max(sum, 0) + score;
+  }
+  return sum;
+}
+
+function hasValue(run: Run, node: Node, record: DocumentRecord): bool {
+  const numbers = record.numbers(node.field);
+  run.spend(numbers.count);
+  for (let i: u32 = 0; i < numbers.count; i++) {
+    const isMatch =
+      node.kind == FILTER_RANGE
+        ? changetype<RangeNode>(node).includes(numbers.at(i))
+        : isInCircle(changetype<RadiusNode>(node), numbers.at(i));
+    if (isMatch) return true;
+  }
+  return false;
+}
+
+/** Returns a document's distance from a vector, or NaN if it has no vector in the field. */
+export function distanceFrom(run: Run, field: u32, vector: usize, document: Document): f32 {
+  run.spend(run.index.field(field).dimensions >> 6);
+  return run.index.field(field).vectors().distance(idOf(document.item), vector);
+}
+
+/** Returns NaN if the document does not match. */
+export function distanceWithin(run: Run, node: WithinNode, document: Document): f32 {
+  const distance = distanceFrom(run, node.field, node.vector(), document);
+  return distance <= node.distance ? distance : NaN;
+}
+
+function hasPhrase(run: Run, phrase: Node, record: DocumentRecord): bool {
+  const first = phrase.child();
+  for (let i: u32 = 0; i < first.count; i++) {
+    const data = record.term(termOf(first, i).id);
+    for (let n: u32 = 0; data != 0 && n < record.positionCount(data) && run.spend(1); n++) {
+      const position = record.position(data, n);
+      const isInFields = ((phrase.field >> (position >> SEARCH_WORD_BITS)) & 1) != 0;
+      if (isInFields && continuesPhrase(run, phrase, record, position)) return true;
+    }
+  }
+  return false;
+}
+
+/** Returns true if the words after a phrase's first follow `position`. */
+function continuesPhrase(run: Run, phrase: Node, record: DocumentRecord, position: u32): bool {
+  for (let word = phrase.child().sibling(); phrase.contains(word); word = word.sibling())
+    if (!run.spend(word.count) || !hasTermAt(word, record, ++position)) return false;
+  return true;
+}

@@ -1,0 +1,115 @@
+// Runs a query: plans its filter, counts the results, and keeps those of the requested page.
+import { FILTER_ALL, ORDER_BY_DISTANCE, ORDER_BY_SCORE, SEARCH_TEXT_FLAG } from "../../abi";
+import { Scratch } from "../../heap/scratch";
+import { idOf, leadingValue } from "../store/dictionary";
+import { Document, SearchIndex } from "../store/index";
+import { Numbers } from "../store/record";
+import { NO_MATCH } from "./bm25";
+import { hasExactCandidates, visitCandidates } from "./candidates";
+import { distanceWithin, evaluate } from "./evaluate";
+import { WithinNode } from "./filter";
+import { NEAREST, findNearest } from "./nearest";
+import { plan } from "./plan";
+import { Hit, Ranking } from "./ranking";
+import { Request, Run } from "./run";
+import { clearSpans } from "./spans";
+import { clearTerms } from "./terms";
+
+/** After `execute`: the results up to the end of the page. Those of the page are in order. */
+export const RESULTS = Ranking.over(
+  memory.data(offsetof<Ranking>(), 4),
+  Scratch.at(memory.data(1024, 8), 1024),
+);
+const RUN = changetype<Run>(memory.data(offsetof<Run>(), 8));
+const OFFERED = changetype<Hit>(memory.data(offsetof<Hit>(), 8));
+
+/** Returns the number of results, or the SEARCH_ constant for which the query failed. */
+export function execute(index: SearchIndex, request: Request): i32 {
+  const run = RUN;
+  run.begin(index, request);
+  RESULTS.begin(request.limit == 0 ? 0 : request.offset + request.limit, request.isDescending != 0);
+  plan(run, request.filter());
+  if (run.failure == 0) collect(run);
+  RESULTS.sort(run, request.offset);
+  completePage(run);
+  clearTerms();
+  clearSpans();
+  NEAREST.hits.clear();
+  return run.failure != 0 ? run.failure : <i32>run.total;
+}
+
+function collect(run: Run): void {
+  if (run.request.nearestVectorAt == 0) return visitCandidates(run, consider);
+  findNearest(run);
+  for (let i: u32 = 0; i < NEAREST.count() && run.spend(4); i++) {
+    const document = run.index.document(idOf(NEAREST.at(i).item));
+    addResult(run, document, ranksByScore(run) ? scoreOf(run, document) : 0, NEAREST.at(i).distance);
+  }
+}
+
+function ranksByScore(run: Run): bool {
+  return run.request.order == ORDER_BY_SCORE && RESULTS.limit != 0;
+}
+
+function consider(run: Run, document: Document): void {
+  const filter = run.request.filter();
+  const isScoring = ranksByScore(run);
+  const score = isScoring || !hasExactCandidates(filter) ? evaluate(run, filter, document, isScoring) : 0;
+  if (score == NO_MATCH) return;
+  const distance: f32 = run.request.order == ORDER_BY_DISTANCE ? rangeDistance(run, document) : NaN;
+  addResult(run, document, isScoring ? weigh(score, document) : 0, distance);
+}
+
+function addResult(run: Run, document: Document, score: f64, distance: f32): void {
+  run.total++;
+  if (RESULTS.limit == 0) return;
+  const hit = OFFERED;
+  hit.score = score;
+  hit.distance = distance;
+  hit.item = document.item;
+  hit.text = 0;
+  if (run.request.order == ORDER_BY_SCORE) hit.rank = -score;
+  else if (run.request.order == ORDER_BY_DISTANCE) hit.rank = distance;
+  else rankByValue(hit, document.record.sortValue(run.request.orderField));
+  RESULTS.offer(run, hit);
+}
+
+function rankByValue(hit: Hit, value: usize): void {
+  if (value == 0) {
+    hit.rank = NaN;
+  } else if (load<u32>(value) < <u32>SEARCH_TEXT_FLAG) {
+    hit.rank = changetype<Numbers>(value).at(0);
+  } else {
+    hit.rank = leadingValue(value + 4, load<u32>(value) - SEARCH_TEXT_FLAG);
+    hit.text = value;
+  }
+}
+
+/** Computes the scores and distances that the order did not need. */
+function completePage(run: Run): void {
+  const request = run.request;
+  for (let i = request.offset; i < RESULTS.count() && run.spend(1); i++) {
+    const hit = RESULTS.at(i);
+    const document = run.index.document(idOf(hit.item));
+    if (request.needsScores && request.order != ORDER_BY_SCORE) hit.score = scoreOf(run, document);
+    if (isNaN(hit.distance)) hit.distance = rangeDistance(run, document);
+  }
+}
+
+function rangeDistance(run: Run, document: Document): f32 {
+  const within = run.within;
+  return within == null ? NaN : distanceWithin(run, changetype<WithinNode>(within), document);
+}
+
+/** Returns the score of a result. As in RediSearch, neighbours without a filter score 0. */
+function scoreOf(run: Run, document: Document): f64 {
+  const filter = run.request.filter();
+  if (run.request.nearestVectorAt != 0 && filter.kind == FILTER_ALL) return 0;
+  return weigh(evaluate(run, filter, document, true), document);
+}
+
+/** Applies a document's own score. An infinite weight can make the product NaN, which has no place in an order. */
+function weigh(score: f64, document: Document): f64 {
+  const product = score * <f64>document.score;
+  return isNaN(product) ? 0 : product;
+}

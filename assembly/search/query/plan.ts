@@ -1,0 +1,59 @@
+// Prepares a filter for execution: finds the terms and spans of its leaves, and estimates each node's matches. The
+// estimates decide where the candidates come from (candidates.ts).
+import {
+  FILTER_AND,
+  FILTER_NOT,
+  FILTER_OPTIONAL,
+  FILTER_OR,
+  FILTER_PHRASE,
+  FILTER_RADIUS,
+  FILTER_RANGE,
+  FILTER_TERMS,
+  FILTER_WITHIN,
+} from "../../abi";
+import { Node, RadiusNode, RangeNode, WithinNode } from "./filter";
+import { Run } from "./run";
+import { coverCircle, coverRange } from "./spans";
+import { expand } from "./terms";
+
+/** Returns the node's estimate. */
+export function plan(run: Run, node: Node): u32 {
+  if (run.spend(1)) node.estimate = <u32>min<u64>(prepare(run, node), run.index.searchable);
+  return node.estimate;
+}
+
+function prepare(run: Run, node: Node): u64 {
+  let matches: u64 = run.index.searchable;
+  switch (node.kind) {
+    case FILTER_TERMS:
+      return expand(run, node);
+    case FILTER_RANGE:
+      return coverRange(run, changetype<RangeNode>(node));
+    case FILTER_RADIUS:
+      return coverCircle(run, changetype<RadiusNode>(node));
+    case FILTER_WITHIN:
+      run.index.field(node.field).vectors().prepareQuery(changetype<WithinNode>(node).vector());
+      if (run.within == null) run.within = changetype<WithinNode>(node);
+      break;
+    case FILTER_AND:
+    case FILTER_PHRASE:
+      for (let child = node.child(); node.contains(child); child = child.sibling())
+        matches = min<u64>(matches, plan(run, child));
+      break;
+    case FILTER_OR:
+      matches = 0;
+      for (let child = node.child(); node.contains(child); child = child.sibling())
+        matches += plan(run, child);
+      break;
+    case FILTER_NOT: {
+      const within = run.within;
+      plan(run, node.child());
+      run.within = within;
+      break;
+    }
+    case FILTER_OPTIONAL:
+      plan(run, node.child());
+      break;
+  }
+  return matches;
+}

@@ -1,0 +1,179 @@
+// A search index in the engine's memory (assembly/search/). It stores the documents that it is given, and knows
+// nothing of the keyspace. Keys are byte strings.
+import * as abi from "../../../assembly/abi.ts";
+import { OUT_OF_MEMORY } from "../../resp/errors.ts";
+import type { Memory } from "../memory.ts";
+import { encodeDocument } from "./document.ts";
+import { SEARCH_TIMED_OUT, TOO_MANY_EXPANSIONS } from "./errors.ts";
+import { readHits, resultText } from "./hits.ts";
+import { Input } from "./input.ts";
+import type { EngineIndexStats, FieldLayout, Hits, IndexedDocument, Query, Visibility } from "./model.ts";
+import { encodeQuery } from "./query.ts";
+
+const NO_ID = -1;
+const MAX_U32 = 0xffff_ffff;
+
+const ALGORITHMS = { FLAT: abi.VECTOR_FLAT, HNSW: abi.VECTOR_HNSW };
+const METRICS = { L2: abi.VECTOR_L2, IP: abi.VECTOR_IP, COSINE: abi.VECTOR_COSINE };
+
+const NO_CONTENT: IndexedDocument = { terms: new Map(), length: 0, score: 0, values: [], sortValues: [] };
+
+const u32 = (value: number): number => Math.min(value, MAX_U32);
+
+export class EngineIndex {
+  #handle: number;
+
+  /** Throws OUT_OF_MEMORY. */
+  constructor(
+    private readonly memory: Memory,
+    private readonly layouts: readonly FieldLayout[],
+  ) {
+    this.#handle = memory.wasm.searchCreate(layouts.length);
+    if (this.#handle === NO_ID) throw OUT_OF_MEMORY;
+    if (layouts.every((layout, field) => this.#addField(layout, field))) return;
+    while (!this.release(MAX_U32));
+    throw OUT_OF_MEMORY;
+  }
+
+  /**
+   * Adds or replaces a document. Only the parts that have changed are indexed again.
+   * @param recheckAtMs the time after which `dueKeys` returns the key, or 0 for never
+   * @returns false if out of memory. The index then lacks the key.
+   */
+  put(key: string, document: IndexedDocument, recheckAtMs: number): boolean {
+    const input = new Input();
+    const { recordBytes, vectorsAt } = encodeDocument(
+      input,
+      this.memory,
+      this.layouts,
+      document,
+      recheckAtMs,
+    );
+    const keyAt = input.length;
+    input.text(key);
+    if (!input.send(this.memory)) {
+      this.remove(key);
+      return false;
+    }
+    const isSearchable = document === NO_CONTENT ? 0 : 1;
+    const { length, score } = document;
+    const { wasm } = this.memory;
+    return (
+      wasm.searchPut(this.#handle, recordBytes, vectorsAt, keyAt, isSearchable, u32(length), score) !== 0
+    );
+  }
+
+  /** Like `put`, for a key that no query sees. The index keeps it only for its recheck. */
+  putExcluded(key: string, recheckAtMs: number): boolean {
+    return this.put(key, NO_CONTENT, recheckAtMs);
+  }
+
+  /** Never fails. Does nothing if the index lacks the key. */
+  remove(key: string): void {
+    const { wasm } = this.memory;
+    const input = new Input();
+    input.text(key);
+    const doc = input.send(this.memory) ? wasm.searchFind(this.#handle) : this.#scanFor(key);
+    if (doc !== NO_ID) wasm.searchRemove(this.#handle, doc);
+  }
+
+  /** Returns the keys whose recheck time is before `nowMs`, earliest first. They stay due until they are put or removed. */
+  dueKeys(nowMs: number, limit: number): string[] {
+    const keys: string[] = [];
+    while (keys.length < limit) {
+      const doc = this.memory.wasm.searchDue(this.#handle, keys.length, nowMs);
+      if (doc === NO_ID) break;
+      keys.push(this.#keyOf(doc));
+    }
+    return keys;
+  }
+
+  /**
+   * Removes up to `budget` documents of the slots in a bitmap.
+   * @param cursor 0, or the result of the previous step
+   * @returns the next cursor, or 0 when done
+   */
+  removeSlots(slots: Uint8Array, cursor: number, budget: number): number {
+    const input = new Input();
+    input.bytes(slots);
+    input.send(this.memory); // a bitmap fits in the engine's static memory
+    return this.memory.wasm.searchRemoveSlots(this.#handle, cursor, u32(budget));
+  }
+
+  /**
+   * Throws OUT_OF_MEMORY, TOO_MANY_EXPANSIONS or SEARCH_TIMED_OUT.
+   * @param isOverdue polled about once per millisecond of work. It must not throw or call the engine.
+   */
+  search(query: Query, visibility: Visibility, isOverdue: () => boolean): Hits {
+    const { memory } = this;
+    const input = new Input();
+    encodeQuery(input, this.layouts, query, visibility);
+    if (!input.send(memory)) throw OUT_OF_MEMORY;
+    memory.isSearchOverdue = isOverdue;
+    try {
+      const total = memory.wasm.searchRun(this.#handle);
+      if (total === abi.SEARCH_NO_MEMORY) throw OUT_OF_MEMORY;
+      if (total === abi.SEARCH_OVERDUE) throw SEARCH_TIMED_OUT;
+      if (total === abi.SEARCH_TOO_MANY_TERMS) throw TOO_MANY_EXPANSIONS;
+      return { total, hits: readHits(memory, query) };
+    } finally {
+      memory.isSearchOverdue = undefined;
+      memory.wasm.searchEnd();
+    }
+  }
+
+  stats(): EngineIndexStats {
+    const { memory } = this;
+    const stats = memory.wasm.searchStats(this.#handle) >>> 0;
+    const figure = (index: number): number => memory.getF64(stats + 8 * index);
+    return {
+      documents: figure(0),
+      documentIds: figure(1),
+      terms: figure(2),
+      records: figure(3),
+      postingBytes: figure(4),
+      documentBytes: figure(5),
+      totalBytes: figure(6),
+      vectorBytes: this.layouts.map(({ type }, field) =>
+        type === "VECTOR" ? memory.wasm.searchFieldBytes(this.#handle, field) : 0,
+      ),
+    };
+  }
+
+  /** Frees about `budget` blocks, and returns true once the index is gone. No other method may be called from now on. */
+  release(budget: number): boolean {
+    if (
+      this.#handle !== NO_ID &&
+      this.memory.wasm.searchRelease(this.#handle, u32(Math.max(budget, 1))) !== 0
+    )
+      this.#handle = NO_ID;
+    return this.#handle === NO_ID;
+  }
+
+  /** Returns false if out of memory. */
+  #addField(layout: FieldLayout, field: number): boolean {
+    if (layout.type !== "VECTOR") return true;
+    const { algorithm, metric, dimensions, m, efConstruction } = layout;
+    const options = [
+      ALGORITHMS[algorithm],
+      METRICS[metric],
+      dimensions,
+      u32(m),
+      u32(efConstruction),
+    ] as const;
+    return this.memory.wasm.searchAddVectors(this.#handle, field, ...options) !== 0;
+  }
+
+  #keyOf(doc: number): string {
+    this.memory.wasm.searchKeyOf(this.#handle, doc);
+    return resultText(this.memory);
+  }
+
+  /** Finds a long key when there is no memory to pass it to the engine. */
+  #scanFor(key: string): number {
+    let doc = NO_ID;
+    do doc = this.memory.wasm.searchFindByLength(this.#handle, doc + 1, key.length);
+    while (doc !== NO_ID && this.#keyOf(doc) !== key);
+    return doc;
+  }
+}

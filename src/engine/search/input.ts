@@ -1,0 +1,102 @@
+// Builds the arguments of a call to a search index, and copies them to the engine.
+import * as abi from "../../../assembly/abi.ts";
+import type { Memory } from "../memory.ts";
+import { DERIVED_MARKS } from "./model.ts";
+
+const FIRST_BYTES = 4096;
+const KEPT_BYTES = 65_536;
+/** Below this length, a loop copies a text faster than a call of the runtime. */
+const SHORT_TEXT = 32;
+
+/** The buffer of the last input, for the next one. */
+let spare: DataView | undefined;
+
+/** Returns the range of the dictionary that contains a term of the TEXT fields. */
+export function rangeOfTerm(term: string): number {
+  const isDerived = term[0] === DERIVED_MARKS.stem || term[0] === DERIVED_MARKS.phonetic;
+  return isDerived ? abi.SEARCH_DERIVED_RANGE : abi.SEARCH_WORD_RANGE;
+}
+
+export const rangeOfTags = (field: number): number => abi.SEARCH_FIRST_TAG_RANGE + field;
+
+/** Each method appends, unless it takes an offset. */
+export class Input {
+  length = 0;
+  #view: DataView = spare ?? new DataView(new ArrayBuffer(FIRST_BYTES));
+  #bytes = new Uint8Array(this.#view.buffer);
+
+  constructor() {
+    spare = undefined;
+  }
+
+  /** Appends undefined bytes, and returns their offset. */
+  skip(bytes: number): number {
+    const at = this.length;
+    this.length += bytes;
+    if (this.length > this.#bytes.length) {
+      const larger = new Uint8Array(Math.max(this.length, 2 * at));
+      larger.set(this.#bytes);
+      this.#bytes = larger;
+      this.#view = new DataView(larger.buffer);
+    }
+    return at;
+  }
+
+  setU32(at: number, value: number): void {
+    this.#view.setUint32(at, value, true);
+  }
+
+  u32(value: number): void {
+    this.setU32(this.skip(4), value);
+  }
+
+  f32(value: number): void {
+    const at = this.skip(4);
+    this.#view.setFloat32(at, value, true);
+  }
+
+  f64(value: number): void {
+    const at = this.skip(8);
+    this.#view.setFloat64(at, value, true);
+  }
+
+  bytes(source: ArrayBufferView): void {
+    const at = this.skip(source.byteLength);
+    this.#bytes.set(new Uint8Array(source.buffer, source.byteOffset, source.byteLength), at);
+  }
+
+  /** Appends a vector. The engine reads `dimensions` values, so any other length is a bug. */
+  vector(values: Float32Array, dimensions: number | undefined): void {
+    if (values.length !== dimensions) throw new Error("a vector does not have the dimensions of its field");
+    this.bytes(values);
+  }
+
+  text(text: string): void {
+    const at = this.skip(text.length);
+    const bytes = this.#bytes;
+    if (text.length >= SHORT_TEXT) Buffer.from(bytes.buffer).write(text, at, text.length, "latin1");
+    else for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
+  }
+
+  /** Appends a text, padded to a multiple of 4 bytes. */
+  paddedText(text: string): void {
+    this.text(text);
+    this.skip(-this.length & 3);
+  }
+
+  /** Appends a term as the dictionary stores it, after its length. */
+  term(range: number, text: string): void {
+    this.u32(abi.SEARCH_RANGE_BYTES + text.length);
+    const at = this.skip(abi.SEARCH_RANGE_BYTES);
+    this.#view.setUint16(at, range);
+    this.paddedText(text);
+  }
+
+  /** Copies the input to the engine, and ends its use. Returns false if out of memory. */
+  send(memory: Memory): boolean {
+    const address = this.length < 2 ** 31 ? memory.wasm.searchInput(this.length) >>> 0 : 0;
+    if (address !== 0) memory.bytes.set(this.#bytes.subarray(0, this.length), address);
+    if (this.#bytes.length <= KEPT_BYTES) spare = this.#view;
+    return address !== 0;
+  }
+}
