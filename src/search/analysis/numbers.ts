@@ -9,8 +9,9 @@ export const parseDecimal = (text: string): number => (DECIMAL.test(text) ? Numb
 /** Parses the value of a NUMERIC field, which may be infinite. Returns NaN if the text is not a number. */
 export function parseNumeric(text: string): number {
   if (/^[+-]?inf(?:inity)?$/i.test(text)) return text.startsWith("-") ? -Infinity : Infinity;
-  const value = parseDecimal(text);
-  return Number.isFinite(value) ? value : NaN;
+  const value = /^0x[\da-f]+$/i.test(text) ? Number(text) : parseDecimal(text);
+  const hasUnderflowed = value === 0 && /^[+-]?[0.]*[1-9]/.test(text);
+  return Number.isFinite(value) && !hasUnderflowed ? value : NaN;
 }
 
 /** The limits of a geohash. */
@@ -29,21 +30,25 @@ export function parsePoint(text: string): Point | undefined {
   return Number.isNaN(longitude) || Number.isNaN(latitude) ? undefined : { longitude, latitude };
 }
 
-/** Formats a number with at most `digits` significant digits, like `%.{digits}g` in C. */
-export function formatNumber(value: number, digits: number): string {
-  if (Number.isNaN(value)) return "nan";
-  if (!Number.isFinite(value)) return value < 0 ? "-inf" : "inf";
-  const [mantissa, power] = value.toExponential(digits - 1).split("e") as [string, string];
-  const exponent = Number(power);
-  if (exponent >= -4 && exponent < digits) return withoutZeros(value.toFixed(digits - 1 - exponent));
-  return `${withoutZeros(mantissa)}e${power[0]}${power.slice(1).padStart(2, "0")}`;
-}
-
-const withoutZeros = (text: string): string => (text.includes(".") ? text.replace(/\.?0*$/, "") : text);
-
 /** Formats a number in a result: an integer of 64 bits in full, and any other number with 12 digits. */
 export function formatValue(value: number): string {
   if (Number.isSafeInteger(value)) return String(value);
   const isLong = Number.isInteger(value) && value >= -(2 ** 63) && value < 2 ** 63;
   return isLong ? String(BigInt(value)) : formatNumber(value, 12);
+}
+
+/** Formats a number like `%g` in C. `digits` is the precision, at most 15. */
+export function formatNumber(value: number, digits: number): string {
+  if (!Number.isFinite(value)) return Number.isNaN(value) ? "nan" : value < 0 ? "-inf" : "inf";
+  const [mantissa, power] = toExponential(value, digits).split("e") as [string, string];
+  if (Number(power) >= -4 && Number(power) < digits) return String(Number(`${mantissa}e${power}`));
+  return `${Number(mantissa)}e${power[0]}${power.slice(1).padStart(2, "0")}`;
+}
+
+/** C rounds a number that is exactly halfway to the even digit, and JavaScript rounds it away from zero. */
+function toExponential(value: number, digits: number): string {
+  const longer = value.toExponential(digits);
+  const isHalfway =
+    /[02468]5e/.test(longer) && value.toExponential(digits + 48).replace(/0{48}e/, "e") === longer;
+  return isHalfway ? longer.replace("5e", "e") : value.toExponential(digits - 1);
 }

@@ -2,7 +2,6 @@
 // by position. An entry for something that slotmesh does not have, such as garbage collection, is 0.
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { formatNumber } from "../analysis/numbers.ts";
 import type { Field, IndexDefinition } from "./model.ts";
 import { type FieldStats, type IndexStats, NO_FIELD_STATS } from "./stats.ts";
 
@@ -128,7 +127,7 @@ const megabytes = (bytes: number): Value => double(bytes / 2 ** 20);
 const average = (sum: number, count: number): Value => double(count === 0 ? NaN : sum / count);
 
 function double(value: number): Value {
-  return (reply) => reply.double(formatNumber(value, 17));
+  return (reply) => reply.double(Number.isNaN(value) ? "nan" : String(value));
 }
 
 function bulk(text: string): Value {

@@ -23,16 +23,21 @@ const UNSUPPORTED_OPTIONS = [
 
 /** @param words the arguments of FT.CREATE, starting with the name of the index */
 export function parseDefinition(words: readonly string[]): IndexDefinition {
+  checkSize(words);
   const cursor = new Cursor(words);
   const name = cursor.word("the index name");
   const options = parseOptions(cursor);
   if (cursor.isAtEnd) throw new ReplyError("No schema found");
   if (!cursor.accept("SCHEMA")) throw new ReplyError(`Unknown argument \`${cursor.word("SCHEMA")}\``);
   const definition = { name, ...options, fields: parseSchema(cursor, options.keyType) };
-  // The limit applies to the stored form, so that a definition that was accepted can always be loaded.
-  if (definitionWords(definition).reduce((bytes, word) => bytes + word.length, 0) > MAX_DEFINITION_BYTES)
-    throw new ReplyError(`Index definition is limited to ${MAX_DEFINITION_BYTES} bytes`);
+  // The stored form can be longer, and a definition that was accepted must always load.
+  checkSize(definitionWords(definition));
   return definition;
+}
+
+function checkSize(words: readonly string[]): void {
+  if (words.reduce((bytes, word) => bytes + word.length, 0) > MAX_DEFINITION_BYTES)
+    throw new ReplyError(`Index definition is limited to ${MAX_DEFINITION_BYTES} bytes`);
 }
 
 /** The last of several occurrences of an option counts. */
@@ -80,5 +85,5 @@ function parseScore(word: string): number {
 
 function normalizeStopWords(words: readonly string[]): string[] {
   if (words.length > MAX_STOP_WORDS) throw new ReplyError(`Index is limited to ${MAX_STOP_WORDS} stop words`);
-  return [...new Set(words.map(lowerCase))].sort();
+  return [...new Set(words.map(lowerCase))].toSorted();
 }

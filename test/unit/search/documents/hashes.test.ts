@@ -43,7 +43,7 @@ describe.each([
       expect(reader.read("a:1")).toMatchObject({ recheckAtMs: NOW_MS + 20 });
       expect(documents.document("a:1").values[2]).toBeUndefined();
       const names = documents.content("a:1", ["*"]).map(([name]) => name);
-      expect(names.sort()).toEqual(["at", "colors", "name", "padding", "v"]);
+      expect(names.toSorted()).toEqual(["at", "colors", "name", "padding", "v"]);
     });
     engine.memory.nowMs = NOW_MS + 21;
     expect(reader.read("a:1")).toEqual({ kind: "absent" });

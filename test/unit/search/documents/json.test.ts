@@ -7,6 +7,7 @@ const FAILS = Symbol("fails");
 
 const vectorField = (type: string): string => `VECTOR FLAT 6 TYPE ${type} DIM 2 DISTANCE_METRIC L2`;
 const vectors = (...arrays: number[][]): Float32Array[] => arrays.map((array) => Float32Array.from(array));
+const origins = (length: number): number[][] => Array.from({ length }, () => [0, 0]);
 
 /** Returns the indexed values of the only field for the document `{"a": value}`. */
 function valuesOf(documents: Documents, value: unknown): unknown {
@@ -63,8 +64,8 @@ const CASES: readonly (readonly [field: string, ...(readonly [value: unknown, va
     [[1, true], FAILS],
     [[1, "2"], FAILS],
     ["12345678", FAILS],
-    [Array(1024).fill([0, 0]), vectors(...Array(1024).fill([0, 0]))],
-    [Array(1025).fill([0, 0]), FAILS],
+    [origins(1024), vectors(...origins(1024))],
+    [origins(1025), FAILS],
   ],
   [
     `$.a[*].v ${vectorField("INT8")}`,
