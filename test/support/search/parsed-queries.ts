@@ -12,7 +12,10 @@ const SCHEMA = [
   "graph VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2",
 ];
 
-export const SHOP = parseDefinition(`shop SCHEMA ${SCHEMA.join(" ")}`.split(" "));
+/** The arguments of FT.CREATE after the name. */
+export const SHOP_OPTIONS = `SCHEMA ${SCHEMA.join(" ")}`;
+
+const SHOP = parseDefinition(["shop", ...SHOP_OPTIONS.split(" ")]);
 
 /** The vector [2]. */
 export const VECTOR = "\x00\x00\x00\x40";
