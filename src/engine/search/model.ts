@@ -79,7 +79,7 @@ export interface NumericRange {
   readonly isMaxExcluded: boolean;
 }
 
-/** A condition on a document. `weight` multiplies the text score of a match. */
+/** A condition on a document. `weight` multiplies the text score of a match. Default: 1. */
 export type Filter =
   | { readonly kind: "all" | "none" }
   | {
@@ -89,8 +89,13 @@ export type Filter =
       readonly weight: number;
     }
   /** Consecutive words in one field. Each word is a list of terms, any of which may be at its position. */
-  | { readonly kind: "phrase"; readonly words: readonly (readonly string[])[]; readonly fields: FieldMask }
-  | { readonly kind: "tag"; readonly field: number; readonly pattern: TermPattern }
+  | {
+      readonly kind: "phrase";
+      readonly words: readonly (readonly string[])[];
+      readonly fields: FieldMask;
+      readonly weight?: number;
+    }
+  | { readonly kind: "tag"; readonly field: number; readonly pattern: TermPattern; readonly weight?: number }
   | ({ readonly kind: "range"; readonly field: number } & NumericRange)
   | { readonly kind: "radius"; readonly field: number; readonly center: Point; readonly meters: number }
   | {

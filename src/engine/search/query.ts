@@ -75,7 +75,7 @@ class FilterWriter {
       case "tag":
         return this.#terms(fieldsOf(filter), [filter]);
       case "phrase":
-        return this.#phrase(filter.words, filter.fields);
+        return this.#phrase(filter.words, filter.fields, filter.weight ?? 1);
       case "range":
         return this.#node(abi.FILTER_RANGE, filter.field, () => {
           input.f64(filter.min);
@@ -148,13 +148,13 @@ class FilterWriter {
     else this.#node(abi.FILTER_OR, 0, writeChildren);
   }
 
-  #phrase(words: readonly (readonly string[])[], fields: FieldMask): void {
+  #phrase(words: readonly (readonly string[])[], fields: FieldMask, weight: number): void {
     if (words.length === 0) return this.write({ kind: "none" });
     const leafOf = (text: string): Leaf => ({
       kind: "term",
       pattern: { kind: "exact", text },
       fields,
-      weight: 1,
+      weight,
     });
     this.#node(abi.FILTER_PHRASE, fields, () =>
       words.forEach((terms) => this.#terms(fields, terms.map(leafOf))),
@@ -166,7 +166,7 @@ class FilterWriter {
     this.#node(abi.FILTER_TERMS, fields, () => {
       for (const leaf of leaves) {
         const { pattern } = leaf;
-        input.f64(leaf.kind === "term" ? leaf.weight : 1);
+        input.f64(leaf.weight ?? 1);
         input.u32(PATTERNS[pattern.kind]);
         input.u32(pattern.kind === "fuzzy" ? pattern.distance : 0);
         input.term(leaf.kind === "term" ? rangeOfPattern(pattern) : rangeOfTags(leaf.field), pattern.text);

@@ -48,7 +48,7 @@ export class FilterBuilder {
       case "tags":
       case "range":
       case "radius":
-        return valueFilter(bindings, expression);
+        return valueFilter(bindings, expression, scope.weight);
       default:
         return textFilter(bindings, expression, scope);
     }

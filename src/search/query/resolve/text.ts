@@ -60,7 +60,7 @@ export function textFilter(
 function phraseFilter(words: readonly string[], scope: TextScope): Filter {
   if (words.length === 0 || scope.fields === 0 || !words.every(isWord)) return NOTHING;
   if (words.length === 1) return exact(words[0], scope);
-  return { kind: "phrase", words: words.map((word) => [word]), fields: scope.fields };
+  return { kind: "phrase", words: words.map((word) => [word]), fields: scope.fields, weight: scope.weight };
 }
 
 function wordFilter(bindings: Bindings, token: Token, scope: TextScope): Filter | undefined {

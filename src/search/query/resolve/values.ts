@@ -27,19 +27,20 @@ const METERS_PER_UNIT = new Map([
 export function valueFilter(
   bindings: Bindings,
   condition: Condition<"tags" | "range" | "radius">,
+  weight: number,
 ): Filter | undefined {
   if (bindings.anyField(condition.field) === undefined) return undefined;
-  if (condition.kind === "tags") return tagsFilter(bindings, condition);
+  if (condition.kind === "tags") return tagsFilter(bindings, condition, weight);
   return condition.kind === "range" ? rangeFilter(bindings, condition) : radiusFilter(bindings, condition);
 }
 
-function tagsFilter(bindings: Bindings, condition: Condition<"tags">): Filter {
+function tagsFilter(bindings: Bindings, condition: Condition<"tags">, weight: number): Filter {
   const field = bindings.field(condition.field, "TAG");
   if (field === undefined) return NOTHING;
   const filters = condition.tags.map((tag): Filter => {
     const pattern = tagPattern(bindings, tag, field.isCaseSensitive);
     const isTooShort = pattern.kind !== "exact" && pattern.text.length < MIN_AFFIX_BYTES;
-    return isTooShort ? NOTHING : { kind: "tag", field: field.position, pattern };
+    return isTooShort ? NOTHING : { kind: "tag", field: field.position, pattern, weight };
   });
   return combine("or", filters);
 }

@@ -1,4 +1,4 @@
-// Seeded fuzzing of FT.SEARCH's parser. Every request that it accepts also runs on an index in the engine.
+// Parsed queries on an index in the engine: seeded fuzzing of the parser, weights, and the largest queries.
 import { expect, test } from "bun:test";
 import { EngineIndex } from "../../../../src/engine/search/index.ts";
 import type { Hits, Query } from "../../../../src/engine/search/model.ts";
@@ -26,8 +26,23 @@ function createShop(): (query: Query) => Hits {
   for (let n = 0; n < DOCUMENT_COUNT; n++) {
     const text = bytesOf(WORDS.filter((_, at) => (n + 1) % (at + 1) < 2).join(" "));
     const vector = new Uint8Array(Float32Array.of(n).buffer);
-    const fields = { name: text, code: text, owner: text, color: "cup,tea", size: n, shop: `${n},7`, flat: vector, graph: vector };
-    documents.engine.must("HSET", `item:${n}`, ...Object.entries(fields).filter((_, at) => at !== n % 10).flat());
+    const fields = {
+      name: text,
+      code: text,
+      owner: text,
+      color: "cup,tea",
+      size: n,
+      shop: `${n},7`,
+      flat: vector,
+      graph: vector,
+    };
+    documents.engine.must(
+      "HSET",
+      `item:${n}`,
+      ...Object.entries(fields)
+        .filter((_, at) => at !== n % 10)
+        .flat(),
+    );
     expect(index.put(`item:${n}`, documents.document(`item:${n}`), 0)).toBe(true);
   }
   return (query) => index.search(query, { slots: undefined, keyPatterns: undefined }, () => false);
@@ -107,6 +122,12 @@ test("a request is refused with a one-line error, or splits the documents with i
     }
     expect(acceptedCount).toBeGreaterThan(500);
   }));
+
+test.each(["cups", "cu*", '"cup cups"', "@color:{tea}"])("$weight multiplies the score of %s", (query) => {
+  const search = createShop();
+  const best = (text: string): number => search(parse(text, "DIALECT 2")).hits[0]!.score;
+  expect(best(`(${query})=>{$weight: 3}`) / best(query)).toBeCloseTo(3);
+});
 
 test("the engine runs the largest queries that the parser accepts", () => {
   const search = createShop();
