@@ -431,6 +431,8 @@ export const CLASS_ZSET = 0xa00;
 export const CLASS_STREAM = 0xb00;
 /** The events of the data types that are modules in Redis. */
 export const CLASS_MODULE = 0xc00;
+/** Has no events. While it is selected, a change of a key marks its slot instead (keyspace/unreported.ts). */
+export const CLASS_UNREPORTED = 0x1e00;
 /**
  * Selecting this class makes the engine record every modification of a key, whatever the class of the event.
  * The class itself contains only EVENT_MODIFIED, which reports a modification that has no keyspace

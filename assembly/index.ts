@@ -37,6 +37,7 @@ export { listSlot, scan } from "./keyspace/scan";
 export { randomKey } from "./keyspace/randomkey";
 export { lookAhead } from "./prefetch/lookahead";
 export { clearEvents, takeEvents } from "./keyspace/events";
+export { takeUnreportedSlots } from "./keyspace/unreported";
 export { evict } from "./eviction/evict";
 export { setEviction } from "./eviction/rule";
 export { expireCycle } from "./keyspace/expirecycle";

@@ -13,6 +13,7 @@ import { DATABASE_COUNT, SLOT_COUNT, STATE_DB } from "../abi";
 import { alloc } from "../heap/heap";
 import { TableRecord } from "../table/record";
 import { FieldSchedule } from "./fieldschedule";
+import { markDatabase, markSlot } from "./unreported";
 
 const RECORD: u32 = 1088;
 /** ALL_DATABASES records of RECORD bytes each. */
@@ -105,6 +106,7 @@ export function prepareDatabase(index: u32): bool {
  */
 export function detachDirectory(db: usize): usize {
   const directory = Database.directory(db);
+  if (Database.keys(db) != 0) markDatabase(Database.index(db));
   FieldSchedule.clearDatabase(Database.index(db));
   memory.fill(db, 0, RECORD);
   return directory;
@@ -116,6 +118,7 @@ export function detachSlot(db: usize, slot: u32): u32 {
   const keys = TableRecord.count(record);
   Database.countExpiring(db, slot, -(<i32>Slot.expiring(record)));
   Database.count(db, slot, -(<i32>keys));
+  markSlot(Database.index(db), slot);
   FieldSchedule.clearSlot(Database.index(db), slot);
   TableRecord.setRoot(record, 0);
   TableRecord.setBuckets(record, 0);
@@ -125,6 +128,7 @@ export function detachSlot(db: usize, slot: u32): u32 {
 /** Implements SWAPDB by exchanging two database records. */
 export function swapDatabases(a: u32, b: u32): void {
   if (a >= <u32>DATABASE_COUNT || b >= <u32>DATABASE_COUNT || a == b) return;
+  markDatabase(min(a, b));
   FieldSchedule.swapDatabases(a, b);
   memory.copy(SWAP, Database.at(a), RECORD);
   memory.copy(Database.at(a), Database.at(b), RECORD);

@@ -15,6 +15,7 @@ import { dispose } from "./lazyfree";
 import { TableRecord } from "../table/record";
 import { FieldSchedule } from "./fieldschedule";
 import { TimedHash } from "../kinds/timedhash";
+import { Unreported } from "./unreported";
 
 /** The key's hash and cell, which `find` saves for the operation that follows. */
 export let foundHash: u64 = 0;
@@ -52,6 +53,7 @@ export function insert(slot: u32, entry: usize, hash: u64): bool {
   if (expires) Database.countExpiring(db, slot, 1);
   growIfFull(record, ENTRIES);
   Events.created(entry);
+  Unreported.noteKey(slot);
   return true;
 }
 
@@ -59,6 +61,7 @@ export function insert(slot: u32, entry: usize, hash: u64): bool {
 export function replaceFound(slot: u32, entry: usize): void {
   const old = Cell.element(foundCell);
   Events.removing(old);
+  Unreported.noteKey(slot);
   if (TimedHash.is(old)) FieldSchedule.remove(old);
   dispose(exchangeFound(slot, entry));
 }
@@ -118,6 +121,7 @@ export function unlinkFound(slot: u32): usize {
 export function removeAt(db: usize, slot: u32, first: usize, cell: usize): usize {
   const entry = takeFromChain(first, cell);
   Events.removing(entry);
+  Unreported.noteKey(slot);
   if (TimedHash.is(entry)) FieldSchedule.remove(entry, Database.index(db));
   Database.count(db, slot, -1);
   if (Entry.expires(entry)) Database.countExpiring(db, slot, -1);

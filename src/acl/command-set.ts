@@ -31,6 +31,11 @@ export class CommandSet {
     return this.#firstArguments.get(id)?.values() ?? [];
   }
 
+  /** True if a rule grants this command or `@category` by its name. */
+  hasGrant(name: string): boolean {
+    return this.#written.get(name) === `+${name}`;
+  }
+
   /** Applies a rule that starts with `+` or `-`. Throws RuleError. */
   apply(rule: string): void {
     const bit = rule.startsWith("+") ? 1 : 0;

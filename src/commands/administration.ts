@@ -123,6 +123,8 @@ export interface MemoryStats {
   readonly replicaBuffers: number;
   readonly clientBuffers: number;
   readonly clusterLinks: number;
+  /** Part of `engineUsed`. */
+  readonly searchIndexes: number;
   /** The number of deleted objects waiting to be freed (lazy free), and the number freed so far. */
   readonly pendingFreeObjects: number;
   readonly releasedObjects: number;

@@ -17,6 +17,7 @@ const ofGroup: Partial<Record<Group, AclCategory>> = {
   list: "list",
   pubsub: "pubsub",
   scripting: "scripting",
+  search: "search",
   set: "set",
   "sorted-set": "sortedset",
   stream: "stream",

@@ -22,6 +22,7 @@ import type { HotKeys } from "./hot-keys.ts";
 import type { PermissionCheck } from "./permissions.ts";
 import type { Databases, DatabaseScope } from "./databases.ts";
 import type { Scripting, Functions } from "./scripts.ts";
+import type { Search } from "./search/api.ts";
 import type { CommandTable } from "./table.ts";
 import type { PubSub, Subscriptions } from "./subscriptions.ts";
 import type { TrackingState, Tracking } from "./tracking.ts";
@@ -226,6 +227,7 @@ export interface Server {
   readonly migration: Migration;
   readonly slotMigrations: SlotMigrations;
   readonly restores: Restores;
+  readonly search: Search;
   readonly table: CommandTable;
   /** Clients, configuration, statistics and shutdown. */
   readonly admin: Administration;

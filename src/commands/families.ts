@@ -17,6 +17,7 @@ import { pubsubFamily } from "./pubsub/rows.ts";
 import { replicationFamily, waitFamily } from "./replication/rows.ts";
 import { functionFamily } from "./scripting/function-rows.ts";
 import { scriptFamily } from "./scripting/rows.ts";
+import { searchFamily } from "./search/rows.ts";
 import { serverFamily } from "./server/rows.ts";
 import { sets } from "./set/rows.ts";
 import { sorting } from "./sort/rows.ts";
@@ -57,6 +58,7 @@ export const families: readonly Family[] = [
   aclFamily,
   bloomFilters,
   jsonDocuments,
+  searchFamily,
 ];
 
 /** The server's command table. It is built once and is immutable. */

@@ -28,6 +28,7 @@ import {
   invalidExpireTime,
   unknownArgument,
 } from "../resp/errors.ts";
+import { unsupportedSearchCommand } from "./search/unsupported.ts";
 import { UNKNOWN, type CommandTable } from "./table.ts";
 
 /** Maximum number of bytes quoted from one argument, and from all arguments together. */
@@ -50,6 +51,8 @@ export function notFound(table: CommandTable, args: QuotedArgs, version: CompatV
     const help = `${quoted(name, QUOTED_LIMIT).replace(/[a-z]+/g, (letters) => letters.toUpperCase())} HELP`;
     return new ReplyError(`ERR unknown subcommand '${subcommand}'. Try ${help}.`);
   }
+  const unsupported = unsupportedSearchCommand(quoted(name, QUOTED_LIMIT));
+  if (unsupported !== undefined) return unsupported;
   const text = `ERR unknown command '${quoted(name, QUOTED_LIMIT)}'`;
   if (args.count === 1 && version === "8") return new ReplyError(text);
   let shown = "";

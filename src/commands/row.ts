@@ -24,6 +24,7 @@ export type Group =
   | "list"
   | "pubsub"
   | "scripting"
+  | "search"
   | "sentinel"
   | "server"
   | "set"
@@ -57,6 +58,7 @@ export const aclCategories = [
   "scripting",
   "json",
   "bloom",
+  "search",
 ] as const;
 export type AclCategory = (typeof aclCategories)[number];
 

@@ -81,6 +81,8 @@ const DATA_MODULE =
 const BUILT_IN_REASONS: Readonly<Record<string, string>> = {
   rejson: "JSON is built in",
   libjson: "JSON is built in",
+  redisearch: "search is built in",
+  libsearch: "search is built in, with RediSearch's commands",
   redisbloom: "Bloom filters are built in, and the module's other types are not supported",
   libvalkey_bloom: "Bloom filters are built in, with RedisBloom's format",
 };

@@ -54,6 +54,8 @@ export class Ceiling {
    */
   isNear = false;
   onNear: () => void = () => {};
+  /** Called while data from a master or a file extends into the reserve. It may free derived data. */
+  onOverflow: () => void = () => {};
   /** Minimum of `#overflowBytes` since the last pass of `shrinkEncodings`. */
   #leastOverflowBytes = 0;
 
@@ -142,6 +144,7 @@ export class Ceiling {
    */
   shrinkEncodings(): void {
     if (!this.isNear) return;
+    if (this.#overflowBytes > 0) this.onOverflow();
     const overflowBytes = this.#overflowBytes;
     this.#leastOverflowBytes = Math.min(this.#leastOverflowBytes, overflowBytes);
     const grownBytes = overflowBytes - this.#leastOverflowBytes;

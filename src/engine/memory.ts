@@ -163,10 +163,13 @@ export class Memory {
     return (this.getU32(abi.STATE_EVENTS_WANTED) & ((1 << (kind >>> 8)) | modified)) !== 0;
   }
 
-  /** Runs `change` with all events disabled, for example to load keys without notifications. */
+  /**
+   * Runs `change` with all events disabled, for example to load keys without notifications. The engine marks the
+   * slots of the keys instead: see `Slots.takeUnreported`.
+   */
   withoutEvents(change: () => void): void {
     const wanted = this.getU32(abi.STATE_EVENTS_WANTED);
-    this.setU32(abi.STATE_EVENTS_WANTED, 0);
+    this.setU32(abi.STATE_EVENTS_WANTED, 1 << (abi.CLASS_UNREPORTED >>> 8));
     try {
       change();
     } finally {

@@ -9,6 +9,7 @@ import type { PersistenceLayer } from "./persistence/layer.ts";
 import type { ReplicationLayer } from "./replication/layer.ts";
 import type { MigrationLayer } from "./migration/layer.ts";
 import type { ClusterLayer } from "./cluster/layer.ts";
+import type { SearchLayer } from "./search/layer.ts";
 import type { IntrospectionLayer } from "./introspection/layer.ts";
 
 interface LowerLayers {
@@ -20,6 +21,7 @@ interface LowerLayers {
   readonly replication: ReplicationLayer;
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
+  readonly search: SearchLayer;
 }
 
 export function createCommandServer(lower: LowerLayers, { admin }: IntrospectionLayer): Server {
@@ -41,6 +43,7 @@ export function createCommandServer(lower: LowerLayers, { admin }: Introspection
     functions,
     hotKeys,
     restores,
+    search: lower.search.search,
     scripting,
     transactions,
     databases,

@@ -22,6 +22,7 @@ import type { NodeReplication } from "./replication/replication.ts";
 import { createMigration, type MigrationLayer } from "./migration/layer.ts";
 import type { Cluster } from "./cluster/cluster.ts";
 import { createCluster, type ClusterLayer } from "./cluster/layer.ts";
+import { createSearch, type SearchLayer } from "./search/layer.ts";
 import type { Sentinel } from "./sentinel/sentinel.ts";
 import { createIntrospection, type IntrospectionLayer } from "./introspection/layer.ts";
 import { createLifecycle, createShutdown, type LifecycleLayer } from "./lifecycle/layer.ts";
@@ -40,6 +41,7 @@ interface Layers {
   readonly replication: ReplicationLayer;
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
+  readonly search: SearchLayer;
   readonly sentinel: Sentinel | undefined;
   readonly introspection: IntrospectionLayer;
   readonly lifecycle: LifecycleLayer;
@@ -79,6 +81,7 @@ function createLayers(
     replication,
     migration,
   });
+  const search = createSearch({ base, writes, pubsub, execution, persistence, migration });
   const sentinel = sentinelRole?.createSentinel({ base, connections, pubsub });
 
   // The two highest layers cover the whole node.
@@ -93,6 +96,7 @@ function createLayers(
     replication,
     migration,
     cluster,
+    search,
     sentinel,
   };
   const shutdown = createShutdown(lower);
@@ -187,6 +191,7 @@ export class Node {
     this.memory.nowMs -= ms;
     this.persistence.savedAtMs -= ms;
     this.clients.onClockSetBack(ms);
+    this.layers.search.maintenance.onClockSetBack();
   }
 
   simulateCrash(): void {

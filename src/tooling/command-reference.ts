@@ -19,6 +19,7 @@ const TITLES: Readonly<Record<Group, string>> = {
   geo: "Geospatial indexes",
   json: "JSON",
   bf: "Bloom filters",
+  search: "Search",
   pubsub: "Pub/Sub",
   transactions: "Transactions",
   scripting: "Scripts and functions",

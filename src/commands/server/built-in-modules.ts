@@ -16,6 +16,7 @@ export interface BuiltInModule {
 export const BUILT_IN_MODULES: readonly BuiltInModule[] = [
   { name: "ReJSON", version: 80_800, group: "json" },
   { name: "bf", version: 80_800, group: "bf" },
+  { name: "search", version: 80_002, group: "search" },
 ];
 
 export const moduleOf = (group: Group): BuiltInModule | undefined =>

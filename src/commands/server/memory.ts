@@ -88,6 +88,7 @@ function totalsOf(memory: MemoryStats, keys: number): readonly StatField[] {
     ["overhead.total", overhead],
     ["keys.count", keys],
     ["keys.bytes-per-key", keys === 0 ? 0 : Math.floor(Math.max(0, used - startup) / keys)],
+    ...(memory.searchIndexes > 0 ? [["search.indexes", memory.searchIndexes] as const] : []),
     ["dataset.bytes", dataset],
     ["dataset.percentage", divide(dataset, used - startup) * 100, "ratio"],
     ["peak.percentage", divide(used, Math.max(memory.peak, used)) * 100, "ratio"],

@@ -28,6 +28,12 @@ export class Slots {
     visitKeyList(this.memory, orThrow(this.memory.wasm.listSlot(slot, Math.min(limit, 0xffffffff))), visit);
   }
 
+  /** Returns a bitmap of the slots of database 0 that have changed without key events since the last call. */
+  takeUnreported(): Uint8Array | undefined {
+    const ptr = this.memory.wasm.takeUnreportedSlots() >>> 0;
+    return ptr === 0 ? undefined : this.memory.copy({ ptr, length: abi.SLOT_COUNT >> 3 });
+  }
+
   /** Deletes all keys of a slot and returns their number. */
   flushSlot(slot: number): number {
     return this.memory.wasm.flushSlot(slot) >>> 0;

@@ -338,6 +338,7 @@ export class CommandRunner {
     if (observer.isTimingEachCall) this.timer.stop(client);
     if (observer.hasMonitors) observer.feedMonitors(client, id);
     if (tracking.isActive) tracking.afterCommand(client, id);
+    if (feed.isActive) feed.betweenCommands();
     if (client.isExecuting) return; // push messages wait for the end of EXEC
     feed.currentClient = undefined;
     pushes.end();

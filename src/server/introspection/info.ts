@@ -15,6 +15,7 @@ const SECTION_NAMES = [
   "CPU",
   "Hotkeys",
   "Modules",
+  "Search",
   "Commandstats",
   "Errorstats",
   "Latencystats",
@@ -36,6 +37,7 @@ export class Info {
     private readonly config: Config,
     private readonly sections: Omit<Sections, "Threads">,
     private readonly redis8: Partial<Sections>,
+    private readonly indexes: { readonly isActive: boolean },
   ) {}
 
   /** A sentinel has only a few sections, and a server lacks the Sentinel section. */
@@ -60,9 +62,10 @@ export class Info {
     const byDefault = requested.size === 0 || requested.has("default");
     const isWanted = (name: string): boolean =>
       all || (byDefault && !NON_DEFAULT_SECTIONS.has(name)) || requested.has(name.toLowerCase());
-    // Redis 7.0 has no Hotkeys section, so an empty one appears only on request.
+    // Redis 7.0 lacks these two sections, so they appear only on request or while their feature is in use.
     const isShown = ([name, fields]: Section): boolean =>
-      name !== "Hotkeys" || fields.length > 0 || requested.has("hotkeys");
+      requested.has(name.toLowerCase()) ||
+      (name === "Search" ? this.indexes.isActive : name !== "Hotkeys" || fields.length > 0);
     return renderSections(this.read(isWanted, this.config.compatVersion === "8").filter(isShown));
   }
 }

@@ -10,6 +10,7 @@ import type { PersistenceLayer } from "../persistence/layer.ts";
 import type { ReplicationLayer } from "../replication/layer.ts";
 import type { MigrationLayer } from "../migration/layer.ts";
 import type { ClusterLayer } from "../cluster/layer.ts";
+import type { SearchLayer } from "../search/layer.ts";
 import type { Sentinel } from "../sentinel/sentinel.ts";
 import { configAdmin } from "./configure.ts";
 import { controlAdmin, type ShutdownControl } from "./control.ts";
@@ -23,6 +24,7 @@ import { peerSections } from "./sections/peers.ts";
 import { persistenceFields } from "./sections/persistence.ts";
 import { processSections } from "./sections/process.ts";
 import { redis8Sections } from "./sections/redis-8.ts";
+import { searchFields } from "./sections/search.ts";
 import { latencyOf, seriesSections } from "./sections/series.ts";
 import { resetStatistics, statsFields } from "./sections/stats.ts";
 
@@ -37,6 +39,7 @@ interface LowerLayers {
   readonly replication: ReplicationLayer;
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
+  readonly search: SearchLayer;
   readonly sentinel: Sentinel | undefined;
 }
 
@@ -68,6 +71,7 @@ export function createIntrospection(lower: LowerLayers, shutdown: ShutdownContro
     functions,
     idleMemory,
     keys,
+    maintenance: lower.search.maintenance,
     master,
     memory,
     scripting,
@@ -145,6 +149,7 @@ function createInfo(
   const { replication } = lower.replication;
   const { migration, slotMigrations } = lower.migration;
   const { cluster } = lower.cluster;
+  const { maintenance } = lower.search;
   const { sentinel } = lower;
   const { replica } = replication;
 
@@ -155,6 +160,7 @@ function createInfo(
     Memory: () => memoryFields(memoryUsage.memoryStats(), config, functions),
     Persistence: () => persistenceFields({ aof, changes, conditions, persistence, replica }),
     Hotkeys: () => hotKeys.infoFields(),
+    Search: () => searchFields(maintenance),
     Stats: () => statsFields({ changes, defrag, eviction, keys, migration, pubsub, stats, tracking }),
   };
   const redis8 = redis8Sections({
@@ -169,5 +175,5 @@ function createInfo(
     stats,
     transactions,
   });
-  return new Info(config, sections, redis8);
+  return new Info(config, sections, redis8, maintenance);
 }

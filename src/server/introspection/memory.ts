@@ -18,6 +18,7 @@ interface MemoryParts extends Parts<
   | "aof"
   | "cluster"
 > {
+  readonly maintenance: { readonly usedBytes: number };
   readonly master: { readonly fullSyncBytes: number };
 }
 
@@ -80,6 +81,7 @@ function measure(parts: MemoryParts, startupBytes: number): MemoryStats {
     replicaBuffers,
     clientBuffers,
     clusterLinks,
+    searchIndexes: parts.maintenance.usedBytes,
     pendingFreeObjects: keys.reclaim.lazyFreePendingObjects,
     releasedObjects: keys.reclaim.lazyFreedObjects,
     defragPercent: defrag.percent,

@@ -10,6 +10,7 @@ import type { PersistenceLayer } from "../persistence/layer.ts";
 import type { ReplicationLayer } from "../replication/layer.ts";
 import type { MigrationLayer } from "../migration/layer.ts";
 import type { ClusterLayer } from "../cluster/layer.ts";
+import type { SearchLayer } from "../search/layer.ts";
 import type { Sentinel } from "../sentinel/sentinel.ts";
 import type { IntrospectionLayer } from "../introspection/layer.ts";
 import type { MetricsPort } from "../introspection/metrics/port.ts";
@@ -28,6 +29,7 @@ interface LowerLayers {
   readonly replication: ReplicationLayer;
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
+  readonly search: SearchLayer;
   readonly sentinel: Sentinel | undefined;
 }
 
@@ -119,11 +121,12 @@ function scheduleTasks(lower: LowerLayers): void {
   const { aof, persistence } = lower.persistence;
   const { importInvalidations, importStaging, slotDeletions } = lower.migration;
   const { disownedKeys, slotStats } = lower.cluster;
+  const { deletions, indexes, search } = lower.search;
 
   cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.nowMs) }, tracking);
-  cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag, tls);
+  cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag, tls, search);
   cron.addBackground(lazyFree(keys), expiry, eviction, slotDeletions, disownedKeys);
-  cron.addBackground(importInvalidations, importStaging, slotStats, defrag, idleMemory);
+  cron.addBackground(importInvalidations, importStaging, slotStats, defrag, idleMemory, indexes, deletions);
 }
 
 function releaseClosedClients(lower: LowerLayers): void {

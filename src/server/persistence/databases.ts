@@ -46,6 +46,8 @@ interface DatabasesParts {
 export class NodeDatabases implements Databases {
   /** Emitted before database 0 and the staging databases are flushed. */
   readonly flushingDatabaseZero = new Emitter();
+  /** Emitted before database 0 is swapped or discarded. */
+  readonly replacingDatabaseZero = new Emitter();
 
   constructor(private readonly parts: DatabasesParts) {}
 
@@ -96,6 +98,7 @@ export class NodeDatabases implements Databases {
 
   swap(a: number, b: number): void {
     const { blocking, keys, snapshots, transactions } = this.parts;
+    if (a !== b && Math.min(a, b) === 0) this.replacingDatabaseZero.emit();
     transactions.beforeSwap(a, b);
     keys.databases.swap(a, b);
     snapshots.swapped(a, b);
@@ -109,6 +112,7 @@ export class NodeDatabases implements Databases {
    */
   discard(isReplaced: boolean): void {
     const { aof, functions, keys, persistence, snapshots, tracking, transactions } = this.parts;
+    this.replacingDatabaseZero.emit();
     aof.interrupt();
     persistence.abandon();
     snapshots.abandon();

@@ -59,6 +59,8 @@ export function evictionTimeLimitUs(tenacity: number): number {
 export class Eviction {
   /** Upward link to the tasks that delete keys which the node does not serve. They run before any eviction. */
   reclaimers!: readonly BackgroundTask[];
+  /** Upward link. `reclaim` frees some entries of keys that no longer exist, and returns false if there are none. */
+  indexes!: { update(): void; reclaim(): boolean };
   /** Total time that requests ran above `maxmemory`, without `currentExceededMs`. */
   exceededMs = 0;
   #maxMemoryBytes = 0;
@@ -172,9 +174,10 @@ export class Eviction {
 
   #evict(bytes: number): boolean {
     const { keys, changes, memory } = this.parts;
-    if (this.#deleteUnserved()) return true;
+    if (this.#deleteUnserved() || this.indexes.reclaim()) return true;
     const hasMore = keys.reclaim.evict(memory.usedBytes - bytes, KEYS_PER_STEP);
     changes.handleEvents();
+    this.indexes.update(); // an evicted key's entries may be larger than its value
     return hasMore;
   }
 

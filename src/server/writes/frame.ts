@@ -2,7 +2,7 @@
 // the node starts itself, such as expiry or the deletion of migrated keys.
 //
 //   begin   freezes the clock and starts to buffer pushes
-//   end     follows the flush of the log to replicas; sends invalidations, then the buffered pushes
+//   end     follows the flush of the log to replicas; updates search indexes; sends invalidations, then pushes
 //
 // A nested frame is part of the outermost frame.
 import type { Memory } from "../../engine/memory.ts";
@@ -29,6 +29,7 @@ export class ExecutionFrame {
   /** Blocked clients are not served while a script is suspended, because its writes are incomplete. */
   scripting!: { readonly busy: ReplyError | undefined };
   replicas!: { flush(): void };
+  indexes!: { readonly isActive: boolean; update(): void };
   #depth = 0;
 
   constructor(
@@ -76,7 +77,8 @@ export class ExecutionFrame {
   /** Call `flushLog` first, so that a client that is notified of a change soon finds it on a replica. */
   end(): void {
     if (--this.#depth > 0) return;
-    const { pushes, tracking } = this;
+    const { indexes, pushes, tracking } = this;
+    if (indexes.isActive) indexes.update();
     if (tracking.isActive) tracking.flush();
     pushes.endBatch();
   }

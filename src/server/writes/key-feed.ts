@@ -15,6 +15,8 @@ export interface KeyChangeSink {
 export interface KeyListener extends KeyChangeSink {
   /** True if the listener needs key events. */
   readonly isActive: boolean;
+  /** Called between two commands, also within a transaction or a script. */
+  betweenCommands?(): void;
 }
 
 export class KeyFeed implements KeyChangeSink {
@@ -44,6 +46,10 @@ export class KeyFeed implements KeyChangeSink {
     if (!this.hasWatchedKeys) return;
     const isExpiryOrEviction = kind === EVENT_EXPIRED || kind === EVENT_EVICTED || isFieldExpiry(kind);
     this.changed(database, byteText(key), isExpiryOrEviction ? 0 : (this.currentClient?.id ?? 0));
+  }
+
+  betweenCommands(): void {
+    for (const listener of this.#listeners) listener.betweenCommands?.();
   }
 
   changed(database: number, key: string, changedBy: number): void {

@@ -65,8 +65,8 @@ export function createWrites(lower: LowerLayers): WritesLayer {
 
   links.connect(clients, "frame", frame);
   links.declare(changes, "listener");
-  links.declare(frame, "pushes", "tracking", "blocking", "scripting", "replicas");
+  links.declare(frame, "pushes", "tracking", "blocking", "scripting", "replicas", "indexes");
   links.declare(pauses, "mayBeReplaced");
-  links.declare(eviction, "reclaimers");
+  links.declare(eviction, "reclaimers", "indexes");
   return { changes, frame, cron, feed, pauses, eviction, memoryCeiling, expiry, defrag, idleMemory };
 }

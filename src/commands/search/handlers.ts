@@ -1,0 +1,47 @@
+// The handlers of the search commands. They check the number of arguments and call the search layer.
+import type { Args } from "../../engine/args.ts";
+import { ReplyError, wrongArgumentCount } from "../../resp/errors.ts";
+import type { Reply } from "../../resp/reply.ts";
+import { writeName } from "../../search/results/reply.ts";
+import type { Context } from "../context.ts";
+
+/** A request is copied to the JavaScript heap before it is parsed. */
+const MAX_REQUEST_BYTES = 64 * 2 ** 20;
+
+/** Returns the arguments after the command's name. */
+function wordsOf(args: Args, command: string, minCount: number): string[] {
+  const count = args.count - 1;
+  if (count < minCount) throw wrongArgumentCount(command);
+  let bytes = 0;
+  for (let i = 1; i <= count; i++) bytes += args.length(i);
+  if (bytes > MAX_REQUEST_BYTES)
+    throw new ReplyError(`ERR the arguments of ${command} exceed ${MAX_REQUEST_BYTES} bytes`);
+  return Array.from({ length: count }, (_, i) => args.latin1(i + 1));
+}
+
+export function create({ client, server }: Context, args: Args, reply: Reply): void {
+  const words = wordsOf(args, "FT.CREATE", 1);
+  if (words.length < 4) throw wrongArgumentCount("_FT.CREATE"); // RediSearch names its internal command
+  if (client.database !== 0) throw new ReplyError("Cannot create index on db != 0");
+  server.search.create(client, words, reply);
+}
+
+export function dropIndex({ client, server }: Context, args: Args, reply: Reply): void {
+  if (args.count > 3) throw wrongArgumentCount("_FT.DROPINDEX");
+  server.search.drop(client, wordsOf(args, "FT.DROPINDEX", 1), reply);
+}
+
+export function info({ client, server }: Context, args: Args, reply: Reply): void {
+  server.search.info(client, wordsOf(args, "FT.INFO", 1), reply);
+}
+
+export function search({ client, server }: Context, args: Args, reply: Reply): void {
+  server.search.search(client, wordsOf(args, "FT.SEARCH", 2), reply);
+}
+
+export function list({ server }: Context, args: Args, reply: Reply): void {
+  if (args.count > 2) throw wrongArgumentCount("FT._LIST");
+  const names = server.search.names();
+  reply.set(names.length);
+  for (const name of names) writeName(reply, name);
+}

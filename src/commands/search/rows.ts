@@ -1,0 +1,65 @@
+// Command table entries for the search commands. Their flags, arities and categories are those of RediSearch, so
+// each handler checks the number of its arguments.
+import { family } from "../family.ts";
+import { create, dropIndex, info, list, search } from "./handlers.ts";
+
+export const searchFamily = family("search", [
+  {
+    name: "ft._list",
+    arity: -1,
+    flags: ["readonly", "module"],
+    categories: ["-read", "admin", "slow"],
+    since: "1.0.0",
+    complexity: "O(N) for N indexes.",
+    summary: "Returns the names of all search indexes.",
+    run: list,
+  },
+  {
+    name: "ft.create",
+    arity: -1,
+    flags: ["write", "denyoom", "module"],
+    categories: ["-write"],
+    since: "1.0.0",
+    complexity: "O(F) for F fields. Existing keys are indexed in the background.",
+    summary: "Creates a search index on hashes or JSON documents.",
+    syntax:
+      "index [ON type(HASH | JSON)] [prefixes(PREFIX count:integer prefix...)] [SCORE score:double] " +
+      "[stopwords(STOPWORDS count:integer word...)] [TEMPORARY seconds:integer] SCHEMA field...",
+    run: create,
+  },
+  {
+    name: "ft.dropindex",
+    arity: -1,
+    flags: ["write", "module"],
+    categories: ["slow", "dangerous"],
+    since: "2.0.0",
+    complexity: "O(1), or O(N) with DD, for N keys in the database.",
+    summary: "Drops a search index, and with DD also deletes its documents.",
+    syntax: "index [DD]",
+    run: dropIndex,
+  },
+  {
+    name: "ft.info",
+    arity: -1,
+    flags: ["readonly", "module"],
+    categories: ["-read"],
+    since: "1.0.0",
+    complexity: "O(F) for F fields; O(N) for N documents if the user may read only some keys.",
+    summary: "Returns the definition and the statistics of a search index.",
+    syntax: "index",
+    run: info,
+  },
+  {
+    name: "ft.search",
+    arity: -1,
+    flags: ["readonly", "module"],
+    since: "1.0.0",
+    complexity: "O(N) for N documents that match the most selective part of the query.",
+    summary: "Finds documents by text, tags, numbers, location or vector similarity.",
+    syntax:
+      "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [return(RETURN count:integer field...)] " +
+      "[sort(SORTBY sortby [order(ASC | DESC)])] [page(LIMIT offset:integer num:integer)] " +
+      "[params(PARAMS nargs:integer parameter...)] [TIMEOUT timeout:integer] [DIALECT dialect:integer]",
+    run: search,
+  },
+]);

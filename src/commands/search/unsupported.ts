@@ -1,0 +1,13 @@
+// The commands of RediSearch that slotmesh lacks. They have no rows, so COMMAND does not list them.
+import { ReplyError } from "../../resp/errors.ts";
+
+const NAMES = `ADD AGGREGATE ALIASADD ALIASDEL ALIASLIST ALIASUPDATE ALTER CONFIG CURSOR DEBUG DEL DICTADD DICTDEL DICTDUMP
+  DROP EXPLAIN EXPLAINCLI GET HYBRID MGET PROFILE SAFEADD SETPAYLOAD SPELLCHECK SUGADD SUGDEL SUGGET SUGLEN SYNADD
+  SYNDUMP SYNUPDATE TAGVALS _ALIASADDIFNX _ALIASDELIFX _ALTERIFNX _CREATEIFNX _DROPIFX _DROPINDEXIFX`;
+
+/** Returns the error for a command that is not in the table, if RediSearch has it. */
+export function unsupportedSearchCommand(name: string): ReplyError | undefined {
+  const suffix = /^_?ft\.(\w+)$/i.exec(name)?.[1]?.toUpperCase();
+  if (suffix === undefined || !NAMES.split(/\s+/).includes(suffix)) return undefined;
+  return new ReplyError(`ERR ${name.toUpperCase()} is not supported by slotmesh`);
+}

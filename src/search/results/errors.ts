@@ -1,0 +1,26 @@
+// The errors about an index that is missing or incomplete, and about a search without a complete answer.
+import { ReplyError } from "../../resp/errors.ts";
+
+const QUOTED_NAME_BYTES = 256;
+
+const quoted = (name: string): string => name.slice(0, QUOTED_NAME_BYTES);
+
+/** Packages look for the text of RediSearch 2.10 or of 8.0, so the error has both. */
+export const noSuchIndex = (name: string): ReplyError =>
+  new ReplyError(`${quoted(name)}: no such index (Unknown index name)`);
+
+/** For FT.DROPINDEX: redis-om compares the whole text. */
+export const UNKNOWN_INDEX = new ReplyError("Unknown Index name");
+
+export const INDEX_EXISTS = new ReplyError("Index already exists");
+
+/** @param share the indexed part of the keys, from 0 to 1 */
+export const indexNotReady = (name: string, share: number): ReplyError =>
+  new ReplyError(
+    `TRYAGAIN Index ${quoted(name)} is still being built (${Math.floor(share * 100)}% of the keys are indexed)`,
+  );
+
+export const indexOutOfMemory = (name: string): ReplyError =>
+  new ReplyError(
+    `OOM Index ${quoted(name)} is incomplete, because it does not fit below memory-ceiling. Delete keys or drop an index.`,
+  );

@@ -1,0 +1,16 @@
+// The Search section of INFO. Where RediSearch has the same figure, the field has its name.
+import type { Field } from "../../../resp/info-fields.ts";
+import type { IndexMaintenance } from "../../search/maintenance.ts";
+import { humanBytes } from "./memory.ts";
+
+export function searchFields(maintenance: IndexMaintenance): readonly Field[] {
+  const indexes = [...maintenance.all()];
+  const { usedBytes } = maintenance;
+  return [
+    ["search_number_of_indexes", indexes.length],
+    ["search_number_of_active_indexes_indexing", indexes.filter(({ unready }) => !unready.isEmpty).length],
+    ["search_number_of_indexes_out_of_memory", indexes.filter(({ isOutOfMemory }) => isOutOfMemory).length],
+    ["search_used_memory_indexes", usedBytes],
+    ["search_used_memory_indexes_human", humanBytes(usedBytes)],
+  ];
+}

@@ -1,0 +1,73 @@
+// The keys on which a user's search commands may act. These commands name no keys, so the ACL check of a request
+// covers none.
+import { READ, READ_WRITE } from "../../acl/pattern-set.ts";
+import type { Selector } from "../../acl/selector.ts";
+import type { User } from "../../acl/users.ts";
+import type { CommandTable } from "../../commands/table.ts";
+import { lowerAscii } from "../../resp/ascii.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { Glob } from "../../resp/glob.ts";
+import type { IndexDefinition } from "../../search/definition/model.ts";
+
+export type SearchCommand = "ft.create" | "ft.dropindex" | "ft.info" | "ft.search";
+
+/** Returns the command that does to one key what `command` can do to the documents of the index. */
+function equivalentOf(command: SearchCommand, { keyType, idleSeconds }: IndexDefinition): string {
+  if (isReading(command)) return keyType === "HASH" ? "hgetall" : "json.get";
+  if (command === "ft.dropindex" || idleSeconds !== undefined) return "del";
+  return keyType === "HASH" ? "hset" : "json.set";
+}
+
+const isReading = (command: SearchCommand): boolean => command === "ft.search" || command === "ft.info";
+
+export class SearchAccess {
+  /** @param commands the commands under their original names */
+  constructor(private readonly commands: CommandTable) {}
+
+  /**
+   * Returns the patterns of the keys that the user may read with `command`, or read and write if the command is a
+   * write. Undefined means all keys.
+   *
+   * Rules that name neither the command nor `@search`, such as `+@all -@hash`, may be older than search. They count
+   * only if they also allow the equivalent command. Throws a ReplyError if no selector of the user counts.
+   */
+  patterns(user: User, command: SearchCommand, definition: IndexDefinition): readonly string[] | undefined {
+    const equivalent = equivalentOf(command, definition);
+    const [id, equivalentId] = [this.commands.named(command)!.id, this.commands.named(equivalent)!.id];
+    const isAllowed = ({ commands }: Selector): boolean =>
+      commands.allowed[id] === 1
+        ? commands.allowed[equivalentId] === 1 || commands.hasGrant("@search") || commands.hasGrant(command)
+        : [...commands.firstArgumentsOf(id)].some((word) => lowerAscii(word) === lowerAscii(definition.name));
+    const selectors = user.rules.selectors.filter(isAllowed);
+    if (selectors.length === 0)
+      throw new ReplyError(
+        `NOPERM this request needs the ACL rule +${command} or +@search, or permission to run '${equivalent}'`,
+      );
+    const bits = isReading(command) ? READ : READ_WRITE;
+    if (selectors.some(({ keys }) => keys.includes("*", bits))) return undefined;
+    return selectors.flatMap(({ keys }) =>
+      keys.patterns.filter(({ access }) => (access & bits) === bits).map(({ text }) => text),
+    );
+  }
+}
+
+/** True if the patterns certainly match every key that starts with one of the prefixes. */
+export function coversPrefixes(
+  patterns: readonly string[] | undefined,
+  prefixes: readonly string[],
+): boolean {
+  if (patterns === undefined) return true;
+  const starts = patterns.flatMap((pattern) => /^([^*?[\\]*)\*$/.exec(pattern)?.[1] ?? []);
+  return prefixes.every((prefix) => starts.some((start) => prefix.startsWith(start)));
+}
+
+/** Returns a function that is true for a key that matches one of the patterns. */
+export function keyMatcher(patterns: readonly string[] | undefined): (key: string) => boolean {
+  if (patterns === undefined) return () => true;
+  const globs = patterns.map((pattern) => new Glob(bytesOf(pattern)));
+  return (key) => {
+    const bytes = bytesOf(key);
+    return globs.some((glob) => glob.matches(bytes, 0, bytes.length));
+  };
+}

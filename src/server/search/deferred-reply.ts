@@ -1,0 +1,34 @@
+// Blocks a client until a callback has the reply to its request.
+import type { Reply } from "../../resp/reply.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import type { BlockedClients } from "../pubsub/blocked-clients.ts";
+
+/** Writes a reply, or throws a ReplyError. */
+type Write = (reply: Reply) => void;
+
+/**
+ * Returns the function that replies. It does nothing once the client has a reply or has disconnected, so a late
+ * callback cannot answer the client's next request.
+ * @param timeoutMs 0 means no timeout
+ * @param timedOut without it, CLIENT UNBLOCK does not end the wait either
+ * @param ended called when the wait ends for any reason
+ */
+export function deferReply(
+  blockedClients: BlockedClients,
+  client: ClientConnection,
+  timeoutMs: number,
+  timedOut: Write | undefined,
+  ended?: () => void,
+): (write: Write) => void {
+  let isWaiting = true;
+  blockedClients.block(client, timeoutMs, {
+    ...(timedOut && { timedOut }),
+    ended: () => {
+      isWaiting = false;
+      ended?.();
+    },
+  });
+  return (write) => {
+    if (isWaiting) blockedClients.unblockWithReply(client, write);
+  };
+}

@@ -1,0 +1,168 @@
+// Deletes the documents of an index: for FT.DROPINDEX DD, and when a TEMPORARY index expires. The documents are found
+// by a scan of database 0, so the index need not be complete, or exist any longer.
+import { EVENT_DEL, SLOT_COUNT } from "../../../assembly/abi.ts";
+import { hasSlot } from "../../cluster/bus/slot-bitmap.ts";
+import type { Visibility } from "../../engine/search/model.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
+import type { IndexDefinition } from "../../search/definition/model.ts";
+import { DocumentReader } from "../../search/documents/reader.ts";
+import type { Cron } from "../base/cron.ts";
+import type { Snapshots } from "../persistence/snapshots.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { ExecutionFrame } from "../writes/frame.ts";
+import type { KeyFeed, KeyListener } from "../writes/key-feed.ts";
+import type { Pauses } from "../writes/pauses.ts";
+import { keyMatcher } from "./access.ts";
+import { scanKeys, type Keyspace } from "./key-scan.ts";
+
+const STEP_KEYS = 32;
+/** The most documents that are deleted at once, and the most keys that may be written during a deletion in steps. */
+const MAX_LISTED_KEYS = 100_000;
+
+interface DeletionsParts extends Keyspace {
+  readonly changes: Changes;
+  readonly cron: Cron;
+  readonly feed: KeyFeed;
+  readonly frame: ExecutionFrame;
+  readonly keysInFlight: { readonly isEmpty: boolean };
+  readonly pauses: Pauses;
+  readonly scripting: { readonly busy: ReplyError | undefined };
+  readonly snapshots: Snapshots;
+}
+
+/** Lists the visible documents of an index in steps. */
+class DocumentScan {
+  isDone = false;
+  readonly reader: DocumentReader;
+  readonly #isPermitted: (key: string) => boolean;
+  #cursor = 0n;
+
+  constructor(
+    private readonly keyspace: Keyspace,
+    definition: IndexDefinition,
+    private readonly visibility: Visibility,
+  ) {
+    this.reader = new DocumentReader(keyspace.memory, definition);
+    this.#isPermitted = keyMatcher(visibility.keyPatterns);
+  }
+
+  /** Throws OUT_OF_MEMORY. */
+  next(): string[] {
+    const { names, cursor, nextSlot } = scanKeys(this.keyspace, this.#cursor, STEP_KEYS);
+    this.#cursor = cursor;
+    this.isDone = nextSlot === SLOT_COUNT;
+    return names.filter((key) => this.#isDocument(key));
+  }
+
+  #isDocument(key: string): boolean {
+    const { slots } = this.visibility;
+    if (!this.reader.covers(key) || !this.#isPermitted(key)) return false;
+    if (slots !== undefined && !hasSlot(slots, this.keyspace.keys.slotOf(bytesOf(key)))) return false;
+    const { kind } = this.reader.read(key);
+    if (kind === "outOfMemory") throw OUT_OF_MEMORY;
+    return kind === "document";
+  }
+}
+
+interface Job {
+  readonly scan: DocumentScan;
+  /** The keys that were written after the start. They stay, because they may belong to a new index. */
+  readonly written: Set<string>;
+  readonly done: (error: ReplyError | undefined) => void;
+}
+
+const interrupted = (cause: string): ReplyError =>
+  new ReplyError(`ERR the index's documents were not all deleted: ${cause}`);
+
+export class DocumentDeletions implements KeyListener {
+  readonly #jobs = new Set<Job>();
+  #isDeleting = false;
+
+  constructor(private readonly parts: DeletionsParts) {
+    parts.feed.add(this);
+  }
+
+  get isActive(): boolean {
+    return this.#jobs.size > 0;
+  }
+
+  get hasWatchedKeys(): boolean {
+    return this.isActive;
+  }
+
+  /** Returns all documents for `delete`, or undefined if there are too many or if a MIGRATE is running. */
+  list(definition: IndexDefinition, visibility: Visibility, mustStop: () => boolean): string[] | undefined {
+    if (!this.parts.keysInFlight.isEmpty) return undefined;
+    const scan = new DocumentScan(this.parts, definition, visibility);
+    const documents = scan.next();
+    while (!scan.isDone) {
+      if (documents.length > MAX_LISTED_KEYS || mustStop()) return undefined;
+      documents.push(...scan.next());
+    }
+    return documents;
+  }
+
+  /** Deletes keys of database 0, and propagates a DEL for each. */
+  delete(documents: readonly string[]): void {
+    const { changes, keys, memory, snapshots } = this.parts;
+    const { database, slot } = memory;
+    this.#isDeleting = true;
+    for (const key of documents.map(bytesOf)) {
+      memory.database = 0;
+      snapshots.prepare(key, true);
+      memory.database = 0;
+      memory.slot = keys.slotOf(key);
+      if (!keys.delete(key)) continue;
+      changes.propagate(0, ["DEL", key]);
+      changes.notify(0, EVENT_DEL, key);
+    }
+    this.#isDeleting = false;
+    memory.database = database;
+    memory.slot = slot;
+  }
+
+  /** Deletes the documents in background steps. Call it on a master. */
+  start(definition: IndexDefinition, visibility: Visibility, done: Job["done"]): void {
+    this.#jobs.add({ scan: new DocumentScan(this.parts, definition, visibility), written: new Set(), done });
+    this.parts.feed.refresh();
+    this.parts.cron.wake();
+  }
+
+  changed(database: number, key: string): void {
+    if (database !== 0 || this.#isDeleting) return;
+    for (const { scan, written } of this.#jobs)
+      if (written.size <= MAX_LISTED_KEYS && scan.reader.covers(key)) written.add(key);
+  }
+
+  /** The background task. Returns true if work remains. */
+  step(): boolean {
+    const { changes, keysInFlight, pauses, scripting } = this.parts;
+    const [job] = this.#jobs;
+    if (job === undefined) return false;
+    if (!pauses.allowsLocalDeletions || !keysInFlight.isEmpty || scripting.busy !== undefined) return false;
+    try {
+      if (job.written.size > MAX_LISTED_KEYS) throw interrupted("too many keys were written meanwhile");
+      changes.begin();
+      this.delete(job.scan.next().filter((key) => !job.written.has(key)));
+      changes.commit(0, 0, 0);
+      if (job.scan.isDone) this.#finish(job, undefined);
+    } catch (error) {
+      if (!(error instanceof ReplyError)) throw error;
+      this.#finish(job, error);
+    }
+    return this.isActive;
+  }
+
+  /** Ends all jobs. @param cause undefined if the documents are gone */
+  cancel(cause: string | undefined): void {
+    for (const job of this.#jobs) this.#finish(job, cause === undefined ? undefined : interrupted(cause));
+  }
+
+  #finish(job: Job, error: ReplyError | undefined): void {
+    this.#jobs.delete(job);
+    this.parts.feed.refresh();
+    this.parts.frame.flushLog();
+    job.done(error);
+  }
+}

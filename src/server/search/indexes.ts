@@ -1,0 +1,165 @@
+// Answers queries from this node's indexes. No answer comes from a slot that is not ready.
+import type { SlotBitmap } from "../../cluster/bus/message.ts";
+import type { Config } from "../../config/config.ts";
+import type { Keys } from "../../engine/keys.ts";
+import type { Visibility } from "../../engine/search/model.ts";
+import { monotonicMs } from "../../io/clock.ts";
+import type { ReplyError } from "../../resp/errors.ts";
+import type { IndexStats } from "../../search/definition/stats.ts";
+import type { SearchRequest } from "../../search/query/request.ts";
+import { indexNotReady, indexOutOfMemory, noSuchIndex } from "../../search/results/errors.ts";
+import type { Results } from "../../search/results/model.ts";
+import type { Cron } from "../base/cron.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { ExecutionFrame } from "../writes/frame.ts";
+import type { LiveIndex } from "./live-index.ts";
+import type { IndexMaintenance } from "./maintenance.ts";
+import { runQuery } from "./query.ts";
+import { statsOf } from "./stats.ts";
+import { allSlots } from "./unready-slots.ts";
+
+/** The steps that a request does before it waits for an index: at least the first number, and within the time. */
+const MIN_EAGER_STEPS = 32;
+const MAX_EAGER_STEPS = 512;
+const EAGER_MS = 50;
+
+interface IndexesParts {
+  readonly changes: Changes;
+  readonly config: Config;
+  readonly cron: Cron;
+  readonly frame: ExecutionFrame;
+  readonly keys: Keys;
+  readonly maintenance: IndexMaintenance;
+  readonly scripting: { readonly busy: ReplyError | undefined };
+}
+
+interface Waiter {
+  readonly name: string;
+  readonly slots: SlotBitmap | undefined;
+  readonly run: () => void;
+}
+
+/** Returns a function that is true once `limitMs` have passed. 0 means no limit. */
+export function deadline(limitMs: number): () => boolean {
+  const endMs = monotonicMs() + limitMs;
+  return () => limitMs > 0 && monotonicMs() >= endMs;
+}
+
+export class Indexes {
+  readonly #waiters = new Set<Waiter>();
+
+  constructor(private readonly parts: IndexesParts) {}
+
+  /** Returns the time for which a request may run, and may wait for its index. 0 means no limit. */
+  timeLimitMs({ timeoutMs }: Pick<SearchRequest, "timeoutMs"> = { timeoutMs: undefined }): number {
+    const configuredMs = this.parts.config.number("search-timeout");
+    return Math.min(configuredMs || (timeoutMs ?? 0), timeoutMs || configuredMs);
+  }
+
+  /** Does a bounded amount of indexing. Returns the slots that are still unready, or undefined if there are none. */
+  unreadySlots(name: string): SlotBitmap | undefined {
+    const index = this.parts.maintenance.get(name);
+    if (index === undefined || this.prepare(name, undefined)) return undefined;
+    return index.entries === undefined || index.hasDueKeys ? allSlots() : index.unready.bitmap;
+  }
+
+  /**
+   * Works on the index until `slots` are ready, and returns true if they are.
+   * @param isOverdue Default: the work is bounded, but suffices for a small data set.
+   */
+  prepare(name: string, slots: SlotBitmap | undefined, isOverdue?: () => boolean): boolean {
+    const { cron, frame, maintenance } = this.parts;
+    return frame.run(() => {
+      const index = this.#current(name);
+      if (index.isReady(slots)) return true;
+      cron.wake();
+      index.retryNow();
+      const isLate = isOverdue ?? deadline(EAGER_MS);
+      const maxSteps = isOverdue === undefined ? MAX_EAGER_STEPS : Infinity;
+      for (let steps = 0; steps < maxSteps && (steps < MIN_EAGER_STEPS || !isLate()); steps++) {
+        if (!maintenance.advance(index)) break;
+        if (index.isReady(slots)) return true;
+      }
+      return false;
+    });
+  }
+
+  /** Returns the index with every earlier write applied. Throws a ReplyError if there is none. */
+  #current(name: string): LiveIndex {
+    const { changes, maintenance } = this.parts;
+    const index = maintenance.get(name);
+    if (index === undefined) throw noSuchIndex(name);
+    changes.handleEvents();
+    maintenance.update();
+    return index;
+  }
+
+  /**
+   * Calls `run` once, from the background task, when the slots are ready or waiting has become useless. Returns a
+   * function that cancels the wait.
+   */
+  whenReady(name: string, slots: SlotBitmap | undefined, run: () => void): () => void {
+    const waiter = { name, slots, run };
+    this.#waiters.add(waiter);
+    this.parts.cron.wake();
+    return () => void this.#waiters.delete(waiter);
+  }
+
+  /** The background task. Returns true if work may remain. */
+  step(): boolean {
+    const { maintenance, scripting } = this.parts;
+    // The writes of a suspended script are incomplete, and its values must not move.
+    if (scripting.busy !== undefined) return false;
+    const hasWorked = maintenance.step();
+    for (const waiter of this.#waiters) {
+      const index = maintenance.get(waiter.name);
+      if (index !== undefined && !index.isReady(waiter.slots) && (hasWorked || !index.isOutOfMemory))
+        continue;
+      this.#waiters.delete(waiter);
+      waiter.run();
+      return true;
+    }
+    return hasWorked;
+  }
+
+  /** Throws a ReplyError if the index is missing, a visible slot is unready, or the query exceeds a limit. */
+  search(
+    name: string,
+    request: SearchRequest,
+    visibility: Visibility,
+    isOverdue = deadline(this.timeLimitMs(request)),
+  ): Results {
+    return this.parts.frame.run(() => {
+      const index = this.#use(name);
+      const { counters, definition, entries, reader } = index;
+      if (entries === undefined || !index.isReady(visibility.slots)) throw this.#notReady(index);
+      counters.dialectUses[request.dialect - 1] = (counters.dialectUses[request.dialect - 1] ?? 0) + 1;
+      return runQuery({ definition, entries, reader }, request, visibility, isOverdue);
+    });
+  }
+
+  #notReady(index: LiveIndex): ReplyError {
+    const { name } = index.definition;
+    if (index.isOutOfMemory) return indexOutOfMemory(name);
+    const pendingShare = index.countPendingKeys() / Math.max(1, this.parts.keys.databases.size(0));
+    return indexNotReady(name, Math.min(0.99, 1 - pendingShare));
+  }
+
+  /** Does a bounded amount of indexing first. Throws a ReplyError if the index is missing. */
+  stats(name: string, visibility: Visibility): IndexStats {
+    return this.parts.frame.run(() => {
+      const isReady = this.prepare(name, visibility.slots);
+      const index = this.#use(name);
+      const pendingWork = isReady ? 0 : Math.max(1, index.countPendingKeys());
+      const doneWork = Math.max(0, this.parts.keys.databases.size(0) - pendingWork);
+      return { ...statsOf(index, visibility, deadline(this.timeLimitMs())), doneWork, pendingWork };
+    });
+  }
+
+  #use(name: string): LiveIndex {
+    const index = this.#current(name);
+    index.counters.uses++;
+    index.usedAtMs = monotonicMs();
+    return index;
+  }
+}

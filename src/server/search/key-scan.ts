@@ -1,0 +1,40 @@
+// Lists the keys of database 0 in steps, whichever database is selected.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import type { Keys } from "../../engine/keys.ts";
+import { slotAt } from "../../engine/keyspace/databases.ts";
+import type { Memory } from "../../engine/memory.ts";
+import { byteText } from "../../resp/byte-text.ts";
+
+export interface Keyspace {
+  readonly keys: Keys;
+  readonly memory: Memory;
+}
+
+export interface ScanStep {
+  /** Byte strings. Includes expired keys. */
+  readonly names: readonly string[];
+  readonly cursor: bigint;
+  /** The slots before this one are complete. SLOT_COUNT after the last step. */
+  readonly nextSlot: number;
+}
+
+/**
+ * Lists about `count` keys. Throws OUT_OF_MEMORY.
+ * @param cursor a SCAN cursor. A slot's number is the cursor of the slot's start.
+ */
+export function scanKeys({ keys, memory }: Keyspace, cursor: bigint, count: number): ScanStep {
+  const names: string[] = [];
+  const { database } = memory;
+  memory.database = 0;
+  try {
+    const next = keys.databases.scan(
+      cursor,
+      count,
+      ({ ptr, length }) => names.push(byteText(memory.bytes, ptr, ptr + length)),
+      true,
+    );
+    return { names, cursor: next, nextSlot: next === 0n ? SLOT_COUNT : slotAt(next) };
+  } finally {
+    memory.database = database;
+  }
+}

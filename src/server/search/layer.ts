@@ -1,0 +1,75 @@
+// Builds the search layer: the indexes that derive from the catalog and database 0, and the commands on them.
+import type { BaseLayer } from "../base/layer.ts";
+import type { WritesLayer } from "../writes/layer.ts";
+import type { PubSubLayer } from "../pubsub/layer.ts";
+import type { ExecutionLayer } from "../execution/layer.ts";
+import type { PersistenceLayer } from "../persistence/layer.ts";
+import type { MigrationLayer } from "../migration/layer.ts";
+import { SearchAccess } from "./access.ts";
+import { DocumentDeletions } from "./deletions.ts";
+import { Indexes } from "./indexes.ts";
+import { IndexMaintenance } from "./maintenance.ts";
+import { NodeSearch } from "./search.ts";
+
+interface LowerLayers {
+  readonly base: BaseLayer;
+  readonly writes: WritesLayer;
+  readonly pubsub: PubSubLayer;
+  readonly execution: ExecutionLayer;
+  readonly persistence: PersistenceLayer;
+  readonly migration: MigrationLayer;
+}
+
+export interface SearchLayer {
+  readonly access: SearchAccess;
+  readonly maintenance: IndexMaintenance;
+  readonly indexes: Indexes;
+  readonly deletions: DocumentDeletions;
+  readonly search: NodeSearch;
+}
+
+export function createSearch(lower: LowerLayers): SearchLayer {
+  const { catalog, commands, conditions, config, keys, links, log, memory, role } = lower.base;
+  const { changes, cron, eviction, feed, frame, pauses } = lower.writes;
+  const { blockedClients } = lower.pubsub;
+  const { scripting } = lower.execution;
+  const { databases, snapshots } = lower.persistence;
+  const keysInFlight = lower.migration.migration.inFlight;
+
+  const access = new SearchAccess(commands);
+  const maintenance = new IndexMaintenance({ catalog, conditions, cron, eviction, feed, keys, memory });
+  const indexes = new Indexes({ changes, config, cron, frame, keys, maintenance, scripting });
+  const deletions = new DocumentDeletions({
+    changes,
+    cron,
+    feed,
+    frame,
+    keys,
+    keysInFlight,
+    memory,
+    pauses,
+    scripting,
+    snapshots,
+  });
+  const search = new NodeSearch({
+    access,
+    blockedClients,
+    catalog,
+    deletions,
+    indexes,
+    log,
+    maintenance,
+    pauses,
+    role,
+  });
+
+  databases.flushingDatabaseZero.on(() => search.beforeFlush());
+  databases.replacingDatabaseZero.on(() => deletions.cancel("database 0 was replaced"));
+  role.changed.on((isReplica) => isReplica && deletions.cancel("this node has become a replica"));
+
+  links.connect(frame, "indexes", maintenance);
+  links.connect(eviction, "indexes", maintenance);
+  links.declare(search, "cluster");
+  links.connect(search, "cluster", undefined);
+  return { access, maintenance, indexes, deletions, search };
+}

@@ -1,0 +1,165 @@
+// One index on this node: its entries in the engine, and the work that makes them match database 0.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import type { SlotBitmap } from "../../cluster/bus/message.ts";
+import { forEachSlot } from "../../cluster/bus/slot-bitmap.ts";
+import { EngineIndex } from "../../engine/search/index.ts";
+import { monotonicMs } from "../../io/clock.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { OUT_OF_MEMORY } from "../../resp/errors.ts";
+import { layoutsOf, type IndexDefinition } from "../../search/definition/model.ts";
+import { DocumentReader } from "../../search/documents/reader.ts";
+import { IndexCounters } from "./counters.ts";
+import { scanKeys, type Keyspace } from "./key-scan.ts";
+import { UnreadySlots } from "./unready-slots.ts";
+
+/** The work of one step. Inserting a key into an HNSW graph can take a millisecond. */
+const STEP_KEYS = 8;
+const PURGE_BUDGET = 256;
+/** The time after which indexing is tried again when memory was full. */
+const RETRY_MS = 1000;
+
+export interface LiveIndexParts extends Keyspace {
+  /** Receives entries that are no longer needed, to free them in steps. */
+  retire(entries: EngineIndex): void;
+}
+
+export class LiveIndex {
+  readonly reader: DocumentReader;
+  readonly counters = new IndexCounters();
+  /** Undefined until the first step, which may fail to allocate them. */
+  entries: EngineIndex | undefined;
+  unready = new UnreadySlots();
+  /** The time of the last search or FT.INFO, on the monotonic clock. */
+  usedAtMs = monotonicMs();
+  /** Defined from a failed allocation until the next attempt, on the monotonic clock. */
+  #retryAtMs: number | undefined;
+  /** The last time at which the index dropped something because it had expired. */
+  #recheckedAtMs = 0;
+
+  constructor(
+    private readonly parts: LiveIndexParts,
+    readonly definition: IndexDefinition,
+  ) {
+    this.reader = new DocumentReader(parts.memory, definition);
+  }
+
+  get isOutOfMemory(): boolean {
+    return this.#retryAtMs !== undefined;
+  }
+
+  /** True if memory was full, and the next step tries again. */
+  get isRetryDue(): boolean {
+    return this.#retryAtMs !== undefined && monotonicMs() >= this.#retryAtMs;
+  }
+
+  /** True while the index has keys or hash fields that have expired. No slot is ready then. */
+  get hasDueKeys(): boolean {
+    return (this.entries?.dueKeys(this.parts.memory.nowMs, 1).length ?? 0) > 0;
+  }
+
+  /** @param slots undefined for all slots */
+  isReady(slots: SlotBitmap | undefined): boolean {
+    // The system clock was set back, so expired keys may be alive again.
+    if (this.parts.memory.nowMs < this.#recheckedAtMs) this.rescan();
+    return this.entries !== undefined && !this.unready.hasAny(slots) && !this.hasDueKeys;
+  }
+
+  /** Returns the number of keys in the unready slots, and at least 1 if there is such a slot. */
+  countPendingKeys(): number {
+    if (this.unready.isEmpty) return 0;
+    let count = 0;
+    forEachSlot(this.unready.bitmap, (slot) => void (count += this.parts.keys.slots.countInSlot(slot, 0)));
+    return Math.max(1, count);
+  }
+
+  /** Discards all entries. */
+  reset(): void {
+    if (this.entries !== undefined) this.parts.retire(this.entries);
+    this.entries = undefined;
+    this.unready = new UnreadySlots();
+    this.#retryAtMs = undefined;
+  }
+
+  /** Discards all entries, because the data needs their memory. */
+  giveWay(): void {
+    this.reset();
+    this.#onOutOfMemory();
+  }
+
+  /** Reads every key again. The existing entries stay. */
+  rescan(): void {
+    this.#recheckedAtMs = 0;
+    for (let slot = 0; slot < SLOT_COUNT; slot++) this.unready.addIncomplete(slot);
+  }
+
+  /** Call after keys of these slots have changed without a report. */
+  invalidate(slots: readonly number[]): void {
+    if (slots.length === SLOT_COUNT) this.reset();
+    else if (this.entries !== undefined) this.unready.addStale(slots);
+  }
+
+  /** Brings the entry of a key that the index covers up to date. */
+  update(key: string): void {
+    if (this.entries === undefined || this.#index(this.entries, key)) return;
+    this.unready.addIncomplete(this.parts.keys.slotOf(bytesOf(key)));
+    this.#onOutOfMemory();
+  }
+
+  /** Removes some stale entries. Returns false if there are none. */
+  purge(): boolean {
+    return this.unready.purge((slots, cursor) => this.entries!.removeSlots(slots, cursor, PURGE_BUDGET));
+  }
+
+  /** Does a bounded amount of work. Returns false if there was none, or if memory is full. */
+  step(): boolean {
+    if (this.purge() || this.#recheck()) return true;
+    if (this.unready.isEmpty || (this.isOutOfMemory && !this.isRetryDue)) return false;
+    this.#retryAtMs = undefined;
+    try {
+      if (this.#scan()) return true;
+    } catch (error) {
+      if (error !== OUT_OF_MEMORY) throw error;
+    }
+    this.#onOutOfMemory();
+    return false;
+  }
+
+  /** Makes the next step try again, because memory may have become free. */
+  retryNow(): void {
+    if (this.isOutOfMemory) this.#retryAtMs = 0;
+  }
+
+  #onOutOfMemory(): void {
+    this.#retryAtMs = monotonicMs() + RETRY_MS;
+  }
+
+  #recheck(): boolean {
+    const { nowMs } = this.parts.memory;
+    const due = this.entries?.dueKeys(nowMs, STEP_KEYS) ?? [];
+    for (const key of due) this.update(key);
+    if (due.length > 0) this.#recheckedAtMs = nowMs;
+    return due.length > 0;
+  }
+
+  /** Returns false if out of memory. The next call then repeats the same keys. */
+  #scan(): boolean {
+    const entries = (this.entries ??= new EngineIndex(this.parts.memory, layoutsOf(this.definition)));
+    const step = scanKeys(this.parts, this.unready.nextCursor(), STEP_KEYS);
+    for (const key of step.names) if (this.reader.covers(key) && !this.#index(entries, key)) return false;
+    this.unready.advance(step);
+    return true;
+  }
+
+  /** Returns false if out of memory. The key then has no entry. */
+  #index(entries: EngineIndex, key: string): boolean {
+    const read = this.reader.read(key);
+    if (read.kind === "document") return entries.put(key, read.document, read.recheckAtMs);
+    if (read.kind === "failed") {
+      this.counters.recordFailure(read.field, { key, message: read.message });
+      // The key becomes a document if the invalid hash field expires.
+      if (read.recheckAtMs !== 0) return entries.putExcluded(key, read.recheckAtMs);
+    }
+    entries.remove(key);
+    return read.kind !== "outOfMemory";
+  }
+}

@@ -1,0 +1,180 @@
+// Keeps one index for each definition in the catalog, and keeps the indexes equal to database 0. Modified keys are
+// indexed at the end of the frame. All other changes make slots unready, which background steps then complete.
+//
+// Data takes precedence over indexes: nothing is indexed while a file loads, and an index is discarded when data
+// from a master or a file needs its memory.
+import { forEachSlot } from "../../cluster/bus/slot-bitmap.ts";
+import type { Keys } from "../../engine/keys.ts";
+import type { Memory } from "../../engine/memory.ts";
+import type { EngineIndex } from "../../engine/search/index.ts";
+import { monotonicMs } from "../../io/clock.ts";
+import type { Catalog } from "../../search/catalog.ts";
+import type { IndexDefinition } from "../../search/definition/model.ts";
+import type { Conditions } from "../base/conditions.ts";
+import type { Cron } from "../base/cron.ts";
+import type { Eviction } from "../writes/eviction.ts";
+import type { KeyFeed } from "../writes/key-feed.ts";
+import { LiveIndex } from "./live-index.ts";
+import { ModifiedKeys } from "./modified-keys.ts";
+
+/** Blocks that one step frees. */
+const RELEASE_BUDGET = 1024;
+/** The share of the reserve that data may take before an index is discarded. Indexes can take half themselves. */
+const TOLERATED_OVERFLOW_SHARE = 5 / 8;
+
+interface MaintenanceParts {
+  readonly catalog: Catalog;
+  readonly conditions: Conditions;
+  readonly cron: Cron;
+  readonly eviction: Eviction;
+  readonly feed: KeyFeed;
+  readonly keys: Keys;
+  readonly memory: Memory;
+}
+
+export class IndexMaintenance {
+  /** True if the node has an index. Every frame reads this field. */
+  isActive = false;
+  readonly #indexes = new Map<string, LiveIndex>();
+  readonly #modified: ModifiedKeys;
+  /** The entries of dropped and discarded indexes. */
+  readonly #retired: EngineIndex[] = [];
+
+  constructor(private readonly parts: MaintenanceParts) {
+    this.#modified = new ModifiedKeys(parts.keys, this);
+    parts.catalog.onChange((name, entry) => this.#setDefinition(name, entry?.definition));
+    parts.feed.add(this.#modified);
+    parts.memory.ceiling.onOverflow = () => this.#giveWayToData();
+  }
+
+  get(name: string): LiveIndex | undefined {
+    return this.#indexes.get(name);
+  }
+
+  all(): Iterable<LiveIndex> {
+    return this.#indexes.values();
+  }
+
+  /** The memory of all indexes, without those that are being freed. */
+  get usedBytes(): number {
+    return [...this.all()].reduce((sum, { entries }) => sum + (entries?.stats().totalBytes ?? 0), 0);
+  }
+
+  covers(key: string): boolean {
+    for (const { reader } of this.all()) if (reader.covers(key)) return true;
+    return false;
+  }
+
+  #setDefinition(name: string, definition: IndexDefinition | undefined): void {
+    const { cron, feed, keys, memory } = this.parts;
+    this.#indexes.get(name)?.reset();
+    this.#indexes.delete(name);
+    const retire = (entries: EngineIndex): void => void this.#retired.push(entries);
+    if (definition !== undefined)
+      this.#indexes.set(name, new LiveIndex({ keys, memory, retire }, definition));
+    for (const index of this.all()) index.retryNow();
+    this.isActive = this.#indexes.size > 0;
+    if (!this.isActive) this.#modified.take();
+    feed.refresh();
+    cron.wake();
+  }
+
+  /** Applies the changes to database 0 since the last call. Call it between commands. */
+  update(): void {
+    if (!this.isActive) return;
+    this.#takeUnreported();
+    if (this.#modified.isEmpty) return;
+    const { keys, slots } = this.#modified.take();
+    if (slots.length > 0) this.#invalidate(slots);
+    for (const index of this.all()) {
+      if (this.parts.conditions.isLoading) index.reset();
+      else
+        this.#work(index, () => {
+          for (const key of keys) if (index.reader.covers(key)) index.update(key);
+        });
+    }
+  }
+
+  #takeUnreported(): void {
+    const bitmap = this.parts.keys.slots.takeUnreported();
+    if (bitmap === undefined) return;
+    const slots: number[] = [];
+    forEachSlot(bitmap, (slot) => void slots.push(slot));
+    this.#invalidate(slots);
+  }
+
+  #invalidate(slots: readonly number[]): void {
+    for (const index of this.all()) index.invalidate(slots);
+    this.parts.cron.wake();
+  }
+
+  /** Does one step for the index. Returns false if it has no work, or cannot continue now. Call `update` first. */
+  advance(index: LiveIndex): boolean {
+    if (this.parts.conditions.isLoading) return false;
+    if (index.isOutOfMemory && this.#release()) {
+      index.retryNow();
+      return true;
+    }
+    let hasWorked = false;
+    this.#work(index, () => (hasWorked = index.step()));
+    return hasWorked;
+  }
+
+  /** Indexing has the memory limit of a write that adds data. */
+  #work(index: LiveIndex, work: () => void): void {
+    const startMs = monotonicMs();
+    this.parts.memory.ceiling.whileAdding(work);
+    index.counters.indexingMs += monotonicMs() - startMs;
+  }
+
+  /** The background task. Returns true if it has done work. */
+  step(): boolean {
+    let hasWorked = this.#release();
+    this.update();
+    for (const index of this.all()) {
+      if (!index.unready.isEmpty) this.#makeRoom(index);
+      if (this.advance(index)) hasWorked = true;
+    }
+    return hasWorked;
+  }
+
+  /** No client's write precedes background indexing, so nothing else evicts keys or compacts memory for it. */
+  #makeRoom(index: LiveIndex): void {
+    const { eviction, memory } = this.parts;
+    eviction.step();
+    if (!index.isRetryDue) return;
+    const shortage = memory.ceiling.takeShortage();
+    if (shortage === undefined) return;
+    eviction.freeMemory(shortage.contiguousBytes);
+    memory.ceiling.compact(shortage.contiguousBytes, false, shortage.totalBytes);
+  }
+
+  /** Frees some entries that no query needs. Returns false if there are none. */
+  reclaim(): boolean {
+    if (this.isActive) this.#takeUnreported();
+    if (this.#release()) return true;
+    for (const index of this.all()) if (index.purge()) return true;
+    return false;
+  }
+
+  #release(): boolean {
+    const entries = this.#retired.at(-1);
+    if (entries?.release(RELEASE_BUDGET) === true) this.#retired.pop();
+    return entries !== undefined;
+  }
+
+  #giveWayToData(): void {
+    const { ceiling } = this.parts.memory;
+    while (this.reclaim());
+    for (const index of this.all()) {
+      if (-ceiling.headroomBytes <= ceiling.fixedReserveBytes * TOLERATED_OVERFLOW_SHARE) return;
+      if (index.entries !== undefined) index.giveWay();
+      while (this.#release());
+    }
+  }
+
+  /** Call after the clock was set back. Keys that had expired may be alive again. */
+  onClockSetBack(): void {
+    for (const index of this.all()) index.rescan();
+  }
+}

@@ -1,0 +1,94 @@
+// Runs a search on an index that is ready, and loads the content of the results. One time limit covers all of it.
+import { SEARCH_TIMED_OUT } from "../../engine/search/errors.ts";
+import type { EngineIndex } from "../../engine/search/index.ts";
+import type { Hit, Hits, Visibility } from "../../engine/search/model.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { IndexDefinition } from "../../search/definition/model.ts";
+import type { DocumentReader } from "../../search/documents/reader.ts";
+import type { SearchRequest } from "../../search/query/request.ts";
+import type { Results, Row } from "../../search/results/model.ts";
+import { compareHits } from "../../search/results/order.ts";
+
+/** Results are on the JavaScript heap until they are written. */
+const MAX_RESULT_BYTES = 256 * 2 ** 20;
+/** Estimates for the objects around the text. */
+const BYTES_PER_HIT = 200;
+const BYTES_PER_FIELD = 100;
+/** The most matches that are sorted by a field that is not SORTABLE. */
+const MAX_SORTED_MATCHES = 500_000;
+/** The work between two readings of the clock, in bytes, so that a small query never reads it. */
+const BYTES_PER_POLL = 256 * 1024;
+const BYTES_PER_COMPARISON = 8;
+
+const RESULTS_TOO_LARGE = new ReplyError(
+  `ERR the results exceed ${MAX_RESULT_BYTES} bytes; use LIMIT, RETURN or NOCONTENT to ask for less`,
+);
+
+interface ReadyIndex {
+  readonly definition: IndexDefinition;
+  readonly entries: EngineIndex;
+  readonly reader: DocumentReader;
+}
+
+/** Throws a ReplyError when a query has used too much time or memory. */
+class Budget {
+  #bytes = 0;
+  #unpolledBytes = 0;
+
+  constructor(readonly isOverdue: () => boolean) {}
+
+  keep(bytes: number): void {
+    this.#bytes += bytes;
+    if (this.#bytes > MAX_RESULT_BYTES) throw RESULTS_TOO_LARGE;
+    this.work(bytes);
+  }
+
+  work(bytes: number): void {
+    this.#unpolledBytes += bytes;
+    if (this.#unpolledBytes < BYTES_PER_POLL) return;
+    this.#unpolledBytes = 0;
+    if (this.isOverdue()) throw SEARCH_TIMED_OUT;
+  }
+}
+
+export function runQuery(
+  index: ReadyIndex,
+  request: SearchRequest,
+  visibility: Visibility,
+  isOverdue: () => boolean,
+): Results {
+  const budget = new Budget(isOverdue);
+  const { total, hits } = findHits(index, request, visibility, budget);
+  const rows = hits.map((hit): Row => {
+    const content = request.content === "none" ? [] : index.reader.content(hit.key, request, hit);
+    budget.keep(BYTES_PER_HIT + hit.key.length);
+    for (const [label, value] of content) budget.keep(BYTES_PER_FIELD + label.length + (value?.length ?? 0));
+    return { ...hit, content };
+  });
+  return { total, rows };
+}
+
+function findHits(index: ReadyIndex, request: SearchRequest, visibility: Visibility, budget: Budget): Hits {
+  const { definition, entries, reader } = index;
+  const { order, offset, limit } = request;
+  const field = order.by === "field" ? definition.fields[order.field]! : undefined;
+  if (order.by !== "field" || field!.isSortable || field!.type === "NUMERIC" || limit === 0)
+    return entries.search(request, visibility, budget.isOverdue);
+
+  // The index has no values of this field, so every match is read.
+  const all = { ...request, offset: 0, limit: MAX_SORTED_MATCHES };
+  const { total, hits } = entries.search(all, visibility, budget.isOverdue);
+  if (total > MAX_SORTED_MATCHES)
+    throw new ReplyError(`ERR SORTBY needs a SORTABLE field for more than ${MAX_SORTED_MATCHES} matches`);
+  const valued = hits.map((hit): Hit => {
+    const sortValue = reader.sortValue(hit.key, order.field);
+    budget.keep(BYTES_PER_HIT + (typeof sortValue === "string" ? sortValue.length : 0));
+    return { ...hit, sortValue };
+  });
+  const compare = compareHits(order);
+  valued.sort((a, b) => {
+    budget.work(BYTES_PER_COMPARISON);
+    return compare(a, b);
+  });
+  return { total, hits: valued.slice(offset, offset + limit) };
+}

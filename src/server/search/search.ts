@@ -1,0 +1,202 @@
+// Runs the search commands. In a cluster, a request first goes to the module that asks the other nodes.
+import type { Client } from "../../commands/context.ts";
+import type { Search } from "../../commands/search/api.ts";
+import type { Visibility } from "../../engine/search/model.ts";
+import { monotonicMs, nowMs } from "../../io/clock.ts";
+import { randomHex } from "../../io/random.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { keyText } from "../../rdb/errors.ts";
+import { lowerAscii } from "../../resp/ascii.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { READ_ONLY_REPLICA, ReplyError } from "../../resp/errors.ts";
+import type { Reply } from "../../resp/reply.ts";
+import type { Catalog, ChangeSource } from "../../search/catalog.ts";
+import { writeInfo } from "../../search/definition/info.ts";
+import type { IndexDefinition } from "../../search/definition/model.ts";
+import { parseDefinition } from "../../search/definition/parse.ts";
+import { parseSearch } from "../../search/query/parse.ts";
+import { INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../search/results/errors.ts";
+import { writeResults } from "../../search/results/reply.ts";
+import type { NodeRole } from "../base/role.ts";
+import { connectionOf } from "../connections/client.ts";
+import type { BlockedClients } from "../pubsub/blocked-clients.ts";
+import type { Pauses } from "../writes/pauses.ts";
+import { coversPrefixes, type SearchAccess, type SearchCommand } from "./access.ts";
+import type { ClusterSearch } from "./cluster-link.ts";
+import { deferReply } from "./deferred-reply.ts";
+import type { DocumentDeletions } from "./deletions.ts";
+import { deadline, type Indexes } from "./indexes.ts";
+import type { IndexMaintenance } from "./maintenance.ts";
+
+/** FT.CREATE refuses more indexes, because every write is compared with the prefixes of each. */
+const MAX_INDEXES = 1000;
+/** A DD that needs at most this many steps is atomic. */
+const ATOMIC_DELETION_STEPS = 128;
+
+const TEMPORARY_DENIED = new ReplyError(
+  "NOPERM a TEMPORARY index deletes its documents, so it needs read and write access to all keys with its prefixes",
+);
+const CANNOT_DELETE_AT_ONCE = new ReplyError(
+  "ERR the documents cannot be deleted at once; run FT.DROPINDEX outside a transaction or a script",
+);
+
+interface SearchParts {
+  readonly access: SearchAccess;
+  readonly blockedClients: BlockedClients;
+  readonly catalog: Catalog;
+  readonly deletions: DocumentDeletions;
+  readonly indexes: Indexes;
+  readonly log: Log;
+  readonly maintenance: IndexMaintenance;
+  readonly pauses: Pauses;
+  readonly role: NodeRole;
+}
+
+export class NodeSearch implements Search {
+  /** Upward link. */
+  cluster: ClusterSearch | undefined;
+
+  constructor(private readonly parts: SearchParts) {}
+
+  names(): string[] {
+    return this.parts.catalog.definitions().map(({ name }) => name);
+  }
+
+  create(client: Client, words: readonly string[], reply: Reply): void {
+    if (this.cluster?.create(connectionOf(client), words, reply) === true) return;
+    const { catalog, indexes } = this.parts;
+    const source = this.#sourceOf(client);
+    const name = words[0]!;
+    if (catalog.get(name)?.definition !== undefined) throw INDEX_EXISTS;
+    const definition = this.parseCreate(client, words);
+    catalog.put({ name, version: catalog.nextVersion(name, nowMs(), randomHex(8)), definition }, source);
+    indexes.prepare(name, undefined);
+    reply.ok();
+  }
+
+  /** Returns the definition, if the client may create it. Otherwise throws a ReplyError. */
+  parseCreate(client: Client, words: readonly string[]): IndexDefinition {
+    const definition = parseDefinition(words);
+    const { keyPatterns } = this.#visibility(client, "ft.create", definition);
+    if (definition.idleSeconds !== undefined && !coversPrefixes(keyPatterns, definition.prefixes))
+      throw TEMPORARY_DENIED;
+    if (this.names().length >= MAX_INDEXES)
+      throw new ReplyError(`Maximum number of indexes (${MAX_INDEXES}) reached`);
+    return definition;
+  }
+
+  drop(client: Client, words: readonly string[], reply: Reply): void {
+    if (this.cluster?.drop(connectionOf(client), words, reply) === true) return;
+    const { blockedClients, catalog, deletions, indexes } = this.parts;
+    const source = this.#sourceOf(client);
+    const definition = catalog.get(words[0]!)?.definition;
+    if (definition === undefined) throw UNKNOWN_INDEX;
+    const visibility = this.parseDrop(client, definition, words);
+    let steps = 0;
+    const mustStop = client.cannotBlock
+      ? deadline(indexes.timeLimitMs())
+      : () => ++steps > ATOMIC_DELETION_STEPS;
+    const documents = visibility === undefined ? [] : deletions.list(definition, visibility, mustStop);
+    if (documents === undefined && client.cannotBlock) throw CANNOT_DELETE_AT_ONCE;
+    catalog.forget(definition.name, source);
+    if (documents !== undefined) {
+      deletions.delete(documents);
+      return reply.ok();
+    }
+    const answer = deferReply(blockedClients, connectionOf(client), 0, undefined);
+    deletions.start(definition, visibility!, (error) =>
+      answer((later) => {
+        if (error !== undefined) throw error;
+        later.ok();
+      }),
+    );
+  }
+
+  /** Returns the documents that FT.DROPINDEX deletes, or undefined for none. Throws a ReplyError. */
+  parseDrop(client: Client, definition: IndexDefinition, words: readonly string[]): Visibility | undefined {
+    const option = words[1] === undefined ? undefined : lowerAscii(words[1]);
+    if (option === "_forcekeepdocs") return undefined;
+    if (option !== undefined && option !== "dd") throw new ReplyError("Unknown argument");
+    if (option === undefined && definition.idleSeconds === undefined) return undefined;
+    return this.#visibility(client, "ft.dropindex", definition);
+  }
+
+  info(client: Client, words: readonly string[], reply: Reply): void {
+    if (this.cluster?.info(connectionOf(client), words, reply) === true) return;
+    const definition = this.#definition(words[0]!);
+    const visibility = this.#visibility(client, "ft.info", definition);
+    writeInfo(reply, definition, this.parts.indexes.stats(definition.name, visibility));
+  }
+
+  search(client: Client, words: readonly string[], reply: Reply): void {
+    if (this.cluster?.search(connectionOf(client), words, reply) === true) return;
+    const { blockedClients, indexes } = this.parts;
+    const name = words[0]!;
+    // The index, the user and the slots may change while the client waits.
+    const parse = () => {
+      const definition = this.#definition(name);
+      const visibility = this.#visibility(client, "ft.search", definition);
+      return { visibility, request: parseSearch(definition, words.slice(1)) };
+    };
+    const { request, visibility } = parse();
+    const limitMs = indexes.timeLimitMs(request);
+    const isOverdue = deadline(limitMs);
+    if (
+      indexes.prepare(name, visibility.slots, client.cannotBlock ? isOverdue : undefined) ||
+      client.cannotBlock
+    )
+      return writeResults(reply, request, indexes.search(name, request, visibility, isOverdue));
+
+    const write = (later: Reply): void => {
+      const current = parse();
+      writeResults(later, current.request, indexes.search(name, current.request, current.visibility));
+    };
+    const cancel = indexes.whenReady(name, visibility.slots, () => answer(write));
+    const answer = deferReply(blockedClients, connectionOf(client), limitMs, write, cancel);
+  }
+
+  #definition(name: string): IndexDefinition {
+    const definition = this.parts.catalog.get(name)?.definition;
+    if (definition === undefined) throw noSuchIndex(name);
+    return definition;
+  }
+
+  #visibility(client: Client, command: SearchCommand, definition: IndexDefinition): Visibility {
+    const isReplayed = client.kind === "master";
+    const keyPatterns = isReplayed ? undefined : this.parts.access.patterns(client.user, command, definition);
+    return { slots: this.cluster?.servedSlots, keyPatterns };
+  }
+
+  /** Throws for a client of a writable replica, whose catalog must stay that of its master. */
+  #sourceOf(client: Client): ChangeSource {
+    if (client.kind === "master") return "replayed";
+    if (this.parts.role.isReplica) throw READ_ONLY_REPLICA;
+    return "local";
+  }
+
+  /** Call before database 0 is flushed. A replica and the AOF loader repeat the flush, so nothing is logged. */
+  beforeFlush(): void {
+    this.parts.deletions.cancel(undefined);
+    this.cluster?.beforeFlush();
+    for (const name of this.names()) this.parts.catalog.forget(name, "replayed");
+  }
+
+  /** The periodic task. Drops the TEMPORARY indexes that are idle, with their documents. */
+  tick(): void {
+    const { catalog, deletions, log, maintenance, pauses } = this.parts;
+    for (const index of maintenance.all()) {
+      const { definition } = index;
+      if (definition.idleSeconds === undefined) continue;
+      // A replica does not see the searches on its master, so its idle time starts with its promotion.
+      if (!pauses.allowsLocalDeletions) index.usedAtMs = monotonicMs();
+      if (monotonicMs() - index.usedAtMs <= definition.idleSeconds * 1000) continue;
+      index.usedAtMs = monotonicMs();
+      if (this.cluster?.expire(definition) === true) continue;
+      log.warn(`Dropping the idle TEMPORARY index ${keyText(bytesOf(definition.name))} and its documents`);
+      catalog.forget(definition.name, "local");
+      deletions.start(definition, { slots: this.cluster?.servedSlots, keyPatterns: undefined }, (error) => {
+        if (error !== undefined) log.warn(error.message);
+      });
+    }
+  }
+}

@@ -1,0 +1,56 @@
+// Tests FT.DROPINDEX DD: at once for a small database or in a transaction, and in steps for a large one.
+import { beforeEach, expect, test } from "bun:test";
+import { fileScope } from "../../../support/cleanup.ts";
+import { lineClient } from "../../../support/line-client.ts";
+import { searchNode } from "../../../support/search/bare-node.ts";
+
+const { node, must, repeat, settle } = searchNode(fileScope(), { "notify-keyspace-events": "Eg" });
+/** More keys than DD scans at once. */
+const OTHER_KEYS = 8000;
+
+beforeEach(() => {
+  must("SELECT 0; FLUSHALL; FT.CREATE i PREFIX 1 d: SCHEMA size NUMERIC");
+  repeat(3, "redis.call('HSET', 'd:' .. n, 'size', n)");
+});
+
+test("only the documents are deleted, in database 0, and with their events", () => {
+  const [subscriber, watcher] = [lineClient(node), lineClient(node)];
+  subscriber.must("SUBSCRIBE __keyevent@0__:del");
+  watcher.must("WATCH d:1");
+  must(
+    "SET d:text a; HSET d:invalid size a; HSET other size 1; SELECT 1; HSET d:1 size 1; FT.DROPINDEX i DD",
+  );
+  expect(must("KEYS *")).toEqual(["d:1"]);
+  expect((must("SELECT 0; KEYS *") as string[]).toSorted()).toEqual(["d:invalid", "d:text", "other"]);
+  expect(subscriber.takeMessages()).toHaveLength(3);
+  expect(watcher.must("MULTI; EXEC")).toBeNull();
+});
+
+test("in a large database the client waits, and documents that are written meanwhile stay", () => {
+  must(`DEBUG POPULATE ${OTHER_KEYS}`);
+  const client = lineClient(node);
+  expect(client.ask("FT.DROPINDEX i DD")).toBeUndefined();
+  must("HSET d:1 size 5; HSET d:4 size 5");
+  settle();
+  expect(client.takeMessages()).toEqual(["OK"]);
+  expect((must("KEYS d:*") as string[]).toSorted()).toEqual(["d:1", "d:4"]);
+});
+
+test("a transaction deletes at once", () => {
+  must(`DEBUG POPULATE ${OTHER_KEYS}`);
+  expect(must("MULTI; FT.DROPINDEX i DD; DBSIZE; EXEC")).toEqual(["OK", OTHER_KEYS]);
+});
+
+test("the deletion ends when database 0 is replaced", () => {
+  must(`DEBUG POPULATE ${OTHER_KEYS}; SELECT 1; HSET d:1 size 1`);
+  const client = lineClient(node);
+  expect(client.ask("FT.DROPINDEX i DD")).toBeUndefined();
+  must("SWAPDB 0 1");
+  settle();
+  expect(client.takeMessages()).toEqual([expect.stringContaining("not all deleted")]);
+  expect(must("SELECT 0; KEYS *")).toEqual(["d:1"]);
+});
+
+test("a TEMPORARY index takes its documents along without DD", () => {
+  expect(must("FT.CREATE t TEMPORARY 9999 PREFIX 1 d:1 SCHEMA size NUMERIC; FT.DROPINDEX t; DBSIZE")).toBe(2);
+});
