@@ -2,6 +2,7 @@
 import { doubleMetaphone } from "double-metaphone";
 import { stem } from "porter2";
 import { DERIVED_MARKS } from "../../engine/search/model.ts";
+import { lowerAscii } from "../../resp/ascii.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import type { IndexDefinition } from "../definition/model.ts";
 
@@ -15,15 +16,17 @@ const DEFAULT_STOP_WORDS =
 
 const NON_ASCII = /[\x80-\xff]/;
 
-export const isAscii = (text: string): boolean => !NON_ASCII.test(text);
+const isAscii = (text: string): boolean => !NON_ASCII.test(text);
 
-/** Converts UTF-8 text to lower case. In text that is not valid UTF-8, only the ASCII letters change. */
-export function lowerCase(text: string): string {
+/** Converts UTF-8 text to lower case. Returns undefined if the text is not valid UTF-8. */
+export function lowerUtf8(text: string): string | undefined {
   if (isAscii(text)) return text.toLowerCase();
   // `toLowerCase` has a special form for a sigma at the end of a word, with which a prefix would not match.
-  const lower = mapUnicode(text, (unicode) => unicode.replaceAll("\u03a3", "\u03c3").toLowerCase());
-  return lower ?? text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+  return mapUnicode(text, (unicode) => unicode.replaceAll("\u03a3", "\u03c3").toLowerCase());
 }
+
+/** In text that is not valid UTF-8, only the ASCII letters change. */
+export const lowerCase = (text: string): string => lowerUtf8(text) ?? lowerAscii(text);
 
 /** Returns the form by which a SORTABLE field sorts. Unlike `lowerCase`, it expands letters such as the sharp s. */
 export const foldCase = (text: string): string =>

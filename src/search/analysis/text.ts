@@ -1,14 +1,18 @@
 // Splits the TEXT fields of one document into words, and collects the occurrences of their terms.
 import { type Occurrences, positionOf } from "../../engine/search/model.ts";
-import { byteText } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import type { TextField } from "../definition/model.ts";
-import { isAscii, lowerCase, phoneticTerm, stemTerm } from "./terms.ts";
+import { lowerCase, lowerUtf8, phoneticTerm, stemTerm } from "./terms.ts";
 
 /** A shorter word of a document has no stem, or no phonetic code. */
 const MIN_STEMMED_BYTES = 4;
 const MIN_PHONETIC_BYTES = 3;
 /** The share of a field's weight with which a stem counts. */
 const STEM_FACTOR = 0.2;
+/** Bounds the JavaScript heap. A long novel has about 30 000 distinct words and stems. */
+const MAX_TERMS = 250_000;
+/** The engine stores a length in 32 bits. */
+const MAX_LENGTH = 2 ** 32 - 1;
 
 const [LETTER, SEPARATOR, CONTROL, ESCAPE] = [0, 1, 2, 3];
 const SEPARATORS = " \t!\"#$%&'()*+,-./:;<=>?@[]^`{|}~";
@@ -28,8 +32,8 @@ function classOf(_: unknown, byte: number): number {
  */
 export function forEachWord(text: string, visit: (word: string) => void): void {
   const classes = (byteClasses ??= Uint8Array.from({ length: 256 }, classOf));
-  const isLowered = isAscii(text);
-  const input = isLowered ? text.toLowerCase() : text;
+  const lowered = lowerUtf8(text);
+  const input = lowered ?? text;
   for (let start = 0, end = 0; start < input.length; start = ++end) {
     let isPlain = true;
     for (; end < input.length; end++) {
@@ -39,21 +43,12 @@ export function forEachWord(text: string, visit: (word: string) => void): void {
       if (byteClass === ESCAPE) end++;
       isPlain = false;
     }
-    const word = isPlain ? input.slice(start, end) : unescape(input.slice(start, end), classes);
-    if (word !== "") visit(isLowered ? word : lowerCase(word));
+    const word = isPlain ? input.slice(start, end) : unescape(input.slice(start, end));
+    if (word !== "") visit(lowered === undefined ? lowerCase(word) : word);
   }
 }
 
-function unescape(word: string, classes: Uint8Array): string {
-  const bytes = new Uint8Array(word.length);
-  let length = 0;
-  for (let i = 0; i < word.length; i++) {
-    if (word[i] === "\\" && ++i === word.length) break;
-    const byte = word.charCodeAt(i);
-    if (byte >= 32 && classes[byte] !== CONTROL) bytes[length++] = byte;
-  }
-  return byteText(bytes, 0, length);
-}
+const unescape = (word: string): string => word.replace(/\\([^]?)/g, "$1").replace(/[^ -~\x80-\xff]/g, "");
 
 export class TermCollector {
   readonly terms = new Map<string, Occurrences>();
@@ -70,7 +65,7 @@ export class TermCollector {
     const addWord = (word: string): void => {
       if (this.stopWords.has(word)) return;
       this.#addTerm(word, mask, weight, ++position);
-      this.length += weight;
+      this.length = Math.min(this.length + weight, MAX_LENGTH);
       const stem = field.isStemmed && word.length >= MIN_STEMMED_BYTES ? stemTerm(word) : undefined;
       if (stem !== undefined && stem.slice(1) !== word) this.#addTerm(stem, mask, stemWeight, position);
       const code = field.isPhonetic && word.length >= MIN_PHONETIC_BYTES ? phoneticTerm(word) : undefined;
@@ -84,10 +79,13 @@ export class TermCollector {
 
   #addTerm(term: string, fields: number, frequency: number, position: number): void {
     const known = this.terms.get(term);
-    if (known === undefined) return void this.terms.set(term, { fields, frequency, positions: [position] });
-    known.fields = (known.fields | fields) >>> 0;
-    known.frequency += frequency;
-    known.positions.push(position);
+    if (known !== undefined) {
+      known.fields = (known.fields | fields) >>> 0;
+      known.frequency += frequency;
+      known.positions.push(position);
+    } else if (this.terms.size < MAX_TERMS)
+      this.terms.set(term, { fields, frequency, positions: [position] });
+    else throw new ReplyError(`A document is limited to ${MAX_TERMS} distinct terms`);
   }
 }
 

@@ -88,6 +88,13 @@ test("a word of three letters has a phonetic code", () => {
   ]);
 });
 
+test("a document may have 250 000 distinct terms", () => {
+  const text = Array.from({ length: 250_000 }, (_, i) => i).join(" ");
+  const schema = "SCHEMA a TEXT NOSTEM WEIGHT 1000000";
+  expect(collect(schema, [text, "0"]).length).toBe(2 ** 32 - 1);
+  expect(() => collect(schema, [text, "more"])).toThrow("250000 distinct terms");
+});
+
 test("tags are trimmed of ASCII spaces only", () => {
   const tags = (options: string, text: string): string[] =>
     tagsOf(define(`SCHEMA g TAG${options}`).fields[0] as TagField, [fromUnicode(text)]).map(toUnicode);
