@@ -116,7 +116,7 @@ export interface RequestPattern {
 /** Options for `restart`. */
 export interface RestartOptions {
   /**
-   * Saves a snapshot before the node stops, so that its keys and function libraries survive even if
+   * Saves a snapshot before the node stops, so that its keys, function libraries and search indexes survive even if
    * persistence is off. If the snapshot cannot be saved, `restart` rejects and the node keeps running.
    * `restart` also rejects if the node is already stopped and persistence is off. Default: false.
    */
@@ -289,8 +289,8 @@ export interface EmbeddedDeployment extends TlsAccess {
    */
   dashboard(): Promise<string>;
   /**
-   * Returns the nodes to the state of a fresh start, for the next test. Deletes the keys of all databases and the
-   * function libraries, undoes `CONFIG SET`, changes to users and injected faults, and clears statistics and
+   * Returns the nodes to the state of a fresh start, for the next test. Deletes the keys of all databases, the
+   * function libraries and the search indexes, undoes `CONFIG SET`, changes to users and injected faults, and clears statistics and
    * `ACL LOG`. Blocking commands time out. Clients of masters and replicas that use Pub/Sub, `MONITOR`,
    * `CLIENT TRACKING`, `MULTI` or `WATCH` are disconnected. Cached scripts are kept, because clients remember which
    * ones they have loaded. A server that started as a replica keeps its master's data. The clock is not changed.
@@ -312,7 +312,7 @@ export interface EmbeddedDeployment extends TlsAccess {
   /** The form for a test hook: `afterEach(server.reset)`. Ignores the argument that the runner passes. */
   reset(): Promise<void>;
   /**
-   * Saves the keys of all databases, the function libraries, the ACL users and the settings in memory, for
+   * Saves the keys of all databases, the function libraries, the search indexes, the ACL users and the settings in memory, for
    * `restore`. All nodes are saved at the same instant. Cached scripts, statistics, the topology, the clock and the
    * sentinels' own configuration are not saved.
    *
@@ -321,7 +321,7 @@ export interface EmbeddedDeployment extends TlsAccess {
    */
   snapshot(): Promise<Snapshot>;
   /**
-   * Replaces the keys, function libraries, ACL users and settings with those of the snapshot, in one step. Keys go
+   * Replaces the keys, function libraries, search indexes, ACL users and settings with those of the snapshot, in one step. Keys go
    * to the masters that own them now. Keys whose expiry time has passed are left out. Roles, slots, injected
    * faults, the clock, and the addresses and file names of nodes do not change. When `restore` resolves, the
    * running replicas have the data, and so have the AOF and the RDB file if persistence is on. With
@@ -468,8 +468,8 @@ export type ClusterEvent =
 /** Options for `reset`. */
 export interface ResetOptions {
   /**
-   * Only deletes the keys and undoes injected faults and topology changes. Keeps function libraries, `CONFIG SET`,
-   * `SENTINEL SET`, users, statistics, subscriptions and blocked commands. If the nodes have to restart, only function libraries
+   * Only deletes the keys and undoes injected faults and topology changes. Keeps function libraries, search indexes, `CONFIG SET`,
+   * `SENTINEL SET`, users, statistics, subscriptions and blocked commands. If the nodes have to restart, only function libraries, search indexes
    * and cached scripts are kept. Default: false.
    */
   readonly keepSetup?: boolean | undefined;

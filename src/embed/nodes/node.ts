@@ -21,6 +21,7 @@ import { DataFiles } from "./data-files.ts";
 import { librariesOf } from "./node-reset.ts";
 import type { PortClaim } from "./ports.ts";
 import { libraryLogin } from "./users.ts";
+import type { Catalog } from "../../search/catalog.ts";
 
 /** Interval for polling whether a shutdown has finished. */
 const POLL_INTERVAL_MS = 1;
@@ -107,6 +108,11 @@ export class EmbeddedNode {
   /** The node's Lua source code, which stays readable after the node has stopped. */
   get code(): Readonly<Record<"libraries" | "scripts", readonly Uint8Array[]>> {
     return { libraries: librariesOf(this.node), scripts: this.node.layers.execution.scripting.sources };
+  }
+
+  /** The definitions of the search indexes, which stay readable too. */
+  get catalog(): Catalog {
+    return this.node.layers.base.catalog;
   }
 
   get host(): string {

@@ -1,5 +1,5 @@
-// Replaces the keys and function libraries of a master with those of a snapshot. The master loads the RDB entries
-// directly, so no limit on commands applies. Its replicas and its AOF receive one transaction that has the same
+// Replaces the keys, function libraries and search indexes of a master with those of a snapshot. The master loads
+// the RDB entries directly, so no limit on commands applies. Its replicas and its AOF receive one transaction that has the same
 // effect. Unlike a full sync, that keeps the replication history, and no replica ever replies with LOADING.
 import { KeyspaceSink } from "../../rdb/keyspace-sink.ts";
 import type { RdbKey } from "../../rdb/sink.ts";
@@ -10,6 +10,7 @@ import { inDomain, replaceLibraries } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import type { Dataset } from "./dataset.ts";
 import { keyCommands } from "./key-commands.ts";
+import type { CatalogEntry } from "../../search/catalog.ts";
 
 /** Returns an error message if the keys do not fit in memory. The master then has no keys. */
 export function replaceData(
@@ -17,6 +18,7 @@ export function replaceData(
   dataset: Dataset,
   slots: readonly SlotRange[],
   libraries: readonly Uint8Array[],
+  indexes: readonly CatalogEntry[],
 ): string | undefined {
   const { changes, frame } = node.layers.writes;
   const { databases } = node.layers.persistence;
@@ -44,6 +46,7 @@ export function replaceData(
       failure = `the master on port ${node.port} is now empty: ${describeDataError(error)}`;
       flush();
     }
+    node.layers.base.catalog.replace(indexes, isPropagated ? "local" : "replayed");
     changes.endUnit();
     if (!isPropagated) databases.finishLoad();
   };

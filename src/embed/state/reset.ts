@@ -21,6 +21,8 @@ import type { EmbeddedNode } from "../nodes/node.ts";
 import { pollUntilMet, READY_TIMEOUT_MS } from "../nodes/readiness.ts";
 import type { Setup } from "./setup.ts";
 import type { Topology } from "./topology.ts";
+import { definitionsOf, IndexReplacement } from "./indexes.ts";
+import type { CatalogEntry } from "../../search/catalog.ts";
 
 /** If the nodes are not healthy within this time after an in-place reset, they are restarted. */
 const IN_PLACE_TIMEOUT_MS = 10_000;
@@ -57,7 +59,9 @@ export class Reset {
   async #resetInPlace(): Promise<boolean> {
     if (!this.#isIntact) return false;
     if (!this.keepsSetup && !this.#undoSetup()) return false;
-    for (const node of this.#running) this.#flush(node, this.keepsSetup ? undefined : []);
+    const indexesOf = this.#planIndexes();
+    for (const node of this.topology.nodes)
+      this.#flush(node.running, indexesOf(node), this.keepsSetup ? undefined : []);
     try {
       await this.#untilReady(IN_PLACE_TIMEOUT_MS);
     } catch {
@@ -86,6 +90,7 @@ export class Reset {
     const { keepsSetup, topology } = this;
     if (keepsSetup) await Promise.all(this.#running.map(unblockClients));
     const states = [...this.initial].map(([node, { users }]) => ({ node, users, code: node.code }));
+    const indexesOf = this.#planIndexes();
     await Promise.all(this.#running.map((node) => finishRequests(node, `the ${topology.name} was reset`)));
     this.requireStarted();
     await Promise.all(this.#all.map((node) => node.halt()));
@@ -93,15 +98,25 @@ export class Reset {
     await topology.startAgain();
     for (const { node, users, code } of states) {
       if (!keepsSetup) restoreUsers(node.running, users);
-      this.#flush(node.running, keepsSetup ? code.libraries : []);
+      this.#flush(node.running, indexesOf(node), keepsSetup ? code.libraries : []);
       loadScripts(node.running, code.scripts);
     }
     await this.#untilReady(READY_TIMEOUT_MS);
     topology.markInitial();
   }
 
-  #flush(node: Node, libraries: readonly Uint8Array[] | undefined): void {
-    if (this.topology.hasForeignMaster !== true) flushData(node, libraries);
+  /** Reads the search indexes of all nodes. The result returns the entries that a node has after the reset. */
+  #planIndexes(): (node: EmbeddedNode) => readonly CatalogEntry[] {
+    const { name, nodes } = this.topology;
+    const replacement = new IndexReplacement(nodes);
+    const keptOf = (node: EmbeddedNode) =>
+      this.keepsSetup ? definitionsOf(name === "cluster" ? nodes : [node]) : [];
+    const kept = new Map(nodes.map((node) => [node, keptOf(node)]));
+    return (node) => replacement.entriesFor(node.running, kept.get(node)!);
+  }
+
+  #flush(node: Node, indexes: readonly CatalogEntry[], libraries: readonly Uint8Array[] | undefined): void {
+    if (this.topology.hasForeignMaster !== true) flushData(node, indexes, libraries);
   }
 
   #untilReady(timeoutMs: number): Promise<void> {

@@ -1,5 +1,5 @@
-// Implements `restore()`. All checks come first. Then the settings, users, function libraries and keys of all nodes
-// change in one synchronous step, so no client can see a mixture of two states.
+// Implements `restore()`. All checks come first. Then the settings, users, function libraries, search indexes and
+// keys of all nodes change in one synchronous step, so no client can see a mixture of two states.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { countSlots } from "../../admin/node-view.ts";
 import { bitmapOf, hasSlot, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
@@ -11,6 +11,7 @@ import { persistData, replaceData } from "./replace-data.ts";
 import { applySettings, type Setup, transferSetup } from "./setup.ts";
 import { byKeyspace, type SavedKeyspace, type SavedState } from "./snapshot.ts";
 import type { Shard, Topology } from "./topology.ts";
+import { IndexReplacement } from "./indexes.ts";
 
 /** How long a restore waits for replicas that do not belong to the handle. Such a replica may be paused. */
 const FOREIGN_REPLICAS_TIMEOUT_MS = 10_000;
@@ -34,10 +35,13 @@ export class Restore {
       this.#findMismatch() ?? this.shards.map((shard) => this.#findObstacle(shard)).find(Boolean);
     if (obstacle !== undefined) throw new Error(`cannot restore the snapshot: ${obstacle}`);
     this.#restoreSetup();
+    const replacement = new IndexReplacement(this.topology.nodes);
     // A failure of one master does not stop the others, so that no node or file keeps the keys from before.
     const failures = this.shards.flatMap((shard) => {
-      const { dataset } = this.#keyspaceOf(shard);
-      return replaceData(shard.master.running, dataset, shard.slots, this.#librariesOf(shard)) ?? [];
+      const { dataset, indexes } = this.#keyspaceOf(shard);
+      const node = shard.master.running;
+      const entries = replacement.entriesFor(node, indexes);
+      return replaceData(node, dataset, shard.slots, this.#librariesOf(shard), entries) ?? [];
     });
     await this.#untilReplicated();
     this.requireStarted();

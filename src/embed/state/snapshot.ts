@@ -6,6 +6,8 @@ import { invalid } from "../validation/arguments.ts";
 import { Dataset } from "./dataset.ts";
 import { type Setup, setupOf } from "./setup.ts";
 import type { Shard, Topology } from "./topology.ts";
+import { definitionsOf } from "./indexes.ts";
+import type { IndexDefinition } from "../../search/definition/model.ts";
 
 /** What a node has apart from its keys. */
 export interface SavedNode {
@@ -15,6 +17,7 @@ export interface SavedNode {
 
 export interface SavedKeyspace {
   readonly dataset: Dataset;
+  readonly indexes: readonly IndexDefinition[];
   /** The first master. It stands in for the nodes that the snapshot does not know. */
   readonly model: SavedNode;
 }
@@ -43,6 +46,7 @@ export function takeSnapshot(
   }
   const keyspaces = byKeyspace(shards).map((group) => ({
     dataset: new Dataset(group),
+    indexes: definitionsOf(group.map(({ master }) => master)),
     model: nodes.get(group[0]!.master)!,
   }));
   const snapshot = Object.freeze({ type: "snapshot" as const });
