@@ -33,3 +33,6 @@ export function addCount<Key>(counts: Map<Key, number>, key: Key, increase = 1):
 /** Such as `2 function libraries`. */
 export const librariesText = (libraries: number): string =>
   `${grouped(libraries)} function ${libraries === 1 ? "library" : "libraries"}`;
+
+export const indexCountText = (value: number): string =>
+  `${grouped(value)} search ${value === 1 ? "index" : "indexes"}`;

@@ -20,10 +20,17 @@ const ARRAY_INTEGER = 1;
 const ARRAY_DOUBLE = 2;
 const ARRAY_SHORT_STRING = 3;
 
-/** Skips a module's fields up to the end opcode. Returns true if any field is a string. */
-export function* skipModuleFields(input: ValueParser): Parse<boolean> {
+/**
+ * Skips a module's fields up to the end opcode. Returns true if any field is a string.
+ * @param first the first opcode, if it has been read already
+ */
+export function* skipModuleFields(input: ValueParser, first?: number): Parse<boolean> {
   let hasStrings = false;
-  for (let opcode = yield* input.length(); opcode !== RDB_MODULE_END; opcode = yield* input.length()) {
+  for (
+    let opcode = first ?? (yield* input.length());
+    opcode !== RDB_MODULE_END;
+    opcode = yield* input.length()
+  ) {
     hasStrings ||= opcode === RDB_MODULE_TEXT;
     if (opcode === RDB_MODULE_TEXT) yield* input.skipString();
     else if (opcode === RDB_MODULE_INTEGER || opcode === MODULE_SIGNED_INTEGER) yield* input.length();

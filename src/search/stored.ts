@@ -1,15 +1,18 @@
 // Converts the entries of a catalog to and from their stored form (rdb/indexes/stored-index.ts).
+import { type SearchCommandSink, translateRediSearchCommand } from "../rdb/indexes/redisearch-commands.ts";
 import {
   formatIndex,
-  indexText,
+  type IndexChange,
   parseIndex,
   type StoredIndex,
-  UnsupportedSearchError,
+  unsupportedIndex,
+  type UnsupportedSearchError,
 } from "../rdb/indexes/stored-index.ts";
+import type { RdbCodec } from "../rdb/sink.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { onOneLine } from "../resp/words.ts";
-import type { CatalogEntry } from "./catalog.ts";
+import type { Catalog, CatalogEntry } from "./catalog.ts";
 import { parseDefinition } from "./definition/parse.ts";
 import { definitionWords } from "./definition/words.ts";
 
@@ -32,7 +35,7 @@ export function fromStored({ name, version, options }: StoredIndex): CatalogEntr
   } catch (error) {
     if (!(error instanceof ReplyError)) throw error;
     const reason = error.message.replace(/^ERR /, "").slice(0, MAX_REASON_LENGTH);
-    throw new UnsupportedSearchError(indexText(name), onOneLine(toUnicode(reason)));
+    throw unsupportedIndex(name, onOneLine(toUnicode(reason)));
   }
 }
 
@@ -41,3 +44,26 @@ export const encodeEntry = (entry: CatalogEntry): string => formatIndex(toStored
 
 /** Throws RdbError. */
 export const decodeEntry = (text: string): CatalogEntry => fromStored(parseIndex(text));
+
+/** Returns what a command of RediSearch's stream would change in the catalog. Throws RdbError. */
+export function changesOfRediSearch(
+  command: readonly string[],
+  catalog: Catalog,
+  codec: RdbCodec,
+  unsupported: (error: UnsupportedSearchError) => void,
+): IndexChange[] {
+  const changes: IndexChange[] = [];
+  const sink: SearchCommandSink = {
+    optionsOf(name) {
+      const entry = catalog.get(name);
+      return entry?.definition && toStored(entry).options;
+    },
+    hasField: (name, field) =>
+      catalog.get(name)?.definition?.fields.some((one) => one.name === field) === true,
+    index: (index) => void changes.push({ type: "store", index }),
+    remove: (name) => void changes.push({ type: "remove", name }),
+    unsupported,
+  };
+  translateRediSearchCommand(command, sink, codec);
+  return changes;
+}

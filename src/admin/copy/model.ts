@@ -1,6 +1,7 @@
 // The pipeline that backup, restore, import and verify share: a source yields keys, and a sink receives them.
 // Sources are in source/. The main sink, in target/, routes the keys by slot to a deployment.
 import { byteText } from "../../resp/byte-text.ts";
+import type { StoredIndex, UnsupportedSearchError } from "../../rdb/indexes/stored-index.ts";
 
 /** A key without its value. */
 export interface SourceKey {
@@ -40,6 +41,10 @@ export interface KeySink {
   wants(key: SourceKey): boolean;
   /** Receives the source code of a function library. Each shard of a cluster may report the same library. */
   library(code: Uint8Array): void;
+  /** Receives the definition or the tombstone of a search index. Each shard of a cluster may report the same. */
+  index?(index: StoredIndex): void;
+  /** Receives data of RediSearch that slotmesh cannot use. Default: the data is ignored. */
+  unsupportedSearch?(error: UnsupportedSearchError): void;
   string(key: SourceKey, value: Uint8Array): void;
   /** Receives a DUMP payload in the oldest RDB version that can hold the value. The sink owns the blocks. */
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void;

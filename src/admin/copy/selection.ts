@@ -6,9 +6,11 @@ import { addCount, count } from "../counts.ts";
 import { OperatorError } from "../operator-error.ts";
 import type { KeySink, PieceSink, PiecesType, SourceKey } from "./model.ts";
 import { isMarkerKey } from "./target/marker.ts";
+import type { StoredIndex, UnsupportedSearchError } from "../../rdb/indexes/stored-index.ts";
+import { SourceIndexes } from "./source/indexes.ts";
 
 export interface SelectionOptions {
-  /** A glob-style pattern, as in SCAN. With a pattern, function libraries are left out. Default: all keys. */
+  /** A glob-style pattern, as in SCAN. With a pattern, libraries and search indexes are left out. Default: all keys. */
   readonly match?: Uint8Array | undefined;
   /** Target databases by source database. Default: each key keeps its database. */
   readonly mappedDatabases?: ReadonlyMap<number, number>;
@@ -20,6 +22,7 @@ export interface SelectionOptions {
 export class Selection {
   /** The pattern for keys. Undefined if every key matches. */
   readonly pattern: Uint8Array | undefined;
+  /** Also applies to the search indexes. */
   readonly includesLibraries: boolean;
   readonly #glob: Glob | undefined;
 
@@ -87,11 +90,15 @@ export class SelectingSink implements KeySink {
   readonly skippedTypes = new Map<string, number>();
   /** True if the source has the marker key of an unfinished restore or import. */
   isUnfinished = false;
+  /** The search indexes stay here: a target can create them only when all shards have reported theirs. */
+  readonly indexes: SourceIndexes;
 
   constructor(
     private readonly selection: Selection,
     private readonly next: Omit<KeySink, "unsupported">,
-  ) {}
+  ) {
+    this.indexes = new SourceIndexes(selection.options.skipsUnsupported === true);
+  }
 
   wants(key: SourceKey): boolean {
     if (this.selection.includes(key.database, key.key)) return this.next.wants(this.#mapped(key));
@@ -101,6 +108,14 @@ export class SelectingSink implements KeySink {
 
   library(code: Uint8Array): void {
     if (this.selection.includesLibraries) this.next.library(code);
+  }
+
+  index(index: StoredIndex): void {
+    if (this.selection.includesLibraries) this.indexes.add(index);
+  }
+
+  unsupportedSearch(error: UnsupportedSearchError): void {
+    if (this.selection.includesLibraries) this.indexes.unsupported(error);
   }
 
   string(key: SourceKey, value: Uint8Array): void {

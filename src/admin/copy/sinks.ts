@@ -25,6 +25,8 @@ export function overrideSink(sink: KeySink, overrides: Partial<KeySink>): KeySin
   return {
     wants: (key) => sink.wants(key),
     library: (code) => sink.library(code),
+    index: (index) => sink.index?.(index),
+    unsupportedSearch: (error) => sink.unsupportedSearch?.(error),
     string: (key, value) => sink.string(key, value),
     payload: (key, blocks) => sink.payload(key, blocks),
     pieces: (key, type) => sink.pieces(key, type),

@@ -8,23 +8,26 @@ import {
 import { byteText } from "../../resp/byte-text.ts";
 import { RdbError } from "../errors.ts";
 import type { RdbCodec } from "../sink.ts";
+import { skipModuleFields } from "../skipped-values.ts";
 import type { Parse, ValueParser } from "../value-parser.ts";
 
 /** Limits the memory that a false length can claim. */
 const MAX_TEXT_BYTES = 1 << 20;
 
+/** The fields are intact, but not as expected, so `skipRest` can still find their end. */
+export class LayoutError extends RdbError {}
+
 /** All methods throw RdbError. */
 export class ModuleFields {
-  readonly #codec: RdbCodec;
+  /** An unexpected opcode, whose data has not been read. */
+  #pendingOpcode: number | undefined;
 
   /** @param version the encoding version of the module's type */
   constructor(
     private readonly input: ValueParser,
-    codec: RdbCodec,
+    private readonly codec: RdbCodec,
     readonly version: number,
-  ) {
-    this.#codec = { ...codec, longestString: MAX_TEXT_BYTES };
-  }
+  ) {}
 
   *integer(): Parse<number> {
     yield* this.#expect(RDB_MODULE_INTEGER);
@@ -44,7 +47,12 @@ export class ModuleFields {
   /** Returns a byte string. */
   *text(): Parse<string> {
     yield* this.#expect(RDB_MODULE_TEXT);
-    return byteText(yield* this.input.string(this.#codec));
+    const head = yield* this.input.stringHead();
+    if ("integer" in head) return String(head.integer);
+    if (Math.max(head.length, head.packedLength ?? 0) <= MAX_TEXT_BYTES)
+      return byteText(yield* this.input.text(head, this.codec));
+    yield* this.input.stream(head.packedLength ?? head.length);
+    throw new LayoutError(`a text has ${head.length} bytes`);
   }
 
   /** Reads a text that was saved with its terminating zero. */
@@ -68,8 +76,15 @@ export class ModuleFields {
     return this.#expect(RDB_MODULE_END);
   }
 
+  /** Continues to the end of the data after a LayoutError. */
+  *skipRest(): Parse {
+    yield* skipModuleFields(this.input, this.#pendingOpcode);
+  }
+
   *#expect(opcode: number): Parse {
     const found = yield* this.input.length();
-    if (found !== opcode) throw new RdbError(`a module's data has opcode ${found} instead of ${opcode}`);
+    if (found === opcode) return;
+    this.#pendingOpcode = found;
+    throw new LayoutError(`a field has opcode ${found} instead of ${opcode}`);
   }
 }

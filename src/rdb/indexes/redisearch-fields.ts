@@ -1,9 +1,8 @@
 // Converts a field of a RediSearch index to the arguments of FT.CREATE.
 //
 //   | name | path, if it differs | type | options | sort position | the parameters of the type |
-import { RdbError } from "../errors.ts";
 import type { Parse } from "../value-parser.ts";
-import type { ModuleFields } from "./module-fields.ts";
+import { LayoutError, type ModuleFields } from "./module-fields.ts";
 
 /** The first encoding version with each addition. */
 export const SINCE = {
@@ -101,6 +100,6 @@ function* readVector(input: ModuleFields): Parse<string[]> {
 }
 
 function known(name: string | undefined, what: string): string {
-  if (name === undefined) throw new RdbError(`a search index has an unknown ${what}`);
+  if (name === undefined) throw new LayoutError(`a search index has an unknown ${what}`);
   return name;
 }

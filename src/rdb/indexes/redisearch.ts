@@ -4,18 +4,12 @@
 //   ft_index0   | count | per index: name, flags, fields, key rule, stop words, synonyms, timeout, aliases |
 //   scdtype00   | count | per spelling dictionary: name, count, per term: text, score |
 import { bytesOf } from "../../resp/byte-text.ts";
-import { quoteIfNeeded } from "../../resp/words.ts";
 import { RdbError } from "../errors.ts";
 import type { RdbCodec } from "../sink.ts";
 import { type Parse, ValueParser } from "../value-parser.ts";
-import { ModuleFields } from "./module-fields.ts";
+import { LayoutError, ModuleFields } from "./module-fields.ts";
 import { counted, readField, SINCE } from "./redisearch-fields.ts";
-import {
-  indexText,
-  type StoredIndex,
-  unsupportedFeature,
-  type UnsupportedSearchError,
-} from "./stored-index.ts";
+import { nameText, type StoredIndex, unsupportedIndex, UnsupportedSearchError } from "./stored-index.ts";
 
 const NEWEST_VERSION = 27;
 
@@ -43,11 +37,16 @@ export interface SearchDataSink {
 }
 
 export const unsupportedAlias = (alias: string): UnsupportedSearchError =>
-  unsupportedFeature(`search alias ${quoteIfNeeded(alias.slice(0, 100))}`, "aliases (FT.ALIASADD)");
+  new UnsupportedSearchError(`search alias ${nameText(alias)}`, "aliases (FT.ALIASADD) are not supported");
 export const unsupportedDictionary = (name: string): UnsupportedSearchError =>
-  unsupportedFeature(`search dictionary ${quoteIfNeeded(name.slice(0, 100))}`, "dictionaries (FT.DICTADD)");
+  new UnsupportedSearchError(
+    `search dictionary ${nameText(name)}`,
+    "dictionaries (FT.DICTADD) are not supported",
+  );
 export const unsupportedSynonyms = (index: string): UnsupportedSearchError =>
-  unsupportedFeature(indexText(index), "synonyms (FT.SYNUPDATE)");
+  unsupportedIndex(index, "synonyms (FT.SYNUPDATE) are not supported");
+const unreadable = (reason: string): UnsupportedSearchError =>
+  new UnsupportedSearchError("data of RediSearch", reason);
 
 /**
  * RediSearch's definitions have no version, so this one derives from the text. Nodes that load the same definition
@@ -69,10 +68,16 @@ export function searchDataParser(
   if (!isIndexes && typeName !== "scdtype00") return undefined;
   return new ValueParser(function* (parser) {
     const input = new ModuleFields(parser, codec, version);
-    yield* input.skipIntegers(1); // whether the data precedes or follows the keys
-    for (let left = yield* input.integer(); left > 0; left--)
-      yield* isIndexes ? readIndex(input, codec, sink) : readDictionary(input, sink);
-    yield* input.end();
+    try {
+      yield* input.skipIntegers(1); // whether the data precedes or follows the keys
+      for (let left = yield* input.integer(); left > 0; left--)
+        yield* isIndexes ? readIndex(input, codec, sink) : readDictionary(input, sink);
+      yield* input.end();
+    } catch (error) {
+      if (!(error instanceof LayoutError)) throw error;
+      sink.unsupported(unreadable(error.message));
+      yield* input.skipRest();
+    }
   });
 }
 
@@ -83,7 +88,7 @@ export function readSerializedIndex(
   codec: RdbCodec,
   sink: SearchDataSink,
 ): void {
-  if (!isKnownVersion(version)) throw unsupportedFeature("a search index", `its encoding (${version})`);
+  if (!isKnownVersion(version)) return sink.unsupported(unreadable(`encoding ${version} is not supported`));
   const parser = new ValueParser((input) => readIndex(new ModuleFields(input, codec, version), codec, sink));
   parser.feed(bytes);
   if (parser.needed > 0) throw new RdbError("the definition of a search index is truncated");
@@ -108,7 +113,8 @@ function* readIndex(input: ModuleFields, codec: RdbCodec, sink: SearchDataSink):
     "SCHEMA",
     ...fields.flat(),
   ];
-  if (!rule.isEnglish) sink.unsupported(unsupportedFeature(indexText(name), "a LANGUAGE other than english"));
+  if (!rule.isEnglish)
+    sink.unsupported(unsupportedIndex(name, "a LANGUAGE other than english is not supported"));
   else if (synonyms.length > 0) sink.unsupported(unsupportedSynonyms(name));
   else sink.index(unversionedIndex(name, options, codec));
   for (const alias of aliases) sink.unsupported(unsupportedAlias(alias));

@@ -8,8 +8,9 @@
 //
 //   ECHO slotmesh:index LINE     stores the entry, whatever its version
 //   ECHO slotmesh:unindex NAME   removes the entry without a tombstone
+import { bytesOf } from "../../resp/byte-text.ts";
 import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
-import { RdbError, UnsupportedDataError } from "../errors.ts";
+import { keyText, RdbError, UnsupportedDataError } from "../errors.ts";
 
 /** Name of the AUX field. */
 export const INDEX_FIELD = "slotmesh-index";
@@ -55,17 +56,32 @@ export function parseIndexChange(text: string): IndexChange | undefined {
 
 /** Search data that slotmesh cannot use: an index with an unsupported option, an alias or a dictionary. */
 export class UnsupportedSearchError extends UnsupportedDataError {
-  /** @param subject such as "search index books" */
+  /**
+   * @param subject such as "search index books"
+   * @param indexName set if the subject is an index
+   */
   constructor(
     readonly subject: string,
     readonly reason: string,
+    readonly indexName?: string,
   ) {
     super(`cannot load ${subject}: ${reason}`);
   }
 }
 
-export const indexText = (name: string): string => `search index ${quoteIfNeeded(name.slice(0, 100))}`;
+const MAX_SHOWN_NAMES = 10;
 
-/** @param feature such as "synonyms" */
-export const unsupportedFeature = (subject: string, feature: string): UnsupportedSearchError =>
-  new UnsupportedSearchError(subject, `slotmesh does not support ${feature}`);
+/** Formats a name for a message: escaped, and truncated. */
+export const nameText = (name: string): string => keyText(bytesOf(name));
+
+export const indexText = (name: string): string => `search index ${nameText(name)}`;
+
+/** Such as "search indexes books, users". */
+export function indexesText(names: readonly string[]): string {
+  const rest = names.length > MAX_SHOWN_NAMES ? ` and ${names.length - MAX_SHOWN_NAMES} more` : "";
+  const noun = names.length === 1 ? "index" : "indexes";
+  return `search ${noun} ${names.slice(0, MAX_SHOWN_NAMES).map(nameText).join(", ")}${rest}`;
+}
+
+export const unsupportedIndex = (name: string, reason: string): UnsupportedSearchError =>
+  new UnsupportedSearchError(indexText(name), reason, name);

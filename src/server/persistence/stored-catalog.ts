@@ -1,6 +1,6 @@
 // Saves, loads, logs and replays the definitions of the search indexes.
 import { UNRELATED_SLOT } from "../../log/mutation-log.ts";
-import { parseRediSearchRecord, translateRediSearchCommand } from "../../rdb/indexes/redisearch-commands.ts";
+import { parseRediSearchRecord } from "../../rdb/indexes/redisearch-commands.ts";
 import {
   formatIndexChange,
   type IndexChange,
@@ -10,7 +10,7 @@ import {
 import type { IndexLoader } from "../../rdb/keyspace-sink.ts";
 import type { RdbCodec } from "../../rdb/sink.ts";
 import type { Catalog, CatalogEntry } from "../../search/catalog.ts";
-import { fromStored, toStored } from "../../search/stored.ts";
+import { changesOfRediSearch, fromStored, toStored } from "../../search/stored.ts";
 import type { Changes } from "../writes/changes.ts";
 
 export class StoredCatalog {
@@ -54,25 +54,8 @@ export class StoredCatalog {
     const change = parseIndexChange(record);
     if (change !== undefined) return this.#apply(change);
     const command = parseRediSearchRecord(record);
-    if (command !== undefined) this.#replayRediSearch(command);
-  }
-
-  #replayRediSearch(command: readonly string[]): void {
-    const { catalog } = this;
-    const sink = {
-      optionsOf(name: string): readonly string[] | undefined {
-        const entry = catalog.get(name);
-        return entry?.definition && toStored(entry).options;
-      },
-      hasField: (name: string, field: string): boolean =>
-        catalog.get(name)?.definition?.fields.some((one) => one.name === field) === true,
-      index: (index: StoredIndex): void => this.#apply({ type: "store", index }),
-      remove: (name: string): void => this.#apply({ type: "remove", name }),
-      unsupported(error: Error): never {
-        throw error;
-      },
-    };
-    translateRediSearchCommand(command, sink, this.codec);
+    if (command === undefined) return;
+    for (const each of changesOfRediSearch(command, this.catalog, this.codec, refuse)) this.#apply(each);
   }
 
   #apply(change: IndexChange): void {
@@ -85,4 +68,8 @@ export class StoredCatalog {
   #log(change: IndexChange): void {
     this.changes.logControlWrite(formatIndexChange(change), UNRELATED_SLOT);
   }
+}
+
+function refuse(error: Error): never {
+  throw error;
 }

@@ -65,6 +65,8 @@ export interface ImportReport extends PlanReport {
   /** The keys that the first copy has written. */
   readonly keys: number;
   readonly libraries: number;
+  /** The search indexes that the first copy has created. */
+  readonly indexes: number;
   /** The number of skipped keys, by the description of their unsupported type. */
   readonly unsupportedKeys: Readonly<Record<string, number>>;
   /** The duration of the first copy. */

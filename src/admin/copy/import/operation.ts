@@ -1,6 +1,6 @@
 // Imports a live deployment into another: plan, first copy, optional following, and count check.
 import { monotonicMs } from "../../../io/clock.ts";
-import { sum } from "../../counts.ts";
+import { indexCountText, sum } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { followUntilStopped, type LoopOptions } from "../follow/loop.ts";
@@ -23,6 +23,7 @@ import type { ImportOptions, ImportReport, PlanReport } from "./model.ts";
 import { refuseVisibleMarker } from "./overlap.ts";
 import { type ImportPlan, planImport } from "./plan.ts";
 import { emptyTarget } from "./rerun.ts";
+import { TargetIndexes } from "../target/indexes.ts";
 
 const AFTER_RELEASE =
   "Clients may be using the target, because it has been safe to switch. A new import therefore needs an empty target or --replace.";
@@ -67,7 +68,8 @@ export async function importData(
 class ImportRun {
   readonly #sink: SelectingSink;
   readonly #meter: Meter;
-  #firstCopy = { keys: 0, libraries: 0, elapsedMs: 0 };
+  readonly #indexes: TargetIndexes;
+  #firstCopy = { keys: 0, libraries: 0, indexes: 0, elapsedMs: 0 };
 
   constructor(
     private readonly plan: ImportPlan,
@@ -77,6 +79,7 @@ class ImportRun {
   ) {
     this.#sink = new SelectingSink(plan.selection, writer);
     this.#meter = new Meter(this.#sink);
+    this.#indexes = new TargetIndexes(plan.target, this.#sink.indexes, options.replaces === true);
   }
 
   async run(): Promise<Omit<ImportReport, Exclude<keyof PlanReport, "warnings">>> {
@@ -102,7 +105,7 @@ class ImportRun {
     const selectedKeys = writer.keys + writer.expiredKeys + sum(this.#sink.skippedTypes.values());
     const warnings = new Set([...plan.warnings, ...plan.selection.matchWarnings(selectedKeys)]);
     if (this.#sink.isUnfinished) warnings.add(UNFINISHED_SOURCE);
-    return [...warnings];
+    return [...warnings, ...this.#sink.indexes.skipped, ...this.#indexes.warnings];
   }
 
   async #copyOnce(): Promise<CountComparison> {
@@ -144,6 +147,7 @@ class ImportRun {
       ...plan,
       sink: this.#meter.sink,
       writer,
+      indexes: this.#indexes,
       largeValueBytes: this.options.largeValueBytes,
       hasOtherKeys: !destination.wasEmpty,
       mayPrune: () => plan.prunes && !destination.isReleased,
@@ -187,9 +191,12 @@ class ImportRun {
       obstacle: plan.method === "psync" && meter.keys === 0 ? AWAITING_SNAPSHOT : undefined,
     });
     await withProgress(dialogue, "importing", position, () => copied.then(() => writer.flushed()));
+    await this.#indexes.update();
+    const indexes = this.#indexes.count;
     const elapsedMs = Math.round(monotonicMs() - startedAtMs);
-    this.#firstCopy = { keys: writer.keys, libraries: writer.libraries, elapsedMs };
+    this.#firstCopy = { keys: writer.keys, libraries: writer.libraries, indexes, elapsedMs };
     dialogue.printLine(`Imported ${rateText(position(), elapsedMs)}.`);
+    if (indexes > 0) dialogue.printLine(`Created ${indexCountText(indexes)}.`);
   }
 
   async #finish(expected: ExpectedKeys): Promise<CountCheck> {

@@ -24,6 +24,9 @@ import { refuseSharedKeys } from "./merged-keys.ts";
 import type { ImportOptions, Method, Sides } from "./model.ts";
 import { refuseOverlap } from "./overlap.ts";
 import { checkRerun } from "./rerun.ts";
+import { indexesLeftOut, readIndexNames } from "../source/live/indexes.ts";
+import { requireSearch } from "../target/indexes.ts";
+import { indexesText } from "../../../rdb/indexes/stored-index.ts";
 
 export interface ImportPlan extends Sides {
   readonly method: Method;
@@ -47,7 +50,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   if (tracks) await requireTracking(source);
   else if (options.follow !== undefined) await requireFollowable(source);
   const census = await takeCensus(source);
-  const { needs, isDenied, isListed } = await withLiveMasters(source, (masters) =>
+  const { needs, isDenied, isListed, indexNames } = await withLiveMasters(source, (masters) =>
     estimateNeeds(masters, census, selection, method),
   );
   const fingerprint = fingerprintOf(options.source, selection);
@@ -62,6 +65,8 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
       operation: "import",
     },
   );
+  const copiesIndexes = method === "psync" && indexNames.length > 0;
+  if (copiesIndexes && selection.options.skipsUnsupported !== true) await requireSearch(target, indexNames);
   const { wasEmpty } = destination;
   if (prunes && !wasEmpty)
     throw new OperatorError("--prune needs a target that was empty before the import.");
@@ -86,11 +91,13 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const keys = sum(needs.keysByDatabase.values());
   const warnings = [
     ...(method === "scan" ? denials : []),
+    ...(method === "scan" && indexNames.length > 0 ? [indexesLeftOut(indexNames)] : []),
     ...(isListed ? selection.matchWarnings(keys) : []),
   ];
   const lines = [
     `Import ${census.isCounted ? `about ${count(keys, "key")}` : "the keys"} from ${deploymentText(source)} into ${deploymentText(target)}.`,
     `Method: ${reason}. The source's data is not changed.`,
+    ...(copiesIndexes ? [`Create the ${indexesText(indexNames)}.`] : []),
     ...selection.databaseLines(),
     ...destination.planLines,
     ...(prunes ? ["With --prune, the target's keys that the source lacks may be deleted."] : []),
@@ -130,7 +137,7 @@ async function estimateNeeds(
   census: Census,
   selection: Selection,
   method: Method,
-): Promise<{ needs: Needs; isDenied: boolean; isListed: boolean }> {
+): Promise<{ needs: Needs; isDenied: boolean; isListed: boolean; indexNames: readonly string[] }> {
   const keysByDatabase = new Map<number, number>();
   const counts = await countSelected(masters, census, selection).catch((error: unknown) => {
     // The user of a replica may run nothing but PSYNC. The target then refuses a database when its first key arrives.
@@ -152,6 +159,7 @@ async function estimateNeeds(
     needs: { keysByDatabase, bytes, libraries },
     isDenied: found === undefined,
     isListed: counts !== undefined,
+    indexNames: (selection.includesLibraries ? await readIndexNames(masters.all) : undefined) ?? [],
   };
 }
 

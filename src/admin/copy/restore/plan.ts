@@ -4,6 +4,7 @@ import { sizeText } from "../../reshard/texts.ts";
 import { type Deployment, deploymentText } from "../deployment.ts";
 import type { Selection } from "../selection.ts";
 import type { SourceCheck } from "./source-check.ts";
+import { indexesText } from "../../../rdb/indexes/stored-index.ts";
 
 export function planLines(
   source: string,
@@ -13,10 +14,12 @@ export function planLines(
 ): string[] {
   const { keys, expiredKeys, libraries, bytes } = check.needs;
   const functions = libraries.size > 0 ? ` and ${librariesText(libraries.size)}` : "";
+  const indexNames = check.indexes.definitions.map(({ name }) => name);
   const lines = [
     `Source: ${source}`,
     `Target: ${deploymentText(target)}`,
     `Restore ${count(keys - expiredKeys, "key")} (${sizeText(bytes)})${functions}.`,
+    ...(indexNames.length > 0 ? [`Create the ${indexesText(indexNames)}.`] : []),
     ...selection.databaseLines(),
   ];
   for (const [database, selected] of check.keysByDatabase) {

@@ -3,7 +3,7 @@
 import type { Target } from "../../../client/resp-client.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../../io/disk.ts";
-import { count, librariesText } from "../../counts.ts";
+import { count, indexCountText, librariesText } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { surveyDeployment } from "../deployment.ts";
@@ -18,6 +18,7 @@ import { RERUN } from "../target/routing/errors.ts";
 import type { TargetWriter } from "../target/writer.ts";
 import { planLines } from "./plan.ts";
 import { checkSource, sourceWarnings } from "./source-check.ts";
+import { requireSearch, TargetIndexes } from "../target/indexes.ts";
 
 export interface RestoreOptions {
   /** A backup directory or an RDB file. */
@@ -39,6 +40,8 @@ export interface RestoreReport {
   readonly dryRun: boolean;
   readonly keys: number;
   readonly libraries: number;
+  /** The search indexes that were created. */
+  readonly indexes: number;
   /** The keys that had expired before they could be written. */
   readonly expiredKeys: number;
   /** The keys that `--match` or `--skip-db` has left out. */
@@ -73,12 +76,15 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
     fingerprint,
     operation: "restore",
   });
+  const indexNames = check.indexes.definitions.map(({ name }) => name);
+  if (!check.indexes.skipsUnsupported) await requireSearch(deployment, indexNames);
   const warnings = sourceWarnings(check, selection);
   const planned: RestoreReport = {
     ok: true,
     dryRun: true,
     keys: needs.keys - needs.expiredKeys,
     libraries: needs.libraries.size,
+    indexes: indexNames.length,
     expiredKeys: needs.expiredKeys,
     unselectedKeys: check.unselectedKeys,
     unsupportedKeys: Object.fromEntries(check.skippedTypes),
@@ -95,7 +101,9 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
   const confirmedAtMs = monotonicMs();
   dialogue.interruptMessage = () => `The restore was interrupted. ${PARTIAL}`;
   const writer = await destination.begin();
-  await load(source, needs.bytes, selection, writer, dialogue);
+  const indexes = new TargetIndexes(deployment, check.indexes, replaces);
+  await load(source, needs.bytes, selection, { writer, indexes }, dialogue);
+  warnings.push(...indexes.warnings);
   // The target's clock decides which keys have expired. The first pass, not the writer, supplies the total.
   const countCheck = await destination.finish(needs.keys - writer.expiredKeys);
   dialogue.interruptMessage = undefined;
@@ -105,6 +113,7 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
   dialogue.printLine(
     `Restored ${rateText({ keys, bytes: needs.bytes }, elapsedMs)}${libraries > 0 ? `, and ${librariesText(libraries)}` : ""}.`,
   );
+  if (indexes.count > 0) dialogue.printLine(`Created ${indexCountText(indexes.count)}.`);
   if (expiredKeys > 0) dialogue.printLine(`Skipped ${count(expiredKeys, "key")} that had expired.`);
   for (const line of [...check.skippedLines(), countCheck.text, ...warnings.map(warningLine)])
     dialogue.printLine(line);
@@ -114,6 +123,7 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
     dryRun: false,
     keys,
     libraries,
+    indexes: indexes.count,
     expiredKeys,
     countCheck,
     elapsedMs,
@@ -125,7 +135,7 @@ async function load(
   source: KeySource,
   plannedBytes: number,
   selection: Selection,
-  writer: TargetWriter,
+  { writer, indexes }: { readonly writer: TargetWriter; readonly indexes: TargetIndexes },
   dialogue: Dialogue,
 ): Promise<void> {
   const position = () => ({
@@ -137,6 +147,7 @@ async function load(
     await withProgress(dialogue, "restoring", position, async () => {
       await source.read(new SelectingSink(selection, writer));
       await writer.flushed();
+      await indexes.update();
     });
   } catch (error) {
     writer.close();

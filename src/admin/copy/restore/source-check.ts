@@ -37,6 +37,7 @@ export class SourceCheck extends SelectingSink {
 export const sourceWarnings = (check: SourceCheck, selection: Selection): string[] => [
   ...(check.isUnfinished ? [UNFINISHED_SOURCE] : []),
   ...selection.matchWarnings(sum(check.keysByDatabase.values())),
+  ...check.indexes.skipped,
 ];
 
 /** Rejects if the source is damaged, has unsupported data, or has keys that would overwrite each other. */

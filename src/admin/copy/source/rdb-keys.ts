@@ -83,6 +83,8 @@ export class RdbKeys {
     return {
       aux: () => {},
       library: (code) => sink.library(code),
+      index: (index) => sink.index?.(index),
+      unsupportedSearch: (error) => sink.unsupportedSearch?.(error),
       string: (key, value) => {
         if (this.#isWanted(key)) sink.string(key, value);
       },
@@ -117,8 +119,8 @@ export class RdbKeys {
   }
 
   /**
-   * The modules that are built into Redis 8 write a few numbers even if they were never used. Real content, such as
-   * the definition of an index, includes names. It is reported like a key that has the name of the module's type.
+   * The modules that are built into Redis 8 write a few numbers even if they were never used. Real content
+   * includes names. It is reported like a key that has the name of the module's type.
    */
   *#moduleAux(input: ValueParser, typeName: string): Parse {
     if (!(yield* skipModuleFields(input))) return;

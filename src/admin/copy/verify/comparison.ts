@@ -15,6 +15,7 @@ import type { KeyDifference, LibraryDifference, Outcome, Side, SideName } from "
 import { PayloadDigester } from "./payloads.ts";
 import { Periods } from "./periods.ts";
 import { SideSink } from "./side-sink.ts";
+import { compareIndexes } from "./indexes.ts";
 
 const SIDE_NAMES = ["A", "B"] as const;
 const PASS_BUDGET_BYTES = 16 * 2 ** 20;
@@ -98,6 +99,10 @@ export class Comparison {
       differingKeys,
       isCountExact: buckets.differing().length === 0,
       libraries: await this.#compareLibraries(libraries),
+      indexes: compareIndexes(
+        this.sides,
+        perSide((side) => sinks[side].indexes),
+      ),
       expiryToleranceMs: this.#toleranceMs,
     };
   }

@@ -11,9 +11,13 @@ export interface Side {
   readonly description: string;
   /** The node IDs of a cluster's masters, or the address of a single server. Undefined for stored data. */
   readonly masters?: readonly string[];
+  /** True for a live deployment that is not slotmesh. */
+  readonly isForeign?: boolean;
   /** The facts that a live source reports are valid after a read. */
   readonly source: KeySource & Partial<ScanSource>;
   readonly selection: Selection;
+  /** The search indexes of a live side. Undefined if the side denies FT._LIST. */
+  readonly indexNames?: readonly string[] | undefined;
   /** The memory that the selected keys of a live side use, if known. */
   readonly datasetBytes?: number;
   /** Passes the current values of some keys to the sink. Undefined for stored data. */
@@ -58,6 +62,18 @@ export interface LibraryDifference {
   readonly kind: `missing in ${SideName}` | "code" | "uneven in B";
 }
 
+export interface IndexDifference {
+  /** A byte string. */
+  readonly name: string;
+  readonly kind: `missing in ${SideName}` | "definition";
+}
+
+export interface IndexComparison {
+  readonly differences: readonly IndexDifference[];
+  /** What the comparison could not cover. */
+  readonly notes: readonly string[];
+}
+
 export interface SideCounts {
   readonly keys: number;
   /** The keys that expired before or during the comparison, so that the other side may lack them. */
@@ -79,6 +95,7 @@ export interface Outcome {
   readonly isCountExact: boolean;
   /** Empty if a side does not reveal its libraries. */
   readonly libraries: readonly LibraryDifference[];
+  readonly indexes: IndexComparison;
   /** The greatest difference between two expiry times that count as equal. */
   readonly expiryToleranceMs: number;
 }

@@ -1,10 +1,18 @@
 // Presents the outcome of `verify`, as a report for `--json` and as text.
 import { quoteIfNeeded } from "../../../resp/words.ts";
-import { count, librariesText, sum } from "../../counts.ts";
+import { count, indexCountText, librariesText, sum } from "../../counts.ts";
 import { escapeBytes } from "../../keys/key-text.ts";
 import { columns } from "../../table.ts";
 import { MARKER_NAME } from "../target/marker.ts";
-import type { DifferenceKind, LibraryDifference, Outcome, Side, SideCounts, SideName } from "./model.ts";
+import type {
+  DifferenceKind,
+  IndexDifference,
+  LibraryDifference,
+  Outcome,
+  Side,
+  SideCounts,
+  SideName,
+} from "./model.ts";
 
 /** The text truncates longer keys. The report does not. */
 const MAX_SHOWN_KEY_BYTES = 200;
@@ -33,14 +41,15 @@ export interface VerifyReport {
     readonly kind: DifferenceKind;
   }[];
   readonly libraryDifferences: readonly LibraryDifference[];
+  readonly indexDifferences: readonly IndexDifference[];
   /** The greatest difference between two expiry times that count as equal. */
   readonly expiryToleranceMs: number;
   readonly notes: readonly string[];
   readonly elapsedMs: number;
 }
 
-export const isEqual = ({ differingKeys, libraries }: Outcome): boolean =>
-  differingKeys + libraries.length === 0;
+export const isEqual = ({ differingKeys, libraries, indexes }: Outcome): boolean =>
+  differingKeys + libraries.length + indexes.differences.length === 0;
 
 export function sideReport(
   description: string,
@@ -63,10 +72,11 @@ export function countLines({ counts }: Outcome): string[] {
   return lines;
 }
 
-export function differenceLines({ listedKeys, libraries }: Outcome): string[] {
+export function differenceLines({ listedKeys, libraries, indexes }: Outcome): string[] {
   return columns([
     ...listedKeys.map(({ database, key, kind }) => [kind, `db ${database}`, shownKey(key)]),
     ...libraries.map(({ name, kind }) => [kind, "library", name]),
+    ...indexes.differences.map(({ name, kind }) => [kind, "index", shownKey(name)]),
   ]);
 }
 
@@ -82,7 +92,7 @@ function matchWarnings({ selection }: Side, { A, B }: Outcome["counts"]): string
 /** Explains the marker key, and states what the comparison could not cover. */
 export function noteLines(
   sides: Record<SideName, Side>,
-  { counts, unfinishedSides, expiryToleranceMs }: Outcome,
+  { counts, unfinishedSides, indexes, expiryToleranceMs }: Outcome,
 ): string[] {
   const notes = unfinishedSides.map(
     (side) =>
@@ -103,17 +113,18 @@ export function noteLines(
     notes.push(
       `A server does not allow PEXPIRETIME, so expiry times within ${expiryToleranceMs / 1000} s count as equal.`,
     );
-  return [...notes, ...matchWarnings(sides.A, counts)];
+  return [...notes, ...indexes.notes, ...matchWarnings(sides.A, counts)];
 }
 
 export function verdictLine({ A, B }: Record<SideName, Side>, outcome: Outcome): string {
   const isPartial = [A, B].some(({ source }) => (source.warnings?.size ?? 0) > 0);
   if (isEqual(outcome) && matchWarnings(A, outcome.counts).length > 0) return "Nothing was compared.";
   if (isEqual(outcome)) return `A and B are equal${isPartial ? ", as far as the users may read them" : ""}.`;
-  const { differingKeys, isCountExact, listedKeys, libraries } = outcome;
+  const { differingKeys, isCountExact, listedKeys, libraries, indexes } = outcome;
   const subjects = [
     ...(differingKeys > 0 ? [`${isCountExact ? "" : "at least "}${count(differingKeys, "key")}`] : []),
     ...(libraries.length > 0 ? [librariesText(libraries.length)] : []),
+    ...(indexes.differences.length > 0 ? [indexCountText(indexes.differences.length)] : []),
   ];
   const isListComplete = isCountExact && listedKeys.length === differingKeys;
   const hint = isListComplete

@@ -11,6 +11,7 @@ import { scanSource } from "../source/scan.ts";
 import { openStored } from "../source/stored/open.ts";
 import type { ValueDecoder } from "../source/values.ts";
 import type { Side } from "./model.ts";
+import { readIndexNames } from "../source/live/indexes.ts";
 
 const KEYS_PER_READ = 1000;
 
@@ -27,6 +28,10 @@ export async function openSide(place: Place, selection: Selection, decoder: Valu
   return {
     description: deploymentText(deployment),
     masters: deployment.shards.map(({ nodeId, address }) => nodeId ?? address),
+    isForeign: deployment.shards.some(({ product }) => product !== "slotmesh"),
+    indexNames: selection.includesLibraries
+      ? await withLiveMasters(deployment, ({ all }) => readIndexNames(all))
+      : [],
     source: scanSource(deployment, decoder, selection),
     selection,
     datasetBytes: selection.includesAllKeys ? await readDatasetBytes(deployment) : 0,

@@ -50,6 +50,7 @@ export async function verify(
     isCountExact: outcome.isCountExact,
     differences: report.differencesReport(outcome),
     libraryDifferences: outcome.libraries,
+    indexDifferences: outcome.indexes.differences,
     expiryToleranceMs: outcome.expiryToleranceMs,
     notes,
     elapsedMs: Math.round(monotonicMs() - startedAtMs),

@@ -1,5 +1,6 @@
 // What the commands of a replication stream mean for the target. All database numbers are those of the source.
 import type { Args } from "../../../../engine/args.ts";
+import type { IndexChange } from "../../../../rdb/indexes/stored-index.ts";
 
 export interface KeyName {
   readonly database: number;
@@ -31,7 +32,10 @@ export type Change =
   | { readonly type: "recopy"; readonly keys: readonly KeyName[] }
   /** The command is not in the command table, so only the source knows its keys. */
   | { readonly type: "unknown"; readonly database: number; readonly args: Args }
-  | { readonly type: "libraries" };
+  | { readonly type: "libraries" }
+  | { readonly type: "index"; readonly change: IndexChange }
+  /** A command of RediSearch that concerns an index, as byte strings. */
+  | { readonly type: "rediSearch"; readonly command: readonly string[] };
 
 /** The changes of one command or transaction. */
 export interface Unit {

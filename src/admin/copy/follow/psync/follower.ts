@@ -8,10 +8,13 @@ import { ExpiryFilter } from "./expiry-filter.ts";
 import { LibraryFollower } from "./libraries.ts";
 import { OverwrittenKeys } from "./overwritten-keys.ts";
 import { ShardFollower, type ShardParts } from "./shard-follower.ts";
+import type { TargetIndexes } from "../../target/indexes.ts";
 
 export interface PsyncFollowOptions extends FollowOptions {
   /** True if the target has keys before the first copy. */
   readonly hasOtherKeys: boolean;
+  /** Undefined to ignore the changes of search indexes. */
+  readonly indexes?: TargetIndexes | undefined;
   /** See `RecopyParts`. */
   readonly largeValueBytes?: number | undefined;
 }

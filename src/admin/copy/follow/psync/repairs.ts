@@ -2,20 +2,23 @@
 import { monotonicMs } from "../../../../io/clock.ts";
 import type { MasterLink } from "../../source/master-link.ts";
 import type { StreamPosition } from "../../source/replica-link.ts";
-import type { Unit } from "./changes.ts";
+import type { Change, Unit } from "./changes.ts";
 import type { DivergedKeys } from "./diverged-keys.ts";
 import { GroupCounters } from "./group-counters.ts";
 import type { LibraryFollower } from "./libraries.ts";
 import { Recopier, type RecopyParts } from "./recopy.ts";
+import type { TargetIndexes } from "../../target/indexes.ts";
 
 export interface RepairParts extends RecopyParts {
   readonly libraries: LibraryFollower;
+  readonly indexes?: TargetIndexes | undefined;
 }
 
 export class Repairs {
   readonly #recopier: Recopier;
   readonly #groups: GroupCounters;
   #hasStaleLibraries = false;
+  #hasStaleIndexes = false;
 
   constructor(
     private readonly parts: RepairParts,
@@ -25,14 +28,22 @@ export class Repairs {
     this.#groups = new GroupCounters(parts.writer, parts.databases);
   }
 
-  /** Records the libraries and consumer groups that the units change. */
+  /** Records the libraries, search indexes and consumer groups that the units change. */
   note(units: readonly Unit[]): void {
     for (const { changes } of units)
       for (const change of changes) {
         if (change.type === "libraries") this.#hasStaleLibraries = true;
+        if (change.type === "index" || change.type === "rediSearch") this.#noteIndex(change);
         if (change.type === "replay" && change.effect === "claim")
           this.#groups.markStale({ database: change.database, key: change.outputs[0]! });
       }
+  }
+
+  #noteIndex(change: Change & { type: "index" | "rediSearch" }): void {
+    const { decoder, indexes } = this.parts;
+    if (change.type === "index") indexes?.source.apply(change.change);
+    else indexes?.source.applyRediSearch(change.command, decoder.codec);
+    this.#hasStaleIndexes = true;
   }
 
   /**
@@ -51,6 +62,8 @@ export class Repairs {
     await this.#groups.update(master);
     if (this.#hasStaleLibraries) await this.parts.libraries.update(master);
     this.#hasStaleLibraries = false;
+    if (this.#hasStaleIndexes) await this.parts.indexes?.update();
+    this.#hasStaleIndexes = false;
     return recopyMs;
   }
 }

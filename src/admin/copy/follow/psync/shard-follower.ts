@@ -19,6 +19,7 @@ import { Resumption } from "./resumption.ts";
 import { StreamParser } from "./stream-parser.ts";
 import { Translator } from "./translator.ts";
 import { resolveUnknown } from "./unknown-commands.ts";
+import { asOperatorError } from "../../source/values.ts";
 
 const SAMPLE_MS = 1000;
 const POLL_MS = 5;
@@ -143,7 +144,8 @@ export class ShardFollower {
     for (;;) {
       const { link, replId } = this.#stream!;
       const loss = await this.#applyStream(link).catch((error: unknown) => error);
-      if (!(loss instanceof LinkLost) || this.#isClosed) throw loss;
+      if (!(loss instanceof LinkLost) || this.#isClosed)
+        throw asOperatorError(loss, `the stream of ${this.#master.shard.address}`);
       this.#stream = undefined;
       link.close();
       this.#master.close();

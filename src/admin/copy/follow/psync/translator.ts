@@ -17,6 +17,8 @@ import type { Change, KeyName, Replay, Unit } from "./changes.ts";
 import { expiriesOf } from "./expiry-times.ts";
 import { omitsGroupCounters } from "./group-counters.ts";
 import type { StreamCommand } from "./stream-parser.ts";
+import { isRediSearchCommand } from "../../../../rdb/indexes/redisearch-commands.ts";
+import { parseIndexChange } from "../../../../rdb/indexes/stored-index.ts";
 
 const SHOWN_WORDS = 4;
 
@@ -84,6 +86,10 @@ export class Translator {
       id === UNKNOWN || !commandTable.acceptsCount(id, args.count) ? undefined : commandTable.rows[id]!;
     if (row !== undefined && (commandTable.hasKeys[id] === 0 || row.group === "pubsub"))
       return this.#keyless(row, args);
+    if (row === undefined && isRediSearchCommand(args.latin1(0))) {
+      const command = indexesFrom(args, 0).map((at) => args.latin1(at));
+      return this.selection.includesLibraries ? [{ type: "rediSearch", command }] : [];
+    }
     const database = this.#database;
     if (database === undefined) return [];
     if (row?.command.runs !== undefined)
@@ -161,7 +167,7 @@ export class Translator {
 
   #keyless(row: Row, args: Args): Change[] {
     if (row.fullName === "select") this.#database = Number(args.latin1(1));
-    else if (row.fullName === "echo") this.#onControlRecord(args.latin1(1));
+    else if (row.fullName === "echo") return this.#controlRecord(args.latin1(1));
     else if (row.group === "cluster") this.#onClusterCommand(row, args);
     else if (!row.command.flags.includes("write")) return [];
     else if (row.group === "scripting")
@@ -173,7 +179,13 @@ export class Translator {
     return [];
   }
 
-  #onControlRecord(text: string): void {
+  #controlRecord(text: string): Change[] {
+    const change = parseIndexChange(text);
+    if (change === undefined) this.#onMigrationRecord(text);
+    return change !== undefined && this.selection.includesLibraries ? [{ type: "index", change }] : [];
+  }
+
+  #onMigrationRecord(text: string): void {
     const record = parseControlRecord(text);
     if (record === undefined || record.type === "staying") return;
     if (record.type === "database") return void (this.#database = undefined);

@@ -1,0 +1,109 @@
+// Creates the search indexes of a source on the target. Each FT.CREATE goes to one master, which passes it to the
+// others. It gives the definition a new version, so the tombstone of an earlier drop cannot remove it.
+import { Sequence } from "../../../io/clock.ts";
+import { indexesText, indexText } from "../../../rdb/indexes/stored-index.ts";
+import { bytesOf } from "../../../resp/byte-text.ts";
+import { withoutArguments } from "../../../resp/errors.ts";
+import type { IndexDefinition } from "../../../search/definition/model.ts";
+import { definitionWords } from "../../../search/definition/words.ts";
+import { NodeReplyError } from "../../live-cluster.ts";
+import { OperatorError } from "../../operator-error.ts";
+import { type ConnectedMaster, withMasters } from "../connected-masters.ts";
+import type { Deployment } from "../deployment.ts";
+import type { SourceIndexes } from "../source/indexes.ts";
+
+const SKIP_HINT = "Pass --skip-unsupported to copy the keys alone.";
+
+/** Rejects with an OperatorError if a master of the target has no search, or denies it. Writes nothing. */
+export async function requireSearch(target: Deployment, names: readonly string[]): Promise<void> {
+  if (names.length === 0) return;
+  const probe = (master: ConnectedMaster): Promise<unknown> =>
+    master.ask("FT._LIST").catch((error: unknown) => {
+      throw new OperatorError(
+        `${master.address} cannot take the ${indexesText(names)} (${refusalOf(error)}). ${SKIP_HINT}`,
+      );
+    });
+  await withMasters(target, (masters) => Promise.all(masters.map(probe)));
+}
+
+export class TargetIndexes {
+  /** Sentences for the operator. */
+  readonly warnings = new Set<string>();
+  /** The words of each definition of the source that `update` has handled, by name. */
+  readonly #handled = new Map<string, string>();
+  /** The indexes that this run has created. Only these are dropped with the source's. */
+  readonly #created = new Set<string>();
+  readonly #updates = new Sequence();
+
+  /** @param replaces true to replace an index that the target already has, false to keep it */
+  constructor(
+    private readonly target: Deployment,
+    readonly source: SourceIndexes,
+    private readonly replaces: boolean,
+  ) {}
+
+  get count(): number {
+    return this.#created.size;
+  }
+
+  /** Makes the target reflect the source's current definitions. Deletes no keys. Rejects with an OperatorError. */
+  update(): Promise<void> {
+    return this.#updates.run(async () => {
+      const { definitions } = this.source;
+      const wanted = new Map(definitions.map((one) => [one.name, JSON.stringify(definitionWords(one))]));
+      const outdated = [...this.#handled.keys()].filter(
+        (name) => this.#handled.get(name) !== wanted.get(name),
+      );
+      const missing = definitions.filter(({ name }) => this.#handled.get(name) !== wanted.get(name));
+      if (outdated.length + missing.length === 0) return;
+      const shard = this.target.shards.find(({ slots }) => slots.length > 0)!;
+      await withMasters({ ...this.target, shards: [shard] }, async ([master]) => {
+        for (const name of outdated) {
+          if (this.#created.delete(name)) await drop(master!, name);
+          this.#handled.delete(name);
+        }
+        for (const definition of missing) {
+          await this.#create(master!, definition);
+          this.#handled.set(definition.name, wanted.get(definition.name)!);
+        }
+      });
+    });
+  }
+
+  async #create(master: ConnectedMaster, definition: IndexDefinition): Promise<void> {
+    const { name, idleSeconds } = definition;
+    const send = (): Promise<string | undefined> =>
+      master.ask("FT.CREATE", ...definitionWords(definition).map(bytesOf)).then(() => undefined, refusalOf);
+    let refusal = await send();
+    if (refusal?.includes("Index already exists") === true) {
+      if (!this.replaces)
+        return void this.warnings.add(
+          `The target keeps its own ${indexText(name)}, whose definition may differ. Pass --replace to replace it.`,
+        );
+      await drop(master, name);
+      refusal = await send();
+    }
+    if (refusal === undefined) {
+      this.#created.add(name);
+      if (idleSeconds !== undefined)
+        this.warnings.add(
+          `The ${indexText(name)} is TEMPORARY: the target drops it with its keys after ${idleSeconds} seconds without use.`,
+        );
+    } else if (this.source.skipsUnsupported)
+      this.warnings.add(`The ${indexText(name)} is left out: ${master.address} refuses it (${refusal}).`);
+    else
+      throw new OperatorError(`${master.address} refuses the ${indexText(name)} (${refusal}). ${SKIP_HINT}`);
+  }
+}
+
+async function drop(master: ConnectedMaster, name: string): Promise<void> {
+  await master.ask("FT.DROPINDEX", bytesOf(name)).catch((error: unknown) => {
+    if (!/no such index|unknown index name|index not found/i.test(refusalOf(error))) throw error;
+  });
+}
+
+/** Returns the text of an error reply, and throws any other error. */
+function refusalOf(error: unknown): string {
+  if (error instanceof NodeReplyError) return withoutArguments(error.reply);
+  throw error;
+}
