@@ -12,7 +12,7 @@ type Value = string | number | readonly Value[] | ((reply: Reply) => void);
 type Entries = Readonly<Record<string, Value | undefined>>;
 
 export function writeInfo(reply: Reply, definition: IndexDefinition, stats: IndexStats): void {
-  const { name, hints, keyType, prefixes, defaultScore, fields, stopWords } = definition;
+  const { name, hints, keyType, prefixes, defaultScore, fields, stopWords, idleSeconds } = definition;
   const info = map({
     index_name: name,
     index_options: hints,
@@ -25,6 +25,9 @@ export function writeInfo(reply: Reply, definition: IndexDefinition, stats: Inde
     attributes: fields.map(attribute),
     ...sizes(stats),
     ...activity(stats),
+    // RediSearch collects no garbage in a temporary index.
+    gc_stats: idleSeconds === undefined ? garbageCollection() : undefined,
+    cursor_stats: map({ global_idle: 0, global_total: 0, index_capacity: 0, index_total: 0 }),
     stopwords_list: stopWords?.map(bulk),
     dialect_stats: map(
       Object.fromEntries([1, 2, 3, 4].map((n) => [`dialect_${n}`, stats.dialectUses[n - 1] ? 1 : 0])),
@@ -96,7 +99,10 @@ const activity = ({ failures, indexingMs, doneWork, pendingWork, uses }: IndexSt
   percent_indexed: pendingWork > 0 ? average(doneWork, doneWork + pendingWork) : double(1),
   number_of_uses: uses,
   cleaning: 0,
-  gc_stats: map({
+});
+
+const garbageCollection = (): Value =>
+  map({
     bytes_collected: double(0),
     total_ms_run: double(0),
     total_cycles: double(0),
@@ -104,9 +110,7 @@ const activity = ({ failures, indexingMs, doneWork, pendingWork, uses }: IndexSt
     last_run_time_ms: double(0),
     gc_numeric_trees_missed: double(0),
     gc_blocks_denied: double(0),
-  }),
-  cursor_stats: map({ global_idle: 0, global_total: 0, index_capacity: 0, index_total: 0 }),
-});
+  });
 
 const errors = ({ failures, lastError }: IndexStats | FieldStats): Entries => ({
   "indexing failures": failures,

@@ -44,6 +44,10 @@ test("RESP2 has 68 elements, and a field's flags follow its options", () => {
   );
 });
 
+test("a temporary index has no gc_stats", () => {
+  expect(info(2, "i TEMPORARY 5 SCHEMA t TEXT")).toMatch(/^\*66 .* \+cleaning :0 \+cursor_stats /);
+});
+
 test("RESP3 has maps, doubles and a list of flags", () => {
   const reply = info(3, "i STOPWORDS 1 so SCHEMA n NUMERIC NOINDEX", FAILED);
   expect(reply).toStartWith("%35 ");
