@@ -14,6 +14,11 @@ import { Walk } from "./walk";
 const MAX_LEVELS: u32 = 12;
 /** An insertion stops searching after it has compared this many bytes of vectors. */
 const MAX_COMPARED_BYTES: u32 = 1 << 27;
+/**
+ * Level 0 prunes less, which gives the same recall in about a tenth fewer visits. The upper levels prune strictly,
+ * to keep the long links between clusters.
+ */
+const BASE_SLACK: f32 = 1.1;
 /** The distances from a node to its neighbours. */
 const LENGTHS: usize = memory.data(MAX_LINKS << 2, 16);
 
@@ -81,7 +86,7 @@ function linkToCandidates(walk: Walk, node: u32, level: u32): void {
   // Asking a full node for room costs a distance per link, so the number of attempts is limited.
   let attempts = graph.maxLinks();
   for (let i: u32 = 0; i < walk.resultCount() && links.count < graph.m && attempts != 0; i++) {
-    if (isOccluded(graph, links, walk.result(i))) continue;
+    if (isOccluded(graph, links, walk.result(i), level == 0 ? BASE_SLACK : 1)) continue;
     tryLink(graph, node, walk.result(i), level);
     attempts--;
   }
@@ -89,10 +94,11 @@ function linkToCandidates(walk: Walk, node: u32, level: u32): void {
     if (!links.has(Candidates.id(walk.result(i)))) tryLink(graph, node, walk.result(i), level);
 }
 
-/** True if one of the node's neighbours is at least as near to the candidate as the node is. */
-function isOccluded(graph: Graph, links: Links, candidate: Candidate): bool {
+/** True if one of the node's neighbours is nearer to the candidate than the node is, by a factor of `slack`. */
+function isOccluded(graph: Graph, links: Links, candidate: Candidate, slack: f32): bool {
   for (let i: u32 = 0; i < links.count; i++)
-    if (graph.distance(links.at(i), Candidates.id(candidate)) <= Candidates.distance(candidate)) return true;
+    if (slack * graph.distance(links.at(i), Candidates.id(candidate)) <= Candidates.distance(candidate))
+      return true;
   return false;
 }
 

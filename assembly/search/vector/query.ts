@@ -19,7 +19,7 @@ export type IsOverdue = () => bool;
 const MAX_SCANNED_VECTORS: u32 = 1000;
 /** The number of vectors between two calls of `isOverdue`. */
 const POLL_INTERVAL: u32 = 4096;
-const BATCH_NODES: u32 = 64;
+const BATCH_NODES: u32 = 256;
 const BATCH: usize = memory.data(offsetof<Links>() + (BATCH_NODES << 2), 4);
 const DISTANCES: usize = memory.data(BATCH_NODES << 2, 16);
 

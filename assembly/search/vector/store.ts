@@ -14,6 +14,8 @@ import { Ring, joinRing, leaveRing, replaceInRing, startRing } from "./ring";
 
 export const NO_NODE: u32 = 0xffffffff;
 const COLUMNS: u32 = 3;
+/** Receives prefetched data, so that no compiler removes the loads. */
+const SINK: usize = memory.data(4, 4);
 
 /** A node's document. The ring has that document's nodes, in order. */
 @unmanaged
@@ -78,20 +80,33 @@ export class VectorStore {
     return least;
   }
 
-  /** Writes an f32 at `distances` for each u32 at `nodes`. Both have room for a multiple of four entries. */
+  /** Writes an f32 at `distances` for each u32 at `nodes`, and further ones up to a multiple of four. */
   measure(metric: u32, target: usize, nodes: usize, count: u32, distances: usize): void {
-    const end = count << 2;
-    let at: u32 = 0;
-    for (; at + 4 < end; at += 16) {
+    // The kernel reads one vector from each quarter of the list. In a scan, that gives four sequential streams,
+    // which the processor prefetches. Four adjacent vectors take twice as long.
+    const quarter = (count + 3) & ~3;
+    const last = (count - 1) << 2;
+    for (let at: u32 = 0; at < quarter; at += 4) {
       const a = this.vector(load<u32>(nodes + at));
-      const b = this.vector(load<u32>(nodes + at, 4));
-      const c = at + 8 < end ? this.vector(load<u32>(nodes + at, 8)) : a;
-      const d = at + 12 < end ? this.vector(load<u32>(nodes + at, 12)) : a;
-      v128.store(distances + at, distancesToFour(metric, target, a, b, c, d, this.vectorBytes));
+      const b = this.vector(load<u32>(nodes + min(at + quarter, last)));
+      const c = this.vector(load<u32>(nodes + min(at + 2 * quarter, last)));
+      const d = this.vector(load<u32>(nodes + min(at + 3 * quarter, last)));
+      const four = distancesToFour(metric, target, a, b, c, d, this.vectorBytes);
+      v128.store32_lane(distances + at, four, 0);
+      v128.store32_lane(distances + at + quarter, four, 1);
+      v128.store32_lane(distances + at + 2 * quarter, four, 2);
+      v128.store32_lane(distances + at + 3 * quarter, four, 3);
     }
-    if (at >= end) return;
-    const last = this.vector(load<u32>(nodes + at));
-    store<f32>(distances + at, distanceBetween(metric, target, last, this.vectorBytes));
+  }
+
+  /** Reads both ends of each vector, so that their cache and TLB misses overlap. WebAssembly has no prefetch. */
+  prefetch(nodes: usize, count: u32): void {
+    let bits: u32 = 0;
+    for (let i: u32 = 0; i < count; i++) {
+      const vector = this.vector(load<u32>(nodes + (i << 2)));
+      bits |= load<u32>(vector) | load<u32>(vector + this.vectorBytes - 4);
+    }
+    store<u32>(SINK, bits);
   }
 
   /** Makes room for a document with `count` vectors. Returns false if out of memory. */

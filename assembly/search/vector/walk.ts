@@ -134,6 +134,7 @@ export class Walk {
       store<u32>(NODES + (count << 2), neighbour);
       count += u32(graph.visit(neighbour));
     }
+    graph.store.prefetch(NODES, count);
     graph.store.measure(this.metric, this.target, NODES, count, DISTANCES);
     this.stepCount = count;
     this.visits += count;
