@@ -10,6 +10,7 @@ const SCHEMA = [
   "color TAG sku TAG CASESENSITIVE size NUMERIC shop GEO a.b TAG",
   "flat VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2",
   "graph VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2",
+  "maker TEXT PHONETIC dm:en",
 ];
 
 /** The arguments of FT.CREATE after the name. */

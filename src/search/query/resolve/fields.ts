@@ -19,6 +19,11 @@ export interface FieldTable {
   readonly byName: ReadonlyMap<string, NumberedField>;
   readonly stemmed: FieldMask;
   readonly phonetic: FieldMask;
+  /**
+   * The PHONETIC fields that follow only indexed TEXT fields in the schema. In RediSearch 8.0, `@field:word` matches
+   * by sound only in these. For the others, a query needs `$phonetic: true`, or must name no field.
+   */
+  readonly phoneticByName: FieldMask;
 }
 
 const tables = new WeakMap<IndexDefinition, FieldTable>();
@@ -29,10 +34,12 @@ export function fieldTableOf(definition: IndexDefinition): FieldTable {
     const texts = definition.fields
       .filter((field) => field.type === "TEXT")
       .filter(({ isIndexed }) => isIndexed);
+    const leadingTexts = texts.filter((field, at) => field === definition.fields[at]);
     table = {
       byName: new Map(definition.fields.map((field, position) => [field.name, { ...field, position }])),
       stemmed: maskOf(texts.filter(({ isStemmed }) => isStemmed)),
       phonetic: maskOf(texts.filter(({ isPhonetic }) => isPhonetic)),
+      phoneticByName: maskOf(leadingTexts.filter(({ isPhonetic }) => isPhonetic)),
     };
     tables.set(definition, table);
   }

@@ -73,18 +73,23 @@ function wordFilter(bindings: Bindings, token: Token, scope: TextScope): Filter 
   return combine("or", [exact(word, scope), ...(isVerbatim ? [] : derivedTerms(bindings, word, scope))]);
 }
 
-/** RediSearch derives nothing for NOSTEM fields, not even a phonetic code. */
+/**
+ * As in RediSearch, nothing is derived for named NOSTEM fields, not even a phonetic code. A query that names no field
+ * searches all fields for the stem, so `cups` finds the word `cup` even in a NOSTEM field.
+ */
 function derivedTerms({ fields }: Bindings, word: string, scope: TextScope): Filter[] {
-  const stemmed = { ...scope, fields: commonFields(scope.fields, fields.stemmed) };
-  if (stemmed.fields === 0 && scope.fields !== ALL_FIELDS) return [];
-  const hasPhonetics = commonFields(scope.fields, fields.phonetic) !== 0;
-  if (scope.isPhonetic !== undefined && !hasPhonetics)
+  const isNamed = scope.fields !== ALL_FIELDS;
+  const stemmed = isNamed ? { ...scope, fields: commonFields(scope.fields, fields.stemmed) } : scope;
+  if (stemmed.fields === 0) return [];
+  if (scope.isPhonetic !== undefined && commonFields(scope.fields, fields.phonetic) === 0) {
     throw new ReplyError("field does not support phonetics");
+  }
+  const byDefault = commonFields(scope.fields, isNamed ? fields.phoneticByName : fields.phonetic) !== 0;
   const stem = stemTerm(word);
   // A document has no marked stem for a word that is its own stem.
   const stemAsWord = stem?.slice(1);
   return [
-    exact((scope.isPhonetic ?? hasPhonetics) ? phoneticTerm(word) : undefined, scope),
+    exact((scope.isPhonetic ?? byDefault) ? phoneticTerm(word) : undefined, scope),
     exact(stem, stemmed),
     exact(stemAsWord === word ? undefined : stemAsWord, stemmed),
   ];
