@@ -59,6 +59,7 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     indexes,
     log,
     maintenance,
+    memory,
     pauses,
     role,
   });

@@ -1,6 +1,7 @@
 // Runs the search commands. In a cluster, a request first goes to the module that asks the other nodes.
 import type { Client } from "../../commands/context.ts";
 import type { Search } from "../../commands/search/api.ts";
+import type { Memory } from "../../engine/memory.ts";
 import type { Visibility } from "../../engine/search/model.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
@@ -14,6 +15,7 @@ import type { Catalog, ChangeSource } from "../../search/catalog.ts";
 import { writeInfo } from "../../search/definition/info.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { parseDefinition } from "../../search/definition/parse.ts";
+import { checkPaths } from "../../search/documents/paths.ts";
 import { parseSearch } from "../../search/query/parse.ts";
 import { INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../search/results/errors.ts";
 import { writeResults } from "../../search/results/reply.ts";
@@ -48,6 +50,7 @@ interface SearchParts {
   readonly indexes: Indexes;
   readonly log: Log;
   readonly maintenance: IndexMaintenance;
+  readonly memory: Memory;
   readonly pauses: Pauses;
   readonly role: NodeRole;
 }
@@ -77,6 +80,7 @@ export class NodeSearch implements Search {
   /** Returns the definition, if the client may create it. Otherwise throws a ReplyError. */
   parseCreate(client: Client, words: readonly string[]): IndexDefinition {
     const definition = parseDefinition(words);
+    checkPaths(this.parts.memory, definition);
     const { keyPatterns } = this.#visibility(client, "ft.create", definition);
     if (definition.idleSeconds !== undefined && !coversPrefixes(keyPatterns, definition.prefixes))
       throw TEMPORARY_DENIED;

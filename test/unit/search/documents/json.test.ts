@@ -1,6 +1,7 @@
 // Reading JSON values as documents: the types that each field accepts, vectors, limits and returned fields.
 import { describe, expect, test } from "bun:test";
 import type { Checks } from "../../../../src/engine/checked.ts";
+import { checkPaths } from "../../../../src/search/documents/paths.ts";
 import { Documents } from "../../../support/search/documents.ts";
 
 const FAILS = Symbol("fails");
@@ -79,6 +80,16 @@ const CASES: readonly (readonly [field: string, ...(readonly [value: unknown, va
 test.each(CASES.map(([field, ...pairs]) => [field, pairs] as const))("%s", (field, pairs) => {
   const documents = new Documents(`ON JSON SCHEMA ${field}`);
   for (const [value, values] of pairs) expect([value, valuesOf(documents, value)]).toEqual([value, values]);
+});
+
+test("an invalid path is refused for a VECTOR field, and for a TEXT field with an alias", () => {
+  const check = (schema: string): void => {
+    const { engine, definition } = new Documents(`ON JSON SCHEMA ${schema}`);
+    checkPaths(engine.memory, definition);
+  };
+  check(`$.t[ TEXT $.g[ AS g TAG $.ok[*] TEXT $.v ${vectorField("FLOAT32")}`);
+  expect(() => check("$.t[ AS t TEXT")).toThrow("Invalid JSONPath '$.t[' in attribute 't' in index 'index'");
+  expect(() => check(`$.v[ ${vectorField("FLOAT32")}`)).toThrow("Invalid JSONPath");
 });
 
 test("a hash is absent from an index of JSON", () => {
