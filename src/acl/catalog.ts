@@ -10,6 +10,8 @@ export interface AclCommand {
   readonly ids: readonly number[];
   /** False for a command that Redis 7.0 does not have. */
   readonly isInRedis7: boolean;
+  /** The names of the commands that do to one key what this command does to keys that it does not name. */
+  readonly equivalents: readonly string[];
 }
 
 export interface Catalog {

@@ -31,9 +31,13 @@ export class CommandSet {
     return this.#firstArguments.get(id)?.values() ?? [];
   }
 
-  /** True if a rule grants this command or `@category` by its name. */
-  hasGrant(name: string): boolean {
-    return this.#written.get(name) === `+${name}`;
+  /** True if the set allows the equivalents of a search command, or grants the command or `@search` by name. */
+  trusts(name: string): boolean {
+    const { commands } = this.environment.catalog;
+    return (
+      [name, "@search"].some((granted) => this.#written.get(granted) === `+${granted}`) ||
+      commands.get(name)!.equivalents.every((other) => this.allowed[commands.get(other)!.id] === 1)
+    );
   }
 
   /** Applies a rule that starts with `+` or `-`. Throws RuleError. */
@@ -119,7 +123,8 @@ export class CommandSet {
     }
     for (const command of catalog.commands.values()) {
       const bit = this.allowed[command.id]!;
-      if (bit !== described[command.id]) {
+      // A rule that names an untrusted command would make the command trusted.
+      if (bit !== described[command.id] && (bit === 0 || this.trusts(command.name))) {
         rules.push(signOf(bit) + command.name);
         assign(described, [command], bit);
       }

@@ -135,6 +135,11 @@ export interface Command {
   readonly maxGrowth?: (args: Args) => number;
   /** The command moves whole slots, so its user needs read and write access to all keys. */
   readonly needsAllKeys?: true;
+  /**
+   * For a command that acts on keys which it does not name: the commands that have the same effect on one key. A
+   * rule that is older than the command, such as `+@all -@hash`, must not open a way around their denial.
+   */
+  readonly equivalents?: readonly string[];
   /** The version of Redis, or of the module if the command has the flag `module`. */
   readonly since: string;
   /** Starts with the big-O formula, if one applies. Like all prose in a row, it is never a peer's text. */

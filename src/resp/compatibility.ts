@@ -381,7 +381,7 @@ export const DIFFERENCES = {
     {
       what: "`HELLO` lists the built-in modules; `MODULE LIST` and `INFO` always do",
       v7: "",
-      v8: "ReJSON, bf",
+      v8: "ReJSON, bf, search",
     },
     {
       what: "A failed `HELLO` applies none of its options",

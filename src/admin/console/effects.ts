@@ -57,6 +57,7 @@ export function effectOf({ row, words, keys }: CommandLine): Effect {
   if (fullName === "acl|log" && args.includes("reset")) return "destructive";
   if (SECRETS.has(fullName)) return "secret";
   if (/rand(member|field)$/.test(fullName) && Number(args[1]) < -MAX_REPEATS) return "destructive";
+  if (fullName === "ft.create" && args.includes("temporary")) return "destructive";
   if (command.flags.includes("readonly")) return hasSideEffect(row) ? "write" : "read";
   if (fullName === "script|load" || (fullName === "sort" && !args.includes("store"))) return "write";
   if (group === "scripting" || categoriesOf(row).includes("dangerous")) return "destructive";

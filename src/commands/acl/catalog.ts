@@ -17,9 +17,9 @@ function buildCatalog({ rows }: CommandTable): Catalog {
   const categories = new Map<string, AclCommand[]>(aclCategories.map((name) => [name, []]));
   for (const row of rows) {
     const ids = [row.id, ...row.subcommands.map(({ id }) => id)];
-    const { since, flags } = row.command;
+    const { since, flags, equivalents = [] } = row.command;
     const isInRedis7 = Number.parseFloat(since) <= 7 && !flags.includes("module");
-    const command = { id: row.id, name: row.fullName, ids, isInRedis7 };
+    const command = { id: row.id, name: row.fullName, ids, isInRedis7, equivalents };
     commands.set(command.name, command);
     for (const category of categoriesOf(row)) categories.get(category)!.push(command);
   }

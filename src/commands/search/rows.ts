@@ -3,6 +3,8 @@
 import { family } from "../family.ts";
 import { create, dropIndex, info, list, search } from "./handlers.ts";
 
+const READS = ["hgetall", "json.get"];
+
 export const searchFamily = family("search", [
   {
     name: "ft._list",
@@ -25,6 +27,7 @@ export const searchFamily = family("search", [
     syntax:
       "index [ON type(HASH | JSON)] [prefixes(PREFIX count:integer prefix...)] [SCORE score:double] " +
       "[stopwords(STOPWORDS count:integer word...)] [TEMPORARY seconds:integer] SCHEMA field...",
+    equivalents: ["hset", "del"],
     run: create,
   },
   {
@@ -36,6 +39,7 @@ export const searchFamily = family("search", [
     complexity: "O(1), or O(N) with DD, for N keys in the database.",
     summary: "Drops a search index, and with DD also deletes its documents.",
     syntax: "index [DD]",
+    equivalents: ["del"],
     run: dropIndex,
   },
   {
@@ -47,6 +51,7 @@ export const searchFamily = family("search", [
     complexity: "O(F) for F fields; O(N) for N documents if the user may read only some keys.",
     summary: "Returns the definition and the statistics of a search index.",
     syntax: "index",
+    equivalents: READS,
     run: info,
   },
   {
@@ -60,6 +65,7 @@ export const searchFamily = family("search", [
       "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [return(RETURN count:integer field...)] " +
       "[sort(SORTBY sortby [order(ASC | DESC)])] [page(LIMIT offset:integer num:integer)] " +
       "[params(PARAMS nargs:integer parameter...)] [TIMEOUT timeout:integer] [DIALECT dialect:integer]",
+    equivalents: READS,
     run: search,
   },
 ]);

@@ -12,15 +12,6 @@ import type { IndexDefinition } from "../../search/definition/model.ts";
 
 export type SearchCommand = "ft.create" | "ft.dropindex" | "ft.info" | "ft.search";
 
-/** Returns the command that does to one key what `command` can do to the documents of the index. */
-function equivalentOf(command: SearchCommand, { keyType, idleSeconds }: IndexDefinition): string {
-  if (isReading(command)) return keyType === "HASH" ? "hgetall" : "json.get";
-  if (command === "ft.dropindex" || idleSeconds !== undefined) return "del";
-  return keyType === "HASH" ? "hset" : "json.set";
-}
-
-const isReading = (command: SearchCommand): boolean => command === "ft.search" || command === "ft.info";
-
 export class SearchAccess {
   /** @param commands the commands under their original names */
   constructor(private readonly commands: CommandTable) {}
@@ -30,21 +21,21 @@ export class SearchAccess {
    * write. Undefined means all keys.
    *
    * Rules that name neither the command nor `@search`, such as `+@all -@hash`, may be older than search. They count
-   * only if they also allow the equivalent command. Throws a ReplyError if no selector of the user counts.
+   * only if they also allow the row's `equivalents`. Throws a ReplyError if no selector of the user counts.
    */
   patterns(user: User, command: SearchCommand, definition: IndexDefinition): readonly string[] | undefined {
-    const equivalent = equivalentOf(command, definition);
-    const [id, equivalentId] = [this.commands.named(command)!.id, this.commands.named(equivalent)!.id];
+    const { id, command: row } = this.commands.named(command)!;
     const isAllowed = ({ commands }: Selector): boolean =>
       commands.allowed[id] === 1
-        ? commands.allowed[equivalentId] === 1 || commands.hasGrant("@search") || commands.hasGrant(command)
+        ? commands.trusts(command)
         : [...commands.firstArgumentsOf(id)].some((word) => lowerAscii(word) === lowerAscii(definition.name));
     const selectors = user.rules.selectors.filter(isAllowed);
     if (selectors.length === 0)
       throw new ReplyError(
-        `NOPERM this request needs the ACL rule +${command} or +@search, or permission to run '${equivalent}'`,
+        `NOPERM this request needs the ACL rule +${command} or +@search, ` +
+          `or permission to run ${row.equivalents!.join(" and ")}`,
       );
-    const bits = isReading(command) ? READ : READ_WRITE;
+    const bits = row.flags.includes("write") ? READ_WRITE : READ;
     if (selectors.some(({ keys }) => keys.includes("*", bits))) return undefined;
     return selectors.flatMap(({ keys }) =>
       keys.patterns.filter(({ access }) => (access & bits) === bits).map(({ text }) => text),

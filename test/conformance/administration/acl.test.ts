@@ -115,7 +115,7 @@ function compareAcl(peer?: "redis"): void {
   test("every category has the same commands", async () => {
     const [theirNames, ourNames] = await Promise.all(admins.map((client) => client.ask("ACL", "CAT")));
     const shared = (theirNames as string[]).filter((name) => isShared(`@${name}`));
-    expect(ourNames).toEqual([...shared, "json", "bloom"]);
+    expect(ourNames).toEqual([...shared, "json", "bloom", "search"]);
     for (const category of CATEGORIES) {
       const lists = await Promise.all(admins.map((client) => client.ask("ACL", "CAT", category)));
       const [theirs, ours] = lists.map((names) => (names as string[]).filter(isComparable).toSorted());

@@ -25,7 +25,9 @@ function isFamily(value: unknown): value is Family {
 const each = test.each(commandTable.rows.map((row) => [row.fullName, row] as const));
 
 each("%s has a lowercase name and is found by a case-insensitive lookup", (_, { id, command, container }) => {
-  expect(command.name).toMatch(command.flags.includes("module") ? /^[a-z]+\.[a-z]+$/ : /^[a-z][a-z0-9_-]*$/);
+  expect(command.name).toMatch(
+    command.flags.includes("module") ? /^[a-z]+\._?[a-z]+$/ : /^[a-z][a-z0-9_-]*$/,
+  );
   const bytes = Buffer.from(command.name.toUpperCase());
   expect(commandTable.lookup(bytes, 0, bytes.length, container?.id)).toBe(id);
 });
@@ -50,6 +52,10 @@ each("%s has a summary, a version and consistent flags", (_, { command }) => {
 const LOOSE_ARITY: ReadonlySet<string> = new Set([
   "bf.debug",
   "cluster|migrateslots",
+  "ft.create",
+  "ft.dropindex",
+  "ft.info",
+  "ft.search",
   "geohash",
   "geopos",
   "hotkeys|start",
@@ -71,7 +77,8 @@ each("%s is in exactly one of the ACL categories fast and slow, or belongs to a 
   const categories = categoriesOf(row);
   const isModule = moduleOf(row.group) !== undefined;
   expect(row.command.flags.includes("module")).toBe(isModule);
-  expect(categories.includes("slow")).toBe(!isModule && !categories.includes("fast"));
+  const isSlow = isModule ? row.command.categories?.includes("slow") === true : !categories.includes("fast");
+  expect(categories.includes("slow")).toBe(isSlow);
 });
 
 function keySpecsIn(parts: readonly Argument[]): number[] {

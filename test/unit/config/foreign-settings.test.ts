@@ -21,7 +21,7 @@ test.each([
   "rdma-port 6380",
   "lua-enable-deprecated-api yes",
   "loadmodule /usr/lib/redis/modules/rejson.so",
-  "search-timeout 100",
+  "search-workers 4",
 ])("%s gives a warning, and CONFIG REWRITE keeps it", (line) => {
   const config = fromFile(line);
   expect(config.ignoredDirectiveWarnings()).toEqual([expect.stringContaining(`'${line.split(" ")[0]}'`)]);
@@ -32,6 +32,7 @@ test.each([
   ["bf-error-rate", "1", "0.01"],
   ["bf-error-rate", "0.1 0.2", "0.01"],
   ["bf-initial-size", '""', "100"],
+  ["search-timeout", "-1", "5000"],
   ["bf-expansion-factor", "32769", "2"],
 ])("the line %s %s gives a warning, and CONFIG SET refuses its value", (name, value, initial) => {
   const config = fromFile(`${name} ${value}`);

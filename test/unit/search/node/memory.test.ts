@@ -14,7 +14,7 @@ const DIMENSIONS = 8192;
 const CREATE_VECTORS = `FT.CREATE i SCHEMA v VECTOR FLAT 6 TYPE UINT8 DIM ${DIMENSIONS} DISTANCE_METRIC L2`;
 const addVectors = (prefix: string): string =>
   `redis.call('HSET', '${prefix}' .. n, 'v', string.rep('a', ${DIMENSIONS}))`;
-const CEILING = { "memory-ceiling": "32mb" };
+const CEILING = { "memory-ceiling": "32mb", save: "" };
 
 test("eviction counts the memory that a key's entries free", () => {
   const { node, must, count, repeat } = searchNode(scope, { "maxmemory-policy": "allkeys-random" });
@@ -44,7 +44,7 @@ test("an index that does not fit gives an error, and completes when keys are del
   repeat(800, addVectors("d:"));
   must(CREATE_VECTORS);
   settle();
-  expect(ask("FT.SEARCH i *")).toStartWith("-OOM Index i is incomplete");
+  expect(ask("MULTI; FT.SEARCH i *; EXEC")).toEqual([expect.stringMatching(/^-OOM Index i is incomplete/)]);
   expect(must("INFO search")).toContain("search_number_of_indexes_out_of_memory:1");
   expect(must("DEBUG RELOAD; DBSIZE")).toBe(800);
   repeat(700, "redis.call('DEL', 'd:' .. n)");

@@ -8,14 +8,25 @@ import { bareNode } from "../../../support/node.ts";
 const scope = fileScope();
 const node = bareNode(scope);
 const client = lineClient(node);
-const MODULES = ["ReJSON", "bf"].map((name) => ["name", name, "ver", 80800, "path", "", "args", []]);
+const VERSIONS = { ReJSON: 80800, bf: 80800, search: 80002 };
+const MODULES = Object.entries(VERSIONS).map(([name, version]) => [
+  "name",
+  name,
+  "ver",
+  version,
+  "path",
+  "",
+  "args",
+  [],
+]);
 
 test("MODULE LIST and INFO name the modules", () => {
   expect(client.must("MODULE LIST")).toEqual(MODULES);
   expect(client.must("INFO modules")).toBe(
     "# Modules\r\n" +
       "module:name=ReJSON,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\r\n" +
-      "module:name=bf,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\r\n",
+      "module:name=bf,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\r\n" +
+      "module:name=search,ver=80002,api=1,filters=0,usedby=[],using=[],options=[]\r\n",
   );
 });
 
@@ -60,6 +71,7 @@ test("the statistics count an error without a code under its first word, as Redi
 
 test.each([
   ["loadmodule /usr/lib/redis/modules/rejson.so", "JSON is built in"],
+  ["loadmodule redisearch.so", "search is built in"],
   ["loadmodule redisbloom.so", "Bloom filters are built in"],
   ["loadmodule redistimeseries.so", "loadable modules are not supported"],
   ["cf-bucket-size 4", "the settings of modules are not supported"],

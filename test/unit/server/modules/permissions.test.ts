@@ -51,11 +51,11 @@ test("a path or a help request is not checked as a key", () => {
 test.each([
   ["%R~*", "write"],
   ["%W~*", "readonly"],
-] as const)("%s denies every command with the flag %s", (pattern, flag) => {
+] as const)("%s denies every command with keys and the flag %s", (pattern, flag) => {
   admin.must(`ACL SETUSER app reset on nopass +@all ${pattern}`);
   const allowed = commandTable.rows.filter((row) => {
     const { flags, arity } = row.command;
-    if (!flags.includes("module") || !flags.includes(flag)) return false;
+    if (row.command.keys === undefined || !flags.includes("module") || !flags.includes(flag)) return false;
     const args = " k".repeat(arity > 0 ? arity - 1 : Math.max(3, -arity - 1));
     return admin.must(`ACL DRYRUN app ${displayNameOf(row)}${args}`) === "OK";
   });
