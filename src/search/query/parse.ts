@@ -21,8 +21,8 @@ export function parseSearch(definition: IndexDefinition, words: readonly string[
   const tree = parseQuery(words[0]!, dialect, bindings.isStopWord);
 
   const builder = new FilterBuilder(bindings);
-  const filter =
-    tree.expression && builder.build(tree.expression, { fields: defaultFields(bindings), weight: 1 });
+  const scope = { fields: defaultFields(bindings), isNamed: false, weight: 1 };
+  const filter = tree.expression && builder.build(tree.expression, scope);
   const knn = tree.knn && resolveKnn(bindings, tree.knn, filter !== undefined && filter.kind !== "all");
   const distanceName = chooseDistanceName(bindings, knn?.distanceName, builder.rangeNames);
   const showsScores = flags.has("WITHSCORES");

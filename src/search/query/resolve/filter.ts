@@ -39,7 +39,7 @@ export class FilterBuilder {
       }
       case "inFields": {
         const fields = commonFields(scope.fields, bindings.textFields(expression.fields));
-        return this.build(expression.child, { ...scope, fields });
+        return this.build(expression.child, { ...scope, fields, isNamed: true });
       }
       case "attributed":
         return this.#attributed(expression, scope);

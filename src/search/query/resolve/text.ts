@@ -12,11 +12,13 @@ import { type Token, unescaped } from "../syntax/lexer.ts";
 import type { TextCondition } from "../syntax/tree.ts";
 import type { Bindings } from "./bindings.ts";
 import { combine, NOTHING } from "./combine.ts";
-import { ALL_FIELDS, commonFields } from "./fields.ts";
+import { commonFields } from "./fields.ts";
 
 /** What a text condition inherits from the expressions around it. */
 export interface TextScope {
   readonly fields: FieldMask;
+  /** True after `@field:`. INFIELDS only narrows `fields`. */
+  readonly isNamed: boolean;
   readonly weight: number;
   /** The `$phonetic` attribute. */
   readonly isPhonetic?: boolean | undefined;
@@ -78,7 +80,7 @@ function wordFilter(bindings: Bindings, token: Token, scope: TextScope): Filter 
  * searches all fields for the stem, so `cups` finds the word `cup` even in a NOSTEM field.
  */
 function derivedTerms({ fields }: Bindings, word: string, scope: TextScope): Filter[] {
-  const isNamed = scope.fields !== ALL_FIELDS;
+  const { isNamed } = scope;
   const stemmed = isNamed ? { ...scope, fields: commonFields(scope.fields, fields.stemmed) } : scope;
   if (stemmed.fields === 0) return [];
   if (scope.isPhonetic !== undefined && commonFields(scope.fields, fields.phonetic) === 0) {

@@ -180,6 +180,10 @@ describe("stems, phonetic codes and attributes", () => {
   );
 });
 
+test("INFIELDS narrows the fields of a word and of its stem alike", () => {
+  expect(outcome("cups", "INFIELDS 1 code")).toBe("or(code:cups code:+cup code:cup)");
+});
+
 test("a syntax error names the offset and the nearest text", () => {
   expect(outcome("tea %cup mug")).toBe("Syntax error at offset 9 near mug");
   expect(outcome("tea cup)")).toBe("Syntax error at offset 7 near cup");
