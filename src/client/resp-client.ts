@@ -49,8 +49,8 @@ export interface ClientOptions<Reply> {
 }
 
 interface Pending<Reply> {
-  readonly read: ClientOptions<Reply>["read"];
-  readonly onReply: (reply: Reply) => void;
+  read(reader: ReplyReader): Reply | undefined;
+  onReply(reply: Reply): void;
   readonly onFailure: ((failure: Failure) => void) | undefined;
   readonly timer: Timer | undefined;
 }
@@ -70,7 +70,7 @@ export class RespClient<Reply> {
   readonly #reader = new ReplyReader();
   /** Requests that wait for the connection to become ready. */
   readonly #unsent: Uint8Array[] = [];
-  readonly #pending: Pending<Reply>[] = [];
+  readonly #pending: Pending<unknown>[] = [];
 
   /** Starts connecting. No callback runs before the constructor returns. */
   constructor(
@@ -117,6 +117,16 @@ export class RespClient<Reply> {
     onReply: (reply: Reply) => void,
     onFailure?: (failure: Failure) => void,
     read = this.options.read,
+  ): void {
+    this.askAs(read, parts, onReply, onFailure);
+  }
+
+  /** Like `ask`, for a reply of another type than the connection's other replies. */
+  askAs<Other>(
+    read: ClientOptions<Other>["read"],
+    parts: readonly Part[],
+    onReply: (reply: Other) => void,
+    onFailure?: (failure: Failure) => void,
   ): void {
     if (this.#state === "closed") return onFailure?.(CLOSED);
     this.#pending.push({ read, onReply, onFailure, timer: this.#failAfter(this.options.replyTimeoutMs) });
@@ -172,11 +182,11 @@ export class RespClient<Reply> {
       this.#becomeReady(connection);
     }
     while (this.#state === "ready") {
-      const reply = this.#parse((this.#pending[0] ?? this.options).read);
+      const reply = this.#parse<unknown>((this.#pending[0] ?? this.options).read);
       if (reply === undefined) return;
       const pending = this.#pending.shift();
       pending?.timer?.stop();
-      if (pending === undefined) this.options.onReply?.(reply);
+      if (pending === undefined) this.options.onReply?.(reply as Reply);
       else pending.onReply(reply);
     }
   }

@@ -4,7 +4,7 @@
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { SlotBitmap } from "./bus/message.ts";
 import { isMaster, isReplica, type ClusterNode } from "./node.ts";
-import { emptyBitmap, forEachSlotNotIn, hasSlot } from "./bus/slot-bitmap.ts";
+import { emptyBitmap, forEachSlotNotIn, fullBitmap, hasSlot } from "./bus/slot-bitmap.ts";
 import { type ClientOrigin, hostFor, portFor } from "./requests/client-address.ts";
 import type { ClusterState } from "./state.ts";
 
@@ -231,7 +231,7 @@ export class RouteTable {
   }
 }
 
-const ALL_SLOTS: SlotBitmap = emptyBitmap().fill(255);
+const ALL_SLOTS: SlotBitmap = fullBitmap();
 const NO_SLOTS: SlotBitmap = emptyBitmap();
 
 function servedSlots({ ok, myself, slots, solo }: ClusterState): SlotBitmap {

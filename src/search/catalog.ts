@@ -48,7 +48,7 @@ export class Catalog {
     return this.#entries.get(name);
   }
 
-  /** Includes the tombstones. */
+  /** Includes the tombstones. The entry that changed last comes last. */
   entries(): CatalogEntry[] {
     return [...this.#entries.values()];
   }
@@ -66,6 +66,7 @@ export class Catalog {
   put(entry: CatalogEntry, source: ChangeSource): void {
     const known = this.get(entry.name);
     if (!supersedes(entry, known) && !supersedes(known!, entry)) return;
+    this.#entries.delete(entry.name);
     this.#entries.set(entry.name, entry);
     for (const listener of this.#listeners) listener(entry.name, entry, source);
   }

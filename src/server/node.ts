@@ -81,7 +81,16 @@ function createLayers(
     replication,
     migration,
   });
-  const search = createSearch({ base, writes, pubsub, execution, persistence, migration });
+  const search = createSearch({
+    base,
+    connections,
+    writes,
+    pubsub,
+    execution,
+    persistence,
+    migration,
+    cluster,
+  });
   const sentinel = sentinelRole?.createSentinel({ base, connections, pubsub });
 
   // The two highest layers cover the whole node.

@@ -160,3 +160,20 @@ export function slotRanges(bitmap: SlotBitmap): SlotRange[] {
   if (start >= 0) ranges.push({ start, end: SLOT_COUNT - 1 });
   return ranges;
 }
+
+export const fullBitmap = (): SlotBitmap => emptyBitmap().fill(255);
+
+export const isEmptyBitmap = (bitmap: SlotBitmap): boolean => wordsOf(bitmap).every((word) => word === 0);
+
+export const unionOf = (a: SlotBitmap, b: SlotBitmap): SlotBitmap => combine(a, b, (x, y) => x | y);
+
+export const intersectionOf = (a: SlotBitmap, b: SlotBitmap): SlotBitmap => combine(a, b, (x, y) => x & y);
+
+export const differenceOf = (a: SlotBitmap, b: SlotBitmap): SlotBitmap => combine(a, b, (x, y) => x & ~y);
+
+function combine(a: SlotBitmap, b: SlotBitmap, operator: (x: number, y: number) => number): SlotBitmap {
+  const result = emptyBitmap();
+  const [words, some, others] = [wordsOf(result), wordsOf(a), wordsOf(b)];
+  for (let i = 0; i < WORDS; i++) words[i] = operator(some[i] ?? 0, others[i] ?? 0);
+  return result;
+}

@@ -10,5 +10,7 @@ export interface Search {
   readonly drop: Request;
   readonly info: Request;
   readonly search: Request;
+  /** REPLCONF SEARCH, the request of another node of the cluster. `words` are its arguments. */
+  readonly serve: Request;
   names(): string[];
 }

@@ -39,6 +39,11 @@ export function search({ client, server }: Context, args: Args, reply: Reply): v
   server.search.search(client, wordsOf(args, "FT.SEARCH", 2), reply);
 }
 
+/** REPLCONF SEARCH. */
+export function serveSearch({ client, server }: Context, args: Args, reply: Reply): void {
+  server.search.serve(client, wordsOf(args, "REPLCONF", 1).slice(1), reply);
+}
+
 export function list({ server }: Context, args: Args, reply: Reply): void {
   if (args.count > 2) throw wrongArgumentCount("FT._LIST");
   const names = server.search.names();

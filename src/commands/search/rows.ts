@@ -14,6 +14,7 @@ export const searchFamily = family("search", [
     since: "1.0.0",
     complexity: "O(N) for N indexes.",
     summary: "Returns the names of all search indexes.",
+    coversCluster: true,
     run: list,
   },
   {
@@ -28,6 +29,7 @@ export const searchFamily = family("search", [
       "index [ON type(HASH | JSON)] [prefixes(PREFIX count:integer prefix...)] [SCORE score:double] " +
       "[stopwords(STOPWORDS count:integer word...)] [TEMPORARY seconds:integer] SCHEMA field...",
     equivalents: ["hset", "del"],
+    coversCluster: true,
     run: create,
   },
   {
@@ -40,6 +42,7 @@ export const searchFamily = family("search", [
     summary: "Drops a search index, and with DD also deletes its documents.",
     syntax: "index [DD]",
     equivalents: ["del"],
+    coversCluster: true,
     run: dropIndex,
   },
   {
@@ -52,6 +55,7 @@ export const searchFamily = family("search", [
     summary: "Returns the definition and the statistics of a search index.",
     syntax: "index",
     equivalents: READS,
+    coversCluster: true,
     run: info,
   },
   {
@@ -66,6 +70,7 @@ export const searchFamily = family("search", [
       "[sort(SORTBY sortby [order(ASC | DESC)])] [page(LIMIT offset:integer num:integer)] " +
       "[params(PARAMS nargs:integer parameter...)] [TIMEOUT timeout:integer] [DIALECT dialect:integer]",
     equivalents: READS,
+    coversCluster: true,
     run: search,
   },
 ]);

@@ -33,6 +33,7 @@ import { NodesFile } from "./nodes-file.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Backlog } from "../../replication/backlog.ts";
+import { Emitter } from "../base/emitter.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { SlotEffects } from "./slot-effects.ts";
 import type { SoloDatabases } from "./solo-databases.ts";
@@ -58,6 +59,10 @@ const RETRY_MS = 1000;
 
 export class Cluster implements ClusterApi {
   readonly routing: SlotRouting;
+  /** Emitted when a role, a slot's owner or migration state, or cluster_state may have changed. */
+  readonly routesChanged = new Emitter();
+  /** Emitted after CLUSTER RESET. */
+  readonly wasReset = new Emitter();
   readonly #machine: ClusterMachine;
   readonly bus: ClusterBus;
   readonly #busPort: BusPort;
@@ -107,8 +112,11 @@ export class Cluster implements ClusterApi {
         when === "soon"
           ? void (this.#isSaveDue = true)
           : this.#save(when === "briefly" && !this.#syncsEveryWrite),
-      execute: (effect) =>
-        effect.type === "resolve" ? this.#resolve(effect.name) : parts.effects.execute(effect, this),
+      execute: (effect) => {
+        if (effect.type === "resolve") return this.#resolve(effect.name);
+        if (effect.type === "routesChanged") this.routesChanged.emit();
+        parts.effects.execute(effect, this);
+      },
     });
     this.#busPort = new BusPort(this.bus, transport);
     config.watch("cluster-bus-secret", (secrets) => {
@@ -211,7 +219,9 @@ export class Cluster implements ClusterApi {
     if (request.type === "replicate" || request.type === "reset") this.parts.slotEffects.finishDeletions();
     const { answer, effects } = this.#machine.ask(request, steadyMs());
     const error = this.bus.perform(effects);
-    return error === undefined ? answer : saveFailedError(error);
+    if (error !== undefined) return saveFailedError(error);
+    if (request.type === "reset" && !("error" in answer)) this.wasReset.emit();
+    return answer;
   }
 
   /** Opens the journal of nodes.conf in advance, because clients wait during an ownership transfer. */

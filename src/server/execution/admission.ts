@@ -114,7 +114,8 @@ export class Admission {
       return errors.OUT_OF_MEMORY;
     const diskError = this.#diskError(closed);
     if (diskError !== undefined) return diskError;
-    if ((closed & NEEDS_WRITABLE) !== 0 && conditions.isReadOnlyReplica) return errors.READ_ONLY_REPLICA;
+    if ((closed & NEEDS_WRITABLE) !== 0 && conditions.isReadOnlyReplica && !this.#goesToMasters(id))
+      return errors.READ_ONLY_REPLICA;
     if (this.#lacksReplicas(closed)) return errors.NO_REPLICAS;
     if ((closed & NEEDS_UNSUBSCRIBED) !== 0 && client.protocol === 2)
       return errors.subscribedModeError(table.rows[id]!.fullName);
@@ -164,6 +165,11 @@ export class Admission {
 
   wouldReadStale(closed: number): boolean {
     return (closed & NEEDS_FRESH) !== 0 && this.parts.conditions.isStale;
+  }
+
+  #goesToMasters(id: number): boolean {
+    const { router, table } = this.parts;
+    return table.rows[id]!.command.coversCluster === true && router.bindsKeys;
   }
 
   #needsMemory(closed: number, id: number): boolean {

@@ -121,10 +121,11 @@ function scheduleTasks(lower: LowerLayers): void {
   const { aof, persistence } = lower.persistence;
   const { importInvalidations, importStaging, slotDeletions } = lower.migration;
   const { disownedKeys, slotStats } = lower.cluster;
-  const { deletions, indexes, search } = lower.search;
+  const { clusterSearch, deletions, indexes, search } = lower.search;
 
   cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.nowMs) }, tracking);
   cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag, tls, search);
+  if (clusterSearch !== undefined) cron.addPeriodic(clusterSearch);
   cron.addBackground(lazyFree(keys), expiry, eviction, slotDeletions, disownedKeys);
   cron.addBackground(importInvalidations, importStaging, slotStats, defrag, idleMemory, indexes, deletions);
 }
@@ -164,6 +165,7 @@ function stopAll(lower: LowerLayers, metrics: MetricsPort, shutdown: Shutdown): 
   metrics.stop();
   migration.stop();
   slotMigrations.stop();
+  lower.search.clusterSearch?.stop();
   // A replica applies its master's stream until it stops, so its position is not final any earlier.
   const position = isCleanShutdown ? replication.position.forAof() : undefined;
   replication.stop();

@@ -1,14 +1,13 @@
 // The interface through which the search commands of one node reach the whole cluster.
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { ClientConnection } from "../connections/client.ts";
 
 /**
- * Returns true if it has replied or blocked the client, and false if this node must act alone. May throw a
+ * Returns true if it has blocked the client, and false if this node must act alone. May throw a
  * ReplyError. `words` start with the name of the index, which this node may lack.
  */
-type Request = (client: ClientConnection, words: readonly string[], reply: Reply) => boolean;
+type Request = (client: ClientConnection, words: readonly string[]) => boolean;
 
 export interface ClusterSearch {
   readonly create: Request;
@@ -19,6 +18,10 @@ export interface ClusterSearch {
   expire(definition: IndexDefinition): boolean;
   /** Called before a flush of database 0 removes the definitions from this node's catalog. */
   beforeFlush(): void;
-  /** The slots whose documents count when this node acts alone. Undefined: all slots. */
-  readonly servedSlots: SlotBitmap | undefined;
+  /** Serves REPLCONF SEARCH, another node's request. */
+  serve(client: ClientConnection, words: readonly string[], reply: Reply): void;
+  /** True until the node joins a cluster or gets a slot. */
+  readonly isSolo: boolean;
+  /** True if the node knows another node, which could bring back a definition that leaves no tombstone. */
+  readonly hasPeers: boolean;
 }

@@ -1,11 +1,14 @@
 // Builds the search layer: the indexes that derive from the catalog and database 0, and the commands on them.
 import type { BaseLayer } from "../base/layer.ts";
+import type { ConnectionsLayer } from "../connections/layer.ts";
 import type { WritesLayer } from "../writes/layer.ts";
 import type { PubSubLayer } from "../pubsub/layer.ts";
 import type { ExecutionLayer } from "../execution/layer.ts";
 import type { PersistenceLayer } from "../persistence/layer.ts";
 import type { MigrationLayer } from "../migration/layer.ts";
+import type { ClusterLayer } from "../cluster/layer.ts";
 import { SearchAccess } from "./access.ts";
+import { type ClusterSearchLayer, createClusterSearch } from "./cluster/layer.ts";
 import { DocumentDeletions } from "./deletions.ts";
 import { Indexes } from "./indexes.ts";
 import { IndexMaintenance } from "./maintenance.ts";
@@ -13,11 +16,13 @@ import { NodeSearch } from "./search.ts";
 
 interface LowerLayers {
   readonly base: BaseLayer;
+  readonly connections: ConnectionsLayer;
   readonly writes: WritesLayer;
   readonly pubsub: PubSubLayer;
   readonly execution: ExecutionLayer;
   readonly persistence: PersistenceLayer;
   readonly migration: MigrationLayer;
+  readonly cluster: ClusterLayer;
 }
 
 export interface SearchLayer {
@@ -26,6 +31,8 @@ export interface SearchLayer {
   readonly indexes: Indexes;
   readonly deletions: DocumentDeletions;
   readonly search: NodeSearch;
+  /** Undefined when cluster mode is off. */
+  readonly clusterSearch: ClusterSearchLayer | undefined;
 }
 
 export function createSearch(lower: LowerLayers): SearchLayer {
@@ -63,6 +70,9 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     pauses,
     role,
   });
+  const local = { access, maintenance, indexes, deletions, search };
+  const { cluster } = lower.cluster;
+  const clusterSearch = cluster && createClusterSearch(lower, cluster, local);
 
   databases.flushingDatabaseZero.on(() => search.beforeFlush());
   databases.replacingDatabaseZero.on(() => deletions.cancel("database 0 was replaced"));
@@ -71,6 +81,6 @@ export function createSearch(lower: LowerLayers): SearchLayer {
   links.connect(frame, "indexes", maintenance);
   links.connect(eviction, "indexes", maintenance);
   links.declare(search, "cluster");
-  links.connect(search, "cluster", undefined);
-  return { access, maintenance, indexes, deletions, search };
+  links.connect(search, "cluster", clusterSearch?.commands);
+  return { ...local, clusterSearch };
 }

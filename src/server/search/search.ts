@@ -9,9 +9,10 @@ import type { Log } from "../../io/serving/log.ts";
 import { keyText } from "../../rdb/errors.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import { READ_ONLY_REPLICA, ReplyError } from "../../resp/errors.ts";
+import { READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Catalog, ChangeSource } from "../../search/catalog.ts";
+import { tombstoneOf } from "../../search/cluster/reconciliation.ts";
 import { writeInfo } from "../../search/definition/info.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { parseDefinition } from "../../search/definition/parse.ts";
@@ -66,13 +67,15 @@ export class NodeSearch implements Search {
   }
 
   create(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.create(connectionOf(client), words, reply) === true) return;
+    if (this.cluster?.create(connectionOf(client), words) === true) return;
     const { catalog, indexes } = this.parts;
     const source = this.#sourceOf(client);
     const name = words[0]!;
     if (catalog.get(name)?.definition !== undefined) throw INDEX_EXISTS;
     const definition = this.parseCreate(client, words);
-    catalog.put({ name, version: catalog.nextVersion(name, nowMs(), randomHex(8)), definition }, source);
+    // When a solo node joins a cluster, its definition must not replace the cluster's index of that name.
+    const version = catalog.nextVersion(name, this.cluster?.isSolo === true ? 0 : nowMs(), randomHex(8));
+    catalog.put({ name, version, definition }, source);
     indexes.prepare(name, undefined);
     reply.ok();
   }
@@ -90,7 +93,7 @@ export class NodeSearch implements Search {
   }
 
   drop(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.drop(connectionOf(client), words, reply) === true) return;
+    if (this.cluster?.drop(connectionOf(client), words) === true) return;
     const { blockedClients, catalog, deletions, indexes } = this.parts;
     const source = this.#sourceOf(client);
     const definition = catalog.get(words[0]!)?.definition;
@@ -102,7 +105,8 @@ export class NodeSearch implements Search {
       : () => ++steps > ATOMIC_DELETION_STEPS;
     const documents = visibility === undefined ? [] : deletions.list(definition, visibility, mustStop);
     if (documents === undefined && client.cannotBlock) throw CANNOT_DELETE_AT_ONCE;
-    catalog.forget(definition.name, source);
+    if (this.cluster?.hasPeers === true) catalog.put(tombstoneOf(catalog.get(definition.name)!), source);
+    else catalog.forget(definition.name, source);
     if (documents !== undefined) {
       deletions.delete(documents);
       return reply.ok();
@@ -126,14 +130,14 @@ export class NodeSearch implements Search {
   }
 
   info(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.info(connectionOf(client), words, reply) === true) return;
+    if (this.cluster?.info(connectionOf(client), words) === true) return;
     const definition = this.#definition(words[0]!);
     const visibility = this.#visibility(client, "ft.info", definition);
     writeInfo(reply, definition, this.parts.indexes.stats(definition.name, visibility));
   }
 
   search(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.search(connectionOf(client), words, reply) === true) return;
+    if (this.cluster?.search(connectionOf(client), words) === true) return;
     const { blockedClients, indexes } = this.parts;
     const name = words[0]!;
     // The index, the user and the slots may change while the client waits.
@@ -159,6 +163,11 @@ export class NodeSearch implements Search {
     const answer = deferReply(blockedClients, connectionOf(client), limitMs, write, cancel);
   }
 
+  serve(client: Client, words: readonly string[], reply: Reply): void {
+    if (this.cluster === undefined) throw SYNTAX;
+    this.cluster.serve(connectionOf(client), words, reply);
+  }
+
   #definition(name: string): IndexDefinition {
     const definition = this.parts.catalog.get(name)?.definition;
     if (definition === undefined) throw noSuchIndex(name);
@@ -168,7 +177,7 @@ export class NodeSearch implements Search {
   #visibility(client: Client, command: SearchCommand, definition: IndexDefinition): Visibility {
     const isReplayed = client.kind === "master";
     const keyPatterns = isReplayed ? undefined : this.parts.access.patterns(client.user, command, definition);
-    return { slots: this.cluster?.servedSlots, keyPatterns };
+    return { slots: undefined, keyPatterns };
   }
 
   /** Throws for a client of a writable replica, whose catalog must stay that of its master. */
@@ -198,7 +207,7 @@ export class NodeSearch implements Search {
       if (this.cluster?.expire(definition) === true) continue;
       log.warn(`Dropping the idle TEMPORARY index ${keyText(bytesOf(definition.name))} and its documents`);
       catalog.forget(definition.name, "local");
-      deletions.start(definition, { slots: this.cluster?.servedSlots, keyPatterns: undefined }, (error) => {
+      deletions.start(definition, { slots: undefined, keyPatterns: undefined }, (error) => {
         if (error !== undefined) log.warn(error.message);
       });
     }

@@ -1,0 +1,155 @@
+// The messages between a coordinator and the masters. A request is `REPLCONF SEARCH` followed by words, because the
+// nodes' user of every cluster may run REPLCONF. A response is an array of words. All texts are byte strings.
+import type { NodeId, SlotBitmap } from "../../cluster/bus/message.ts";
+import { byteText } from "../../resp/byte-text.ts";
+import type { CatalogEntry, Version } from "../catalog.ts";
+import { decodeEntry, encodeEntry } from "../stored.ts";
+import { MALFORMED, WordReader } from "./words.ts";
+
+/** `check` runs the checks of `delete`, which deletes the documents of an index, and changes nothing. */
+const OPERATIONS = ["search", "info", "check", "delete"] as const;
+
+/** What a coordinator asks of all slots. */
+export interface Question {
+  readonly operation: (typeof OPERATIONS)[number];
+  /** The calling user. */
+  readonly user: string;
+  readonly name: string;
+  readonly version: Version;
+  /** The arguments of FT.SEARCH after the name. */
+  readonly words: readonly string[];
+}
+
+export type QueryRequest = { readonly type: "query"; readonly slots: SlotBitmap } & Question;
+
+export type Request =
+  | QueryRequest
+  /** Returns the entry of a name. `prepare` also fails if a `write` would be denied. */
+  | { readonly type: "read" | "prepare"; readonly name: string }
+  /** Stores the entries that are newer, and returns the entries that have these names afterwards. */
+  | { readonly type: "write"; readonly entries: readonly CatalogEntry[] }
+  /** Returns all entries, unless the definitions have this digest. */
+  | { readonly type: "compare"; readonly digest: string };
+
+export interface Envelope {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly request: Request;
+}
+
+export interface AnswerResponse {
+  readonly type: "answer";
+  /** The slots that the master owns, imports or has keys in, and how long they have been unchanged. */
+  readonly held: SlotBitmap;
+  readonly stableMs: number;
+  /** The slots that `result` is about, and why other requested slots are not. */
+  readonly covered: SlotBitmap;
+  readonly cause: string;
+  readonly result: readonly string[];
+}
+
+export type Response =
+  | AnswerResponse
+  /** To a query: the master has another version of the definition, or none. */
+  | { readonly type: "entries"; readonly entries: readonly CatalogEntry[] }
+  | { readonly type: "equal" }
+  /**
+   * `unavailable`: a later attempt may succeed. `refused`: the node does not support search, or denies access to this
+   * node. The text of both is a predicate whose subject is the node. `failed`: the text is the client's error.
+   */
+  | { readonly type: "unavailable" | "refused" | "failed"; readonly text: string };
+
+export const unavailable = (text: string): Response => ({ type: "unavailable", text });
+
+export const requestWords = ({ from, to, request }: Envelope): string[] => [
+  from,
+  to,
+  request.type,
+  ...argumentsOf(request),
+];
+
+function argumentsOf(request: Request): readonly string[] {
+  switch (request.type) {
+    case "query": {
+      const { operation, user, name, version, slots, words } = request;
+      return [operation, user, name, String(version.counter), version.origin, byteText(slots), ...words];
+    }
+    case "read":
+    case "prepare":
+      return [request.name];
+    case "write":
+      return request.entries.map(encodeEntry);
+    case "compare":
+      return [request.digest];
+    default:
+      return request satisfies never;
+  }
+}
+
+/** Throws a ReplyError. */
+export function parseEnvelope(texts: readonly string[]): Envelope {
+  const words = new WordReader(texts);
+  return { from: words.text(), to: words.text(), request: readRequest(words) };
+}
+
+function readRequest(words: WordReader): Request {
+  const type = words.oneOf(["query", "read", "prepare", "write", "compare"]);
+  switch (type) {
+    case "query": {
+      const [operation, user, name] = [words.oneOf(OPERATIONS), words.text(), words.text()];
+      const version = { counter: words.number(), origin: words.text() };
+      return { type, operation, user, name, version, slots: words.slots(), words: words.rest() };
+    }
+    case "read":
+    case "prepare":
+      return { type, name: words.text() };
+    case "write":
+      return { type, entries: readEntries(words) };
+    case "compare":
+      return { type, digest: words.text() };
+    default:
+      return type satisfies never;
+  }
+}
+
+export function responseWords(response: Response): string[] {
+  const { type } = response;
+  switch (type) {
+    case "answer": {
+      const { held, stableMs, covered, cause, result } = response;
+      return [type, byteText(held), String(stableMs), byteText(covered), cause, ...result];
+    }
+    case "entries":
+      return [type, ...response.entries.map(encodeEntry)];
+    case "equal":
+      return [type];
+    default:
+      return [type, response.text];
+  }
+}
+
+/** Throws a ReplyError. */
+export function parseResponse(texts: readonly string[]): Response {
+  const words = new WordReader(texts);
+  const type = words.oneOf(["answer", "entries", "equal", "unavailable", "refused", "failed"]);
+  switch (type) {
+    case "answer": {
+      const [held, stableMs, covered] = [words.slots(), words.number(), words.slots()];
+      return { type, held, stableMs, covered, cause: words.text(), result: words.rest() };
+    }
+    case "entries":
+      return { type, entries: readEntries(words) };
+    case "equal":
+      return { type };
+    default:
+      return { type, text: words.text() };
+  }
+}
+
+function readEntries(words: WordReader): CatalogEntry[] {
+  try {
+    return words.rest().map(decodeEntry);
+  } catch {
+    throw MALFORMED;
+  }
+}

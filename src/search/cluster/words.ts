@@ -1,0 +1,139 @@
+// Reads the words of a message between nodes, and converts the results of a shard to and from words.
+import type { SlotBitmap } from "../../cluster/bus/message.ts";
+import { BITMAP_BYTES } from "../../cluster/bus/slot-bitmap.ts";
+import type { SortValue } from "../../engine/search/model.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { type FieldStats, type IndexStats, NO_FIELD_STATS, NO_STATS } from "../definition/stats.ts";
+import type { Results, Row } from "../results/model.ts";
+
+export const MALFORMED = new ReplyError("ERR malformed search message");
+
+/** Every method throws MALFORMED if the next words are not of its type. */
+export class WordReader {
+  #at = 0;
+
+  constructor(private readonly words: readonly string[]) {}
+
+  text(): string {
+    const word = this.words[this.#at++];
+    if (word === undefined) throw MALFORMED;
+    return word;
+  }
+
+  oneOf<const Word extends string>(choices: readonly Word[]): Word {
+    const word = this.text() as Word;
+    if (!choices.includes(word)) throw MALFORMED;
+    return word;
+  }
+
+  number(): number {
+    return numberOf(this.text());
+  }
+
+  slots(): SlotBitmap {
+    const word = this.text();
+    if (word.length !== BITMAP_BYTES) throw MALFORMED;
+    return new Uint8Array(bytesOf(word));
+  }
+
+  /** Reads a count, and that many items. */
+  list<Item>(read: () => Item): Item[] {
+    const items: Item[] = [];
+    for (let left = this.number(); left > 0; left--) items.push(read());
+    return items;
+  }
+
+  rest(): string[] {
+    return this.words.slice(this.#at);
+  }
+}
+
+function numberOf(word: string): number {
+  const number = Number(word);
+  if (String(number) !== word) throw MALFORMED;
+  return number;
+}
+
+/** Converts a value to words and back. */
+export interface Codec<Value> {
+  write(value: Value): string[];
+  read(words: WordReader): Value;
+}
+
+const listWords = <Item>(items: readonly Item[], write: (item: Item) => readonly string[]): string[] => [
+  String(items.length),
+  ...items.flatMap(write),
+];
+
+/** The first character is the type. */
+const valueWord = (value: SortValue | undefined): string =>
+  value === undefined ? "" : `${typeof value === "number" ? "#" : "$"}${value}`;
+
+const valueOf = (word: string): SortValue | undefined =>
+  word === "" ? undefined : word.startsWith("#") ? numberOf(word.slice(1)) : word.slice(1);
+
+const rowWords = ({ key, score, distance, sortValue, content }: Row): string[] => [
+  key,
+  String(score),
+  valueWord(distance),
+  valueWord(sortValue),
+  ...listWords(content, ([label, value]) => [label, valueWord(value ?? undefined)]),
+];
+
+function readRow(words: WordReader): Row {
+  const [key, score] = [words.text(), words.number()];
+  const [distance, sortValue] = [valueOf(words.text()), valueOf(words.text())];
+  if (typeof distance === "string") throw MALFORMED;
+  return {
+    key,
+    score,
+    distance,
+    sortValue,
+    content: words.list(() => [words.text(), valueOf(words.text())?.toString() ?? null] as const),
+  };
+}
+
+export const RESULTS: Codec<Results> = {
+  write: ({ total, rows }) => [String(total), ...listWords(rows, rowWords)],
+  read: (words) => ({ total: readCount(words), rows: words.list(() => readRow(words)) }),
+};
+
+function readCount(words: WordReader): number {
+  const count = words.number();
+  if (!Number.isSafeInteger(count) || count < 0) throw MALFORMED;
+  return count;
+}
+
+/** The numbers travel with their names, so that a release can add one. */
+function figureWords(stats: IndexStats | FieldStats): string[] {
+  const numbers = Object.entries(stats).filter(([, value]) => typeof value === "number");
+  const errors = stats.lastError === undefined ? [] : [stats.lastError];
+  return [
+    ...listWords(numbers, ([name, value]) => [name, String(value)]),
+    ...listWords(errors, ({ key, message }) => [key, message]),
+  ];
+}
+
+function readFigures<Stats extends IndexStats | FieldStats>(words: WordReader, defaults: Stats): Stats {
+  const numbers = words
+    .list(() => [words.text(), words.number()] as const)
+    .filter(([name, value]) => typeof defaults[name as keyof Stats] === "number" && Number.isFinite(value));
+  const [lastError] = words.list(() => ({ key: words.text(), message: words.text() }));
+  return { ...defaults, ...Object.fromEntries(numbers), lastError };
+}
+
+export const STATS: Codec<IndexStats> = {
+  write: (stats) => [
+    ...figureWords(stats),
+    ...listWords(stats.dialectUses, (count) => [String(count)]),
+    ...listWords(stats.fields, figureWords),
+  ],
+  read: (words) => ({
+    ...readFigures(words, NO_STATS),
+    dialectUses: words.list(() => readCount(words)),
+    fields: words.list(() => readFigures(words, NO_FIELD_STATS)),
+  }),
+};
+
+export const NOTHING: Codec<undefined> = { write: () => [], read: () => undefined };

@@ -1,0 +1,46 @@
+// Decides what a connection may do with REPLCONF SEARCH. The command gives a user nothing that the user lacks.
+import { READ_WRITE } from "../../../acl/pattern-set.ts";
+import type { Selector } from "../../../acl/selector.ts";
+import type { User, Users } from "../../../acl/users.ts";
+import type { CommandTable } from "../../../commands/table.ts";
+import type { Config } from "../../../config/config.ts";
+import type { Request } from "../../../search/cluster/messages.ts";
+
+/** False for a command that `rename-command` has renamed or removed. */
+function canRun(
+  table: CommandTable,
+  user: User,
+  name: string,
+  also?: (selector: Selector) => boolean,
+): boolean {
+  const row = table.named(name);
+  if (row?.fullName !== name || !table.isCallable(row)) return false;
+  return user.rules.selectors.some(
+    (selector) => selector.commands.allowed[row.id] === 1 && (also?.(selector) ?? true),
+  );
+}
+
+/** PSYNC reads every key, so its user gains nothing from a search in another user's name. */
+export const mayRead = (table: CommandTable, user: User): boolean => canRun(table, user, "psync");
+
+/** A user who can take any slot away from a node can already delete all of its documents. */
+export const mayWrite = (table: CommandTable, user: User): boolean =>
+  canRun(table, user, "cluster|setslot") ||
+  canRun(table, user, "cluster|syncslots", ({ keys }) => keys.includes("*", READ_WRITE));
+
+/** True for a request that changes definitions or documents, or checks that it could. */
+export const needsWriteAccess = (request: Request): boolean =>
+  request.type === "query"
+    ? request.operation === "check" || request.operation === "delete"
+    : request.type === "prepare" || request.type === "write";
+
+/**
+ * True if this node may send `requirepass` to the members of the cluster. It may not if a user who does not know the
+ * password could obtain it by adding a member.
+ */
+export function mayRevealRequirepass(table: CommandTable, users: Users, config: Config): boolean {
+  const knowsPassword = (user: User): boolean =>
+    canRun(table, user, "config|get") ||
+    (user.rules.passwordHashes.size === 1 && user.rules.hasPassword(config.text("requirepass")));
+  return users.all().every((user) => !canRun(table, user, "cluster|meet") || knowsPassword(user));
+}

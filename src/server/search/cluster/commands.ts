@@ -1,0 +1,174 @@
+// Decides whether a search command runs on this node alone or on all shards, and blocks its client in the second case.
+import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { countSlots } from "../../../cluster/bus/slot-bitmap.ts";
+import type { Log } from "../../../io/serving/log.ts";
+import { keyText } from "../../../rdb/errors.ts";
+import { bytesOf } from "../../../resp/byte-text.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import { printableLine } from "../../../resp/printable.ts";
+import type { Reply } from "../../../resp/reply.ts";
+import { isSameVersion } from "../../../search/catalog.ts";
+import { activeMasters, coveredSlots } from "../../../search/cluster/shard-slots.ts";
+import type { IndexDefinition } from "../../../search/definition/model.ts";
+import { UNKNOWN_INDEX } from "../../../search/results/errors.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { ClientConnection } from "../../connections/client.ts";
+import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
+import type { ClusterSearch } from "../cluster-link.ts";
+import { deferReply } from "../deferred-reply.ts";
+import type { Indexes } from "../indexes.ts";
+import type { NodeSearch } from "../search.ts";
+import type { Coordinator } from "./coordinator.ts";
+import type { Endpoint } from "./endpoint.ts";
+import { type OnEnd, Operation } from "./operation.ts";
+import { RETRY_WINDOW_MS } from "./retries.ts";
+import { SYSTEM_USER } from "./shard.ts";
+import type { SharedCatalog } from "./shared-catalog.ts";
+
+const NEEDS_ALL_SLOTS = new ReplyError(
+  "ERR in a cluster, a transaction or a script can use a search index only on a master that serves all slots",
+);
+
+interface CommandsParts {
+  readonly blockedClients: BlockedClients;
+  readonly cluster: Cluster;
+  readonly coordinator: Coordinator;
+  readonly endpoint: Endpoint;
+  readonly indexes: Indexes;
+  readonly log: Log;
+  readonly search: NodeSearch;
+  readonly shared: SharedCatalog;
+}
+
+export class ClusterCommands implements ClusterSearch {
+  readonly #operations = new Set<Operation>();
+
+  constructor(private readonly parts: CommandsParts) {}
+
+  get isSolo(): boolean {
+    return this.parts.cluster.state.solo;
+  }
+
+  get hasPeers(): boolean {
+    return this.parts.cluster.state.nodes.size > 1;
+  }
+
+  search(client: ClientConnection, [name = "", ...words]: readonly string[]): boolean {
+    const { coordinator, indexes } = this.parts;
+    // Slots can move while a client waits for the index, and only a coordinator notices that.
+    if (this.#actsAlone(client, () => indexes.unreadySlots(name) === undefined)) return false;
+    return this.#block(client, "read", (operation) =>
+      coordinator.search(operation, client.user, name, words),
+    );
+  }
+
+  info(client: ClientConnection, [name = ""]: readonly string[]): boolean {
+    if (this.#actsAlone(client, () => true)) return false;
+    return this.#block(client, "read", (operation) =>
+      this.parts.coordinator.info(operation, client.user, name),
+    );
+  }
+
+  create(client: ClientConnection, words: readonly string[]): boolean {
+    if (this.#changesAlone(client)) return false;
+    const { coordinator, search } = this.parts;
+    const parse = (): IndexDefinition => search.parseCreate(client, words);
+    return this.#block(client, "write", (operation) => coordinator.create(operation, words[0]!, parse));
+  }
+
+  drop(client: ClientConnection, words: readonly string[]): boolean {
+    if (this.#changesAlone(client)) return false;
+    const { coordinator, search } = this.parts;
+    return this.#block(client, "write", (operation) =>
+      coordinator.drop(
+        operation,
+        client.user.name,
+        words[0]!,
+        ({ definition }) => search.parseDrop(client, definition!, words) !== undefined,
+      ),
+    );
+  }
+
+  /** Every search reaches every master, so an index that is idle on one is idle on all. */
+  expire({ name }: IndexDefinition): boolean {
+    const { cluster, coordinator, log, shared } = this.parts;
+    if (!this.hasPeers) return false;
+    if (cluster.state.myself.slotCount === 0) return true;
+    const { version } = shared.catalog.get(name)!;
+    const subject = `the idle TEMPORARY index ${keyText(bytesOf(name))}`;
+    const operation = this.#begin((result) => {
+      if (!(result instanceof ReplyError)) log.warn(`Dropped ${subject} and its documents`);
+      else if (result !== UNKNOWN_INDEX) log.warn(`Cannot drop ${subject}: ${printableLine(result.message)}`);
+    });
+    coordinator.drop(operation, SYSTEM_USER, name, (entry) => {
+      if (!isSameVersion(entry.version, version)) throw UNKNOWN_INDEX;
+      return true;
+    });
+    return true;
+  }
+
+  serve(client: ClientConnection, words: readonly string[], reply: Reply): void {
+    this.parts.endpoint.serve(client, words, reply);
+  }
+
+  beforeFlush(): void {
+    this.parts.shared.beforeFlush();
+  }
+
+  stop(): void {
+    for (const { retries } of this.#operations) retries.stop();
+  }
+
+  #changesAlone(client: ClientConnection): boolean {
+    return (
+      !this.hasPeers || this.#actsAlone(client, () => activeMasters(this.parts.cluster.state).length === 1)
+    );
+  }
+
+  /**
+   * Throws if the client needs other nodes, but cannot wait for them.
+   * @param isPreferred asked if this node serves all slots and the client could wait
+   */
+  #actsAlone(client: ClientConnection, isPreferred: () => boolean): boolean {
+    if (this.isSolo || client.kind === "master") return true;
+    const { state } = this.parts.cluster;
+    const { slots, slotCount } = state.myself;
+    const servesAll = slotCount === SLOT_COUNT && countSlots(coveredSlots(state, slots).slots) === SLOT_COUNT;
+    if (!client.cannotBlock && !client.isInScript) return servesAll && isPreferred();
+    if (!servesAll) throw NEEDS_ALL_SLOTS;
+    return true;
+  }
+
+  /** A read ends when its client disconnects. A write continues, like any command that a node has received. */
+  #block(client: ClientConnection, kind: "read" | "write", start: (operation: Operation) => void): true {
+    const operation = this.#begin((result) =>
+      answer((reply) => {
+        if (result instanceof ReplyError) throw result;
+        result(reply);
+      }),
+    );
+    try {
+      start(operation); // its later steps follow responses, so none runs before this call returns
+    } catch (error) {
+      this.#cancel(operation);
+      throw error;
+    }
+    const ended = kind === "read" ? () => this.#cancel(operation) : undefined;
+    const answer = deferReply(this.parts.blockedClients, client, 0, undefined, ended);
+    return true;
+  }
+
+  #begin(onEnd: OnEnd): Operation {
+    const operation = new Operation(Math.max(RETRY_WINDOW_MS, this.parts.indexes.timeLimitMs()), (result) => {
+      this.#operations.delete(operation);
+      onEnd(result);
+    });
+    this.#operations.add(operation);
+    return operation;
+  }
+
+  #cancel(operation: Operation): void {
+    operation.retries.stop();
+    this.#operations.delete(operation);
+  }
+}

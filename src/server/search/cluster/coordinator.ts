@@ -1,0 +1,156 @@
+// Runs a search command on all shards, for a client of this node.
+import type { User } from "../../../acl/users.ts";
+import { isMaster } from "../../../cluster/node.ts";
+import type { ClusterState } from "../../../cluster/state.ts";
+import { nowMs } from "../../../io/clock.ts";
+import { randomHex } from "../../../io/random.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import { type Catalog, type CatalogEntry, supersedes } from "../../../search/catalog.ts";
+import type { Answer } from "../../../search/cluster/coverage.ts";
+import { tombstoneOf } from "../../../search/cluster/reconciliation.ts";
+import { NOTHING, RESULTS, STATS } from "../../../search/cluster/words.ts";
+import { writeInfo } from "../../../search/definition/info.ts";
+import type { IndexDefinition } from "../../../search/definition/model.ts";
+import { addStats, type IndexStats, NO_STATS } from "../../../search/definition/stats.ts";
+import { parseSearch } from "../../../search/query/parse.ts";
+import { INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../../search/results/errors.ts";
+import { mergeResults } from "../../../search/results/merge.ts";
+import type { Results } from "../../../search/results/model.ts";
+import { writeResults } from "../../../search/results/reply.ts";
+import type { SearchAccess } from "../access.ts";
+import type { Indexes } from "../indexes.ts";
+import { Gathering, type Inquiry } from "./gathering.ts";
+import type { Operation } from "./operation.ts";
+import type { Peers } from "./peers.ts";
+import { askQuorum } from "./quorum.ts";
+import { RETRY_WINDOW_MS } from "./retries.ts";
+
+/** Added to a shard's time limit, so that its own error arrives first. */
+const TRANSIT_MS = 1000;
+/** For work without a time limit. The request also ends when its master fails. */
+const UNLIMITED_MS = 3_600_000;
+
+interface CoordinatorParts {
+  readonly access: SearchAccess;
+  readonly catalog: Catalog;
+  readonly indexes: Indexes;
+  readonly peers: Peers;
+  readonly state: Readonly<ClusterState>;
+}
+
+type Plan<Value> = Omit<Inquiry<Value>, "entry" | "superseded">;
+
+export class Coordinator {
+  constructor(private readonly parts: CoordinatorParts) {}
+
+  /** @param words the arguments after the name */
+  search(operation: Operation, user: User, name: string, words: readonly string[]): void {
+    this.#read<Results>(operation, name, (definition) => {
+      this.parts.access.patterns(user, "ft.search", definition);
+      const request = parseSearch(definition, words);
+      return {
+        question: { operation: "search", user: user.name, words },
+        codec: RESULTS,
+        timeoutMs: timeoutFor(this.parts.indexes.timeLimitMs(request)),
+        done: (answers) => {
+          const results = mergeResults(
+            request,
+            answers.map(({ value }) => value),
+          );
+          operation.end((reply) => writeResults(reply, request, results));
+        },
+      };
+    });
+  }
+
+  info(operation: Operation, user: User, name: string): void {
+    this.#read<IndexStats>(operation, name, (definition) => {
+      this.parts.access.patterns(user, "ft.info", definition);
+      return {
+        question: { operation: "info", user: user.name, words: [] },
+        codec: STATS,
+        timeoutMs: timeoutFor(this.parts.indexes.timeLimitMs()),
+        done: (answers) => operation.end((reply) => writeInfo(reply, definition, totalOf(answers))),
+      };
+    });
+  }
+
+  /** Asks all slots about the newest definition. `plan` may throw a ReplyError. */
+  #read<Value>(operation: Operation, name: string, plan: (definition: IndexDefinition) => Plan<Value>): void {
+    const { catalog, state } = this.parts;
+    const gather = (entry: CatalogEntry | undefined): void => {
+      if (entry?.definition === undefined) throw noSuchIndex(name);
+      new Gathering(this.parts, operation, {
+        ...plan(entry.definition),
+        entry,
+        superseded: gather,
+      }).beginRound();
+    };
+    const known = catalog.get(name);
+    try {
+      if (known?.definition !== undefined) return gather(known);
+    } catch (error) {
+      // A replica may lag behind a new definition, for which the query is valid.
+      if (!(error instanceof ReplyError) || isMaster(state.myself)) throw error;
+    }
+    askQuorum(this.parts, operation, { type: "read", name }, gather);
+  }
+
+  /** @param parse returns the definition, or throws a ReplyError */
+  create(operation: Operation, name: string, parse: () => IndexDefinition): void {
+    askQuorum(this.parts, operation, { type: "prepare", name }, (newest) => {
+      if (newest?.definition !== undefined) throw INDEX_EXISTS;
+      const counters = [newest, this.parts.catalog.get(name)].map((each) => (each?.version.counter ?? 0) + 1);
+      const version = { counter: Math.max(nowMs(), ...counters), origin: randomHex(8) };
+      const entry = { name, version, definition: parse() };
+      askQuorum(this.parts, operation, { type: "write", entries: [entry] }, (winner) => {
+        // Of concurrent creations, the one with the greatest version remains.
+        if (winner?.definition !== undefined && supersedes(winner, entry)) throw INDEX_EXISTS;
+        operation.end((reply) => reply.ok());
+      });
+    });
+  }
+
+  /**
+   * Deletes the documents before it drops the index, so that the same command can finish an interrupted deletion.
+   * @param deletesDocuments may throw a ReplyError
+   */
+  drop(
+    operation: Operation,
+    user: string,
+    name: string,
+    deletesDocuments: (entry: CatalogEntry) => boolean,
+  ): void {
+    const start = (entry: CatalogEntry | undefined): void => {
+      if (entry?.definition === undefined) throw UNKNOWN_INDEX;
+      const write = (): void => {
+        operation.retries.renew();
+        const request = { type: "write", entries: [tombstoneOf(entry)] } as const;
+        askQuorum(this.parts, operation, request, () => operation.end((reply) => reply.ok()));
+      };
+      // If the index is dropped or replaced meanwhile, the documents may belong to its successor.
+      const superseded = (): never => {
+        throw UNKNOWN_INDEX;
+      };
+      const gather = (step: "check" | "delete", timeoutMs: number, done: () => void): void => {
+        const question = { operation: step, user, words: [] };
+        const inquiry = { entry, question, codec: NOTHING, timeoutMs, done, superseded };
+        new Gathering(this.parts, operation, inquiry).beginRound();
+      };
+      if (deletesDocuments(entry))
+        gather("check", RETRY_WINDOW_MS, () => gather("delete", UNLIMITED_MS, write));
+      else write();
+    };
+    askQuorum(this.parts, operation, { type: "prepare", name }, start);
+  }
+}
+
+const timeoutFor = (limitMs: number): number =>
+  limitMs === 0 ? UNLIMITED_MS : Math.max(limitMs, RETRY_WINDOW_MS) + TRANSIT_MS;
+
+/** Only the number of documents depends on the slots, so a node's other figures count once. */
+function totalOf(answers: readonly Answer<IndexStats>[]): IndexStats {
+  const byNode = new Map(answers.map(({ from, value }) => [from, value]));
+  const documents = answers.reduce((sum, { value }) => sum + value.documents, 0);
+  return { ...[...byNode.values()].reduce(addStats, NO_STATS), documents };
+}

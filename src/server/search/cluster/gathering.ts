@@ -1,0 +1,121 @@
+// Asks the masters one question, in rounds, until their answers cover every slot once (search/cluster/coverage.ts).
+import { emptyBitmap, isEmptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
+import { type ClusterNode, isMaster } from "../../../cluster/node.ts";
+import type { ClusterState } from "../../../cluster/state.ts";
+import { monotonicMs } from "../../../io/clock.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import { type CatalogEntry, supersedes } from "../../../search/catalog.ts";
+import { type Answer, Coverage, type Outcome } from "../../../search/cluster/coverage.ts";
+import type { AnswerResponse, Question, Response } from "../../../search/cluster/messages.ts";
+import { newestOf } from "../../../search/cluster/reconciliation.ts";
+import { activeMasters } from "../../../search/cluster/shard-slots.ts";
+import { type Codec, WordReader } from "../../../search/cluster/words.ts";
+import { labelOf, type Peers, throwIfFinal } from "./peers.ts";
+import type { Operation } from "./operation.ts";
+
+export interface Inquiry<Value> {
+  readonly entry: CatalogEntry;
+  readonly question: Omit<Question, "name" | "version">;
+  readonly codec: Codec<Value>;
+  /** The time that a master may take to respond. */
+  readonly timeoutMs: number;
+  done(answers: readonly Answer<Value>[]): void;
+  /** Called instead of `done` if a master has a newer definition, or a tombstone. */
+  superseded(entry: CatalogEntry): void;
+}
+
+interface GatheringParts {
+  readonly peers: Peers;
+  readonly state: Readonly<ClusterState>;
+}
+
+export class Gathering<Value> {
+  #coverage = new Coverage<Value>();
+  #wasMaster: boolean;
+
+  constructor(
+    private readonly parts: GatheringParts,
+    private readonly operation: Operation,
+    private readonly inquiry: Inquiry<Value>,
+  ) {
+    this.#wasMaster = isMaster(parts.state.myself);
+  }
+
+  beginRound(): void {
+    const { peers, state } = this.parts;
+    const { entry, question, timeoutMs } = this.inquiry;
+    const nodes = activeMasters(state);
+    const masters = nodes.map((node) => ({ id: node.id, label: labelOf(node), slots: node.slots.slice() }));
+    const slots = this.#coverage.beginRound(masters, monotonicMs());
+    const common = { type: "query", ...question, name: entry.name, version: entry.version } as const;
+    peers.askAll(
+      nodes,
+      (index) => ({ ...common, slots: slots[index]! }),
+      timeoutMs,
+      (responses) => this.operation.continue(() => this.#endRound(nodes, responses)),
+    );
+  }
+
+  #endRound(nodes: readonly ClusterNode[], responses: readonly Response[]): void {
+    const { entry, question } = this.inquiry;
+    const { retries } = this.operation;
+    const entries = responses.flatMap((response) => (response.type === "entries" ? response.entries : []));
+    const newest = newestOf(entries.filter(({ name }) => name === entry.name));
+    if (newest !== undefined && supersedes(newest, entry)) return this.inquiry.superseded(newest);
+
+    const coverage = this.#coverage;
+    const answerCount = coverage.answers.length;
+    coverage.endRound(nodes.map((node, i) => this.#outcomeOf(node, responses[i]!)));
+    // A former master's own answer may contain writes that are lost, and the reply barrier no longer waits for them.
+    const isDemoted = this.#wasMaster && !isMaster(this.parts.state.myself);
+    this.#wasMaster = isMaster(this.parts.state.myself);
+    if (isDemoted) this.#coverage = new Coverage();
+    else if (coverage.isComplete) return this.inquiry.done(coverage.answers);
+    if (question.operation === "delete" && coverage.answers.length > answerCount) retries.renew();
+
+    const outdated = nodes.filter((_, i) => responses[i]!.type === "entries");
+    if (!retries.schedule(() => this.#update(outdated)))
+      throw new ReplyError(
+        `TRYAGAIN not every slot could be covered within ${retries.windowMs} ms: ${coverage.explain()}`,
+      );
+  }
+
+  /** Sends the definition to the masters that lack it, and begins the next round. */
+  #update(outdated: readonly ClusterNode[]): void {
+    if (outdated.length === 0) return this.beginRound();
+    const { entry, timeoutMs } = this.inquiry;
+    const request = { type: "write", entries: [entry] } as const;
+    const next = (responses: readonly Response[]): void => {
+      for (const [i, node] of outdated.entries()) throwIfFinal(node, responses[i]!);
+      this.beginRound();
+    };
+    this.parts.peers.askAll(
+      outdated,
+      () => request,
+      timeoutMs,
+      (all) => this.operation.continue(() => next(all)),
+    );
+  }
+
+  #outcomeOf(node: ClusterNode, response: Response): Outcome<Value> {
+    throwIfFinal(node, response);
+    switch (response.type) {
+      case "answer":
+        return this.#outcomeOfAnswer(response);
+      case "refused": // by a master without slots, which may be of another kind or not set up yet
+        return { report: { held: emptyBitmap(), stableSinceMs: -Infinity, answer: undefined }, cause: "" };
+      case "entries":
+      case "equal":
+        return { report: undefined, cause: "lacks the definition of the index" };
+      default:
+        return { report: undefined, cause: response.text };
+    }
+  }
+
+  #outcomeOfAnswer({ held, stableMs, covered, cause, result }: AnswerResponse): Outcome<Value> {
+    const answer = isEmptyBitmap(covered)
+      ? undefined
+      : { slots: covered, value: this.inquiry.codec.read(new WordReader(result)) };
+    return { report: { held, stableSinceMs: monotonicMs() - stableMs, answer }, cause };
+  }
+}

@@ -1,0 +1,85 @@
+// Builds the part of the search layer that a node in cluster mode adds: the shard, the coordinator and anti-entropy.
+import type { BaseLayer } from "../../base/layer.ts";
+import type { ConnectionsLayer } from "../../connections/layer.ts";
+import type { WritesLayer } from "../../writes/layer.ts";
+import type { PubSubLayer } from "../../pubsub/layer.ts";
+import type { ExecutionLayer } from "../../execution/layer.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { SearchAccess } from "../access.ts";
+import type { ClusterSearch } from "../cluster-link.ts";
+import type { DocumentDeletions } from "../deletions.ts";
+import type { Indexes } from "../indexes.ts";
+import type { IndexMaintenance } from "../maintenance.ts";
+import type { NodeSearch } from "../search.ts";
+import { AntiEntropy } from "./anti-entropy.ts";
+import { ClusterCommands } from "./commands.ts";
+import { Coordinator } from "./coordinator.ts";
+import { Endpoint } from "./endpoint.ts";
+import { Peers } from "./peers.ts";
+import { Shard } from "./shard.ts";
+import { SharedCatalog } from "./shared-catalog.ts";
+
+interface LowerLayers {
+  readonly base: BaseLayer;
+  readonly connections: ConnectionsLayer;
+  readonly writes: WritesLayer;
+  readonly pubsub: PubSubLayer;
+  readonly execution: ExecutionLayer;
+}
+
+interface LocalSearch {
+  readonly access: SearchAccess;
+  readonly deletions: DocumentDeletions;
+  readonly indexes: Indexes;
+  readonly maintenance: IndexMaintenance;
+  readonly search: NodeSearch;
+}
+
+export interface ClusterSearchLayer {
+  readonly commands: ClusterSearch;
+  /** The periodic task. */
+  tick(): void;
+  stop(): void;
+}
+
+export function createClusterSearch(
+  lower: LowerLayers,
+  cluster: Cluster,
+  local: LocalSearch,
+): ClusterSearchLayer {
+  const { catalog, conditions, config, gates, keys, log, table } = lower.base;
+  const { clients, tls, users } = lower.connections;
+  const { frame, pauses } = lower.writes;
+  const { blockedClients } = lower.pubsub;
+  const { scripting } = lower.execution;
+  const { access, indexes, search } = local;
+  const { state } = cluster;
+
+  const shared = new SharedCatalog({ catalog, cluster, conditions, frame, gates, pauses, scripting });
+  const shard = new Shard({ ...local, cluster, conditions, frame, keys, scripting, shared, users });
+  const endpoint = new Endpoint({ blockedClients, clients, cluster, shard, table });
+  const peers = new Peers({ config, shard, state, table, tls, users });
+  const antiEntropy = new AntiEntropy({ cluster, log, peers, shared });
+  const coordinator = new Coordinator({ access, catalog, indexes, peers, state });
+  const commands = new ClusterCommands({
+    blockedClients,
+    cluster,
+    coordinator,
+    endpoint,
+    indexes,
+    log,
+    search,
+    shared,
+  });
+  return {
+    commands,
+    tick: () => {
+      peers.sweep(!antiEntropy.isActive);
+      antiEntropy.tick();
+    },
+    stop: () => {
+      commands.stop();
+      peers.stop();
+    },
+  };
+}

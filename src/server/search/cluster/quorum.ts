@@ -1,0 +1,50 @@
+// Reads or writes one definition on all reachable masters. At least half of the masters with slots must take part,
+// so that a node in a minority can neither miss a change nor make one that is lost with it.
+import type { ClusterNode } from "../../../cluster/node.ts";
+import type { ClusterState } from "../../../cluster/state.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import type { CatalogEntry } from "../../../search/catalog.ts";
+import type { Request, Response } from "../../../search/cluster/messages.ts";
+import { newestOf } from "../../../search/cluster/reconciliation.ts";
+import { activeMasters } from "../../../search/cluster/shard-slots.ts";
+import type { Operation } from "./operation.ts";
+import { labelOf, type Peers, throwIfFinal } from "./peers.ts";
+
+/** A master that takes longer counts as unreachable, and receives the change later. */
+const TIMEOUT_MS = 3000;
+
+interface QuorumParts {
+  readonly peers: Peers;
+  readonly state: Readonly<ClusterState>;
+}
+
+/** @param done receives the newest entry in the responses */
+export function askQuorum(
+  parts: QuorumParts,
+  operation: Operation,
+  request: Extract<Request, { type: "read" | "prepare" | "write" }>,
+  done: (newest: CatalogEntry | undefined) => void,
+): void {
+  const masters = activeMasters(parts.state);
+  const conclude = (responses: readonly Response[]): void => {
+    for (const [i, master] of masters.entries()) throwIfFinal(master, responses[i]!);
+    const absent = masters.filter((_, i) => responses[i]!.type !== "entries");
+    const absentOwners = absent.filter(hasSlots);
+    if (absent.length < masters.length && 2 * absentOwners.length <= masters.filter(hasSlots).length)
+      return done(newestOf(responses.flatMap((each) => (each.type === "entries" ? each.entries : []))));
+    if (operation.retries.schedule(() => askQuorum(parts, operation, request, done))) return;
+    const example = absentOwners[0] ?? absent[0];
+    const response = example && responses[masters.indexOf(example)]!;
+    const cause = response && "text" in response ? `: ${labelOf(example)} ${response.text}` : "";
+    const doubt = request.type === "write" ? ", and the change may still take effect" : "";
+    throw new ReplyError(`TRYAGAIN fewer than half of the masters have responded${doubt}${cause}`);
+  };
+  parts.peers.askAll(
+    masters,
+    () => request,
+    TIMEOUT_MS,
+    (responses) => operation.continue(() => conclude(responses)),
+  );
+}
+
+const hasSlots = ({ slotCount }: ClusterNode): boolean => slotCount > 0;

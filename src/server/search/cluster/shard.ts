@@ -1,0 +1,170 @@
+// Answers the requests of coordinators, this node's own included. Each answer is computed in one step, together with
+// the slots that it covers.
+import type { Users } from "../../../acl/users.ts";
+import type { SlotBitmap } from "../../../cluster/bus/message.ts";
+import { isEmptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
+import type { Keys } from "../../../engine/keys.ts";
+import type { Visibility } from "../../../engine/search/model.ts";
+import { monotonicMs } from "../../../io/clock.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import { isSameVersion } from "../../../search/catalog.ts";
+import {
+  type QueryRequest,
+  type Request,
+  type Response,
+  unavailable,
+} from "../../../search/cluster/messages.ts";
+import {
+  type CoveredSlots,
+  coveredSlots,
+  foreignSlots,
+  heldSlots,
+  without,
+} from "../../../search/cluster/shard-slots.ts";
+import { RESULTS, STATS } from "../../../search/cluster/words.ts";
+import type { IndexDefinition } from "../../../search/definition/model.ts";
+import { echo } from "../../../search/query/errors.ts";
+import { parseSearch } from "../../../search/query/parse.ts";
+import { shardQuery } from "../../../search/results/merge.ts";
+import type { Conditions } from "../../base/conditions.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { ExecutionFrame } from "../../writes/frame.ts";
+import type { SearchAccess } from "../access.ts";
+import type { DocumentDeletions } from "../deletions.ts";
+import type { Indexes } from "../indexes.ts";
+import type { IndexMaintenance } from "../maintenance.ts";
+import type { SharedCatalog } from "./shared-catalog.ts";
+
+export type OnResponse = (response: Response) => void;
+
+/** The user of a deletion that no client has requested. No ACL user can have this name. */
+export const SYSTEM_USER = " ";
+
+const COMMANDS = {
+  search: "ft.search",
+  info: "ft.info",
+  check: "ft.dropindex",
+  delete: "ft.dropindex",
+} as const;
+
+interface ShardParts {
+  readonly access: SearchAccess;
+  readonly cluster: Cluster;
+  readonly conditions: Conditions;
+  readonly deletions: DocumentDeletions;
+  readonly frame: ExecutionFrame;
+  readonly indexes: Indexes;
+  readonly keys: Keys;
+  readonly maintenance: IndexMaintenance;
+  readonly scripting: { readonly busy: ReplyError | undefined };
+  readonly shared: SharedCatalog;
+  readonly users: Users;
+}
+
+export class Shard {
+  #routesChangedAtMs = monotonicMs();
+  /** Found on first use. Keys enter a slot of another node only together with a change of the routes. */
+  #foreignSlots: readonly number[] | undefined;
+
+  constructor(private readonly parts: ShardParts) {
+    parts.cluster.routesChanged.on(() => {
+      this.#routesChangedAtMs = monotonicMs();
+      this.#foreignSlots = undefined;
+    });
+  }
+
+  /** Calls `respond` once. Only a deletion does so after this method has returned. */
+  handle(request: Request, respond: OnResponse): void {
+    const { frame, scripting } = this.parts;
+    // A frame first detects a stall, after which this node may have been replaced.
+    const response =
+      scripting.busy === undefined
+        ? frame.run(() => this.#responseTo(request, respond))
+        : unavailable("is running a script");
+    if (response !== undefined) respond(response);
+  }
+
+  #responseTo(request: Request, respond: OnResponse): Response | undefined {
+    const { cluster, conditions, shared } = this.parts;
+    if (!cluster.isMaster) return unavailable("is not a master");
+    if (conditions.isLoading) return unavailable("is loading its data");
+    if (conditions.areKeysUnavailable.value)
+      return unavailable("has too few replicas that acknowledge writes");
+    try {
+      return request.type === "query" ? this.#query(request, respond) : shared.handle(request);
+    } catch (error) {
+      if (!(error instanceof ReplyError)) throw error;
+      return { type: "failed", text: error.message };
+    }
+  }
+
+  #query(request: QueryRequest, respond: OnResponse): Response | undefined {
+    const { cluster, indexes, maintenance, shared } = this.parts;
+    const { operation, name } = request;
+    const index = maintenance.get(name);
+    // A TEMPORARY index must not expire on a master that has just received its first slot.
+    if (index !== undefined) index.usedAtMs = monotonicMs();
+    let covered = coveredSlots(cluster.state, request.slots);
+    if (isEmptyBitmap(covered.slots)) return this.#answer(covered, []);
+    const entry = shared.catalog.get(name);
+    if (entry?.definition === undefined || !isSameVersion(entry.version, request.version))
+      return shared.handle({ type: "read", name });
+    const { definition } = entry;
+    const keyPatterns = this.#patternsOf(request, definition);
+    if (operation === "check") return this.#answer(covered, []);
+    if (operation === "delete") return void this.#delete(definition, covered.slots, keyPatterns, respond);
+    if (operation === "info")
+      return this.#answer(covered, STATS.write(indexes.stats(name, { slots: covered.slots, keyPatterns })));
+
+    const unready = indexes.unreadySlots(name);
+    const cause =
+      index?.isOutOfMemory === true ? "lacks the memory for the index" : "is still building the index";
+    if (unready !== undefined) covered = without(covered, unready, cause);
+    if (isEmptyBitmap(covered.slots)) return this.#answer(covered, []);
+    const query = shardQuery(parseSearch(definition, request.words));
+    return this.#answer(
+      covered,
+      RESULTS.write(indexes.search(name, query, { slots: covered.slots, keyPatterns })),
+    );
+  }
+
+  /** Throws a ReplyError if the calling user may not run the command on this node. */
+  #patternsOf(
+    { user: name, operation }: QueryRequest,
+    definition: IndexDefinition,
+  ): Visibility["keyPatterns"] {
+    const { access, cluster, users } = this.parts;
+    if (name === SYSTEM_USER) return undefined;
+    const user = users.get(name);
+    if (user?.rules.isEnabled !== true)
+      throw new ReplyError(`NOPERM the user '${echo(name)}' is missing or disabled on node ${cluster.id}`);
+    return access.patterns(user, COMMANDS[operation], definition);
+  }
+
+  /** The deletion takes steps, so it covers only the slots that this node still covers at its end. */
+  #delete(
+    definition: IndexDefinition,
+    slots: SlotBitmap,
+    keyPatterns: Visibility["keyPatterns"],
+    respond: OnResponse,
+  ): void {
+    const { cluster, deletions } = this.parts;
+    deletions.start(definition, { slots, keyPatterns }, (error) => {
+      if (!cluster.isMaster) respond(unavailable("is not a master"));
+      else if (error !== undefined) respond({ type: "failed", text: error.message });
+      else respond(this.#answer(coveredSlots(cluster.state, slots), []));
+    });
+  }
+
+  #answer({ slots, cause }: CoveredSlots, result: readonly string[]): Response {
+    const stableMs = monotonicMs() - this.#routesChangedAtMs;
+    return { type: "answer", held: this.#heldSlots(), stableMs, covered: slots, cause, result };
+  }
+
+  #heldSlots(): SlotBitmap {
+    const { cluster, keys } = this.parts;
+    const hasKeys = (slot: number): boolean => keys.slots.countInSlot(slot, 0) > 0;
+    this.#foreignSlots = (this.#foreignSlots ?? foreignSlots(cluster.state, hasKeys)).filter(hasKeys);
+    return heldSlots(cluster.state, this.#foreignSlots);
+  }
+}

@@ -1,0 +1,101 @@
+// This node's catalog as a part of the cluster's definitions: what peers read from it and write to it.
+import { digest } from "../../../io/hash.ts";
+import type { Catalog, CatalogEntry } from "../../../search/catalog.ts";
+import {
+  type QueryRequest,
+  type Request,
+  type Response,
+  unavailable,
+} from "../../../search/cluster/messages.ts";
+import {
+  adoptEntries,
+  pruneTombstones,
+  summaryOf,
+  tombstoneOf,
+} from "../../../search/cluster/reconciliation.ts";
+import type { Conditions } from "../../base/conditions.ts";
+import { type Gates, NEEDS_WRITES_UNPAUSED } from "../../base/gates.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { ExecutionFrame } from "../../writes/frame.ts";
+import type { Pauses } from "../../writes/pauses.ts";
+
+interface SharedCatalogParts {
+  readonly catalog: Catalog;
+  readonly cluster: Cluster;
+  readonly conditions: Conditions;
+  readonly frame: ExecutionFrame;
+  readonly gates: Gates;
+  readonly pauses: Pauses;
+  readonly scripting: { readonly busy: unknown };
+}
+
+export class SharedCatalog {
+  readonly catalog: Catalog;
+  #digest: string | undefined;
+
+  constructor(private readonly parts: SharedCatalogParts) {
+    const { catalog, cluster, frame } = parts;
+    this.catalog = catalog;
+    catalog.onChange(() => (this.#digest = undefined));
+    // The node must not bring the definitions of one cluster into another.
+    cluster.wasReset.on(() => frame.run(() => catalog.replace([], "local")));
+  }
+
+  /** Equal on nodes with the same definitions. */
+  get digest(): string {
+    return (this.#digest ??= digest("sha1", summaryOf(this.catalog)));
+  }
+
+  /** True on a master that may log a change now. */
+  get isWritable(): boolean {
+    const { gates, pauses, scripting } = this.parts;
+    return (
+      pauses.allowsLocalDeletions &&
+      (gates.closed & NEEDS_WRITES_UNPAUSED) === 0 &&
+      scripting.busy === undefined
+    );
+  }
+
+  /** Stores the entries that are newer than this node's. Returns false if the catalog is not writable. */
+  adopt(entries: readonly CatalogEntry[]): boolean {
+    if (!this.isWritable) return false;
+    this.parts.frame.run(() => {
+      adoptEntries(this.catalog, entries);
+      pruneTombstones(this.catalog);
+    });
+    return true;
+  }
+
+  handle(request: Exclude<Request, QueryRequest>): Response {
+    switch (request.type) {
+      case "read":
+      case "prepare":
+        return this.#entriesOf([request]);
+      case "write":
+        return this.adopt(request.entries)
+          ? this.#entriesOf(request.entries)
+          : unavailable("has paused its writes");
+      case "compare":
+        return request.digest === this.digest
+          ? { type: "equal" }
+          : { type: "entries", entries: this.catalog.entries() };
+      default:
+        return request satisfies never;
+    }
+  }
+
+  /**
+   * A flush of a master with slots drops the definitions in the whole cluster. The tombstones keep the versions, so a
+   * flush never drops an index that was created afterwards. Replicas and the AOF receive them as records.
+   */
+  beforeFlush(): void {
+    const { catalog, cluster, conditions } = this.parts;
+    const { myself, nodes } = cluster.state;
+    if (!cluster.isMaster || myself.slotCount === 0 || nodes.size === 1 || conditions.isLoading) return;
+    for (const entry of catalog.entries()) catalog.put(tombstoneOf(entry), "local");
+  }
+
+  #entriesOf(named: readonly { readonly name: string }[]): Response {
+    return { type: "entries", entries: named.flatMap(({ name }) => this.catalog.get(name) ?? []) };
+  }
+}
