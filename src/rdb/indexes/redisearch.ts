@@ -12,6 +12,8 @@ import { counted, readField, SINCE } from "./redisearch-fields.ts";
 import { nameText, type StoredIndex, unsupportedIndex, UnsupportedSearchError } from "./stored-index.ts";
 
 const NEWEST_VERSION = 27;
+/** The first field of a module's global data states its position in the RDB. */
+const BEFORE_KEYS = 1;
 
 // The flags of an index.
 const HAS_OFFSETS = 0x01;
@@ -69,8 +71,10 @@ export function searchDataParser(
   return new ValueParser(function* (parser) {
     const input = new ModuleFields(parser, codec, version);
     try {
-      yield* input.skipIntegers(1); // whether the data precedes or follows the keys
-      for (let left = yield* input.integer(); left > 0; left--)
+      const isBeforeKeys = (yield* input.integer()) === BEFORE_KEYS;
+      // The dictionaries follow the keys. RediSearch 2 also writes an empty block before them.
+      const count = isIndexes || !isBeforeKeys ? yield* input.integer() : 0;
+      for (let left = count; left > 0; left--)
         yield* isIndexes ? readIndex(input, codec, sink) : readDictionary(input, sink);
       yield* input.end();
     } catch (error) {
