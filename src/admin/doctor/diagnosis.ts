@@ -8,6 +8,7 @@ import { checkDrift } from "./checks/drift.ts";
 import { checkPersistence } from "./checks/persistence.ts";
 import { checkPlacement } from "./checks/placement.ts";
 import { checkReplication } from "./checks/replication.ts";
+import { checkSearch } from "./checks/search.ts";
 import { checkSecurity } from "./checks/security.ts";
 import { checkTopology } from "./checks/topology.ts";
 import type { Survey } from "./facts.ts";
@@ -20,6 +21,7 @@ const CHECKS = [
   checkCapacity,
   checkPersistence,
   checkSecurity,
+  checkSearch,
   checkDrift,
   checkCoverage,
 ];

@@ -36,6 +36,8 @@ export const FINDING_IDS = [
   "no-authentication",
   "bus-unprotected",
   "no-masterauth",
+  "indexes-missing",
+  "indexes-out-of-memory",
   "settings-differ",
   "users-differ",
   "versions-differ",

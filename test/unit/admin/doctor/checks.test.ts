@@ -300,6 +300,28 @@ const CASES: Record<FindingId, readonly Case[]> = {
       setting("all", { masterauth: "", "tls-replication": "yes", "tls-auth-clients-user": "CN" }),
     ],
   ],
+  "indexes-missing": [
+    [
+      "a replica",
+      safe({
+        all: { info: { search_number_of_indexes: 1 } },
+        "c:2": { info: { search_number_of_indexes: undefined } },
+      }),
+      "warning",
+      "c:2",
+    ],
+    [
+      "masters and a replica",
+      safe({ "a:1": { info: { search_number_of_indexes: 1 } } }),
+      "warning",
+      "b:1 b:2 c:3",
+    ],
+    ["equal numbers", info("all", { search_number_of_indexes: 2 })],
+  ],
+  "indexes-out-of-memory": [
+    ["one index", info("a:1", { search_number_of_indexes_out_of_memory: 1 }), "warning", "a:1"],
+    ["none", info("a:1", { search_number_of_indexes_out_of_memory: 0 })],
+  ],
   "settings-differ": [
     ...(
       [

@@ -1,0 +1,29 @@
+// Checks whether every node has the search indexes, and memory for them.
+import { isWorking, type NodeFacts, numberIn, type Survey } from "../facts.ts";
+import { type Draft, subject } from "./draft.ts";
+
+const indexCountOf = (node: NodeFacts | undefined): number =>
+  numberIn(node?.info, "search_number_of_indexes");
+
+export function* checkSearch({ nodes }: Survey): Iterable<Draft> {
+  const readable = nodes.filter((node) => isWorking(node) && node.info !== undefined);
+  const most = Math.max(0, ...readable.filter(({ masterId }) => masterId === undefined).map(indexCountOf));
+  const expectedOf = ({ masterId }: NodeFacts): number =>
+    masterId === undefined ? most : indexCountOf(readable.find(({ id }) => id === masterId));
+  const lacking = readable.filter((node) => indexCountOf(node) < expectedOf(node));
+  yield {
+    id: "indexes-missing",
+    severity: "warning",
+    message: `${subject(lacking, "node", "lacks", "lack")} search indexes that a master has. Searches fail while such a node serves slots.`,
+    remedy: "Compare FT._LIST on the nodes. Replace the nodes that run Redis, Valkey or an earlier release.",
+    nodes: lacking,
+  };
+  const full = readable.filter(({ info }) => numberIn(info, "search_number_of_indexes_out_of_memory") > 0);
+  yield {
+    id: "indexes-out-of-memory",
+    severity: "warning",
+    message: `${subject(full, "node", "has", "have")} too little memory for a search index. Searches in that index fail.`,
+    remedy: "Free memory, add a shard, or drop an index with FT.DROPINDEX.",
+    nodes: full,
+  };
+}
