@@ -121,7 +121,9 @@ const SELECTION_FLAGS = {
     about: "treat a database of the source as another database, as in 1=0; repeatable",
   },
   "skip-db": { value: "list", about: "leave out these databases of the source, as in 1,2; repeatable" },
-  "skip-unsupported": { about: "leave out the keys whose type slotmesh or the target does not support" },
+  "skip-unsupported": {
+    about: "leave out the keys and search indexes that slotmesh or the target does not support",
+  },
 } as const satisfies Record<string, Flag>;
 
 /** Flags of the commands that write keys to a deployment. */

@@ -54,6 +54,7 @@ export function* readLibraries(rdb: Rdb, payload: Uint8Array): Iterable<Uint8Arr
   const sink = {
     library: (code: Uint8Array) => void codes.push(code),
     aux: refuse,
+    index: refuse,
     string: refuse,
     collection: refuse,
   };

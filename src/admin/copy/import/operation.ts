@@ -105,7 +105,11 @@ class ImportRun {
     const selectedKeys = writer.keys + writer.expiredKeys + sum(this.#sink.skippedTypes.values());
     const warnings = new Set([...plan.warnings, ...plan.selection.matchWarnings(selectedKeys)]);
     if (this.#sink.isUnfinished) warnings.add(UNFINISHED_SOURCE);
-    return [...warnings, ...this.#sink.indexes.skipped, ...this.#indexes.warnings];
+    return [...warnings, ...this.#indexWarnings];
+  }
+
+  get #indexWarnings(): string[] {
+    return [...this.#sink.indexes.skipped, ...this.#indexes.warnings];
   }
 
   async #copyOnce(): Promise<CountComparison> {
@@ -197,6 +201,9 @@ class ImportRun {
     this.#firstCopy = { keys: writer.keys, libraries: writer.libraries, indexes, elapsedMs };
     dialogue.printLine(`Imported ${rateText(position(), elapsedMs)}.`);
     if (indexes > 0) dialogue.printLine(`Created ${indexCountText(indexes)}.`);
+    // The final report may be days away.
+    if (this.options.follow)
+      for (const warning of this.#indexWarnings) dialogue.printLine(warningLine(warning));
   }
 
   async #finish(expected: ExpectedKeys): Promise<CountCheck> {

@@ -1,6 +1,9 @@
 // Collects the search indexes of a source. Every shard of a cluster reports its own copy, and the newest version wins.
-import type { IndexChange, StoredIndex } from "../../../rdb/indexes/stored-index.ts";
-import { UnsupportedSearchError } from "../../../rdb/indexes/stored-index.ts";
+import {
+  type IndexChange,
+  type StoredIndex,
+  UnsupportedSearchError,
+} from "../../../rdb/indexes/stored-index.ts";
 import type { RdbCodec } from "../../../rdb/sink.ts";
 import { Catalog, supersedes } from "../../../search/catalog.ts";
 import type { IndexDefinition } from "../../../search/definition/model.ts";
