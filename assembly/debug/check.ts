@@ -18,6 +18,7 @@ import { Entry } from "../table/entry";
 import { hashOf } from "../base/siphash";
 import { TableRecord } from "../table/record";
 import { checkHeap } from "./checkheap";
+import { checkSearchIndexes } from "./checksearch";
 import { checkEntry, updateLimits } from "./checkvalue";
 import { checkQueue, checkScheduled } from "./checkfieldexpiry";
 import { databaseExpiringHashes, slotQueue } from "../keyspace/fieldschedule";
@@ -142,6 +143,7 @@ export function checkAll(): void {
     assert(keys == Database.keys(db), "a database's key count is wrong");
     assert(expiring == Database.expiring(db), "a database's count of keys with an expiry is wrong");
   }
+  checkSearchIndexes();
   checkHeap();
 }
 

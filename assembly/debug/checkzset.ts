@@ -37,10 +37,23 @@ let lastScore: f64 = 0;
 let lastItem: usize = 0;
 let lastLeaf: usize = 0;
 
-/** Checks a B+tree that should have `count` members. */
+/** Checks the B+tree of a sorted set that should have `count` members. */
 export function checkScores(tree: usize, count: u32): void {
+  checkCells(tree, count);
+  for (let leaf = lastLeaf; leaf != 0; leaf = Leaf.previous(leaf)) {
+    for (let i: u32 = 0; i < Leaf.count(leaf); i++)
+      assert(
+        Leaf.score(leaf, i) == Item.score(Leaf.item(leaf, i)),
+        "a score in the tree differs from its item's score",
+      );
+  }
+}
+
+/** Checks any B+tree that should have `count` cells. */
+export function checkCells(tree: usize, count: u32): void {
   lastItem = 0;
   lastLeaf = 0;
+  if (count == 0 && Tree.root(tree) == 0) return;
   assert(checkNode(Tree.root(tree), Tree.height(tree)) == count, "a sorted set tree's member count is wrong");
   assert(Leaf.next(lastLeaf) == 0, "the last leaf of a tree has a next pointer");
 }
@@ -79,7 +92,6 @@ function checkLeaf(leaf: usize): u32 {
     const item = Leaf.item(leaf, i);
     const score = Leaf.score(leaf, i);
     assertBlock(item);
-    assert(score == Item.score(item), "a score in the tree differs from its item's score");
     assert(lastItem == 0 || isBefore(lastScore, lastItem, score, item), "a sorted set tree is out of order");
     lastScore = score;
     lastItem = item;

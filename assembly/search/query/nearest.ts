@@ -23,7 +23,7 @@ const OFFERED = changetype<Hit>(memory.data(offsetof<Hit>(), 8));
 /** The query for the callbacks of the vector index, which have no parameter for it. */
 let current = changetype<Run>(0);
 
-/** Fills NEAREST. */
+/** Fills NEAREST. A graph that yields too few accepted documents falls back to a scan by itself. */
 export function findNearest(run: Run): void {
   const request = run.request;
   const vectors = run.index.field(request.nearestField).vectors();
