@@ -30,9 +30,14 @@ export function visitCandidates(run: Run, visit: Visitor): void {
 }
 
 /** Returns true if every candidate of a filter matches it. */
-export function hasExactCandidates(filter: Node): bool {
+export function hasExactCandidates(run: Run, filter: Node): bool {
   if (filter.kind == FILTER_TERMS) return filter.field == ALL_FIELDS;
-  return filter.kind == FILTER_ALL || filter.kind == FILTER_RANGE;
+  return filter.kind == FILTER_ALL || (filter.kind == FILTER_RANGE && !isWide(run, filter));
+}
+
+/** A tree lists documents in no order of their memory, which makes each cost several times as much as in a scan. */
+function isWide(run: Run, node: Node): bool {
+  return node.estimate > run.index.searchable >> 2;
 }
 
 function visitNode(run: Run, node: Node, visit: Visitor): void {
@@ -41,7 +46,7 @@ function visitNode(run: Run, node: Node, visit: Visitor): void {
   if (kind == FILTER_TERMS) {
     for (let i: u32 = 0; i < node.count && run.spend(1); i++)
       visitPostings(run, run.index.dictionary().postings(termOf(node, i).id), visit);
-  } else if (kind == FILTER_RANGE || kind == FILTER_RADIUS) {
+  } else if (kind == FILTER_RANGE ? !isWide(run, node) : kind == FILTER_RADIUS) {
     visitSpans(run, node, visit);
   } else if (kind == FILTER_AND || kind == FILTER_PHRASE) {
     let rarest = node.child();

@@ -1,5 +1,5 @@
 // Runs a query: plans its filter, counts the results, and keeps those of the requested page.
-import { FILTER_ALL, ORDER_BY_DISTANCE, ORDER_BY_SCORE, SEARCH_TEXT_FLAG } from "../../abi";
+import { FILTER_ALL, FILTER_RANGE, ORDER_BY_DISTANCE, ORDER_BY_SCORE, SEARCH_TEXT_FLAG } from "../../abi";
 import { Scratch } from "../../heap/scratch";
 import { idOf, leadingValue } from "../store/dictionary";
 import { Document, SearchIndex } from "../store/index";
@@ -53,8 +53,9 @@ function ranksByScore(run: Run): bool {
 
 function consider(run: Run, document: Document): void {
   const filter = run.request.filter();
-  const isScoring = ranksByScore(run);
-  const score = isScoring || !hasExactCandidates(filter) ? evaluate(run, filter, document, isScoring) : 0;
+  const isScoring = ranksByScore(run) && filter.kind != FILTER_RANGE; // a range scores 0
+  const score =
+    isScoring || !hasExactCandidates(run, filter) ? evaluate(run, filter, document, isScoring) : 0;
   if (score == NO_MATCH) return;
   const distance: f32 = run.request.order == ORDER_BY_DISTANCE ? rangeDistance(run, document) : NaN;
   addResult(run, document, isScoring ? weigh(score, document) : 0, distance);
