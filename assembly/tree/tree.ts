@@ -1,5 +1,6 @@
 // The B+tree that keeps a large sorted set ordered by score, then by member bytes. Each element of a leaf,
-// called a cell, is a score and a pointer to the member's item (table/item.ts).
+// called a cell, is a score and a pointer to the member's item (table/item.ts). Search indexes use the same tree
+// for their terms and numbers.
 //
 // Redis uses a skiplist. A B+tree cell needs only 12 bytes plus its share of a node, compared with about 40
 // bytes of pointers per skiplist node, and a range scan reads consecutive cache lines.

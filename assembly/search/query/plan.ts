@@ -16,12 +16,11 @@ import { Run } from "./run";
 import { coverCircle, coverRange } from "./spans";
 import { expand } from "./terms";
 
-/** Returns the node's estimate. */
-export function plan(run: Run, node: Node): u32 {
+export function plan(run: Run, node: Node): void {
   if (run.spend(1)) node.estimate = <u32>min<u64>(prepare(run, node), run.index.searchable);
-  return node.estimate;
 }
 
+/** Returns an upper bound on the number of matches. */
 function prepare(run: Run, node: Node): u64 {
   let matches: u64 = run.index.searchable;
   switch (node.kind) {
@@ -37,13 +36,17 @@ function prepare(run: Run, node: Node): u64 {
       break;
     case FILTER_AND:
     case FILTER_PHRASE:
-      for (let child = node.child(); node.contains(child); child = child.sibling())
-        matches = min<u64>(matches, plan(run, child));
+      for (let child = node.child(); node.contains(child); child = child.sibling()) {
+        plan(run, child);
+        matches = min<u64>(matches, child.estimate);
+      }
       break;
     case FILTER_OR:
       matches = 0;
-      for (let child = node.child(); node.contains(child); child = child.sibling())
-        matches += plan(run, child);
+      for (let child = node.child(); node.contains(child); child = child.sibling()) {
+        plan(run, child);
+        matches += child.estimate;
+      }
       break;
     case FILTER_NOT: {
       const within = run.within;

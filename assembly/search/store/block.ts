@@ -26,9 +26,8 @@ function readLongGap(at: usize): u32 {
   return gap | ((<u32>load<u8>(at)) << shift);
 }
 
-function writeGap(at: usize, gap: u32): usize {
+function writeGap(at: usize, gap: u32): void {
   for (; gap != 0; gap >>= 7) store<u8>(at++, <u8>(gap < 128 ? gap : gap | 128));
-  return at;
 }
 
 @unmanaged
@@ -126,7 +125,8 @@ export class Block {
   private splice(at: usize, bytes: u32, gap: u32, nextGap: u32): void {
     const added = Gap.size(gap) + Gap.size(nextGap);
     if (at + bytes != this.end()) memory.copy(at + added, at + bytes, this.end() - at - bytes);
-    writeGap(writeGap(at, gap), nextGap);
+    writeGap(at, gap);
+    writeGap(at + Gap.size(gap), nextGap);
     this.length = <u16>(<u32>this.length + added - bytes);
   }
 }

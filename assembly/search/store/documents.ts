@@ -107,10 +107,10 @@ export function removeDocument(index: SearchIndex, doc: u32): void {
   setSearchable(index, doc, false, 0);
   unlink(index, doc, document.record, EMPTY);
   freeRecord(index, document.record);
-  findMember(index.keys(), Item.key(document.item), Item.keyLength(document.item));
+  assert(findMember(index.keys(), Item.key(document.item), Item.keyLength(document.item)) == document.item);
   index.meter().free(removeMember(index.keys()));
   index.documents().drop(doc);
-  if (index.documents().count == 0) releaseMembers(index.keys(), u32.MAX_VALUE);
+  if (index.documents().count == 0) assert(releaseMembers(index.keys(), u32.MAX_VALUE));
 }
 
 function freeRecord(index: SearchIndex, record: DocumentRecord): void {

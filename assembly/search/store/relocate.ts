@@ -109,7 +109,7 @@ function relocateDocument(index: SearchIndex, document: Document): void {
   relocateBlock(changetype<usize>(document) + offsetof<Document>("record"));
   const moved = copyIfQuarantined(document.item);
   if (moved == 0) return;
-  findMember(index.keys(), Item.key(moved), Item.keyLength(moved));
+  assert(findMember(index.keys(), Item.key(moved), Item.keyLength(moved)) == document.item);
   replaceMember(moved);
   const record = document.record;
   for (let i = record.terms; i < record.count; i++) {
