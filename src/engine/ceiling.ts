@@ -54,8 +54,11 @@ export class Ceiling {
    */
   isNear = false;
   onNear: () => void = () => {};
-  /** Called while data from a master or a file extends into the reserve. It may free derived data. */
-  onOverflow: () => void = () => {};
+  /**
+   * Frees derived data for data from a master or a file.
+   * @param isUrgent true if that data does not fit at all, false if it only extends into the reserve
+   */
+  giveWay: (isUrgent: boolean) => void = () => {};
   /** Minimum of `#overflowBytes` since the last pass of `shrinkEncodings`. */
   #leastOverflowBytes = 0;
 
@@ -119,11 +122,11 @@ export class Ceiling {
   }
 
   /** Runs `work` under the limit of a command that adds data. */
-  whileAdding(work: () => void): void {
+  whileAdding<T>(work: () => T): T {
     const kind = this.engine.getU32(STATE_WRITE_KIND);
     this.engine.setU32(STATE_WRITE_KIND, WRITE_ADDS);
     try {
-      work();
+      return work();
     } finally {
       this.engine.setU32(STATE_WRITE_KIND, kind);
     }
@@ -135,7 +138,12 @@ export class Ceiling {
    * @param isForced true for data from a master or a file, which must be stored however long that takes
    */
   compact(contiguousBytes: number, isForced: boolean, totalBytes = 0): boolean {
-    return this.engine.wasm.compact(pagesFor(contiguousBytes), pagesFor(totalBytes), isForced ? 1 : 0) !== 0;
+    const [contiguous, total] = [pagesFor(contiguousBytes), pagesFor(totalBytes)];
+    if (this.engine.wasm.compact(contiguous, total, isForced ? 1 : 0) !== 0) return true;
+    if (!isForced) return false;
+    const { headroomBytes } = this;
+    this.giveWay(true);
+    return this.headroomBytes > headroomBytes && this.engine.wasm.compact(contiguous, total, 1) !== 0;
   }
 
   /**
@@ -144,7 +152,7 @@ export class Ceiling {
    */
   shrinkEncodings(): void {
     if (!this.isNear) return;
-    if (this.#overflowBytes > 0) this.onOverflow();
+    if (this.#overflowBytes > 0) this.giveWay(false);
     const overflowBytes = this.#overflowBytes;
     this.#leastOverflowBytes = Math.min(this.#leastOverflowBytes, overflowBytes);
     const grownBytes = overflowBytes - this.#leastOverflowBytes;

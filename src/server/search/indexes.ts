@@ -73,11 +73,11 @@ export class Indexes {
       const index = this.#current(name);
       if (index.isReady(slots)) return true;
       cron.wake();
-      index.retryNow();
+      index.resume();
       const isLate = isOverdue ?? deadline(EAGER_MS);
       const maxSteps = isOverdue === undefined ? MAX_EAGER_STEPS : Infinity;
       for (let steps = 0; steps < maxSteps && (steps < MIN_EAGER_STEPS || !isLate()); steps++) {
-        if (!maintenance.advance(index)) break;
+        if (!maintenance.advance(index, false)) break;
         if (index.isReady(slots)) return true;
       }
       return false;
@@ -101,6 +101,7 @@ export class Indexes {
   whenReady(name: string, slots: SlotBitmap | undefined, run: () => void): () => void {
     const waiter = { name, slots, run };
     this.#waiters.add(waiter);
+    this.parts.maintenance.get(name)?.resume(); // the background task may evict keys, which a request may not
     this.parts.cron.wake();
     return () => void this.#waiters.delete(waiter);
   }

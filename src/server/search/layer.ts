@@ -37,14 +37,23 @@ export interface SearchLayer {
 
 export function createSearch(lower: LowerLayers): SearchLayer {
   const { catalog, commands, conditions, config, keys, links, log, memory, role } = lower.base;
-  const { changes, cron, eviction, feed, frame, pauses } = lower.writes;
+  const { changes, cron, eviction, feed, frame, memoryCeiling, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
   const { scripting } = lower.execution;
   const { databases, snapshots } = lower.persistence;
   const keysInFlight = lower.migration.migration.inFlight;
 
   const access = new SearchAccess(commands);
-  const maintenance = new IndexMaintenance({ catalog, conditions, cron, eviction, feed, keys, memory });
+  const maintenance = new IndexMaintenance({
+    catalog,
+    conditions,
+    cron,
+    eviction,
+    feed,
+    keys,
+    memory,
+    memoryCeiling,
+  });
   const indexes = new Indexes({ changes, config, cron, frame, keys, maintenance, scripting });
   const deletions = new DocumentDeletions({
     changes,
@@ -69,6 +78,7 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     memory,
     pauses,
     role,
+    scripting,
   });
   const local = { access, maintenance, indexes, deletions, search };
   const { cluster } = lower.cluster;

@@ -31,7 +31,9 @@ export class LiveIndex {
   unready = new UnreadySlots();
   /** The time of the last search or FT.INFO, on the monotonic clock. */
   usedAtMs = monotonicMs();
-  /** Defined from a failed allocation until the next attempt, on the monotonic clock. */
+  /** The number of times that room was made for the next step. */
+  attempts = 0;
+  /** Defined from `pause` until the scan continues, on the monotonic clock. */
   #retryAtMs: number | undefined;
   /** The last time at which the index dropped something because it had expired. */
   #recheckedAtMs = 0;
@@ -45,11 +47,6 @@ export class LiveIndex {
 
   get isOutOfMemory(): boolean {
     return this.#retryAtMs !== undefined;
-  }
-
-  /** True if memory was full, and the next step tries again. */
-  get isRetryDue(): boolean {
-    return this.#retryAtMs !== undefined && monotonicMs() >= this.#retryAtMs;
   }
 
   /** True while the index has keys or hash fields that have expired. No slot is ready then. */
@@ -80,12 +77,6 @@ export class LiveIndex {
     this.#retryAtMs = undefined;
   }
 
-  /** Discards all entries, because the data needs their memory. */
-  giveWay(): void {
-    this.reset();
-    this.#onOutOfMemory();
-  }
-
   /** Reads every key again. The existing entries stay. */
   rescan(): void {
     this.#recheckedAtMs = 0;
@@ -102,7 +93,6 @@ export class LiveIndex {
   update(key: string): void {
     if (this.entries === undefined || this.#index(this.entries, key)) return;
     this.unready.addIncomplete(this.parts.keys.slotOf(bytesOf(key)));
-    this.#onOutOfMemory();
   }
 
   /** Removes some stale entries. Returns false if there are none. */
@@ -110,27 +100,30 @@ export class LiveIndex {
     return this.unready.purge((slots, cursor) => this.entries!.removeSlots(slots, cursor, PURGE_BUDGET));
   }
 
-  /** Does a bounded amount of work. Returns false if there was none, or if memory is full. */
-  step(): boolean {
-    if (this.purge() || this.#recheck()) return true;
-    if (this.unready.isEmpty || (this.isOutOfMemory && !this.isRetryDue)) return false;
-    this.#retryAtMs = undefined;
+  /** Does a bounded amount of work. It fails if memory is full, and the next step then tries the same again. */
+  step(): "worked" | "idle" | "failed" {
+    if (this.purge() || this.#recheck()) return "worked";
+    if (this.unready.isEmpty || monotonicMs() < (this.#retryAtMs ?? 0)) return "idle";
     try {
-      if (this.#scan()) return true;
+      if (!this.#scan()) return "failed";
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error;
+      return "failed";
     }
-    this.#onOutOfMemory();
-    return false;
+    this.#retryAtMs = undefined;
+    this.attempts = 0;
+    return "worked";
+  }
+
+  /** Call when no memory can be found for the index. */
+  pause(): void {
+    this.#retryAtMs = monotonicMs() + RETRY_MS;
+    this.attempts = 0;
   }
 
   /** Makes the next step try again, because memory may have become free. */
-  retryNow(): void {
+  resume(): void {
     if (this.isOutOfMemory) this.#retryAtMs = 0;
-  }
-
-  #onOutOfMemory(): void {
-    this.#retryAtMs = monotonicMs() + RETRY_MS;
   }
 
   #recheck(): boolean {

@@ -14,6 +14,7 @@ import type { Conditions } from "../base/conditions.ts";
 import type { Cron } from "../base/cron.ts";
 import type { Eviction } from "../writes/eviction.ts";
 import type { KeyFeed } from "../writes/key-feed.ts";
+import type { MemoryCeiling } from "../writes/memory-ceiling.ts";
 import { LiveIndex } from "./live-index.ts";
 import { ModifiedKeys } from "./modified-keys.ts";
 
@@ -30,6 +31,7 @@ interface MaintenanceParts {
   readonly feed: KeyFeed;
   readonly keys: Keys;
   readonly memory: Memory;
+  readonly memoryCeiling: MemoryCeiling;
 }
 
 export class IndexMaintenance {
@@ -44,7 +46,7 @@ export class IndexMaintenance {
     this.#modified = new ModifiedKeys(parts.keys, this);
     parts.catalog.onChange((name, entry) => this.#setDefinition(name, entry?.definition));
     parts.feed.add(this.#modified);
-    parts.memory.ceiling.onOverflow = () => this.#giveWayToData();
+    parts.memory.ceiling.giveWay = (isUrgent) => this.#giveWayToData(isUrgent);
   }
 
   get(name: string): LiveIndex | undefined {
@@ -72,7 +74,7 @@ export class IndexMaintenance {
     const retire = (entries: EngineIndex): void => void this.#retired.push(entries);
     if (definition !== undefined)
       this.#indexes.set(name, new LiveIndex({ keys, memory, retire }, definition));
-    for (const index of this.all()) index.retryNow();
+    for (const index of this.all()) index.resume();
     this.isActive = this.#indexes.size > 0;
     if (!this.isActive) this.#modified.take();
     feed.refresh();
@@ -108,45 +110,38 @@ export class IndexMaintenance {
     this.parts.cron.wake();
   }
 
-  /** Does one step for the index. Returns false if it has no work, or cannot continue now. Call `update` first. */
-  advance(index: LiveIndex): boolean {
-    if (this.parts.conditions.isLoading) return false;
-    if (index.isOutOfMemory && this.#release()) {
-      index.retryNow();
+  /**
+   * Does one step for the index. Returns false if it has no work, or cannot continue now. Call `update` first.
+   * @param mayEvict false within a request, which may be part of a transaction
+   */
+  advance(index: LiveIndex, mayEvict: boolean): boolean {
+    const { conditions, eviction, memoryCeiling } = this.parts;
+    if (conditions.isLoading) return false;
+    const outcome = this.#work(index, () => index.step());
+    // No client's write precedes background indexing, so nothing else evicts keys for it.
+    if (outcome === "worked" && mayEvict) eviction.step();
+    if (outcome !== "failed") return outcome === "worked";
+    if (this.#release()) return true;
+    if (memoryCeiling.makeRoom({ isMaster: false, isExecuting: !mayEvict }, true, index.attempts++))
       return true;
-    }
-    let hasWorked = false;
-    this.#work(index, () => (hasWorked = index.step()));
-    return hasWorked;
+    index.pause();
+    return false;
   }
 
   /** Indexing has the memory limit of a write that adds data. */
-  #work(index: LiveIndex, work: () => void): void {
+  #work<T>(index: LiveIndex, work: () => T): T {
     const startMs = monotonicMs();
-    this.parts.memory.ceiling.whileAdding(work);
+    const result = this.parts.memory.ceiling.whileAdding(work);
     index.counters.indexingMs += monotonicMs() - startMs;
+    return result;
   }
 
   /** The background task. Returns true if it has done work. */
   step(): boolean {
     let hasWorked = this.#release();
     this.update();
-    for (const index of this.all()) {
-      if (!index.unready.isEmpty) this.#makeRoom(index);
-      if (this.advance(index)) hasWorked = true;
-    }
+    for (const index of this.all()) if (this.advance(index, true)) hasWorked = true;
     return hasWorked;
-  }
-
-  /** No client's write precedes background indexing, so nothing else evicts keys or compacts memory for it. */
-  #makeRoom(index: LiveIndex): void {
-    const { eviction, memory } = this.parts;
-    eviction.step();
-    if (!index.isRetryDue) return;
-    const shortage = memory.ceiling.takeShortage();
-    if (shortage === undefined) return;
-    eviction.freeMemory(shortage.contiguousBytes);
-    memory.ceiling.compact(shortage.contiguousBytes, false, shortage.totalBytes);
   }
 
   /** Frees some entries that no query needs. Returns false if there are none. */
@@ -163,12 +158,14 @@ export class IndexMaintenance {
     return entries !== undefined;
   }
 
-  #giveWayToData(): void {
+  #giveWayToData(isUrgent: boolean): void {
     const { ceiling } = this.parts.memory;
     while (this.reclaim());
     for (const index of this.all()) {
-      if (-ceiling.headroomBytes <= ceiling.fixedReserveBytes * TOLERATED_OVERFLOW_SHARE) return;
-      if (index.entries !== undefined) index.giveWay();
+      if (!isUrgent && -ceiling.headroomBytes <= ceiling.fixedReserveBytes * TOLERATED_OVERFLOW_SHARE) return;
+      if (index.entries === undefined) continue;
+      index.reset();
+      index.pause();
       while (this.#release());
     }
   }

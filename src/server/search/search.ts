@@ -54,6 +54,7 @@ interface SearchParts {
   readonly memory: Memory;
   readonly pauses: Pauses;
   readonly role: NodeRole;
+  readonly scripting: { readonly busy: ReplyError | undefined };
 }
 
 export class NodeSearch implements Search {
@@ -138,7 +139,7 @@ export class NodeSearch implements Search {
 
   search(client: Client, words: readonly string[], reply: Reply): void {
     if (this.cluster?.search(connectionOf(client), words) === true) return;
-    const { blockedClients, indexes } = this.parts;
+    const { blockedClients, indexes, scripting } = this.parts;
     const name = words[0]!;
     // The index, the user and the slots may change while the client waits.
     const parse = () => {
@@ -156,6 +157,7 @@ export class NodeSearch implements Search {
       return writeResults(reply, request, indexes.search(name, request, visibility, isOverdue));
 
     const write = (later: Reply): void => {
+      if (scripting.busy !== undefined) throw scripting.busy;
       const current = parse();
       writeResults(later, current.request, indexes.search(name, current.request, current.visibility));
     };

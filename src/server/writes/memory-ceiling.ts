@@ -59,7 +59,11 @@ export class MemoryCeiling {
    * @param addsData true if the operation justifies evicting keys
    * @param attempt the number of earlier calls for this operation
    */
-  makeRoom(client: ClientConnection, addsData: boolean, attempt: number): boolean {
+  makeRoom(
+    client: Pick<ClientConnection, "isMaster" | "isExecuting">,
+    addsData: boolean,
+    attempt: number,
+  ): boolean {
     const ceiling = this.#ceiling;
     const shortage = ceiling.takeShortage();
     if (shortage === undefined || attempt >= MAX_ATTEMPTS) return false;
