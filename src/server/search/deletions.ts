@@ -16,7 +16,7 @@ import type { Pauses } from "../writes/pauses.ts";
 import { keyMatcher } from "./access.ts";
 import { scanKeys, type Keyspace } from "./key-scan.ts";
 
-const STEP_KEYS = 32;
+const STEP_KEYS = 128;
 /** The most documents that are deleted at once, and the most keys that may be written during a deletion in steps. */
 const MAX_LISTED_KEYS = 100_000;
 
@@ -69,6 +69,7 @@ interface Job {
   readonly scan: DocumentScan;
   /** The keys that were written after the start. They stay, because they may belong to a new index. */
   readonly written: Set<string>;
+  error?: ReplyError;
   readonly done: (error: ReplyError | undefined) => void;
 }
 
@@ -131,38 +132,50 @@ export class DocumentDeletions implements KeyListener {
 
   changed(database: number, key: string): void {
     if (database !== 0 || this.#isDeleting) return;
-    for (const { scan, written } of this.#jobs)
-      if (written.size <= MAX_LISTED_KEYS && scan.reader.covers(key)) written.add(key);
+    for (const job of this.#jobs) {
+      if (job.scan.isDone || !job.scan.reader.covers(key)) continue;
+      if (job.written.size < MAX_LISTED_KEYS) job.written.add(key);
+      else job.error ??= interrupted("too many keys were written meanwhile");
+    }
   }
 
   /** The background task. Returns true if work remains. */
   step(): boolean {
-    const { changes, keysInFlight, pauses, scripting } = this.parts;
+    const { feed, frame, keysInFlight, pauses, scripting } = this.parts;
     const [job] = this.#jobs;
-    if (job === undefined) return false;
-    if (!pauses.allowsLocalDeletions || !keysInFlight.isEmpty || scripting.busy !== undefined) return false;
-    try {
-      if (job.written.size > MAX_LISTED_KEYS) throw interrupted("too many keys were written meanwhile");
-      changes.begin();
-      this.delete(job.scan.next().filter((key) => !job.written.has(key)));
-      changes.commit(0, 0, 0);
-      if (job.scan.isDone) this.#finish(job, undefined);
-    } catch (error) {
-      if (!(error instanceof ReplyError)) throw error;
-      this.#finish(job, error);
+    if (job === undefined || scripting.busy !== undefined) return false;
+    if (job.error === undefined && !job.scan.isDone) {
+      if (!pauses.allowsLocalDeletions || !keysInFlight.isEmpty) return false; // the cron retries
+      this.#continue(job);
+      return true;
     }
+    this.#jobs.delete(job);
+    feed.refresh();
+    frame.flushLog();
+    job.done(job.error);
     return this.isActive;
   }
 
-  /** Ends all jobs. @param cause undefined if the documents are gone */
-  cancel(cause: string | undefined): void {
-    for (const job of this.#jobs) this.#finish(job, cause === undefined ? undefined : interrupted(cause));
+  #continue(job: Job): void {
+    const { changes } = this.parts;
+    try {
+      const documents = job.scan.next().filter((key) => !job.written.has(key));
+      changes.begin();
+      this.delete(documents);
+      changes.commit(0, 0, 0);
+    } catch (error) {
+      if (!(error instanceof ReplyError)) throw error;
+      job.error = error;
+    }
   }
 
-  #finish(job: Job, error: ReplyError | undefined): void {
-    this.#jobs.delete(job);
-    this.parts.feed.refresh();
-    this.parts.frame.flushLog();
-    job.done(error);
+  /** Call when database 0 is flushed, which deletes the remaining documents. */
+  onFlush(): void {
+    for (const { scan } of this.#jobs) scan.isDone = true;
+  }
+
+  /** Makes the unfinished jobs fail. */
+  cancel(cause: string): void {
+    for (const job of this.#jobs) if (!job.scan.isDone) job.error ??= interrupted(cause);
   }
 }

@@ -22,6 +22,8 @@ import { allSlots } from "./unready-slots.ts";
 const MIN_EAGER_STEPS = 32;
 const MAX_EAGER_STEPS = 512;
 const EAGER_MS = 50;
+/** The length of a background step while clients wait. */
+const AWAITED_STEP_MS = 4;
 
 interface IndexesParts {
   readonly changes: Changes;
@@ -111,7 +113,9 @@ export class Indexes {
     const { maintenance, scripting } = this.parts;
     // The writes of a suspended script are incomplete, and its values must not move.
     if (scripting.busy !== undefined) return false;
-    const hasWorked = maintenance.step();
+    let hasWorked = maintenance.step();
+    if (this.#waiters.size > 0)
+      for (const isLate = deadline(AWAITED_STEP_MS); hasWorked && !isLate();) hasWorked = maintenance.step();
     for (const waiter of this.#waiters) {
       const index = maintenance.get(waiter.name);
       if (index !== undefined && !index.isReady(waiter.slots) && (hasWorked || !index.isOutOfMemory))

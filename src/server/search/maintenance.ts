@@ -89,11 +89,10 @@ export class IndexMaintenance {
     const { keys, slots } = this.#modified.take();
     if (slots.length > 0) this.#invalidate(slots);
     for (const index of this.all()) {
+      const covered = keys.filter((key) => index.reader.covers(key));
+      if (covered.length === 0) continue;
       if (this.parts.conditions.isLoading) index.reset();
-      else
-        this.#work(index, () => {
-          for (const key of keys) if (index.reader.covers(key)) index.update(key);
-        });
+      else this.#work(index, () => covered.forEach((key) => index.update(key)));
     }
   }
 
@@ -116,7 +115,7 @@ export class IndexMaintenance {
    */
   advance(index: LiveIndex, mayEvict: boolean): boolean {
     const { conditions, eviction, memoryCeiling } = this.parts;
-    if (conditions.isLoading) return false;
+    if (conditions.isLoading || index.isReady(undefined)) return false;
     const outcome = this.#work(index, () => index.step());
     // No client's write precedes background indexing, so nothing else evicts keys for it.
     if (outcome === "worked" && mayEvict) eviction.step();

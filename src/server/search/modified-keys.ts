@@ -17,8 +17,8 @@ interface Indexer {
 }
 
 export class ModifiedKeys implements KeyListener {
-  #keys = new Set<string>();
-  #slots = new Set<number>();
+  readonly #keys = new Set<string>();
+  readonly #slots = new Set<number>();
   #bytes = 0;
 
   constructor(
@@ -50,9 +50,9 @@ export class ModifiedKeys implements KeyListener {
   }
 
   /** Returns the keys, and the slots of the keys that did not fit. */
-  take(): { readonly keys: ReadonlySet<string>; readonly slots: readonly number[] } {
-    const taken = { keys: this.#keys, slots: [...this.#slots] };
-    this.#keys = new Set();
+  take(): { readonly keys: readonly string[]; readonly slots: readonly number[] } {
+    const taken = { keys: [...this.#keys], slots: [...this.#slots] };
+    this.#keys.clear();
     this.#slots.clear();
     this.#bytes = 0;
     return taken;

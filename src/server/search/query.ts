@@ -63,7 +63,7 @@ export function runQuery(
     const content = request.content === "none" ? [] : index.reader.content(hit.key, request, hit);
     budget.keep(BYTES_PER_HIT + hit.key.length);
     for (const [label, value] of content) budget.keep(BYTES_PER_FIELD + label.length + (value?.length ?? 0));
-    return { ...hit, content };
+    return Object.assign(hit, { content });
   });
   return { total, rows };
 }
@@ -83,7 +83,7 @@ function findHits(index: ReadyIndex, request: SearchRequest, visibility: Visibil
   const valued = hits.map((hit): Hit => {
     const sortValue = reader.sortValue(hit.key, order.field);
     budget.keep(BYTES_PER_HIT + (typeof sortValue === "string" ? sortValue.length : 0));
-    return { ...hit, sortValue };
+    return Object.assign(hit, { sortValue });
   });
   const compare = compareHits(order);
   valued.sort((a, b) => {

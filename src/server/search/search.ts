@@ -34,7 +34,7 @@ import type { IndexMaintenance } from "./maintenance.ts";
 /** FT.CREATE refuses more indexes, because every write is compared with the prefixes of each. */
 const MAX_INDEXES = 1000;
 /** A DD that needs at most this many steps is atomic. */
-const ATOMIC_DELETION_STEPS = 128;
+const ATOMIC_DELETION_STEPS = 32;
 
 const TEMPORARY_DENIED = new ReplyError(
   "NOPERM a TEMPORARY index deletes its documents, so it needs read and write access to all keys with its prefixes",
@@ -191,7 +191,7 @@ export class NodeSearch implements Search {
 
   /** Call before database 0 is flushed. A replica and the AOF loader repeat the flush, so nothing is logged. */
   beforeFlush(): void {
-    this.parts.deletions.cancel(undefined);
+    this.parts.deletions.onFlush();
     this.cluster?.beforeFlush();
     for (const name of this.names()) this.parts.catalog.forget(name, "replayed");
   }

@@ -16,6 +16,9 @@ export interface SearchNode extends LineClient {
   settle(): void;
 }
 
+/** No time limit applies, so that a stall changes no reply. */
+const DEFAULTS = { "search-timeout": "0", "busy-reply-threshold": "3600000", "enable-debug-command": "yes" };
+
 export const keysOf = (reply: Plain): string[] => (reply as string[]).slice(1).toSorted();
 
 /** Returns a value of a reply that alternates names and values. */
@@ -23,7 +26,7 @@ export const valueIn = (reply: Plain, name: string): Plain =>
   (reply as Plain[])[(reply as Plain[]).indexOf(name) + 1]!;
 
 export function searchNode(scope: Scope, directives: Readonly<Record<string, string>> = {}): SearchNode {
-  const node = bareNode(scope, { "search-timeout": "0", "enable-debug-command": "yes", ...directives });
+  const node = bareNode(scope, { ...DEFAULTS, ...directives });
   const client = lineClient(node);
   const { indexes, deletions } = node.layers.search;
   return {

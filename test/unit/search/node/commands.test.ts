@@ -4,6 +4,7 @@ import { parseSearch } from "../../../../src/search/query/parse.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { lineClient } from "../../../support/line-client.ts";
 import { Peer } from "../../../support/node.ts";
+import { longTest } from "../../../support/repetitions.ts";
 import { searchNode, valueIn } from "../../../support/search/bare-node.ts";
 
 const scope = fileScope();
@@ -97,6 +98,12 @@ test.each([
   const actualMs = node.layers.search.indexes.timeLimitMs({ timeoutMs });
   must("CONFIG SET search-timeout 0");
   expect(actualMs).toBe(limitMs);
+});
+
+longTest("results that are too large give an error", () => {
+  const [peer, value] = [new Peer(node), Buffer.alloc(2 ** 22)];
+  for (let n = 0; n < 65; n++) peer.must("HSET", `d:${n}`, "unindexed", value);
+  expect(ask("FT.SEARCH i * LIMIT 0 100")).toStartWith("-ERR the results exceed");
 });
 
 test("the number of indexes is limited", () => {

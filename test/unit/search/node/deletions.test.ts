@@ -51,6 +51,15 @@ test("the deletion ends when database 0 is replaced", () => {
   expect(must("SELECT 0; KEYS *")).toEqual(["d:1"]);
 });
 
+test("a flush completes the deletion, which then leaves new keys alone", () => {
+  must(`DEBUG POPULATE ${OTHER_KEYS}`);
+  const client = lineClient(node);
+  expect(client.ask("FT.DROPINDEX i DD")).toBeUndefined();
+  must("FLUSHALL; HSET d:1 size 1");
+  settle();
+  expect([client.takeMessages(), must("DBSIZE")]).toEqual([["OK"], 1]);
+});
+
 test("a TEMPORARY index takes its documents along without DD", () => {
   expect(must("FT.CREATE t TEMPORARY 9999 PREFIX 1 d:1 SCHEMA size NUMERIC; FT.DROPINDEX t; DBSIZE")).toBe(2);
 });

@@ -4,6 +4,8 @@ import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
 import { bitmapOf, countSlots } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { lineClient } from "../../../support/line-client.ts";
+import { Peer } from "../../../support/node.ts";
+import { longTest } from "../../../support/repetitions.ts";
 import { searchNode, valueIn } from "../../../support/search/bare-node.ts";
 
 const scope = fileScope();
@@ -98,6 +100,25 @@ test("a search waits for a new index, and includes the writes meanwhile", () => 
   must("FT.DROPINDEX i");
   settle();
   expect(dropped.takeMessages()).toEqual([expect.stringContaining("no such index")]);
+});
+
+longTest("of more modified keys than the collection holds, only the slots are kept", () => {
+  const peer = new Peer(node);
+  const names = [1, 2, 3].map((n) => `d:${n}`.padEnd(12 * 2 ** 20, "k"));
+  for (const name of names) peer.must("HSET", name, "color", "blue");
+  peer.must("DEL", ...names);
+  expect(maintenance.get("i")!.unready.isEmpty).toBeFalse();
+  expect(count()).toBe(2);
+});
+
+test("a key that had expired is found again when the clock is set back", () => {
+  must("PEXPIRE d:1 3600000");
+  const countLater = (ms: number): number =>
+    frame.run(() => {
+      node.memory.nowMs += ms;
+      return indexes.stats("i", { slots: undefined, keyPatterns: undefined }).documents;
+    });
+  expect([countLater(7_200_000), countLater(0)]).toEqual([1, 2]);
 });
 
 test("a node without an index does not ask for key events", () => {
