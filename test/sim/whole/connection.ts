@@ -27,10 +27,12 @@ export class Connection {
   #unsent: Buffer = Buffer.alloc(0);
   readonly #waiting: ((reply: Plain) => void)[] = [];
 
+  /** @param decode converts each reply */
   constructor(
     private readonly sim: Simulation,
     readonly host: string,
     port = PORT,
+    decode = plain,
   ) {
     const reader = new ReplyReader();
     const close = (): void => this.close();
@@ -44,8 +46,8 @@ export class Connection {
         reader.feed(chunk);
         for (let reply = reader.next(); reply !== undefined; reply = reader.next()) {
           const resolve = reply.value.kind === "push" ? undefined : this.#waiting.shift();
-          if (resolve === undefined) this.pushes.push(plain(reply.value));
-          else resolve(plain(reply.value));
+          if (resolve === undefined) this.pushes.push(decode(reply.value));
+          else resolve(decode(reply.value));
         }
       },
       drain: () => this.#flush(),

@@ -1,0 +1,124 @@
+// Prints a search as a request. Groups have parentheses, because the dialects differ in operator precedence.
+import type { Random } from "../../../support/random.ts";
+import type { Argument } from "../../../support/resp.ts";
+import { ALL_RESULTS, type Bound, type Condition, type Pattern, type Search } from "./queries.ts";
+import type { Field } from "./schemas.ts";
+import { encodeVector } from "./vectors.ts";
+
+/** Returns the FT.SEARCH request. Each result has its score, its `note`, and its `distance` if it is a neighbour. */
+export function requestOf(search: Search, random: Random): Argument[] {
+  const { schema, dialect, condition, nearest, order, offset, limit } = search;
+  const printer = new Printer(search, random);
+  let query = printer.print(condition);
+  if (nearest !== undefined) {
+    const { field, vector, count } = nearest;
+    // With so many candidates, HNSW is exact.
+    const effort = field.algorithm === "HNSW" && !search.isApproximate ? ` EF_RUNTIME ${ALL_RESULTS}` : "";
+    const filter = condition.kind === "all" ? query : `(${query})`;
+    query = `${filter}=>[KNN ${count} @${field.name} ${printer.vector(vector)}${effort} AS distance]`;
+  }
+  const returned = [
+    schema.keyType === "HASH" ? "note" : "$.note",
+    "AS",
+    "note",
+    ...(nearest ? ["distance"] : []),
+  ];
+  const words: Argument[] = [
+    "FT.SEARCH",
+    schema.name,
+    query,
+    "WITHSCORES",
+    "RETURN",
+    returned.length,
+    ...returned,
+  ];
+  if (order !== undefined)
+    words.push(
+      "SORTBY",
+      order.by === "distance" ? order.by : order.by.name,
+      order.isDescending ? "DESC" : "ASC",
+    );
+  if (printer.parameters.length > 0) words.push("PARAMS", printer.parameters.length, ...printer.parameters);
+  return [...words, "LIMIT", offset, limit, "DIALECT", dialect];
+}
+
+class Printer {
+  /** Names and values. */
+  readonly parameters: Argument[] = [];
+
+  constructor(
+    private readonly search: Search,
+    private readonly random: Random,
+  ) {}
+
+  print(condition: Condition): string {
+    switch (condition.kind) {
+      case "all":
+        return "*";
+      case "term":
+        return inFields(condition.fields, this.#term(condition.pattern));
+      case "phrase":
+        return inFields(condition.fields, `"${condition.words.join(" ")}"`);
+      case "tags":
+        return `@${condition.field.name}:{${condition.patterns.map((tag) => this.#tag(tag)).join(" | ")}}`;
+      case "range":
+        return `@${condition.field.name}:[${this.#bound(condition.min)} ${this.#bound(condition.max)}]`;
+      case "radius": {
+        const radius = this.random.pick([`${condition.km} km`, `${condition.km * 1000} m`]);
+        return `@${condition.field.name}:[${condition.center.join(" ")} ${radius}]`;
+      }
+      case "within":
+        return `@${condition.field.name}:[VECTOR_RANGE ${this.#parameter(condition.distance)} ${this.vector(condition.vector)}]`;
+      case "and":
+      case "or":
+        return condition.children
+          .map((child) => `(${this.print(child)})`)
+          .join(condition.kind === "or" ? " | " : " ");
+      case "not":
+        return `-(${this.print(condition.child)})`;
+      case "optional":
+        return `~(${this.print(condition.child)})`;
+      default:
+        return condition satisfies never;
+    }
+  }
+
+  vector(vector: readonly number[]): string {
+    return this.#parameter(encodeVector(vector, this.search.schema));
+  }
+
+  #term(pattern: Pattern): string {
+    if (pattern.match === "exact") return `"${pattern.text}"`;
+    return pattern.match === "word" ? this.#literal(pattern.text) : withWildcards(pattern);
+  }
+
+  #tag(pattern: Pattern): string {
+    return pattern.match === "exact" ? this.#literal(pattern.text) : withWildcards(pattern);
+  }
+
+  #bound({ value, isExcluded }: Bound): string {
+    if (!Number.isFinite(value)) return value < 0 ? "-inf" : "+inf";
+    return `${isExcluded ? "(" : ""}${this.#literal(value)}`;
+  }
+
+  /** Returns the value, or in dialect 2 sometimes a parameter in its place. */
+  #literal(value: string | number): string {
+    if (this.search.dialect === 2 && this.random.chance(0.2)) return this.#parameter(value);
+    return typeof value === "number" ? String(value) : value.replaceAll(/[ @.-]/g, "\\$&");
+  }
+
+  #parameter(value: Argument): string {
+    const name = `p${this.parameters.length}`;
+    this.parameters.push(name, value);
+    return `$${name}`;
+  }
+}
+
+const inFields = (fields: readonly Field[] | undefined, text: string): string =>
+  fields === undefined ? text : `@${fields.map(({ name }) => name).join("|")}:${text}`;
+
+function withWildcards(pattern: Pattern): string {
+  const { match, text } = pattern;
+  if (match === "fuzzy") return `${"%".repeat(pattern.edits)}${text}${"%".repeat(pattern.edits)}`;
+  return `${match === "prefix" ? "" : "*"}${text}${match === "suffix" ? "" : "*"}`;
+}
