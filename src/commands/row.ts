@@ -169,10 +169,7 @@ export interface Command {
    * the function of the same name, which adds the transaction and login commands.
    */
   readonly usesConnectionState?: true;
-  /**
-   * In a cluster, any node runs the command for all shards, so a replica accepts it even if it is a write. The
-   * command names no keys, but acts on those that its user may access.
-   */
+  /** In a cluster, any node runs the command for all shards, so a replica accepts it even if it is a write. */
   readonly coversCluster?: true;
   /** The command changes the client's database. */
   readonly selectsDatabase?: true;

@@ -16,7 +16,7 @@ import { refusalOf } from "./access/permissions.ts";
 import { Backpressure, BACKPRESSURE_BYTES } from "./backpressure.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
-import { sendIfAllowed, split } from "./fan-out.ts";
+import { sendIfAllowed, sendToAnyNode, split } from "./fan-out.ts";
 import { ProxyInput } from "./input.ts";
 import type { Pool } from "./pool.ts";
 import { commonPartition } from "./routing/common-partition.ts";
@@ -77,7 +77,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   #revision = 0;
   /** The shard connections that this client shares with other clients. */
   links: Links;
-  /** Shard connections of this client alone, for blocking commands and WATCH. */
+  /** Shard connections of this client alone, for blocking commands, WATCH and searches in a cluster. */
   readonly #dedicatedLinks = new Map<Shard, Link>();
 
   constructor(
@@ -248,6 +248,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
         return split(this, id, route.merge);
       case "everywhere":
         return sendIfAllowed(this, route.merge);
+      case "anyNode":
+        return sendToAnyNode(this);
       case "refused":
         throw new ReplyError(
           "ERR this command applies to a single server and is not supported by the proxy: send it directly to a shard",
@@ -356,8 +358,9 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   /**
    * Sends the current request on a dedicated connection. To preserve the order, no reply may be pending, and
    * input is suspended until this request's reply arrives.
+   * @param canRetry false to pass TRYAGAIN on to the client
    */
-  forwardDedicated(partition: number, isBlocking: boolean): void {
+  forwardDedicated(partition: number, isBlocking: boolean, canRetry = true): void {
     if (isBlocking && this.connection.probeEof()) return this.finish();
     const bytes = this.request();
     const { redirects } = this.#set;
@@ -373,7 +376,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     const retryContext = {
       redirects,
       linkTo: (shard: Shard): Link => prepare(this.#dedicatedLinkTo(shard)),
-      claimRetry: () => true,
+      claimRetry: () => canRetry,
     };
     new RedirectingRequest(bytes, pendingReply, retryContext, link).send();
   }

@@ -22,7 +22,7 @@ export interface ProxyCommands {
   readonly routes: Routes;
   /** The ID in the built-in table, which ACL rules refer to. UNKNOWN for a command learned from a shard. */
   readonly builtInId: Int16Array;
-  /** 1 for the commands in `BARRIER_COMMANDS`. */
+  /** 1 for the commands in `BARRIER_COMMANDS`, and for those that must see the earlier writes to every shard. */
   readonly isBarrier: Uint8Array;
   readonly localHandlers: readonly (LocalHandler | undefined)[];
   /** The modules whose commands a shard has listed. A shard may be a Redis server without modules. */
@@ -35,7 +35,9 @@ function commandsOf(table: CommandTable, modules: readonly BuiltInModule[]): Pro
     return route.type === "split" && !canBeSplit(table, id) ? { type: "whole" } : route;
   });
   const onlyKey = table.onlyKey.map((key, id) => (of[id]!.type === "whole" ? key : 0));
-  const isBarrier = Uint8Array.from(table.rows, ({ fullName }) => (BARRIER_COMMANDS.has(fullName) ? 1 : 0));
+  const isBarrier = Uint8Array.from(table.rows, ({ id, fullName }) =>
+    BARRIER_COMMANDS.has(fullName) || of[id]!.type === "anyNode" ? 1 : 0,
+  );
   return {
     table,
     builtInId: Int16Array.from(table.rows, ({ fullName }) => commandTable.named(fullName)?.id ?? UNKNOWN),

@@ -1,4 +1,5 @@
 // Sends a request to several shards, split by key or whole, and merges their replies.
+import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { joinBytes } from "../resp/copies.ts";
 import { keyRunOf } from "./routing/key-run.ts";
 import { type Merge, Merger } from "./routing/merge.ts";
@@ -10,6 +11,8 @@ import type { ProxyClient } from "./client.ts";
 import type { ReplyReceiver } from "./shards/link.ts";
 import { errorBytes } from "./shards/reply-collector.ts";
 
+/** Spreads consecutive clients evenly over the slots: the golden section of their number. */
+const SLOT_STRIDE = 10_125;
 /** The `Parts` of a request that is not split. */
 const NO_KEYS: Parts = { ofKey: [], keyCounts: [] };
 
@@ -54,6 +57,19 @@ export function sendIfAllowed(client: ProxyClient, merge: Merge): void {
       "ERR this command runs on all shards: set 'fan_out: yes' in the proxy configuration to allow it",
     );
   sendToAllShards(client, merge);
+}
+
+/** Sends a request that concerns the keys of all shards to a node that can answer for them, or throws a ReplyError. */
+export function sendToAnyNode(client: ProxyClient): void {
+  const { redirects, shards } = client.shardSet;
+  // The node retries for seconds before it replies TRYAGAIN, which would stall a shared connection.
+  if (redirects !== undefined)
+    return client.forwardDedicated((client.id * SLOT_STRIDE) % SLOT_COUNT, false, false);
+  if (shards.length > 1)
+    throw new ReplyError(
+      "ERR this command covers all keys, which the proxy supports only for a cluster or a single shard",
+    );
+  client.forward(0, client.reserveReply());
 }
 
 /** @param skipsUnreachable ignore failed shards unless all fail; only for merges that ignore the order */

@@ -105,6 +105,7 @@ export class Transaction {
     const { table, routes } = this.client.pool.commands;
     if ((table.flags[id]! & flagBit.no_multi) !== 0) throw NOT_IN_TRANSACTION;
     const { type } = routes.of[id]!;
+    if (type === "anyNode" && this.client.shardSet.shards.length === 1) return;
     if (type !== "whole" && type !== "split")
       throw new ReplyError(
         "ERR the proxy does not support this command inside a transaction: it cannot be routed to a single shard",

@@ -1,5 +1,6 @@
 // Checks a request against the rules of a pool's user. A shard sees only the proxy's own user, so this check
 // also refuses the requests whose effects the proxy cannot determine.
+import { READ, READ_WRITE } from "../../acl/pattern-set.ts";
 import type { User } from "../../acl/users.ts";
 import { requestDenied, sortPatternDenied } from "../../commands/acl/denials.ts";
 import { commandTable } from "../../commands/families.ts";
@@ -17,6 +18,9 @@ const unenforceable = (what: string): ReplyError =>
   );
 const SCRIPT_DENIED = unenforceable("inside a script or function");
 const LEARNED_COMMAND_DENIED = unenforceable("for a command that only the shards know");
+const UNNAMED_KEYS_DENIED = new ReplyError(
+  "NOPERM the proxy cannot limit a search command to some keys: this requires a user with '~* +@search'",
+);
 
 const permissions = new PermissionCheck(commandTable);
 /** By command ID: true for SORT and SORT_RO, whose patterns name keys that no key spec can locate. */
@@ -33,8 +37,9 @@ export function refusalOf(user: User, id: number, args: Args): ReplyError | unde
   const row = commandTable.rows[id]!;
   const denial = permissions.denial(user, id, args);
   if (denial !== undefined) return requestDenied(denial, row);
-  const { runs, findKeys } = row.command;
+  const { runs, findKeys, equivalents } = row.command;
   if (runs !== undefined) return SCRIPT_DENIED;
+  if (equivalents !== undefined && !canUseAllKeys(user, row)) return UNNAMED_KEYS_DENIED;
   if (findKeys !== undefined && !hasUnambiguousKeys(findKeys, args)) return SYNTAX;
   return hasPatterns[id] ? sortRefusalOf(user, row, args) : undefined;
 }
@@ -44,6 +49,15 @@ export function refusalOfEncoded(user: User, request: Uint8Array): ReplyError | 
   if (!user.isRestricted) return undefined;
   const args = decodeRequest(request);
   return refusalOf(user, commandTable.resolveArgs(args), args);
+}
+
+/** A shard would limit the command to the keys of its own user, which is the proxy's. */
+function canUseAllKeys({ rules }: User, { id, fullName, command }: Row): boolean {
+  const access = command.flags.includes("write") ? READ_WRITE : READ;
+  return rules.selectors.some(
+    ({ commands, keys }) =>
+      commands.allowed[id] === 1 && commands.trusts(fullName) && keys.includes("*", access),
+  );
 }
 
 function sortRefusalOf(user: User, { id, command }: Row, args: Args): ReplyError | undefined {

@@ -10,6 +10,8 @@ export type Route =
   | { readonly type: "split"; readonly merge: Merge }
   /** Send the request to every shard, and merge the replies. */
   | { readonly type: "everywhere"; readonly merge: Merge }
+  /** Send the request to one node, which answers for its whole cluster. Independent shards cannot. */
+  | { readonly type: "anyNode" }
   /**
    * Reject the request: the command addresses one particular server, and the proxy cannot know which server
    * is meant.
@@ -22,7 +24,8 @@ const POLICIES: Readonly<Record<string, Merge>> = {
   agg_logical_and: "every",
 };
 
-export function routeOf({ tips = [], keys = [], flags }: Command): Route {
+export function routeOf({ tips = [], keys = [], flags, coversCluster }: Command): Route {
+  if (coversCluster === true) return { type: "anyNode" };
   const policy = (kind: string): string | undefined =>
     tips.find((tip) => tip.startsWith(`${kind}_policy:`))?.split(":")[1];
   const [request, response] = [policy("request"), policy("response")];

@@ -21,7 +21,8 @@ function canRun(
 }
 
 /** PSYNC reads every key, so its user gains nothing from a search in another user's name. */
-export const mayRead = (table: CommandTable, user: User): boolean => canRun(table, user, "psync");
+export const mayRead = (table: CommandTable, user: User): boolean =>
+  !user.isRestricted || canRun(table, user, "psync");
 
 /** A user who can take any slot away from a node can already delete all of its documents. */
 export const mayWrite = (table: CommandTable, user: User): boolean =>

@@ -22,6 +22,7 @@ export const UNSUPPORTED: Response = {
   text: "does not support search across a cluster: every master must be a slotmesh node of a release that has it",
 };
 
+const SILENT = unavailable("does not reply");
 const DENIAL = /NOAUTH|NOPERM|WRONGPASS|unauthenticated|masterauth failed/;
 
 interface Pending {
@@ -67,9 +68,10 @@ export class PeerConnection {
   /** Calls `onResponse` exactly once, and not before this method returns. */
   ask(request: Request, timeoutMs: number, onResponse: OnResponse): void {
     const timer = afterRunning(timeoutMs, () => {
-      // The peer may be running a search that is allowed more time.
-      if (this.#pending.size === 1) this.#link.close();
-      this.#settle(pending, unavailable("does not reply"));
+      // The peer may still be running an earlier search that is allowed more time.
+      const [oldest] = this.#pending;
+      if (oldest === pending) this.close(SILENT);
+      else this.#settle(pending, SILENT);
     });
     const pending = { request, onResponse, timer };
     this.#pending.add(pending);

@@ -44,7 +44,7 @@ scenario("a change on any node reaches all masters before its reply, whatever th
   for (const master of masters) expect(await searchConnections(master)).toBe(0);
 });
 
-scenario("concurrent creations end with one definition that a client was told of", async (sim) => {
+scenario("concurrent creations end with one definition, whose client got OK", async (sim) => {
   const cluster = await startCluster(sim);
   const replies = await Promise.all(
     cluster.servers.map((server, n) => attempt(server, `FT.CREATE i SCHEMA ${n} TAG`)),
@@ -62,8 +62,8 @@ scenario("a lagging replica uses the masters' definition", async (sim) => {
   await sim.sleep(100);
   await run(master!, "FT.DROPINDEX i");
   await run(master!, "FT.CREATE i SCHEMA n AS size NUMERIC");
-  await replica!.must("CONFIG", "SET", "masterauth", "");
   expect(await fieldOf(replica!)).toBe("n");
+  await replica!.must("CONFIG", "SET", "masterauth", "");
   expect(await replica!.must("FT.SEARCH", "i", "@size:[0 9]", "LIMIT", 0, 0, "DIALECT", 2)).toEqual([10]);
 });
 
