@@ -1,0 +1,114 @@
+// Tests that backup, restore, import and verify carry or report index definitions.
+import { beforeEach, expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Selection } from "../../../src/admin/copy/selection.ts";
+import { verify, type VerifyOptions } from "../../../src/admin/copy/verify/verify.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { failureOf, takeBackup } from "../../support/copy/backups.ts";
+import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
+import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { Following, runImport } from "../../support/copy/imports.ts";
+import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
+import { eventually } from "../../support/eventually.ts";
+import { indexesRecord, rdbWith } from "../../support/search/redisearch-data.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+const flags = { "search-timeout": 0 };
+const [single, cluster, redis] = await Promise.all([
+  startDeployment(scope, { flags }),
+  startDeployment(scope, { masters: 2, flags }),
+  startDeployment(scope, { product: "redis-7.0" }),
+]);
+const ALL: VerifyOptions = { selection: new Selection() };
+
+const onFirst = async ({ masters }: TestDeployment, line: string): Promise<unknown> =>
+  await (await masters[0]!.connect()).must(...line.split(" "));
+const namesOf = async (deployment: TestDeployment): Promise<string[]> =>
+  (await deployment.onMasters("FT._LIST")).map((names) => (names as string[]).toSorted().join(" "));
+
+beforeEach(async () => {
+  await Promise.all([single.empty(), cluster.empty(), redis.empty()]);
+  await onFirst(single, "FT.CREATE i SCHEMA n NUMERIC");
+  await single.client.mustAll(["a", "b"].map((key) => ["HSET", key, "n", "1"]));
+});
+
+test("a backup of a cluster restores an index that was dropped since, and verify notices its absence", async () => {
+  expect(await restoreFile(await saveRdb(scope, single), cluster)).toMatchObject({
+    indexes: 1,
+    warnings: [],
+  });
+  const path = join(tempDir(scope), "backup");
+  await takeBackup(cluster.target, path);
+  await onFirst(cluster, "FT.DROPINDEX i");
+  const compare = (): Promise<unknown> =>
+    verify({ path }, { server: cluster.target }, ALL, new RecordingDialogue());
+  expect(await compare()).toMatchObject({
+    ok: false,
+    indexDifferences: [{ name: "i", kind: "missing in B" }],
+  });
+
+  expect(await restoreFile(path, cluster, { replaces: true })).toMatchObject({ indexes: 1 });
+  expect(await namesOf(cluster)).toEqual(["i", "i"]);
+  expect(await onFirst(cluster, "FT.SEARCH i * LIMIT 0 0")).toEqual([2]);
+  expect(await compare()).toMatchObject({ ok: true });
+});
+
+test("only --replace replaces an index of the target, and --match leaves indexes out", async () => {
+  const file = await saveRdb(scope, single);
+  await single.empty();
+  await onFirst(single, "FT.CREATE i PREFIX 1 other: SCHEMA n NUMERIC");
+  expect((await restoreFile(file, single)).warnings).toEqual([
+    expect.stringContaining("keeps its own search index i"),
+  ]);
+  await restoreFile(file, single, { replaces: true, match: Buffer.from("**") });
+  expect(await onFirst(single, "FT.SEARCH i * LIMIT 0 0")).toEqual([0]);
+  await restoreFile(file, single, { replaces: true });
+  expect(await onFirst(single, "FT.SEARCH i * LIMIT 0 0")).toEqual([2]);
+});
+
+test("a target without search needs --skip-unsupported", async () => {
+  const file = await saveRdb(scope, single);
+  expect(await failureOf(restoreFile(file, redis))).toContain("cannot take the search index i");
+  expect(await failureOf(runImport(single, redis))).toContain("cannot take the search index i");
+  expect(await redis.keyCount()).toBe(0);
+  const warnings = [expect.stringContaining("search index i is left out")];
+  expect(await restoreFile(file, redis, { skipsUnsupported: true })).toMatchObject({
+    keys: 2,
+    indexes: 0,
+    warnings,
+  });
+});
+
+test("--skip-unsupported leaves out only what slotmesh cannot use of RediSearch's file", async () => {
+  const file = join(tempDir(scope), "redisearch.rdb");
+  const fields = [{ name: "n", type: "NUMERIC" }] as const;
+  writeFileSync(
+    file,
+    rdbWith(indexesRecord(24, { name: "x", fields, filter: "1" }, { name: "y", fields, aliases: ["z"] })),
+  );
+  expect(await failureOf(restoreFile(file, cluster))).toMatch(/search index x: .*FILTER/);
+  const { warnings } = await restoreFile(file, cluster, { skipsUnsupported: true });
+  expect(warnings).toEqual([
+    expect.stringContaining("search index x"),
+    expect.stringContaining("search alias z"),
+  ]);
+  expect(await namesOf(cluster)).toEqual(["y", "y"]);
+});
+
+test("an import with SCAN names the indexes that it leaves out", async () => {
+  const warnings = [expect.stringContaining("definition of the search index i")];
+  expect(await runImport(single, cluster, { method: "scan" })).toMatchObject({ indexes: 0, warnings });
+});
+
+test("an import with PSYNC follows the creation and the removal of indexes", async () => {
+  const following = new Following(single, cluster);
+  await following.copied();
+  expect(await namesOf(cluster)).toEqual(["i", "i"]);
+  await onFirst(single, "FT.DROPINDEX i");
+  await onFirst(single, "FT.CREATE j SCHEMA n NUMERIC");
+  await eventually(async () => (await namesOf(cluster)).join() === "j,j");
+  await following.finish();
+  expect(await onFirst(cluster, "FT.SEARCH j * LIMIT 0 0")).toEqual([2]);
+});
