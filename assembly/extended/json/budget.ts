@@ -21,13 +21,19 @@ const CHEAP_STEPS: u64 = 256;
 
 let spentSteps: u64 = 0;
 let allowedSteps: u64 = BASE_STEPS;
+let maxSteps: u64 = u64.MAX_VALUE;
 let costlySteps: u64 = 0;
 let chargedBytes: u64 = 0;
 
 export abstract class Budget {
   /** Raises the limit for a document on which the command evaluates a path. */
   @inline static allowFor(document: Document): void {
-    allowedSteps = max(allowedSteps, BASE_STEPS + STEPS_PER_TEXT_BYTE * document.textBytes);
+    allowedSteps = min(max(allowedSteps, BASE_STEPS + STEPS_PER_TEXT_BYTE * document.textBytes), maxSteps);
+  }
+
+  /** Caps the limit that `allowFor` sets, until `reset`. */
+  @inline static restrict(steps: u64): void {
+    maxSteps = steps;
   }
 
   /** Counts steps. Returns false if the command must stop with `refuseWork`. */
@@ -48,7 +54,7 @@ export abstract class Budget {
   @inline static noteRepeated(steps: u64): void {
     if (steps <= CHEAP_STEPS) return;
     costlySteps += steps;
-    if (costlySteps > BASE_STEPS) allowedSteps = BASE_STEPS;
+    if (costlySteps > BASE_STEPS) allowedSteps = min(BASE_STEPS, maxSteps);
   }
 
   /** Returns the steps for comparing `length` bytes. */
@@ -79,6 +85,7 @@ export abstract class Budget {
   @inline static reset(): void {
     chargedBytes = 0;
     spentSteps = costlySteps = 0;
+    maxSteps = u64.MAX_VALUE;
     allowedSteps = BASE_STEPS;
   }
 }

@@ -9,6 +9,7 @@ import {
   SOURCE_OBJECT,
   SOURCE_STRING,
 } from "../../abi";
+import { Budget } from "../../extended/json/budget";
 import { compilePath } from "../../extended/json/path/compile";
 import { findValues, releasePaths } from "../../extended/json/path/evaluate";
 import { Matches } from "../../extended/json/path/matches";
@@ -21,19 +22,30 @@ import { doubleOf } from "../../extended/json/tree/scalars";
 import { recordOf } from "../../kinds/extended";
 import { setResult, sourceBuffer } from "./document";
 
+/** Paths run for every write and every result, so a small document gets far fewer steps than in a JSON command. */
+const BASE_STEPS: u64 = 500_000;
+const STEPS_PER_TEXT_BYTE: u64 = 64;
+const MAX_STEPS: u64 = 20_000_000;
+
 const WRITER = changetype<TextWriter>(memory.data(TEXT_WRITER_BYTES, 4));
 
 /**
- * Evaluates a path, or only compiles it if `entry` is 0. All paths until `sourceReleasePaths` share the budget of one
- * command.
+ * Evaluates a path, or only compiles it if `entry` is 0. All paths until `sourceReleasePaths` share one budget.
  * @returns the number of matches, SOURCE_INVALID_PATH or a REFUSED_ code
  */
 export function sourceMatch(entry: usize, text: usize, length: u32): i32 {
   const path = compilePath(text, length);
   if (path < 0) return isInvalidPath(path) ? SOURCE_INVALID_PATH : path;
   if (entry == 0) return 0;
-  const status = findValues(path, recordOf<Document>(entry));
+  const document = recordOf<Document>(entry);
+  Budget.restrict(min(BASE_STEPS + STEPS_PER_TEXT_BYTE * document.textBytes, MAX_STEPS));
+  const status = findValues(path, document);
   return status < 0 ? status : Matches.count();
+}
+
+/** Returns the steps since `sourceReleasePaths`. */
+export function sourceSpentSteps(): f64 {
+  return <f64>Budget.spent();
 }
 
 export function sourceMatchAt(index: u32): Cell {

@@ -20,11 +20,19 @@ const JSON_TYPES: Readonly<Record<number, JsonType>> = {
   [abi.SOURCE_OBJECT]: "object",
 };
 
-/** Bounds the data that is copied to the JavaScript heap. `spend` throws if too many bytes have been spent. */
-export interface ByteBudget {
-  spend(bytes: number): void;
+/** A document cannot be read or indexed within one of slotmesh's limits. */
+export class DocumentLimitError extends ReplyError {}
+
+/** Both functions may throw to end the reading. */
+export interface ReadBudget {
+  /** Bounds the data that is copied to the JavaScript heap. */
+  readonly bytes: { spend(bytes: number): void };
+  /** Receives the cost of each lookup, which can be high although it finds nothing. The unit is about one byte. */
+  readonly onWork: (amount: number) => void;
 }
 
+/** The work of looking for a hash field or a path, apart from its text and its steps. */
+const LOOKUP_WORK = 16;
 /** What each value costs at least, so that a budget also bounds the number of values. */
 const MIN_VALUE_BYTES = 8;
 
@@ -34,7 +42,7 @@ export class HashSource {
   constructor(
     private readonly memory: Memory,
     private readonly entry: number,
-    private readonly budget: ByteBudget,
+    private readonly budget: ReadBudget,
     /** The time until which the key certainly exists, and the values that have been read stay valid. */
     public expiresAtMs: number,
   ) {}
@@ -47,7 +55,7 @@ export class HashSource {
   getBytes(name: string): Uint8Array | undefined {
     if (!this.#read(name)) return undefined;
     const { ptr, length } = this.memory.result();
-    this.budget.spend(length);
+    this.budget.bytes.spend(length);
     return this.memory.bytes.subarray(ptr, ptr + length);
   }
 
@@ -64,6 +72,7 @@ export class HashSource {
 
   #read(name: string): boolean {
     const { wasm } = this.memory;
+    this.budget.onWork(LOOKUP_WORK + name.length);
     const position = withText(this.memory, name, (ptr) => wasm.sourceFindField(this.entry, ptr, name.length));
     if (position === 0) return false;
     this.expiresAtMs = Math.min(this.expiresAtMs, wasm.sourceFieldExpiry(this.entry, position));
@@ -78,14 +87,17 @@ export class JsonSource {
   constructor(
     private readonly memory: Memory,
     private readonly entry: number,
-    private readonly budget: ByteBudget,
+    private readonly budget: ReadBudget,
     readonly expiresAtMs: number,
   ) {}
 
-  /** Returns the first `limit` matches. An invalid path has none. Throws if the path exceeds a limit of JSON.GET. */
+  /** Returns the first `limit` matches. An invalid path has none. Throws a DocumentLimitError. */
   match(path: string, limit = Infinity): JsonCell[] {
+    const { wasm } = this.memory;
+    const stepsBefore = wasm.sourceSpentSteps();
     const count = Math.min(countMatches(this.memory, this.entry, path) ?? 0, limit);
-    return this.#cells(count, (i) => this.memory.wasm.sourceMatchAt(i));
+    this.budget.onWork(LOOKUP_WORK + path.length + wasm.sourceSpentSteps() - stepsBefore);
+    return this.#cells(count, (i) => wasm.sourceMatchAt(i));
   }
 
   items(array: JsonCell): JsonCell[] {
@@ -124,7 +136,7 @@ export class JsonSource {
   }
 
   #cells(count: number, cellAt: (index: number) => number): JsonCell[] {
-    this.budget.spend(count * MIN_VALUE_BYTES);
+    this.budget.bytes.spend(count * MIN_VALUE_BYTES);
     const cells: JsonCell[] = [];
     for (let i = 0; i < count; i++) cells.push(cellAt(i) as JsonCell);
     return cells;
@@ -141,7 +153,7 @@ export function withSource<T>(
   memory: Memory,
   key: string,
   type: Source["type"],
-  budget: ByteBudget,
+  budget: ReadBudget,
   use: (source: Source) => T,
 ): T | undefined {
   const selected = memory.database;
@@ -165,7 +177,7 @@ export function isValidPath(memory: Memory, path: string): boolean {
   }
 }
 
-function open(memory: Memory, key: string, type: Source["type"], budget: ByteBudget): Source | undefined {
+function open(memory: Memory, key: string, type: Source["type"], budget: ReadBudget): Source | undefined {
   const { wasm } = memory;
   const entry = withText(memory, key, (ptr) => wasm.sourceOpen(ptr, key.length, type === "JSON" ? 1 : 0));
   if (entry === 0) return undefined;
@@ -184,7 +196,7 @@ function countMatches(memory: Memory, entry: number, path: string): number | und
   if (count === abi.SOURCE_INVALID_PATH) return undefined;
   if (count === abi.REFUSED_OUT_OF_MEMORY) throw OUT_OF_MEMORY;
   const { ptr, length } = memory.result();
-  throw new ReplyError(byteText(memory.bytes, ptr, ptr + length));
+  throw new DocumentLimitError(byteText(memory.bytes, ptr, ptr + length));
 }
 
 /** Calls `use` with the address of a copy of the text. */
@@ -198,8 +210,8 @@ function withText(memory: Memory, text: string, use: (ptr: number) => number): n
   return result;
 }
 
-function resultText(memory: Memory, budget: ByteBudget): string {
+function resultText(memory: Memory, budget: ReadBudget): string {
   const { ptr, length } = memory.result();
-  budget.spend(Math.max(length, MIN_VALUE_BYTES));
+  budget.bytes.spend(Math.max(length, MIN_VALUE_BYTES));
   return byteText(memory.bytes, ptr, ptr + length);
 }

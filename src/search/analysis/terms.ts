@@ -2,13 +2,14 @@
 import { doubleMetaphone } from "double-metaphone";
 import { stem } from "porter2";
 import { DERIVED_MARKS } from "../../engine/search/model.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
-import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { bytesOf, byteText, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import type { IndexDefinition } from "../definition/model.ts";
 
 /** A longer word has no stem and no phonetic code. */
 const MAX_DERIVED_BYTES = 256;
 const PHONETIC_CODE_LENGTH = 4;
+/** The start of a word from which its code is computed. Double Metaphone is slow, and the rest is cut anyway. */
+const PHONETIC_INPUT_BYTES = 24;
 
 const DEFAULT_STOP_WORDS =
   "a an and are as at be but by for if in into is it no not of on or such that the their then there these they " +
@@ -18,15 +19,17 @@ const NON_ASCII = /[\x80-\xff]/;
 
 const isAscii = (text: string): boolean => !NON_ASCII.test(text);
 
-/** Converts UTF-8 text to lower case. Returns undefined if the text is not valid UTF-8. */
-export function lowerUtf8(text: string): string | undefined {
+/** In text that is not valid UTF-8, only the ASCII letters change. */
+export function lowerCase(text: string): string {
   if (isAscii(text)) return text.toLowerCase();
   // `toLowerCase` has a special form for a sigma at the end of a word, with which a prefix would not match.
-  return mapUnicode(text, (unicode) => unicode.replaceAll("\u03a3", "\u03c3").toLowerCase());
+  const lowered = mapUnicode(text, (unicode) => unicode.replaceAll("\u03a3", "\u03c3").toLowerCase());
+  if (lowered !== undefined) return lowered;
+  // `lowerAscii` would take a second for a large value.
+  const bytes = bytesOf(text);
+  for (let at = 0; at < bytes.length; at++) if (bytes[at]! >= 65 && bytes[at]! <= 90) bytes[at]! += 32;
+  return byteText(bytes);
 }
-
-/** In text that is not valid UTF-8, only the ASCII letters change. */
-export const lowerCase = (text: string): string => lowerUtf8(text) ?? lowerAscii(text);
 
 /** Returns the form by which a SORTABLE field sorts. Unlike `lowerCase`, it expands letters such as the sharp s. */
 export const foldCase = (text: string): string =>
@@ -42,7 +45,7 @@ export function stemTerm(word: string): string | undefined {
 /** Returns the primary Double Metaphone code of a word, with its mark. Undefined if no letter of it has a code. */
 export function phoneticTerm(word: string): string | undefined {
   if (word.length > MAX_DERIVED_BYTES) return undefined;
-  const [code] = doubleMetaphone(word.replace(/[\x80-\xff]/g, "?"));
+  const [code] = doubleMetaphone(word.slice(0, PHONETIC_INPUT_BYTES).replace(/[\x80-\xff]/g, "?"));
   return code === "" ? undefined : DERIVED_MARKS.phonetic + code.slice(0, PHONETIC_CODE_LENGTH);
 }
 

@@ -1,6 +1,7 @@
 // Builds what an index stores about one document, field by field.
 import type { FieldValues, IndexedDocument, SortValue } from "../../engine/search/model.ts";
 import type { Source } from "../../engine/search/source.ts";
+import type { DocumentQuotas } from "../analysis/quotas.ts";
 import { tagsOf } from "../analysis/tags.ts";
 import { foldCase, stopWordsOf } from "../analysis/terms.ts";
 import { TermCollector } from "../analysis/text.ts";
@@ -9,27 +10,34 @@ import { pointOf, readNumbers, readTexts, readVectors } from "./values.ts";
 
 export class DocumentBuilder {
   readonly #score: number;
+  readonly #quotas: DocumentQuotas;
   readonly #collector: TermCollector;
   readonly #values: (FieldValues | undefined)[] = [];
   readonly #sortValues: (SortValue | undefined)[] = [];
 
-  constructor(definition: IndexDefinition) {
+  constructor(definition: IndexDefinition, quotas: DocumentQuotas) {
+    this.#quotas = quotas;
     this.#score = definition.defaultScore;
-    this.#collector = new TermCollector(stopWordsOf(definition));
+    this.#collector = new TermCollector(stopWordsOf(definition), quotas);
   }
 
   /** Call it for each field, in the order of the schema. Throws a ReplyError if a value does not fit the field. */
   add(source: Source, field: Field): void {
-    if (field.type === "VECTOR") return this.#push(field, readVectors(source, field), undefined);
+    const quotas = this.#quotas;
+    if (field.type === "VECTOR")
+      return this.#push(field, readVectors(source, field, quotas.vectors), undefined);
     if (field.type === "NUMERIC") {
       const numbers = readNumbers(source, field);
+      quotas.entries.spend(numbers.length);
       return this.#push(field, numbers, numbers[0]);
     }
     const texts = readTexts(source, field);
     const sortValue = field.isSortable ? sortText(field, texts[0]) : undefined;
     if (field.type === "TEXT" && field.isIndexed) this.#collector.add(field, texts);
+    if (field.type === "GEO") quotas.entries.spend(texts.length);
     if (field.type === "TEXT") this.#push(field, [], sortValue);
-    else this.#push(field, field.type === "TAG" ? tagsOf(field, texts) : texts.map(pointOf), sortValue);
+    else
+      this.#push(field, field.type === "TAG" ? tagsOf(field, texts, quotas) : texts.map(pointOf), sortValue);
   }
 
   finish(): IndexedDocument {

@@ -4,11 +4,10 @@ import type { Point } from "../../engine/search/model.ts";
 import type { JsonCell, JsonSource, JsonType, Source } from "../../engine/search/source.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { isOnMap, parseNumeric, parsePoint } from "../analysis/numbers.ts";
+import type { Quota } from "../analysis/quotas.ts";
 import { decodeVector, roundElement, vectorBytes } from "../analysis/vectors.ts";
 import type { Field, VectorField } from "../definition/model.ts";
 
-/** Each vector costs one insertion into a graph. */
-const MAX_VECTORS = 1024;
 const MAX_QUOTED_BYTES = 128;
 
 /** Returns the values of a TEXT, TAG or GEO field. */
@@ -43,8 +42,8 @@ export function pointOf(text: string): Point {
   return point;
 }
 
-export function readVectors(source: Source, field: VectorField): Float32Array[] {
-  if (source.type === "JSON") return readJsonVectors(source, field);
+export function readVectors(source: Source, field: VectorField, quota: Quota): Float32Array[] {
+  if (source.type === "JSON") return readJsonVectors(source, field, quota);
   const [bytes, expected] = [source.getBytes(field.identifier), vectorBytes(field)];
   if (bytes === undefined) return [];
   if (bytes.length !== expected)
@@ -71,7 +70,7 @@ function ofType(source: JsonSource, field: Field, cells: JsonCell[], type: JsonT
   });
 }
 
-function readJsonVectors(source: JsonSource, field: VectorField): Float32Array[] {
+function readJsonVectors(source: JsonSource, field: VectorField, quota: Quota): Float32Array[] {
   const matches = source.match(field.identifier);
   let arrays = ofType(source, field, matches, "array");
   if (matches.length === 1 && arrays.length === 1) {
@@ -79,7 +78,7 @@ function readJsonVectors(source: JsonSource, field: VectorField): Float32Array[]
     if (first === undefined) throw new ReplyError("Empty array for vector field on JSON document");
     if (source.typeOf(first) === "array") arrays = ofType(source, field, source.items(arrays[0]!), "array");
   }
-  if (arrays.length > MAX_VECTORS) throw new ReplyError(`A field is limited to ${MAX_VECTORS} vectors`);
+  quota.spend(arrays.length);
   return arrays.map((array) => readJsonVector(source, field, source.items(array)));
 }
 

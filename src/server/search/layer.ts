@@ -51,6 +51,7 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     eviction,
     feed,
     keys,
+    log,
     memory,
     memoryCeiling,
   });

@@ -4,6 +4,8 @@ import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { forEachSlot } from "../../cluster/bus/slot-bitmap.ts";
 import { EngineIndex } from "../../engine/search/index.ts";
 import { monotonicMs } from "../../io/clock.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { keyText } from "../../rdb/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { layoutsOf, type IndexDefinition } from "../../search/definition/model.ts";
@@ -17,8 +19,11 @@ const STEP_KEYS = 8;
 const PURGE_BUDGET = 256;
 /** The time after which indexing is tried again when memory was full. */
 const RETRY_MS = 1000;
+/** The least time between two warnings about documents that exceed a limit. */
+const WARNING_INTERVAL_MS = 60_000;
 
 export interface LiveIndexParts extends Keyspace {
+  readonly log: Log;
   /** Receives entries that are no longer needed, to free them in steps. */
   retire(entries: EngineIndex): void;
 }
@@ -37,6 +42,8 @@ export class LiveIndex {
   #retryAtMs: number | undefined;
   /** The last time at which the index dropped something because it had expired. */
   #recheckedAtMs = 0;
+  /** On the monotonic clock. */
+  #warnedAtMs = -Infinity;
 
   constructor(
     private readonly parts: LiveIndexParts,
@@ -149,10 +156,18 @@ export class LiveIndex {
     if (read.kind === "document") return entries.put(key, read.document, read.recheckAtMs);
     if (read.kind === "failed") {
       this.counters.recordFailure(read.field, { key, message: read.message });
+      if (read.isOverLimit) this.#warnOfLimit(read.message);
       // The key becomes a document if the invalid hash field expires.
       if (read.recheckAtMs !== 0) return entries.putExcluded(key, read.recheckAtMs);
     }
     entries.remove(key);
     return read.kind !== "outOfMemory";
+  }
+
+  #warnOfLimit(message: string): void {
+    if (monotonicMs() - this.#warnedAtMs < WARNING_INTERVAL_MS) return;
+    this.#warnedAtMs = monotonicMs();
+    const name = keyText(bytesOf(this.definition.name));
+    this.parts.log.warn(`Searches of the index ${name} omit a key, which FT.INFO names: ${message}`);
   }
 }

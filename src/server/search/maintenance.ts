@@ -8,6 +8,7 @@ import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { EngineIndex } from "../../engine/search/index.ts";
 import { monotonicMs } from "../../io/clock.ts";
+import type { Log } from "../../io/serving/log.ts";
 import type { Catalog } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { Conditions } from "../base/conditions.ts";
@@ -30,6 +31,7 @@ interface MaintenanceParts {
   readonly eviction: Eviction;
   readonly feed: KeyFeed;
   readonly keys: Keys;
+  readonly log: Log;
   readonly memory: Memory;
   readonly memoryCeiling: MemoryCeiling;
 }
@@ -68,12 +70,12 @@ export class IndexMaintenance {
   }
 
   #setDefinition(name: string, definition: IndexDefinition | undefined): void {
-    const { cron, feed, keys, memory } = this.parts;
+    const { cron, feed, keys, log, memory } = this.parts;
     this.#indexes.get(name)?.reset();
     this.#indexes.delete(name);
     const retire = (entries: EngineIndex): void => void this.#retired.push(entries);
     if (definition !== undefined)
-      this.#indexes.set(name, new LiveIndex({ keys, memory, retire }, definition));
+      this.#indexes.set(name, new LiveIndex({ keys, log, memory, retire }, definition));
     for (const index of this.all()) index.resume();
     this.isActive = this.#indexes.size > 0;
     if (!this.isActive) this.#modified.take();

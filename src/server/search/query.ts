@@ -43,12 +43,12 @@ class Budget {
     this.work(bytes);
   }
 
-  work(bytes: number): void {
+  readonly work = (bytes: number): void => {
     this.#unpolledBytes += bytes;
     if (this.#unpolledBytes < BYTES_PER_POLL) return;
     this.#unpolledBytes = 0;
     if (this.isOverdue()) throw SEARCH_TIMED_OUT;
-  }
+  };
 }
 
 export function runQuery(
@@ -60,7 +60,8 @@ export function runQuery(
   const budget = new Budget(isOverdue);
   const { total, hits } = findHits(index, request, visibility, budget);
   const rows = hits.map((hit): Row => {
-    const content = request.content === "none" ? [] : index.reader.content(hit.key, request, hit);
+    const content =
+      request.content === "none" ? [] : index.reader.content(hit.key, request, hit, budget.work);
     budget.keep(BYTES_PER_HIT + hit.key.length);
     for (const [label, value] of content) budget.keep(BYTES_PER_FIELD + label.length + (value?.length ?? 0));
     return Object.assign(hit, { content });
@@ -81,7 +82,7 @@ function findHits(index: ReadyIndex, request: SearchRequest, visibility: Visibil
   if (total > MAX_SORTED_MATCHES)
     throw new ReplyError(`ERR SORTBY needs a SORTABLE field for more than ${MAX_SORTED_MATCHES} matches`);
   const valued = hits.map((hit): Hit => {
-    const sortValue = reader.sortValue(hit.key, order.field);
+    const sortValue = reader.sortValue(hit.key, order.field, budget.work);
     budget.keep(BYTES_PER_HIT + (typeof sortValue === "string" ? sortValue.length : 0));
     return Object.assign(hit, { sortValue });
   });

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { positionOf } from "../../../../src/engine/search/model.ts";
 import { fromUnicode, toUnicode } from "../../../../src/resp/byte-text.ts";
+import { DocumentQuotas } from "../../../../src/search/analysis/quotas.ts";
 import { tagsOf } from "../../../../src/search/analysis/tags.ts";
 import {
   isStopWord,
@@ -10,22 +11,18 @@ import {
   stemTerm,
   stopWordsOf,
 } from "../../../../src/search/analysis/terms.ts";
-import { TermCollector, forEachWord } from "../../../../src/search/analysis/text.ts";
+import { TermCollector } from "../../../../src/search/analysis/text.ts";
 import type { IndexDefinition, TagField, TextField } from "../../../../src/search/definition/model.ts";
 import { parseDefinition } from "../../../../src/search/definition/parse.ts";
 
 const define = (options: string): IndexDefinition => parseDefinition(["index", ...options.split(" ")]);
 
-function wordsOf(text: string): string[] {
-  const words: string[] = [];
-  forEachWord(text, (word) => words.push(word));
-  return words;
-}
+const wordsOf = (text: string): string[] => [...collect("SCHEMA t TEXT NOSTEM", [text]).terms.keys()];
 
 /** Collects one list of values for each field. */
 function collect(options: string, ...values: string[][]): TermCollector {
   const definition = define(options);
-  const collector = new TermCollector(stopWordsOf(definition));
+  const collector = new TermCollector(stopWordsOf(definition), new DocumentQuotas());
   for (const [i, texts] of values.entries()) collector.add(definition.fields[i] as TextField, texts);
   return collector;
 }
@@ -88,16 +85,20 @@ test("a word of three letters has a phonetic code", () => {
   ]);
 });
 
-test("a document may have 250 000 distinct terms", () => {
-  const text = Array.from({ length: 250_000 }, (_, i) => i).join(" ");
-  const schema = "SCHEMA a TEXT NOSTEM WEIGHT 1000000";
-  expect(collect(schema, [text, "0"]).length).toBe(2 ** 32 - 1);
-  expect(() => collect(schema, [text, "more"])).toThrow("250000 distinct terms");
+test("the spellings of a word share its term, and the length stays within 32 bits", () => {
+  const { terms, length } = collect("SCHEMA a TEXT WEIGHT 1000000", ["Ox ox O\\x ".repeat(2000)]);
+  expect([...terms.keys()]).toEqual(["ox"]);
+  expect(terms.get("ox")!.positions).toEqual(Array.from({ length: 6000 }, (_, i) => i + 1));
+  expect(length).toBe(2 ** 32 - 1);
 });
 
 test("tags are trimmed of ASCII spaces only", () => {
   const tags = (options: string, text: string): string[] =>
-    tagsOf(define(`SCHEMA g TAG${options}`).fields[0] as TagField, [fromUnicode(text)]).map(toUnicode);
+    tagsOf(
+      define(`SCHEMA g TAG${options}`).fields[0] as TagField,
+      [fromUnicode(text)],
+      new DocumentQuotas(),
+    ).map(toUnicode);
   expect(tags("", "\tVoilà,Two Words\n, ,")).toEqual(["voilà", "two words"]);
   expect(tags(" SEPARATOR / CASESENSITIVE", "A,b/a/A,b")).toEqual(["A,b", "a"]);
 });

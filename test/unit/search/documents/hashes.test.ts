@@ -84,7 +84,13 @@ test.each([
 ])("%s = %j fails", (name, value, field, message) => {
   const { engine, reader } = new Documents(SCHEMA);
   engine.must("HSETEX", "a:1", "PXAT", NOW_MS + 5, "FIELDS", 1, name, value);
-  expect(reader.read("a:1")).toEqual({ kind: "failed", field, message, recheckAtMs: NOW_MS + 5 });
+  expect(reader.read("a:1")).toEqual({
+    kind: "failed",
+    field,
+    message,
+    isOverLimit: false,
+    recheckAtMs: NOW_MS + 5,
+  });
 });
 
 test("a NOINDEX field has only a sort value", () => {
@@ -110,8 +116,25 @@ test("the indexed values may have 8 MiB together", () => {
   expect(reader.read("k")).toMatchObject({
     kind: "failed",
     field: 255,
-    message: expect.stringContaining("8 MiB"),
+    message: expect.stringContaining("8388608 bytes"),
   });
+});
+
+const numbered = (count: number): string => Array.from({ length: count }, (_, i) => i).join(",");
+
+test.each([
+  ["TEXT", "1000000 words and tags", "x,".repeat(9999) + "x"],
+  ["TAG", "1000000 words and tags", ",".repeat(9999)],
+  ["TEXT NOSTEM", "100000 index entries", numbered(1000)],
+  ["TAG", "100000 index entries", numbered(1000)],
+])("%s fields share the limit of %s", (type, limit, text) => {
+  // A schema has at most 32 TEXT fields.
+  const fields = Array.from({ length: 100 }, (_, i) => `t AS f${i} ${i < 30 ? type : "TAG"}`);
+  const { engine, reader } = new Documents(`SCHEMA ${fields.join(" ")} more ${type}`);
+  engine.must("HSET", "k", "t", text);
+  expect(reader.read("k").kind).toBe("document");
+  engine.must("HSET", "k", "more", "x");
+  expect(reader.read("k")).toMatchObject({ isOverLimit: true, message: expect.stringContaining(limit) });
 });
 
 test("reading changes neither the keyspace, the statistics, the access time nor the selected database", () => {

@@ -92,6 +92,13 @@ test("an invalid path is refused for a VECTOR field, and for a TEXT field with a
   expect(() => check(`$.v[ ${vectorField("FLOAT32")}`)).toThrow("Invalid JSONPath");
 });
 
+test("the vector fields of a document share one limit", () => {
+  const field = vectorField("FLOAT32");
+  const documents = new Documents(`ON JSON SCHEMA $.a ${field} $.b ${field}`);
+  documents.setJson("k", { a: origins(1024), b: origins(1) });
+  expect(documents.reader.read("k")).toMatchObject({ field: 1, isOverLimit: true });
+});
+
 test("a hash is absent from an index of JSON", () => {
   const { engine, reader } = new Documents("ON JSON SCHEMA $.a TAG");
   engine.must("HSET", "k", "a", "x");
