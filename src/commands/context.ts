@@ -22,7 +22,6 @@ import type { HotKeys } from "./hot-keys.ts";
 import type { PermissionCheck } from "./permissions.ts";
 import type { Databases, DatabaseScope } from "./databases.ts";
 import type { Scripting, Functions } from "./scripts.ts";
-import type { Search } from "./search/api.ts";
 import type { CommandTable } from "./table.ts";
 import type { PubSub, Subscriptions } from "./subscriptions.ts";
 import type { TrackingState, Tracking } from "./tracking.ts";
@@ -372,6 +371,20 @@ export interface Replication {
      */
     waitForAof(client: Client, local: boolean, count: number, timeoutMs: number, reply: Reply): void;
   };
+}
+
+/** Replies, blocks the client until it can reply, or throws a ReplyError. `words` are the request's arguments. */
+type SearchHandler = (client: Client, words: readonly string[], reply: Reply) => void;
+
+/** The search indexes. All texts are byte strings. */
+export interface Search {
+  readonly create: SearchHandler;
+  readonly drop: SearchHandler;
+  readonly info: SearchHandler;
+  readonly search: SearchHandler;
+  /** REPLCONF SEARCH, the request of another node of the cluster. */
+  readonly serve: SearchHandler;
+  names(): string[];
 }
 
 /** Transaction state of clients: queued commands and watched keys. */

@@ -1,6 +1,5 @@
 // Runs the search commands. In a cluster, a request first goes to the module that asks the other nodes.
-import type { Client } from "../../commands/context.ts";
-import type { Search } from "../../commands/search/api.ts";
+import type { Client, Search } from "../../commands/context.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Visibility } from "../../engine/search/model.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";

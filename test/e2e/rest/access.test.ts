@@ -99,7 +99,9 @@ test("of the commands without keys, a read-only token may run only those listed 
       .map(({ fullName }) => fullName)
       .toSorted()
       .join(" "),
-  ).toBe("client|setinfo dbsize echo keys lolwut ping randomkey scan script|exists time");
+  ).toBe(
+    "client|setinfo dbsize echo ft._list ft.info ft.search keys lolwut ping randomkey scan script|exists time",
+  );
 });
 
 test("a token works only while the server accepts its login", async () => {
