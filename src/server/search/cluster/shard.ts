@@ -2,7 +2,7 @@
 // the slots that it covers.
 import type { Users } from "../../../acl/users.ts";
 import type { SlotBitmap } from "../../../cluster/bus/message.ts";
-import { isEmptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
+import { bitmapOf, emptyBitmap, isEmptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
 import type { Keys } from "../../../engine/keys.ts";
 import type { Visibility } from "../../../engine/search/model.ts";
 import { monotonicMs } from "../../../io/clock.ts";
@@ -87,9 +87,16 @@ export class Shard {
   #responseTo(request: Request, respond: OnResponse): Response | undefined {
     const { cluster, conditions, shared } = this.parts;
     if (!cluster.isMaster) return unavailable("is not a master");
-    if (conditions.isLoading) return unavailable("is loading its data");
-    if (conditions.areKeysUnavailable.value)
-      return unavailable("has too few replicas that acknowledge writes");
+    const obstacle = conditions.isLoading
+      ? "is loading its data"
+      : conditions.areKeysUnavailable.value
+        ? "has too few replicas that acknowledge writes"
+        : undefined;
+    // A query still gets a report, because it may need no slot of this node.
+    if (obstacle !== undefined)
+      return request.type === "query"
+        ? this.#answer({ slots: emptyBitmap(), cause: obstacle }, [])
+        : unavailable(obstacle);
     try {
       return request.type === "query" ? this.#query(request, respond) : shared.handle(request);
     } catch (error) {
@@ -162,7 +169,9 @@ export class Shard {
   }
 
   #heldSlots(): SlotBitmap {
-    const { cluster, keys } = this.parts;
+    const { cluster, conditions, keys } = this.parts;
+    // A master learns only after loading whether it was replaced, so its own slots may be outdated until then.
+    if (conditions.isLoading) return bitmapOf([...cluster.state.slots.importing.keys()]);
     const hasKeys = (slot: number): boolean => keys.slots.countInSlot(slot, 0) > 0;
     this.#foreignSlots = (this.#foreignSlots ?? foreignSlots(cluster.state, hasKeys)).filter(hasKeys);
     return heldSlots(cluster.state, this.#foreignSlots);

@@ -14,10 +14,13 @@ import {
   tombstoneOf,
 } from "../../../search/cluster/reconciliation.ts";
 import type { Conditions } from "../../base/conditions.ts";
-import { type Gates, NEEDS_WRITES_UNPAUSED } from "../../base/gates.ts";
+import { type Gates, NEEDS_DISK, NEEDS_WRITABLE, NEEDS_WRITES_UNPAUSED } from "../../base/gates.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { Pauses } from "../../writes/pauses.ts";
+
+/** A change that too few replicas can acknowledge would make the master refuse its reads too. */
+const WRITE_GATES = NEEDS_WRITES_UNPAUSED | NEEDS_WRITABLE | NEEDS_DISK;
 
 interface SharedCatalogParts {
   readonly catalog: Catalog;
@@ -49,11 +52,7 @@ export class SharedCatalog {
   /** True on a master that may log a change now. */
   get isWritable(): boolean {
     const { gates, pauses, scripting } = this.parts;
-    return (
-      pauses.allowsLocalDeletions &&
-      (gates.closed & NEEDS_WRITES_UNPAUSED) === 0 &&
-      scripting.busy === undefined
-    );
+    return pauses.allowsLocalDeletions && (gates.closed & WRITE_GATES) === 0 && scripting.busy === undefined;
   }
 
   /** Stores the entries that are newer than this node's. Returns false if the catalog is not writable. */
@@ -74,7 +73,7 @@ export class SharedCatalog {
       case "write":
         return this.adopt(request.entries)
           ? this.#entriesOf(request.entries)
-          : unavailable("has paused its writes");
+          : unavailable("does not accept writes");
       case "compare":
         return request.digest === this.digest
           ? { type: "equal" }

@@ -1,10 +1,13 @@
 // Searches across shards while slots move and masters fail. Each returns all documents once, or TRYAGAIN.
 import { expect } from "bun:test";
 import { valueIn } from "../../../../support/search/bare-node.ts";
+import { NODE_TIMEOUT_MS } from "../../cluster.ts";
 import { migrateKeyByKey, repairSlot } from "../../migrations.ts";
 import {
   addServer,
+  connect,
   cut,
+  lineOf,
   migrateSlot,
   scenario,
   startCluster,
@@ -132,18 +135,37 @@ scenario("a search outlasts a failover, and names a master that nothing replaces
 });
 
 scenario("a master that was replaced during a stall does not answer from its old data", async (sim) => {
-  const cluster = await startWithIndex(sim, { replicas: 1 });
-  const [stale, successor] = cluster.shards[0]!;
-  const connection = stale!.connect();
-  await connection.must(...SEARCH.split(" "));
+  const cluster = await startWithIndex(sim, { masters: 1, replicas: 1 });
+  const [stale, successor] = cluster.servers;
+  const connection = await connect(stale!);
+  const heal = cut(sim, [successor!], [stale!]);
   stale!.process!.isPaused = true;
-  await untilPromoted(sim, successor!);
+  await run(successor!, "CLUSTER FAILOVER TAKEOVER");
   await untilState(sim, [successor!], "ok");
   await successor!.must("DEL", KEYS[0]!);
   const reply = connection.call("FT.SEARCH", "i", "*", "LIMIT", 0, 0);
-  await sim.sleep(10);
+  await sim.sleep(2 * NODE_TIMEOUT_MS);
   stale!.process!.isPaused = false;
+  await sim.sleep(100);
+  heal();
   expect(await reply).toEqual([KEYS.length - 1]);
+});
+
+scenario("a replaced master delays no search while it loads its data", async (sim) => {
+  const cluster = await startWithIndex(sim, { replicas: 1 });
+  const [former, successor] = cluster.shards[0]!;
+  former!.kill();
+  await untilPromoted(sim, successor!);
+  // The node stays in the state of a long load: it answers on the bus, but ignores the claims of its peers.
+
+  former!.start().node!.persistence.continueLoading = () => false;
+  former!.process!.lagMs = 2;
+  await sim.until(
+    "the former master is back",
+    async () => !(await lineOf(successor!, former!))!.flags.includes("fail"),
+  );
+  expect(await find(successor!)).toEqual(ALL);
+  expect(await former!.call("DBSIZE")).toStartWith("-LOADING");
 });
 
 scenario("a shard reveals neither an unacknowledged write nor a part of a script", async (sim) => {
@@ -167,3 +189,16 @@ scenario("a shard reveals neither an unacknowledged write nor a part of a script
   const { finish } = await startLongScript(sim, master, script, [KEYS[6]!, KEYS[12]!]);
   await staysPending(KEYS.length - 3, finish);
 });
+
+scenario(
+  "a new master without replicas delays no search although writes need acknowledgements",
+  async (sim) => {
+    const cluster = await startCluster(sim, { replicas: 1, directives: { "cluster-write-acks": 1 } });
+    await sim.until("the replicas are in sync", () => cluster.shards.every((shard) => shard[1]!.isAnnounced));
+    await writeDocuments(cluster);
+    const spare = await addServer(cluster);
+    await run(cluster.servers[0]!, CREATE);
+    await sim.sleep(3 * NODE_TIMEOUT_MS);
+    for (const server of [cluster.servers[0]!, spare]) expect(await find(server)).toEqual(ALL);
+  },
+);
