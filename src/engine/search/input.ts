@@ -1,4 +1,5 @@
 // Builds the arguments of a call to a search index, and copies them to the engine.
+import { Buffer } from "node:buffer";
 import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../memory.ts";
 import { DERIVED_MARKS } from "./model.ts";
