@@ -3,7 +3,8 @@
 import { slotOf } from "../base/crc16";
 import { sizeOf } from "../heap/heap";
 import { Gap } from "../search/store/block";
-import { idOf, scoreOfTerm } from "../search/store/dictionary";
+import { scoreOfTerm } from "../search/store/dictionary";
+import { ID_ITEM_BYTES, idItemOf, idOf } from "../search/store/ids";
 import { INDEXES, SearchIndex, indexOf } from "../search/store/index";
 import { hasCell } from "../search/store/links";
 import { Postings } from "../search/store/postings";
@@ -25,7 +26,7 @@ export function checkSearchIndexes(): void {
 }
 
 function checkDocuments(index: SearchIndex): void {
-  checkTable(index.keys(), sizeof<u32>(), false);
+  checkTable(index.keys(), ID_ITEM_BYTES, false);
   let documents: u32 = 0;
   let searchable: u32 = 0;
   let terms: u32 = 0;
@@ -67,6 +68,7 @@ function checkDictionary(index: SearchIndex): void {
     if (!dictionary.isUsed(id)) continue;
     const postings = dictionary.postings(id);
     const item = postings.item;
+    assertBlock(item);
     assert(
       idOf(item) == id && hasCell(dictionary.tree(), scoreOfTerm(item), item),
       "a term is not in the tree",
@@ -125,7 +127,10 @@ function checkField(index: SearchIndex, number: u32): void {
     if (document.item == 0) continue;
     const numbers = document.record.numbers(number);
     for (let i: u32 = 0; i < numbers.count; i++, cells++)
-      assert(hasCell(field.tree(), numbers.at(i), document.item), "a value is not in its field's tree");
+      assert(
+        hasCell(field.tree(), numbers.at(i), idItemOf(document.item)),
+        "a value is not in its field's tree",
+      );
   }
   checkCells(field.tree(), cells);
 }

@@ -41,11 +41,13 @@ let lastLeaf: usize = 0;
 export function checkScores(tree: usize, count: u32): void {
   checkCells(tree, count);
   for (let leaf = lastLeaf; leaf != 0; leaf = Leaf.previous(leaf)) {
-    for (let i: u32 = 0; i < Leaf.count(leaf); i++)
+    for (let i: u32 = 0; i < Leaf.count(leaf); i++) {
+      assertBlock(Leaf.item(leaf, i));
       assert(
         Leaf.score(leaf, i) == Item.score(Leaf.item(leaf, i)),
         "a score in the tree differs from its item's score",
       );
+    }
   }
 }
 
@@ -91,7 +93,6 @@ function checkLeaf(leaf: usize): u32 {
   for (let i: u32 = 0; i < count; i++) {
     const item = Leaf.item(leaf, i);
     const score = Leaf.score(leaf, i);
-    assertBlock(item);
     assert(lastItem == 0 || isBefore(lastScore, lastItem, score, item), "a sorted set tree is out of order");
     lastScore = score;
     lastItem = item;

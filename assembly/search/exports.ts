@@ -7,7 +7,6 @@ import { countCells } from "../tree/tree";
 import { RESULTS, execute } from "./query/execute";
 import { Request } from "./query/run";
 import { Cursor } from "./store/cursor";
-import { idOf } from "./store/dictionary";
 import {
   findDocument,
   openDocument,
@@ -16,6 +15,7 @@ import {
   setSearchable,
   setVectors,
 } from "./store/documents";
+import { readId } from "./store/ids";
 import { indexOf } from "./store/index";
 import { NO_ID } from "./store/rows";
 import { VectorIndex } from "./vector/index";
@@ -111,7 +111,7 @@ export function searchDue(handle: u32, rank: u32, nowMs: f64): u32 {
   const tree = index.field(index.fieldCount - 1).tree();
   if (rank >= countCells(tree)) return NO_ID;
   const at = Cursor.at(tree, rank);
-  return Cursor.score(at) < nowMs ? idOf(Cursor.item(at)) : NO_ID;
+  return Cursor.score(at) < nowMs ? readId(Cursor.item(at)) : NO_ID;
 }
 
 /** Passing over a document is this many times cheaper than removing it. */

@@ -12,7 +12,7 @@ import {
 } from "../../abi";
 import { Gap } from "../store/block";
 import { Cursor } from "../store/cursor";
-import { idOf } from "../store/dictionary";
+import { readId } from "../store/ids";
 import { Document } from "../store/index";
 import { Postings } from "../store/postings";
 import { isVisible } from "./evaluate";
@@ -87,7 +87,7 @@ function visitSpans(run: Run, node: Node, visit: Visitor): void {
   for (let i: u32 = 0; i < node.count; i++) {
     let at = Cursor.at(run.index.field(node.field).tree(), spanOf(node, i).rank);
     for (let left = spanOf(node, i).count; left != 0 && run.spend(1); left--, at = Cursor.next(at))
-      offer(run, run.index.document(idOf(Cursor.item(at))), visit);
+      offer(run, run.index.document(readId(Cursor.item(at))), visit);
   }
 }
 

@@ -15,7 +15,7 @@ import {
 } from "../../abi";
 import { matchesGlob } from "../../base/glob";
 import { Item } from "../../table/item";
-import { idOf } from "../store/dictionary";
+import { idOf } from "../store/ids";
 import { Document } from "../store/index";
 import { DocumentRecord } from "../store/record";
 import { NO_MATCH, termScore } from "./bm25";

@@ -1,7 +1,8 @@
 // Runs a query: plans its filter, counts the results, and keeps those of the requested page.
 import { FILTER_ALL, FILTER_RANGE, ORDER_BY_DISTANCE, ORDER_BY_SCORE, SEARCH_TEXT_FLAG } from "../../abi";
 import { Scratch } from "../../heap/scratch";
-import { idOf, leadingValue } from "../store/dictionary";
+import { leadingValue } from "../store/dictionary";
+import { idOf } from "../store/ids";
 import { Document, SearchIndex } from "../store/index";
 import { Numbers } from "../store/record";
 import { NO_MATCH } from "./bm25";

@@ -14,7 +14,7 @@ import { mergeSort } from "../../base/sort";
 import { Scratch } from "../../heap/scratch";
 import { Item } from "../../table/item";
 import { Cursor } from "../store/cursor";
-import { idOf } from "../store/dictionary";
+import { idOf } from "../store/ids";
 import { Document } from "../store/index";
 import { DocumentRecord } from "../store/record";
 import { NO_ID } from "../store/rows";

@@ -2,15 +2,15 @@
 // field are separate ranges, because the host starts every term with the number of its range (SEARCH_RANGE_BYTES).
 //
 // The order is a B+tree (tree/tree.ts). A cell's score is the term's first bytes, so most comparisons read no term.
-//
-//   item (table/item.ts): | term | id u32 |
+// It points to the term's item (ids.ts).
 import { free } from "../../heap/heap";
 import { copyIfQuarantined } from "../../heap/sparse";
-import { Item, createItem } from "../../table/item";
+import { Item } from "../../table/item";
 import { movedItem } from "../../tree/move";
 import { Leaf } from "../../tree/node";
 import { foundCell, foundLeaf, searchMember } from "../../tree/search";
 import { insertCell, removeCell } from "../../tree/tree";
+import { createWithId, idOf, setId } from "./ids";
 import { Meter } from "./meter";
 import { Postings } from "./postings";
 import { NO_ID, Rows } from "./rows";
@@ -24,11 +24,6 @@ export function leadingValue(text: usize, length: u32): f64 {
   for (let i: u32 = 0; i < LEADING_BYTES; i++)
     value = (value << 8) | (i < length ? <u64>load<u8>(text + i) : 0);
   return <f64>value;
-}
-
-/** Returns the id in the item of a term or of a key. */
-export function idOf(item: usize): u32 {
-  return load<u32>(Item.payload(item));
 }
 
 export function scoreOfTerm(item: usize): f64 {
@@ -71,11 +66,11 @@ export class Dictionary extends Rows {
   intern(text: usize, length: u32): u32 {
     const known = this.find(text, length);
     if (known != NO_ID) return known;
-    const item = this.meter().adopt(createItem(text, length, sizeof<u32>()));
+    const item = this.meter().adopt(createWithId(text, length));
     if (item == 0) return NO_ID;
     const id = this.take();
     if (id != NO_ID) {
-      store<u32>(Item.payload(item), id);
+      setId(item, id);
       this.postings(id).item = item;
       if (insertCell(this.tree(), scoreOfTerm(item), item)) return id;
       this.drop(id);

@@ -1,9 +1,9 @@
 // Adds, replaces and removes the documents of an index.
 import { slotOf } from "../../base/crc16";
 import { mergeSort } from "../../base/sort";
-import { Item, createItem } from "../../table/item";
+import { Item } from "../../table/item";
 import { findMember, insertMember, releaseMembers, removeMember } from "../../table/members";
-import { idOf } from "./dictionary";
+import { createWithId, idOf, setId } from "./ids";
 import { SearchIndex } from "./index";
 import { link, unlink } from "./links";
 import { DocumentRecord, EMPTY_RECORD, Entry } from "./record";
@@ -21,11 +21,11 @@ export function findDocument(index: SearchIndex, key: usize, length: u32): u32 {
 export function openDocument(index: SearchIndex, key: usize, length: u32): u32 {
   const known = findDocument(index, key, length);
   if (known != NO_ID) return known;
-  const item = index.meter().adopt(createItem(key, length, sizeof<u32>()));
+  const item = index.meter().adopt(createWithId(key, length));
   if (item == 0) return NO_ID;
   const doc = index.documents().take();
   if (doc != NO_ID && insertMember(index.keys(), item)) {
-    store<u32>(Item.payload(item), doc);
+    setId(item, doc);
     const document = index.document(doc);
     document.item = item;
     document.record = EMPTY;

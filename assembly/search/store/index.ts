@@ -3,8 +3,8 @@
 //
 //   | SearchIndex | documents: Rows | Dictionary | keys: a table record | Field … |
 //
-// The keys are a hash table (table/members.ts) of items: | key | document id u32 |. The cells of a field's tree
-// point to the same items. After the schema's fields comes one whose numbers are the documents' recheck times.
+// The keys are a hash table (table/members.ts) of items with their document's id (ids.ts). After the schema's fields
+// comes one whose numbers are the documents' recheck times.
 import { alloc, free } from "../../heap/heap";
 import { TABLE_RECORD } from "../../table/record";
 import { VectorIndex } from "../vector/index";

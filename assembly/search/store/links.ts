@@ -6,6 +6,7 @@ import { Item } from "../../table/item";
 import { Leaf } from "../../tree/node";
 import { foundCell, foundLeaf, searchMember } from "../../tree/search";
 import { insertCell, removeCell } from "../../tree/tree";
+import { idItemOf } from "./ids";
 import { SearchIndex } from "./index";
 import { DocumentRecord } from "./record";
 import { NO_ID } from "./rows";
@@ -18,7 +19,7 @@ export function link(index: SearchIndex, doc: u32, record: DocumentRecord, linke
     if (!index.dictionary().postings(id).add(doc, index.dictionary().meter())) return false;
     index.postingCount++;
   }
-  const item = index.document(doc).item;
+  const item = idItemOf(index.document(doc).item);
   for (let i = record.terms; i < record.count; i++) {
     const field = changedField(record, i, linked);
     if (field == NO_ID) continue;
@@ -37,7 +38,7 @@ export function unlink(index: SearchIndex, doc: u32, record: DocumentRecord, kep
     if (index.dictionary().postings(id).remove(doc, index.dictionary().meter())) index.postingCount--;
     index.dictionary().prune(id);
   }
-  const item = index.document(doc).item;
+  const item = idItemOf(index.document(doc).item);
   for (let i = record.terms; i < record.count; i++) {
     const field = changedField(record, i, kept);
     if (field == NO_ID) continue;

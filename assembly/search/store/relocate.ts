@@ -16,6 +16,7 @@ import { findMember, replaceMember } from "../../table/members";
 import { TableRecord } from "../../table/record";
 import { movedItem, relocatePath } from "../../tree/move";
 import { countCells } from "../../tree/tree";
+import { idItemOf } from "./ids";
 import { Document, Field, INDEXES, SearchIndex, indexOf } from "./index";
 import { fieldOfEntry } from "./links";
 import { NO_ID } from "./rows";
@@ -116,7 +117,8 @@ function relocateDocument(index: SearchIndex, document: Document): void {
     const field = fieldOfEntry(record, i);
     if (field == NO_ID) continue;
     const numbers = record.numbers(field);
-    for (let n: u32 = 0; n < numbers.count; n++) movedItem(index.field(field).tree(), numbers.at(n), moved);
+    for (let n: u32 = 0; n < numbers.count; n++)
+      movedItem(index.field(field).tree(), numbers.at(n), idItemOf(moved));
     DefragBudget.left -= numbers.count * NODE_COST;
   }
   free(document.item);

@@ -94,6 +94,17 @@ describe("in a large index", () => {
   });
 });
 
+test("the work for each number of a document does not depend on the length of its key", () => {
+  const fixture = new IndexFixture();
+  // To compare these keys once per number would take minutes.
+  const keys = ["a", "b"].map((end) => "k".repeat(2 ** 22) + end);
+  const number = Array.from({ length: 20_000 }, (_, i) => i);
+  for (const key of keys) fixture.add(key, { values: { number } });
+  expect(fixture.search(range(7, 7), { limit: 0 }).total).toBe(2);
+  fixture.index.remove(keys[0]!);
+  expect(fixture.search(range(7, 7), { limit: 0 }).total).toBe(1);
+});
+
 test("a radius is measured to the centre of the point's geohash cell", () => {
   const fixture = new IndexFixture();
   const [center, point] = [
