@@ -28,8 +28,16 @@ function copyHit(to: Hit, from: Hit): void {
   v128.store(changetype<usize>(to), v128.load(changetype<usize>(from), 16), 16);
 }
 
-function compareTexts(a: usize, b: usize): i32 {
-  return compare(a + 4, load<u32>(a) - SEARCH_TEXT_FLAG, b + 4, load<u32>(b) - SEARCH_TEXT_FLAG);
+/** Compares two hits of the same rank. */
+function breakTie(run: Run, a: Hit, b: Hit): i32 {
+  if (a.text != 0 && b.text != 0) {
+    const length = load<u32>(a.text) - SEARCH_TEXT_FLAG;
+    run.spend(length >> 6);
+    const order = compare(a.text + 4, length, b.text + 4, load<u32>(b.text) - SEARCH_TEXT_FLAG);
+    if (order != 0) return order;
+  }
+  run.spend(Item.keyLength(a.item) >> 6);
+  return compare(Item.key(a.item), Item.keyLength(a.item), Item.key(b.item), Item.keyLength(b.item));
 }
 
 @unmanaged
@@ -62,11 +70,11 @@ export class Ranking {
   offer(run: Run, hit: Hit): void {
     let index = this.count();
     if (index == this.limit) {
-      if (index != 0 && this.isAfter(this.at(0), hit)) this.replaceRoot(hit, index);
+      if (index != 0 && this.isAfter(run, this.at(0), hit)) this.replaceRoot(run, hit, index);
       return;
     }
     if (run.extend(this.hits, offsetof<Hit>()) == 0) return;
-    for (; index != 0 && this.isAfter(hit, this.at((index - 1) >> 1)); index = (index - 1) >> 1)
+    for (; index != 0 && this.isAfter(run, hit, this.at((index - 1) >> 1)); index = (index - 1) >> 1)
       copyHit(this.at(index), this.at((index - 1) >> 1));
     copyHit(this.at(index), hit);
   }
@@ -76,29 +84,27 @@ export class Ranking {
     for (let count = this.count(); count > max<u32>(offset, 1) && run.spend(16); count--) {
       copyHit(DISPLACED, this.at(count - 1));
       copyHit(this.at(count - 1), this.at(0));
-      this.replaceRoot(DISPLACED, count - 1);
+      this.replaceRoot(run, DISPLACED, count - 1);
     }
   }
 
   /** Replaces the root of the heap that the first `count` hits form. */
-  private replaceRoot(hit: Hit, count: u32): void {
+  private replaceRoot(run: Run, hit: Hit, count: u32): void {
     let index: u32 = 0;
     for (let child: u32 = 1; child < count; child = 2 * index + 1) {
-      if (child + 1 < count && this.isAfter(this.at(child + 1), this.at(child))) child++;
-      if (!this.isAfter(this.at(child), hit)) break;
+      if (child + 1 < count && this.isAfter(run, this.at(child + 1), this.at(child))) child++;
+      if (!this.isAfter(run, this.at(child), hit)) break;
       copyHit(this.at(index), this.at(child));
       index = child;
     }
     copyHit(this.at(index), hit);
   }
 
-  private isAfter(a: Hit, b: Hit): bool {
+  private isAfter(run: Run, a: Hit, b: Hit): bool {
     if (a.rank < b.rank) return this.isDescending;
     if (a.rank > b.rank) return !this.isDescending;
     if (isNaN(a.rank) != isNaN(b.rank)) return isNaN(a.rank);
-    let order = a.text != 0 && b.text != 0 ? compareTexts(a.text, b.text) : 0;
-    if (order == 0)
-      order = compare(Item.key(a.item), Item.keyLength(a.item), Item.key(b.item), Item.keyLength(b.item));
+    const order = breakTie(run, a, b);
     return this.isDescending ? order < 0 : order > 0;
   }
 }

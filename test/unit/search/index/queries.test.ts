@@ -105,6 +105,17 @@ test("the work for each number of a document does not depend on the length of it
   expect(fixture.search(range(7, 7), { limit: 0 }).total).toBe(1);
 });
 
+test("comparisons of long keys and sort values count towards the deadline", () => {
+  const long = (i: number): string => "x".repeat(100_000) + i;
+  for (const hasLongKeys of [true, false]) {
+    const fixture = new IndexFixture();
+    for (let i = 0; i < 20; i++)
+      fixture.add(hasLongKeys ? long(i) : `k${i}`, { values: { tag: [hasLongKeys ? "t" : long(i)] } });
+    const query = queryOf(ALL, { order: { by: "field", field: FIELD.tag, isDescending: false }, limit: 1 });
+    expect(() => fixture.index.search(query, EVERYTHING, () => true)).toThrow(SEARCH_TIMED_OUT);
+  }
+});
+
 test("a radius is measured to the centre of the point's geohash cell", () => {
   const fixture = new IndexFixture();
   const [center, point] = [
