@@ -101,7 +101,7 @@ export class EngineIndex {
   }
 
   /**
-   * Throws OUT_OF_MEMORY, TOO_MANY_EXPANSIONS or SEARCH_TIMED_OUT.
+   * Throws OUT_OF_MEMORY or one of errors.ts.
    * @param isOverdue polled about once per millisecond of work. It must not throw or call the engine.
    */
   search(query: Query, visibility: Visibility, isOverdue: () => boolean): Hits {
@@ -115,7 +115,7 @@ export class EngineIndex {
       if (total === abi.SEARCH_NO_MEMORY) throw OUT_OF_MEMORY;
       if (total === abi.SEARCH_OVERDUE) throw SEARCH_TIMED_OUT;
       if (total === abi.SEARCH_TOO_MANY_TERMS) throw TOO_MANY_EXPANSIONS;
-      return { total, hits: readHits(memory, query) };
+      return { total, hits: readHits(memory, query, isOverdue) };
     } finally {
       memory.isSearchOverdue = undefined;
       memory.wasm.searchEnd();

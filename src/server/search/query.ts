@@ -1,5 +1,5 @@
 // Runs a search on an index that is ready, and loads the content of the results. One time limit covers all of it.
-import { SEARCH_TIMED_OUT } from "../../engine/search/errors.ts";
+import { MAX_RESULT_BYTES, RESULTS_TOO_LARGE, SEARCH_TIMED_OUT } from "../../engine/search/errors.ts";
 import type { EngineIndex } from "../../engine/search/index.ts";
 import type { Hit, Hits, Visibility } from "../../engine/search/model.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -9,8 +9,6 @@ import type { SearchRequest } from "../../search/query/request.ts";
 import type { Results, Row } from "../../search/results/model.ts";
 import { compareHits } from "../../search/results/order.ts";
 
-/** Results are on the JavaScript heap until they are written. */
-const MAX_RESULT_BYTES = 256 * 2 ** 20;
 /** Estimates for the objects around the text. */
 const BYTES_PER_HIT = 200;
 const BYTES_PER_FIELD = 100;
@@ -19,10 +17,6 @@ const MAX_SORTED_MATCHES = 500_000;
 /** The work between two readings of the clock, in bytes, so that a small query never reads it. */
 const BYTES_PER_POLL = 256 * 1024;
 const BYTES_PER_COMPARISON = 8;
-
-const RESULTS_TOO_LARGE = new ReplyError(
-  `ERR the results exceed ${MAX_RESULT_BYTES} bytes; use LIMIT, RETURN or NOCONTENT to ask for less`,
-);
 
 interface ReadyIndex {
   readonly definition: IndexDefinition;

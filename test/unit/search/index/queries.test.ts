@@ -1,9 +1,20 @@
 // The work that queries of the engine's search index do, their limits, and the index's other ways to select keys.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { SEARCH_MAX_EXPANSIONS } from "../../../../assembly/abi.ts";
-import { SEARCH_TIMED_OUT, TOO_MANY_EXPANSIONS } from "../../../../src/engine/search/errors.ts";
-import { type Filter, type Point, type Query, positionOf } from "../../../../src/engine/search/model.ts";
+import {
+  RESULTS_TOO_LARGE,
+  SEARCH_TIMED_OUT,
+  TOO_MANY_EXPANSIONS,
+} from "../../../../src/engine/search/errors.ts";
+import {
+  type Filter,
+  type Hits,
+  type Point,
+  type Query,
+  positionOf,
+} from "../../../../src/engine/search/model.ts";
 import { slotOf } from "../../../support/load/slots.ts";
+import { longTest } from "../../../support/repetitions.ts";
 import {
   ALL,
   EVERYTHING,
@@ -114,6 +125,17 @@ test("comparisons of long keys and sort values count towards the deadline", () =
     const query = queryOf(ALL, { order: { by: "field", field: FIELD.tag, isDescending: false }, limit: 1 });
     expect(() => fixture.index.search(query, EVERYTHING, () => true)).toThrow(SEARCH_TIMED_OUT);
   }
+});
+
+longTest("the sort values of a page cannot fill the JavaScript heap", () => {
+  const { index } = new IndexFixture();
+  const document = { ...documentOf({}), sortValues: ["x".repeat(2 ** 22)] };
+  for (let i = 0; i < 64; i++) index.put(`k${i}`, document, 0);
+  const order = { by: "field", field: 0, isDescending: false } as const;
+  const search = (limit: number): Hits =>
+    index.search(queryOf(ALL, { order, limit }), EVERYTHING, () => false);
+  expect(search(63).total).toBe(64);
+  expect(() => search(64)).toThrow(RESULTS_TOO_LARGE);
 });
 
 test("a radius is measured to the centre of the point's geohash cell", () => {
