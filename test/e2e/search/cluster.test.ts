@@ -35,6 +35,7 @@ test("a replica searches over TLS as the calling user, although the nodes' user 
   scope.defer(() => app.close());
   await app.must(...CREATE);
   expect(keysOf(await app.must(...SEARCH))).toEqual(KEYS.slice(0, 4));
+  expect(await cluster.command("FT.SEARCH", "i", "*", "LIMIT", 0, 0)).toEqual([KEYS.length]);
   await app.must("FT.DROPINDEX", "i", "DD");
   expect(await cluster.command("KEYS", "*")).toEqual(["other"]);
 });

@@ -1,5 +1,6 @@
 // Decides whether a search command runs on this node alone or on all shards, and blocks its client in the second case.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import type { Users } from "../../../acl/users.ts";
 import { countSlots } from "../../../cluster/bus/slot-bitmap.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import { keyText } from "../../../rdb/errors.ts";
@@ -22,7 +23,6 @@ import type { Coordinator } from "./coordinator.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { type OnEnd, Operation } from "./operation.ts";
 import { RETRY_WINDOW_MS } from "./retries.ts";
-import { SYSTEM_USER } from "./shard.ts";
 import type { SharedCatalog } from "./shared-catalog.ts";
 
 const NEEDS_ALL_SLOTS = new ReplyError(
@@ -38,6 +38,7 @@ interface CommandsParts {
   readonly log: Log;
   readonly search: NodeSearch;
   readonly shared: SharedCatalog;
+  readonly users: Users;
 }
 
 export class ClusterCommands implements ClusterSearch {
@@ -82,7 +83,7 @@ export class ClusterCommands implements ClusterSearch {
     return this.#block(client, "write", (operation) =>
       coordinator.drop(
         operation,
-        client.user.name,
+        client.user,
         words[0]!,
         ({ definition }) => search.parseDrop(client, definition!, words) !== undefined,
       ),
@@ -91,7 +92,7 @@ export class ClusterCommands implements ClusterSearch {
 
   /** Every search reaches every master, so an index that is idle on one is idle on all. */
   expire({ name }: IndexDefinition): boolean {
-    const { cluster, coordinator, log, shared } = this.parts;
+    const { cluster, coordinator, log, shared, users } = this.parts;
     if (!this.hasPeers) return false;
     if (cluster.state.myself.slotCount === 0) return true;
     const { version } = shared.catalog.get(name)!;
@@ -100,7 +101,7 @@ export class ClusterCommands implements ClusterSearch {
       if (!(result instanceof ReplyError)) log.warn(`Dropped ${subject} and its documents`);
       else if (result !== UNKNOWN_INDEX) log.warn(`Cannot drop ${subject}: ${printableLine(result.message)}`);
     });
-    coordinator.drop(operation, SYSTEM_USER, name, (entry) => {
+    coordinator.drop(operation, users.superuser, name, (entry) => {
       if (!isSameVersion(entry.version, version)) throw UNKNOWN_INDEX;
       return true;
     });

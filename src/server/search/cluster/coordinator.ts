@@ -1,5 +1,5 @@
 // Runs a search command on all shards, for a client of this node.
-import type { User } from "../../../acl/users.ts";
+import type { User, Users } from "../../../acl/users.ts";
 import { isMaster } from "../../../cluster/node.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
 import { nowMs } from "../../../io/clock.ts";
@@ -24,6 +24,7 @@ import type { Operation } from "./operation.ts";
 import type { Peers } from "./peers.ts";
 import { askQuorum } from "./quorum.ts";
 import { RETRY_WINDOW_MS } from "./retries.ts";
+import { SUPERUSER } from "./shard.ts";
 
 /** Added to a shard's time limit, so that its own error arrives first. */
 const TRANSIT_MS = 1000;
@@ -36,6 +37,7 @@ interface CoordinatorParts {
   readonly indexes: Indexes;
   readonly peers: Peers;
   readonly state: Readonly<ClusterState>;
+  readonly users: Users;
 }
 
 type Plan<Value> = Omit<Inquiry<Value>, "entry" | "superseded">;
@@ -49,7 +51,7 @@ export class Coordinator {
       this.parts.access.patterns(user, "ft.search", definition);
       const request = parseSearch(definition, words);
       return {
-        question: { operation: "search", user: user.name, words },
+        question: { operation: "search", user: this.#nameOf(user), words },
         codec: RESULTS,
         timeoutMs: timeoutFor(this.parts.indexes.timeLimitMs(request)),
         done: (answers) => {
@@ -67,7 +69,7 @@ export class Coordinator {
     this.#read<IndexStats>(operation, name, (definition) => {
       this.parts.access.patterns(user, "ft.info", definition);
       return {
-        question: { operation: "info", user: user.name, words: [] },
+        question: { operation: "info", user: this.#nameOf(user), words: [] },
         codec: STATS,
         timeoutMs: timeoutFor(this.parts.indexes.timeLimitMs()),
         done: (answers) => operation.end((reply) => writeInfo(reply, definition, totalOf(answers))),
@@ -117,7 +119,7 @@ export class Coordinator {
    */
   drop(
     operation: Operation,
-    user: string,
+    user: User,
     name: string,
     deletesDocuments: (entry: CatalogEntry) => boolean,
   ): void {
@@ -133,7 +135,7 @@ export class Coordinator {
         throw UNKNOWN_INDEX;
       };
       const gather = (step: "check" | "delete", timeoutMs: number, done: () => void): void => {
-        const question = { operation: step, user, words: [] };
+        const question = { operation: step, user: this.#nameOf(user), words: [] };
         const inquiry = { entry, question, codec: NOTHING, timeoutMs, done, superseded };
         new Gathering(this.parts, operation, inquiry).beginRound();
       };
@@ -142,6 +144,10 @@ export class Coordinator {
       else write();
     };
     askQuorum(this.parts, operation, { type: "prepare", name }, start);
+  }
+
+  #nameOf(user: User): string {
+    return user === this.parts.users.superuser ? SUPERUSER : user.name;
   }
 }
 

@@ -60,7 +60,7 @@ export function createClusterSearch(
   const endpoint = new Endpoint({ blockedClients, clients, cluster, shard, table });
   const peers = new Peers({ config, shard, state, table, tls, users });
   const antiEntropy = new AntiEntropy({ cluster, log, peers, shared });
-  const coordinator = new Coordinator({ access, catalog, indexes, peers, state });
+  const coordinator = new Coordinator({ access, catalog, indexes, peers, state, users });
   const commands = new ClusterCommands({
     blockedClients,
     cluster,
@@ -70,6 +70,7 @@ export function createClusterSearch(
     log,
     search,
     shared,
+    users,
   });
   return {
     commands,

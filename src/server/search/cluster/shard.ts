@@ -37,8 +37,8 @@ import type { SharedCatalog } from "./shared-catalog.ts";
 
 export type OnResponse = (response: Response) => void;
 
-/** The user of a deletion that no client has requested. No ACL user can have this name. */
-export const SYSTEM_USER = " ";
+/** Names the user of the library's `command()`, and of the node's own requests. No ACL user can have this name. */
+export const SUPERUSER = " ";
 
 const COMMANDS = {
   search: "ft.search",
@@ -141,7 +141,7 @@ export class Shard {
     definition: IndexDefinition,
   ): Visibility["keyPatterns"] {
     const { access, cluster, users } = this.parts;
-    if (name === SYSTEM_USER) return undefined;
+    if (name === SUPERUSER) return undefined;
     const user = users.get(name);
     if (user?.rules.isEnabled !== true)
       throw new ReplyError(`NOPERM the user '${echo(name)}' is missing or disabled on node ${cluster.id}`);
