@@ -12,10 +12,10 @@ import { NO_NODE } from "./store";
 import { Walk } from "./walk";
 
 const MAX_LEVELS: u32 = 12;
-/** An insertion stops searching after it has compared this many bytes of vectors. */
+/** An insertion stops searching a level after it has compared this many bytes of vectors. */
 const MAX_COMPARED_BYTES: u32 = 1 << 27;
 /**
- * Level 0 prunes less, which gives the same recall in about a tenth fewer visits. The upper levels prune strictly,
+ * Level 0 prunes less, which gives the same recall in fewer visits. The upper levels prune strictly,
  * to keep the long links between clusters.
  */
 const BASE_SLACK: f32 = 1.1;
@@ -66,17 +66,8 @@ function drawLevels(graph: Graph): u32 {
 
 /** Leaves at least one node in the walk's results, nearest first. */
 function findCandidates(walk: Walk, level: u32): void {
-  const maxVisits = MAX_COMPARED_BYTES / walk.graph.store.vectorBytes;
   walk.begin(level, walk.graph.efConstruction);
-  do {
-    for (let i: u32 = 0; i < walk.stepCount; i++) {
-      const candidate = walk.visited(i);
-      if (!walk.isNear(candidate)) continue;
-      walk.follow(candidate);
-      walk.keep(candidate);
-    }
-  } while (walk.visits < maxVisits && walk.step());
-  walk.sortResults();
+  walk.findNodes(walk.visits + MAX_COMPARED_BYTES / walk.graph.store.vectorBytes);
 }
 
 /** SELECT-NEIGHBORS-HEURISTIC in the paper. Pruned candidates fill up to the minimum number of links. */

@@ -7,6 +7,9 @@ import { distanceBetween } from "./kernels";
 import { MAX_LINKS } from "./links";
 import { Candidate, Candidates, Queue } from "./queue";
 
+/** The paper's greedy descent, of width 1, ends in a wrong cluster too often for a narrow search to recover. */
+const DESCENT_WIDTH: u32 = 4;
+
 /** The nodes whose links the walk has yet to follow. */
 const frontier = changetype<Queue>(Scratch.at(memory.data(8192, 8), 8192));
 /** The complements of the results, so that the farthest result is the least item. */
@@ -44,30 +47,31 @@ export class Walk {
 
   /** Descends to `level`, and makes the nearest node on the way the only node of the first step. */
   begin(level: u32, width: u32): void {
-    const graph = this.graph;
-    const vectors = graph.store;
-    let node = graph.entry;
-    let distance = distanceBetween(this.metric, this.target, vectors.vector(node), vectors.vectorBytes);
-    graph.clearMarks();
-    graph.visit(node);
-    for (this.level = graph.vertex(node).levels - 1; this.level > level;) {
-      const from = node;
-      this.visitNeighbours(from);
-      for (let i: u32 = 0; i < this.stepCount; i++) {
-        if (load<f32>(DISTANCES + (i << 2)) >= distance) continue;
-        distance = load<f32>(DISTANCES + (i << 2));
-        node = load<u32>(NODES + (i << 2));
-      }
-      if (node == from) this.level--;
+    const vectors = this.graph.store;
+    const entry = this.graph.entry;
+    let start = Candidates.of(
+      distanceBetween(this.metric, this.target, vectors.vector(entry), vectors.vectorBytes),
+      entry,
+    );
+    for (let upper = this.graph.vertex(entry).levels - 1; upper > level; upper--) {
+      this.restart(start, upper, DESCENT_WIDTH);
+      this.findNodes(u32.MAX_VALUE);
+      start = this.result(0);
     }
-    graph.clearMarks();
-    graph.visit(node);
-    store<u32>(NODES, node);
-    store<f32>(DISTANCES, distance);
-    this.stepCount = 1;
-    this.width = width;
-    this.bound = u64.MAX_VALUE;
-    frontier.length = results.length = 0;
+    this.restart(start, level, width);
+  }
+
+  /** Completes the walk with nodes as its results: at least one, nearest first. */
+  findNodes(maxVisits: u32): void {
+    do {
+      for (let i: u32 = 0; i < this.stepCount; i++) {
+        const candidate = this.visited(i);
+        if (!this.isNear(candidate)) continue;
+        this.follow(candidate);
+        this.keep(candidate);
+      }
+    } while (this.visits < maxVisits && this.step());
+    results.sort();
   }
 
   /** Visits the neighbours of the frontier's nearest node. Returns false if the walk is complete. */
@@ -111,11 +115,6 @@ export class Walk {
     return ~results.item(index);
   }
 
-  /** Puts the nearest result first. The walk cannot continue afterwards. */
-  sortResults(): void {
-    results.sort();
-  }
-
   end(): void {
     frontier.clear();
     results.clear();
@@ -123,6 +122,18 @@ export class Walk {
 
   @inline private isWithinBound(candidate: Candidate): bool {
     return candidate >> 32 <= this.bound >> 32;
+  }
+
+  private restart(start: Candidate, level: u32, width: u32): void {
+    this.graph.clearMarks();
+    this.graph.visit(Candidates.id(start));
+    store<u32>(NODES, Candidates.id(start));
+    store<f32>(DISTANCES, Candidates.distance(start));
+    this.stepCount = 1;
+    this.level = level;
+    this.width = width;
+    this.bound = u64.MAX_VALUE;
+    frontier.length = results.length = 0;
   }
 
   private visitNeighbours(node: u32): void {
