@@ -33,6 +33,7 @@ import { run as restore } from "./restore.ts";
 import { run as rest } from "./rest.ts";
 import { run as runtimes } from "./runtimes.ts";
 import { run as scripts } from "./scripts.ts";
+import { run as search } from "./search.ts";
 import { run as security } from "./security.ts";
 import { run as sentinel } from "./sentinel.ts";
 import { run as start } from "./start.ts";
@@ -93,6 +94,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     run: json,
     seconds: 100,
     topic: "CPU time of JSON and Bloom filter commands, and memory per document",
+    needs: [BENCHMARK_PROGRAM],
+    rounds: 5,
+  },
+  search: {
+    run: search,
+    seconds: 300,
+    topic: "vector search against VSIM, selective queries, and HSET with an index",
     needs: [BENCHMARK_PROGRAM],
     rounds: 5,
   },

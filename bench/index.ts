@@ -5,8 +5,9 @@
 //   bun bench wire memory           the named benchmarks
 //   bun bench wire --rounds 5       interleaved rounds; default: 3, and 5 for peers
 //   bun bench commands --only xadd  only rows whose name contains the text (peers, memory, commands, bits,
-//                                   elements, drops, scripts, copy, json)
-//   bun bench peers --keys 10000000 the size of the data sets (peers, memory, wire, copy); default: 1000000
+//                                   elements, drops, scripts, copy, json, search)
+//   bun bench peers --keys 10000000 the size of the data sets (peers, memory, wire, copy, search);
+//                                   default: 1000000
 //   bun bench --quick               a small fraction of the work, as a smoke test
 //   bun bench --json figures.json   the result file; default: .bench/latest.json
 //   bun bench --compare old.json    also shows the change against a result file

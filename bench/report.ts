@@ -25,7 +25,7 @@ export interface Options {
   /** True for a smoke test with a small fraction of the work. Its figures are not meaningful. */
   readonly isQuick: boolean;
   readonly rounds: number;
-  /** The number of small keys in `peers`, `memory`, `wire` and `copy`. Their other data sets are proportional. */
+  /** The number of small keys in `peers`, `memory`, `wire`, `copy` and `search`. Other data sets are proportional. */
   readonly keys: number;
   /**
    * The `--only` filter. A benchmark whose table rows are measured independently runs only the rows whose

@@ -1,0 +1,20 @@
+// Benchmark: vector search against Redis's vector sets, selective queries at two sizes, and the cost of indexes to HSET.
+import { type Findings, type Options, selectRows } from "./report.ts";
+import { measureSelective } from "./search/selective.ts";
+import { measureVectors } from "./search/vectors.ts";
+import { measureWrites } from "./search/writes.ts";
+
+const PARTS = [
+  { name: "vectors", measure: measureVectors },
+  { name: "selective", measure: measureSelective },
+  { name: "HSET", measure: measureWrites },
+];
+
+export async function run(options: Options): Promise<Findings> {
+  const parts: Findings[] = [];
+  for (const { measure } of selectRows(PARTS, options)) parts.push(await measure(options));
+  return {
+    tables: parts.flatMap(({ tables }) => tables),
+    figures: Object.fromEntries(parts.flatMap(({ figures }) => Object.entries(figures))),
+  };
+}

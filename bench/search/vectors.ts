@@ -1,0 +1,181 @@
+// Nearest neighbours in a tenth of `--keys` vectors: HNSW against VSIM at the same recall, and FLAT against VSIM TRUTH.
+import type { Scope } from "../../test/support/cleanup.ts";
+import { Random } from "../../test/support/random.ts";
+import type { Argument } from "../../test/support/resp.ts";
+import { clustered } from "../../test/support/search/vectors.ts";
+import { feed, numbered, type RequestOf } from "../feed.ts";
+import { infoField, withScope } from "../load.ts";
+import { deploy } from "../peers/index.ts";
+import { installedProducts, OURS } from "../peers/products.ts";
+import type { Deployment } from "../peers/rounds.ts";
+import { singleNode } from "../peers/topologies.ts";
+import { compact, type Findings, median, type Options, pairedRatio, type Table, times } from "../report.ts";
+import { deployOurs, INDEX, interleaved, PREFIX, serverUs } from "./shared.ts";
+
+const DIMENSIONS = 384;
+const NEIGHBOURS = 10;
+const RECALL = 0.95;
+const MAX_EF = 5120;
+/** A cluster is wider than the distance between centres, and has far more vectors than a search keeps. */
+const CLUSTER = { size: 1000, spread: 1.5 };
+
+/** A server that contains the vectors, and the cost per vector of loading them. */
+interface Loaded {
+  readonly name: string;
+  readonly server: Deployment;
+  readonly loadUs: number;
+  readonly bytes: number;
+}
+
+/** A way to search. `find` returns the keys of the nearest vectors. */
+interface Method {
+  readonly name: string;
+  readonly server: Deployment;
+  readonly find: (query: Buffer, ef: number) => Promise<string[]>;
+}
+
+interface Query {
+  readonly vector: Buffer;
+  readonly nearest: readonly string[];
+}
+
+async function load(name: string, server: Deployment, count: number, requestOf: RequestOf): Promise<Loaded> {
+  const usedBytes = (): Promise<number> => infoField(server.port, "memory", "used_memory");
+  const before = await usedBytes();
+  const totalUs = await serverUs(server, () => feed(server.port, numbered(count, requestOf)));
+  return { name, server, loadUs: totalUs / count, bytes: ((await usedBytes()) - before) / count };
+}
+
+async function loadOurs(scope: Scope, algorithm: string, vectors: readonly Buffer[]): Promise<Loaded> {
+  const settings = ["TYPE", "FLOAT32", "DIM", DIMENSIONS, "DISTANCE_METRIC", "COSINE"];
+  const server = await deployOurs(scope, ["v", "VECTOR", algorithm, settings.length, ...settings]);
+  return load(`${OURS} HSET, ${algorithm}`, server, vectors.length, (i) => [
+    "HSET",
+    PREFIX + i,
+    "v",
+    vectors[i]!,
+  ]);
+}
+
+/** Returns no server unless Redis 8, which has vector sets, is installed. */
+async function loadRedis(scope: Scope, vectors: readonly Buffer[]): Promise<Loaded[]> {
+  const product = installedProducts().find(({ name }) => name.startsWith("redis "));
+  if (product === undefined) return [];
+  const request: RequestOf = (i) => ["VADD", INDEX, "FP32", vectors[i]!, PREFIX + i, "NOQUANT"];
+  return [
+    await load(`${product.name} VADD`, await deploy(scope, singleNode, product), vectors.length, request),
+  ];
+}
+
+function knn({ server }: Loaded, algorithm: "HNSW" | "FLAT"): Method {
+  const find: Method["find"] = async (query, ef) => {
+    const text = `*=>[KNN ${NEIGHBOURS} @v $q ${algorithm === "HNSW" ? `EF_RUNTIME ${ef} ` : ""}AS distance]`;
+    const options = ["NOCONTENT", "SORTBY", "distance", "PARAMS", 2, "q", query, "DIALECT", 2];
+    return ((await server.admins[0]!.must("FT.SEARCH", INDEX, text, ...options)) as string[]).slice(1);
+  };
+  return { name: `${OURS} ${algorithm}`, server, find };
+}
+
+/** VSIM starts a thread for each query, unless NOTHREAD is given. */
+function vsim({ server }: Loaded, ...flags: readonly string[]): Method[] {
+  return [flags, [...flags, "NOTHREAD"]].map((all) => ({
+    name: [server.name, "VSIM", ...all].join(" "),
+    server,
+    find: async (query, ef) => {
+      const options: Argument[] = ["COUNT", NEIGHBOURS, "EF", ef, ...all];
+      return (await server.admins[0]!.must("VSIM", INDEX, "FP32", query, ...options)) as string[];
+    },
+  }));
+}
+
+async function recallOf({ find }: Method, queries: readonly Query[], ef: number): Promise<number> {
+  let found = 0;
+  for (const { vector, nearest } of queries)
+    found += (await find(vector, ef)).filter((key) => nearest.includes(key)).length;
+  return found / (queries.length * NEIGHBOURS);
+}
+
+/** Returns the least ef that reaches the recall, by doubling and then bisection. */
+async function leastEf(method: Method, queries: readonly Query[]): Promise<number> {
+  let [failing, reaching] = [NEIGHBOURS - 1, NEIGHBOURS];
+  for (; (await recallOf(method, queries, reaching)) < RECALL; reaching *= 2) {
+    if (reaching >= MAX_EF) throw new Error(`${method.name} does not reach a recall of ${RECALL}`);
+    failing = reaching;
+  }
+  while (reaching - failing > 1) {
+    const middle = (failing + reaching) >> 1;
+    if ((await recallOf(method, queries, middle)) < RECALL) failing = middle;
+    else reaching = middle;
+  }
+  return reaching;
+}
+
+/** Compares the methods with the first one. */
+async function compare(
+  title: string,
+  methods: readonly Method[],
+  queries: readonly Query[],
+  rounds: number,
+): Promise<Findings> {
+  const tuned: { method: Method; ef: number; recall: number }[] = [];
+  for (const method of methods) tuned.push({ method, ef: await leastEf(method, queries), recall: 0 });
+  const measurements = tuned.map((each) => async () => {
+    const run = async (): Promise<number> => (each.recall = await recallOf(each.method, queries, each.ef));
+    return (await serverUs(each.method.server, run)) / queries.length;
+  });
+  const samples = await interleaved(measurements, rounds);
+  const ratios = samples.map((series) => pairedRatio(series, samples[0]!));
+  const table: Table = {
+    title: `${title}: server CPU time per query, microseconds`,
+    note: `${queries.length} queries, one at a time; the least ef with a recall@${NEIGHBOURS} of ${RECALL}, where FLAT gives the true neighbours`,
+    columns: ["method", "ef", "recall", "CPU time", `method / ${OURS}`],
+    rows: tuned.map(({ method, ef, recall }, i) => [
+      method.name,
+      ef,
+      recall.toFixed(3),
+      compact(median(samples[i]!)),
+      times(ratios[i]!),
+    ]),
+  };
+  const figures = methods.map(
+    ({ name }, i) => [`${methods[0]!.name}: ratio to ${name}`, ratios[i]!] as const,
+  );
+  return { tables: [table], figures: Object.fromEntries(figures.slice(1)) };
+}
+
+export function measureVectors({ keys, rounds, isQuick }: Options): Promise<Findings> {
+  return withScope(async (scope) => {
+    const count = Math.floor(keys / 10);
+    const clusters = {
+      dimensions: DIMENSIONS,
+      count: Math.ceil(count / CLUSTER.size),
+      spread: CLUSTER.spread,
+    };
+    const draw = clustered(new Random(1), clusters);
+    const drawAll = (length: number): Buffer[] => Array.from({ length }, () => Buffer.from(draw().buffer));
+    const vectors = drawAll(count);
+    const hnsw = await loadOurs(scope, "HNSW", vectors);
+    const flat = await loadOurs(scope, "FLAT", vectors);
+    const peers = await loadRedis(scope, vectors);
+
+    const exact = knn(flat, "FLAT");
+    const queries: Query[] = [];
+    for (const vector of drawAll(isQuick ? 20 : 500))
+      queries.push({ vector, nearest: await exact.find(vector, 0) });
+    const subject = `${count} vectors of ${DIMENSIONS} dimensions in ${clusters.count} clusters`;
+    const graphs = [knn(hnsw, "HNSW"), ...peers.flatMap((peer) => vsim(peer))];
+    const scans = [exact, ...peers.flatMap((peer) => vsim(peer, "TRUTH"))];
+    const near = await compare(`approximate search of ${subject}`, graphs, queries, rounds);
+    const full = await compare("exact search", scans, queries.slice(0, 40), rounds);
+    const loading: Table = {
+      title: "loading, per vector",
+      note: `cosine distance, M 16, EF_CONSTRUCTION 200; ${OURS} stores a vector in its hash and in the index`,
+      columns: ["command", "CPU time, microseconds", "used_memory, bytes"],
+      rows: [hnsw, flat, ...peers].map(({ name, loadUs, bytes }) => [name, compact(loadUs), compact(bytes)]),
+    };
+    return {
+      tables: [...near.tables, ...full.tables, loading],
+      figures: { ...near.figures, ...full.figures },
+    };
+  });
+}
