@@ -40,7 +40,7 @@ export function measureSelective({ keys, rounds, isQuick }: Options): Promise<Fi
     const figures: Record<string, number> = {};
     for (const [name, queryOf] of Object.entries(QUERIES)) {
       const draw = (size: number): string[] =>
-        Array.from({ length: isQuick ? 100 : 3000 }, () => queryOf(random.below(Math.floor(size / MATCHES))));
+        Array.from({ length: isQuick ? 100 : 5000 }, () => queryOf(random.below(Math.floor(size / MATCHES))));
       const measurements = servers.map((server, i) => () => queryUs(server, draw(sizes[i]!)));
       const [small, large] = (await interleaved(measurements, rounds)) as [number[], number[]];
       const ratio = pairedRatio(small, large);

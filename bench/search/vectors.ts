@@ -16,6 +16,8 @@ const DIMENSIONS = 384;
 const NEIGHBOURS = 10;
 const RECALL = 0.95;
 const MAX_EF = 5120;
+/** Narrow searches before the measurement. A JIT compiles the request path during about the first 10 000. */
+const WARM_UP_QUERIES = 20_000;
 /** A cluster is wider than the distance between centres, and has far more vectors than a search keeps. */
 const CLUSTER = { size: 1000, spread: 1.5 };
 
@@ -165,6 +167,8 @@ export function measureVectors({ keys, rounds, isQuick }: Options): Promise<Find
     const subject = `${count} vectors of ${DIMENSIONS} dimensions in ${clusters.count} clusters`;
     const graphs = [knn(hnsw, "HNSW"), ...peers.flatMap((peer) => vsim(peer))];
     const scans = [exact, ...peers.flatMap((peer) => vsim(peer, "TRUTH"))];
+    for (let sent = 0; !isQuick && sent < WARM_UP_QUERIES; sent += queries.length)
+      await recallOf(graphs[0]!, queries, NEIGHBOURS);
     const near = await compare(`approximate search of ${subject}`, graphs, queries, rounds);
     const full = await compare("exact search", scans, queries.slice(0, 40), rounds);
     const loading: Table = {

@@ -102,6 +102,8 @@ function keepTwins(walk: Walk, candidate: Candidate, accepts: Accepts): void {
   let node = first;
   while (true) {
     keepDocument(walk, node, Candidates.distance(candidate), accepts);
+    // Most graphs have no twins, and the test saves a cache miss.
+    if (walk.graph.linkedCount == walk.graph.store.count) return;
     node = walk.graph.vertex(node).next;
     if (node == first || !walk.isNear(candidate)) return;
     walk.visits++;
