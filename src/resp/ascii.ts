@@ -5,5 +5,6 @@
  * "k".
  */
 export function lowerAscii(text: string): string {
+  if (!/[\u0080-\uffff]/.test(text)) return text.toLowerCase();
   return text.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
 }
