@@ -19,7 +19,7 @@ export class Quota {
 
 export class DocumentQuotas {
   readonly bytes = new Quota(8 * 2 ** 20, "bytes of indexed values");
-  readonly words = new Quota(1_000_000, "words and tags");
+  readonly words = new Quota(500_000, "words and tags");
   /**
    * Each number and point, and each spelling of a tag or a word in a field. The stem and the phonetic code of a word
    * count too. A long novel has about 40 000.

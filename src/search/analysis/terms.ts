@@ -6,7 +6,7 @@ import { bytesOf, byteText, fromUnicode, toUnicode } from "../../resp/byte-text.
 import type { IndexDefinition } from "../definition/model.ts";
 
 /** A longer word has no stem and no phonetic code. */
-const MAX_DERIVED_BYTES = 256;
+const MAX_DERIVED_BYTES = 64;
 const PHONETIC_CODE_LENGTH = 4;
 /** The start of a word from which its code is computed. Double Metaphone is slow, and the rest is cut anyway. */
 const PHONETIC_INPUT_BYTES = 24;

@@ -48,10 +48,10 @@ test("words of one family have one stem, and words that sound alike have one cod
   expect(phoneticTerm("2024")).toBeUndefined();
 });
 
-test("only a word of at most 256 bytes has derived terms", () => {
+test("only a word of at most 64 bytes has derived terms", () => {
   for (const derive of [stemTerm, phoneticTerm]) {
-    expect(derive("b".repeat(256))).toBeDefined();
-    expect(derive("b".repeat(257))).toBeUndefined();
+    expect(derive("b".repeat(64))).toBeDefined();
+    expect(derive("b".repeat(65))).toBeUndefined();
   }
 });
 

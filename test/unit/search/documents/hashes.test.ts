@@ -123,8 +123,8 @@ test("the indexed values may have 8 MiB together", () => {
 const numbered = (count: number): string => Array.from({ length: count }, (_, i) => i).join(",");
 
 test.each([
-  ["TEXT", "1000000 words and tags", "x,".repeat(9999) + "x"],
-  ["TAG", "1000000 words and tags", ",".repeat(9999)],
+  ["TEXT", "500000 words and tags", "x,".repeat(4999) + "x"],
+  ["TAG", "500000 words and tags", ",".repeat(4999)],
   ["TEXT NOSTEM", "100000 index entries", numbered(1000)],
   ["TAG", "100000 index entries", numbered(1000)],
 ])("%s fields share the limit of %s", (type, limit, text) => {
