@@ -5,8 +5,6 @@ import type { Reply } from "../../resp/reply.ts";
 import type { Field, IndexDefinition } from "./model.ts";
 import { type FieldStats, type IndexStats, NO_FIELD_STATS } from "./stats.ts";
 
-export type { IndexStats };
-
 /** A string is a simple string, a number is an integer, and a function writes any other value. */
 type Value = string | number | readonly Value[] | ((reply: Reply) => void);
 type Entries = Readonly<Record<string, Value | undefined>>;

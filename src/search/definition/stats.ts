@@ -68,13 +68,6 @@ export const addStats = (a: IndexStats, b: IndexStats): IndexStats => ({
   fields: zip(a.fields, b.fields, NO_FIELD_STATS, addNumbers),
 });
 
-/** Removes the errors about keys that a user may not read. */
-export function withVisibleErrors(stats: IndexStats, isVisible: (key: string) => boolean): IndexStats {
-  const filtered = <Stats extends IndexStats | FieldStats>(each: Stats): Stats =>
-    each.lastError === undefined || isVisible(each.lastError.key) ? each : { ...each, lastError: undefined };
-  return { ...filtered(stats), fields: stats.fields.map(filtered) };
-}
-
 function addNumbers<Stats extends IndexStats | FieldStats>(a: Stats, b: Stats): Stats {
   const sums = Object.entries(a)
     .filter(([, value]) => typeof value === "number")

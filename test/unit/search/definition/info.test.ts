@@ -6,12 +6,7 @@ import { byteText } from "../../../../src/resp/byte-text.ts";
 import { Reply } from "../../../../src/resp/reply.ts";
 import { writeInfo } from "../../../../src/search/definition/info.ts";
 import { parseDefinition } from "../../../../src/search/definition/parse.ts";
-import {
-  type IndexStats,
-  NO_STATS,
-  addStats,
-  withVisibleErrors,
-} from "../../../../src/search/definition/stats.ts";
+import { type IndexStats, NO_STATS, addStats } from "../../../../src/search/definition/stats.ts";
 
 const arena = new ReplyArena(new Memory({ seed: [1, 2, 3, 4] }));
 
@@ -69,11 +64,4 @@ test("the figures of shards add up", () => {
     dialectUses: [0, 8],
     fields: [{ failures: 2 }],
   });
-});
-
-test("an error about a forbidden key is counted but not shown", () => {
-  const hidden = withVisibleErrors(FAILED, (key) => key !== "secret");
-  expect(hidden.failures).toBe(1);
-  expect(JSON.stringify(hidden)).not.toMatch(/secret|Invalid/);
-  expect(withVisibleErrors(FAILED, () => true)).toEqual(FAILED);
 });
