@@ -167,7 +167,8 @@ export function measureVectors({ keys, rounds, isQuick }: Options): Promise<Find
     const subject = `${count} vectors of ${DIMENSIONS} dimensions in ${clusters.count} clusters`;
     const graphs = [knn(hnsw, "HNSW"), ...peers.flatMap((peer) => vsim(peer))];
     const scans = [exact, ...peers.flatMap((peer) => vsim(peer, "TRUTH"))];
-    for (let sent = 0; !isQuick && sent < WARM_UP_QUERIES; sent += queries.length)
+    const warmUps = isQuick ? 0 : WARM_UP_QUERIES;
+    for (let sent = 0; sent < warmUps; sent += queries.length)
       await recallOf(graphs[0]!, queries, NEIGHBOURS);
     const near = await compare(`approximate search of ${subject}`, graphs, queries, rounds);
     const full = await compare("exact search", scans, queries.slice(0, 40), rounds);
