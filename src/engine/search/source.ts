@@ -95,9 +95,12 @@ export class JsonSource {
   match(path: string, limit = Infinity): JsonCell[] {
     const { wasm } = this.memory;
     const stepsBefore = wasm.sourceSpentSteps();
-    const count = Math.min(countMatches(this.memory, this.entry, path) ?? 0, limit);
-    this.budget.onWork(LOOKUP_WORK + path.length + wasm.sourceSpentSteps() - stepsBefore);
-    return this.#cells(count, (i) => wasm.sourceMatchAt(i));
+    try {
+      const count = Math.min(countMatches(this.memory, this.entry, path) ?? 0, limit);
+      return this.#cells(count, (i) => wasm.sourceMatchAt(i));
+    } finally {
+      this.budget.onWork(LOOKUP_WORK + path.length + wasm.sourceSpentSteps() - stepsBefore);
+    }
   }
 
   items(array: JsonCell): JsonCell[] {

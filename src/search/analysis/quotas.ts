@@ -3,7 +3,7 @@
 import { DocumentLimitError } from "../../engine/search/source.ts";
 
 export class Quota {
-  #used = 0;
+  used = 0;
 
   constructor(
     private readonly limit: number,
@@ -12,7 +12,7 @@ export class Quota {
 
   /** Throws a DocumentLimitError if the total exceeds the limit. */
   spend(amount: number): void {
-    if ((this.#used += amount) > this.limit)
+    if ((this.used += amount) > this.limit)
       throw new DocumentLimitError(`ERR the document exceeds the limit of ${this.limit} ${this.unit}`);
   }
 }

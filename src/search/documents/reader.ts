@@ -40,6 +40,8 @@ const contentBudget = (onWork: OnWork): ReadBudget => ({
 });
 
 export class DocumentReader {
+  /** The work of all calls of `read`, in bytes and steps of JSON paths. */
+  work = 0;
   readonly #memory: Memory;
   readonly #definition: IndexDefinition;
   readonly #content: ContentBuilder;
@@ -57,12 +59,14 @@ export class DocumentReader {
 
   read(key: string): ReadResult {
     const quotas = new DocumentQuotas();
-    const budget = { bytes: quotas.bytes, onWork: ignoreWork };
+    const budget = { bytes: quotas.bytes, onWork: (amount: number) => void (this.work += amount) };
     try {
       return this.#with(key, budget, (source) => this.#analyze(source, quotas)) ?? { kind: "absent" };
     } catch (error) {
       if (error === OUT_OF_MEMORY) return { kind: "outOfMemory" };
       throw error;
+    } finally {
+      this.work += quotas.bytes.used;
     }
   }
 

@@ -22,6 +22,8 @@ import { allSlots } from "./unready-slots.ts";
 const MIN_EAGER_STEPS = 32;
 const MAX_EAGER_STEPS = 512;
 const EAGER_MS = 50;
+/** After this much `DocumentReader.work`, the time applies even to the first steps. */
+const MIN_EAGER_WORK = 4 * 2 ** 20;
 /** The length of a background step while clients wait. */
 const AWAITED_STEP_MS = 4;
 
@@ -78,7 +80,9 @@ export class Indexes {
       index.resume();
       const isLate = isOverdue ?? deadline(EAGER_MS);
       const maxSteps = isOverdue === undefined ? MAX_EAGER_STEPS : Infinity;
-      for (let steps = 0; steps < maxSteps && (steps < MIN_EAGER_STEPS || !isLate()); steps++) {
+      const minWork = index.reader.work + MIN_EAGER_WORK;
+      for (let steps = 0; steps < maxSteps; steps++) {
+        if ((steps >= MIN_EAGER_STEPS || index.reader.work > minWork) && isLate()) break;
         if (!maintenance.advance(index, false)) break;
         if (index.isReady(slots)) return true;
       }

@@ -44,3 +44,11 @@ test("paths that find nothing count against the time limit", () => {
   expect(searchOverdue(costlyPath(1))).not.toThrow();
   expect(searchOverdue(costlyPath(16))).toThrow(SEARCH_TIMED_OUT);
 });
+
+test("an overdue request leaves costly documents to the background task", () => {
+  for (let n = 0; n < 64; n++) must(`JSON.SET k${n} $ ${NESTED}`);
+  must(`FT.CREATE i ON JSON SCHEMA ${costlyPath(16)} AS x TAG`);
+  const { indexes, maintenance } = node.layers.search;
+  maintenance.get("i")!.reset();
+  expect(indexes.prepare("i", undefined, () => true)).toBe(false);
+});
