@@ -163,7 +163,9 @@ export function slotRanges(bitmap: SlotBitmap): SlotRange[] {
 
 export const fullBitmap = (): SlotBitmap => emptyBitmap().fill(255);
 
-export const isEmptyBitmap = (bitmap: SlotBitmap): boolean => wordsOf(bitmap).every((word) => word === 0);
+const NO_SLOTS = emptyBitmap();
+
+export const isEmptyBitmap = (bitmap: SlotBitmap): boolean => bitmapsEqual(bitmap, NO_SLOTS);
 
 export const unionOf = (a: SlotBitmap, b: SlotBitmap): SlotBitmap => combine(a, b, (x, y) => x | y);
 

@@ -44,7 +44,11 @@ scenario("every node answers for all shards, in the order of its pipeline", asyn
     expect(Number(valueIn(replies[2]!, "num_docs"))).toBe(KEYS.length);
     expect(replies[3]).toStartWith("-j: no such index");
   }
-  const [master] = mastersOf(cluster);
+  const [master, other] = mastersOf(cluster);
+  const countRequests = (): number => other.node!.layers.base.stats.totals.commands;
+  const before = countRequests();
+  for (let n = 0; n < 20; n++) await run(master, SEARCH);
+  expect(countRequests() - before).toBeLessThan(2 * 20); // one round each, and some heartbeats
   const [, , replies] = await master.connect().pipeline([["MULTI"], SEARCH.split(" "), ["EXEC"]]);
   expect(String(replies)).toContain("only on a master that serves all slots");
   expect(await master.call("EVAL", "return redis.call('FT.SEARCH','i','*')", 0)).toContain(
