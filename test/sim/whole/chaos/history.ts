@@ -10,6 +10,8 @@ export interface Write {
   outcome: Outcome;
   /** The connection of a write that got no reply. */
   connection?: { readonly closeSeenAtMs: number };
+  /** The machine that acknowledged the write, and when the client saw that. */
+  acknowledgement?: { readonly host: string; readonly atMs: number };
   /** The number in the reply: the new length of a list, or the new value of a counter. */
   result?: number;
 }
@@ -70,6 +72,8 @@ export class TagHistory {
   /** Additions to the Bloom filter. The result is 0 for a false positive. */
   readonly additions: Write[] = [];
   readonly filterReads: FilterRead[] = [];
+  /** The documents of the search indexes, by the ID of the write that created them. */
+  readonly indexed = new Map<number, KeyHistory>();
   /** True if a fault interrupted a key-by-key migration of the slot. */
   wasInterrupted = false;
   /** When all replicas had the result of the slot's last key-by-key migration. Infinity while one is running. */
@@ -85,9 +89,9 @@ export class TagHistory {
   }
 
   get writes(): Write[] {
-    const keys = [...this.keys.values(), ...this.fields.values(), ...this.members.values()].flatMap(
-      ({ set, deletion }) => (deletion ? [set, deletion] : [set]),
-    );
+    const keys = [this.keys, this.fields, this.members, this.indexed]
+      .flatMap((values) => Array.from(values.values()))
+      .flatMap(({ set, deletion }) => (deletion ? [set, deletion] : [set]));
     const { appends, increments, transfers, pushes, pops, jobs, entries, additions } = this;
     return [appends, increments, keys, transfers, pushes, pops, jobs, entries, additions].flat();
   }

@@ -10,6 +10,13 @@ import type { TagHistory } from "./history.ts";
 import type { Profile } from "./profiles.ts";
 import { stateOf } from "./sync-monitor.ts";
 
+/** A time in which the cluster changes. `toMs` is Infinity until the change has ended. */
+export interface Period {
+  readonly change: "Failover" | "AtomicMigration" | "KeyMigration" | "Join";
+  readonly fromMs: number;
+  toMs: number;
+}
+
 export class Operator {
   /** The number of actions of each kind that the cluster accepted. */
   readonly counts = {
@@ -20,6 +27,8 @@ export class Operator {
     joins: 0,
     removals: 0,
   };
+  /** The migrations and joins so far. */
+  readonly periods: Period[] = [];
   readonly #sim: Simulation;
   readonly #random: Random;
   readonly #background: Promise<void>[] = [];
@@ -56,7 +65,7 @@ export class Operator {
         await random.weighted<Promise<void> | void>([
           [replicas === 0 ? 0 : 4, () => this.#failOver(any(), 0)],
           [3, () => this.#rewrite(any())],
-          [this.counts.joins === 0 ? 1 : 0, () => this.#inBackground(this.#addNode())],
+          [this.counts.joins === 0 ? 1 : 0, () => this.#inBackground(this.#during("Join", this.#addNode()))],
           [1, () => this.#inBackground(this.#removeNode(any()))],
         ]);
     }
@@ -65,6 +74,12 @@ export class Operator {
 
   #inBackground(action: Promise<void>): void {
     this.#background.push(this.#sim.spawn(action));
+  }
+
+  async #during<T>(change: Period["change"], action: Promise<T>): Promise<T> {
+    const period = { change, fromMs: this.#sim.nowMs, toMs: Infinity };
+    this.periods.push(period);
+    return action.finally(() => (period.toMs = this.#sim.nowMs));
   }
 
   /** @param patienceMs how long to repeat the command while the server refuses it */
@@ -105,7 +120,8 @@ export class Operator {
     if (reply === "OK") this.counts.atomicMigrations++;
     this.faults.strikeSoon(this.#random.pick([source, target]));
     if (this.#random.chance(0.1)) void (await source.call("CLUSTER", "CANCELSLOTMIGRATIONS"));
-    await this.#sim.poll(async () => (await migrationStates(source))?.every(isFinished) ?? true, 1500);
+    const hasEnded = async (): Promise<boolean> => (await migrationStates(source))?.every(isFinished) ?? true;
+    await this.#during("AtomicMigration", this.#sim.poll(hasEnded, 1500));
   }
 
   /**
@@ -129,9 +145,8 @@ export class Operator {
     history.keyMigrationEndedAtMs = Infinity;
     // Without `appendfsync always`, a power failure can undo SETSLOT NODE and leave the slot without an owner.
     const mayForget = this.profile.losesPower && this.profile.directives["appendfsync"] !== "always";
-    const error = await migrateKeyByKey(cluster, source, target, slot, mayForget).catch(
-      (cause: Error) => cause.message,
-    );
+    const migration = migrateKeyByKey(cluster, source, target, slot, mayForget);
+    const error = await this.#during("KeyMigration", migration).catch((cause: Error) => cause.message);
     const isUndisturbed = (): boolean => shards.map(stateOf).join() === state;
     const hasEnded = async (): Promise<boolean> => !isUndisturbed() || (await isSettledOn(target));
     history.wasInterrupted =

@@ -1,6 +1,7 @@
 // The configurations that the seeds are spread over, and the faults that each one is exposed to.
 import type { Random } from "../../../support/random.ts";
 import type { Directives } from "../server.ts";
+import type { KeyType } from "./search/indexes.ts";
 
 export interface Profile {
   readonly name: string;
@@ -23,6 +24,8 @@ export interface Profile {
   readonly migrationShare: number;
   /** True if the nodes have a small `memory-ceiling`, which one shard reaches. */
   readonly fillsMemory: boolean;
+  /** The type of the documents in the search indexes. */
+  readonly keyType: KeyType;
 }
 
 const ALWAYS = { appendonly: "yes", appendfsync: "always" };
@@ -32,7 +35,7 @@ function anyPersistence(random: Random): Directives {
   return random.pick<Directives>([{}, { save: "2 1" }, { appendonly: "yes" }, ALWAYS]);
 }
 
-type Variant = Omit<Profile, "name" | "migrationShare" | "fillsMemory">;
+type Variant = Omit<Profile, "name" | "migrationShare" | "fillsMemory" | "keyType">;
 
 const asynchronous = (random: Random): Variant => ({
   replicas: random.between(1, 2),
@@ -123,5 +126,6 @@ export function profileOf(seed: number, random: Random): Profile {
     directives: { ...tuning, ...variant.directives },
     migrationShare: index % 2 === 0 ? 0.15 : 0.8,
     fillsMemory,
+    keyType: random.pick(["HASH", "JSON"] as const),
   };
 }

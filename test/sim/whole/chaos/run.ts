@@ -13,6 +13,9 @@ import { Ballast, exerciseFullNode } from "./full-memory.ts";
 import { SHORT_TTL_MS, type TagHistory } from "./history.ts";
 import { Operator } from "./operator.ts";
 import { profileOf } from "./profiles.ts";
+import { checkSearches } from "./search/checker.ts";
+import { Indexes } from "./search/indexes.ts";
+import { Searchers } from "./search/searchers.ts";
 import { SyncMonitor } from "./sync-monitor.ts";
 import { Workload } from "./workload.ts";
 
@@ -29,9 +32,12 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
   const profile = profileOf(sim.seed, sim.random);
   sim.note(`* profile ${JSON.stringify(profile)}`);
   const cluster = await Cluster.start(sim, profile);
-  const workload = new Workload(cluster, profile.fillsMemory);
+  const workload = new Workload(cluster, profile.fillsMemory, profile.keyType);
   const { histories } = workload;
   await workload.chooseTags();
+  const indexes = new Indexes(cluster, profile);
+  await indexes.createPermanent();
+  await workload.addInitialDocuments();
   const unusedTags = unusedTagPerShard(histories);
   const ballast = profile.fillsMemory ? new Ballast(cluster, sim.random.pick(unusedTags)) : undefined;
   // Leave a little room, so that the clients reach the ceiling during the faults.
@@ -41,11 +47,15 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
   const monitor = new SyncMonitor(cluster);
   const faults = new Faults(cluster, profile, monitor);
   const operator = new Operator(cluster, profile, faults, histories);
+  const searchers = new Searchers(cluster, profile, histories, operator.periods);
   void sim.spawn(monitor.run());
+  searchers.start();
+  const changingIndexes = sim.spawn(indexes.changeTransient(CHAOS_MS));
   const operating = sim.spawn(operator.run(CHAOS_MS));
   await faults.run(CHAOS_MS);
   sim.note("* the faults have ended");
-  await Promise.all([workload.stop(), operating]);
+  await Promise.all([workload.stop(), operating, changingIndexes]);
+  await searchers.stop();
   monitor.stop();
   const allExpiredAtMs = sim.nowMs + SHORT_TTL_MS + MAX_CLOCK_OFFSET_MS;
 
@@ -71,15 +81,18 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
     RECOVERY_MS,
     async () => (await cluster.healthProblem()) ?? copyProblem(cluster, histories),
   );
+  await untilSolved(sim, RECOVERY_MS, () => indexes.agreementProblem());
+  await untilSolved(sim, RECOVERY_MS, () => searchers.finalProblem(indexes.names));
 
-  const problems: string[] = [];
+  const problems = checkSearches(searchers.searches, histories, profile.isDurable);
   for (const history of histories)
     problems.push(...check(history, await readFinalState(cluster, history), profile.isDurable));
   if (problems.length > 0) throw new Error(`${problems.slice(0, 8).join("\n")}\nprofile ${profile.name}`);
   if (ballast !== undefined) await exerciseFullNode(cluster, ballast);
 
   const add = (name: string, count: number): void => void (counts[name] = (counts[name] ?? 0) + count);
-  for (const [name, count] of Object.entries(operator.counts)) add(name, count);
+  for (const part of [operator.counts, indexes.counts, searchers.counts()])
+    for (const [name, count] of Object.entries(part)) add(name, count);
   for (const { writes, wasInterrupted } of histories) {
     for (const { outcome } of writes) add(outcome, 1);
     add(wasInterrupted ? "interruptedSlots" : "checkedSlots", 1);

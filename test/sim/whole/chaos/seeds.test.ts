@@ -4,11 +4,18 @@ import { pickSeed, pickSeeds } from "../../../support/random.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 import { simulate } from "../../io/simulation.ts";
 import { PROFILE_COUNT } from "./profiles.ts";
-import { runChaos } from "./run.ts";
+import { type Counts, runChaos } from "./run.ts";
+
+const counts: Counts = {};
+let runCount = 0;
 
 test.each(pickSeeds(repetitions(PROFILE_COUNT, 20 * PROFILE_COUNT)))("seed %d keeps the promises", (seed) => {
-  const { lines } = simulate(seed, runChaos);
+  const { lines } = simulate(seed, (sim) => runChaos(sim, counts));
   expect(lines.some((line) => line.endsWith("the faults have ended"))).toBe(true);
+  if (++runCount !== PROFILE_COUNT) return;
+  // A server that fails every search while the cluster changes would satisfy the checker.
+  for (const change of ["Failover", "AtomicMigration", "KeyMigration", "Join"])
+    expect(counts[`searchesDuring${change}`], change).toBeGreaterThan(0);
 });
 
 test("the same seed gives the same transcript, whatever ran before it", () => {

@@ -6,6 +6,7 @@ import { Connection, isError, NO_REPLY } from "../connection.ts";
 import { Router } from "../router.ts";
 import { documentOf, numbersOf } from "./final-state.ts";
 import { acknowledged, EMPTY_DOCUMENT, SHORT_TTL_MS, TagHistory, valueOf, type Write } from "./history.ts";
+import { documentKey, documentWrite, type KeyType } from "./search/indexes.ts";
 import { replacedMasters } from "./sync-monitor.ts";
 
 const TAG_COUNT = 9;
@@ -14,6 +15,8 @@ const CLIENT_TIMEOUT_MS = 1200;
 const LONG_TTL_MS = 3_600_000;
 /** So small that a Bloom filter scales several times in a run. */
 const FILTER_CAPACITY = 1;
+/** The documents that each hash tag has before the faults start. */
+const INITIAL_DOCUMENTS = 3;
 
 /**
  * The errors that the faults can cause. Each means that the request did not run. As in Redis, a rejected EXEC
@@ -46,6 +49,7 @@ export class Workload {
   constructor(
     private readonly cluster: Cluster,
     private readonly mayLackMemory: boolean,
+    private readonly keyType: KeyType,
   ) {}
 
   async chooseTags(): Promise<void> {
@@ -56,6 +60,13 @@ export class Workload {
       if (this.histories.every((other) => other.slot !== slot))
         this.histories.push(new TagHistory(tag, slot));
     }
+  }
+
+  async addInitialDocuments(): Promise<void> {
+    const router = new Router(this.cluster);
+    for (const history of this.histories)
+      for (let i = 0; i < INITIAL_DOCUMENTS; i++) await this.#addDocument(router, history);
+    router.close();
   }
 
   start(): void {
@@ -132,6 +143,8 @@ export class Workload {
       [0.5, () => this.#delete(router, history, "members")],
       [1.5, () => write(history.additions, (id) => [additionOf(history, id)])],
       [0.5, () => this.#readFilter(router, history)],
+      [1.5, () => this.#addDocument(router, history)],
+      [0.7, () => this.#delete(router, history, "indexed")],
     ]);
   }
 
@@ -148,7 +161,9 @@ export class Workload {
     if (isError(last) && (last !== reply || !isRejection(last)))
       throw new Error(`unexpected reply to ${requests.join(" ").slice(0, 200)}: ${reply}`);
     write.outcome = isError(reply) ? "rejected" : "acknowledged";
-    if (!isError(reply) && last !== null) write.result = Number(last);
+    if (isError(reply)) return;
+    write.acknowledgement = { host: router.lastConnection!.host, atMs: this.cluster.sim.nowMs };
+    if (last !== null) write.result = Number(last);
   }
 
   #set(router: Router, history: TagHistory, kind: "keys" | "fields"): Promise<void> {
@@ -173,7 +188,17 @@ export class Workload {
     return this.#run(router, history, set, [["JSON.MERGE", history.key("members"), "$", patch]]);
   }
 
-  async #delete(router: Router, history: TagHistory, kind: "keys" | "fields" | "members"): Promise<void> {
+  #addDocument(router: Router, history: TagHistory): Promise<void> {
+    const set = this.#newWrite();
+    history.indexed.set(set.id, { set, ttlMs: undefined });
+    return this.#run(router, history, set, [documentWrite(this.keyType, history, set.id)]);
+  }
+
+  async #delete(
+    router: Router,
+    history: TagHistory,
+    kind: "keys" | "fields" | "members" | "indexed",
+  ): Promise<void> {
     const keys = [...history[kind].values()].filter(
       ({ set, deletion }) => set.outcome === "acknowledged" && !deletion,
     );
@@ -185,6 +210,7 @@ export class Workload {
       keys: ["DEL", history.key(id)],
       fields: ["HDEL", history.key("hash"), id],
       members: ["JSON.DEL", history.key("members"), `$["${id}"]`],
+      indexed: ["DEL", documentKey(history, id)],
     };
     await this.#run(router, history, key.deletion, [requests[kind]]);
   }
