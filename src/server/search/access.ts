@@ -29,11 +29,16 @@ export class SearchAccess {
       commands.allowed[id] === 1
         ? commands.trusts(command)
         : [...commands.firstArgumentsOf(id)].some((word) => lowerAscii(word) === lowerAscii(definition.name));
-    const selectors = user.rules.selectors.filter(isAllowed);
+    let selectors = user.rules.selectors.filter(isAllowed);
     if (selectors.length === 0)
       throw new ReplyError(
         `NOPERM this request needs the ACL rule +${command} or +@search, ` +
           `or permission to run ${row.equivalents!.join(" and ")}`,
+      );
+    // A TEMPORARY index deletes its documents when it expires.
+    if (command === "ft.create" && definition.idleSeconds !== undefined)
+      selectors = selectors.filter(({ commands }) =>
+        ["del", "ft.dropindex"].some((name) => commands.allowed[this.commands.named(name)!.id] === 1),
       );
     const bits = row.flags.includes("write") ? READ_WRITE : READ;
     if (selectors.some(({ keys }) => keys.includes("*", bits))) return undefined;

@@ -36,7 +36,8 @@ const MAX_INDEXES = 1000;
 const ATOMIC_DELETION_STEPS = 32;
 
 const TEMPORARY_DENIED = new ReplyError(
-  "NOPERM a TEMPORARY index deletes its documents, so it needs read and write access to all keys with its prefixes",
+  "NOPERM a TEMPORARY index deletes its documents, so it needs DEL or FT.DROPINDEX, " +
+    "and read and write access to all keys with its prefixes",
 );
 const CANNOT_DELETE_AT_ONCE = new ReplyError(
   "ERR the documents cannot be deleted at once; run FT.DROPINDEX outside a transaction or a script",

@@ -41,14 +41,21 @@ test.each([
   ["~* +@all -del", "FT.DROPINDEX i DD"],
   ["~* +@all -@search", "FT.SEARCH i *"],
   ["~a:* +@all", "FT.CREATE j TEMPORARY 1 PREFIX 2 a: b: SCHEMA a TAG"],
+  ["~* +@search -@write", "FT.CREATE j TEMPORARY 1 SCHEMA a TAG"],
+  ["~* +ft.create (~a:* +@all)", "FT.CREATE j TEMPORARY 1 SCHEMA a TAG"],
 ])("a user with %s may not run %s, also after its rules were saved", (rules, request) => {
   expect(userWith(rules).ask(request)).toStartWith("-NOPERM");
   const saved = (must("ACL LIST") as string[]).find((line) => line.startsWith("user u "))!;
   expect(userWith(saved.slice("user u ".length)).ask(request)).toStartWith("-NOPERM");
 });
 
-test("a user may create a TEMPORARY index on its own keys", () => {
-  expect(userWith("~a:* +@all").must("FT.CREATE j TEMPORARY 9999 PREFIX 1 a:x SCHEMA a TAG")).toBe("OK");
+test.each(["+@all -@dangerous", "+@search"])("%s may create a TEMPORARY index on its own keys", (rules) => {
+  expect(userWith(`~a:* ${rules}`).must("FT.CREATE j TEMPORARY 9999 PREFIX 1 a:x SCHEMA a TAG")).toBe("OK");
+});
+
+test("a script searches as its caller", () => {
+  const script = "return redis.call('FT.SEARCH', 'i', 'fig', 'NOCONTENT')";
+  expect(userWith("~a:* +@all").must(`EVAL "${script}" 0`)).toEqual([1, "a:1"]);
 });
 
 test("FT.INFO is the same whatever the forbidden keys contain", () => {
