@@ -34,8 +34,8 @@ export class LiveIndex {
   /** Undefined until the first step, which may fail to allocate them. */
   entries: EngineIndex | undefined;
   unready = new UnreadySlots();
-  /** The time of the last search or FT.INFO, on the monotonic clock. */
-  usedAtMs = monotonicMs();
+  /** The start of the idle time, on the monotonic clock. If undefined, the next cron run starts it. */
+  usedAtMs: number | undefined;
   /** The number of times that room was made for the next step. */
   attempts = 0;
   /** Defined from `pause` until the scan continues, on the monotonic clock. */

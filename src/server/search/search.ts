@@ -202,9 +202,12 @@ export class NodeSearch implements Search {
     for (const index of maintenance.all()) {
       const { definition } = index;
       if (definition.idleSeconds === undefined) continue;
-      // A replica does not see the searches on its master, so its idle time starts with its promotion.
-      if (!pauses.allowsLocalDeletions) index.usedAtMs = monotonicMs();
-      if (monotonicMs() - index.usedAtMs <= definition.idleSeconds * 1000) continue;
+      // A replica does not see the searches on its master, and searches may be waiting for an index that is being built.
+      if (!pauses.allowsLocalDeletions || (!index.unready.isEmpty && !index.isOutOfMemory)) {
+        index.usedAtMs = undefined;
+        continue;
+      }
+      if (monotonicMs() - (index.usedAtMs ??= monotonicMs()) <= definition.idleSeconds * 1000) continue;
       index.usedAtMs = monotonicMs();
       if (this.cluster?.expire(definition) === true) continue;
       log.warn(`Dropping the idle TEMPORARY index ${keyText(bytesOf(definition.name))} and its documents`);

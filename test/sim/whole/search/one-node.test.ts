@@ -55,6 +55,17 @@ test("the master drops an idle TEMPORARY index with its documents, and the repli
   });
 });
 
+test("a TEMPORARY index does not expire while a search waits for it", () => {
+  simulate(pickSeed(), async (sim) => {
+    const [master] = await startPair(sim);
+    await master.must("EVAL", "for n = 1, 1000 do redis.call('HSET', n, 'size', n) end", 0);
+    await run(master, "CONFIG SET search-timeout 0");
+    master.process!.readingMs = 10;
+    await run(master, "FT.CREATE i TEMPORARY 1 SCHEMA size NUMERIC");
+    expect(await run(master, "FT.SEARCH i * LIMIT 0 0")).toEqual([1000]);
+  });
+});
+
 test("a search fails with TRYAGAIN if its index is not ready in time, and DD reaches the replica", () => {
   simulate(pickSeed(), async (sim) => {
     const [master, replica] = await startPair(sim);
