@@ -34,7 +34,7 @@ export interface MigrationLayer {
 
 export function createMigration(lower: LowerLayers): MigrationLayer {
   const { config, gates, keys, links, log, memory, role, table } = lower.base;
-  const { clients, logs, tls } = lower.connections;
+  const { clients, tls } = lower.connections;
   const { changes, cron, eviction, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, tracking } = lower.pubsub;
   const { admission, dispatcher, scripting } = lower.execution;
@@ -49,7 +49,6 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
     frame,
     gates,
     keyspace,
-    logs,
     pauses,
     snapshots,
     tls,

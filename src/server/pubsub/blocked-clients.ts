@@ -6,6 +6,7 @@ import { ReplyError, ROLE_CHANGED, UNBLOCKED } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { BlockedOn } from "../connections/client-state.ts";
 import type { ClientConnection } from "../connections/client.ts";
+import type { Logs } from "../connections/logs.ts";
 import type { Pushes } from "./pushes.ts";
 import type { Stats } from "../base/stats.ts";
 
@@ -25,6 +26,7 @@ interface BlockedEntry {
 }
 
 interface BlockedClientsParts {
+  readonly logs: Logs;
   readonly replies: ReplyArena;
   readonly reply: Reply;
   readonly pushes: Pushes;
@@ -81,6 +83,14 @@ export class BlockedClients {
     client.unblock();
     soon(resume);
     return bytes.length;
+  }
+
+  /** Like `unblockWithReply`, for a request that has written meanwhile. The client's next WAIT covers those writes. */
+  unblockAfterWrite(client: ClientConnection, write: (reply: Reply) => void): number {
+    return this.unblockWithReply(client, write, () => {
+      client.recordLogOffsets(this.parts.logs);
+      client.resume();
+    });
   }
 
   /** Implements CLIENT UNBLOCK. Returns false if the client is not blocked or cannot time out. */

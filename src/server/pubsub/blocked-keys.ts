@@ -36,7 +36,6 @@ import {
   NEEDS_WRITES_UNPAUSED,
 } from "../base/gates.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
-import type { Logs } from "../connections/logs.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { BlockedClients } from "./blocked-clients.ts";
 
@@ -71,7 +70,6 @@ interface BlockedKeysParts {
   readonly blockedClients: BlockedClients;
   readonly frame: ExecutionFrame;
   readonly gates: Gates;
-  readonly logs: Logs;
 }
 
 /** The handlers' context, in which a blocked client is served. */
@@ -309,15 +307,7 @@ export class BlockedKeys implements Blocking {
     memory.slot = this.parts.keys.slotOf(key);
     context.begin(client);
     const startUs = monotonicUs();
-    const resume = (): void => {
-      client.recordLogOffsets(this.parts.logs); // the pop counts as this client's write
-      client.resume();
-    };
-    const replyBytes = blockedClients.unblockWithReply(
-      client,
-      (reply) => want.take(context, key, reply),
-      resume,
-    );
+    const replyBytes = blockedClients.unblockAfterWrite(client, (reply) => want.take(context, key, reply));
     context.end(client.database, 0, 0);
     observer.recordUnblocked(client, monotonicUs() - startUs, replyBytes);
   }

@@ -37,7 +37,7 @@ export function createPubSub(lower: LowerLayers): PubSubLayer {
   const pubsub = new NodePubSub({ keys, pushes, replyBarrier });
   const notifications = new Notifications(memory, pubsub, pushes, config);
   const tracking = new KeyTracking({ args, clients, config, feed, gates, pushes, table });
-  const blockedClients = new BlockedClients({ pushes, replies, reply, stats });
+  const blockedClients = new BlockedClients({ logs, pushes, replies, reply, stats });
   const blocking = new BlockedKeys({
     acl,
     args,
@@ -46,7 +46,6 @@ export function createPubSub(lower: LowerLayers): PubSubLayer {
     frame,
     gates,
     keys,
-    logs,
     memory,
     table,
   });

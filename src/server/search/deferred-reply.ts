@@ -29,6 +29,6 @@ export function deferReply(
     },
   });
   return (write) => {
-    if (isWaiting) blockedClients.unblockWithReply(client, write);
+    if (isWaiting) blockedClients.unblockAfterWrite(client, write);
   };
 }

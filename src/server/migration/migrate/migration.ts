@@ -8,7 +8,6 @@ import type { MovingKeys } from "../../../engine/moving-keys.ts";
 import { RequestWriter } from "../../../resp/request-writer.ts";
 import type { Changes } from "../../writes/changes.ts";
 import { type ClientConnection, connectionOf } from "../../connections/client.ts";
-import type { Logs } from "../../connections/logs.ts";
 import type { Gates } from "../../base/gates.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { Snapshots } from "../../persistence/snapshots.ts";
@@ -29,7 +28,6 @@ const SPARE_WRITERS = 4;
 
 interface MigrationParts {
   readonly keyspace: KeyspaceParts;
-  readonly logs: Logs;
   readonly tls: NodeTls;
   readonly changes: Changes;
   readonly gates: Gates;
@@ -119,15 +117,11 @@ export class NodeMigration implements Migration {
   #end({ client, keys }: MigrateJob, database: number, request: MigrateRequest, outcome: Outcome): void {
     const { parts } = this;
     const { error } = outcome;
-    const resume = (): void => {
-      client.recordLogOffsets(parts.logs); // for WAIT, the deletion counts as the client's own write
-      client.resume();
-    };
     parts.frame.run(() => {
       if (error !== undefined) keys.keepUnacknowledged(outcome.acknowledged);
       if (!request.copy) this.#delete(client, database, keys, outcome.acknowledged.length);
       this.#removeFromFlight(keys);
-      if (error === undefined) parts.blockedClients.unblockWithReply(client, (reply) => reply.ok(), resume);
+      if (error === undefined) parts.blockedClients.unblockAfterWrite(client, (reply) => reply.ok());
       else parts.blockedClients.unblockWithError(client, error);
       this.#onKeysSettled();
     });

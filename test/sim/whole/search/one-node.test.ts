@@ -66,6 +66,20 @@ test("a TEMPORARY index does not expire while a search waits for it", () => {
   });
 });
 
+test("WAIT covers the deletions of a DD that takes steps", () => {
+  simulate(pickSeed(), async (sim) => {
+    const [master, replica] = await startPair(sim);
+    await master.must("EVAL", "for n = 1, 6000 do redis.call('HSET', n, 'size', n) end", 0);
+    await run(master, "FT.CREATE i SCHEMA size NUMERIC");
+    master.process!.readingMs = 20;
+    const dropped = run(master, "FT.DROPINDEX i DD");
+    await sim.until("the deletion has begun", async () => Number(await run(replica, "DBSIZE")) < 3000);
+    sim.network.route(master.host, replica.host).cut();
+    await dropped;
+    expect([await run(master, "WAIT 1 100"), await run(master, "DBSIZE")]).toEqual([0, 0]);
+  });
+});
+
 test("a search fails with TRYAGAIN if its index is not ready in time, and DD reaches the replica", () => {
   simulate(pickSeed(), async (sim) => {
     const [master, replica] = await startPair(sim);
