@@ -104,23 +104,26 @@ export class DocumentDeletions implements KeyListener {
     return documents;
   }
 
-  /** Deletes keys of database 0, and propagates a DEL for each. */
+  /** Deletes keys of database 0, and propagates a DEL for each. Throws OUT_OF_MEMORY. */
   delete(documents: readonly string[]): void {
     const { changes, keys, memory, snapshots } = this.parts;
     const { database, slot } = memory;
     this.#isDeleting = true;
-    for (const key of documents.map(bytesOf)) {
-      memory.database = 0;
-      snapshots.prepare(key, true);
-      memory.database = 0;
-      memory.slot = keys.slotOf(key);
-      if (!keys.delete(key)) continue;
-      changes.propagate(0, ["DEL", key]);
-      changes.notify(0, EVENT_DEL, key);
+    try {
+      for (const key of documents.map(bytesOf)) {
+        memory.database = 0;
+        snapshots.prepare(key, true);
+        memory.database = 0;
+        memory.slot = keys.slotOf(key);
+        if (!keys.delete(key)) continue;
+        changes.propagate(0, ["DEL", key]);
+        changes.notify(0, EVENT_DEL, key);
+      }
+    } finally {
+      this.#isDeleting = false;
+      memory.database = database;
+      memory.slot = slot;
     }
-    this.#isDeleting = false;
-    memory.database = database;
-    memory.slot = slot;
   }
 
   /** Deletes the documents in background steps. Call it on a master. */
