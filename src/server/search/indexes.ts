@@ -1,5 +1,6 @@
 // Answers queries from this node's indexes. No answer comes from a slot that is not ready.
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
+import { fullBitmap } from "../../cluster/bus/slot-bitmap.ts";
 import type { Config } from "../../config/config.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Visibility } from "../../engine/search/model.ts";
@@ -16,7 +17,6 @@ import type { LiveIndex } from "./live-index.ts";
 import type { IndexMaintenance } from "./maintenance.ts";
 import { runQuery } from "./query.ts";
 import { statsOf } from "./stats.ts";
-import { allSlots } from "./unready-slots.ts";
 
 /** The steps that a request does before it waits for an index: at least the first number, and within the time. */
 const MIN_EAGER_STEPS = 32;
@@ -39,7 +39,6 @@ interface IndexesParts {
 
 interface Waiter {
   readonly name: string;
-  readonly slots: SlotBitmap | undefined;
   readonly run: () => void;
 }
 
@@ -64,7 +63,7 @@ export class Indexes {
   unreadySlots(name: string): SlotBitmap | undefined {
     const index = this.parts.maintenance.get(name);
     if (index === undefined || this.prepare(name, undefined)) return undefined;
-    return index.entries === undefined || index.hasDueKeys ? allSlots() : index.unready.bitmap;
+    return index.entries === undefined || index.hasDueKeys ? fullBitmap() : index.unready.bitmap;
   }
 
   /**
@@ -101,11 +100,11 @@ export class Indexes {
   }
 
   /**
-   * Calls `run` once, from the background task, when the slots are ready or waiting has become useless. Returns a
+   * Calls `run` once, from the background task, when the index is ready or waiting has become useless. Returns a
    * function that cancels the wait.
    */
-  whenReady(name: string, slots: SlotBitmap | undefined, run: () => void): () => void {
-    const waiter = { name, slots, run };
+  whenReady(name: string, run: () => void): () => void {
+    const waiter = { name, run };
     this.#waiters.add(waiter);
     this.parts.maintenance.get(name)?.resume(); // the background task may evict keys, which a request may not
     this.parts.cron.wake();
@@ -122,8 +121,7 @@ export class Indexes {
       for (const isLate = deadline(AWAITED_STEP_MS); hasWorked && !isLate();) hasWorked = maintenance.step();
     for (const waiter of this.#waiters) {
       const index = maintenance.get(waiter.name);
-      if (index !== undefined && !index.isReady(waiter.slots) && (hasWorked || !index.isOutOfMemory))
-        continue;
+      if (index !== undefined && !index.isReady(undefined) && (hasWorked || !index.isOutOfMemory)) continue;
       this.#waiters.delete(waiter);
       waiter.run();
       return true;

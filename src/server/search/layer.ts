@@ -72,6 +72,7 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     access,
     blockedClients,
     catalog,
+    conditions,
     deletions,
     indexes,
     log,

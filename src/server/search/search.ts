@@ -8,7 +8,7 @@ import type { Log } from "../../io/serving/log.ts";
 import { keyText } from "../../rdb/errors.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import { READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
+import { LOADING, READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Catalog, ChangeSource } from "../../search/catalog.ts";
 import { tombstoneOf } from "../../search/cluster/reconciliation.ts";
@@ -19,6 +19,7 @@ import { checkPaths } from "../../search/documents/paths.ts";
 import { parseSearch } from "../../search/query/parse.ts";
 import { INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../search/results/errors.ts";
 import { writeResults } from "../../search/results/reply.ts";
+import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
 import { connectionOf } from "../connections/client.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
@@ -47,6 +48,7 @@ interface SearchParts {
   readonly access: SearchAccess;
   readonly blockedClients: BlockedClients;
   readonly catalog: Catalog;
+  readonly conditions: Conditions;
   readonly deletions: DocumentDeletions;
   readonly indexes: Indexes;
   readonly log: Log;
@@ -139,9 +141,9 @@ export class NodeSearch implements Search {
 
   search(client: Client, words: readonly string[], reply: Reply): void {
     if (this.cluster?.search(connectionOf(client), words) === true) return;
-    const { blockedClients, indexes, scripting } = this.parts;
+    const { blockedClients, conditions, indexes, scripting } = this.parts;
     const name = words[0]!;
-    // The index, the user and the slots may change while the client waits.
+    // The index and the user's rules may change while the client waits.
     const parse = () => {
       const definition = this.#definition(name);
       const visibility = this.#visibility(client, "ft.search", definition);
@@ -150,18 +152,16 @@ export class NodeSearch implements Search {
     const { request, visibility } = parse();
     const limitMs = indexes.timeLimitMs(request);
     const isOverdue = deadline(limitMs);
-    if (
-      indexes.prepare(name, visibility.slots, client.cannotBlock ? isOverdue : undefined) ||
-      client.cannotBlock
-    )
+    if (indexes.prepare(name, undefined, client.cannotBlock ? isOverdue : undefined) || client.cannotBlock)
       return writeResults(reply, request, indexes.search(name, request, visibility, isOverdue));
 
     const write = (later: Reply): void => {
       if (scripting.busy !== undefined) throw scripting.busy;
+      if (conditions.isLoading) throw LOADING; // a full sync has emptied the catalog
       const current = parse();
       writeResults(later, current.request, indexes.search(name, current.request, current.visibility));
     };
-    const cancel = indexes.whenReady(name, visibility.slots, () => answer(write));
+    const cancel = indexes.whenReady(name, () => answer(write));
     const answer = deferReply(blockedClients, connectionOf(client), limitMs, write, cancel);
   }
 

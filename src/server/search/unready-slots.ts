@@ -2,11 +2,9 @@
 // purged of entries whose keys may be gone, and then scanned for keys. Writes update the index meanwhile.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { addSlot, BITMAP_BYTES, hasSlot, removeSlot } from "../../cluster/bus/slot-bitmap.ts";
+import { addSlot, emptyBitmap, fullBitmap, hasSlot, removeSlot } from "../../cluster/bus/slot-bitmap.ts";
 import { slotAt } from "../../engine/keyspace/databases.ts";
 import type { ScanStep } from "./key-scan.ts";
-
-export const allSlots = (): SlotBitmap => new Uint8Array(BITMAP_BYTES).fill(0xff);
 
 /** One pass over the entries of an index. */
 interface Purge {
@@ -15,7 +13,7 @@ interface Purge {
 }
 
 export class UnreadySlots {
-  readonly bitmap = allSlots();
+  readonly bitmap = fullBitmap();
   #count = SLOT_COUNT;
   /** The first pass may have begun. Slots that become stale meanwhile share the second. */
   readonly #purges: Purge[] = [];
@@ -42,8 +40,7 @@ export class UnreadySlots {
 
   /** Notes that the index may also have entries of keys that are gone. */
   addStale(slots: readonly number[]): void {
-    if (this.#purges.at(-1)?.cursor !== 0)
-      this.#purges.push({ slots: new Uint8Array(BITMAP_BYTES), cursor: 0 });
+    if (this.#purges.at(-1)?.cursor !== 0) this.#purges.push({ slots: emptyBitmap(), cursor: 0 });
     const purge = this.#purges.at(-1)!;
     for (const slot of slots) {
       this.addIncomplete(slot);

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { pickSeed } from "../../../support/random.ts";
 import { keysOf } from "../../../support/search/bare-node.ts";
 import { simulate, type Simulation } from "../../io/simulation.ts";
+import { Connection } from "../connection.ts";
 import { Server } from "../server.ts";
 
 const STANDALONE = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0 };
@@ -61,8 +62,9 @@ test("a TEMPORARY index does not expire while a search waits for it", () => {
     await master.must("EVAL", "for n = 1, 1000 do redis.call('HSET', n, 'size', n) end", 0);
     await run(master, "CONFIG SET search-timeout 0");
     master.process!.readingMs = 10;
-    await run(master, "FT.CREATE i TEMPORARY 1 SCHEMA size NUMERIC");
-    expect(await run(master, "FT.SEARCH i * LIMIT 0 0")).toEqual([1000]);
+    const client = new Connection(sim, master.host);
+    await client.must("FT.CREATE", "i", "TEMPORARY", 1, "SCHEMA", "size", "NUMERIC");
+    expect(await client.must("FT.SEARCH", "i", "*", "LIMIT", 0, 0)).toEqual([1000]);
   });
 });
 
@@ -72,11 +74,12 @@ test("WAIT covers the deletions of a DD that takes steps", () => {
     await master.must("EVAL", "for n = 1, 6000 do redis.call('HSET', n, 'size', n) end", 0);
     await run(master, "FT.CREATE i SCHEMA size NUMERIC");
     master.process!.readingMs = 20;
-    const dropped = run(master, "FT.DROPINDEX i DD");
+    const client = new Connection(sim, master.host);
+    const dropped = client.must("FT.DROPINDEX", "i", "DD");
     await sim.until("the deletion has begun", async () => Number(await run(replica, "DBSIZE")) < 3000);
     sim.network.route(master.host, replica.host).cut();
     await dropped;
-    expect([await run(master, "WAIT 1 100"), await run(master, "DBSIZE")]).toEqual([0, 0]);
+    expect([await client.must("WAIT", 1, 100), await client.must("DBSIZE")]).toEqual([0, 0]);
   });
 });
 

@@ -94,7 +94,16 @@ test("a search waits for a new index, and includes the writes meanwhile", () => 
     pendingWork: 0,
   });
 
+  // A full sync empties the catalog, which must not look like a missing index.
   must("SWAPDB 0 1; SWAPDB 0 1");
+  const [syncing, { isLoadingSync }] = [lineClient(node), node.layers.base.conditions];
+  const id = Number(syncing.must("CLIENT ID"));
+  expect(syncing.ask("FT.SEARCH i *")).toBeUndefined();
+  isLoadingSync.value = true;
+  must(`CLIENT UNBLOCK ${id}`);
+  isLoadingSync.value = false;
+  expect(syncing.takeMessages()).toEqual([expect.stringMatching(/^-LOADING/)]);
+
   const dropped = lineClient(node);
   expect(dropped.ask("FT.SEARCH i *")).toBeUndefined();
   must("FT.DROPINDEX i");
