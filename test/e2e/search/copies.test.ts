@@ -68,6 +68,17 @@ test("only --replace replaces an index of the target, and --match leaves indexes
   expect(await onFirst(single, "FT.SEARCH i * LIMIT 0 0")).toEqual([2]);
 });
 
+test("neither the copy of a TEMPORARY index nor the replacement of one deletes keys", async () => {
+  await onFirst(single, "FT.CREATE t TEMPORARY 86400 SCHEMA n NUMERIC");
+  const file = await saveRdb(scope, single);
+  const { warnings } = await restoreFile(file, single, { replaces: true });
+  expect(warnings).toEqual([expect.stringContaining("index t was created without TEMPORARY 86400")]);
+  const sides = [{ path: file }, { path: await saveRdb(scope, single) }] as const;
+  expect(await verify(...sides, ALL, new RecordingDialogue())).toMatchObject({ ok: true });
+  await onFirst(single, "FT.DROPINDEX t"); // would delete the documents of a TEMPORARY index
+  expect(await single.keyCount()).toBe(2);
+});
+
 test("a target without search needs --skip-unsupported", async () => {
   const file = await saveRdb(scope, single);
   expect(await failureOf(restoreFile(file, redis))).toContain("cannot take the search index i");

@@ -1,5 +1,8 @@
 // Creates the search indexes of a source on the target. Each FT.CREATE goes to one master, which passes it to the
 // others. It gives the definition a new version, so the tombstone of an earlier drop cannot remove it.
+//
+// Nothing here may delete keys. A TEMPORARY index deletes its documents when it is dropped, and when it is idle, as
+// it is on a target that no client uses yet.
 import { Sequence } from "../../../io/clock.ts";
 import { indexesText, indexText } from "../../../rdb/indexes/stored-index.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
@@ -13,6 +16,10 @@ import type { Deployment } from "../deployment.ts";
 import type { SourceIndexes } from "../source/indexes.ts";
 
 const SKIP_HINT = "Pass --skip-unsupported to copy the keys alone.";
+
+/** Returns the arguments of the FT.CREATE that copies an index. */
+export const copiedWords = (definition: IndexDefinition): string[] =>
+  definitionWords({ ...definition, idleSeconds: undefined });
 
 /** Rejects with an OperatorError if a master of the target has no search, or denies it. Writes nothing. */
 export async function requireSearch(target: Deployment, names: readonly string[]): Promise<void> {
@@ -50,7 +57,7 @@ export class TargetIndexes {
   update(): Promise<void> {
     return this.#updates.run(async () => {
       const { definitions } = this.source;
-      const wanted = new Map(definitions.map((one) => [one.name, JSON.stringify(definitionWords(one))]));
+      const wanted = new Map(definitions.map((one) => [one.name, JSON.stringify(copiedWords(one))]));
       const outdated = [...this.#handled.keys()].filter(
         (name) => this.#handled.get(name) !== wanted.get(name),
       );
@@ -72,13 +79,16 @@ export class TargetIndexes {
 
   async #create(master: ConnectedMaster, definition: IndexDefinition): Promise<void> {
     const { name, idleSeconds } = definition;
+    const words = copiedWords(definition).map(bytesOf);
     const send = (): Promise<string | undefined> =>
-      master.ask("FT.CREATE", ...definitionWords(definition).map(bytesOf)).then(() => undefined, refusalOf);
+      master.ask("FT.CREATE", ...words).then(() => undefined, refusalOf);
     let refusal = await send();
     if (refusal?.includes("Index already exists") === true) {
-      if (!this.replaces)
+      // RediSearch cannot drop a TEMPORARY index without its documents, and does not show whether an index is one.
+      const canReplace = master.product === "slotmesh";
+      if (!this.replaces || !canReplace)
         return void this.warnings.add(
-          `The target keeps its own ${indexText(name)}, whose definition may differ. Pass --replace to replace it.`,
+          `The target keeps its own ${indexText(name)}, whose definition may differ.${canReplace ? " Pass --replace to replace it." : ""}`,
         );
       await drop(master, name);
       refusal = await send();
@@ -87,7 +97,7 @@ export class TargetIndexes {
       this.#created.add(name);
       if (idleSeconds !== undefined)
         this.warnings.add(
-          `The ${indexText(name)} is TEMPORARY: the target drops it with its keys after ${idleSeconds} seconds without use.`,
+          `The ${indexText(name)} was created without TEMPORARY ${idleSeconds}, so that the target does not delete the copied keys.`,
         );
     } else if (this.source.skipsUnsupported)
       this.warnings.add(`The ${indexText(name)} is left out: ${master.address} refuses it (${refusal}).`);
@@ -97,7 +107,8 @@ export class TargetIndexes {
 }
 
 async function drop(master: ConnectedMaster, name: string): Promise<void> {
-  await master.ask("FT.DROPINDEX", bytesOf(name)).catch((error: unknown) => {
+  const options = master.product === "slotmesh" ? ["_FORCEKEEPDOCS"] : [];
+  await master.ask("FT.DROPINDEX", bytesOf(name), ...options).catch((error: unknown) => {
     if (!/no such index|unknown index name|index not found/i.test(refusalOf(error))) throw error;
   });
 }

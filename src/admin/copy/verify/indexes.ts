@@ -1,7 +1,7 @@
 // Compares the search indexes of the two sides by name, and by definition if both sides are stored data.
 import { indexText } from "../../../rdb/indexes/stored-index.ts";
-import { definitionWords } from "../../../search/definition/words.ts";
 import type { SourceIndexes } from "../source/indexes.ts";
+import { copiedWords } from "../target/indexes.ts";
 import type { IndexComparison, IndexDifference, Side, SideName } from "./model.ts";
 
 /** The definitions by name. A live side has only the names. Undefined if the side denies FT._LIST. */
@@ -10,7 +10,7 @@ function indexesOf(
   stored: SourceIndexes,
 ): Map<string, string | undefined> | undefined {
   if (masters !== undefined) return indexNames && new Map(indexNames.map((name) => [name, undefined]));
-  return new Map(stored.definitions.map((one) => [one.name, JSON.stringify(definitionWords(one))]));
+  return new Map(stored.definitions.map((one) => [one.name, JSON.stringify(copiedWords(one))]));
 }
 
 export function compareIndexes(
