@@ -49,7 +49,15 @@ const restore: Translation = ([, version, bytes = ""], sink, codec) =>
     unsupported: (error) => sink.unsupported(error),
   });
 
-const drop: Translation = ([name = ""], sink) => sink.remove(name);
+/** Early versions of RediSearch 2.0 send no DEL for the documents, and leave their deletion to the replica. */
+const dropping =
+  (keepsDocuments: RegExp): Translation =>
+  ([name = "", option = ""], sink) => {
+    if (!keepsDocuments.test(option))
+      throw new RdbError(`the ${indexText(name)} is dropped without a DEL for each of its documents`);
+    sink.remove(name);
+  };
+
 const addAlias: Translation = ([alias = ""], sink) => sink.unsupported(unsupportedAlias(alias));
 /** There is never an alias or a dictionary to delete from. */
 const ignore: Translation = () => {};
@@ -58,8 +66,8 @@ const TRANSLATIONS: ReadonlyMap<string, Translation> = new Map<string, Translati
   ["FT._CREATEIFNX", create],
   ["FT._ALTERIFNX", alter],
   ["FT._RESTOREIFNX", restore],
-  ["FT._DROPINDEXIFX", drop],
-  ["FT._DROPIFX", drop],
+  ["FT._DROPINDEXIFX", dropping(/^(?!DD$)/i)],
+  ["FT._DROPIFX", dropping(/KEEPDOCS$/i)],
   ["FT._ALIASADDIFNX", addAlias],
   ["FT.ALIASUPDATE", addAlias],
   ["FT._ALIASDELIFX", ignore],

@@ -147,6 +147,10 @@ test("RediSearch's commands create, extend, restore and drop an index, and can b
   ]);
   expect(() => apply("_FT.SYNUPDATE", "i", "group", "car")).toThrow("search index i: synonyms");
   expect(() => apply("_FT._RESTOREIFNX", "SCHEMA", "26", serialized.slice(0, -1))).toThrow("truncated");
+  expect(() => apply("FT._DROPINDEXIFX", "i", "dd")).toThrow("without a DEL");
+  expect(() => apply("FT._DROPIFX", "i")).toThrow("without a DEL");
+  expect(apply("FT._DROPIFX", "other", "KEEPDOCS")).toHaveLength(1);
+  expect(apply("FT._DROPINDEXIFX", "other")).toHaveLength(1);
   expect(apply("_FT._DROPINDEXIFX", "i", "_FORCEKEEPDOCS")).toEqual([]);
 });
 
