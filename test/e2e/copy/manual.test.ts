@@ -166,7 +166,12 @@ test("the runbook undoes a FLUSHALL on every master, alone or in a transaction o
 
   const [first, second, third] = await Promise.all(cluster.masters.map((master) => master.connect()));
   const [inSecond, inThird] = tagsFor([8000, 16_000]);
+  const indexes = ["a b", "c"];
+  for (const name of indexes) await first!.must("FT.CREATE", name, "PREFIX", 1, name, "SCHEMA", "n", "TAG");
   await first!.mustAll([["flushall", "async"], ["FLUSHALL"]]);
+  // Now only the first AOF has the definitions, up to the records that precede its FLUSHALL.
+  for (const other of [second!, third!])
+    await eventually(async () => Bun.deepEquals(await other.must("FT._LIST"), []));
   await second!.mustAll([["MULTI"], ["DEL", inSecond!], ["FLUSHALL"], ["EXEC"]]);
   await third!.must("EVAL", "redis.call('DEL', KEYS[1]) redis.call('FLUSHALL')", 1, inThird!);
   await cluster.client.must("SET", "rewritten", "new");
@@ -178,6 +183,7 @@ test("the runbook undoes a FLUSHALL on every master, alone or in a transaction o
     if (step.command.includes("cp -a")) await shell(ADD_LATER_FILE);
   }
   expect(await differences(expected, cluster, { ignoredFacts: ["entries read"] })).toEqual([]);
+  expect(((await first!.must("FT._LIST")) as string[]).toSorted()).toEqual(indexes);
   await eventually(async () => {
     const digests = await cluster.onServers("DEBUG", "DIGEST");
     return Bun.deepEquals(digests.slice(0, 3), digests.slice(3));
