@@ -17,7 +17,7 @@ export interface CatalogEntry {
 }
 
 /**
- * `local`: a command or a peer changed the entry on this master, so the change must be logged. `replayed`: the change
+ * `local`: a command or a peer changed the entry on this node, so the change must be logged. `replayed`: the change
  * comes from a file or from the master's stream, or follows from a command that is itself logged.
  */
 export type ChangeSource = "local" | "replayed";

@@ -10,7 +10,7 @@ import { lowerAscii } from "../../resp/ascii.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { LOADING, READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { Catalog, ChangeSource } from "../../search/catalog.ts";
+import type { Catalog } from "../../search/catalog.ts";
 import { tombstoneOf } from "../../search/cluster/reconciliation.ts";
 import { writeInfo } from "../../search/definition/info.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
@@ -72,13 +72,13 @@ export class NodeSearch implements Search {
   create(client: Client, words: readonly string[], reply: Reply): void {
     if (this.cluster?.create(connectionOf(client), words) === true) return;
     const { catalog, indexes } = this.parts;
-    const source = this.#sourceOf(client);
+    this.#requireOwnCatalog(client);
     const name = words[0]!;
     if (catalog.get(name)?.definition !== undefined) throw INDEX_EXISTS;
     const definition = this.parseCreate(client, words);
     // When a solo node joins a cluster, its definition must not replace the cluster's index of that name.
     const version = catalog.nextVersion(name, this.cluster?.isSolo === true ? 0 : nowMs(), randomHex(8));
-    catalog.put({ name, version, definition }, source);
+    catalog.put({ name, version, definition }, "local");
     indexes.prepare(name, undefined);
     reply.ok();
   }
@@ -98,7 +98,7 @@ export class NodeSearch implements Search {
   drop(client: Client, words: readonly string[], reply: Reply): void {
     if (this.cluster?.drop(connectionOf(client), words) === true) return;
     const { blockedClients, catalog, deletions, indexes } = this.parts;
-    const source = this.#sourceOf(client);
+    this.#requireOwnCatalog(client);
     const definition = catalog.get(words[0]!)?.definition;
     if (definition === undefined) throw UNKNOWN_INDEX;
     const visibility = this.parseDrop(client, definition, words);
@@ -108,8 +108,8 @@ export class NodeSearch implements Search {
       : () => ++steps > ATOMIC_DELETION_STEPS;
     const documents = visibility === undefined ? [] : deletions.list(definition, visibility, mustStop);
     if (documents === undefined && client.cannotBlock) throw CANNOT_DELETE_AT_ONCE;
-    if (this.cluster?.hasPeers === true) catalog.put(tombstoneOf(catalog.get(definition.name)!), source);
-    else catalog.forget(definition.name, source);
+    if (this.cluster?.hasPeers === true) catalog.put(tombstoneOf(catalog.get(definition.name)!), "local");
+    else catalog.forget(definition.name, "local");
     if (documents !== undefined) {
       deletions.delete(documents);
       return reply.ok();
@@ -183,10 +183,8 @@ export class NodeSearch implements Search {
   }
 
   /** Throws for a client of a writable replica, whose catalog must stay that of its master. */
-  #sourceOf(client: Client): ChangeSource {
-    if (client.kind === "master") return "replayed";
-    if (this.parts.role.isReplica) throw READ_ONLY_REPLICA;
-    return "local";
+  #requireOwnCatalog(client: Client): void {
+    if (this.parts.role.isReplica && client.kind !== "master") throw READ_ONLY_REPLICA;
   }
 
   /** Call before database 0 is flushed. A replica and the AOF loader repeat the flush, so nothing is logged. */

@@ -119,7 +119,7 @@ test("a replica follows RediSearch, and stops with its data at a definition that
   const untilField = (name: string, text: string): Promise<unknown> =>
     eventually(async () => (await replicationInfo(replica)).get(name)?.includes(text) === true);
 
-  const complete = streamOf("HSET k n 1", "_FT._ALTERIFNX saved SCHEMA ADD n NUMERIC");
+  const complete = streamOf("HSET k n 1", "_FT._ALTERIFNX saved SCHEMA ADD n NUMERIC", create("verbatim").join(" "));
   const open = streamOf(
     "MULTI",
     "_FT._CREATEIFNX brief SCHEMA n NUMERIC",
@@ -128,13 +128,13 @@ test("a replica follows RediSearch, and stops with its data at a definition that
   );
   link!.write(Buffer.concat([complete, open]));
   await untilField("slave_repl_offset", String(complete.length));
-  expect(await namesOf(replica)).toEqual(["saved"]);
+  expect(await namesOf(replica)).toEqual(["saved", "verbatim"]);
   expect(await find(replica, "saved")).toEqual([1, "k"]);
 
   link!.write(streamOf("EXEC", "_FT._CREATEIFNX shapes SCHEMA g GEOSHAPE"));
   await untilField("master_sync_error", "search index saved: FT.CREATE does not support FILTER");
-  expect(await namesOf(replica)).toEqual(["queued", "saved"]);
+  expect(await namesOf(replica)).toEqual(["queued", "saved", "verbatim"]);
   await replica.ok("REPLICAOF", "NO", "ONE");
-  expect(await namesInAof(replica)).toEqual(["queued", "saved"]);
+  expect(await namesInAof(replica)).toEqual(["queued", "saved", "verbatim"]);
   expect(await find(replica, "saved")).toEqual([1, "k"]);
 });
