@@ -2,6 +2,7 @@
 import type { Rdb } from "../../engine/rdb.ts";
 import { nowMs } from "../../io/clock.ts";
 import { DiskError, exists, InputFile } from "../../io/disk.ts";
+import { UnsupportedSearchError } from "../../rdb/indexes/stored-index.ts";
 import type { RdbKey } from "../../rdb/sink.ts";
 import { isOffset, isReplId } from "../../replication/history.ts";
 import {
@@ -19,6 +20,9 @@ import { STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writ
 import type { Config } from "../../config/config.ts";
 import { cannotLoad, describeDataError, isDataError } from "./load-errors.ts";
 import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "./stepped-load.ts";
+
+const SKIP_HINT =
+  "To load the rest, start a server in an empty directory and copy this file into it with 'slotmesh restore --skip-unsupported'";
 
 /** Interval between progress lines in the log. */
 const PROGRESS_INTERVAL_MS = 2000;
@@ -81,6 +85,7 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
       }
     } catch (error) {
       this.close();
+      if (error instanceof UnsupportedSearchError) throw cannotLoad(this.path, `${error.message}. ${SKIP_HINT}`);
       throw isDataError(error) ? cannotLoad(this.path, describeDataError(error)) : error;
     }
     const { keys, expired } = this.loaded;

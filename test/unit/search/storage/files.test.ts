@@ -53,6 +53,7 @@ test("a file with an unsupported definition changes nothing", () => {
   );
   expect(ask("DEBUG RELOAD NOSAVE")).toStartWith("-ERR");
   expect(must("FT._LIST")).toEqual(["i"]);
+  expect(() => loadCopyOf(node)).toThrow(/search index g: .*GEOSHAPE.*restore --skip-unsupported/);
 });
 
 test("a client can neither send a control record nor a command of RediSearch's stream", () => {
