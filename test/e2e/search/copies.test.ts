@@ -15,7 +15,7 @@ import { indexesRecord, rdbWith } from "../../support/search/redisearch-data.ts"
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
-const flags = { "search-timeout": 0 };
+const flags = { "search-timeout": 600_000 }; // also the time for retries in a cluster
 const [single, cluster, redis] = await Promise.all([
   startDeployment(scope, { flags }),
   startDeployment(scope, { masters: 2, flags }),
@@ -25,8 +25,9 @@ const ALL: VerifyOptions = { selection: new Selection() };
 
 const onFirst = async ({ masters }: TestDeployment, line: string): Promise<unknown> =>
   await (await masters[0]!.connect()).must(...line.split(" "));
-const namesOf = async (deployment: TestDeployment): Promise<string[]> =>
-  (await deployment.onMasters("FT._LIST")).map((names) => (names as string[]).toSorted().join(" "));
+/** A master that stalls receives a change after its reply. */
+const untilClusterLists = (...names: string[]): Promise<unknown> =>
+  eventually(async () => Bun.deepEquals(await cluster.onMasters("FT._LIST"), [names, names]));
 
 beforeEach(async () => {
   await Promise.all([single.empty(), cluster.empty(), redis.empty()]);
@@ -39,9 +40,11 @@ test("a backup of a cluster restores an index that was dropped since, and verify
     indexes: 1,
     warnings: [],
   });
+  await untilClusterLists("i");
   const path = join(tempDir(scope), "backup");
   await takeBackup(cluster.target, path);
   await onFirst(cluster, "FT.DROPINDEX i");
+  await untilClusterLists();
   const compare = (): Promise<unknown> =>
     verify({ path }, { server: cluster.target }, ALL, new RecordingDialogue());
   expect(await compare()).toMatchObject({
@@ -50,7 +53,7 @@ test("a backup of a cluster restores an index that was dropped since, and verify
   });
 
   expect(await restoreFile(path, cluster, { replaces: true })).toMatchObject({ indexes: 1 });
-  expect(await namesOf(cluster)).toEqual(["i", "i"]);
+  await untilClusterLists("i");
   expect(await onFirst(cluster, "FT.SEARCH i * LIMIT 0 0")).toEqual([2]);
   expect(await compare()).toMatchObject({ ok: true });
 });
@@ -105,7 +108,7 @@ test("--skip-unsupported leaves out only what slotmesh cannot use of RediSearch'
     expect.stringContaining("search index x"),
     expect.stringContaining("search alias z"),
   ]);
-  expect(await namesOf(cluster)).toEqual(["y", "y"]);
+  await untilClusterLists("y");
 });
 
 test("an import with SCAN names the indexes that it leaves out", async () => {
@@ -116,10 +119,10 @@ test("an import with SCAN names the indexes that it leaves out", async () => {
 test("an import with PSYNC follows the creation and the removal of indexes", async () => {
   const following = new Following(single, cluster);
   await following.copied();
-  expect(await namesOf(cluster)).toEqual(["i", "i"]);
+  await untilClusterLists("i");
   await onFirst(single, "FT.DROPINDEX i");
   await onFirst(single, "FT.CREATE j SCHEMA n NUMERIC");
-  await eventually(async () => (await namesOf(cluster)).join() === "j,j");
+  await untilClusterLists("j");
   await following.finish();
   expect(await onFirst(cluster, "FT.SEARCH j * LIMIT 0 0")).toEqual([2]);
 });

@@ -7,7 +7,7 @@ import { eventually } from "../../support/eventually.ts";
 import { longTest } from "../../support/repetitions.ts";
 
 const scope = fileScope();
-const config = { "cluster-node-timeout": 600_000, "search-timeout": 0 };
+const config = { "cluster-node-timeout": 600_000, "search-timeout": 600_000 };
 const HANDLES = {
   server: () => startServer({ config }),
   "server with a renamed FLUSHALL": () =>

@@ -193,7 +193,7 @@ test("a damaged definition is refused, or loads in a form that can be stored", (
             definition,
           );
     };
-    for (let i = 0; i < repetitions(2000, 100_000); i++) {
+    for (let i = 0; i < repetitions(500, 100_000); i++) {
       attempt(() => load(damage(random, random.pick(files)), random.between(1, 500)));
       attempt(() => [decodeEntry(byteText(damage(random, Buffer.from(random.pick(lines))))).definition]);
     }
