@@ -85,7 +85,8 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
       }
     } catch (error) {
       this.close();
-      if (error instanceof UnsupportedSearchError) throw cannotLoad(this.path, `${error.message}. ${SKIP_HINT}`);
+      if (error instanceof UnsupportedSearchError)
+        throw cannotLoad(this.path, `${error.message}. ${SKIP_HINT}`);
       throw isDataError(error) ? cannotLoad(this.path, describeDataError(error)) : error;
     }
     const { keys, expired } = this.loaded;

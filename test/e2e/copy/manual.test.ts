@@ -48,7 +48,13 @@ beforeAll(async () => {
       masters: 3,
       replicas: 1,
       ports: [8001, 8002, 8003].map((port) => terminal.port(port)),
-      flags: { appendonly: "yes", appendfsync: "always", "aof-timestamp-enabled": "yes", save: "3600 1", "search-timeout": 600_000 },
+      flags: {
+        appendonly: "yes",
+        appendfsync: "always",
+        "aof-timestamp-enabled": "yes",
+        save: "3600 1",
+        "search-timeout": 600_000,
+      },
     }),
     startDeployment(scope, { ports: [terminal.port(7001)] }),
   ]);
@@ -183,7 +189,9 @@ test("the runbook undoes a FLUSHALL on every master, alone or in a transaction o
     if (step.command.includes("cp -a")) await shell(ADD_LATER_FILE);
   }
   expect(await differences(expected, cluster, { ignoredFacts: ["entries read"] })).toEqual([]);
-  await eventually(async () => Bun.deepEquals(((await first!.must("FT._LIST")) as string[]).toSorted(), indexes));
+  await eventually(async () =>
+    Bun.deepEquals(((await first!.must("FT._LIST")) as string[]).toSorted(), indexes),
+  );
   await eventually(async () => {
     const digests = await cluster.onServers("DEBUG", "DIGEST");
     return Bun.deepEquals(digests.slice(0, 3), digests.slice(3));

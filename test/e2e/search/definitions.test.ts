@@ -119,7 +119,11 @@ test("a replica follows RediSearch, and stops with its data at a definition that
   const untilField = (name: string, text: string): Promise<unknown> =>
     eventually(async () => (await replicationInfo(replica)).get(name)?.includes(text) === true);
 
-  const complete = streamOf("HSET k n 1", "_FT._ALTERIFNX saved SCHEMA ADD n NUMERIC", create("verbatim").join(" "));
+  const complete = streamOf(
+    "HSET k n 1",
+    "_FT._ALTERIFNX saved SCHEMA ADD n NUMERIC",
+    create("verbatim").join(" "),
+  );
   const open = streamOf(
     "MULTI",
     "_FT._CREATEIFNX brief SCHEMA n NUMERIC",
