@@ -1,5 +1,6 @@
 // Index definitions after a power loss.
 import { expect } from "bun:test";
+import type { Simulation } from "../../io/simulation.ts";
 import type { Server } from "../server.ts";
 import { scenario, start, startCluster, startStandalone } from "../steps.ts";
 import { CREATE, run } from "./cluster/steps.ts";
@@ -7,18 +8,18 @@ import { CREATE, run } from "./cluster/steps.ts";
 const DURABLE = { appendonly: "yes", appendfsync: "always" };
 
 /** Returns the indexes that a server finds on its disk. */
-async function namesAfterRestart(server: Server): Promise<unknown> {
-  return await run(await start(server.sim, server), "FT._LIST");
+async function namesAfterRestart(sim: Simulation, server: Server): Promise<unknown> {
+  return await run(await start(sim, server), "FT._LIST");
 }
 
 scenario("with appendfsync always, an acknowledged change of an index survives", async (sim) => {
   const server = await startStandalone(sim, 1, DURABLE);
   await run(server, CREATE);
   server.losePower();
-  expect(await namesAfterRestart(server)).toEqual(["i"]);
+  expect(await namesAfterRestart(sim, server)).toEqual(["i"]);
   await run(server, "FT.DROPINDEX i");
   server.losePower();
-  expect(await namesAfterRestart(server)).toEqual([]);
+  expect(await namesAfterRestart(sim, server)).toEqual([]);
 });
 
 scenario("in a cluster, every master has synced a new index before the reply", async (sim) => {
@@ -26,7 +27,7 @@ scenario("in a cluster, every master has synced a new index before the reply", a
   await run(servers[0]!, CREATE);
   for (const server of servers) server.losePower();
   for (const server of servers) {
-    expect(await namesAfterRestart(server)).toEqual(["i"]);
+    expect(await namesAfterRestart(sim, server)).toEqual(["i"]);
     server.losePower(); // the next server must not get the index from this one
   }
 });
@@ -36,5 +37,5 @@ scenario("the first base of an AOF has the indexes of a server without keys", as
   await run(server, CREATE);
   await run(server, "DEBUG RELOAD");
   server.losePower();
-  expect(await namesAfterRestart(server)).toEqual(["i"]);
+  expect(await namesAfterRestart(sim, server)).toEqual(["i"]);
 });
