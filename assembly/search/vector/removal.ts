@@ -1,5 +1,5 @@
 // Removes a node from an HNSW graph, and repairs each level by linking the node's former neighbours to each other.
-// A removal allocates nothing, and computes at most 2 × (2M)² distances per level.
+// A removal never disconnects a level, allocates nothing, and computes at most 2 × (2M)² distances per level.
 import { VECTOR_L2 } from "../../abi";
 import { Graph } from "./graph";
 import { Links, MAX_LINKS } from "./links";
@@ -42,11 +42,7 @@ function nextEntry(graph: Graph, entry: u32): u32 {
     const links = graph.links(entry, level);
     if (links.count != 0) return links.at(0);
   }
-  if (graph.linkedCount == 1) return NO_NODE;
-  // The graph is disconnected, which happens only if a repair found no node with room.
-  let node: u32 = 0;
-  while (node == entry || graph.vertex(node).levels == 0) node++;
-  return node;
+  return NO_NODE;
 }
 
 /** Reconnects the orphans, and then gives each about one link for the one it lost, which keeps the mean degree. */
@@ -54,6 +50,7 @@ function repair(graph: Graph, orphans: Links, level: u32): void {
   findGroups(graph, orphans, level);
   memory.fill(RELINKED, 0, orphans.count);
   for (let i: u32 = 0; i < orphans.count; i++) linkToNearest(graph, orphans, i, level, Goal.JoinGroups);
+  for (let i: u32 = 1; i < orphans.count; i++) joinFirstGroup(graph, orphans, i, level);
   for (let i: u32 = 0; i < orphans.count; i++) {
     if (graph.links(orphans.at(i), level).count < graph.minLinks())
       linkToNearest(graph, orphans, i, level, Goal.AddLink);
@@ -79,6 +76,31 @@ function mergeGroups(count: u32, a: u32, b: u32): void {
   const merged = load<u8>(GROUPS + b);
   if (kept == merged) return;
   for (let at = GROUPS; at < GROUPS + count; at++) if (load<u8>(at) == merged) store<u8>(at, kept);
+}
+
+/** Joins the groups that remain because their orphans have no room. */
+function joinFirstGroup(graph: Graph, orphans: Links, index: u32, level: u32): void {
+  if (!meetsGoal(Goal.JoinGroups, 0, index)) return;
+  const a = findRoom(graph, orphans.at(0), level);
+  const b = findRoom(graph, orphans.at(index), level);
+  if (a != b && !graph.links(a, level).has(b)) graph.link(a, b, level);
+  mergeGroups(orphans.count, 0, index);
+}
+
+/** Follows a path from `start` to a node that has room for a link, and returns that node. */
+function findRoom(graph: Graph, start: u32, level: u32): u32 {
+  graph.clearMarks();
+  let node = start;
+  while (!graph.hasRoom(node, level)) {
+    graph.visit(node);
+    const links = graph.links(node, level);
+    let i: u32 = 0;
+    while (i < links.count && graph.isVisited(links.at(i))) i++;
+    if (i < links.count) node = links.at(i);
+    // All neighbours are on the path, so each link is part of a cycle.
+    else graph.unlink(node, links.at(0), level);
+  }
+  return node;
 }
 
 /** Links the orphan at `index` to the nearest orphan that has room and meets the goal, if there is one. */

@@ -45,6 +45,17 @@ test("recall survives the replacement of all documents, and the removal of most"
     expectHealthy(index, draw);
   }));
 
+test("a sliding window over separate clusters leaves no node unreachable", () =>
+  seeded((random) => {
+    const index = new TestVectors({ dimensions: 32, m: 4, efConstruction: 16 });
+    for (let cluster = 0, doc = 0; cluster < 60; cluster++) {
+      const draw = clustered(random, { dimensions: 32, count: 1, spread: 0.1 });
+      for (let i = 0; i < 40; i++) index.set(doc++ % 400, draw());
+      index.check();
+      expect(index.unreachable()).toBe(0);
+    }
+  }));
+
 test("equal and non-finite vectors do not trap a search", () =>
   seeded((random) => {
     const [index, draw] = [new TestVectors(), drawFrom(random)];
