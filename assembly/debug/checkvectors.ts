@@ -2,7 +2,7 @@
 import { equal } from "../base/bytes";
 import { Graph } from "../search/vector/graph";
 import { VectorIndex } from "../search/vector/index";
-import { isFiniteVector } from "../search/vector/kernels";
+import { squaredLength } from "../search/vector/kernels";
 import { NO_NODE, VectorStore } from "../search/vector/store";
 
 export function checkVectorIndex(index: VectorIndex): void {
@@ -28,7 +28,7 @@ function checkGraph(graph: Graph): void {
     const vertex = graph.vertex(node);
     assert(vertex.next < vectors.count && graph.vertex(vertex.next).previous == node, "broken ring of twins");
     assert((vertex.upperLinks != 0) == vertex.levels > 1, "wrong upper links");
-    if (!isFiniteVector(vectors.vector(node), vectors.vectorBytes)) findable++;
+    if (!isFinite(squaredLength(vectors.vector(node), vectors.vectorBytes))) findable++;
     if (vertex.levels == 0) continue;
     linked++;
     findable += 1 + countTwins(graph, node);

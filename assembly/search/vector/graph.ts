@@ -3,15 +3,16 @@
 //
 // - Every link has a reverse link, so a removal finds all references to a node without a search or an allocation.
 // - Of equal vectors ("twins"), only one has links. Many copies would otherwise fill each other's links.
-// - Links are chosen by L2 distance under every metric. For normalized vectors, that is the order of COSINE and IP.
-//   For other vectors, IP would link every node to the few longest ones.
+// - Links are chosen by L2 distance under every metric. For IP, it is the distance between the inverted vectors
+//   x / |x|², which links the long vectors that IP prefers to each other. For normalized vectors, these distances
+//   have the order of COSINE and IP.
 //
 //   | Graph | vertices: Column | baseLinks: Column | marks: Column |
 //
 //   vertices   by node: a `Vertex`
 //   baseLinks  by node: the `Links` of level 0
 //   marks      by node: the number of the last walk that visited it
-import { VECTOR_L2 } from "../../abi";
+import { VECTOR_IP, VECTOR_L2 } from "../../abi";
 import { alloc, free, sizeOf } from "../../heap/heap";
 import { Column } from "../column";
 import { distanceBetween } from "./kernels";
@@ -33,6 +34,8 @@ export class Vertex extends Ring {
   upperLinks: usize;
   /** In a document's first node: the number of the last walk that found the document. */
   documentMark: u32;
+  /** 1 / |x|², limited to a finite positive number. */
+  inversion: f32;
 }
 
 @unmanaged
@@ -89,8 +92,19 @@ export class Graph {
     return this.links(node, level).count < this.maxLinks();
   }
 
+  /** Returns the length of a link between two nodes. */
   distance(a: u32, b: u32): f32 {
-    return distanceBetween(VECTOR_L2, this.store.vector(a), this.store.vector(b), this.store.vectorBytes);
+    const vectors = this.store;
+    const distance = distanceBetween(VECTOR_L2, vectors.vector(a), vectors.vector(b), vectors.vectorBytes);
+    return vectors.metric == VECTOR_IP ? this.invert(distance, a, b) : distance;
+  }
+
+  /** Like `distance` for each u32 at `nodes`. Writes the results like `VectorStore.measure`. */
+  measure(from: u32, nodes: usize, count: u32, distances: usize): void {
+    this.store.measure(VECTOR_L2, this.store.vector(from), nodes, count, distances);
+    if (this.store.metric != VECTOR_IP) return;
+    for (let at: u32 = 0; at < count << 2; at += 4)
+      store<f32>(distances + at, this.invert(load<f32>(distances + at), from, load<u32>(nodes + at)));
   }
 
   link(a: u32, b: u32, level: u32): void {
@@ -165,6 +179,7 @@ export class Graph {
   /** Gives node `from` the number of the removed node `to`. */
   renumber(from: u32, to: u32): void {
     this.transferLevels(from, to);
+    this.vertex(to).inversion = this.vertex(from).inversion;
     replaceInRing(this.vertices(), from, to);
   }
 
@@ -188,6 +203,11 @@ export class Graph {
 
   @inline vertices(): Column {
     return this.column(0);
+  }
+
+  /** Converts the squared distance between two nodes to that between their inverted vectors. */
+  @inline private invert(distance: f32, a: u32, b: u32): f32 {
+    return <f32>(<f64>distance * this.vertex(a).inversion * this.vertex(b).inversion);
   }
 
   @inline private baseLinks(): Column {

@@ -1,10 +1,9 @@
 // Adds a node to an HNSW graph. An insertion never disconnects a level, and never fails: without memory for a queue
 // or for upper levels, the node only gets worse links.
-import { VECTOR_L2 } from "../../abi";
 import { equal } from "../../base/bytes";
 import { murmur64 } from "../../base/murmur";
 import { Graph, Vertex } from "./graph";
-import { isFiniteVector } from "./kernels";
+import { squaredLength } from "./kernels";
 import { Links, MAX_LINKS } from "./links";
 import { Candidate, Candidates } from "./queue";
 import { joinRing, startRing } from "./ring";
@@ -27,13 +26,15 @@ export function insertNode(graph: Graph, node: u32): void {
   memory.fill(changetype<usize>(graph.vertex(node)), 0, offsetof<Vertex>());
   startRing(graph.vertices(), node);
   const vector = graph.store.vector(node);
-  if (!isFiniteVector(vector, graph.store.vectorBytes)) return;
+  const square = squaredLength(vector, graph.store.vectorBytes);
+  if (!isFinite(square)) return;
+  graph.vertex(node).inversion = <f32>min(max(1 / square, 1e-30), 1e30);
   if (graph.entry == NO_NODE) {
     graph.addLevels(node, 1);
     graph.entry = node;
     return;
   }
-  const walk = Walk.towards(graph, VECTOR_L2, vector);
+  const walk = Walk.towards(graph, vector, node);
   findCandidates(walk, 0);
   const nearest = Candidates.id(walk.result(0));
   if (equal(vector, graph.store.vector(nearest), graph.store.vectorBytes))
@@ -98,7 +99,7 @@ function tryLink(graph: Graph, node: u32, candidate: Candidate, level: u32): voi
   const other = Candidates.id(candidate);
   if (!graph.hasRoom(other, level)) {
     const links = graph.links(other, level);
-    graph.store.measure(VECTOR_L2, graph.store.vector(other), links.nodes(), links.count, LENGTHS);
+    graph.measure(other, links.nodes(), links.count, LENGTHS);
     const redundant = longestRedundantLink(graph, links, level, Candidates.distance(candidate));
     if (redundant != NO_NODE) graph.unlink(other, redundant, level);
     else if (graph.links(node, level).count == 0) divertShortestLink(graph, other, node, level);

@@ -38,12 +38,8 @@ export function prepareVector(metric: u32, vector: usize, bytes: u32): void {
   for (let at = vector; at < vector + bytes; at += 4) store<f32>(at, <f32>(scale * load<f32>(at)));
 }
 
-export function isFiniteVector(vector: usize, bytes: u32): bool {
-  return isFinite(squaredLength(vector, bytes));
-}
-
-/** The square of a finite f32 neither overflows nor underflows in an f64. */
-function squaredLength(vector: usize, bytes: u32): f64 {
+/** The result is finite if all components are: the square of an f32 neither overflows nor underflows in an f64. */
+export function squaredLength(vector: usize, bytes: u32): f64 {
   let sum: f64 = 0;
   for (let at = vector; at < vector + bytes; at += 4) sum += <f64>load<f32>(at) * load<f32>(at);
   return sum;

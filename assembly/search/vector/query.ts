@@ -65,7 +65,7 @@ export function searchGraph(
 ): i32 {
   const vectors = graph.store;
   if (vectors.count > MAX_SCANNED_VECTORS && ef < vectors.count >> 3 && graph.entry != NO_NODE) {
-    const walk = Walk.towards(graph, vectors.metric, query);
+    const walk = Walk.towards(graph, query, NO_NODE);
     const status = findDocuments(walk, max(ef, 1), accepts, isOverdue);
     for (let i: u32 = 0; status == VECTOR_DONE && i < walk.resultCount(); i++)
       offer(Candidates.id(walk.result(i)), Candidates.distance(walk.result(i)));

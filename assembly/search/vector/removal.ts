@@ -1,6 +1,5 @@
 // Removes a node from an HNSW graph, and repairs each level by linking the node's former neighbours to each other.
 // A removal never disconnects a level, allocates nothing, and computes at most 2 × (2M)² distances per level.
-import { VECTOR_L2 } from "../../abi";
 import { Graph } from "./graph";
 import { Links, MAX_LINKS } from "./links";
 import { leaveRing } from "./ring";
@@ -115,7 +114,7 @@ function linkToNearest(graph: Graph, orphans: Links, index: u32, level: u32, goa
     if (graph.hasRoom(other, level) && !graph.links(node, level).has(other)) partners.add(other);
   }
   if (partners.count == 0) return;
-  graph.store.measure(VECTOR_L2, graph.store.vector(node), partners.nodes(), partners.count, DISTANCES);
+  graph.measure(node, partners.nodes(), partners.count, DISTANCES);
   const partner = partners.nearest(DISTANCES);
   graph.link(node, partner, level);
   const partnerIndex = orphans.indexOf(partner);

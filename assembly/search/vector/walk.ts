@@ -3,9 +3,9 @@
 // so only one walk exists at a time.
 import { Scratch } from "../../heap/scratch";
 import { Graph } from "./graph";
-import { distanceBetween } from "./kernels";
 import { MAX_LINKS } from "./links";
 import { Candidate, Candidates, Queue } from "./queue";
+import { NO_NODE } from "./store";
 
 /** The paper's greedy descent, of width 1, ends in a wrong cluster too often for a narrow search to recover. */
 const DESCENT_WIDTH: u32 = 4;
@@ -21,8 +21,9 @@ const DISTANCES: usize = memory.data(MAX_LINKS << 2, 16);
 @unmanaged
 export class Walk {
   graph: Graph;
-  metric: u32;
   target: usize;
+  /** In an insertion, the target's node: the walk then measures the lengths of links. In a query, NO_NODE. */
+  targetNode: u32;
   level: u32;
   /** The number of results to keep. */
   width: u32;
@@ -35,11 +36,11 @@ export class Walk {
   isOutOfMemory: bool;
 
   /** Returns the walk for a target vector. The graph must have an entry. Call `end` afterwards. */
-  static towards(graph: Graph, metric: u32, target: usize): Walk {
+  static towards(graph: Graph, target: usize, targetNode: u32): Walk {
     const walk = changetype<Walk>(memory.data(offsetof<Walk>(), 8));
     walk.graph = graph;
-    walk.metric = metric;
     walk.target = target;
+    walk.targetNode = targetNode;
     walk.visits = 0;
     walk.isOutOfMemory = false;
     return walk;
@@ -47,12 +48,10 @@ export class Walk {
 
   /** Descends to `level`, and makes the nearest node on the way the only node of the first step. */
   begin(level: u32, width: u32): void {
-    const vectors = this.graph.store;
     const entry = this.graph.entry;
-    let start = Candidates.of(
-      distanceBetween(this.metric, this.target, vectors.vector(entry), vectors.vectorBytes),
-      entry,
-    );
+    store<u32>(NODES, entry);
+    this.measure(1);
+    let start = this.visited(0);
     for (let upper = this.graph.vertex(entry).levels - 1; upper > level; upper--) {
       this.restart(start, upper, DESCENT_WIDTH);
       this.findNodes(u32.MAX_VALUE);
@@ -145,8 +144,15 @@ export class Walk {
       store<u32>(NODES + (count << 2), neighbour);
       count += u32(graph.visit(neighbour));
     }
-    graph.store.prefetch(NODES, count);
-    graph.store.measure(this.metric, this.target, NODES, count, DISTANCES);
+    this.measure(count);
+  }
+
+  /** Makes the first `count` of NODES the last step. */
+  private measure(count: u32): void {
+    const vectors = this.graph.store;
+    vectors.prefetch(NODES, count);
+    if (this.targetNode == NO_NODE) vectors.measure(vectors.metric, this.target, NODES, count, DISTANCES);
+    else this.graph.measure(this.targetNode, NODES, count, DISTANCES);
     this.stepCount = count;
     this.visits += count;
   }

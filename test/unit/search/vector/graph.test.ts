@@ -31,6 +31,18 @@ test.each(["L2", "IP", "COSINE"] as const)("%s finds the nearest documents, also
   }),
 );
 
+test("IP finds the nearest documents among vectors of very different lengths", () =>
+  seeded((random) => {
+    const index = new TestVectors({ metric: "IP", dimensions: 32 });
+    const draw = clustered(random, { dimensions: 32, count: 20, spread: 1 });
+    index.fill(COUNT, (doc) => {
+      const scale = doc === 0 ? 0 : Math.exp(normalVector(random, 1)[0]!);
+      return draw().map((x) => x * scale);
+    });
+    for (let doc = 1; doc < COUNT; doc += 4) index.remove(doc);
+    expectHealthy(index, draw);
+  }));
+
 test("recall survives the replacement of all documents, and the removal of most", () =>
   seeded((random) => {
     const index = new TestVectors();
