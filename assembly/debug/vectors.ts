@@ -8,7 +8,7 @@ export { checkVectorIndex } from "./checkvectors";
 /** The state of the current search. Callbacks have no closures. */
 let offersEnd: usize = 0;
 let docModulus: u32 = 1;
-let isLate = false;
+let stepsLeft: f64 = 0;
 
 export function createVectors(
   algorithm: u32,
@@ -42,19 +42,19 @@ export function searchVectors(
   query: usize,
   ef: u32,
   modulus: u32,
-  isOverdue: bool,
+  maxSteps: f64,
   offers: usize,
 ): i32 {
   offersEnd = offers;
   docModulus = modulus;
-  isLate = isOverdue;
+  stepsLeft = maxSteps;
   index.prepareQuery(query);
   const status = index.search(
     query,
     ef,
     (doc: u32): bool => doc % docModulus == 0,
     writeOffer,
-    (): bool => isLate,
+    (steps: u32): bool => (stepsLeft -= steps) >= 0,
   );
   return status < 0 ? status : <i32>((offersEnd - offers) >> 3);
 }

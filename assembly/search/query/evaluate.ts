@@ -110,8 +110,9 @@ function hasValue(run: Run, node: Node, record: DocumentRecord): bool {
 
 /** Returns a document's distance from a vector, or NaN if it has no vector in the field. */
 export function distanceFrom(run: Run, field: u32, vector: usize, document: Document): f32 {
-  run.spend(run.index.field(field).dimensions >> 6);
-  return run.index.field(field).vectors().distance(idOf(document.item), vector);
+  const vectors = run.index.field(field).vectors();
+  const doc = idOf(document.item);
+  return run.spend(vectors.stepsOf(doc)) ? vectors.distance(doc, vector) : NaN;
 }
 
 /** Returns NaN if the document does not match. */

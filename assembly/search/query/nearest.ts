@@ -34,7 +34,7 @@ export function findNearest(run: Run): void {
   vectors.prepareQuery(vector);
   if (hasFewCandidates(run, ef)) return visitCandidates(run, measure);
   current = run;
-  if (vectors.search(vector, ef, accepts, offer, isOverdue) == VECTOR_NO_MEMORY) run.fail(SEARCH_NO_MEMORY);
+  if (vectors.search(vector, ef, accepts, offer, spend) == VECTOR_NO_MEMORY) run.fail(SEARCH_NO_MEMORY);
 }
 
 /** Returns true if it is cheaper to measure each candidate of the filter than to search the vector index. */
@@ -77,6 +77,6 @@ function offer(doc: u32, distance: f32): void {
   keep(current, current.index.document(doc), distance);
 }
 
-function isOverdue(): bool {
-  return !current.poll();
+function spend(steps: u32): bool {
+  return current.spend(steps);
 }

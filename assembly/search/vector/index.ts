@@ -6,7 +6,7 @@ import { DefragBudget, RELOCATED } from "../../kinds/relocation";
 import { Graph } from "./graph";
 import { insertNode } from "./insertion";
 import { prepareVector } from "./kernels";
-import { Accepts, IsOverdue, Offer, scanStore, searchGraph } from "./query";
+import { Accepts, Offer, Spend, scanStore, searchGraph } from "./query";
 import { removeNode } from "./removal";
 import { NO_NODE, VectorStore } from "./store";
 
@@ -60,7 +60,7 @@ export class VectorIndex {
     this.shrink();
   }
 
-  @inline has(doc: u32): bool {
+  @inline private has(doc: u32): bool {
     return this.store.firstNode(doc) != NO_NODE;
   }
 
@@ -69,7 +69,7 @@ export class VectorIndex {
     return this.store.count;
   }
 
-  /** Converts a query vector, in place, to the form that `distance`, `search` and `scan` expect. */
+  /** Converts a query vector, in place, to the form that `distance` and `search` expect. */
   prepareQuery(query: usize): void {
     prepareVector(this.store.metric, query, this.store.vectorBytes);
   }
@@ -79,18 +79,18 @@ export class VectorIndex {
     return this.has(doc) ? this.store.leastDistance(query, this.store.firstNode(doc)) : NaN;
   }
 
-  /**
-   * Offers at least `ef` near documents, or all accepted ones if there are fewer: each once, in no order. The
-   * callbacks may call only `has` and `distance`. Returns a status (query.ts).
-   */
-  search(query: usize, ef: u32, accepts: Accepts, offer: Offer, isOverdue: IsOverdue): i32 {
-    if (!this.hasGraph()) return this.scan(query, accepts, offer, isOverdue);
-    return searchGraph(this.graph(), query, ef, accepts, offer, isOverdue);
+  /** Returns the work of `distance`. */
+  stepsOf(doc: u32): u32 {
+    return this.store.steps(this.store.countOf(doc));
   }
 
-  /** Like `search`, but offers every accepted document. */
-  scan(query: usize, accepts: Accepts, offer: Offer, isOverdue: IsOverdue): i32 {
-    return scanStore(this.store, query, accepts, offer, isOverdue);
+  /**
+   * Offers at least `ef` near documents, or all accepted ones if there are fewer: each once, in no order. The
+   * callbacks may call only `stepsOf` and `distance`. Returns a status (query.ts).
+   */
+  search(query: usize, ef: u32, accepts: Accepts, offer: Offer, spend: Spend): i32 {
+    if (!this.hasGraph()) return scanStore(this.store, query, accepts, offer, spend);
+    return searchGraph(this.graph(), query, ef, accepts, offer, spend);
   }
 
   /** Frees a part of the index, which is then unusable. Returns true once everything is freed, this record too. */

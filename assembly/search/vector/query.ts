@@ -13,12 +13,11 @@ const NEEDS_SCAN = 1;
 
 export type Accepts = (doc: u32) => bool;
 export type Offer = (doc: u32, distance: f32) => void;
-export type IsOverdue = () => bool;
+/** Accounts for steps of work (`VectorStore.steps`). Returns false if the search must stop. */
+export type Spend = (steps: u32) => bool;
 
 /** Up to this number of vectors, a search is exact. */
 const MAX_SCANNED_VECTORS: u32 = 1000;
-/** The number of vectors between two calls of `isOverdue`. */
-const POLL_INTERVAL: u32 = 4096;
 const BATCH_NODES: u32 = 256;
 const BATCH: usize = memory.data(offsetof<Links>() + (BATCH_NODES << 2), 4);
 const DISTANCES: usize = memory.data(BATCH_NODES << 2, 16);
@@ -29,19 +28,20 @@ export function scanStore(
   query: usize,
   accepts: Accepts,
   offer: Offer,
-  isOverdue: IsOverdue,
+  spend: Spend,
 ): i32 {
   const batch = changetype<Links>(BATCH);
   batch.count = 0;
   for (let node: u32 = 0; node < vectors.count; node++) {
-    if (node % POLL_INTERVAL == POLL_INTERVAL - 1 && isOverdue()) return VECTOR_OVERDUE;
     const owner = vectors.owner(node);
     if (owner.next == node) {
       if (accepts(owner.doc)) batch.add(node);
       if (batch.count == BATCH_NODES) offerBatch(vectors, query, batch, offer);
     } else if (vectors.firstNode(owner.doc) == node && accepts(owner.doc)) {
       offer(owner.doc, vectors.leastDistance(query, node));
+      if (!spend(vectors.steps(vectors.countOf(owner.doc)))) return VECTOR_OVERDUE;
     }
+    if ((node + 1) % BATCH_NODES == 0 && !spend(vectors.steps(BATCH_NODES))) return VECTOR_OVERDUE;
   }
   offerBatch(vectors, query, batch, offer);
   return VECTOR_DONE;
@@ -61,24 +61,24 @@ export function searchGraph(
   ef: u32,
   accepts: Accepts,
   offer: Offer,
-  isOverdue: IsOverdue,
+  spend: Spend,
 ): i32 {
   const vectors = graph.store;
   if (vectors.count > MAX_SCANNED_VECTORS && ef < vectors.count >> 3 && graph.entry != NO_NODE) {
     const walk = Walk.towards(graph, query, NO_NODE);
-    const status = findDocuments(walk, max(ef, 1), accepts, isOverdue);
+    const status = findDocuments(walk, max(ef, 1), accepts, spend);
     for (let i: u32 = 0; status == VECTOR_DONE && i < walk.resultCount(); i++)
       offer(Candidates.id(walk.result(i)), Candidates.distance(walk.result(i)));
     walk.end();
     if (status != NEEDS_SCAN) return status;
   }
-  return scanStore(vectors, query, accepts, offer, isOverdue);
+  return scanStore(vectors, query, accepts, offer, spend);
 }
 
 /** The walk passes through the nodes of rejected documents, so a filter cannot cut the graph into pieces. */
-function findDocuments(walk: Walk, ef: u32, accepts: Accepts, isOverdue: IsOverdue): i32 {
+function findDocuments(walk: Walk, ef: u32, accepts: Accepts, spend: Spend): i32 {
   const maxVisits = walk.graph.store.count >> 1;
-  let pollAt = POLL_INTERVAL;
+  let paidVisits: u32 = 0;
   walk.begin(0, ef);
   do {
     for (let i: u32 = 0; i < walk.stepCount; i++) {
@@ -88,10 +88,9 @@ function findDocuments(walk: Walk, ef: u32, accepts: Accepts, isOverdue: IsOverd
       keepTwins(walk, candidate, accepts);
     }
     if (walk.isOutOfMemory) return VECTOR_NO_MEMORY;
+    if (!spend(walk.graph.store.steps(walk.visits - paidVisits))) return VECTOR_OVERDUE;
+    paidVisits = walk.visits;
     if (walk.visits > maxVisits) return NEEDS_SCAN;
-    if (walk.visits < pollAt) continue;
-    if (isOverdue()) return VECTOR_OVERDUE;
-    pollAt = walk.visits + POLL_INTERVAL;
   } while (walk.step());
   return walk.isFull() ? VECTOR_DONE : NEEDS_SCAN;
 }
@@ -120,5 +119,6 @@ function keepDocument(walk: Walk, node: u32, distance: f32, accepts: Accepts): v
     vertex.documentMark = graph.mark;
   }
   if (!accepts(owner.doc)) return;
+  if (hasSeveral) walk.visits += graph.store.countOf(owner.doc);
   walk.keep(Candidates.of(hasSeveral ? graph.store.leastDistance(walk.target, node) : distance, owner.doc));
 }

@@ -69,6 +69,20 @@ export class VectorStore {
     return false;
   }
 
+  /** Returns the number of a document's vectors. */
+  countOf(doc: u32): u32 {
+    const first = this.firstNode(doc);
+    if (first == NO_NODE) return 0;
+    let count: u32 = 1;
+    for (let node = this.owner(first).next; node != first; node = this.owner(node).next) count++;
+    return count;
+  }
+
+  /** Returns the work of comparing `count` vectors, in steps of some tens of nanoseconds. */
+  @inline steps(count: u32): u32 {
+    return count * (1 + (this.vectorBytes >> 8));
+  }
+
   /** Returns the distance to the nearest vector of the document that has `member`. */
   leastDistance(target: usize, member: u32): f32 {
     let least: f32 = Infinity;

@@ -14,7 +14,7 @@ interface VectorExports {
     query: number,
     ef: number,
     modulus: number,
-    isOverdue: boolean,
+    maxSteps: number,
     offers: number,
   ): number;
   checkVectorIndex(index: number): void;
@@ -36,7 +36,8 @@ export interface Neighbour {
 export interface SearchOptions {
   /** Only documents whose ids are multiples of this number are accepted. */
   readonly modulus?: number;
-  readonly isOverdue?: boolean;
+  /** The work after which the search is overdue. */
+  readonly maxSteps?: number;
 }
 
 const DEFAULTS: VectorLayout = { algorithm: "HNSW", metric: "L2", dimensions: 8, m: 8, efConstruction: 40 };
@@ -98,14 +99,14 @@ export class TestVectors {
   search(
     query: Float32Array,
     ef: number,
-    { modulus = 1, isOverdue = false }: SearchOptions = {},
+    { modulus = 1, maxSteps = Infinity }: SearchOptions = {},
   ): Neighbour[] {
     const length = this.wasm.searchVectors(
       this.address,
       this.#write([query]),
       ef,
       modulus,
-      isOverdue,
+      maxSteps,
       this.#output,
     );
     if (length < 0) throw new Error(`search status ${length}`);

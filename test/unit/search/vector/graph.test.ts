@@ -118,12 +118,21 @@ test("the same writes give the same approximate results", () =>
     expect(first).toEqual(second!);
   }));
 
-test("only a long search asks whether it is overdue", () =>
+test("a long search stops when it is overdue", () =>
   seeded((random) => {
     const index = new TestVectors({ dimensions: 2, m: 4, efConstruction: 4 });
     index.fill(10_000, () => normalVector(random, 2));
     const query = normalVector(random, 2);
-    expect(index.search(query, 10, { isOverdue: true })).toHaveLength(10);
-    expect(() => index.search(query, 10, { isOverdue: true, modulus: 5000 })).toThrow("status -2");
-    expect(() => index.search(query, 2 ** 32 - 1, { isOverdue: true })).toThrow("status -2");
+    expect(index.search(query, 10, { maxSteps: 4000 })).toHaveLength(10);
+    expect(() => index.search(query, 10, { maxSteps: 4000, modulus: 5000 })).toThrow("status -2");
+    expect(() => index.search(query, 2 ** 32 - 1, { maxSteps: 4000 })).toThrow("status -2");
   }));
+
+test.each(["FLAT", "HNSW"] as const)("%s counts every vector of a document as work", (algorithm) =>
+  seeded((random) => {
+    const index = new TestVectors({ algorithm, dimensions: 2, m: 4, efConstruction: 4 });
+    for (let doc = 0; doc < 20; doc++)
+      index.set(doc, ...Array.from({ length: 250 }, () => normalVector(random, 2)));
+    expect(() => index.search(normalVector(random, 2), 10, { maxSteps: 2000 })).toThrow("status -2");
+  }),
+);
