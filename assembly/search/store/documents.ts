@@ -84,8 +84,7 @@ export function setVectors(index: SearchIndex, doc: u32, at: usize): bool {
     const field = index.field(number);
     if (field.vectorIndex == 0) continue;
     const count = load<u32>(at);
-    if (count == 0) field.vectors().remove(doc);
-    else if (!field.vectors().set(doc, at + 4, count)) return false;
+    if (!field.vectors().set(doc, at + 4, count)) return false;
     at += 4 + count * field.dimensions * sizeof<f32>();
   }
   return true;

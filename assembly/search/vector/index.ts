@@ -1,5 +1,6 @@
 // The index of one VECTOR field: the documents' vectors, and for HNSW a graph over them.
 import { VECTOR_HNSW } from "../../abi";
+import { equal } from "../../base/bytes";
 import { alloc, free } from "../../heap/heap";
 import { relocate } from "../../heap/sparse";
 import { DefragBudget, RELOCATED } from "../../kinds/relocation";
@@ -36,32 +37,32 @@ export class VectorIndex {
   }
 
   /**
-   * Replaces a document's vectors with the `count` vectors at `vectors`, which the call may overwrite. Returns false
-   * if out of memory, and the document then has none.
+   * Replaces a document's vectors with the `count` vectors at `vectors`, which the call may overwrite. A vector that
+   * keeps its value and position keeps its links. Returns false if out of memory, and the document then has none.
    */
   set(doc: u32, vectors: usize, count: u32): bool {
-    const bytes = this.store.vectorBytes;
-    for (let i: u32 = 0; i < count; i++) prepareVector(this.store.metric, vectors + i * bytes, bytes);
-    if (this.store.hasVectors(doc, vectors, count)) return true;
-    this.removeNodes(doc);
-    const hasRoom =
-      this.store.reserve(doc, count) && (!this.hasGraph() || this.graph().reserve(this.count() + count));
-    for (let i: u32 = 0; hasRoom && i < count; i++) {
-      const node = this.store.add(doc, vectors + i * bytes);
-      if (this.hasGraph()) insertNode(this.graph(), node);
+    const kept = this.truncate(doc, count);
+    if (count > kept && !this.reserve(doc, count - kept)) {
+      this.remove(doc);
+      return false;
     }
-    this.shrink();
-    return hasRoom;
+    const bytes = this.store.vectorBytes;
+    let node = this.store.firstNode(doc);
+    for (let i: u32 = 0; i < count; i++, node = this.store.owner(node).next) {
+      const vector = vectors + i * bytes;
+      prepareVector(this.store.metric, vector, bytes);
+      if (i >= kept) node = this.store.add(doc);
+      else if (equal(this.store.vector(node), vector, bytes)) continue;
+      else if (this.hasGraph()) removeNode(this.graph(), node);
+      memory.copy(this.store.vector(node), vector, bytes);
+      if (this.hasGraph()) insertNode(this.graph(), node, count);
+    }
+    return true;
   }
 
   /** Removes a document's vectors, if it has any. Never fails. */
   remove(doc: u32): void {
-    this.removeNodes(doc);
-    this.shrink();
-  }
-
-  @inline private has(doc: u32): bool {
-    return this.store.firstNode(doc) != NO_NODE;
+    this.truncate(doc, 0);
   }
 
   /** Returns the number of vectors. */
@@ -76,7 +77,8 @@ export class VectorIndex {
 
   /** Returns the distance to the document's nearest vector, or NaN if it has none. */
   distance(doc: u32, query: usize): f32 {
-    return this.has(doc) ? this.store.leastDistance(query, this.store.firstNode(doc)) : NaN;
+    const first = this.store.firstNode(doc);
+    return first == NO_NODE ? NaN : this.store.leastDistance(query, first);
   }
 
   /** Returns the work of `distance`. */
@@ -134,15 +136,23 @@ export class VectorIndex {
     return changetype<Graph>(this.graphBlock);
   }
 
-  private removeNodes(doc: u32): void {
-    while (this.has(doc)) {
+  /** Removes a document's vectors after the first `maxCount`. Returns the number that remain. */
+  private truncate(doc: u32, maxCount: u32): u32 {
+    let count = this.store.countOf(doc);
+    for (; count > maxCount; count--) {
+      const node = this.store.owner(this.store.firstNode(doc)).previous;
       if (this.hasGraph()) {
-        const node = this.store.firstNode(doc);
         removeNode(this.graph(), node);
         if (node != this.count() - 1) this.graph().renumber(this.count() - 1, node);
       }
-      this.store.removeFirst(doc);
+      this.store.remove(node);
     }
+    this.shrink();
+    return count;
+  }
+
+  private reserve(doc: u32, count: u32): bool {
+    return this.store.reserve(doc, count) && (!this.hasGraph() || this.graph().reserve(this.count() + count));
   }
 
   private shrink(): void {

@@ -13,6 +13,10 @@ import { Walk } from "./walk";
 const MAX_LEVELS: u32 = 12;
 /** An insertion stops searching a level after it has compared this many bytes of vectors. */
 const MAX_COMPARED_BYTES: u32 = 1 << 27;
+/** The same limit for all vectors of a document together, because a write cannot be interrupted. */
+const MAX_DOCUMENT_BYTES: u32 = 1 << 31;
+/** A visit to a short vector takes as long as comparing this many bytes. */
+const MIN_VISIT_BYTES: u32 = 512;
 /**
  * Level 0 prunes less, which gives the same recall in fewer visits. The upper levels prune strictly,
  * to keep the long links between clusters.
@@ -21,8 +25,8 @@ const BASE_SLACK: f32 = 1.1;
 /** The distances from a node to its neighbours. */
 const LENGTHS: usize = memory.data(MAX_LINKS << 2, 16);
 
-/** Adds a node whose vector is in the store, and whose rows are reserved. */
-export function insertNode(graph: Graph, node: u32): void {
+/** Adds a node whose vector is in the store, and whose rows are reserved. Its document has `count` vectors. */
+export function insertNode(graph: Graph, node: u32, count: u32): void {
   memory.fill(changetype<usize>(graph.vertex(node)), 0, offsetof<Vertex>());
   startRing(graph.vertices(), node);
   const vector = graph.store.vector(node);
@@ -35,22 +39,23 @@ export function insertNode(graph: Graph, node: u32): void {
     return;
   }
   const walk = Walk.towards(graph, vector, node);
-  findCandidates(walk, 0);
+  const maxVisits = min(MAX_COMPARED_BYTES, MAX_DOCUMENT_BYTES / count) / max(graph.store.vectorBytes, MIN_VISIT_BYTES);
+  findCandidates(walk, 0, maxVisits);
   const nearest = Candidates.id(walk.result(0));
   if (equal(vector, graph.store.vector(nearest), graph.store.vectorBytes))
     joinRing(graph.vertices(), node, nearest);
-  else linkAllLevels(walk, node);
+  else linkAllLevels(walk, node, maxVisits);
   walk.end();
 }
 
 /** Links from the bottom up, so that no descent meets the node itself. The walk has the candidates of level 0. */
-function linkAllLevels(walk: Walk, node: u32): void {
+function linkAllLevels(walk: Walk, node: u32, maxVisits: u32): void {
   const graph = walk.graph;
   const graphLevels = graph.vertex(graph.entry).levels;
   graph.addLevels(node, drawLevels(graph));
   const levels = graph.vertex(node).levels;
   for (let level: u32 = 0; level < min(levels, graphLevels); level++) {
-    if (level != 0) findCandidates(walk, level);
+    if (level != 0) findCandidates(walk, level, maxVisits);
     linkToCandidates(walk, node, level);
   }
   if (levels > graphLevels) graph.entry = node;
@@ -66,9 +71,9 @@ function drawLevels(graph: Graph): u32 {
 }
 
 /** Leaves at least one node in the walk's results, nearest first. */
-function findCandidates(walk: Walk, level: u32): void {
+function findCandidates(walk: Walk, level: u32, maxVisits: u32): void {
   walk.begin(level, walk.graph.efConstruction);
-  walk.findNodes(walk.visits + MAX_COMPARED_BYTES / walk.graph.store.vectorBytes);
+  walk.findNodes(walk.visits + maxVisits);
 }
 
 /** SELECT-NEIGHBORS-HEURISTIC in the paper. Pruned candidates fill up to the minimum number of links. */

@@ -6,7 +6,6 @@
 //   vectors     by node: the components
 //   owners      by node: an `Owner`
 //   firstNodes  by document: its first node + 1, or 0
-import { equal } from "../../base/bytes";
 import { alloc } from "../../heap/heap";
 import { Column } from "../column";
 import { distanceBetween, distancesToFour } from "./kernels";
@@ -54,19 +53,6 @@ export class VectorStore {
   /** Returns NO_NODE if the document has no vector. */
   @inline firstNode(doc: u32): u32 {
     return doc < this.firstNodes().capacity ? load<u32>(this.firstNodes().at(doc)) - 1 : NO_NODE;
-  }
-
-  /** True if the document's vectors are the `count` vectors at `vectors`. */
-  hasVectors(doc: u32, vectors: usize, count: u32): bool {
-    const first = this.firstNode(doc);
-    if (first == NO_NODE) return count == 0;
-    let node = first;
-    for (let i: u32 = 0; i < count; i++) {
-      if (!equal(this.vector(node), vectors + i * this.vectorBytes, this.vectorBytes)) return false;
-      node = this.owner(node).next;
-      if (node == first) return i + 1 == count;
-    }
-    return false;
   }
 
   /** Returns the number of a document's vectors. */
@@ -123,7 +109,7 @@ export class VectorStore {
     store<u32>(SINK, bits);
   }
 
-  /** Makes room for a document with `count` vectors. Returns false if out of memory. */
+  /** Makes room for `count` further vectors of a document. Returns false if out of memory. */
   reserve(doc: u32, count: u32): bool {
     const nodes = this.count + count;
     return (
@@ -131,10 +117,9 @@ export class VectorStore {
     );
   }
 
-  /** Adds a vector to a document, after `reserve`. Returns its node. */
-  add(doc: u32, vector: usize): u32 {
+  /** Adds a node to a document, after `reserve`. The caller writes its vector. */
+  add(doc: u32): u32 {
     const node = this.count++;
-    memory.copy(this.vector(node), vector, this.vectorBytes);
     this.owner(node).doc = doc;
     startRing(this.owners(), node);
     if (this.firstNode(doc) == NO_NODE) this.setFirstNode(doc, node);
@@ -142,11 +127,10 @@ export class VectorStore {
     return node;
   }
 
-  /** Removes a document's first node, and gives its number to the last node. */
-  removeFirst(doc: u32): void {
-    const node = this.firstNode(doc);
-    const next = this.owner(node).next;
-    this.setFirstNode(doc, next == node ? NO_NODE : next);
+  /** Removes a node, and gives its number to the last node. */
+  remove(node: u32): void {
+    const owner = this.owner(node);
+    if (this.firstNode(owner.doc) == node) this.setFirstNode(owner.doc, owner.next == node ? NO_NODE : owner.next);
     leaveRing(this.owners(), node);
     const last = --this.count;
     if (node == last) return;

@@ -99,23 +99,24 @@ test("a document with several vectors is offered once, with its least distance",
     }
   }));
 
+test("the same vectors give the same graph, also if a document gets them in several writes", () =>
+  seeded((random) => {
+    const vectors = Array.from({ length: 1100 }, () => normalVector(random, 32));
+    const [atOnce, appended] = [[100], [50, 51, 100]].map((counts) => {
+      const index = new TestVectors({ dimensions: 32, m: 4, efConstruction: 8 });
+      index.fill(1000, (doc) => vectors[doc]!);
+      for (const count of counts) index.set(1000, ...vectors.slice(1000, 1000 + count));
+      return vectors.slice(0, 50).map((query) => index.search(query, 5));
+    });
+    expect(appended).toEqual(atOnce!);
+  }));
+
 test("a hub that is every node's nearest neighbour leaves no node unreachable", () =>
   seeded((random) => {
     const index = new TestVectors({ dimensions: 64, m: 4, efConstruction: 4 });
     index.fill(500, (doc) => (doc === 0 ? new Float32Array(64) : normalVector(random, 64)));
     index.check();
     expect(index.unreachable()).toBe(0);
-  }));
-
-test("the same writes give the same approximate results", () =>
-  seeded((random) => {
-    const vectors = Array.from({ length: 1100 }, () => normalVector(random, 32));
-    const [first, second] = [0, 1].map(() => {
-      const index = new TestVectors({ dimensions: 32, m: 4, efConstruction: 8 });
-      index.fill(vectors.length, (doc) => vectors[doc]!);
-      return vectors.slice(0, 20).map((query) => index.search(query, 5));
-    });
-    expect(first).toEqual(second!);
   }));
 
 test("a long search stops when it is overdue", () =>
