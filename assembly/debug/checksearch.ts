@@ -123,7 +123,10 @@ function checkField(index: SearchIndex, number: u32): void {
   for (let doc: u32 = 0; doc < index.documents().end; doc++) {
     const document = index.document(doc);
     if (field.vectorIndex != 0)
-      assert(document.isSearchable || field.vectors().store.countOf(doc) == 0, "a removed document has a vector");
+      assert(
+        document.isSearchable || field.vectors().store.countOf(doc) == 0,
+        "a removed document has a vector",
+      );
     if (document.item == 0) continue;
     const numbers = document.record.numbers(number);
     for (let i: u32 = 0; i < numbers.count; i++, cells++)

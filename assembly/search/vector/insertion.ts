@@ -39,7 +39,8 @@ export function insertNode(graph: Graph, node: u32, count: u32): void {
     return;
   }
   const walk = Walk.towards(graph, vector, node);
-  const maxVisits = min(MAX_COMPARED_BYTES, MAX_DOCUMENT_BYTES / count) / max(graph.store.vectorBytes, MIN_VISIT_BYTES);
+  const maxVisits =
+    min(MAX_COMPARED_BYTES, MAX_DOCUMENT_BYTES / count) / max(graph.store.vectorBytes, MIN_VISIT_BYTES);
   findCandidates(walk, 0, maxVisits);
   const nearest = Candidates.id(walk.result(0));
   if (equal(vector, graph.store.vector(nearest), graph.store.vectorBytes))

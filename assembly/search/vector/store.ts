@@ -130,7 +130,8 @@ export class VectorStore {
   /** Removes a node, and gives its number to the last node. */
   remove(node: u32): void {
     const owner = this.owner(node);
-    if (this.firstNode(owner.doc) == node) this.setFirstNode(owner.doc, owner.next == node ? NO_NODE : owner.next);
+    if (this.firstNode(owner.doc) == node)
+      this.setFirstNode(owner.doc, owner.next == node ? NO_NODE : owner.next);
     leaveRing(this.owners(), node);
     const last = --this.count;
     if (node == last) return;

@@ -128,14 +128,14 @@ export class TestVectors {
       .toSorted(byDistance);
   }
 
-  /** Returns the share of the ten nearest documents that searches find. Ties count as found. */
+  /** Returns the share of the ten nearest documents that walks find. Ties count as found, and a scan finds none. */
   recall(queries: readonly Float32Array[], ef: number, options: SearchOptions = {}): number {
     let found = 0;
     for (const query of queries) {
       const tenth = this.exact(query, options)[9]!.distance;
       const limit = tenth + 1e-5 * Math.max(1, Math.abs(tenth));
       const offers = this.search(query, ef, options);
-      if (offers.length !== ef) throw new Error(`a walk offers ${ef} documents, not ${offers.length}`);
+      if (offers.length !== ef) continue;
       found += offers.slice(0, 10).filter(({ distance }) => distance <= limit).length;
     }
     return found / (10 * queries.length);
