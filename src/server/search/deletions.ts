@@ -17,6 +17,8 @@ import { keyMatcher } from "./access.ts";
 import { scanKeys, type Keyspace } from "./key-scan.ts";
 
 const STEP_KEYS = 128;
+/** A step also ends after this much `DocumentReader.work`. */
+const STEP_WORK = 128 * 1024;
 /** The most documents that are deleted at once, and the most keys that may be written during a deletion in steps. */
 const MAX_LISTED_KEYS = 100_000;
 
@@ -36,7 +38,9 @@ class DocumentScan {
   isDone = false;
   readonly reader: DocumentReader;
   readonly #isPermitted: (key: string) => boolean;
-  #cursor = 0n;
+  /** Undefined after the last call of `scanKeys`. */
+  #cursor: bigint | undefined = 0n;
+  #unread: string[] = [];
 
   constructor(
     private readonly keyspace: Keyspace,
@@ -49,10 +53,21 @@ class DocumentScan {
 
   /** Throws OUT_OF_MEMORY. */
   next(): string[] {
-    const { names, cursor, nextSlot } = scanKeys(this.keyspace, this.#cursor, STEP_KEYS);
-    this.#cursor = cursor;
-    this.isDone = nextSlot === SLOT_COUNT;
-    return names.filter((key) => this.#isDocument(key));
+    if (this.#unread.length === 0) {
+      const { names, cursor, nextSlot } = scanKeys(this.keyspace, this.#cursor!, STEP_KEYS);
+      this.#unread = [...names];
+      this.#cursor = nextSlot === SLOT_COUNT ? undefined : cursor;
+    }
+    const documents: string[] = [];
+    for (
+      const maxWork = this.reader.work + STEP_WORK;
+      this.#unread.length > 0 && this.reader.work < maxWork;
+    ) {
+      const key = this.#unread.pop()!;
+      if (this.#isDocument(key)) documents.push(key);
+    }
+    this.isDone = this.#cursor === undefined && this.#unread.length === 0;
+    return documents;
   }
 
   #isDocument(key: string): boolean {

@@ -36,6 +36,15 @@ test("in a large database the client waits, and documents that are written meanw
   expect((must("KEYS d:*") as string[]).toSorted()).toEqual(["d:1", "d:4"]);
 });
 
+test("a few large documents are deleted in steps too", () => {
+  must("FT.CREATE large PREFIX 1 l: SCHEMA body TAG");
+  repeat(40, "redis.call('HSET', 'l:' .. n, 'body', string.rep('a', 140000))");
+  const client = lineClient(node);
+  expect(client.ask("FT.DROPINDEX large DD")).toBeUndefined();
+  settle();
+  expect([client.takeMessages(), must("DBSIZE")]).toEqual([["OK"], 3]);
+});
+
 test("a transaction deletes at once", () => {
   must(`DEBUG POPULATE ${OTHER_KEYS}`);
   expect(must("MULTI; FT.DROPINDEX i DD; DBSIZE; EXEC")).toEqual(["OK", OTHER_KEYS]);
