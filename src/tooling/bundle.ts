@@ -15,6 +15,7 @@ import {
 import { isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { deflateRawSync } from "node:zlib";
 import { decode, encode } from "@jridgewell/sourcemap-codec";
 import { moduleFile } from "../engine/wasm-files.ts";
 import { readPageFiles } from "../http/page-files.ts";
@@ -32,29 +33,38 @@ const SHARED_FILE = "slotmesh.js";
 const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
 const REGEX_LIBRARY = /[\\/]engine[\\/]regex[\\/]library\.ts$/;
 const PAGE_FILES = /[\\/]http[\\/]page-files\.ts$/;
+const IMPORTS = `
+  import { Buffer } from "node:buffer";
+  import { builtin } from ${JSON.stringify(`${ROOT}src/io/runtime.ts`)};`;
+
+/** Returns an expression that evaluates to a Buffer of `bytes`. It needs `IMPORTS`. */
+const embedded = (bytes: Buffer): string => `Buffer.from("${bytes.toString("base64")}", "base64")`;
+
+/** Like `embedded`, but smaller. It loads node:zlib, so it suits only data that a plain server does not need. */
+const compressed = (bytes: Buffer): string =>
+  `builtin("node:zlib").inflateRawSync(${embedded(deflateRawSync(bytes, { level: 9 }))})`;
 
 /**
  * A bundler plugin that replaces src/engine/wasm-files.ts, which reads the WebAssembly files from disk. The
- * replacement embeds the release build of the keyspace engine and the Lua interpreter as base64.
+ * replacement embeds the release build of the keyspace engine and the Lua interpreter.
  */
 const withEngine: Bun.BunPlugin = {
   name: "engine",
   setup(build) {
     build.onLoad({ filter: WASM_FILES }, () => {
       // Each text has its own function, so that reading one module does not compile the others' texts.
-      const texts = ["engine", "lua", "lua.allocator"].map(
-        (name) => `"${name}": function () { return "${readFileSync(moduleFile(name), "base64")}"; }`,
+      const readers = Object.entries({ engine: embedded, lua: compressed, "lua.allocator": embedded }).map(
+        ([name, embed]) => `"${name}": function () { return ${embed(readFileSync(moduleFile(name)))}; }`,
       );
       return {
         loader: "ts",
-        contents: `
-          import { Buffer } from "node:buffer";
+        contents: `${IMPORTS}
           export const checkout: string | undefined = undefined;
           export const moduleFile = (name: string): string => name;
-          const TEXTS = { ${texts.join(",\n")} };
+          const READERS = { ${readers.join(",\n")} };
           export function readModule(name: string): Uint8Array<ArrayBuffer> {
-            if (!Object.hasOwn(TEXTS, name)) throw new Error("not in this bundle");
-            return new Uint8Array(Buffer.from(TEXTS[name](), "base64"));
+            if (!Object.hasOwn(READERS, name)) throw new Error("not in this bundle");
+            return new Uint8Array(READERS[name]());
           }`,
       };
     });
@@ -67,12 +77,11 @@ const withPage: Bun.BunPlugin = {
   setup(build) {
     build.onLoad({ filter: PAGE_FILES }, () => {
       const files = Object.entries(readPageFiles()).map(
-        ([name, bytes]) => `"${name}": Buffer.from("${Buffer.from(bytes).toString("base64")}", "base64")`,
+        ([name, bytes]) => `"${name}": ${embedded(Buffer.from(bytes))}`,
       );
       return {
         loader: "ts",
-        contents: `
-          import { Buffer } from "node:buffer";
+        contents: `${IMPORTS}
           export const readPageFiles = () => ({ ${files.join(", ")} });`,
       };
     });
@@ -81,7 +90,7 @@ const withPage: Bun.BunPlugin = {
 
 /**
  * A bundler plugin that replaces src/engine/regex/library.ts, which loads re2js from node_modules. The replacement
- * embeds the package as a string, so that only a process that runs a regular expression parses it.
+ * embeds the package as data, so that only a process that runs a regular expression parses it.
  */
 const withRegexLibrary: Bun.BunPlugin = {
   name: "regex-library",
@@ -91,13 +100,13 @@ const withRegexLibrary: Bun.BunPlugin = {
       const source = transpiler.transformSync(readFileSync(`${ROOT}node_modules/re2js/build/index.cjs`));
       return {
         loader: "js",
-        contents: `
-          import { builtin } from ${JSON.stringify(`${ROOT}src/io/runtime.ts`)};
+        contents: `${IMPORTS}
           let library;
           export function loadLibrary() {
             if (library !== undefined) return library;
             const loaded = {};
-            builtin("node:vm").compileFunction(${JSON.stringify(source)}, ["exports"])(loaded);
+            const source = ${compressed(Buffer.from(source))}.toString();
+            builtin("node:vm").compileFunction(source, ["exports"])(loaded);
             return (library = loaded);
           }`,
       };
