@@ -131,7 +131,7 @@ const LOAD_FLAGS = {
   ...SELECTION_FLAGS,
   replace: {
     about:
-      "accept a target that has data: overwrite keys and functions of the same name, and keep the others",
+      "accept a target that has data: overwrite keys, functions and indexes of the same name, and keep others",
   },
   "skip-memory-check": { about: "only warn if the estimated size of the data exceeds the target's memory" },
   ...CONFIRMATION_FLAGS,
