@@ -1,5 +1,6 @@
 // Encodes RESP2 and RESP3 replies into an arena (a growable output buffer). Command handlers write all their
 // replies through the `Reply` class.
+import { Buffer } from "node:buffer";
 import { bytesOf, fromUnicode } from "./byte-text.ts";
 import type { ReplyError } from "./errors.ts";
 
@@ -91,6 +92,14 @@ export class Reply {
     if (typeof value === "string") return this.bulk(encoder.encode(value));
     this.#number(36, value.length);
     this.#raw(value);
+    this.#crlf();
+  }
+
+  /** Writes a byte string as a bulk string. */
+  bulkLatin1(text: string): void {
+    if (text.length > FEW_BYTES) return this.bulk(Buffer.from(text, "latin1"));
+    this.#number(36, text.length);
+    this.#text(text);
     this.#crlf();
   }
 

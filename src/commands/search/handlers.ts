@@ -16,7 +16,9 @@ function wordsOf(args: Args, command: string, minCount: number): string[] {
   for (let i = 1; i <= count; i++) bytes += args.length(i);
   if (bytes > MAX_REQUEST_BYTES)
     throw new ReplyError(`ERR the arguments of ${command} exceed ${MAX_REQUEST_BYTES} bytes`);
-  return Array.from({ length: count }, (_, i) => args.latin1(i + 1));
+  const words: string[] = [];
+  for (let i = 1; i <= count; i++) words.push(args.latin1(i));
+  return words;
 }
 
 export function create({ client, server }: Context, args: Args, reply: Reply): void {

@@ -1,5 +1,5 @@
 // Converts the vectors that clients send to the 32-bit floats that an index stores.
-import { bytesOf } from "../../resp/byte-text.ts";
+import { Buffer } from "node:buffer";
 import type { ElementType, VectorField } from "../definition/model.ts";
 
 const ELEMENT_BYTES: Readonly<Record<ElementType, number>> = {
@@ -21,7 +21,9 @@ export const vectorBytes = (field: VectorField): number =>
 /** Decodes little-endian elements. The caller checks that there are `vectorBytes(field)` bytes. */
 export function decodeVector(field: VectorField, bytes: string | Uint8Array): Float32Array {
   // The copy is aligned, and does not refer to the engine's memory.
-  const { buffer } = new Uint8Array(typeof bytes === "string" ? bytesOf(bytes) : bytes);
+  const buffer = new ArrayBuffer(bytes.length);
+  if (typeof bytes === "string") Buffer.from(buffer).write(bytes, "latin1");
+  else new Uint8Array(buffer).set(bytes);
   switch (field.elementType) {
     case "FLOAT32":
       return new Float32Array(buffer);

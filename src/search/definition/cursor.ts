@@ -1,5 +1,4 @@
 // Reads the arguments of FT.CREATE and FT.SEARCH in turn, with RediSearch's errors for missing and malformed values.
-import { lowerAscii } from "../../resp/ascii.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { parseDecimal } from "../analysis/numbers.ts";
 
@@ -14,8 +13,15 @@ const badArguments = (subject: string, reason: string): ReplyError =>
 export const unsupported = (feature: string): ReplyError =>
   new ReplyError(`ERR FT.CREATE does not support ${feature}`);
 
-export const isKeyword = (word: string, keyword: string): boolean =>
-  word.length === keyword.length && lowerAscii(word) === keyword.toLowerCase();
+const lowerCode = (code: number): number => (code >= 65 && code <= 90 ? code + 32 : code);
+
+/** Ignores the case of ASCII letters. */
+export function isKeyword(word: string, keyword: string): boolean {
+  if (word.length !== keyword.length) return false;
+  for (let i = 0; i < word.length; i++)
+    if (lowerCode(word.charCodeAt(i)) !== lowerCode(keyword.charCodeAt(i))) return false;
+  return true;
+}
 
 /** In every method, `subject` names the value in the error. */
 export class Cursor {

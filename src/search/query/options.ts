@@ -52,6 +52,7 @@ const READERS: Readonly<Record<string, (cursor: Cursor, options: SearchOptions) 
   LANGUAGE: (cursor) => expectDefault(cursor, "LANGUAGE", "english"),
   SCORER: (cursor) => expectDefault(cursor, "SCORER", "BM25STD"),
 };
+const READER_NAMES = Object.keys(READERS);
 
 /** `words` starts with the query string, which this function skips. */
 export function parseOptions(words: readonly string[]): SearchOptions {
@@ -60,7 +61,7 @@ export function parseOptions(words: readonly string[]): SearchOptions {
   const cursor = new Cursor(words);
   cursor.word("the query");
   while (!cursor.isAtEnd) {
-    const name = cursor.accept(...Object.keys(READERS));
+    const name = cursor.accept(...READER_NAMES);
     if (name === undefined) options.flags.add(cursor.accept(...FLAGS) ?? refuse(cursor));
     else READERS[name]!(cursor, options);
   }

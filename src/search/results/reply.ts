@@ -1,5 +1,4 @@
 // Writes the reply of FT.SEARCH. RESP2 has a flat array that starts with the total, and RESP3 has a map.
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { SearchRequest } from "../query/request.ts";
 import type { Content, Results } from "./model.ts";
@@ -16,7 +15,7 @@ function writeArray(reply: Reply, { content, showsScores }: Shape, { total, rows
   reply.array(1 + rows.length * (1 + Number(showsScores) + Number(hasContent)));
   reply.integer(total);
   for (const row of rows) {
-    reply.bulk(bytesOf(row.key));
+    reply.bulkLatin1(row.key);
     if (showsScores) reply.double(String(row.score));
     if (hasContent) writeContent(reply, row.content);
   }
@@ -34,7 +33,7 @@ function writeMap(reply: Reply, { content, showsScores }: Shape, { total, rows }
   for (const row of rows) {
     reply.map(2 + Number(showsScores) + Number(hasContent));
     reply.simple("id");
-    reply.bulk(bytesOf(row.key));
+    reply.bulkLatin1(row.key);
     if (showsScores) {
       reply.simple("score");
       reply.double(String(row.score));
@@ -55,14 +54,14 @@ function writeMap(reply: Reply, { content, showsScores }: Shape, { total, rows }
 function writeContent(reply: Reply, content: Content): void {
   reply.map(content.length);
   for (const [label, value] of content) {
-    reply.bulk(bytesOf(label));
+    reply.bulkLatin1(label);
     if (value === null) reply.null();
-    else reply.bulk(bytesOf(value));
+    else reply.bulkLatin1(value);
   }
 }
 
 /** Writes a byte string as a simple string, like RediSearch, unless it has a line break. */
 export function writeName(reply: Reply, name: string): void {
-  if (/[\r\n]/.test(name)) reply.bulk(bytesOf(name));
+  if (/[\r\n]/.test(name)) reply.bulkLatin1(name);
   else reply.simple(name);
 }

@@ -58,7 +58,7 @@ export function runQuery(
       request.content === "none" ? [] : index.reader.content(hit.key, request, hit, budget.work);
     budget.keep(BYTES_PER_HIT + hit.key.length);
     for (const [label, value] of content) budget.keep(BYTES_PER_FIELD + label.length + (value?.length ?? 0));
-    return Object.assign(hit, { content });
+    return { key: hit.key, score: hit.score, distance: hit.distance, sortValue: hit.sortValue, content };
   });
   return { total, rows };
 }
