@@ -16,7 +16,7 @@ const DIMENSIONS = 384;
 const NEIGHBOURS = 10;
 const RECALL = 0.95;
 const MAX_EF = 5120;
-/** Narrow searches before the measurement. A JIT compiles the request path during about the first 10 000. */
+/** Narrow searches by each approximate method before the measurement. A JIT compiles the request path during about the first 10 000. */
 const WARM_UP_QUERIES = 20_000;
 /** A cluster is wider than the distance between centres, and has far more vectors than a search keeps. */
 const CLUSTER = { size: 1000, spread: 1.5 };
@@ -128,7 +128,7 @@ async function compare(
   const samples = await interleaved(measurements, rounds);
   const ratios = samples.map((series) => pairedRatio(series, samples[0]!));
   const table: Table = {
-    title: `${title}: server CPU time per query, microseconds`,
+    title: `${title}: server CPU time per query over all threads, microseconds`,
     note: `${queries.length} queries, one at a time; the least ef with a recall@${NEIGHBOURS} of ${RECALL}, where FLAT gives the true neighbours`,
     columns: ["method", "ef", "recall", "CPU time", `method / ${OURS}`],
     rows: tuned.map(({ method, ef, recall }, i) => [
@@ -168,9 +168,14 @@ export function measureVectors({ keys, rounds, isQuick }: Options): Promise<Find
     const graphs = [knn(hnsw, "HNSW"), ...peers.flatMap((peer) => vsim(peer))];
     const scans = [exact, ...peers.flatMap((peer) => vsim(peer, "TRUTH"))];
     const warmUps = isQuick ? 0 : WARM_UP_QUERIES;
-    for (let sent = 0; sent < warmUps; sent += queries.length)
-      await recallOf(graphs[0]!, queries, NEIGHBOURS);
-    const near = await compare(`approximate search of ${subject}`, graphs, queries, rounds);
+    for (const method of graphs)
+      for (let sent = 0; sent < warmUps; sent += queries.length) await recallOf(method, queries, NEIGHBOURS);
+    const near = await compare(
+      `approximate search of ${subject}, after ${warmUps} queries`,
+      graphs,
+      queries,
+      rounds,
+    );
     const full = await compare("exact search", scans, queries.slice(0, 40), rounds);
     const loading: Table = {
       title: "loading, per vector",
