@@ -1,5 +1,5 @@
 // A growable array of fixed-size rows, such as one row per document. The rows are in chunks, so growth copies at
-// most one chunk and needs no long run of free pages. The first chunk starts small and doubles, which moves its rows.
+// most one chunk and needs no long run of free pages. The last chunk grows and shrinks, which moves its rows.
 //
 //   directory: | chunk u32 | chunk u32 | … |    a full chunk has 1 << shift rows
 import { alloc, free, resize, sizeOf } from "../heap/heap";
@@ -26,7 +26,7 @@ export class Column {
     this.shift = 31 - clz(MAX_CHUNK_BYTES / rowBytes);
   }
 
-  /** Returns the address of a row, which is valid until the next `reserve` or `relocate`. */
+  /** Returns the address of a row, which is valid until the next `reserve`, `shrink` or `relocate`. */
   @inline at(row: u32): usize {
     assert(row < this.capacity, "row beyond a column");
     return load<u32>(this.owner(row >> this.shift)) + (row & ((1 << this.shift) - 1)) * this.rowBytes;
@@ -38,12 +38,16 @@ export class Column {
     return true;
   }
 
-  /** Frees the chunks that are well beyond the first `rows` rows, or all chunks if `rows` is 0. */
+  /** Frees the rows that are well beyond the first `rows`, or all rows if `rows` is 0. Never fails. */
   shrink(rows: u32): void {
     if (rows == 0) return this.release();
-    const chunkRows: u32 = 1 << this.shift;
-    for (; this.capacity - rows > chunkRows + (chunkRows >> 1); this.capacity -= chunkRows)
+    if (this.capacity - rows <= 2 * this.spareRows(rows)) return;
+    const kept = rows + this.spareRows(rows);
+    while (this.lastStart() >= kept) {
+      this.capacity = this.lastStart();
       free(load<u32>(this.owner(--this.chunks)));
+    }
+    this.resizeLast(kept);
   }
 
   /** Frees all rows, which leaves an empty column. */
@@ -68,11 +72,22 @@ export class Column {
     return this.directory + (chunk << 2);
   }
 
+  /** The step of growing and shrinking. It is small, so that eviction frees memory in proportion to the keys. */
+  @inline private spareRows(rows: u32): u32 {
+    return min<u32>(rows >> 4, 1 << this.shift) + 1;
+  }
+
+  /** Returns the first row of the last chunk. */
+  @inline private lastStart(): u32 {
+    return (this.chunks - 1) << this.shift;
+  }
+
   private grow(): bool {
-    const chunkRows: u32 = 1 << this.shift;
-    if (this.capacity != 0 && this.capacity < chunkRows) return this.doubleFirst();
+    const wanted = this.capacity + this.spareRows(this.capacity);
+    const end = this.chunks << this.shift;
+    if (this.capacity < end) return this.resizeLast(min(wanted, end));
     if (!this.reserveOwner()) return false;
-    const rows: u32 = this.capacity == 0 ? 1 : chunkRows;
+    const rows = min<u32>(wanted - end, 1 << this.shift);
     const chunk = alloc(rows * this.rowBytes);
     if (chunk == 0) return false;
     memory.fill(chunk, 0, rows * this.rowBytes);
@@ -81,13 +96,14 @@ export class Column {
     return true;
   }
 
-  private doubleFirst(): bool {
-    const bytes = this.capacity * this.rowBytes;
-    const moved = resize(load<u32>(this.directory), bytes, bytes * 2);
+  private resizeLast(capacity: u32): bool {
+    const bytes = (capacity - this.lastStart()) * this.rowBytes;
+    const keptBytes = min(bytes, (this.capacity - this.lastStart()) * this.rowBytes);
+    const moved = resize(load<u32>(this.owner(this.chunks - 1)), keptBytes, bytes);
     if (moved == 0) return false;
-    memory.fill(moved + bytes, 0, bytes);
-    store<u32>(this.directory, <u32>moved);
-    this.capacity *= 2;
+    memory.fill(moved + keptBytes, 0, bytes - keptBytes);
+    store<u32>(this.owner(this.chunks - 1), <u32>moved);
+    this.capacity = capacity;
     return true;
   }
 

@@ -27,6 +27,19 @@ test("eviction counts the memory that a key's entries free", () => {
   expect(count()).toBe(remaining);
 });
 
+test.each(["FLAT", "HNSW"])("under a small maxmemory, %s vectors are evicted in proportion", (algorithm) => {
+  const { node, must, repeat } = searchNode(scope, { "maxmemory-policy": "allkeys-random" });
+  must(`FT.CREATE i SCHEMA v VECTOR ${algorithm} 6 TYPE UINT8 DIM 4096 DISTANCE_METRIC L2`);
+  const emptyBytes = node.memory.usedBytes;
+  repeat(100, "redis.call('HSET', 'd:' .. n, 'v', string.rep(string.char(n), 4096))");
+  const bytesPerKey = (node.memory.usedBytes - emptyBytes) / 100;
+  for (const keys of [80, 60, 40]) {
+    const limitBytes = Math.round(emptyBytes + keys * bytesPerKey);
+    must(`CONFIG SET maxmemory-eviction-tenacity 100 maxmemory ${limitBytes}`);
+    expect(must("DBSIZE")).toBeWithin(keys - 25, keys + 10);
+  }
+});
+
 test("a dropped index is freed before any key is evicted", () => {
   const { node, must, repeat, settle } = searchNode(scope, { "maxmemory-policy": "allkeys-random" });
   repeat(200, ADD_WORDS);
