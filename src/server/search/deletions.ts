@@ -148,8 +148,8 @@ export class DocumentDeletions implements KeyListener {
     this.parts.cron.wake();
   }
 
-  changed(database: number, key: string): void {
-    if (database !== 0 || this.#isDeleting) return;
+  changed(database: number, key: string, _changedBy: number, isExpiryOrEviction = false): void {
+    if (database !== 0 || this.#isDeleting || isExpiryOrEviction) return;
     for (const job of this.#jobs) {
       if (job.scan.isDone || !job.scan.reader.covers(key)) continue;
       if (job.written.size < MAX_LISTED_KEYS) job.written.add(key);

@@ -8,8 +8,8 @@ import { isFieldExpiry } from "../../engine/events.ts";
 
 export interface KeyChangeSink {
   readonly hasWatchedKeys: boolean;
-  /** @param key one character per byte @param changedBy client ID; 0 for expiry and eviction */
-  changed(database: number, key: string, changedBy: number): void;
+  /** @param key one character per byte @param changedBy client ID; 0 for expiry, eviction and the node's own writes */
+  changed(database: number, key: string, changedBy: number, isExpiryOrEviction?: boolean): void;
 }
 
 export interface KeyListener extends KeyChangeSink {
@@ -45,15 +45,16 @@ export class KeyFeed implements KeyChangeSink {
   onEngineEvent({ kind, database, key }: EngineEvent): void {
     if (!this.hasWatchedKeys) return;
     const isExpiryOrEviction = kind === EVENT_EXPIRED || kind === EVENT_EVICTED || isFieldExpiry(kind);
-    this.changed(database, byteText(key), isExpiryOrEviction ? 0 : (this.currentClient?.id ?? 0));
+    const changedBy = isExpiryOrEviction ? 0 : (this.currentClient?.id ?? 0);
+    this.changed(database, byteText(key), changedBy, isExpiryOrEviction);
   }
 
   betweenCommands(): void {
     for (const listener of this.#listeners) listener.betweenCommands?.();
   }
 
-  changed(database: number, key: string, changedBy: number): void {
+  changed(database: number, key: string, changedBy: number, isExpiryOrEviction = false): void {
     for (const listener of this.#listeners)
-      if (listener.hasWatchedKeys) listener.changed(database, key, changedBy);
+      if (listener.hasWatchedKeys) listener.changed(database, key, changedBy, isExpiryOrEviction);
   }
 }

@@ -36,6 +36,17 @@ test("in a large database the client waits, and documents that are written meanw
   expect((must("KEYS d:*") as string[]).toSorted()).toEqual(["d:1", "d:4"]);
 });
 
+test("a document whose hash field expires meanwhile is deleted", () => {
+  must(`DEBUG POPULATE ${OTHER_KEYS}; HSET d:1 other a; HPEXPIRE d:1 3600000 FIELDS 1 other`);
+  expect(lineClient(node).ask("FT.DROPINDEX i DD")).toBeUndefined();
+  node.layers.writes.frame.run(() => {
+    node.memory.nowMs += 7_200_000;
+    expect(must("HEXISTS d:1 other")).toBe(0);
+  });
+  settle();
+  expect(must("KEYS d:*")).toEqual([]);
+});
+
 test("a few large documents are deleted in steps too", () => {
   must("FT.CREATE large PREFIX 1 l: SCHEMA body TAG");
   repeat(40, "redis.call('HSET', 'l:' .. n, 'body', string.rep('a', 140000))");
