@@ -22,13 +22,15 @@ export interface SelectionOptions {
 export class Selection {
   /** The pattern for keys. Undefined if every key matches. */
   readonly pattern: Uint8Array | undefined;
-  /** Also applies to the search indexes. */
   readonly includesLibraries: boolean;
+  /** True if all of database 0, which the search indexes cover, is copied to database 0. */
+  readonly includesIndexes: boolean;
   readonly #glob: Glob | undefined;
 
   constructor(readonly options: SelectionOptions = {}) {
     const text = options.match === undefined ? "*" : byteText(options.match);
     this.includesLibraries = text === "*";
+    this.includesIndexes = this.includesLibraries && this.targetDatabase(0) === 0;
     // `**` selects all keys without the libraries. As a glob, it would not match the empty key.
     this.pattern = /^\*+$/.test(text) ? undefined : options.match;
     this.#glob = this.pattern && new Glob(this.pattern);
@@ -111,11 +113,11 @@ export class SelectingSink implements KeySink {
   }
 
   index(index: StoredIndex): void {
-    if (this.selection.includesLibraries) this.indexes.add(index);
+    if (this.selection.includesIndexes) this.indexes.add(index);
   }
 
   unsupportedSearch(error: UnsupportedSearchError): void {
-    if (this.selection.includesLibraries) this.indexes.unsupported(error);
+    if (this.selection.includesIndexes) this.indexes.unsupported(error);
   }
 
   string(key: SourceKey, value: Uint8Array): void {

@@ -111,6 +111,27 @@ test("--skip-unsupported leaves out only what slotmesh cannot use of RediSearch'
   await untilClusterLists("y");
 });
 
+test("indexes are left out with database 0", async () => {
+  const options = { skippedDatabases: new Set([0]) };
+  const path = await saveRdb(scope, single);
+  expect(await restoreFile(path, redis, options)).toMatchObject({ indexes: 0, warnings: [] });
+  const selection = new Selection(options);
+  const report = await verify({ path }, { server: redis.target }, { selection }, new RecordingDialogue());
+  expect(report).toMatchObject({ ok: true });
+});
+
+test("an import that follows warns of a new index that it cannot copy, and continues", async () => {
+  await onFirst(single, "FT.DROPINDEX i");
+  const following = new Following(single, redis);
+  await following.copied();
+  await onFirst(single, "FT.CREATE j SCHEMA n NUMERIC");
+  await onFirst(single, "HSET c n 1");
+  expect((await following.finish()).warnings).toEqual([
+    expect.stringContaining("search index j is left out"),
+  ]);
+  expect(await redis.keyCount()).toBe(3);
+});
+
 test("an import with SCAN names the indexes that it leaves out", async () => {
   const warnings = [expect.stringContaining("definition of the search index i")];
   expect(await runImport(single, cluster, { method: "scan" })).toMatchObject({ indexes: 0, warnings });

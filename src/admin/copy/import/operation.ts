@@ -69,6 +69,7 @@ class ImportRun {
   readonly #sink: SelectingSink;
   readonly #meter: Meter;
   readonly #indexes: TargetIndexes;
+  readonly #printedWarnings = new Set<string>();
   #firstCopy = { keys: 0, libraries: 0, indexes: 0, elapsedMs: 0 };
 
   constructor(
@@ -112,6 +113,16 @@ class ImportRun {
     return [...this.#sink.indexes.skipped, ...this.#indexes.warnings];
   }
 
+  async #updateIndexes(): Promise<void> {
+    await this.#indexes.update();
+    if (!this.options.follow) return;
+    // The final report may be days away.
+    for (const warning of this.#indexWarnings) {
+      if (!this.#printedWarnings.has(warning)) this.dialogue.printLine(warningLine(warning));
+      this.#printedWarnings.add(warning);
+    }
+  }
+
   async #copyOnce(): Promise<CountComparison> {
     const { plan, writer } = this;
     const { source } = plan;
@@ -151,7 +162,7 @@ class ImportRun {
       ...plan,
       sink: this.#meter.sink,
       writer,
-      indexes: this.#indexes,
+      indexes: { source: this.#sink.indexes, update: () => this.#updateIndexes() },
       largeValueBytes: this.options.largeValueBytes,
       hasOtherKeys: !destination.wasEmpty,
       mayPrune: () => plan.prunes && !destination.isReleased,
@@ -195,15 +206,12 @@ class ImportRun {
       obstacle: plan.method === "psync" && meter.keys === 0 ? AWAITING_SNAPSHOT : undefined,
     });
     await withProgress(dialogue, "importing", position, () => copied.then(() => writer.flushed()));
-    await this.#indexes.update();
+    await this.#updateIndexes();
     const indexes = this.#indexes.count;
     const elapsedMs = Math.round(monotonicMs() - startedAtMs);
     this.#firstCopy = { keys: writer.keys, libraries: writer.libraries, indexes, elapsedMs };
     dialogue.printLine(`Imported ${rateText(position(), elapsedMs)}.`);
     if (indexes > 0) dialogue.printLine(`Created ${indexCountText(indexes)}.`);
-    // The final report may be days away.
-    if (this.options.follow)
-      for (const warning of this.#indexWarnings) dialogue.printLine(warningLine(warning));
   }
 
   async #finish(expected: ExpectedKeys): Promise<CountCheck> {

@@ -159,7 +159,7 @@ async function estimateNeeds(
     needs: { keysByDatabase, bytes, libraries },
     isDenied: found === undefined,
     isListed: counts !== undefined,
-    indexNames: (selection.includesLibraries ? await readIndexNames(masters.all) : undefined) ?? [],
+    indexNames: (selection.includesIndexes ? await readIndexNames(masters.all) : undefined) ?? [],
   };
 }
 

@@ -12,11 +12,11 @@ import { OperatorError } from "../../operator-error.ts";
 
 /** The methods throw an OperatorError for unsupported data, unless it is skipped. */
 export class SourceIndexes {
-  /** One sentence for each index, alias or dictionary that `--skip-unsupported` has left out. */
+  /** One sentence for each index, alias or dictionary that was left out. */
   readonly skipped = new Set<string>();
   readonly #catalog = new Catalog();
 
-  constructor(readonly skipsUnsupported: boolean) {}
+  constructor(public skipsUnsupported: boolean) {}
 
   get definitions(): readonly IndexDefinition[] {
     return this.#catalog.definitions();

@@ -17,6 +17,7 @@ export function compareIndexes(
   sides: Record<SideName, Side>,
   stored: Record<SideName, SourceIndexes>,
 ): IndexComparison {
+  if (!sides.A.selection.includesIndexes) return { differences: [], notes: [] };
   const notes = Object.entries(stored).flatMap(([side, { skipped }]) =>
     Array.from(skipped, (sentence) => `${side}: ${sentence}`),
   );

@@ -29,7 +29,7 @@ export async function openSide(place: Place, selection: Selection, decoder: Valu
     description: deploymentText(deployment),
     masters: deployment.shards.map(({ nodeId, address }) => nodeId ?? address),
     isForeign: deployment.shards.some(({ product }) => product !== "slotmesh"),
-    indexNames: selection.includesLibraries
+    indexNames: selection.includesIndexes
       ? await withLiveMasters(deployment, ({ all }) => readIndexNames(all))
       : [],
     source: scanSource(deployment, decoder, selection),

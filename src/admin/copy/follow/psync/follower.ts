@@ -14,7 +14,7 @@ export interface PsyncFollowOptions extends FollowOptions {
   /** True if the target has keys before the first copy. */
   readonly hasOtherKeys: boolean;
   /** Undefined to ignore the changes of search indexes. */
-  readonly indexes?: TargetIndexes | undefined;
+  readonly indexes?: Pick<TargetIndexes, "source" | "update"> | undefined;
   /** See `RecopyParts`. */
   readonly largeValueBytes?: number | undefined;
 }

@@ -11,7 +11,7 @@ import type { TargetIndexes } from "../../target/indexes.ts";
 
 export interface RepairParts extends RecopyParts {
   readonly libraries: LibraryFollower;
-  readonly indexes?: TargetIndexes | undefined;
+  readonly indexes?: Pick<TargetIndexes, "source" | "update"> | undefined;
 }
 
 export class Repairs {
@@ -41,8 +41,11 @@ export class Repairs {
 
   #noteIndex(change: Change & { type: "index" | "rediSearch" }): void {
     const { decoder, indexes } = this.parts;
-    if (change.type === "index") indexes?.source.apply(change.change);
-    else indexes?.source.applyRediSearch(change.command, decoder.codec);
+    if (indexes === undefined) return;
+    // An import may have run for days, so an index that cannot be copied only causes a warning from now on.
+    indexes.source.skipsUnsupported = true;
+    if (change.type === "index") indexes.source.apply(change.change);
+    else indexes.source.applyRediSearch(change.command, decoder.codec);
     this.#hasStaleIndexes = true;
   }
 

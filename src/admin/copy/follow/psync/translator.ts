@@ -88,7 +88,7 @@ export class Translator {
       return this.#keyless(row, args);
     if (row === undefined && isRediSearchCommand(args.latin1(0))) {
       const command = indexesFrom(args, 0).map((at) => args.latin1(at));
-      return this.selection.includesLibraries ? [{ type: "rediSearch", command }] : [];
+      return this.selection.includesIndexes ? [{ type: "rediSearch", command }] : [];
     }
     const database = this.#database;
     if (database === undefined) return [];
@@ -182,7 +182,7 @@ export class Translator {
   #controlRecord(text: string): Change[] {
     const change = parseIndexChange(text);
     if (change === undefined) this.#onMigrationRecord(text);
-    return change !== undefined && this.selection.includesLibraries ? [{ type: "index", change }] : [];
+    return change !== undefined && this.selection.includesIndexes ? [{ type: "index", change }] : [];
   }
 
   #onMigrationRecord(text: string): void {
