@@ -27,4 +27,9 @@ export class DocumentQuotas {
   readonly entries = new Quota(100_000, "index entries");
   /** Each vector can cost one insertion into a graph. */
   readonly vectors = new Quota(1024, "vectors");
+
+  /** The cost of indexing the document so far, in bytes of text. */
+  get work(): number {
+    return this.bytes.used + 32 * this.entries.used + 2048 * this.vectors.used;
+  }
 }

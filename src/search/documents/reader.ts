@@ -40,7 +40,7 @@ const contentBudget = (onWork: OnWork): ReadBudget => ({
 });
 
 export class DocumentReader {
-  /** The work of all calls of `read`, in bytes and steps of JSON paths. */
+  /** The work of all calls of `read`, in bytes or their equivalent. */
   work = 0;
   readonly #memory: Memory;
   readonly #definition: IndexDefinition;
@@ -66,7 +66,7 @@ export class DocumentReader {
       if (error === OUT_OF_MEMORY) return { kind: "outOfMemory" };
       throw error;
     } finally {
-      this.work += quotas.bytes.used;
+      this.work += quotas.work;
     }
   }
 

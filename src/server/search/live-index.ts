@@ -16,6 +16,14 @@ import { UnreadySlots } from "./unready-slots.ts";
 
 /** The work of one step. Inserting a key into an HNSW graph can take a millisecond. */
 const STEP_KEYS = 8;
+/** A step also ends after this much `DocumentReader.work`. */
+const STEP_WORK = 256 * 1024;
+/** An update defers its remaining keys after this much work, plus the work of one ordinary document per key. */
+const UPDATE_WORK = 4 * 2 ** 20;
+const ORDINARY_WORK = 64 * 1024;
+/** Beyond these limits, keys are indexed at once, which slows their writers down. */
+const MAX_DEFERRED_KEYS = 1024;
+const MAX_DEFERRED_KEY_BYTES = 4096;
 const PURGE_BUDGET = 256;
 /** The time after which indexing is tried again when memory was full. */
 const RETRY_MS = 1000;
@@ -38,6 +46,8 @@ export class LiveIndex {
   usedAtMs: number | undefined;
   /** The number of times that room was made for the next step. */
   attempts = 0;
+  /** Keys whose entries may be outdated, because large documents had used up the work of a step or an update. */
+  readonly #deferred = new Set<string>();
   /** Defined from `pause` until the scan continues, on the monotonic clock. */
   #retryAtMs: number | undefined;
   /** The last time at which the index dropped something because it had expired. */
@@ -53,12 +63,16 @@ export class LiveIndex {
   }
 
   get isOutOfMemory(): boolean {
-    return this.#retryAtMs !== undefined;
+    return this.#retryAtMs !== undefined && this.#hasKeysToIndex;
   }
 
-  /** True while the index has keys or hash fields that have expired. No slot is ready then. */
+  get #hasKeysToIndex(): boolean {
+    return !this.unready.isEmpty || this.#deferred.size > 0;
+  }
+
+  /** True while keys are deferred, or the index has keys or hash fields that have expired. No slot is ready then. */
   get hasDueKeys(): boolean {
-    return (this.entries?.dueKeys(this.parts.memory.nowMs, 1).length ?? 0) > 0;
+    return this.#deferred.size > 0 || (this.entries?.dueKeys(this.parts.memory.nowMs, 1).length ?? 0) > 0;
   }
 
   /** @param slots undefined for all slots */
@@ -81,6 +95,7 @@ export class LiveIndex {
     if (this.entries !== undefined) this.parts.retire(this.entries);
     this.entries = undefined;
     this.unready = new UnreadySlots();
+    this.#deferred.clear();
     this.#retryAtMs = undefined;
   }
 
@@ -96,10 +111,17 @@ export class LiveIndex {
     else if (this.entries !== undefined) this.unready.addStale(slots);
   }
 
-  /** Brings the entry of a key that the index covers up to date. */
-  update(key: string): void {
-    if (this.entries === undefined || this.#index(this.entries, key)) return;
-    this.unready.addIncomplete(this.parts.keys.slotOf(bytesOf(key)));
+  /** Brings the entries of keys that the index covers up to date, at once unless several documents are large. */
+  update(keys: readonly string[]): void {
+    if (this.entries === undefined) return;
+    const maxWork = this.reader.work + UPDATE_WORK;
+    for (const [i, key] of keys.entries())
+      if (!this.#deferAfter(maxWork + i * ORDINARY_WORK, key)) this.#updateNow(key);
+  }
+
+  #updateNow(key: string): void {
+    this.#deferred.delete(key);
+    if (!this.#index(this.entries!, key)) this.unready.addIncomplete(this.parts.keys.slotOf(bytesOf(key)));
   }
 
   /** Removes some stale entries. Returns false if there are none. */
@@ -110,9 +132,9 @@ export class LiveIndex {
   /** Does a bounded amount of work. It fails if memory is full, and the next step then tries the same again. */
   step(): "worked" | "idle" | "failed" {
     if (this.purge() || this.#recheck()) return "worked";
-    if (this.unready.isEmpty || monotonicMs() < (this.#retryAtMs ?? 0)) return "idle";
+    if (!this.#hasKeysToIndex || monotonicMs() < (this.#retryAtMs ?? 0)) return "idle";
     try {
-      if (!this.#scan()) return "failed";
+      if (!(this.#deferred.size > 0 ? this.#indexDeferred() : this.#scan())) return "failed";
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error;
       return "failed";
@@ -136,7 +158,8 @@ export class LiveIndex {
   #recheck(): boolean {
     const { nowMs } = this.parts.memory;
     const due = this.entries?.dueKeys(nowMs, STEP_KEYS) ?? [];
-    for (const key of due) this.update(key);
+    const maxWork = this.reader.work + STEP_WORK;
+    for (const key of due) if (this.reader.work < maxWork) this.#updateNow(key);
     if (due.length > 0) this.#recheckedAtMs = nowMs;
     return due.length > 0;
   }
@@ -145,9 +168,26 @@ export class LiveIndex {
   #scan(): boolean {
     const entries = (this.entries ??= new EngineIndex(this.parts.memory, layoutsOf(this.definition)));
     const step = scanKeys(this.parts, this.unready.nextCursor(), STEP_KEYS);
-    for (const key of step.names) if (this.reader.covers(key) && !this.#index(entries, key)) return false;
+    const maxWork = this.reader.work + STEP_WORK;
+    for (const key of step.names)
+      if (this.reader.covers(key) && !this.#deferAfter(maxWork, key) && !this.#index(entries, key))
+        return false;
     this.unready.advance(step);
     return true;
+  }
+
+  /** Defers the key if the work has reached `maxWork`. Returns false if the caller must index the key. */
+  #deferAfter(maxWork: number, key: string): boolean {
+    const hasRoom = this.#deferred.size < MAX_DEFERRED_KEYS && key.length <= MAX_DEFERRED_KEY_BYTES;
+    if (this.reader.work < maxWork || !hasRoom) return false;
+    this.#deferred.add(key);
+    return true;
+  }
+
+  /** Indexes one key. Returns false if out of memory. */
+  #indexDeferred(): boolean {
+    const [key] = this.#deferred;
+    return this.#index(this.entries!, key!) && this.#deferred.delete(key!);
   }
 
   /** Returns false if out of memory. The key then has no entry. */

@@ -94,7 +94,7 @@ export class IndexMaintenance {
       const covered = keys.filter((key) => index.reader.covers(key));
       if (covered.length === 0) continue;
       if (this.parts.conditions.isLoading) index.reset();
-      else this.#work(index, () => covered.forEach((key) => index.update(key)));
+      else this.#work(index, () => index.update(covered));
     }
   }
 

@@ -68,6 +68,24 @@ test("a script's writes are indexed in batches, without making a slot unready", 
   expect(count("@size:[1 +inf]")).toBe(2500);
 });
 
+test("large documents are indexed in steps of their own, and no search sees an outdated one", () => {
+  const write = (color: string): void =>
+    repeat(6, `redis.call('HSET', 'd:{a}' .. n, 'color', '${color},' .. string.rep(' ', 2 ^ 21))`);
+  const index = maintenance.get("i")!;
+  const countEntries = (): number => index.entries?.stats().documents ?? 0;
+  must("DEL d:1 d:2");
+  write("red");
+  expect(countEntries()).toBeLessThan(4);
+  write("blue");
+  expect(must("MULTI; DEL d:{a}6; FT.SEARCH i @color:{blue} LIMIT 0 0; EXEC")).toEqual([1, [5]]);
+
+  must("SWAPDB 0 1; SWAPDB 0 1");
+  while (countEntries() === 0) frame.run(() => indexes.step());
+  expect([countEntries(), index.isReady(undefined)]).toEqual([1, false]);
+  settle();
+  expect(count("@color:{blue}")).toBe(5);
+});
+
 test("a search waits for a new index, and includes the writes meanwhile", () => {
   must("FT.DROPINDEX i");
   repeat(MANY, "redis.call('SET', '{one slot}' .. n, n)");
