@@ -1,5 +1,5 @@
-// Translates the commands that RediSearch writes to its replication stream and its AOF. They are not the commands
-// of its clients, and only a replay accepts them.
+// Translates the commands that RediSearch writes to its replication stream and its AOF. Most are not the commands
+// of its clients, and only a replay accepts those.
 import { bytesOf } from "../../resp/byte-text.ts";
 import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
 import { RdbError } from "../errors.ts";
@@ -63,9 +63,11 @@ const addAlias: Translation = ([alias = ""], sink) => sink.unsupported(unsupport
 const ignore: Translation = () => {};
 
 const TRANSLATIONS: ReadonlyMap<string, Translation> = new Map<string, Translation>([
+  ["FT.CREATE", create],
   ["FT._CREATEIFNX", create],
   ["FT._ALTERIFNX", alter],
   ["FT._RESTOREIFNX", restore],
+  ["FT.DROPINDEX", dropping(/^(?!DD$)/i)],
   ["FT._DROPINDEXIFX", dropping(/^(?!DD$)/i)],
   ["FT._DROPIFX", dropping(/KEEPDOCS$/i)],
   ["FT._ALIASADDIFNX", addAlias],

@@ -84,12 +84,13 @@ export class Translator {
     const id = commandTable.resolveArgs(args);
     const row =
       id === UNKNOWN || !commandTable.acceptsCount(id, args.count) ? undefined : commandTable.rows[id]!;
+    if ((row === undefined || row.group === "search") && isRediSearchCommand(args.latin1(0))) {
+      // valkey-search sends the commands of its clients, and has indexes in other databases too.
+      if (!this.selection.includesIndexes || (row !== undefined && this.#database !== 0)) return [];
+      return [{ type: "rediSearch", command: indexesFrom(args, 0).map((at) => args.latin1(at)) }];
+    }
     if (row !== undefined && (commandTable.hasKeys[id] === 0 || row.group === "pubsub"))
       return this.#keyless(row, args);
-    if (row === undefined && isRediSearchCommand(args.latin1(0))) {
-      const command = indexesFrom(args, 0).map((at) => args.latin1(at));
-      return this.selection.includesIndexes ? [{ type: "rediSearch", command }] : [];
-    }
     const database = this.#database;
     if (database === undefined) return [];
     if (row?.command.runs !== undefined)

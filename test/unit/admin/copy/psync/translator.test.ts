@@ -157,6 +157,14 @@ describe("Translator", () => {
     expect(() => translate(translatorOf(SHARD), line)).toThrow("a slot migration on the source");
   });
 
+  test("passes on the search commands for database 0, unless it is skipped", () => {
+    const lines = ["FT.CREATE i SCHEMA n NUMERIC", "FT.DROPINDEX i"];
+    expect(translate(translatorOf(), ...lines)).toEqual(["rediSearch", "rediSearch"]);
+    expect(translate(translatorOf(), "SELECT 1", ...lines)).toEqual([]);
+    const skipping = translatorOf(SINGLE, { skippedDatabases: new Set([0]) });
+    expect(translate(skipping, ...lines, "FT.DICTADD d word")).toEqual([]);
+  });
+
   test("ignores the cleanup after an earlier migration", () => {
     const lines = [
       "DEL a",
