@@ -5,7 +5,7 @@ import { forEachSlot } from "../../cluster/bus/slot-bitmap.ts";
 import { EngineIndex } from "../../engine/search/index.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { keyText } from "../../rdb/errors.ts";
+import { nameText } from "../../rdb/indexes/stored-index.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { layoutsOf, type IndexDefinition } from "../../search/definition/model.ts";
@@ -207,7 +207,7 @@ export class LiveIndex {
   #warnOfLimit(message: string): void {
     if (monotonicMs() - this.#warnedAtMs < WARNING_INTERVAL_MS) return;
     this.#warnedAtMs = monotonicMs();
-    const name = keyText(bytesOf(this.definition.name));
+    const name = nameText(this.definition.name);
     this.parts.log.warn(`Searches of the index ${name} omit a key, which FT.INFO names: ${message}`);
   }
 }

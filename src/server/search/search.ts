@@ -5,9 +5,8 @@ import type { Visibility } from "../../engine/search/model.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { keyText } from "../../rdb/errors.ts";
+import { nameText } from "../../rdb/indexes/stored-index.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { LOADING, READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Catalog } from "../../search/catalog.ts";
@@ -208,7 +207,7 @@ export class NodeSearch implements Search {
       if (monotonicMs() - (index.usedAtMs ??= monotonicMs()) <= definition.idleSeconds * 1000) continue;
       index.usedAtMs = monotonicMs();
       if (this.cluster?.expire(definition) === true) continue;
-      log.warn(`Dropping the idle TEMPORARY index ${keyText(bytesOf(definition.name))} and its documents`);
+      log.warn(`Dropping the idle TEMPORARY index ${nameText(definition.name)} and its documents`);
       catalog.forget(definition.name, "local");
       deletions.start(definition, { slots: undefined, keyPatterns: undefined }, (error) => {
         if (error !== undefined) log.warn(error.message);
