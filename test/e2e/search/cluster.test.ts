@@ -18,13 +18,13 @@ const SEARCH = ["FT.SEARCH", "i", "*", "NOCONTENT"];
 const KEYS = ["app:1", "app:2", "app:3", "app:4", "other"];
 const WRITES = KEYS.map((key, n) => ["HSET", key, "n", n]);
 
-test("a replica searches over TLS as the calling user, although the nodes' user may not read keys", async () => {
+test("a replica searches over TLS as the calling user, although the nodes' user may not search", async () => {
   await using cluster = await startCluster({
     replicas: 1,
     tls: true,
     users: {
       default: "off",
-      node: "on >internal +ping +psync +replconf +cluster",
+      node: "on >internal ~* +ping +psync +replconf +cluster",
       app: "on >secret ~app:* +@all -@admin",
     },
     config: { ...config, masteruser: "node", masterauth: "internal" },

@@ -1,7 +1,7 @@
 // Decides what a connection may do with REPLCONF SEARCH. The command gives a user nothing that the user lacks.
 import { READ_WRITE } from "../../../acl/pattern-set.ts";
 import type { Selector } from "../../../acl/selector.ts";
-import type { User, Users } from "../../../acl/users.ts";
+import type { User } from "../../../acl/users.ts";
 import type { CommandTable } from "../../../commands/table.ts";
 import type { Config } from "../../../config/config.ts";
 import type { Request } from "../../../search/cluster/messages.ts";
@@ -24,9 +24,8 @@ function canRun(
 export const mayRead = (table: CommandTable, user: User): boolean =>
   !user.isRestricted || canRun(table, user, "psync");
 
-/** A user who can take any slot away from a node can already delete all of its documents. */
+/** A user who may import slots can already write and delete any key. */
 export const mayWrite = (table: CommandTable, user: User): boolean =>
-  canRun(table, user, "cluster|setslot") ||
   canRun(table, user, "cluster|syncslots", ({ keys }) => keys.includes("*", READ_WRITE));
 
 /** True for a request that changes definitions or documents, or checks that it could. */
@@ -35,13 +34,6 @@ export const needsWriteAccess = (request: Request): boolean =>
     ? request.operation === "check" || request.operation === "delete"
     : request.type === "prepare" || request.type === "write";
 
-/**
- * True if this node may send `requirepass` to the members of the cluster. It may not if a user who does not know the
- * password could obtain it by adding a member.
- */
-export function mayRevealRequirepass(table: CommandTable, users: Users, config: Config): boolean {
-  const knowsPassword = (user: User): boolean =>
-    canRun(table, user, "config|get") ||
-    (user.rules.passwordHashes.size === 1 && user.rules.hasPassword(config.text("requirepass")));
-  return users.all().every((user) => !canRun(table, user, "cluster|meet") || knowsPassword(user));
-}
+/** True if only authenticated nodes can join the bus. Otherwise any machine could join to receive `requirepass`. */
+export const mayRevealRequirepass = (config: Config): boolean =>
+  config.text("cluster-bus-secret") !== "" || config.flag("tls-cluster");

@@ -58,7 +58,7 @@ export function createClusterSearch(
   const shared = new SharedCatalog({ catalog, cluster, conditions, frame, gates, pauses, scripting });
   const shard = new Shard({ ...local, cluster, conditions, frame, keys, scripting, shared, users });
   const endpoint = new Endpoint({ blockedClients, clients, cluster, shard, table });
-  const peers = new Peers({ config, shard, state, table, tls, users });
+  const peers = new Peers({ config, shard, state, tls });
   const antiEntropy = new AntiEntropy({ cluster, log, peers, shared });
   const coordinator = new Coordinator({ access, catalog, indexes, peers, state, users });
   const commands = new ClusterCommands({

@@ -14,6 +14,7 @@ import {
 } from "../../../search/cluster/messages.ts";
 import { openMemberLink } from "../../migration/member-link.ts";
 import type { PeerLink, PeerLinkParts } from "../../migration/peer-link.ts";
+import { mayRevealRequirepass } from "./access.ts";
 import { afterRunning } from "./retries.ts";
 import type { OnResponse } from "./shard.ts";
 
@@ -42,11 +43,10 @@ export class PeerConnection {
     parts: PeerLinkParts,
     private readonly state: Readonly<ClusterState>,
     readonly peer: ClusterNode,
-    canUseRequirepass: boolean,
   ) {
     this.#address = addressOf(peer);
     this.#link = openMemberLink(parts, state, peer, {
-      canUseRequirepass,
+      canUseRequirepass: mayRevealRequirepass(parts.config),
       connected: () => {
         this.#isReady = true;
         for (const pending of this.#pending) this.#send(pending);
@@ -118,7 +118,7 @@ export const addressOf = ({ ip, port }: ClusterNode): string => `${ip}:${port}`;
 
 export const denied = (reason: string): Response => ({
   type: "refused",
-  text: `denies access to this node (${reason}): set masteruser and masterauth to a user with the rules +replconf +psync +cluster`,
+  text: `denies access to this node (${reason}): set masterauth, and masteruser if needed, for a user with the rules ~* +replconf +psync +cluster`,
 });
 
 const failureOf = (reason: string): Response =>

@@ -1,15 +1,12 @@
 // Sends requests to the masters of the cluster: over one pooled connection for each, or directly to this node.
-import type { Users } from "../../../acl/users.ts";
 import type { NodeId } from "../../../cluster/bus/message.ts";
 import { type ClusterNode, hasFailed } from "../../../cluster/node.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
-import type { CommandTable } from "../../../commands/table.ts";
 import { soon } from "../../../io/clock.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { type Request, type Response, unavailable } from "../../../search/cluster/messages.ts";
 import { isActiveMaster } from "../../../search/cluster/shard-slots.ts";
 import type { PeerLinkParts } from "../../migration/peer-link.ts";
-import { mayRevealRequirepass } from "./access.ts";
 import { addressOf, PeerConnection, UNSUPPORTED } from "./peer-connection.ts";
 import type { OnResponse, Shard } from "./shard.ts";
 
@@ -19,8 +16,6 @@ const REPLACED = unavailable("is no longer a master at this address");
 interface PeersParts extends PeerLinkParts {
   readonly shard: Shard;
   readonly state: Readonly<ClusterState>;
-  readonly table: CommandTable;
-  readonly users: Users;
 }
 
 /** Throws the client's error if a response ends its request. The refusal of a master without slots does not. */
@@ -104,13 +99,7 @@ export class Peers {
   }
 
   #open(peer: ClusterNode): PeerConnection {
-    const { config, state, table, users } = this.parts;
-    const connection = new PeerConnection(
-      this.parts,
-      state,
-      peer,
-      mayRevealRequirepass(table, users, config),
-    );
+    const connection = new PeerConnection(this.parts, this.parts.state, peer);
     this.#all.add(connection);
     return connection;
   }

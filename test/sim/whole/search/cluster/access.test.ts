@@ -50,14 +50,16 @@ scenario("REPLCONF SEARCH gives a restricted user nothing", async (sim) => {
   const cluster = await startWithIndex(sim);
   const [server, other] = mastersOf(cluster);
   await run(server, "ACL SETUSER app on >pw +@all -psync ~app:*");
-  await run(server, "ACL SETUSER backup on >pw +psync +replconf +cluster|nodes +info");
   const head = ["REPLCONF", "SEARCH", other.id, server.id];
   const app = await logIn(server, "app", "pw");
   expect(await app.call(...head, "read", "i")).toStartWith("-NOPERM");
-  const backup = await logIn(server, "backup", "pw");
   const deletion = ["query", "delete", "default", "i", 1, "", emptyBitmap()];
-  for (const words of [["write"], deletion])
-    expect(await backup.call(...head, ...words)).toContain("refused");
+  for (const rules of ["+psync +replconf +cluster|nodes +info", "~* +@all -@write", "~app:* +@all"]) {
+    await run(server, `ACL SETUSER reader reset on >pw ${rules}`);
+    const reader = await logIn(server, "reader", "pw");
+    for (const words of [["write"], deletion])
+      expect(await reader.call(...head, ...words)).toContain("refused");
+  }
   for (const words of [["query", "search"], ["write", "{"], ["other"]])
     expect(await server.call(...head, ...words)).toBe("-ERR malformed search message");
 });
@@ -71,19 +73,21 @@ scenario("a user that may only replicate can search, and a change names the miss
   expect(keysOf(await attempt(master, SEARCH))).toEqual(ALL);
   expect(await attempt(master, "FT.DROPINDEX i")).toMatch(/^-ERR node .* denies access .* \+cluster$/);
   expect(await run(master, "FT._LIST")).toEqual(["i"]);
-  await runOnAll(cluster, "ACL SETUSER node +cluster");
+  await runOnAll(cluster, "ACL SETUSER node ~* +cluster");
   expect(await attempt(master, "FT.DROPINDEX i")).toBe("OK");
 });
 
-scenario("nodes log in with requirepass, unless a user could obtain it by adding a node", async (sim) => {
+scenario("nodes log in with requirepass only if the bus authenticates them", async (sim) => {
   const cluster = await startCluster(sim);
   const [master] = mastersOf(cluster);
   await writeDocuments(cluster);
   await runOnAll(cluster, "CONFIG SET requirepass secret");
   const admin = await logIn(master, "secret");
-  await admin.must("ACL", "SETUSER", "operator", "on", ">pw", "+cluster");
-  expect(await admin.call(...CREATE.split(" "))).toMatch(/^-ERR node .* denies access to this node \(NOAUTH/);
-  await admin.must("ACL", "DELUSER", "operator");
+  expect(await admin.call(...CREATE.split(" "))).toMatch(
+    /^-ERR node .* denies access .*NOAUTH.* set masterauth/,
+  );
+  await runOnAll(cluster, "CONFIG SET cluster-bus-secret a-secret-of-sufficient-length");
+  await cluster.untilHealthy();
   await admin.must(...CREATE.split(" "));
   expect(keysOf(await admin.must(...SEARCH.split(" ")))).toEqual(ALL);
 });
