@@ -54,10 +54,10 @@ export type Response =
   | { readonly type: "entries"; readonly entries: readonly CatalogEntry[] }
   | { readonly type: "equal" }
   /**
-   * `unavailable`: a later attempt may succeed. `refused`: the node does not support search, or denies access to this
-   * node. The text of both is a predicate whose subject is the node. `failed`: the text is the client's error.
+   * `unavailable` and `unreachable`: a later attempt may succeed. `refused`: the node does not support search, or denies
+   * access to this node. Their text is a predicate whose subject is the node. `failed`: the text is the client's error.
    */
-  | { readonly type: "unavailable" | "refused" | "failed"; readonly text: string };
+  | { readonly type: "unavailable" | "unreachable" | "refused" | "failed"; readonly text: string };
 
 export const unavailable = (text: string): Response => ({ type: "unavailable", text });
 

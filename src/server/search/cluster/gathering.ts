@@ -103,7 +103,11 @@ export class Gathering<Value> {
       case "answer":
         return this.#outcomeOfAnswer(response);
       case "refused": // by a master without slots, which may be of another kind or not set up yet
-        return { report: { held: emptyBitmap(), stableSinceMs: -Infinity, answer: undefined }, cause: "" };
+        return holdsNothing();
+      case "unreachable": // a master without slots matters only if it imports a slot whose source has failed over
+        return node.slotCount === 0 && this.operation.retries.isExpired
+          ? holdsNothing()
+          : { report: undefined, cause: response.text };
       case "entries":
       case "equal":
         return { report: undefined, cause: "lacks the definition of the index" };
@@ -119,3 +123,8 @@ export class Gathering<Value> {
     return { report: { held, stableSinceMs: monotonicMs() - stableMs, answer }, cause };
   }
 }
+
+const holdsNothing = (): Outcome<never> => ({
+  report: { held: emptyBitmap(), stableSinceMs: -Infinity, answer: undefined },
+  cause: "",
+});

@@ -23,7 +23,7 @@ export const UNSUPPORTED: Response = {
   text: "does not support search across a cluster: every master must be a slotmesh node of a release that has it",
 };
 
-const SILENT = unavailable("does not reply");
+const SILENT: Response = { type: "unreachable", text: "does not reply" };
 const DENIAL = /NOAUTH|NOPERM|WRONGPASS|unauthenticated|masterauth failed/;
 
 interface Pending {
@@ -122,7 +122,7 @@ export const denied = (reason: string): Response => ({
 });
 
 const failureOf = (reason: string): Response =>
-  DENIAL.test(reason) ? denied(withoutArguments(reason)) : unavailable(`is unreachable (${reason})`);
+  DENIAL.test(reason) ? denied(withoutArguments(reason)) : { type: "unreachable", text: `is unreachable (${reason})` };
 
 function responseOf(reply: ReplyValue): Response {
   if (reply instanceof ReplyError) {

@@ -32,6 +32,10 @@ export class Retries {
     return this.#state === "stopped";
   }
 
+  get isExpired(): boolean {
+    return this.#state === "expired";
+  }
+
   /** Runs `attempt` after a delay that grows with each call. Returns false instead if the time is up. */
   schedule(attempt: () => void): boolean {
     if (this.#state !== "active") return false;

@@ -206,3 +206,14 @@ scenario(
     for (const server of [cluster.servers[0]!, spare]) expect(await find(server)).toEqual(ALL);
   },
 );
+
+scenario("a dead replica or a dead master without slots fails no search before it is suspected", async (sim) => {
+  const cluster = await startWithIndex(sim, { replicas: 1, directives: { "cluster-node-timeout": 30_000 } });
+  const [master] = mastersOf(cluster);
+  const spare = await addServer(cluster);
+  cluster.shards[1]![1]!.kill();
+  spare.process!.isPaused = true;
+  expect(await find(master)).toEqual(ALL);
+  spare.kill();
+  expect(await find(master)).toEqual(ALL);
+});
