@@ -6,8 +6,11 @@ import type { CatalogEntry, Version } from "../catalog.ts";
 import { decodeEntry, encodeEntry } from "../stored.ts";
 import { MALFORMED, WordReader } from "./words.ts";
 
-/** `check` runs the checks of `delete`, which deletes the documents of an index, and changes nothing. */
-const OPERATIONS = ["search", "info", "check", "delete"] as const;
+/**
+ * `delete` deletes the documents of an index. `check` runs its checks, and changes nothing. `checkIdle` also fails if a
+ * TEMPORARY index was used within its idle time.
+ */
+const OPERATIONS = ["search", "info", "check", "checkIdle", "delete"] as const;
 
 /** What a coordinator asks of all slots. */
 export interface Question {
@@ -19,6 +22,8 @@ export interface Question {
   /** The arguments of FT.SEARCH after the name. */
   readonly words: readonly string[];
 }
+
+export const isRead = ({ operation }: Question): boolean => operation === "search" || operation === "info";
 
 export type QueryRequest = { readonly type: "query"; readonly slots: SlotBitmap } & Question;
 

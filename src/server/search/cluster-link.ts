@@ -14,7 +14,7 @@ export interface ClusterSearch {
   readonly drop: Request;
   readonly info: Request;
   readonly search: Request;
-  /** Called on a master for a TEMPORARY index that is idle. Returns false if this node must drop it alone. */
+  /** Called on a master while a TEMPORARY index is idle there. Returns false if this node must drop it alone. */
   expire(definition: IndexDefinition): boolean;
   /** Called before a flush of database 0 removes the definitions from this node's catalog. */
   beforeFlush(): void;

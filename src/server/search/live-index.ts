@@ -66,6 +66,12 @@ export class LiveIndex {
     return this.#retryAtMs !== undefined && this.#hasKeysToIndex;
   }
 
+  /** True for a TEMPORARY index whose idle time has passed. */
+  get isIdle(): boolean {
+    const { usedAtMs = Infinity, definition } = this;
+    return monotonicMs() - usedAtMs > (definition.idleSeconds ?? Infinity) * 1000;
+  }
+
   get #hasKeysToIndex(): boolean {
     return !this.unready.isEmpty || this.#deferred.size > 0;
   }

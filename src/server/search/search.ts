@@ -204,9 +204,8 @@ export class NodeSearch implements Search {
         index.usedAtMs = undefined;
         continue;
       }
-      if (monotonicMs() - (index.usedAtMs ??= monotonicMs()) <= definition.idleSeconds * 1000) continue;
-      index.usedAtMs = monotonicMs();
-      if (this.cluster?.expire(definition) === true) continue;
+      index.usedAtMs ??= monotonicMs();
+      if (!index.isIdle || this.cluster?.expire(definition) === true) continue;
       log.warn(`Dropping the idle TEMPORARY index ${nameText(definition.name)} and its documents`);
       catalog.forget(definition.name, "local");
       deletions.start(definition, { slots: undefined, keyPatterns: undefined }, (error) => {

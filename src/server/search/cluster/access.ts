@@ -4,7 +4,7 @@ import type { Selector } from "../../../acl/selector.ts";
 import type { User } from "../../../acl/users.ts";
 import type { CommandTable } from "../../../commands/table.ts";
 import type { Config } from "../../../config/config.ts";
-import type { Request } from "../../../search/cluster/messages.ts";
+import { isRead, type Request } from "../../../search/cluster/messages.ts";
 
 /** False for a command that `rename-command` has renamed or removed. */
 function canRun(
@@ -31,7 +31,7 @@ export const mayWrite = (table: CommandTable, user: User): boolean =>
 /** True for a request that changes definitions or documents, or checks that it could. */
 export const needsWriteAccess = (request: Request): boolean =>
   request.type === "query"
-    ? request.operation === "check" || request.operation === "delete"
+    ? !isRead(request)
     : request.type === "prepare" || request.type === "write";
 
 /** True if only authenticated nodes can join the bus. Otherwise any machine could join to receive `requirepass`. */

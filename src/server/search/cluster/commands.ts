@@ -2,6 +2,7 @@
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import type { Users } from "../../../acl/users.ts";
 import { countSlots } from "../../../cluster/bus/slot-bitmap.ts";
+import { monotonicMs } from "../../../io/clock.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import { keyText } from "../../../rdb/errors.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
@@ -23,6 +24,7 @@ import type { Coordinator } from "./coordinator.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { type OnEnd, Operation } from "./operation.ts";
 import { RETRY_WINDOW_MS } from "./retries.ts";
+import { IN_USE } from "./shard.ts";
 import type { SharedCatalog } from "./shared-catalog.ts";
 
 const NEEDS_ALL_SLOTS = new ReplyError(
@@ -43,6 +45,8 @@ interface CommandsParts {
 
 export class ClusterCommands implements ClusterSearch {
   readonly #operations = new Set<Operation>();
+  /** The earliest time of the next attempt to drop an idle TEMPORARY index. */
+  readonly #expiryDueAtMs = new WeakMap<IndexDefinition, number>();
 
   constructor(private readonly parts: CommandsParts) {}
 
@@ -85,25 +89,30 @@ export class ClusterCommands implements ClusterSearch {
         operation,
         client.user,
         words[0]!,
-        ({ definition }) => search.parseDrop(client, definition!, words) !== undefined,
+        ({ definition }) => search.parseDrop(client, definition!, words) && "check",
       ),
     );
   }
 
-  /** Every search reaches every master, so an index that is idle on one is idle on all. */
-  expire({ name }: IndexDefinition): boolean {
+  /** This master may have missed searches, so the index is dropped only if every master finds it idle. */
+  expire(definition: IndexDefinition): boolean {
     const { cluster, coordinator, log, shared, users } = this.parts;
     if (!this.hasPeers) return false;
-    if (cluster.state.myself.slotCount === 0) return true;
+    if (cluster.state.myself.slotCount === 0 || monotonicMs() < (this.#expiryDueAtMs.get(definition) ?? 0)) return true;
+    this.#expiryDueAtMs.set(definition, Infinity);
+    const { name } = definition;
     const { version } = shared.catalog.get(name)!;
     const subject = `the idle TEMPORARY index ${keyText(bytesOf(name))}`;
     const operation = this.#begin((result) => {
-      if (!(result instanceof ReplyError)) log.warn(`Dropped ${subject} and its documents`);
-      else if (result !== UNKNOWN_INDEX) log.warn(`Cannot drop ${subject}: ${printableLine(result.message)}`);
+      if (!(result instanceof ReplyError)) return log.warn(`Dropped ${subject} and its documents`);
+      const isInUse = result.message === IN_USE.message;
+      if (!isInUse && result !== UNKNOWN_INDEX) log.warn(`Cannot drop ${subject}: ${printableLine(result.message)}`);
+      const delaySeconds = isInUse ? 1 : definition.idleSeconds!;
+      this.#expiryDueAtMs.set(definition, monotonicMs() + delaySeconds * 1000);
     });
     coordinator.drop(operation, users.superuser, name, (entry) => {
       if (!isSameVersion(entry.version, version)) throw UNKNOWN_INDEX;
-      return true;
+      return "checkIdle";
     });
     return true;
   }

@@ -7,6 +7,7 @@ import { randomHex } from "../../../io/random.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { type Catalog, type CatalogEntry, supersedes } from "../../../search/catalog.ts";
 import type { Answer } from "../../../search/cluster/coverage.ts";
+import type { Question } from "../../../search/cluster/messages.ts";
 import { tombstoneOf } from "../../../search/cluster/reconciliation.ts";
 import { NOTHING, RESULTS, STATS } from "../../../search/cluster/words.ts";
 import { writeInfo } from "../../../search/definition/info.ts";
@@ -115,13 +116,14 @@ export class Coordinator {
 
   /**
    * Deletes the documents before it drops the index, so that the same command can finish an interrupted deletion.
-   * @param deletesDocuments may throw a ReplyError
+   * @param checkFor returns the check that precedes the deletion, or undefined to keep the documents. May throw a
+   * ReplyError.
    */
   drop(
     operation: Operation,
     user: User,
     name: string,
-    deletesDocuments: (entry: CatalogEntry) => boolean,
+    checkFor: (entry: CatalogEntry) => "check" | "checkIdle" | undefined,
   ): void {
     const start = (entry: CatalogEntry | undefined): void => {
       if (entry?.definition === undefined) throw UNKNOWN_INDEX;
@@ -134,14 +136,14 @@ export class Coordinator {
       const superseded = (): never => {
         throw UNKNOWN_INDEX;
       };
-      const gather = (step: "check" | "delete", timeoutMs: number, done: () => void): void => {
+      const gather = (step: Question["operation"], timeoutMs: number, done: () => void): void => {
         const question = { operation: step, user: this.#nameOf(user), words: [] };
         const inquiry = { entry, question, codec: NOTHING, timeoutMs, done, superseded };
         new Gathering(this.parts, operation, inquiry).beginRound();
       };
-      if (deletesDocuments(entry))
-        gather("check", RETRY_WINDOW_MS, () => gather("delete", UNLIMITED_MS, write));
-      else write();
+      const check = checkFor(entry);
+      if (check === undefined) write();
+      else gather(check, RETRY_WINDOW_MS, () => gather("delete", UNLIMITED_MS, write));
     };
     askQuorum(this.parts, operation, { type: "prepare", name }, start);
   }

@@ -9,6 +9,7 @@ import { monotonicMs } from "../../../io/clock.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { isSameVersion } from "../../../search/catalog.ts";
 import {
+  isRead,
   type QueryRequest,
   type Request,
   type Response,
@@ -40,10 +41,13 @@ export type OnResponse = (response: Response) => void;
 /** Names the user of the library's `command()`, and of the node's own requests. No ACL user can have this name. */
 export const SUPERUSER = " ";
 
+export const IN_USE = new ReplyError("ERR the index is in use");
+
 const COMMANDS = {
   search: "ft.search",
   info: "ft.info",
   check: "ft.dropindex",
+  checkIdle: "ft.dropindex",
   delete: "ft.dropindex",
 } as const;
 
@@ -109,8 +113,10 @@ export class Shard {
     const { cluster, indexes, maintenance, shared } = this.parts;
     const { operation, name } = request;
     const index = maintenance.get(name);
-    // A TEMPORARY index must not expire on a master that has just received its first slot.
-    if (index !== undefined) index.usedAtMs = monotonicMs();
+    if (index !== undefined && isRead(request)) index.usedAtMs = monotonicMs();
+    // A master that is not measuring the idle time may be building the index for a waiting search.
+    if (operation === "checkIdle" && index?.isIdle === false)
+      if (index.usedAtMs !== undefined || cluster.state.myself.slotCount > 0) throw IN_USE;
     let covered = coveredSlots(cluster.state, request.slots);
     if (isEmptyBitmap(covered.slots)) return this.#answer(covered, []);
     const entry = shared.catalog.get(name);
@@ -118,7 +124,7 @@ export class Shard {
       return shared.handle({ type: "read", name });
     const { definition } = entry;
     const keyPatterns = this.#patternsOf(request, definition);
-    if (operation === "check") return this.#answer(covered, []);
+    if (operation === "check" || operation === "checkIdle") return this.#answer(covered, []);
     if (operation === "delete") return void this.#delete(definition, covered.slots, keyPatterns, respond);
     if (operation === "info")
       return this.#answer(covered, STATS.write(indexes.stats(name, { slots: covered.slots, keyPatterns })));

@@ -4,7 +4,7 @@ import { valueIn } from "../../../../support/search/bare-node.ts";
 import { PORT } from "../../connection.ts";
 import { repairSlot } from "../../migrations.ts";
 import type { Server } from "../../server.ts";
-import { addServer, cut, scenario, startCluster, untilPromoted } from "../../steps.ts";
+import { addServer, cut, migrateSlot, scenario, startCluster, untilPromoted } from "../../steps.ts";
 import {
   ALL,
   attempt,
@@ -155,3 +155,17 @@ scenario(
     expect(await find(master)).toEqual([]);
   },
 );
+
+scenario("a TEMPORARY index stays if only a master that missed its searches finds it idle", async (sim) => {
+  const cluster = await startWithIndex(sim, { masters: 1 });
+  const [master] = mastersOf(cluster);
+  const spare = await addServer(cluster);
+  await run(master, "CONFIG SET cluster-allow-replica-migration no");
+  await run(master, "FT.CREATE t TEMPORARY 2 SCHEMA n NUMERIC");
+  await sim.sleep(1500);
+  await run(master, "FT.INFO t"); // a master with all slots asks no other
+  await migrateSlot(sim, master, spare, 0);
+  await sim.sleep(1200);
+  expect(await attempt(spare, "FT.SEARCH t * LIMIT 0 0")).toEqual([ALL.length]);
+  await untilListed(cluster, ["i"]);
+});
