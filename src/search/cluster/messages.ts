@@ -31,8 +31,11 @@ export type Request =
   | QueryRequest
   /** Returns the entry of a name. `prepare` also fails if a `write` would be denied. */
   | { readonly type: "read" | "prepare"; readonly name: string }
-  /** Stores the entries that are newer, and returns the entries that have these names afterwards. */
-  | { readonly type: "write"; readonly entries: readonly CatalogEntry[] }
+  /**
+   * Stores the entries that are newer, and returns the entries that have these names afterwards. With `create`, a
+   * definition does not replace another.
+   */
+  | { readonly type: "write" | "create"; readonly entries: readonly CatalogEntry[] }
   /** Returns all entries, unless the definitions have this digest. */
   | { readonly type: "compare"; readonly digest: string };
 
@@ -66,6 +69,9 @@ export type Response =
 
 export const unavailable = (text: string): Response => ({ type: "unavailable", text });
 
+export const entriesOf = (response: Response): readonly CatalogEntry[] =>
+  response.type === "entries" ? response.entries : [];
+
 export const requestWords = ({ from, to, request }: Envelope): string[] => [
   from,
   to,
@@ -83,6 +89,7 @@ function argumentsOf(request: Request): readonly string[] {
     case "prepare":
       return [request.name];
     case "write":
+    case "create":
       return request.entries.map(encodeEntry);
     case "compare":
       return [request.digest];
@@ -98,7 +105,7 @@ export function parseEnvelope(texts: readonly string[]): Envelope {
 }
 
 function readRequest(words: WordReader): Request {
-  const type = words.oneOf(["query", "read", "prepare", "write", "compare"]);
+  const type = words.oneOf(["query", "read", "prepare", "write", "create", "compare"]);
   switch (type) {
     case "query": {
       const [operation, user, name] = [words.oneOf(OPERATIONS), words.text(), words.text()];
@@ -109,6 +116,7 @@ function readRequest(words: WordReader): Request {
     case "prepare":
       return { type, name: words.text() };
     case "write":
+    case "create":
       return { type, entries: readEntries(words) };
     case "compare":
       return { type, digest: words.text() };

@@ -24,13 +24,17 @@ export const summaryOf = (catalog: Catalog): string =>
     .toSorted()
     .join();
 
-/** Stores the entries that are newer than the catalog's. Call it on a master, in an execution frame. */
-export function adoptEntries(catalog: Catalog, entries: readonly CatalogEntry[]): void {
+/**
+ * Stores the entries that are newer than the catalog's. Call it on a master, in an execution frame.
+ * @param keepsDefinitions true if only a tombstone may replace a definition
+ */
+export function adoptEntries(catalog: Catalog, entries: readonly CatalogEntry[], keepsDefinitions = false): void {
   let room = MAX_TOMBSTONES - catalog.entries().filter(isTombstone).length;
   for (const entry of entries) {
     const known = catalog.get(entry.name);
     // A peer's old tombstones must not displace recent ones.
     if (known === undefined && isTombstone(entry) && room-- <= 0) continue;
+    if (keepsDefinitions && known?.definition !== undefined && !isTombstone(entry)) continue;
     if (supersedes(entry, known)) catalog.put(entry, "local");
   }
 }

@@ -32,7 +32,7 @@ export const mayWrite = (table: CommandTable, user: User): boolean =>
 export const needsWriteAccess = (request: Request): boolean =>
   request.type === "query"
     ? !isRead(request)
-    : request.type === "prepare" || request.type === "write";
+    : request.type !== "read" && request.type !== "compare";
 
 /** True if only authenticated nodes can join the bus. Otherwise any machine could join to receive `requirepass`. */
 export const mayRevealRequirepass = (config: Config): boolean =>

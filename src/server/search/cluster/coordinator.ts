@@ -5,7 +5,7 @@ import type { ClusterState } from "../../../cluster/state.ts";
 import { nowMs } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { type Catalog, type CatalogEntry, supersedes } from "../../../search/catalog.ts";
+import { type Catalog, type CatalogEntry, isSameVersion, supersedes } from "../../../search/catalog.ts";
 import type { Answer } from "../../../search/cluster/coverage.ts";
 import type { Question } from "../../../search/cluster/messages.ts";
 import { tombstoneOf } from "../../../search/cluster/reconciliation.ts";
@@ -23,7 +23,7 @@ import type { Indexes } from "../indexes.ts";
 import { Gathering, type Inquiry } from "./gathering.ts";
 import type { Operation } from "./operation.ts";
 import type { Peers } from "./peers.ts";
-import { askQuorum } from "./quorum.ts";
+import { askArbiter, askQuorum } from "./quorum.ts";
 import { RETRY_WINDOW_MS } from "./retries.ts";
 import { SUPERUSER } from "./shard.ts";
 
@@ -101,15 +101,20 @@ export class Coordinator {
 
   /** @param parse returns the definition, or throws a ReplyError */
   create(operation: Operation, name: string, parse: () => IndexDefinition): void {
-    askQuorum(this.parts, operation, { type: "prepare", name }, (newest) => {
+    askQuorum(this.parts, operation, { type: "prepare", name }, (newest, masters) => {
       if (newest?.definition !== undefined) throw INDEX_EXISTS;
       const counters = [newest, this.parts.catalog.get(name)].map((each) => (each?.version.counter ?? 0) + 1);
       const version = { counter: Math.max(nowMs(), ...counters), origin: randomHex(8) };
       const entry = { name, version, definition: parse() };
-      askQuorum(this.parts, operation, { type: "write", entries: [entry] }, (winner) => {
-        // Of concurrent creations, the one with the greatest version remains.
-        if (winner?.definition !== undefined && supersedes(winner, entry)) throw INDEX_EXISTS;
-        operation.end((reply) => reply.ok());
+      // The arbiter may have missed the last drop.
+      const entries = newest === undefined ? [entry] : [newest, entry];
+      askArbiter(this.parts, operation, masters, entries, (stored) => {
+        if (stored?.definition !== undefined && !isSameVersion(stored.version, version)) throw INDEX_EXISTS;
+        askQuorum(this.parts, operation, { type: "write", entries: [entry] }, (winner) => {
+          // Without a common arbiter, the creation with the greatest version remains.
+          if (winner?.definition !== undefined && supersedes(winner, entry)) throw INDEX_EXISTS;
+          operation.end((reply) => reply.ok());
+        });
       });
     });
   }

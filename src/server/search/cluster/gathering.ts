@@ -6,7 +6,7 @@ import { monotonicMs } from "../../../io/clock.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { type CatalogEntry, supersedes } from "../../../search/catalog.ts";
 import { type Answer, Coverage, type Outcome } from "../../../search/cluster/coverage.ts";
-import type { AnswerResponse, Question, Response } from "../../../search/cluster/messages.ts";
+import { type AnswerResponse, entriesOf, type Question, type Response } from "../../../search/cluster/messages.ts";
 import { newestOf } from "../../../search/cluster/reconciliation.ts";
 import { activeMasters } from "../../../search/cluster/shard-slots.ts";
 import { type Codec, WordReader } from "../../../search/cluster/words.ts";
@@ -59,8 +59,7 @@ export class Gathering<Value> {
   #endRound(nodes: readonly ClusterNode[], responses: readonly Response[]): void {
     const { entry, question } = this.inquiry;
     const { retries } = this.operation;
-    const entries = responses.flatMap((response) => (response.type === "entries" ? response.entries : []));
-    const newest = newestOf(entries.filter(({ name }) => name === entry.name));
+    const newest = newestOf(responses.flatMap(entriesOf).filter(({ name }) => name === entry.name));
     if (newest !== undefined && supersedes(newest, entry)) return this.inquiry.superseded(newest);
 
     const coverage = this.#coverage;

@@ -4,7 +4,7 @@ import type { ClusterNode } from "../../../cluster/node.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { CatalogEntry } from "../../../search/catalog.ts";
-import type { Request, Response } from "../../../search/cluster/messages.ts";
+import { entriesOf, type Request, type Response } from "../../../search/cluster/messages.ts";
 import { newestOf } from "../../../search/cluster/reconciliation.ts";
 import { activeMasters } from "../../../search/cluster/shard-slots.ts";
 import type { Operation } from "./operation.ts";
@@ -18,12 +18,12 @@ interface QuorumParts {
   readonly state: Readonly<ClusterState>;
 }
 
-/** @param done receives the newest entry in the responses */
+/** @param done receives the newest entry in the responses, and the masters that have responded */
 export function askQuorum(
   parts: QuorumParts,
   operation: Operation,
-  request: Extract<Request, { type: "read" | "prepare" | "write" }>,
-  done: (newest: CatalogEntry | undefined) => void,
+  request: Request,
+  done: (newest: CatalogEntry | undefined, present: readonly ClusterNode[]) => void,
 ): void {
   const masters = activeMasters(parts.state);
   const conclude = (responses: readonly Response[]): void => {
@@ -31,7 +31,7 @@ export function askQuorum(
     const absent = masters.filter((_, i) => responses[i]!.type !== "entries");
     const absentOwners = absent.filter(hasSlots);
     if (absent.length < masters.length && 2 * absentOwners.length <= masters.filter(hasSlots).length)
-      return done(newestOf(responses.flatMap((each) => (each.type === "entries" ? each.entries : []))));
+      return done(newestOf(responses.flatMap(entriesOf)), masters.filter((master) => !absent.includes(master)));
     if (operation.retries.schedule(() => askQuorum(parts, operation, request, done))) return;
     const example = absentOwners[0] ?? absent[0];
     const response = example && responses[masters.indexOf(example)]!;
@@ -44,6 +44,23 @@ export function askQuorum(
     () => request,
     TIMEOUT_MS,
     (responses) => operation.continue(() => conclude(responses)),
+  );
+}
+
+/**
+ * Lets the master with the lowest ID decide between concurrent creations: it stores the first definition only.
+ * @param done receives that master's entry, or undefined if it cannot decide
+ */
+export function askArbiter(
+  { peers }: QuorumParts,
+  operation: Operation,
+  masters: readonly ClusterNode[],
+  entries: readonly CatalogEntry[],
+  done: (stored: CatalogEntry | undefined) => void,
+): void {
+  const arbiter = masters.reduce((lowest, each) => (each.id < lowest.id ? each : lowest));
+  peers.ask(arbiter, { type: "create", entries }, TIMEOUT_MS, (response) =>
+    operation.continue(() => done(entriesOf(response)[0])),
   );
 }
 

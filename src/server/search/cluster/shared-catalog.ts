@@ -56,10 +56,10 @@ export class SharedCatalog {
   }
 
   /** Stores the entries that are newer than this node's. Returns false if the catalog is not writable. */
-  adopt(entries: readonly CatalogEntry[]): boolean {
+  adopt(entries: readonly CatalogEntry[], keepsDefinitions = false): boolean {
     if (!this.isWritable) return false;
     this.parts.frame.run(() => {
-      adoptEntries(this.catalog, entries);
+      adoptEntries(this.catalog, entries, keepsDefinitions);
       pruneTombstones(this.catalog);
     });
     return true;
@@ -71,7 +71,8 @@ export class SharedCatalog {
       case "prepare":
         return this.#entriesOf([request]);
       case "write":
-        return this.adopt(request.entries)
+      case "create":
+        return this.adopt(request.entries, request.type === "create")
           ? this.#entriesOf(request.entries)
           : unavailable("does not accept writes");
       case "compare":

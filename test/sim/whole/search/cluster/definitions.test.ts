@@ -44,14 +44,19 @@ scenario("a change on any node reaches all masters before its reply, whatever th
   for (const master of masters) expect(await searchConnections(master)).toBe(0);
 });
 
-scenario("concurrent creations end with one definition, whose client got OK", async (sim) => {
+scenario("one of several concurrent creations succeeds", async (sim) => {
   const cluster = await startCluster(sim);
-  const replies = await Promise.all(
-    cluster.servers.map((server, n) => attempt(server, `FT.CREATE i SCHEMA ${n} TAG`)),
-  );
-  const fields = new Set(await Promise.all(cluster.servers.map(fieldOf)));
-  expect(fields.size).toBe(1);
-  expect(replies[Number([...fields][0])]).toBe("OK");
+  for (let delayMs = 0; delayMs < 1; delayMs += 0.05) {
+    const replies = await Promise.all(
+      cluster.servers.map(async (server, n) => {
+        await sim.sleep(n * delayMs);
+        return await attempt(server, `FT.CREATE i SCHEMA ${n} TAG`);
+      }),
+    );
+    expect(replies.toSorted()).toEqual(["-Index already exists", "-Index already exists", "OK"]);
+    for (const server of cluster.servers) expect(await fieldOf(server)).toBe(String(replies.indexOf("OK")));
+    await run(cluster.servers[0]!, "FT.DROPINDEX i");
+  }
 });
 
 scenario("a lagging replica uses the masters' definition", async (sim) => {
