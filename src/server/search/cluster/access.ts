@@ -24,9 +24,9 @@ function canRun(
 export const mayRead = (table: CommandTable, user: User): boolean =>
   !user.isRestricted || canRun(table, user, "psync");
 
-/** A user who may import slots can already write and delete any key. */
+/** A user who may run CLUSTER FLUSHSLOT can already delete any key. */
 export const mayWrite = (table: CommandTable, user: User): boolean =>
-  canRun(table, user, "cluster|syncslots", ({ keys }) => keys.includes("*", READ_WRITE));
+  canRun(table, user, "cluster|flushslot", ({ keys }) => keys.includes("*", READ_WRITE));
 
 /** True for a request that changes definitions or documents, or checks that it could. */
 export const needsWriteAccess = (request: Request): boolean =>
