@@ -28,7 +28,11 @@ export const summaryOf = (catalog: Catalog): string =>
  * Stores the entries that are newer than the catalog's. Call it on a master, in an execution frame.
  * @param keepsDefinitions true if only a tombstone may replace a definition
  */
-export function adoptEntries(catalog: Catalog, entries: readonly CatalogEntry[], keepsDefinitions = false): void {
+export function adoptEntries(
+  catalog: Catalog,
+  entries: readonly CatalogEntry[],
+  keepsDefinitions = false,
+): void {
   let room = MAX_TOMBSTONES - catalog.entries().filter(isTombstone).length;
   for (const entry of entries) {
     const known = catalog.get(entry.name);

@@ -30,9 +30,7 @@ export const mayWrite = (table: CommandTable, user: User): boolean =>
 
 /** True for a request that changes definitions or documents, or checks that it could. */
 export const needsWriteAccess = (request: Request): boolean =>
-  request.type === "query"
-    ? !isRead(request)
-    : request.type !== "read" && request.type !== "compare";
+  request.type === "query" ? !isRead(request) : request.type !== "read" && request.type !== "compare";
 
 /** True if only authenticated nodes can join the bus. Otherwise any machine could join to receive `requirepass`. */
 export const mayRevealRequirepass = (config: Config): boolean =>

@@ -98,7 +98,8 @@ export class ClusterCommands implements ClusterSearch {
   expire(definition: IndexDefinition): boolean {
     const { cluster, coordinator, log, shared, users } = this.parts;
     if (!this.hasPeers) return false;
-    if (cluster.state.myself.slotCount === 0 || monotonicMs() < (this.#expiryDueAtMs.get(definition) ?? 0)) return true;
+    if (cluster.state.myself.slotCount === 0 || monotonicMs() < (this.#expiryDueAtMs.get(definition) ?? 0))
+      return true;
     this.#expiryDueAtMs.set(definition, Infinity);
     const { name } = definition;
     const { version } = shared.catalog.get(name)!;
@@ -106,7 +107,8 @@ export class ClusterCommands implements ClusterSearch {
     const operation = this.#begin((result) => {
       if (!(result instanceof ReplyError)) return log.warn(`Dropped ${subject} and its documents`);
       const isInUse = result.message === IN_USE.message;
-      if (!isInUse && result !== UNKNOWN_INDEX) log.warn(`Cannot drop ${subject}: ${printableLine(result.message)}`);
+      if (!isInUse && result !== UNKNOWN_INDEX)
+        log.warn(`Cannot drop ${subject}: ${printableLine(result.message)}`);
       const delaySeconds = isInUse ? 1 : definition.idleSeconds!;
       this.#expiryDueAtMs.set(definition, monotonicMs() + delaySeconds * 1000);
     });

@@ -64,7 +64,8 @@ export class Endpoint {
   #refusalOf({ user }: ClientConnection, { from, to, request }: Envelope): Response | undefined {
     const { cluster, table } = this.parts;
     if (to !== cluster.id) return unavailable("has been replaced by another node at its address");
-    if (needsWriteAccess(request) && !mayWrite(table, user)) return denied("the user may not run CLUSTER FLUSHSLOT");
+    if (needsWriteAccess(request) && !mayWrite(table, user))
+      return denied("the user may not run CLUSTER FLUSHSLOT");
     // After CLUSTER RESET, the former peers know this node until they forget it.
     if (request.type !== "query" && !cluster.state.nodes.has(from))
       return unavailable("does not know this node");

@@ -6,7 +6,12 @@ import { monotonicMs } from "../../../io/clock.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { type CatalogEntry, supersedes } from "../../../search/catalog.ts";
 import { type Answer, Coverage, type Outcome } from "../../../search/cluster/coverage.ts";
-import { type AnswerResponse, entriesOf, type Question, type Response } from "../../../search/cluster/messages.ts";
+import {
+  type AnswerResponse,
+  entriesOf,
+  type Question,
+  type Response,
+} from "../../../search/cluster/messages.ts";
 import { newestOf } from "../../../search/cluster/reconciliation.ts";
 import { activeMasters } from "../../../search/cluster/shard-slots.ts";
 import { type Codec, WordReader } from "../../../search/cluster/words.ts";
@@ -52,11 +57,16 @@ export class Gathering<Value> {
       nodes,
       (index) => ({ ...common, slots: slots[index]! }),
       timeoutMs,
-      (responses) => this.operation.continue(() => this.#endRound(nodes, responses)),
+      (responses, receivedAtMs) =>
+        this.operation.continue(() => this.#endRound(nodes, responses, receivedAtMs)),
     );
   }
 
-  #endRound(nodes: readonly ClusterNode[], responses: readonly Response[]): void {
+  #endRound(
+    nodes: readonly ClusterNode[],
+    responses: readonly Response[],
+    receivedAtMs: readonly number[],
+  ): void {
     const { entry, question } = this.inquiry;
     const { retries } = this.operation;
     const newest = newestOf(responses.flatMap(entriesOf).filter(({ name }) => name === entry.name));
@@ -64,7 +74,7 @@ export class Gathering<Value> {
 
     const coverage = this.#coverage;
     const answerCount = coverage.answers.length;
-    coverage.endRound(nodes.map((node, i) => this.#outcomeOf(node, responses[i]!)));
+    coverage.endRound(nodes.map((node, i) => this.#outcomeOf(node, responses[i]!, receivedAtMs[i]!)));
     // A former master's own answer may contain writes that are lost, and the reply barrier no longer waits for them.
     const isDemoted = this.#wasMaster && !isMaster(this.parts.state.myself);
     this.#wasMaster = isMaster(this.parts.state.myself);
@@ -96,11 +106,11 @@ export class Gathering<Value> {
     );
   }
 
-  #outcomeOf(node: ClusterNode, response: Response): Outcome<Value> {
+  #outcomeOf(node: ClusterNode, response: Response, receivedAtMs: number): Outcome<Value> {
     throwIfFinal(node, response);
     switch (response.type) {
       case "answer":
-        return this.#outcomeOfAnswer(response);
+        return this.#outcomeOfAnswer(response, receivedAtMs);
       case "refused": // by a master without slots, which may be of another kind or not set up yet
         return holdsNothing();
       case "unreachable": // a master without slots matters only if it imports a slot whose source has failed over
@@ -115,11 +125,14 @@ export class Gathering<Value> {
     }
   }
 
-  #outcomeOfAnswer({ held, stableMs, covered, cause, result }: AnswerResponse): Outcome<Value> {
+  #outcomeOfAnswer(
+    { held, stableMs, covered, cause, result }: AnswerResponse,
+    receivedAtMs: number,
+  ): Outcome<Value> {
     const answer = isEmptyBitmap(covered)
       ? undefined
       : { slots: covered, value: this.inquiry.codec.read(new WordReader(result)) };
-    return { report: { held, stableSinceMs: monotonicMs() - stableMs, answer }, cause };
+    return { report: { held, stableSinceMs: receivedAtMs - stableMs, answer }, cause };
   }
 }
 

@@ -122,7 +122,9 @@ export const denied = (reason: string): Response => ({
 });
 
 const failureOf = (reason: string): Response =>
-  DENIAL.test(reason) ? denied(withoutArguments(reason)) : { type: "unreachable", text: `is unreachable (${reason})` };
+  DENIAL.test(reason)
+    ? denied(withoutArguments(reason))
+    : { type: "unreachable", text: `is unreachable (${reason})` };
 
 function responseOf(reply: ReplyValue): Response {
   if (reply instanceof ReplyError) {

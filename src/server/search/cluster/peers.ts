@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../cluster/bus/message.ts";
 import { type ClusterNode, hasFailed } from "../../../cluster/node.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
-import { soon } from "../../../io/clock.ts";
+import { monotonicMs, soon } from "../../../io/clock.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { type Request, type Response, unavailable } from "../../../search/cluster/messages.ts";
 import { isActiveMaster } from "../../../search/cluster/shard-slots.ts";
@@ -61,20 +61,22 @@ export class Peers {
     this.#pooled.get(peer.id)!.ask(request, timeoutMs, onResponse);
   }
 
-  /** Asks several masters, and returns their responses in the same order once all have one. */
+  /** Asks several masters, and returns their responses in the same order once all have one, with their arrival times. */
   askAll(
     masters: readonly ClusterNode[],
     requestFor: (index: number) => Request,
     timeoutMs: number,
-    done: (responses: readonly Response[]) => void,
+    done: (responses: readonly Response[], receivedAtMs: readonly number[]) => void,
   ): void {
     const responses: Response[] = [];
+    const receivedAtMs: number[] = [];
     let left = masters.length;
-    if (left === 0) return this.#soon(() => done(responses));
+    if (left === 0) return this.#soon(() => done([], []));
     for (const [index, master] of masters.entries())
       this.ask(master, requestFor(index), timeoutMs, (response) => {
         responses[index] = response;
-        if (--left === 0) done(responses);
+        receivedAtMs[index] = monotonicMs();
+        if (--left === 0) done(responses, receivedAtMs);
       });
   }
 

@@ -31,7 +31,10 @@ export function askQuorum(
     const absent = masters.filter((_, i) => responses[i]!.type !== "entries");
     const absentOwners = absent.filter(hasSlots);
     if (absent.length < masters.length && 2 * absentOwners.length <= masters.filter(hasSlots).length)
-      return done(newestOf(responses.flatMap(entriesOf)), masters.filter((master) => !absent.includes(master)));
+      return done(
+        newestOf(responses.flatMap(entriesOf)),
+        masters.filter((master) => !absent.includes(master)),
+      );
     if (operation.retries.schedule(() => askQuorum(parts, operation, request, done))) return;
     const example = absentOwners[0] ?? absent[0];
     const response = example && responses[masters.indexOf(example)]!;

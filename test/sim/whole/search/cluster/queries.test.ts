@@ -207,13 +207,19 @@ scenario(
   },
 );
 
-scenario("a dead replica or a dead master without slots fails no search before it is suspected", async (sim) => {
-  const cluster = await startWithIndex(sim, { replicas: 1, directives: { "cluster-node-timeout": 30_000 } });
-  const [master] = mastersOf(cluster);
-  const spare = await addServer(cluster);
-  cluster.shards[1]![1]!.kill();
-  spare.process!.isPaused = true;
-  expect(await find(master)).toEqual(ALL);
-  spare.kill();
-  expect(await find(master)).toEqual(ALL);
-});
+scenario(
+  "a dead replica or a dead master without slots fails no search before it is suspected",
+  async (sim) => {
+    const cluster = await startWithIndex(sim, {
+      replicas: 1,
+      directives: { "cluster-node-timeout": 30_000 },
+    });
+    const [master] = mastersOf(cluster);
+    const spare = await addServer(cluster);
+    cluster.shards[1]![1]!.kill();
+    spare.process!.isPaused = true;
+    expect(await find(master)).toEqual(ALL);
+    spare.kill();
+    expect(await find(master)).toEqual(ALL);
+  },
+);
