@@ -99,7 +99,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   search: {
     run: search,
-    seconds: 300,
+    seconds: 360,
     topic: "vector search against VSIM, selective queries, and HSET with an index",
     needs: [BENCHMARK_PROGRAM],
     rounds: 5,
