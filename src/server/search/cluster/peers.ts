@@ -61,7 +61,7 @@ export class Peers {
     this.#pooled.get(peer.id)!.ask(request, timeoutMs, onResponse);
   }
 
-  /** Asks several masters, and returns their responses in the same order once all have one, with their arrival times. */
+  /** Asks several masters. `done` receives all responses and the times of their receipt, in the same order. */
   askAll(
     masters: readonly ClusterNode[],
     requestFor: (index: number) => Request,
