@@ -1,4 +1,5 @@
 // Helpers for copying and concatenating bytes, optimized for many short copies.
+import { Buffer } from "node:buffer";
 
 /** Ranges up to this length are copied in a loop, which is cheaper than a call into the runtime. */
 const SHORT_BYTES = 32;

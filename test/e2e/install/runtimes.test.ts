@@ -17,8 +17,14 @@ import { manyClusters } from "../../support/embed/many-clusters.ts";
 import { freePorts } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { longTest, repetitions, variants } from "../../support/repetitions.ts";
-import { downloadDeno, OLDEST_DENO, type Runtime, RUNTIMES } from "../../support/install/runtimes.ts";
-import { redisCli, ROOT, type Server, startSlotmesh } from "../../support/servers.ts";
+import {
+  downloadDeno,
+  OLDEST_DENO,
+  type Runtime,
+  RUNTIMES,
+  SOURCE_MAIN,
+} from "../../support/install/runtimes.ts";
+import { redisCli, ROOT, type Server, start, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -98,6 +104,24 @@ test.each(variants(RUNTIMES, 0))(
     // opens files of its own.
     expect(samples.at(-1)!.files - samples[0]!.files).toBeLessThan(samples.length - 1);
   },
+);
+
+longTest(
+  "under the oldest supported Deno, a server starts and stores a key",
+  async () => {
+    const command = [downloadDeno(OLDEST_DENO), "run", "-A", SOURCE_MAIN, "server"];
+    const server = await start(
+      scope,
+      "slotmesh",
+      command,
+      { bind: "127.0.0.1", save: "" },
+      { startMs: 120_000 },
+    );
+    const client = await server.connect();
+    await client.must("SET", "key", "value");
+    expect(await client.must("STRLEN", "key")).toBe(5);
+  },
+  180_000,
 );
 
 longTest(
