@@ -76,7 +76,10 @@ function expectNotices(folder: string): string {
   const bundled = sources.flatMap((file) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []);
   expect(bundled).toContain("../node_modules/msgpackr");
   for (const each of [...bundled, "../node_modules/assemblyscript", "../node_modules/wasmoon-lua5.1"]) {
-    const [licence] = new Bun.Glob("LICENSE*").scanSync({ cwd: `${ROOT}dist/${each}`, absolute: true });
+    const [licence] = new Bun.Glob("{LICENSE,license}*").scanSync({
+      cwd: `${ROOT}dist/${each}`,
+      absolute: true,
+    });
     expect(notices).toContain(readFileSync(licence!, "utf8").trim());
   }
   expect(notices).toContain("Lua.org, PUC-Rio");
