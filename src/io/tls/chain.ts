@@ -4,7 +4,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, PeerCertificate } from "node:tls";
 import { builtin } from "../runtime.ts";
-import asn1 from "./asn1.cts";
+import asn1 from "./asn1.cjs";
 import { TlsError } from "./errors.ts";
 import {
   bodyOf,

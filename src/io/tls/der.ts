@@ -1,5 +1,5 @@
 // Decodes the DER structures for which the X.509 library has no schema.
-import asn1 from "./asn1.cts";
+import asn1 from "./asn1.cjs";
 
 export type Element = import("asn1js").AsnType;
 

@@ -1,7 +1,7 @@
 // The parts of a certificate that node:crypto does not expose. The functions throw if such a part is malformed.
 import type { X509Certificate } from "node:crypto";
 import type { KeyUsageType, TBSCertificate } from "@peculiar/asn1-x509";
-import asn1 from "./asn1.cts";
+import asn1 from "./asn1.cjs";
 import { childrenOf, decodeDer, oidOf } from "./der.ts";
 
 /** The side of a connection that presents a certificate. */

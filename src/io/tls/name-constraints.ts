@@ -3,7 +3,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { GeneralName, GeneralSubtree } from "@peculiar/asn1-x509";
 import { builtin } from "../runtime.ts";
-import asn1 from "./asn1.cts";
+import asn1 from "./asn1.cjs";
 import { bodyOf, extensionOf } from "./extensions.ts";
 
 const COMMON_NAME = "2.5.4.3";

@@ -2,7 +2,7 @@
 // until the established connections reconnect.
 import type { X509Certificate } from "node:crypto";
 import { runtimeName } from "../runtime.ts";
-import asn1 from "./asn1.cts";
+import asn1 from "./asn1.cjs";
 import { isSignedBy } from "./chain.ts";
 import { bodyOf, extendedUsageProblemOf, keyUsagesOf, type Purpose, purposeProblemOf } from "./extensions.ts";
 import type { Authorities, Identity } from "./pem-files.ts";

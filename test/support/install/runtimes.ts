@@ -29,7 +29,7 @@ function runtimeOf(name: string): Runtime {
 
 const DENO = "2.9.6";
 /** The oldest Deno version that the package supports. */
-export const OLDEST_DENO = "2.1.1";
+export const OLDEST_DENO = "2.0.0";
 let deno: string | undefined;
 
 /** Returns the path of the Deno executable. Downloads Deno from npm if it is not on PATH. */
