@@ -172,6 +172,8 @@ scenario("a replica keeps its data and backs off if its master has more than fit
 
 scenario("a node packs sparse pages in the background once they use its reserve", async (sim) => {
   const server = await startStandalone(sim, 1, { "memory-ceiling": "24mb" });
+  const unusedBytes = async () => Number((await server.info("memory"))["allocator_frag_bytes"]);
+  const whenEmpty = await unusedBytes(); // includes the engine's static memory
   await server.must("DEBUG", "POPULATE", 3600, "key", 2000);
   await server.must("DEL", ...Array.from({ length: 1800 }, (_, index) => `key:${2 * index}`));
   const movedBlocks = async () => Number((await server.info("stats"))["active_defrag_hits"]);
@@ -179,5 +181,5 @@ scenario("a node packs sparse pages in the background once they use its reserve"
   expect(await movedBlocks()).toBe(0);
   await fill(server);
   await sim.until("blocks have moved", async () => (await movedBlocks()) > 0);
-  expect(Number((await server.info("memory"))["allocator_frag_bytes"])).toBeLessThan(2 ** 21);
+  expect((await unusedBytes()) - whenEmpty).toBeLessThan(300_000);
 });
