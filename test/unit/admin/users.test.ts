@@ -12,9 +12,9 @@ test.each([
   ["(~a +get) (~b +set)", "(~b +set) (alldbs ~a +get) alldbs", ""],
   ["+get +waitaof (+set +@json)", "+get (+set)", ""],
   [
-    "+get +@search +bf.add",
+    "+get +@timeseries +bf.add",
     "+get +cf.add",
-    "remove commands bf.add; add rules +cf.add; remove rules +@search",
+    "remove commands bf.add; add rules +cf.add; remove rules +@timeseries",
   ],
   ["+get +future db=1", "+get", "remove rules +future db=1"],
   ["off nopass", "on >a", "enable; require a password; add 1 password"],
