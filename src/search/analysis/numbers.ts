@@ -1,5 +1,6 @@
 // Numbers and points in text form.
 import type { Point } from "../../engine/search/model.ts";
+import { formatG } from "../../scripting/values/number-text.ts";
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 
@@ -34,21 +35,5 @@ export function parsePoint(text: string): Point | undefined {
 export function formatValue(value: number): string {
   if (Number.isSafeInteger(value)) return String(value);
   const isLong = Number.isInteger(value) && value >= -(2 ** 63) && value < 2 ** 63;
-  return isLong ? String(BigInt(value)) : formatNumber(value, 12);
-}
-
-/** Formats a number like `%g` in C. `digits` is the precision, at most 15. */
-export function formatNumber(value: number, digits: number): string {
-  if (!Number.isFinite(value)) return Number.isNaN(value) ? "nan" : value < 0 ? "-inf" : "inf";
-  const [mantissa, power] = toExponential(value, digits).split("e") as [string, string];
-  if (Number(power) >= -4 && Number(power) < digits) return String(Number(`${mantissa}e${power}`));
-  return `${Number(mantissa)}e${power[0]}${power.slice(1).padStart(2, "0")}`;
-}
-
-/** C rounds a number that is exactly halfway to the even digit, and JavaScript rounds it away from zero. */
-function toExponential(value: number, digits: number): string {
-  const longer = value.toExponential(digits);
-  const isHalfway =
-    /[02468]5e/.test(longer) && value.toExponential(digits + 48).replace(/0{48}e/, "e") === longer;
-  return isHalfway ? longer.replace("5e", "e") : value.toExponential(digits - 1);
+  return isLong ? String(BigInt(value)) : formatG(value, 12);
 }

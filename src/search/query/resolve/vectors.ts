@@ -2,7 +2,8 @@
 import type { Filter, Nearest } from "../../../engine/search/model.ts";
 import { lowerAscii } from "../../../resp/ascii.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { formatNumber, parseNumeric } from "../../analysis/numbers.ts";
+import { formatG } from "../../../scripting/values/number-text.ts";
+import { parseNumeric } from "../../analysis/numbers.ts";
 import { decodeVector, vectorBytes } from "../../analysis/vectors.ts";
 import type { VectorField } from "../../definition/model.ts";
 import { echo } from "../errors.ts";
@@ -61,7 +62,7 @@ export function vectorRangeFilter(
   const field = bindings.field(condition.field, "VECTOR")!;
   const distance = bindings.number(condition.radius);
   const vector = readVector(bindings, field, condition.vector);
-  if (distance < 0) throw queryError(`negative radius (${formatNumber(distance, 6)}) given in a range query`);
+  if (distance < 0) throw queryError(`negative radius (${formatG(distance, 6)}) given in a range query`);
   readOptions(bindings, field, options, "range");
   return { kind: "within", field: field.position, vector, distance };
 }
