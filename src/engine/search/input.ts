@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../memory.ts";
-import { DERIVED_MARKS } from "./model.ts";
+import { isDerived } from "./model.ts";
 
 const FIRST_BYTES = 4096;
 const KEPT_BYTES = 65_536;
@@ -13,10 +13,8 @@ const SHORT_TEXT = 32;
 let spare: DataView | undefined;
 
 /** Returns the range of the dictionary that contains a term of the TEXT fields. */
-export function rangeOfTerm(term: string): number {
-  const isDerived = term[0] === DERIVED_MARKS.stem || term[0] === DERIVED_MARKS.phonetic;
-  return isDerived ? abi.SEARCH_DERIVED_RANGE : abi.SEARCH_WORD_RANGE;
-}
+export const rangeOfTerm = (term: string): number =>
+  isDerived(term) ? abi.SEARCH_DERIVED_RANGE : abi.SEARCH_WORD_RANGE;
 
 export const rangeOfTags = (field: number): number => abi.SEARCH_FIRST_TAG_RANGE + field;
 

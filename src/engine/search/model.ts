@@ -18,6 +18,8 @@ export type FieldLayout =
 /** A set of TEXT fields. Bit n stands for the schema's TEXT field number n, of at most 32. */
 export type FieldMask = number;
 
+export const ALL_FIELDS: FieldMask = 0xffff_ffff;
+
 export interface Point {
   readonly longitude: number;
   readonly latitude: number;
@@ -65,6 +67,9 @@ export interface IndexedDocument {
  * fuzzy terms match words only.
  */
 export const DERIVED_MARKS = { stem: "\x01", phonetic: "\x02" } as const;
+
+export const isDerived = (term: string): boolean =>
+  term[0] === DERIVED_MARKS.stem || term[0] === DERIVED_MARKS.phonetic;
 
 /** Selects terms of the dictionary: the words of the TEXT fields, or the tags of one field. */
 export type TermPattern =

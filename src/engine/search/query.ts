@@ -1,9 +1,16 @@
 // Encodes a query for the engine. assembly/search/query/run.ts describes the request, and filter.ts there the filter.
 import * as abi from "../../../assembly/abi.ts";
 import { type Input, rangeOfTags, rangeOfTerm } from "./input.ts";
-import type { FieldLayout, FieldMask, Filter, Query, TermPattern, Visibility } from "./model.ts";
+import {
+  ALL_FIELDS,
+  type FieldLayout,
+  type FieldMask,
+  type Filter,
+  type Query,
+  type TermPattern,
+  type Visibility,
+} from "./model.ts";
 
-const ALL_FIELDS = 0xffff_ffff;
 /** More than an index can have documents. The sum of two such counts fits in a u32. */
 const MAX_COUNT = 2 ** 30;
 

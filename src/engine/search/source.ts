@@ -2,9 +2,9 @@
 // expired key, and touches no access time, statistic, event or reply. It gives the same result on a master and on a
 // replica, even during a replayed command. All texts are byte strings.
 import * as abi from "../../../assembly/abi.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { Memory } from "../memory.ts";
+import { resultText } from "./hits.ts";
 
 /** A value in the JSON document that is open. */
 export type JsonCell = number & { readonly brand: "JsonCell" };
@@ -48,7 +48,7 @@ export class HashSource {
   ) {}
 
   get(name: string): string | undefined {
-    return this.#read(name) ? resultText(this.memory, this.budget) : undefined;
+    return this.#read(name) ? readResult(this.memory, this.budget) : undefined;
   }
 
   /** The result is valid until the next call. */
@@ -64,9 +64,9 @@ export class HashSource {
     const { wasm } = memory;
     for (let at = wasm.sourceNextField(entry, 0); at !== 0; at = wasm.sourceNextField(entry, at)) {
       wasm.sourceFieldName(entry, at);
-      const name = resultText(memory, budget);
+      const name = readResult(memory, budget);
       wasm.sourceFieldValue(entry, at);
-      visit(name, resultText(memory, budget));
+      visit(name, readResult(memory, budget));
     }
   }
 
@@ -125,7 +125,7 @@ export class JsonSource {
 
   string(cell: JsonCell): string {
     this.memory.wasm.sourceString(this.entry, cell);
-    return resultText(this.memory, this.budget);
+    return readResult(this.memory, this.budget);
   }
 
   /** Returns any value as compact JSON. */
@@ -133,7 +133,7 @@ export class JsonSource {
     this.memory.wasm.sourceBeginText(cell);
     for (let text = ""; ;) {
       const isLast = this.memory.wasm.sourceWriteText(this.entry);
-      text += resultText(this.memory, this.budget);
+      text += readResult(this.memory, this.budget);
       if (isLast) return text;
     }
   }
@@ -198,8 +198,7 @@ function countMatches(memory: Memory, entry: number, path: string): number | und
   if (count >= 0) return count;
   if (count === abi.SOURCE_INVALID_PATH) return undefined;
   if (count === abi.REFUSED_OUT_OF_MEMORY) throw OUT_OF_MEMORY;
-  const { ptr, length } = memory.result();
-  throw new DocumentLimitError(byteText(memory.bytes, ptr, ptr + length));
+  throw new DocumentLimitError(resultText(memory));
 }
 
 /** Calls `use` with the address of a copy of the text. */
@@ -213,8 +212,7 @@ function withText(memory: Memory, text: string, use: (ptr: number) => number): n
   return result;
 }
 
-function resultText(memory: Memory, budget: ReadBudget): string {
-  const { ptr, length } = memory.result();
-  budget.bytes.spend(Math.max(length, MIN_VALUE_BYTES));
-  return byteText(memory.bytes, ptr, ptr + length);
+function readResult(memory: Memory, budget: ReadBudget): string {
+  budget.bytes.spend(Math.max(memory.getU32(abi.STATE_RESULT_LENGTH), MIN_VALUE_BYTES));
+  return resultText(memory);
 }

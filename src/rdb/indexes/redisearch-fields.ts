@@ -3,6 +3,7 @@
 //   | name | path, if it differs | type | options | sort position | the parameters of the type |
 import type { Parse } from "../value-parser.ts";
 import { LayoutError, type ModuleFields } from "./module-fields.ts";
+import { counted } from "./stored-index.ts";
 
 /** The first encoding version with each addition. */
 export const SINCE = {
@@ -33,8 +34,6 @@ const CASE_SENSITIVE = 1;
 const ALGORITHMS = ["FLAT", "HNSW", "TIERED", "SVS-VAMANA"];
 const ELEMENT_TYPES = ["FLOAT32", "FLOAT64", "BFLOAT16", "FLOAT16", "INT8", "UINT8"];
 const METRICS = ["L2", "IP", "COSINE"];
-
-export const counted = (words: readonly string[]): string[] => [String(words.length), ...words];
 
 export function* readField(input: ModuleFields): Parse<string[]> {
   const name = yield* input.name();

@@ -8,8 +8,14 @@ import { RdbError } from "../errors.ts";
 import type { RdbCodec } from "../sink.ts";
 import { type Parse, ValueParser } from "../value-parser.ts";
 import { LayoutError, ModuleFields } from "./module-fields.ts";
-import { counted, readField, SINCE } from "./redisearch-fields.ts";
-import { nameText, type StoredIndex, unsupportedIndex, UnsupportedSearchError } from "./stored-index.ts";
+import { readField, SINCE } from "./redisearch-fields.ts";
+import {
+  counted,
+  nameText,
+  type StoredIndex,
+  unsupportedIndex,
+  UnsupportedSearchError,
+} from "./stored-index.ts";
 
 const NEWEST_VERSION = 27;
 /** The first field of a module's global data states its position in the RDB. */

@@ -28,6 +28,9 @@ export type IndexChange =
   | { readonly type: "store"; readonly index: StoredIndex }
   | { readonly type: "remove"; readonly name: string };
 
+/** Returns a list as FT.CREATE takes it, after its length. */
+export const counted = (words: readonly string[]): string[] => [String(words.length), ...words];
+
 export const formatIndex = ({ version, name, options }: StoredIndex): string =>
   [String(version.counter), version.origin, name, ...options].map(quoteIfNeeded).join(" ");
 

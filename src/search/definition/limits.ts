@@ -1,4 +1,5 @@
 // The limits of an index definition. Every node keeps every definition, and nodes send them to each other.
+import { VECTOR_MAX_DIMENSIONS } from "../../../assembly/abi.ts";
 
 export const MAX_FIELDS = 1024;
 /** A FieldMask has one bit per TEXT field. */
@@ -10,6 +11,6 @@ export const MAX_DEFINITION_BYTES = 256 * 1024;
 export const MAX_WEIGHT = 1_000_000;
 export const MAX_IDLE_SECONDS = 2 ** 40;
 
-export const MAX_DIMENSIONS = 32_768;
+export const MAX_DIMENSIONS: number = VECTOR_MAX_DIMENSIONS;
 /** Applies to M, EF_CONSTRUCTION and EF_RUNTIME. The engine limits their effect further. */
 export const MAX_GRAPH_PARAMETER = 2 ** 32 - 1;

@@ -1,5 +1,6 @@
 // Converts a definition back to the arguments of FT.CREATE. This is the form in which a definition is stored and
 // transmitted, so that `parseDefinition` validates every definition, whatever its source.
+import { counted } from "../../rdb/indexes/stored-index.ts";
 import type { Field, IndexDefinition, VectorField } from "./model.ts";
 
 /** Returns words, starting with the name, from which `parseDefinition` builds an equal definition. */
@@ -11,8 +12,6 @@ export function definitionWords(definition: IndexDefinition): string[] {
   if (idleSeconds !== undefined) words.push("TEMPORARY", String(idleSeconds));
   return [...words, "SCHEMA", ...fields.flatMap(fieldWords)];
 }
-
-const counted = (words: readonly string[]): string[] => [String(words.length), ...words];
 
 function fieldWords(field: Field): string[] {
   const words = [field.identifier];

@@ -1,6 +1,6 @@
 // Parses FT.SEARCH: first the options, then the query string into a syntax tree (syntax/), whose names are then
 // resolved against the index's definition (resolve/).
-import type { FieldMask, Order } from "../../engine/search/model.ts";
+import { ALL_FIELDS, type FieldMask, type Order } from "../../engine/search/model.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../definition/model.ts";
 import { echo, unsupported } from "./errors.ts";
@@ -8,7 +8,7 @@ import { parseOptions } from "./options.ts";
 import type { SearchRequest } from "./request.ts";
 import { Bindings } from "./resolve/bindings.ts";
 import { NOTHING } from "./resolve/combine.ts";
-import { ALL_FIELDS, maskOf } from "./resolve/fields.ts";
+import { maskOf } from "./resolve/fields.ts";
 import { FilterBuilder } from "./resolve/filter.ts";
 import { resolveKnn } from "./resolve/vectors.ts";
 import { parseQuery } from "./syntax/parser.ts";

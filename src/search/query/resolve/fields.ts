@@ -2,8 +2,6 @@
 import type { FieldMask } from "../../../engine/search/model.ts";
 import type { Field, IndexDefinition, TextField } from "../../definition/model.ts";
 
-export const ALL_FIELDS: FieldMask = 0xffff_ffff;
-
 export const commonFields = (a: FieldMask, b: FieldMask): FieldMask => (a & b) >>> 0;
 
 export const maskOf = (fields: readonly TextField[]): FieldMask =>

@@ -1,10 +1,5 @@
 // Turns words, phrases and patterns into filters on the terms that the index stores.
-import {
-  DERIVED_MARKS,
-  type FieldMask,
-  type Filter,
-  type TermPattern,
-} from "../../../engine/search/model.ts";
+import { type FieldMask, type Filter, isDerived, type TermPattern } from "../../../engine/search/model.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { parseNumeric } from "../../analysis/numbers.ts";
 import { lowerCase, phoneticTerm, stemTerm } from "../../analysis/terms.ts";
@@ -35,8 +30,7 @@ export function nonEmpty(text: string): string {
 }
 
 /** Only a parameter or a quoted text can contain a mark. It must not select stems or phonetic codes. */
-const isWord = (text: string): boolean =>
-  text[0] !== DERIVED_MARKS.stem && text[0] !== DERIVED_MARKS.phonetic;
+const isWord = (text: string): boolean => !isDerived(text);
 
 function term(pattern: TermPattern, { fields, weight }: TextScope): Filter {
   return fields === 0 ? NOTHING : { kind: "term", pattern, fields, weight };

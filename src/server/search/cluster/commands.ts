@@ -4,8 +4,7 @@ import type { Users } from "../../../acl/users.ts";
 import { countSlots } from "../../../cluster/bus/slot-bitmap.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import type { Log } from "../../../io/serving/log.ts";
-import { keyText } from "../../../rdb/errors.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
+import { nameText } from "../../../rdb/indexes/stored-index.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { printableLine } from "../../../resp/printable.ts";
 import type { Reply } from "../../../resp/reply.ts";
@@ -103,7 +102,7 @@ export class ClusterCommands implements ClusterSearch {
     this.#expiryDueAtMs.set(definition, Infinity);
     const { name } = definition;
     const { version } = shared.catalog.get(name)!;
-    const subject = `the idle TEMPORARY index ${keyText(bytesOf(name))}`;
+    const subject = `the idle TEMPORARY index ${nameText(name)}`;
     const operation = this.#begin((result) => {
       if (!(result instanceof ReplyError)) return log.warn(`Dropped ${subject} and its documents`);
       const isInUse = result.message === IN_USE.message;
