@@ -97,7 +97,7 @@ function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void 
   reply.array(2);
   reply.bulk(String(cursor));
   reply.array(keys.length);
-  for (const key of keys) reply.bulk(bytesOf(key));
+  for (const key of keys) reply.bulkLatin1(key);
 }
 
 /** Lists the keys of slots that have moved since the iteration began. */

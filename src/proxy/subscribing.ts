@@ -1,6 +1,5 @@
 // Implements PUBLISH, SUBSCRIBE, UNSUBSCRIBE and their pattern and shard variants for a proxy client.
 import type { Args } from "../engine/args.ts";
-import { bytesOf } from "../resp/byte-text.ts";
 import type { ReplyError } from "../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
 import { type Subscriptions, type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
@@ -20,7 +19,7 @@ function confirmation(
       reply.push(3);
       reply.bulk(verb);
       if (name === undefined) reply.null();
-      else reply.bulk(bytesOf(name));
+      else reply.bulkLatin1(name);
       reply.integer(count);
     })
     .slice();

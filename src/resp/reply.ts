@@ -1,7 +1,7 @@
 // Encodes RESP2 and RESP3 replies into an arena (a growable output buffer). Command handlers write all their
 // replies through the `Reply` class.
 import { Buffer } from "node:buffer";
-import { bytesOf, fromUnicode } from "./byte-text.ts";
+import { fromUnicode } from "./byte-text.ts";
 import type { ReplyError } from "./errors.ts";
 
 /** A growable byte buffer to which replies are appended. */
@@ -84,7 +84,7 @@ export class Reply {
    */
   bigNumber(digits: string): void {
     if (this.protocol === 3) this.#text(`(${digits}\r\n`);
-    else this.bulk(bytesOf(digits));
+    else this.bulkLatin1(digits);
   }
 
   /** Writes a bulk string from a string (as UTF-8), a byte array or a slice of the arena's memory. */

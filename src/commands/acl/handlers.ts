@@ -5,7 +5,6 @@ import type { Selector } from "../../acl/selector.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import type { Args } from "../../engine/args.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError, subcommandSyntaxError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt, textsFrom } from "../arguments.ts";
@@ -75,12 +74,12 @@ function writeSelector(selector: Selector, reply: Reply): void {
 
 function writeField(name: string, text: string, reply: Reply): void {
   reply.bulk(name);
-  reply.bulk(bytesOf(text));
+  reply.bulkLatin1(text);
 }
 
 function writeList(texts: readonly string[], reply: Reply): void {
   reply.array(texts.length);
-  for (const text of texts) reply.bulk(bytesOf(text));
+  for (const text of texts) reply.bulkLatin1(text);
 }
 
 export function list(ctx: Context, _args: Args, reply: Reply): void {
@@ -93,7 +92,7 @@ export function users(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 export function whoAmI(ctx: Context, _args: Args, reply: Reply): void {
-  reply.bulk(bytesOf(ctx.client.user.name));
+  reply.bulkLatin1(ctx.client.user.name);
 }
 
 export function load(ctx: Context, _args: Args, reply: Reply): void {
@@ -175,7 +174,7 @@ export function dryRun(ctx: Context, args: Args, reply: Reply): void {
   const verb = denial.reason === "command" ? "run" : "access";
   const name = deniedName(denial, table.rows[id]!, request);
   const subject = ctx.server.compatVersion === "8" ? `User ${user.name}` : "This user";
-  reply.bulk(bytesOf(`${subject} has no permissions to ${verb} the '${name}' ${denial.reason}`));
+  reply.bulkLatin1(`${subject} has no permissions to ${verb} the '${name}' ${denial.reason}`);
 }
 
 export function help(_ctx: Context, _args: Args, reply: Reply): void {

@@ -1,6 +1,5 @@
 // Handlers for the CONFIG subcommands, which read and change config directives at runtime.
 import type { Args } from "../../engine/args.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ConfigSetError } from "../administration.ts";
@@ -12,8 +11,8 @@ export function get(ctx: Context, args: Args, reply: Reply): void {
   const found = ctx.server.admin.config.get(patterns);
   reply.map(found.size);
   for (const [name, text] of found) {
-    reply.bulk(bytesOf(name));
-    reply.bulk(bytesOf(text));
+    reply.bulkLatin1(name);
+    reply.bulkLatin1(text);
   }
 }
 

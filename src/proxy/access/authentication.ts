@@ -3,7 +3,7 @@ import { DEFAULT_USER, type User, type Users } from "../../acl/users.ts";
 import { writeHelp } from "../../commands/help.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Connection } from "../../io/sockets.ts";
-import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
 import { NO_PASSWORD, ReplyError, SYNTAX, WRONG_PASSWORD } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { PoolTls } from "../config/tls.ts";
@@ -51,7 +51,7 @@ export function auth(client: AuthClient, args: Args, reply: Reply): void {
 }
 
 export const ACL_SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
-  whoami: ({ user }, _args, reply) => reply.bulk(bytesOf(user.name)),
+  whoami: ({ user }, _args, reply) => reply.bulkLatin1(user.name),
   help: (_client, _args, reply) => writeHelp("ACL", [["WHOAMI", "Show the user of this connection."]], reply),
 };
 

@@ -1,6 +1,5 @@
 // The reply of FT.INFO. It has every entry of RediSearch 8.0's reply in the same position, because clients read it
 // by position. An entry for something that slotmesh does not have, such as garbage collection, is 0.
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Field, IndexDefinition } from "./model.ts";
 import { type FieldStats, type IndexStats, NO_FIELD_STATS } from "./stats.ts";
@@ -133,7 +132,7 @@ function double(value: number): Value {
 }
 
 function bulk(text: string): Value {
-  return (reply) => reply.bulk(bytesOf(text));
+  return (reply) => reply.bulkLatin1(text);
 }
 
 function map(entries: Entries): Value {

@@ -56,7 +56,7 @@ function replyIfSaved({ state }: SentinelApi, reply: Reply): void {
   reply.ok();
 }
 
-const text = (reply: Reply, value: string | number): void => reply.bulk(bytesOf(String(value)));
+const text = (reply: Reply, value: string | number): void => reply.bulkLatin1(String(value));
 
 function pairs(reply: Reply, fields: Fields): void {
   reply.map(fields.length);

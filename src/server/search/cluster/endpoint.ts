@@ -1,6 +1,5 @@
 // Serves REPLCONF SEARCH: checks the access of a peer's connection, and passes its request to the shard.
 import type { CommandTable } from "../../../commands/table.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { Reply } from "../../../resp/reply.ts";
 import {
@@ -78,5 +77,5 @@ function writeResponse(reply: Reply, response: Response): void {
   if (words.reduce((sum, word) => sum + word.length + FRAMING_BYTES, 0) > MAX_RESPONSE_BYTES)
     return writeResponse(reply, TOO_LARGE);
   reply.array(words.length);
-  for (const word of words) reply.bulk(bytesOf(word));
+  for (const word of words) reply.bulkLatin1(word);
 }
