@@ -1,5 +1,5 @@
 // The definition of a search index, as FT.CREATE states it. All texts are byte strings (resp/byte-text.ts).
-import type { FieldLayout, VectorLayout } from "../../engine/search/model.ts";
+import type { VectorLayout } from "../../engine/search/model.ts";
 
 interface CommonField {
   /** A field of the hash, or a JSON path. */
@@ -64,6 +64,3 @@ export interface IndexDefinition {
   readonly idleSeconds: number | undefined;
   readonly fields: readonly Field[];
 }
-
-/** Returns what the engine must know about the fields. A field has the properties of its layout. */
-export const layoutsOf = (definition: IndexDefinition): readonly FieldLayout[] => definition.fields;

@@ -8,7 +8,7 @@ import type { Log } from "../../io/serving/log.ts";
 import { nameText } from "../../rdb/indexes/stored-index.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
-import { layoutsOf, type IndexDefinition } from "../../search/definition/model.ts";
+import type { IndexDefinition } from "../../search/definition/model.ts";
 import { DocumentReader } from "../../search/documents/reader.ts";
 import { IndexCounters } from "./counters.ts";
 import { scanKeys, type Keyspace } from "./key-scan.ts";
@@ -172,7 +172,7 @@ export class LiveIndex {
 
   /** Returns false if out of memory. The next call then repeats the same keys. */
   #scan(): boolean {
-    const entries = (this.entries ??= new EngineIndex(this.parts.memory, layoutsOf(this.definition)));
+    const entries = (this.entries ??= new EngineIndex(this.parts.memory, this.definition.fields));
     const step = scanKeys(this.parts, this.unready.nextCursor(), STEP_KEYS);
     const maxWork = this.reader.work + STEP_WORK;
     for (const key of step.names)

@@ -54,8 +54,7 @@ export function runQuery(
   const budget = new Budget(isOverdue);
   const { total, hits } = findHits(index, request, visibility, budget);
   const rows = hits.map((hit): Row => {
-    const content =
-      request.content === "none" ? [] : index.reader.content(hit.key, request, hit, budget.work);
+    const content = index.reader.content(hit.key, request, hit, budget.work);
     budget.keep(BYTES_PER_HIT + hit.key.length);
     for (const [label, value] of content) budget.keep(BYTES_PER_FIELD + label.length + (value?.length ?? 0));
     return { key: hit.key, score: hit.score, distance: hit.distance, sortValue: hit.sortValue, content };

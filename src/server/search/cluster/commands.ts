@@ -145,7 +145,7 @@ export class ClusterCommands implements ClusterSearch {
     const { state } = this.parts.cluster;
     const { slots, slotCount } = state.myself;
     const servesAll = slotCount === SLOT_COUNT && countSlots(coveredSlots(state, slots).slots) === SLOT_COUNT;
-    if (!client.cannotBlock && !client.isInScript) return servesAll && isPreferred();
+    if (!client.cannotBlock) return servesAll && isPreferred();
     if (!servesAll) throw NEEDS_ALL_SLOTS;
     return true;
   }

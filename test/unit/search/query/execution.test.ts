@@ -4,7 +4,6 @@ import { EngineIndex } from "../../../../src/engine/search/index.ts";
 import type { Hits, Query } from "../../../../src/engine/search/model.ts";
 import { bytesOf } from "../../../../src/resp/byte-text.ts";
 import { ReplyError } from "../../../../src/resp/errors.ts";
-import { layoutsOf } from "../../../../src/search/definition/model.ts";
 import { MAX_NESTING, MAX_QUERY_BYTES, MAX_TERMS } from "../../../../src/search/query/limits.ts";
 import { parseSearch } from "../../../../src/search/query/parse.ts";
 import { type Random, seeded } from "../../../support/random.ts";
@@ -22,7 +21,7 @@ const FRAGMENTS = [...`()[]{}|-~*%"'@$:;\\ .,+<>=\0\r\n`, "=>", "w'", "inf", "KN
 
 function createShop(): (query: Query) => Hits {
   const documents = new Documents(SHOP_OPTIONS);
-  const index = new EngineIndex(documents.engine.memory, layoutsOf(documents.definition));
+  const index = new EngineIndex(documents.engine.memory, documents.definition.fields);
   for (let n = 0; n < DOCUMENT_COUNT; n++) {
     const text = bytesOf(WORDS.filter((_, at) => (n + 1) % (at + 1) < 2).join(" "));
     const vector = new Uint8Array(Float32Array.of(n).buffer);
