@@ -63,7 +63,7 @@ export class SearchIndex {
   meteredBytes: u32;
   /** Includes the field of the recheck times. */
   fieldCount: u32;
-  /** Counts the passes over candidates. */
+  /** The number of the current pass. Each listing of candidates is one pass. */
   pass: u32;
   isReleasing: bool;
 

@@ -6,7 +6,7 @@ import { addSlot, emptyBitmap, fullBitmap, hasSlot, removeSlot } from "../../clu
 import { slotAt } from "../../engine/keyspace/databases.ts";
 import type { ScanStep } from "./key-scan.ts";
 
-/** One pass over the entries of an index. */
+/** One scan of an index that removes the entries of these slots. */
 interface Purge {
   readonly slots: SlotBitmap;
   cursor: number;
@@ -15,7 +15,7 @@ interface Purge {
 export class UnreadySlots {
   readonly bitmap = fullBitmap();
   #count = SLOT_COUNT;
-  /** The first pass may have begun. Slots that become stale meanwhile share the second. */
+  /** The first purge may have begun. Slots that become stale meanwhile share the second. */
   readonly #purges: Purge[] = [];
   /** A SCAN cursor. The scan wraps around, so that a slot with frequent changes cannot delay the others. */
   #cursor = 0n;

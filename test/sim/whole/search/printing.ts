@@ -12,7 +12,7 @@ export function requestOf(search: Search, random: Random): Argument[] {
   let query = printer.print(condition);
   if (nearest !== undefined) {
     const { field, vector, count } = nearest;
-    // With so many candidates, HNSW is exact.
+    // This number of candidates makes HNSW exact.
     const effort = field.algorithm === "HNSW" && !search.isApproximate ? ` EF_RUNTIME ${ALL_RESULTS}` : "";
     const filter = condition.kind === "all" ? query : `(${query})`;
     query = `${filter}=>[KNN ${count} @${field.name} ${printer.vector(vector)}${effort} AS distance]`;
