@@ -7,6 +7,8 @@ export type ClientState =
   | { readonly kind: "ready" }
   /** The current request has not run, and is retried later. */
   | { readonly kind: "postponed" }
+  /** Like "postponed", but only for the node's own steps. The request runs even if the peer closes meanwhile. */
+  | { readonly kind: "deferred" }
   /** The current request has started, and gets its reply later. */
   | { readonly kind: "blocked"; readonly on: BlockedOn; readonly argumentBytes: number }
   /** The blocked request has its reply. The buffered input runs soon. */
@@ -17,5 +19,6 @@ export type ClientState =
 
 export const READY: ClientState = { kind: "ready" };
 export const POSTPONED: ClientState = { kind: "postponed" };
+export const DEFERRED: ClientState = { kind: "deferred" };
 export const CLOSING: ClientState = { kind: "closing" };
 export const CLOSED: ClientState = { kind: "closed" };

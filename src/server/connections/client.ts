@@ -17,7 +17,15 @@ import { bulkBytes } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
 import { NEEDS_AUTH, NEEDS_SCRIPT_FLAGS, NEEDS_UNSUBSCRIBED, REDIRECT_GATES } from "../base/gates.ts";
 import { BufferedChunks } from "./buffered-chunks.ts";
-import { type BlockedOn, type ClientState, CLOSED, CLOSING, POSTPONED, READY } from "./client-state.ts";
+import {
+  type BlockedOn,
+  type ClientState,
+  CLOSED,
+  CLOSING,
+  DEFERRED,
+  POSTPONED,
+  READY,
+} from "./client-state.ts";
 import { sendInPlace } from "./in-place-reply.ts";
 import { Input, type RequestBlock } from "./input.ts";
 import type { Logs } from "./logs.ts";
@@ -140,6 +148,8 @@ export class ClientConnection implements Client, ConnectionHandler {
   replyPeakBytes = 0;
   #previousOutputBytes = 0;
   #isMonitor = false;
+  /** The peer has closed or half-closed while a request was deferred. */
+  #hasPeerLeft = false;
   /** Input that waits while the client is suspended. A postponed request comes first. */
   readonly #bufferedInput = new BufferedChunks();
   /** For the command logs: the arguments of a request that is blocked on keys, and its time so far. */
@@ -193,7 +203,8 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   ended(): void {
-    this.end();
+    if (this.state === DEFERRED) this.#hasPeerLeft = true;
+    else this.end();
   }
 
   /** Removes the client after its last reply, because the peer may keep the socket open for a long time. */
@@ -202,6 +213,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   closed(): void {
+    if (this.state === DEFERRED) return void (this.#hasPeerLeft = true);
     if (this.state === CLOSED) return;
     this.state = CLOSED;
     if (!this.isRunning) this.input.release();
@@ -481,10 +493,23 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   /** Buffers the running request and all later input until `processBufferedInput`. */
-  postpone(args: Args): void {
+  postpone(args: Args, state = POSTPONED): void {
     const { multibulk, start, at } = this.decoder;
-    this.#suspend(POSTPONED, multibulk ? start : at);
+    this.#suspend(state, multibulk ? start : at);
     if (!multibulk) this.#bufferedInput.putBack(encodeInlineRequest(args));
+  }
+
+  /** Like `postpone`, until `runDeferred`. */
+  defer(args: Args): void {
+    this.postpone(args, DEFERRED);
+  }
+
+  /** Runs the deferred request and the buffered input, and only then handles the peer's close. */
+  runDeferred(): void {
+    this.resume();
+    if (!this.#hasPeerLeft) return;
+    if (this.connection.isClosed) this.closed();
+    else this.ended();
   }
 
   /** Buffers all input after the running request until `resume`. The request gets its reply later. */
