@@ -33,7 +33,9 @@ export {
 export { moveSlot } from "./keyspace/moveslot";
 export { flushDatabase, flushSlot, slotKeys } from "./keyspace/flush";
 export { resetReleasedObjects, releaseWaiting, releasedObjects, waitingObjects } from "./keyspace/lazyfree";
-export { listSlot, scan } from "./keyspace/scan";
+export { listSlot, scan, scanSlot } from "./keyspace/scan";
+export { stepItems } from "./keyspace/steps";
+export { collectNewKeys, takeNewKeys } from "./keyspace/newkeys";
 export { randomKey } from "./keyspace/randomkey";
 export { lookAhead } from "./prefetch/lookahead";
 export { clearEvents, takeEvents } from "./keyspace/events";
@@ -168,6 +170,15 @@ export {
   xgroupdestroy,
   xgroupsetid,
 } from "./stream/groups";
+export { indexPendingIds, nextKeyToIndex, readGroupArgument } from "./stream/claimindex";
+export {
+  beginTrimPlan,
+  continueTrimPlan,
+  dropTrimPlan,
+  hasTrimPlan,
+  takePlannedOffset,
+} from "./stream/trimplan";
+export { isLongTrim } from "./stream/trimlength";
 export { xpending } from "./stream/pending";
 export { xautoclaim, xclaim } from "./stream/claim";
 export { xinfoconsumers, xinfogroups, xinfostream } from "./stream/info";

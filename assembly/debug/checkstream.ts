@@ -5,7 +5,7 @@
 // A stream's index is an ID tree of its listpacks. The "weight" of an index cell is the number of live
 // entries that the cell covers.
 import { compare } from "../base/bytes";
-import { Queued, findQueued, hasTimeIndex, nackedTotal } from "../entrylog/claimorder";
+import { Queued, findQueued, hasTimeIndex, isTimeIndexComplete, nackedTotal } from "../entrylog/claimorder";
 import { beginAll, nextEntry, seekEntry } from "../entrylog/cursor";
 import { EntryPack, isEntryPack } from "../entrylog/entrypack";
 import { groupTotal } from "../entrylog/groups";
@@ -134,7 +134,11 @@ function checkGroup(stream: usize, group: usize): void {
     owned + nacked == IdTree.count(pending),
     "a group's pending count differs from its owned and NACKed IDs",
   );
-  let queued: u32 = 0;
+  let queued = u32(findId(Group.byTime(group), 0, 0) != 0);
+  assert(
+    queued == u32(hasTimeIndex(group) && !isTimeIndexComplete(group)),
+    "a time index must record its progress exactly while it is being built",
+  );
   for (let cell = endCell(pending, true); cell != 0; cell = cellAfter(pending, cell)) {
     checkPending(stream, group, cell);
     if (findQueued(group, cell) != 0) queued++;
@@ -156,7 +160,7 @@ function checkPending(stream: usize, group: usize, cell: usize): void {
       findId(Consumer.pending(Pending.consumer(cell)), ms, seq) != 0,
       "a group's pending ID is missing from its consumer's pending list",
     );
-    if (!hasTimeIndex(group) || Stream.isUnordered(stream) || !seekEntry(stream, ms, seq)) return;
+    if (!isTimeIndexComplete(group) || Stream.isUnordered(stream) || !seekEntry(stream, ms, seq)) return;
   }
   const queued = findQueued(group, cell);
   assert(

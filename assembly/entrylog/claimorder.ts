@@ -7,12 +7,15 @@
 // A pending ID takes the group's next serial whenever it is delivered or released. The queue by time is only
 // an index of the pending entries list (PEL). The first CLAIM builds it, so other groups do not maintain it.
 // It omits IDs whose entries were found deleted, so that each CLAIM does not have to skip them again.
-import { seekEntry } from "./cursor";
+//
+// The index is built in steps. Meanwhile it has a cell with the key 0-0, which no pending ID uses. That cell
+// contains the ID at which the next step continues.
+import { Found, beginEntries, nextEntry, seekEntry } from "./cursor";
 import { dropAll, insertId, removeCell } from "./idchange";
 import { copyIds } from "./idcopy";
-import { ID_BYTES, IdCell, IdTree, cellAfter, endCell, findId, isIdBefore, seekAfter } from "./idtree";
+import { ID_BYTES, IdCell, IdTree, cellAfter, findId, isIdBefore, seekAfter, seekId } from "./idtree";
 import { Names } from "./names";
-import { Group, HAS_TIME_INDEX, Pending, Stream, USES_NACK } from "./stream";
+import { Group, HAS_TIME_INDEX, IS_INDEXING, Pending, Stream, USES_NACK } from "./stream";
 
 /** Number of NACKed IDs in all streams that have not been freed yet. */
 export let nackedTotal: u32 = 0;
@@ -26,6 +29,10 @@ export abstract class Queued {
 
 export function hasTimeIndex(group: usize): bool {
   return (Group.flags(group) & HAS_TIME_INDEX) != 0;
+}
+
+export function isTimeIndexComplete(group: usize): bool {
+  return (Group.flags(group) & (HAS_TIME_INDEX | IS_INDEXING)) == HAS_TIME_INDEX;
 }
 
 export function assignSerial(group: usize, cell: usize): void {
@@ -69,27 +76,64 @@ export function dequeue(group: usize, cell: usize): void {
   if (Pending.isNacked(cell)) nackedTotal--;
 }
 
-/** Builds the queue by time, unless the group has it. Returns false if out of memory. */
-function indexByTime(group: usize): bool {
-  if (hasTimeIndex(group)) return true;
+/**
+ * Continues to build the queue by time for up to `budget` pending IDs. Returns false, and discards the queue, if
+ * out of memory. Ends any iteration over entries.
+ */
+export function indexByTime(stream: usize, group: usize, budget: u32): bool {
+  if (isTimeIndexComplete(group)) return true;
+  const byTime = Group.byTime(group);
   const pending = Group.pending(group);
-  for (let cell = endCell(pending, true); cell != 0; cell = cellAfter(pending, cell)) {
-    if (Pending.isNacked(cell) || insert(group, cell)) continue;
-    dropAll(Group.byTime(group));
+  const progress = hasTimeIndex(group) ? findId(byTime, 0, 0) : insertId(byTime, 0, 0);
+  if (progress == 0) return false;
+  Group.setFlags(group, Group.flags(group) | HAS_TIME_INDEX | IS_INDEXING);
+  let cell = seekId(pending, IdCell.ms(Queued.id(progress)), IdCell.seq(Queued.id(progress)));
+  if (cell != 0) seekFrom(stream, cell);
+  for (let left = budget; cell != 0 && left != 0; left--, cell = cellAfter(pending, cell)) {
+    if (isDeleted(stream, cell) || findQueued(group, cell) != 0 || insert(group, cell)) continue;
+    dropTimeIndex(group);
     return false;
   }
-  Group.setFlags(group, Group.flags(group) | HAS_TIME_INDEX);
+  const queued = findId(byTime, 0, 0);
+  if (cell != 0) {
+    IdCell.setId(Queued.id(queued), IdCell.ms(cell), IdCell.seq(cell));
+  } else {
+    removeCell(byTime);
+    Group.setFlags(group, Group.flags(group) & ~IS_INDEXING);
+  }
   return true;
+}
+
+/** Reading this many entries is cheaper than a search. */
+const NEAR_ENTRIES: u32 = 16;
+/** False if `isDeleted` has passed the stream's last entry. */
+let hasEntry: bool = false;
+
+function seekFrom(stream: usize, cell: usize): void {
+  beginEntries(stream, IdCell.ms(cell), IdCell.seq(cell), u64.MAX_VALUE, u64.MAX_VALUE, false);
+  hasEntry = nextEntry();
+}
+
+/** Returns true if a PEL cell's entry is certainly deleted. Call it with ascending IDs, after `seekFrom`. */
+function isDeleted(stream: usize, cell: usize): bool {
+  if (Stream.isUnordered(stream) || !IdCell.isUpTo(cell, Stream.lastMs(stream), Stream.lastSeq(stream)))
+    return false;
+  for (let read: u32 = 0; hasEntry && !IdCell.isUpTo(cell, Found.ms, Found.seq); read++) {
+    if (read == NEAR_ENTRIES) seekFrom(stream, cell);
+    else hasEntry = nextEntry();
+  }
+  return !hasEntry || !IdCell.is(cell, Found.ms, Found.seq);
+}
+
+export function dropTimeIndex(group: usize): void {
+  dropAll(Group.byTime(group));
+  Group.setFlags(group, Group.flags(group) & ~(HAS_TIME_INDEX | IS_INDEXING));
 }
 
 /** Discards the queues by time. Call it when deleted IDs may be added again. */
 export function dropTimeIndexes(stream: usize): void {
   const groups = Stream.groups(stream);
-  for (let i: u32 = 0; i < Names.count(groups); i++) {
-    const group = Names.at(groups, i);
-    dropAll(Group.byTime(group));
-    Group.setFlags(group, Group.flags(group) & ~HAS_TIME_INDEX);
-  }
+  for (let i: u32 = 0; i < Names.count(groups); i++) dropTimeIndex(Names.at(groups, i));
 }
 
 /** The queue that `nextClaimable` is in, and the key of its last cell. */
@@ -98,9 +142,9 @@ let lastTime: u64 = 0;
 let lastSerial: u64 = 0;
 
 /** Starts to iterate over the pending IDs in claim order. Returns false if out of memory. */
-export function beginClaimable(group: usize): bool {
+export function beginClaimable(stream: usize, group: usize): bool {
   enterQueue(Group.nacked(group));
-  return indexByTime(group);
+  return indexByTime(stream, group, u32.MAX_VALUE);
 }
 
 function enterQueue(next: usize): void {
@@ -138,7 +182,7 @@ export function nextClaimable(stream: usize, group: usize, latestMs: i64): usize
 /** Copies the claim order to a new group. Returns false if out of memory, leaving a partial copy. */
 export function copyQueues(from: usize, to: usize): bool {
   Group.setSerial(to, Group.serial(from));
-  Group.setFlags(to, Group.flags(from) & ~HAS_TIME_INDEX);
+  Group.setFlags(to, Group.flags(from) & USES_NACK);
   nackedTotal += IdTree.count(Group.nacked(from));
   return copyIds(Group.nacked(from), Group.nacked(to));
 }

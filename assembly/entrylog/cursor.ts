@@ -89,10 +89,21 @@ export function seekNewest(subject: usize): bool {
   return nextEntry();
 }
 
-/** Starts a forward iteration at the first entry of the listpack that an index cell points to. */
+/** Starts an iteration over the listpack that an index cell points to, for `nextInPack`. */
 export function beginPack(subject: usize, cell: usize): void {
   beginAll(subject);
   enter(cell);
+}
+
+/** Like `nextEntry`, but returns false at the end of the current listpack. */
+export function nextInPack(): bool {
+  do {
+    if (isInside) skipEntry(skipElements(Found.at, Found.hasOwnFields ? Found.fields * 2 : Found.fields));
+    if (position == end) return false;
+    readHead(position);
+    isInside = true;
+  } while (isHidden());
+  return true;
 }
 
 /** Makes the current iteration also return deleted entries. */

@@ -4,10 +4,10 @@
 // An ID that XNACK has released stays in the group's PEL without an owner.
 import { canAllocate } from "../heap/heap";
 import { isCompat8 } from "../wire/compat";
-import { dequeue, dropQueues, enqueue, hasTimeIndex } from "./claimorder";
-import { dropAll, insertId, removeCell } from "./idchange";
+import { dequeue, dropQueues, dropTimeIndex, enqueue, hasTimeIndex } from "./claimorder";
+import { dropAll, dropRange, insertId, removeCell } from "./idchange";
 import { releaseIds } from "./idrelease";
-import { ID_BYTES, IdCell, NODE_BYTES, cellAfter, endCell, findId } from "./idtree";
+import { ID_BYTES, IdCell, NODE_BYTES, cellAfter, endCell, findId, seekId } from "./idtree";
 import { Names, findName, insertName, nameIndex, removeLastName, removeNameAt } from "./names";
 import { CONSUMER_BYTES, Consumer, GROUP_BYTES, Group, PENDING, Pending, Stream, USES_NACK } from "./stream";
 
@@ -106,6 +106,36 @@ export function acknowledge(group: usize, ms: u64, seq: u64): bool {
   removePending(group, cell);
   if (consumer != 0) removeId(Consumer.pending(consumer), ms, seq);
   return true;
+}
+
+/** Removing a range from a PEL costs about as much as removing this many IDs. */
+const RANGE_COST: u32 = 64;
+
+/**
+ * Acknowledges the IDs from the first up to, but not including, the second. None of them may be NACKed.
+ * @param keepsTimeIndex true to remove the IDs from the time index one by one, instead of discarding the index
+ */
+export function acknowledgeRange(
+  group: usize,
+  ms: u64,
+  seq: u64,
+  endMs: u64,
+  endSeq: u64,
+  keepsTimeIndex: bool,
+): void {
+  const pending = Group.pending(group);
+  const consumers = Group.consumers(group);
+  // The range must be removed from every consumer's PEL, which does not pay for a few IDs.
+  let left = keepsTimeIndex && hasTimeIndex(group) ? u32.MAX_VALUE : RANGE_COST + Names.count(consumers);
+  for (; left != 0; left--) {
+    const cell = seekId(pending, ms, seq);
+    if (cell == 0 || !IdCell.isBefore(cell, endMs, endSeq)) return;
+    acknowledge(group, IdCell.ms(cell), IdCell.seq(cell));
+  }
+  dropTimeIndex(group);
+  dropRange(pending, ms, seq, endMs, endSeq);
+  for (let i: u32 = 0; i < Names.count(consumers); i++)
+    dropRange(Consumer.pending(Names.at(consumers, i)), ms, seq, endMs, endSeq);
 }
 
 /** Removes the cell at the cursor from the group's PEL and from the claim order. */

@@ -17,6 +17,7 @@ import {
   NODE_HEAD,
   cellsBefore,
   childFor,
+  endCell,
   foundCell,
   foundLeaf,
 } from "./idtree";
@@ -242,31 +243,50 @@ export function dropAll(tree: usize): void {
   IdTree.setCount(tree, 0);
 }
 
-/**
- * Removes all cells before the cursor. Whole subtrees are queued to be freed incrementally. Invalidates the
- * cursor.
- */
+/** Removes all cells before the cursor, which must be on a cell. Invalidates the cursor. */
 export function dropBefore(tree: usize): void {
-  const size = IdTree.cellBytes(tree);
-  const height = IdTree.height(tree);
-  let removed = foundCell;
-  for (let i: u32 = 0; i < foundCell; i++) freeCellListpack(IdNode.cell(foundLeaf, i, size), size);
-  closeCells(foundLeaf, 0, foundCell, size);
-  let below = foundLeaf;
-  for (let level = height; level > 0; level--) {
-    const node = IdPath.node(level - 1);
-    const index = IdPath.index(level - 1);
-    for (let i: u32 = 0; i < index; i++) {
-      const child = IdNode.child(node, i);
-      removed += countCells(child, height - level);
-      queueSubtree(tree, child, height - level);
-    }
-    closeCells(node, 0, index, INNER_CELL);
-    IdCell.setWeight(IdNode.cell(node, 0, INNER_CELL), sumWeights(tree, below));
-    below = node;
-  }
+  const cell = IdNode.cell(foundLeaf, foundCell, IdTree.cellBytes(tree));
+  if (cell != endCell(tree, true)) dropRange(tree, 0, 0, IdCell.ms(cell), IdCell.seq(cell));
+}
+
+/**
+ * Removes the cells from the first ID up to, but not including, the second. Whole subtrees are queued to be freed
+ * incrementally. Invalidates the cursor.
+ */
+export function dropRange(tree: usize, ms: u64, seq: u64, endMs: u64, endSeq: u64): void {
+  if (IdTree.root(tree) == 0) return;
+  const removed = dropIn(tree, IdTree.root(tree), IdTree.height(tree), ms, seq, endMs, endSeq);
   IdTree.setCount(tree, IdTree.count(tree) - removed);
   lowerRoot(tree);
+}
+
+/** Removes a range from a subtree, whose root may become empty. Returns the number of leaf cells removed. */
+function dropIn(tree: usize, node: usize, height: u32, ms: u64, seq: u64, endMs: u64, endSeq: u64): u32 {
+  if (height == 0) {
+    const size = IdTree.cellBytes(tree);
+    const from = cellsBefore(node, size, ms, seq);
+    const count = cellsBefore(node, size, endMs, endSeq) - from;
+    for (let i = from; i < from + count; i++) freeCellListpack(IdNode.cell(node, i, size), size);
+    closeCells(node, from, count, size);
+    return count;
+  }
+  const first = <i32>childFor(node, ms, seq);
+  const last = <i32>childFor(node, endMs, endSeq);
+  let removed: u32 = 0;
+  for (let i = last; i >= first; i--) {
+    const child = IdNode.child(node, i);
+    if (i != first && i != last) {
+      removed += countCells(child, height - 1);
+      queueSubtree(tree, child, height - 1);
+    } else {
+      removed += dropIn(tree, child, height - 1, ms, seq, endMs, endSeq);
+      IdCell.setWeight(IdNode.cell(node, i, INNER_CELL), sumWeights(tree, child));
+      if (IdNode.count(child) != 0) continue;
+      free(child);
+    }
+    closeCells(node, i, 1, INNER_CELL);
+  }
+  return removed;
 }
 
 /** Returns the number of leaf cells in a subtree. */

@@ -3,11 +3,12 @@
 // "names" is an array sorted by name (names.ts). A PEL is a pending entries list.
 //
 //   stream (88 bytes):
-//     | index: ID tree, 12 bytes | groups: names, 8 bytes | unordered u32 | length u64 |
+//     | index: ID tree, 12 bytes | groups: names, 8 bytes | unordered u16 | plan u16 | length u64 |
 //     | last ID, 16 bytes | first ID, 16 bytes | greatest ID deleted by XDEL, 16 bytes | entries added u64 |
 //
 //     index:      maps the first ID of each listpack to its address and its number of live entries
 //     unordered:  1 if an entry may follow a deleted entry with a greater ID (XSETID can lower the last ID)
+//     plan:       the number of the trim plan (stream/trimplan.ts) that was begun after the last write, or 0
 //
 //   group (96 bytes plus the name):
 //     | name length u32 | name offset u32 | last delivered ID, 16 bytes | entries read i64 (-1 if unknown) |
@@ -31,6 +32,7 @@ import { ID_BYTES, IdTree } from "./idtree";
 export const STREAM_BYTES: u32 = 88;
 const GROUPS: usize = 12;
 const UNORDERED: usize = 20;
+const PLAN: usize = 22;
 const LENGTH: usize = 24;
 const LAST: usize = 32;
 const FIRST: usize = 48;
@@ -57,10 +59,16 @@ export abstract class Stream {
     return stream + GROUPS;
   }
   @inline static isUnordered(stream: usize): bool {
-    return load<u32>(stream, UNORDERED) != 0;
+    return load<u16>(stream, UNORDERED) != 0;
   }
   @inline static setUnordered(stream: usize): void {
-    store<u32>(stream, 1, UNORDERED);
+    store<u16>(stream, 1, UNORDERED);
+  }
+  @inline static plan(stream: usize): u32 {
+    return load<u16>(stream, PLAN);
+  }
+  @inline static setPlan(stream: usize, number: u32): void {
+    store<u16>(stream, <u16>number, PLAN);
   }
   @inline static length(stream: usize): u64 {
     return load<u64>(stream, LENGTH);
@@ -121,6 +129,8 @@ const FLAGS: usize = 88;
 export const HAS_TIME_INDEX: u32 = 1;
 /** Group flag: the group has or had NACKed IDs. */
 export const USES_NACK: u32 = 2;
+/** Group flag: the tree `byTime` is still being built. */
+export const IS_INDEXING: u32 = 4;
 
 export abstract class Group {
   static init(group: usize): void {

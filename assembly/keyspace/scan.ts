@@ -62,6 +62,26 @@ export function scan(slot: u32, group: u32, budget: u32, withExpired: bool): i32
   return endList();
 }
 
+/**
+ * Like `scan` with expired keys, but ends with the slot. Stores the next `group` in STATE_RESULT_NUMBER, or 0 at
+ * the end.
+ */
+export function scanSlot(slot: u32, group: u32, budget: u32): i32 {
+  beginList();
+  listsExpired = true;
+  const record = Database.slot(Database.selected(), slot);
+  let next: u32 = 0;
+  if (record != 0 && TableRecord.count(record) != 0) {
+    next = group;
+    do {
+      if (!listGroup(record, next)) return REFUSED_OUT_OF_MEMORY;
+      next = nextScanGroup(record, next);
+    } while (next != 0 && List.count() < budget);
+  }
+  store<f64>(STATE_RESULT_NUMBER, next);
+  return endList();
+}
+
 /** Lists up to `limit` keys of a slot, including expired keys. */
 export function listSlot(slot: u32, limit: u32): i32 {
   beginList();

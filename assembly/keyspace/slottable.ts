@@ -12,6 +12,7 @@ import { growIfFull, shrink } from "../table/growth";
 import { hashOf } from "../base/siphash";
 import { free } from "../heap/heap";
 import { dispose } from "./lazyfree";
+import { NewKeys } from "./newkeys";
 import { TableRecord } from "../table/record";
 import { FieldSchedule } from "./fieldschedule";
 import { TimedHash } from "../kinds/timedhash";
@@ -53,6 +54,7 @@ export function insert(slot: u32, entry: usize, hash: u64): bool {
   if (expires) Database.countExpiring(db, slot, 1);
   growIfFull(record, ENTRIES);
   Events.created(entry);
+  NewKeys.note(slot, entry);
   Unreported.noteKey(slot);
   return true;
 }

@@ -1,6 +1,7 @@
 // The slots of database 0 in which keys have appeared, changed or vanished without a key event (events.ts): by a
 // flush, a swap, a slot migration, or while the host loads a file. The host indexes these slots again for search.
 import { CLASS_UNREPORTED, SLOT_COUNT, STATE_DB, STATE_EVENTS_WANTED } from "../abi";
+import { NewKeys } from "./newkeys";
 
 const BITMAP_BYTES: usize = SLOT_COUNT >> 3;
 /** Slot n is bit n & 7 of byte n >> 3. Valid only while `hasMarks`. */
@@ -17,6 +18,7 @@ export abstract class Unreported {
 }
 
 export function markSlot(database: u32, slot: u32): void {
+  NewKeys.noteSlotChange(slot);
   if (database != 0) return;
   if (!hasMarks) memory.fill(BITMAP, 0, BITMAP_BYTES);
   hasMarks = true;
@@ -25,6 +27,7 @@ export function markSlot(database: u32, slot: u32): void {
 }
 
 export function markDatabase(database: u32): void {
+  NewKeys.noteDatabaseChange();
   if (database != 0) return;
   hasMarks = true;
   memory.fill(BITMAP, 0xff, BITMAP_BYTES);

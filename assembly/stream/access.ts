@@ -1,11 +1,13 @@
 // Helpers shared by the stream commands: key lookup, and writing IDs and entries to the reply.
 import { REFUSED_WRONG_TYPE, TYPE_STREAM } from "../abi";
+import { slotOf } from "../base/crc16";
 import { render } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { Found, beginFields, endFields, fieldAt, nextEntry, nextField, valueAt } from "../entrylog/cursor";
+import { Stream } from "../entrylog/stream";
 import { Listpack } from "../formats/listpack";
 import { elementInteger, elementLength, elementPtr, readElement } from "../formats/listpackelement";
-import { lookupRead, lookupWrite } from "../keyspace/expiry";
+import { lookupPeek, lookupRead, lookupWrite } from "../keyspace/expiry";
 import { Entry } from "../table/entry";
 import { Args } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
@@ -26,7 +28,23 @@ export function openToRead(slot: u32, key: usize, length: u32): i32 {
 
 /** Like `openToRead`, for a command that modifies the stream at the key in argument 1. */
 export function openToWrite(): i32 {
-  return open(lookupWrite(Args.slot(), Args.ptr(1), Args.length(1)));
+  const refused = open(lookupWrite(Args.slot(), Args.ptr(1), Args.length(1)));
+  beginWrite();
+  return refused;
+}
+
+/** The number of the trim plan that was valid for the current stream until `beginWrite`, or 0. */
+export let planBeforeWrite: u32 = 0;
+
+/** Call before changing the current stream or its groups, which invalidates a trim plan (trimplan.ts). */
+export function beginWrite(): void {
+  planBeforeWrite = stream == 0 ? 0 : Stream.plan(stream);
+  if (planBeforeWrite != 0) Stream.setPlan(stream, 0);
+}
+
+/** Sets `stream` without counting an access or deleting an expired key. Returns true if the key is a stream. */
+export function peek(key: usize, length: u32): bool {
+  return open(lookupPeek(slotOf(key, length), key, length)) == 0 && stream != 0;
 }
 
 export function open(entry: usize): i32 {

@@ -23,7 +23,16 @@ import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeReply, closeWithArray, openReply } from "../wire/deferred";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray } from "../wire/reply";
-import { ID_ROOM, entryRoom, openToRead, replyEntry, replyId, stream, writesLikeRedis8 } from "./access";
+import {
+  ID_ROOM,
+  beginWrite,
+  entryRoom,
+  openToRead,
+  replyEntry,
+  replyId,
+  stream,
+  writesLikeRedis8,
+} from "./access";
 import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseWithArguments } from "./groups";
 import { idMs, idSeq, readId, readStart, rereadId } from "./id";
 import { IdList } from "./idlist";
@@ -197,6 +206,7 @@ function readNumber(argument: u32): bool {
 /** XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-ms] [RETRYCOUNT n] [FORCE] [JUSTID] [LASTID id] */
 export function xclaim(): i32 {
   const group = openGroup();
+  beginWrite();
   if (group == 0) return refused;
   if (!readNumber(IDLE)) return REFUSED_CLAIM_IDLE;
   const minIdleMs = max(parsed, 0);
@@ -251,6 +261,7 @@ const MAX_ALLOCATABLE_COUNT: i64 = 1 << 43;
 export function xautoclaim(): i32 {
   // Look up the key before parsing the options, but report a wrong type only after any option errors.
   const wrongType = openToRead(Args.slot(), Args.ptr(KEY), Args.length(KEY));
+  beginWrite();
   if (!readNumber(IDLE)) return REFUSED_AUTOCLAIM_IDLE;
   const minIdleMs = max(parsed, 0);
   const parseError = readStart(5);

@@ -12,7 +12,7 @@ import { Consumer, Pending } from "../entrylog/stream";
 import { Args } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
 import { Record } from "../wire/record";
-import { stream } from "./access";
+import { beginWrite, stream } from "./access";
 import { beginConsumers, consumerFor, consumersCreated, nowMs } from "./groups";
 import { IdList } from "./idlist";
 import { propagateClaim, propagateCreateConsumer, propagateSetId, reservePropagation } from "./propagate";
@@ -84,6 +84,7 @@ function deliverBatch(head: u32): void {
   const end = batchEnd(head);
   const delivers = !isHistory && end != head + 1;
   reopenKey(<u32>IdList.ms(head));
+  beginWrite();
   const groupAt = ReadOptions.groupAt;
   const group = readingGroup();
   const createdBefore = consumersCreated;

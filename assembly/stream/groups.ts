@@ -39,7 +39,7 @@ import { lookupWrite } from "../keyspace/expiry";
 import { Args, isWord } from "../wire/args";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
-import { open, openToRead, stream, writesLikeRedis8 } from "./access";
+import { beginWrite, open, openToRead, stream, writesLikeRedis8 } from "./access";
 import { createStream, removeStream } from "./change";
 import { areIds, idMs, idSeq, readAnyId, readId } from "./id";
 import { appendArgument, requestBytes, reserveRecords } from "./propagate";
@@ -114,6 +114,7 @@ function openGroups(allowsMissingKey: bool): i32 {
   const refused = open(lookupWrite(Args.slot(), Args.ptr(2), Args.length(2)));
   if (refused < 0) return refused;
   if (stream == 0 && !allowsMissingKey) return REFUSED_GROUP_NEEDS_KEY;
+  beginWrite();
   return Reply.reserve(MAX_LINE_BYTES) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
@@ -261,6 +262,7 @@ export function xack(): i32 {
   }
   const count = Args.count();
   if (count != 4 && !areIds(3, count)) return REFUSED_STREAM_ID;
+  beginWrite();
   let done: i32 = 0;
   for (let i: u32 = 3; i < count; i++) {
     if (!readId(i)) return REFUSED_STREAM_ID;

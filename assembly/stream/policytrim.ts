@@ -5,9 +5,11 @@
 // that follow a kept entry, and no older command does exactly that, because XDEL raises the stream's
 // max-deleted-entry-id. Such a trim is first propagated with its policy. An XDEL for each of those entries
 // follows, which takes effect only on a replica that has rejected the policy.
-import { Found, beginPack, includeDeleted, nextEntry, readLastEntry } from "../entrylog/cursor";
+//
+// A long trim has a plan for its leading listpacks (trimplan.ts). This file then examines only the others.
+import { Found, beginPack, includeDeleted, nextInPack, readLastEntry } from "../entrylog/cursor";
 import { DELETED, flagDeleted } from "../entrylog/entrypack";
-import { IdCell, endCell, isIdBefore, seekAfter } from "../entrylog/idtree";
+import { IdCell, isIdBefore, seekAfter, seekId } from "../entrylog/idtree";
 import { accountDeleted, updateFirstId } from "../entrylog/remove";
 import { Stream } from "../entrylog/stream";
 import { Record } from "../wire/record";
@@ -20,8 +22,9 @@ import {
   removalBytes,
   reserveRecords,
 } from "./propagate";
-import { ACKED, DELREF, dropReferences, isPending, isUnread, referenceBytes } from "./references";
+import { ACKED, DELREF, PendingScan, dropReferences, isUnread, referenceBytes } from "./references";
 import { BY_LENGTH, Trimming } from "./trimming";
+import { Planned, applyPlan, placePlannedRecords } from "./trimplan";
 
 /** The kinds of pass over the entries: only count, remove, or remove and propagate the effects. */
 const MEASURE: u32 = 0;
@@ -43,13 +46,16 @@ let effectBytes: u64 = 0;
  * reserved one XTRIM record, which is propagated with its policy if there is no memory for the effects.
  */
 export function trimByPolicy(stream: usize): u64 {
+  const oldLength = Stream.length(stream);
+  applyPlan(stream);
   effectBytes = 0;
-  visitPacks(stream, MEASURE);
-  const removed = Stream.length(stream) - length;
+  visitPacks(stream, oldLength, MEASURE);
+  const removed = oldLength - length;
   const hasRoom = reserveRecords(effectBytes + 2 * removalBytes(0));
-  const leavesGaps = Trimming.policy == ACKED && effectBytes != 0;
-  if (removed != 0 && (!hasRoom || leavesGaps)) propagateWithPolicy();
-  visitPacks(stream, hasRoom ? PROPAGATE : REMOVE);
+  const leavesGaps = Trimming.policy == ACKED && (effectBytes != 0 || Planned.leavesGaps);
+  if (removed != 0 && (!hasRoom || leavesGaps)) propagateWithPolicy(stream);
+  if (removed != 0) placePlannedRecords();
+  visitPacks(stream, oldLength, hasRoom ? PROPAGATE : REMOVE);
   if (removed == 0) return 0;
   if (hasRoom) propagateTrim(length);
   updateFirstId(stream);
@@ -57,12 +63,14 @@ export function trimByPolicy(stream: usize): u64 {
 }
 
 /** A bound by ID selects the same entries on a replica, whatever the size of its listpacks. */
-function propagateWithPolicy(): void {
-  setId(lastMs, lastSeq);
+function propagateWithPolicy(stream: usize): void {
+  const isAllPlanned = length == Stream.length(stream);
+  if (isAllPlanned) setId(Planned.endMs, Planned.endSeq);
+  else setId(lastMs, lastSeq);
   Record.request(5);
   Record.text("XTRIM");
   appendArgument(1);
-  if (toNextId()) {
+  if (isAllPlanned || toNextId()) {
     Record.text("MINID");
     appendId(idMs, idSeq);
   } else {
@@ -72,13 +80,14 @@ function propagateWithPolicy(): void {
   appendArgument(Trimming.policyAt);
 }
 
-function visitPacks(stream: usize, pass: u32): void {
+/** @param oldLength the stream's length before the planned entries were removed */
+function visitPacks(stream: usize, oldLength: u64, pass: u32): void {
   const index = Stream.index(stream);
-  const oldLength = Stream.length(stream);
-  length = oldLength;
+  length = Stream.length(stream);
   isFinished = false;
-  hasKept = false;
-  let cell = endCell(index, true);
+  hasKept = Planned.hasKept;
+  PendingScan.begin();
+  let cell = seekId(index, Planned.endMs, Planned.endSeq);
   while (cell != 0 && !isFinished && !isShortEnough()) {
     if (Trimming.limit != 0 && oldLength - length + IdCell.weight(cell) > <u64>Trimming.limit) return;
     const ms = IdCell.ms(cell);
@@ -114,11 +123,10 @@ function visitEntries(stream: usize, cell: usize, pass: u32): u32 {
   const oldLength = length;
   beginPack(stream, cell);
   includeDeleted();
-  const lp = Found.lp;
-  while (!isFinished && nextEntry() && Found.lp == lp && isFoundInRange()) {
+  while (!isFinished && nextInPack() && isFoundInRange()) {
     if ((load<u8>(Found.flagsAt) & (<u8>DELETED)) != 0) continue;
     if (Trimming.policy == ACKED && isUnread(stream, Found.ms, Found.seq)) isFinished = true;
-    else if (Trimming.policy == ACKED && isPending(stream, Found.ms, Found.seq)) hasKept = true;
+    else if (Trimming.policy == ACKED && PendingScan.has(stream, Found.ms, Found.seq)) hasKept = true;
     else selectFound(stream, pass);
   }
   return <u32>(oldLength - length);
@@ -128,12 +136,13 @@ function selectFound(stream: usize, pass: u32): void {
   length--;
   lastMs = Found.ms;
   lastSeq = Found.seq;
+  const hasReferences = Trimming.policy == DELREF && PendingScan.has(stream, Found.ms, Found.seq);
   if (pass == MEASURE) {
-    if (Trimming.policy == DELREF) effectBytes += referenceBytes(stream, Found.ms, Found.seq);
+    if (hasReferences) effectBytes += referenceBytes(stream, Found.ms, Found.seq);
     else if (hasKept) effectBytes += removalBytes(0);
     return;
   }
   flagDeleted(Found.flagsAt);
-  if (Trimming.policy == DELREF) dropReferences(stream, Found.ms, Found.seq, pass == PROPAGATE);
+  if (hasReferences) dropReferences(stream, Found.ms, Found.seq, pass == PROPAGATE);
   else if (hasKept && pass == PROPAGATE) propagateDelete(Found.ms, Found.seq);
 }

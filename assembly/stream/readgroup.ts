@@ -173,7 +173,7 @@ function hasMore(group: usize): bool {
 
 /** Returns true if CLAIM finds an entry, or fails for lack of memory. */
 function mayClaim(group: usize, minIdleMs: i64): bool {
-  return minIdleMs >= 0 && (!beginClaimable(group) || nextIdle(group, minIdleMs) != 0);
+  return minIdleMs >= 0 && (!beginClaimable(stream, group) || nextIdle(group, minIdleMs) != 0);
 }
 
 /** Without a minimum, also finds IDs whose delivery time is ahead of this node's clock. */
@@ -201,7 +201,7 @@ function takeEntry(idleMs: i64, deliveries: u64): bool {
 /** Replies with the pending entries that CLAIM takes. Returns false if out of memory. */
 function replyClaimed(group: usize): bool {
   if (ReadOptions.minIdleMs < 0) return true;
-  if (!beginClaimable(group)) return false;
+  if (!beginClaimable(stream, group)) return false;
   const head = IdList.count;
   while (!isEnough(head)) {
     const cell = nextIdle(group, ReadOptions.minIdleMs);

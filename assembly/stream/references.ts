@@ -1,6 +1,6 @@
 // The policies for deleting an entry that consumer groups still refer to.
 import { acknowledge } from "../entrylog/groups";
-import { findId, isIdBefore } from "../entrylog/idtree";
+import { IdCell, findId, isIdBefore, seekId } from "../entrylog/idtree";
 import { Name, Names } from "../entrylog/names";
 import { Group, Stream } from "../entrylog/stream";
 import { isWord } from "../wire/args";
@@ -34,6 +34,46 @@ export function isUnread(stream: usize, ms: u64, seq: u64): bool {
 /** Returns true if an ID is pending in some group. */
 export function isPending(stream: usize, ms: u64, seq: u64): bool {
   return referenceBytes(stream, ms, seq) != 0;
+}
+
+/** Tests many ascending IDs of one stream faster than `isPending`. */
+export abstract class PendingScan {
+  /** No ID is pending from the first ID up to, but not including, the second. */
+  static ms: u64 = 0;
+  static seq: u64 = 0;
+  static endMs: u64 = 0;
+  static endSeq: u64 = 0;
+
+  /** Call before the first test, and again if IDs may have become pending. */
+  static begin(): void {
+    PendingScan.endMs = 0;
+    PendingScan.endSeq = 0;
+  }
+
+  static has(stream: usize, ms: u64, seq: u64): bool {
+    const isKnown = !isIdBefore(ms, seq, PendingScan.ms, PendingScan.seq);
+    if (isKnown && isIdBefore(ms, seq, PendingScan.endMs, PendingScan.endSeq)) return false;
+    PendingScan.ms = ms;
+    PendingScan.seq = seq;
+    PendingScan.endMs = u64.MAX_VALUE;
+    PendingScan.endSeq = u64.MAX_VALUE;
+    const groups = Stream.groups(stream);
+    for (let i: u32 = 0; i < Names.count(groups); i++) {
+      const cell = seekId(Group.pending(Names.at(groups, i)), ms, seq);
+      if (cell == 0 || !IdCell.isUpTo(cell, PendingScan.endMs, PendingScan.endSeq)) continue;
+      PendingScan.endMs = IdCell.ms(cell);
+      PendingScan.endSeq = IdCell.seq(cell);
+      if (IdCell.is(cell, ms, seq)) return true;
+    }
+    return false;
+  }
+
+  /** Returns true if an ID is pending from the first ID up to, but not including, the second. */
+  static hasAny(stream: usize, ms: u64, seq: u64, endMs: u64, endSeq: u64): bool {
+    return (
+      PendingScan.has(stream, ms, seq) || isIdBefore(PendingScan.endMs, PendingScan.endSeq, endMs, endSeq)
+    );
+  }
 }
 
 /** Returns the maximum size of the records that `dropReferences` writes. */

@@ -198,10 +198,10 @@ export interface Command {
   /** The command is allowed in the replication stream although it is not a write. */
   readonly allowedInReplicationStream?: true;
   /**
-   * The server may do the slow part of the command in steps before running the handler, and serve other
-   * clients between the steps. RESTORE uses this to decode a large payload.
+   * The slow part of the command, which the server may do in steps before it runs the command. Other clients are
+   * served between the steps.
    */
-  readonly isIncremental?: true;
+  readonly preparation?: "payload" | "claimIndex" | "trim" | "addAndTrim" | "slotFlush";
   /** The command moves keys to another server (MIGRATE). */
   readonly migratesKeys?: true;
   /**

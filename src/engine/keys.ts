@@ -22,6 +22,7 @@ import { Inspection } from "./keyspace/inspection.ts";
 import type { LookupMode } from "./keyspace/lookup-mode.ts";
 import { Reclaim } from "./keyspace/reclaim.ts";
 import { Slots } from "./keyspace/slots.ts";
+import { StreamSteps } from "./keyspace/stream-steps.ts";
 import type { TypeCode } from "./keyspace/value-types.ts";
 import { Values } from "./keyspace/values.ts";
 import type { Memory } from "./memory.ts";
@@ -50,6 +51,7 @@ export class Keys {
   readonly databases: Databases;
   readonly expiry: Expiry;
   readonly reclaim: Reclaim;
+  readonly streamSteps: StreamSteps;
   readonly #keys: Scratch;
   readonly #values: Scratch;
 
@@ -69,6 +71,7 @@ export class Keys {
     this.databases = new Databases(memory, randomNumber);
     this.expiry = new Expiry(memory);
     this.reclaim = new Reclaim(memory);
+    this.streamSteps = new StreamSteps(memory, this.#keys, this.#values);
   }
 
   /** Returns the key's type, or TYPE_NONE if the key does not exist. */

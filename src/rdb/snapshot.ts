@@ -219,6 +219,15 @@ export class Snapshot {
     while (!this.prepare(slot, key)) this.step(() => this.#isWaitedFor);
   }
 
+  /** Writes one chunk towards the completion of a slot, ahead of the other slots. */
+  advanceSlot(slot: number): void {
+    if (this.#partialValue !== undefined) return void this.#writePiece();
+    for (const remaining of this.#remaining) {
+      const source = remaining.begun[slot] === 1 ? remaining.open.get(slot) : this.#begin(remaining, slot);
+      if (source !== undefined) return this.#put(remaining, slot, source, source.step());
+    }
+  }
+
   /** Aborts the snapshot and releases its resources. */
   close(): void {
     for (const { open } of this.#remaining) {

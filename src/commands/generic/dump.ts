@@ -161,7 +161,7 @@ export const restoreRow = {
   syntax:
     "key ttl:integer serialized-value [REPLACE ^3.0.0] [ABSTTL ^5.0.0] [IDLETIME seconds:integer ^5.0.0] " +
     "[FREQ frequency:integer ^5.0.0]",
-  isIncremental: true,
+  preparation: "payload",
   maxGrowth: (args) => (args.view(3)[0] === RDB_TYPE_MODULE ? documentGrowth() : 0),
   run: restore,
   shortcut: { run: engine.restore },

@@ -63,6 +63,7 @@ export const streams = family("stream", [
   },
   {
     name: "xadd",
+    preparation: "addAndTrim",
     arity: -5,
     flags: ["write", "denyoom", "fast"],
     keys: [
@@ -369,6 +370,7 @@ export const streams = family("stream", [
   },
   {
     name: "xreadgroup",
+    preparation: "claimIndex",
     arity: -7,
     flags: ["write", "blocking"],
     keys: [keysAfter("STREAMS", 4, [-1, 1, 2], "RO", "access")],
@@ -411,6 +413,7 @@ export const streams = family("stream", [
   },
   {
     name: "xtrim",
+    preparation: "trim",
     arity: -4,
     flags: ["write"],
     keys: [keyAt(1, "RW", "delete")],

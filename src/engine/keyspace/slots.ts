@@ -1,11 +1,17 @@
 // The keys of one hash slot, for the cluster and for slot migration.
 import * as abi from "../../../assembly/abi.ts";
+import type { Slice } from "../../resp/reply.ts";
 import type { Memory } from "../memory.ts";
 import { orThrow } from "../refused.ts";
 import { type KeyVisitor, visitKeyList } from "./key-list.ts";
 
 export class Slots {
   constructor(private readonly memory: Memory) {}
+
+  /** The number of keys that one step of a slot's deletion handles. See assembly/keyspace/steps.ts. */
+  get stepKeys(): number {
+    return this.memory.wasm.stepItems();
+  }
 
   /** Returns the number of keys in a slot, including expired keys that have not been deleted yet. */
   countInSlot(slot: number, database: number = this.memory.database): number {
@@ -26,6 +32,34 @@ export class Slots {
   /** Visits up to `limit` keys of a slot. */
   keysInSlot(slot: number, limit: number, visit: KeyVisitor): void {
     visitKeyList(this.memory, orThrow(this.memory.wasm.listSlot(slot, Math.min(limit, 0xffffffff))), visit);
+  }
+
+  /**
+   * Lists about `count` keys of a slot, including expired keys. Like SCAN, a full iteration returns every key that
+   * exists throughout, and may return a key twice.
+   * @returns the keys, which are valid until the next engine call, and the next cursor, which is 0 at the end
+   */
+  scan(
+    slot: number,
+    cursor: number,
+    count: number,
+  ): { readonly keys: readonly Slice[]; readonly cursor: number } {
+    const keys: Slice[] = [];
+    visitKeyList(this.memory, orThrow(this.memory.wasm.scanSlot(slot, cursor, count)), (key) =>
+      keys.push(key),
+    );
+    return { keys, cursor: this.memory.getF64(abi.STATE_RESULT_NUMBER) };
+  }
+
+  /** Starts to collect the keys that are inserted into one slot. NO_SLOT ends the collection. */
+  collectNewKeys(database: number, slot: number): void {
+    this.memory.wasm.collectNewKeys(database, slot);
+  }
+
+  /** Returns the keys collected since the last call as RESP bulk strings, or undefined if one may be missing. */
+  takeNewKeys(): { readonly count: number; readonly bulks: Slice } | undefined {
+    const count = this.memory.wasm.takeNewKeys();
+    return count < 0 ? undefined : { count, bulks: this.memory.result() };
   }
 
   /** Returns a bitmap of the slots of database 0 that have changed without key events since the last call. */

@@ -44,6 +44,8 @@ export const NEEDS_TRACKING = 1024;
 export const NEEDS_KEYS_NOT_IN_FLIGHT = 16384;
 /** Always closed. Needed by commands that may do their slow part incrementally first. */
 export const NEEDS_PREPARATION = 32768;
+/** Closed while a request is being prepared. A write to the key that the preparation depends on waits. */
+export const NEEDS_UNLOCKED_KEYS = 8388608;
 /** Closed while faults are injected. */
 export const NEEDS_NO_FAULT = 262144;
 /** Closed while any of SCRIPT_FLAG_GATES is. A script's flags decide which of those it needs. */
@@ -51,7 +53,7 @@ export const NEEDS_SCRIPT_FLAGS = 131072;
 
 const SCRIPT_FLAG_GATES = NEEDS_MEMORY | NEEDS_WRITABLE | NEEDS_FRESH | NEEDS_DISK | NEEDS_WRITES_UNPAUSED;
 /** Gates with work to do immediately before an admitted request runs. */
-export const PRE_RUN_GATES = NEEDS_SNAPSHOT | NEEDS_TRACKING | NEEDS_ACKS;
+export const PRE_RUN_GATES = NEEDS_SNAPSHOT | NEEDS_TRACKING | NEEDS_ACKS | NEEDS_PREPARATION;
 
 const DERIVED_GATES: readonly (readonly [gate: number, isClosed: (conditions: Conditions) => boolean])[] = [
   [NEEDS_PERMISSION, (c) => c.debugAccess.value !== "yes"],
@@ -107,10 +109,10 @@ export class Gates {
       needsOf(flags) |
       (command.failsOnDiskError === true ? NEEDS_DISK : 0) |
       (command.waitsForFailover === true ? NEEDS_NO_FAILOVER : 0) |
-      (command.isIncremental === true ? NEEDS_PREPARATION : 0) |
+      (command.preparation === undefined ? 0 : NEEDS_PREPARATION) |
       (command.runs === undefined
         ? 0
-        : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_ACKS | NEEDS_DATABASE) |
+        : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_UNLOCKED_KEYS | NEEDS_ACKS | NEEDS_DATABASE) |
       (command.whileSubscribed === true ? 0 : NEEDS_UNSUBSCRIBED) |
       (command.allowedInReplicationStream === true || (this.table.flags[id]! & REPLICATED_FLAGS) !== 0
         ? 0
@@ -128,7 +130,9 @@ function needsOf(flags: number): number {
     NEEDS_EVICTION |
     (writes ? NEEDS_MASTER_TO_WRITE : 0) |
     ((flags & flagBit.readonly) !== 0 ? NEEDS_MASTER_TO_READ : 0) |
-    (writes ? NEEDS_WRITABLE | NEEDS_SNAPSHOT | NEEDS_DISK | NEEDS_KEYS_NOT_IN_FLIGHT : 0) |
+    (writes
+      ? NEEDS_WRITABLE | NEEDS_SNAPSHOT | NEEDS_DISK | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_UNLOCKED_KEYS
+      : 0) |
     (writes || (flags & flagBit.readonly) !== 0 ? NEEDS_ACKS | NEEDS_DATABASE : 0) |
     ((flags & flagBit.stale) === 0 ? NEEDS_FRESH : 0) |
     ((flags & flagBit.loading) === 0 ? NEEDS_LOADED : 0) |

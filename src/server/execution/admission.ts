@@ -21,6 +21,7 @@ import {
   NEEDS_PREPARATION,
   NEEDS_SNAPSHOT,
   NEEDS_TRACKING,
+  NEEDS_UNLOCKED_KEYS,
   NEEDS_UNSUBSCRIBED,
   NEEDS_WRITABLE,
   PAUSE_GATES,
@@ -29,6 +30,7 @@ import {
 } from "../base/gates.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { RequestFaults } from "./faults.ts";
+import type { Preparations } from "./preparation/preparations.ts";
 import type { RouteRejection, Router } from "./router.ts";
 import type { SteppedRestores } from "./stepped-restores.ts";
 import type { NodeTransactions } from "./transactions.ts";
@@ -69,6 +71,7 @@ interface AdmissionParts extends Parts<
   readonly transactions: NodeTransactions;
   readonly faults: RequestFaults;
   readonly restores: SteppedRestores;
+  readonly preparations: Preparations;
 }
 
 /** In all methods, `closed` is the set of gates that the request needs and that are closed. */
@@ -105,7 +108,7 @@ export class Admission {
     id: number,
     client: ClientConnection,
   ): RouteRejection | typeof PREPARING | undefined {
-    const { conditions, faults, restores, scripting, table } = this.parts;
+    const { conditions, scripting, table } = this.parts;
     const redirect = (closed & REDIRECT_GATES) === 0 ? undefined : this.redirects.check(closed, client);
     if (redirect !== undefined) return redirect;
     const { busy } = scripting;
@@ -124,11 +127,32 @@ export class Admission {
     if ((closed & PAUSE_GATES) !== 0) return POSTPONE;
     if ((closed & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && this.#postponeForKeysInFlight(id, client))
       return POSTPONE;
-    const fault = (closed & NEEDS_NO_FAULT) === 0 ? undefined : faults.inject(id, client);
+    return this.#checkBeforeRun(closed, id, client);
+  }
+
+  /** The last checks: injected faults, and the work that precedes the request. */
+  #checkBeforeRun(
+    closed: number,
+    id: number,
+    client: ClientConnection,
+  ): RouteRejection | typeof PREPARING | undefined {
+    const { faults, preparations, restores, table } = this.parts;
+    const runsNow = this.#runsNow(id, client);
+    if ((closed & NEEDS_UNLOCKED_KEYS) !== 0 && runsNow && preparations.makesWait(id, client))
+      return PREPARING;
+    const needsPreparation = (closed & NEEDS_PREPARATION) !== 0;
+    // A prepared request has passed the faults before its preparation.
+    const isPrepared = needsPreparation && preparations.takePrepared(client);
+    const fault = (closed & NEEDS_NO_FAULT) === 0 || isPrepared ? undefined : faults.inject(id, client);
     if (fault !== undefined) return fault;
-    if ((closed & NEEDS_PREPARATION) !== 0 && restores.begin(client)) return PREPARING;
-    const needsSnapshot = (closed & NEEDS_SNAPSHOT) !== 0 && this.#runsNow(id, client);
-    return needsSnapshot && this.snapshots.postpones(id, client) ? POSTPONE : undefined;
+    if (needsPreparation && table.rows[id]!.command.preparation === "payload" && restores.begin(client))
+      return PREPARING;
+    if ((closed & NEEDS_SNAPSHOT) !== 0 && runsNow && this.snapshots.postpones(id, client)) return POSTPONE;
+    if (!needsPreparation || isPrepared) return undefined;
+    if (runsNow) return preparations.begin(id, client) ? PREPARING : undefined;
+    // EXEC examines its queue only if a request is known to need a preparation.
+    if (preparations.isNeeded(id)) client.transaction?.addRequirements(NEEDS_PREPARATION, 0);
+    return undefined;
   }
 
   /** The checks for a command of a script that has not written yet. Such a command cannot wait. */
@@ -144,6 +168,7 @@ export class Admission {
     // Other requests have already waited for the snapshot.
     if ((closed & NEEDS_SNAPSHOT) !== 0 && (client.isMaster || client.isInScript))
       this.snapshots.beforeWrite(id);
+    if ((closed & NEEDS_PREPARATION) !== 0 && client.cannotBlock) this.parts.preparations.prepareNow(id);
     if ((closed & NEEDS_TRACKING) !== 0) this.parts.tracking.enforceKeyLimit();
     if ((closed & NEEDS_ACKS & client.closedGates) !== 0) this.parts.clients.requireAcksFor(client);
   }

@@ -14,6 +14,8 @@ import { Exec } from "./exec.ts";
 import { RequestFaults } from "./faults.ts";
 import { NodeHotKeys } from "./hot-keys/hot-keys.ts";
 import { CommandObserver } from "./observer.ts";
+import { Preparations } from "./preparation/preparations.ts";
+import { claimIndexer, TrimPlanner } from "./preparation/streams.ts";
 import { RequestContext } from "./request-context.ts";
 import { RequestErrors } from "./request-errors.ts";
 import { RequestProcessor } from "./request-processor.ts";
@@ -45,6 +47,7 @@ interface Checks {
   readonly router: Router;
   readonly transactions: NodeTransactions;
   readonly restores: SteppedRestores;
+  readonly preparations: Preparations;
   readonly faults: RequestFaults;
   readonly admission: Admission;
 }
@@ -224,8 +227,9 @@ function createChecks(
 ): Checks {
   const { args, conditions, config, databaseScope, gates, keys, links, memory, rdb, requests, table } =
     lower.base;
+  const { status } = lower.base;
   const { clients, logs } = lower.connections;
-  const { changes, eviction, memoryCeiling, feed } = lower.writes;
+  const { changes, eviction, memoryCeiling, feed, frame } = lower.writes;
   const { tracking } = lower.pubsub;
 
   const router = new Router(table, requests, args, declared);
@@ -243,6 +247,19 @@ function createChecks(
     table,
   });
   const restores = new SteppedRestores({ args, changes, keys, memory, rdb, runRequests });
+  const trims = new TrimPlanner({ args, changes, keys, memory });
+  const claims = claimIndexer({ args, keys, memory });
+  const preparations = new Preparations({
+    args,
+    claims,
+    frame,
+    gates,
+    router,
+    scripting,
+    status,
+    table,
+    trims,
+  });
   const faults = new RequestFaults({ gates, memory, router, table });
   const admission = new Admission({
     args,
@@ -253,6 +270,7 @@ function createChecks(
     eviction,
     faults,
     memoryCeiling,
+    preparations,
     restores,
     router,
     scripting,
@@ -263,7 +281,8 @@ function createChecks(
 
   links.declare(router, "authority");
   links.declare(admission, "snapshots", "redirects", "keysInFlight");
-  return { router, transactions, restores, faults, admission };
+  links.declare(preparations, "slotFlushes");
+  return { router, transactions, restores, preparations, faults, admission };
 }
 
 function createObservers(lower: LowerLayers): Observers {

@@ -3,7 +3,7 @@ import type { Client, Transactions } from "../../commands/context.ts";
 import type { Args } from "../../engine/args.ts";
 import { abortedBy, ReplyError, TRANSACTION_ABORTED } from "../../resp/errors.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
-import { POSTPONE, NEEDS_MEMORY, NEEDS_TRACKING } from "../base/gates.ts";
+import { POSTPONE, NEEDS_MEMORY, NEEDS_PREPARATION, NEEDS_TRACKING } from "../base/gates.ts";
 import type { DeclaredFlags } from "./scripting/declared-flags.ts";
 import type { RouteRejection, Router } from "./router.ts";
 import { Transaction } from "../connections/transaction.ts";
@@ -130,10 +130,14 @@ export class NodeTransactions implements Transactions {
     if (!transaction.queue.add(decoder, args, client.isMaster)) return false;
     transaction.streamBytes += decoder.at - decoder.start;
     const flags = declared.of(id);
-    transaction.addRequirements(gates.needsWith(id, flags) & ~NEEDS_TRACKING, flags);
+    transaction.addRequirements(gates.needsWith(id, flags) & ~(NEEDS_TRACKING | NEEDS_PREPARATION), flags);
     transaction.selectsDatabase ||= table.rows[id]!.command.selectsDatabase === true && !args.is(1, "0");
     router.addSlotsTo(id, transaction);
     return true;
+  }
+
+  watchedKeys(): Iterable<Uint8Array> {
+    return this.#watches.watchedKeys();
   }
 
   get watchedKeyCount(): number {

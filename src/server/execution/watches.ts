@@ -42,6 +42,11 @@ export class Watches implements KeyListener {
     return this.isActive;
   }
 
+  /** Returns the watched keys of all databases. */
+  *watchedKeys(): Iterable<Uint8Array> {
+    for (const watches of this.#byKey.values()) yield watches[0]!.key;
+  }
+
   add(client: ClientConnection, key: Slice): void {
     if (client.isDirty) return; // EXEC will fail anyway
     const bytes = this.memory.copy(key);

@@ -1,12 +1,6 @@
 // Flushes, swaps and replaces whole databases, and notifies everything that depends on their keys: tracking,
 // watching and blocked clients, running snapshots and the AOF.
-import {
-  DATABASE_COUNT,
-  EVENT_DEL,
-  EXPIRED_ALIVE,
-  IMPORTING_DATABASE,
-  EXPORTED_DATABASE,
-} from "../../../assembly/abi.ts";
+import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
 import type { Databases, ReloadRequest } from "../../commands/databases.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { NodeFunctions } from "../execution/scripting/functions.ts";
@@ -15,28 +9,22 @@ import { Emitter } from "../base/emitter.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { NodeAof } from "./aof/aof.ts";
 import type { NodePersistence } from "./persistence.ts";
+import type { SlotFlushes } from "./slot-flush/slot-flushes.ts";
 import type { Snapshots } from "./snapshots.ts";
 import type { NodeTransactions } from "../execution/transactions.ts";
 import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
 import type { KeyTracking } from "../pubsub/tracking.ts";
-import type { Memory } from "../../engine/memory.ts";
-import { encodeRequest } from "../../resp/encode.ts";
-import type { Changes } from "../writes/changes.ts";
 import type { StoredCatalog } from "./stored-catalog.ts";
-
-/** Keys per DEL record of a flushed slot. */
-const KEYS_PER_RECORD = 1024;
 
 interface DatabasesParts {
   readonly aof: NodeAof;
   readonly blocking: BlockedKeys;
-  readonly changes: Changes;
-  readonly memory: Memory;
   readonly functions: NodeFunctions;
   readonly keys: Keys;
   readonly persistence: NodePersistence;
   readonly log: Log;
   readonly frame: ExecutionFrame;
+  readonly slotFlushes: SlotFlushes;
   readonly snapshots: Snapshots;
   readonly storedCatalog: StoredCatalog;
   readonly tracking: KeyTracking;
@@ -72,28 +60,7 @@ export class NodeDatabases implements Databases {
   }
 
   flushSlot(slot: number): void {
-    for (let database = 0; database < DATABASE_COUNT; database++) this.#flushSlotIn(database, slot);
-  }
-
-  #flushSlotIn(database: number, slot: number): void {
-    const { changes, keys, memory, snapshots } = this.parts;
-    const count = keys.slots.countInSlot(slot, database);
-    if (count === 0) return;
-    memory.database = database;
-    memory.slot = slot;
-    const records: Uint8Array[] = [];
-    if (changes.isLogged || !snapshots.isEmpty || memory.isEventEnabled(EVENT_DEL)) {
-      const names: Uint8Array[] = [];
-      keys.slots.keysInSlot(slot, count, (key) => names.push(memory.copy(key)));
-      for (const key of names) snapshots.prepare(key, true);
-      memory.withExpired(EXPIRED_ALIVE, () => {
-        for (const key of names) if (keys.delete(key)) changes.notify(database, EVENT_DEL, key);
-      });
-      for (let at = 0; at < count && changes.isLogged; at += KEYS_PER_RECORD)
-        records.push(encodeRequest(["DEL", ...names.slice(at, at + KEYS_PER_RECORD)]));
-    } else keys.slots.flushSlot(slot); // nothing needs the key names
-    changes.propagateEncoded(database, records);
-    changes.changed(count - 1);
+    this.parts.slotFlushes.flush(slot);
   }
 
   swap(a: number, b: number): void {

@@ -11,6 +11,7 @@ import { NodeAof } from "./aof/aof.ts";
 import { DataDirectory } from "./data-directory.ts";
 import { NodeDatabases } from "./databases.ts";
 import { NodePersistence } from "./persistence.ts";
+import { SlotFlushes } from "./slot-flush/slot-flushes.ts";
 import { Snapshots } from "./snapshots.ts";
 import type { SnapshotFileParts } from "./snapshot-file.ts";
 import { StoredCatalog } from "./stored-catalog.ts";
@@ -38,11 +39,11 @@ export interface PersistenceLayer {
 
 export function createPersistence(lower: LowerLayers): PersistenceLayer {
   const { conditions, config, directory, gates, isDurable, keys, latencyMonitor, links } = lower.base;
-  const { catalog, databaseScope, log, memory, rdb, role, stats, status } = lower.base;
+  const { args, catalog, databaseScope, log, memory, rdb, role, stats, status } = lower.base;
   const { clients, logs, replyBarrier } = lower.connections;
   const { changes, frame, pauses } = lower.writes;
-  const { blocking, tracking } = lower.pubsub;
-  const { admission, dispatcher, functions, router, scripting, transactions } = lower.execution;
+  const { blocking, notifications, tracking } = lower.pubsub;
+  const { admission, dispatcher, functions, preparations, router, scripting, transactions } = lower.execution;
 
   const keyspace: KeyspaceParts = {
     clusterEnabled: config.flag("cluster-enabled"),
@@ -95,16 +96,26 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     scripting,
     snapshotFile,
   });
+  const slotFlushes = new SlotFlushes({
+    args,
+    blocking,
+    changes,
+    keys,
+    memory,
+    notifications,
+    snapshots,
+    tracking,
+    transactions,
+  });
   const databases = new NodeDatabases({
     aof,
     blocking,
-    changes,
     frame,
     functions,
     keys,
     log,
-    memory,
     persistence,
+    slotFlushes,
     snapshots,
     storedCatalog,
     tracking,
@@ -115,6 +126,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
   links.connect(logs, "aof", aof);
   links.connect(blocking, "snapshots", snapshots);
   links.connect(admission, "snapshots", snapshots);
+  links.connect(preparations, "slotFlushes", slotFlushes);
   links.declare(aof, "onSyncStart", "onSynced", "bus");
   links.declare(persistence, "currentHistory");
   return { keyspace, snapshots, storedCatalog, dataDirectory, aof, persistence, databases, controlRecord };

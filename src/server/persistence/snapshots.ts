@@ -127,6 +127,17 @@ export class Snapshots {
     });
   }
 
+  /** Returns true if a snapshot has not written all keys of a slot yet. */
+  needSlot(slot: number): boolean {
+    for (const snapshot of this.#active.keys()) if (!snapshot.isComplete(slot)) return true;
+    return false;
+  }
+
+  /** Makes each snapshot that needs a slot write one chunk of it. */
+  advanceSlot(slot: number): void {
+    this.#each((snapshot) => snapshot.isComplete(slot) || snapshot.advanceSlot(slot));
+  }
+
   swapped(a: number, b: number): void {
     this.#each((snapshot) => snapshot.onSwapped(a, b));
   }

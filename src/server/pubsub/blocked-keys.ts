@@ -114,6 +114,15 @@ export class BlockedKeys implements Blocking {
     return { all: this.#blockingKeys.size, onDeletion };
   }
 
+  get keyCount(): number {
+    return this.#blockingKeys.size;
+  }
+
+  /** Returns the keys with blocked clients, of all databases. */
+  *blockingKeys(): Iterable<Uint8Array> {
+    for (const { key } of this.#blockingKeys.values()) yield key;
+  }
+
   wait(client: Client, keys: readonly Uint8Array[], want: WaitCondition, timeoutMs: number): void {
     const connection = connectionOf(client);
     const blocked = {

@@ -41,6 +41,11 @@ export class Notifications {
     );
   }
 
+  /** Returns true if an event is enabled and any client is subscribed to anything. */
+  mayPublish(kind: number): boolean {
+    return this.#wanted.has(kind & CLASS_MASK) && this.pubsub.channelCount + this.pubsub.patternCount > 0;
+  }
+
   notify({ kind, database, key, replyOffset }: EngineEvent): void {
     const event = EVENT_NAMES.get(kind);
     if (event === undefined || !this.#wanted.has(kind & CLASS_MASK)) return;

@@ -46,7 +46,7 @@ export class TrackingTable {
     return ids;
   }
 
-  keys(): Iterator<string> {
+  keys(): IterableIterator<string> {
     return this.#ids.keys();
   }
 

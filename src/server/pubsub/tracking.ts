@@ -79,7 +79,7 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   /** Returns the tracked keys, oldest first. */
-  cachedKeys(): Iterator<string> {
+  cachedKeys(): IterableIterator<string> {
     return this.#table.keys();
   }
 

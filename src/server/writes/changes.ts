@@ -42,6 +42,8 @@ export class Changes {
   listener!: (event: EngineEvent) => void;
   /** Belongs to the next request. Cleared when it has been logged. */
   copiedArgument: CopiedArgument | undefined;
+  /** Set while the engine has a trim plan. `take` returns all records of a command that has applied the plan. */
+  plannedRecords: { take(): LogRecord | undefined } | undefined;
   /** Changes made by the current handler. */
   #count = 0;
   #isRewritten = false;
@@ -85,7 +87,7 @@ export class Changes {
     if (this.#beginRewrite()) this.#unit.append(database, this.memory.slot, this.#encoded(parts), false);
   }
 
-  propagateEncoded(database: number, requests: readonly Uint8Array[]): void {
+  propagateEncoded(database: number, requests: readonly LogRecord[]): void {
     if (!this.#beginRewrite()) return;
     this.flush();
     const { isClosed } = this.#unit;
@@ -135,12 +137,13 @@ export class Changes {
   propagateRewritten(count: number, database: number): void {
     this.sinceSave += count;
     this.handleEvents();
+    const planned = this.plannedRecords?.take();
     // XREADGROUP may leave no record.
     if (!this.isLogged || this.memory.getU32(STATE_RECORD_LENGTH) === 0) return;
     this.flush();
-    const isSeveral = this.#unit.isEmpty && this.#hasSeveralRecords();
+    const isSeveral = this.#unit.isEmpty && (planned !== undefined || this.#hasSeveralRecords());
     this.loggedWrites++;
-    this.#unit.append(database, this.memory.slot, recordBytes(this.memory), isSeveral);
+    this.#unit.append(database, this.memory.slot, planned ?? recordBytes(this.memory), isSeveral);
   }
 
   /** Logs the current request, which has published a message and changed no data. */

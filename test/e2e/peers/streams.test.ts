@@ -6,6 +6,7 @@ import { maskTimestamps } from "../../conformance/harness/timestamps.ts";
 import { newerStreamRequest } from "../../conformance/peers/streams.stream.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
+import { slotOf } from "../../support/load/slots.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
@@ -137,6 +138,42 @@ for (const [name, isMissing, startOlder] of [
       await expectClaimable();
       await master.ok("MIGRATE", "127.0.0.1", theirs.port, "s", 0, 30_000, "REPLACE");
       await expectClaimable();
+    },
+    TIMEOUT_MS,
+  );
+}
+
+/** More entries and keys than the release engine handles in one step. Some runs of IDs stay pending. */
+const FILL = `
+for i = 1, 6000 do
+  redis.call('XADD', KEYS[1], i, 'f', 'v')
+  redis.call('SET', '{flushed}' .. i, i)
+end
+redis.call('XGROUP', 'CREATE', KEYS[1], 'g', 0)
+redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', KEYS[1], '>')
+for i = 1, 6000 do if i % 3000 > 150 then redis.call('XACK', KEYS[1], 'g', i) end end`;
+
+for (const [name, isMissing, startReplica] of [
+  ["Redis 7.0", false, () => startRedis(scope, FLAGS)],
+  ["Valkey", !hasPeer("valkey"), () => startPeer(scope, "valkey", FLAGS)],
+  ["Redis 8.8", !hasPeer("redis"), () => startPeer(scope, "redis", FLAGS)],
+] as const) {
+  test.skipIf(isMissing)(
+    `${name} replicates trims and a FLUSHSLOT that are prepared in steps`,
+    async () => {
+      const server = await startSlotmesh(scope, { ...FLAGS, "cluster-enabled": "yes", "compat-version": 8 });
+      const master = await server.connect();
+      const replica = await attachReplica(await startReplica(), server);
+      for (const policy of ["ACKED", "DELREF"]) {
+        await master.must("EVAL", FILL, 1, policy);
+        expect(await master.ask("XTRIM", policy, "MAXLEN", 10, policy)).toBe(
+          policy === "ACKED" ? 5698 : 5990,
+        );
+      }
+      await master.ok("CLUSTER", "FLUSHSLOT", slotOf("flushed"));
+      await untilCaughtUp(master, replica);
+      expect(await replica.ask("DBSIZE")).toBe(2);
+      expect(await streamsOf(replica, COMMON_FIELDS)).toEqual(await streamsOf(master, COMMON_FIELDS));
     },
     TIMEOUT_MS,
   );

@@ -119,6 +119,8 @@ export function profileOf(seed: number, random: Random): Profile {
     "rdb-key-save-delay": random.pick([0, 1000, 10_000]),
     "repl-diskless-load": random.pick(["disabled", "swapdb"]),
     "auto-aof-rewrite-min-size": random.pick(["32kb", "64mb"]),
+    // Small listpacks give a trim several steps.
+    "stream-node-max-entries": 3,
   };
   return {
     ...variant,

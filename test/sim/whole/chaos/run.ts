@@ -6,6 +6,7 @@ import type { Simulation } from "../../io/simulation.ts";
 import { Cluster, ownsSlot, untilSolved, viewOf } from "../cluster.ts";
 import { repairSlot } from "../migrations.ts";
 import { Router } from "../router.ts";
+import { BulkClient } from "./bulk-client.ts";
 import { check } from "./checker.ts";
 import { Faults, MAX_CLOCK_OFFSET_MS } from "./faults.ts";
 import { readFinalState } from "./final-state.ts";
@@ -43,6 +44,8 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
   // Leave a little room, so that the clients reach the ceiling during the faults.
   await ballast?.removeLast(await ballast.fill(), sim.random.between(1, 10));
   workload.start();
+  const bulk = new BulkClient(cluster, histories, unusedTags);
+  const sendingBulk = sim.spawn(bulk.run());
 
   const monitor = new SyncMonitor(cluster);
   const faults = new Faults(cluster, profile, monitor);
@@ -54,7 +57,8 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
   const operating = sim.spawn(operator.run(CHAOS_MS));
   await faults.run(CHAOS_MS);
   sim.note("* the faults have ended");
-  await Promise.all([workload.stop(), operating, changingIndexes]);
+  bulk.stop();
+  await Promise.all([workload.stop(), sendingBulk, operating, changingIndexes]);
   await searchers.stop();
   monitor.stop();
   const allExpiredAtMs = sim.nowMs + SHORT_TTL_MS + MAX_CLOCK_OFFSET_MS;
@@ -85,6 +89,7 @@ export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<vo
   await untilSolved(sim, RECOVERY_MS, () => searchers.finalProblem(indexes.names));
 
   const problems = checkSearches(searchers.searches, histories, profile.isDurable);
+  problems.push(...(await bulk.problems()));
   for (const history of histories)
     problems.push(...check(history, await readFinalState(cluster, history), profile.isDurable));
   if (problems.length > 0) throw new Error(`${problems.slice(0, 8).join("\n")}\nprofile ${profile.name}`);

@@ -1,0 +1,145 @@
+// Does the slow part of a request in steps while other clients are served. The request then runs in one short step,
+// so it stays atomic, and admission, propagation and notifications work as for any write.
+// - One request is prepared at a time. For EXEC, that is the first queued request that needs it.
+// - Other requests that need a preparation wait their turn, and so do writes to the preparation's locked key.
+// - A result that has become invalid, for example through a script, is ignored: the command does the work itself.
+import { chosenEngine } from "../../../engine/binary.ts";
+import { afterReplies } from "../../../io/output/write-batch.ts";
+import type { Slice } from "../../../resp/reply.ts";
+import { NEEDS_UNLOCKED_KEYS } from "../../base/gates.ts";
+import type { ClientConnection } from "../../connections/client.ts";
+import type { Parts } from "../parts.ts";
+import type { Router } from "../router.ts";
+import { advance, type Preparation, type Preparer } from "./preparer.ts";
+import type { TrimPlanner } from "./streams.ts";
+
+/** With the debug engine, other clients run after every step. */
+const sliceUs = (): number => (chosenEngine() === "debug" ? 0 : 500);
+
+interface PreparationsParts extends Parts<"args" | "frame" | "gates" | "status" | "table"> {
+  readonly claims: Preparer;
+  readonly router: Router;
+  readonly scripting: { readonly busy: unknown; whenIdle(work: () => void): void };
+  readonly trims: TrimPlanner;
+}
+
+interface Job {
+  readonly client: ClientConnection;
+  readonly preparation: Preparation;
+  /** "running" from the request's second admission until the client's buffered input has run. */
+  phase: "stepping" | "prepared" | "running";
+}
+
+export class Preparations {
+  /** Upward link. */
+  slotFlushes!: Preparer;
+  #job: Job | undefined;
+  /** In the order of their arrival. */
+  #waiting: ClientConnection[] = [];
+
+  constructor(private readonly parts: PreparationsParts) {}
+
+  /** Returns true if the request in the argv table needs a preparation. */
+  isNeeded(id: number): boolean {
+    return this.#preparerOf(id)?.isNeeded() === true;
+  }
+
+  /** Defers the client and returns true if its request must wait for the end of the current preparation. */
+  makesWait(id: number, client: ClientConnection): boolean {
+    const job = this.#job!;
+    if (job.phase === "prepared") return false;
+    const lockedKey = job.phase === "stepping" ? job.preparation.lockedKey : undefined;
+    const { args, router } = this.parts;
+    let waits = false;
+    router.eachRequest(id, client.transaction, (row) => {
+      waits ||= this.isNeeded(row);
+    });
+    if (lockedKey !== undefined)
+      router.eachWrittenKey(id, client.transaction, (key) => {
+        waits ||= key !== undefined && isSameKey(args.buffer, key, lockedKey);
+      });
+    if (!waits) return false;
+    client.defer(args);
+    this.#waiting.push(client);
+    return true;
+  }
+
+  /** Returns true, once, if the client's request has been prepared. */
+  takePrepared(client: ClientConnection): boolean {
+    const job = this.#job;
+    if (job?.client !== client || job.phase !== "prepared") return false;
+    job.phase = "running";
+    return true;
+  }
+
+  /** Defers the client and returns true if its request, or the transaction of its EXEC, needs a preparation. */
+  begin(id: number, client: ClientConnection): boolean {
+    if (this.#job !== undefined) return false;
+    const { transaction } = client;
+    const preparation = transaction === undefined ? this.#beginRequest(id) : this.#beginQueued(id, client);
+    if (preparation === undefined) return false;
+    this.#setJob({ client, preparation, phase: "stepping" });
+    client.defer(this.parts.args);
+    this.#schedule();
+    return true;
+  }
+
+  /** Called before a request that cannot wait. A trim is faster with a plan, even if it is made in one step. */
+  prepareNow(id: number): void {
+    const { table, trims } = this.parts;
+    const { preparation } = table.rows[id]!.command;
+    if (preparation === "trim" || preparation === "addAndTrim") trims.planNow(preparation === "addAndTrim");
+  }
+
+  #preparerOf(id: number): Preparer | undefined {
+    const { claims, table, trims } = this.parts;
+    const kind = table.rows[id]!.command.preparation;
+    if (kind === "addAndTrim") return trims.forAdd;
+    if (kind === "claimIndex") return claims;
+    if (kind === "trim") return trims.forTrim;
+    return kind === "slotFlush" ? this.slotFlushes : undefined;
+  }
+
+  #beginRequest(id: number): Preparation | undefined {
+    const preparer = this.#preparerOf(id);
+    return preparer?.isNeeded() === true ? preparer.begin() : undefined;
+  }
+
+  #beginQueued(id: number, client: ClientConnection): Preparation | undefined {
+    let preparation: Preparation | undefined;
+    this.parts.router.eachRequest(id, client.transaction, (row) => {
+      preparation ??= this.#beginRequest(row);
+    });
+    return preparation;
+  }
+
+  #setJob(job: Job | undefined): void {
+    this.#job = job;
+    this.parts.gates.set(NEEDS_UNLOCKED_KEYS, job !== undefined);
+  }
+
+  #schedule(): void {
+    afterReplies(() => {
+      const { frame, scripting, status } = this.parts;
+      const job = this.#job!;
+      if (status.isStopped) return;
+      // While a script is suspended, the request would get BUSY, although it has arrived before the script.
+      if (scripting.busy !== undefined) scripting.whenIdle(() => this.#schedule());
+      else if (!job.client.isFinishing && frame.run(() => advance(job.preparation, sliceUs())))
+        this.#schedule();
+      else this.#finish(job);
+    });
+  }
+
+  #finish(job: Job): void {
+    job.phase = "prepared";
+    job.client.runDeferred();
+    job.preparation.close?.();
+    this.#setJob(undefined);
+    for (const client of this.#waiting.splice(0)) client.runDeferred();
+  }
+}
+
+function isSameKey(linear: Uint8Array, { ptr, length }: Slice, key: Uint8Array): boolean {
+  return length === key.length && key.every((byte, i) => byte === linear[ptr + i]);
+}
