@@ -141,7 +141,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   expiry: { run: expiry, seconds: 120, topic: "expiry of a million keys", needs: ["redis-server"] },
   drops: {
     run: drops,
-    seconds: 600,
+    seconds: 800,
     topic: "latency while large values are deleted",
     needs: ["redis-server"],
   },

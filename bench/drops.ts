@@ -1,6 +1,6 @@
 // Benchmark: worst-case latency while large amounts of data are deleted. It unlinks, overwrites, expires or
 // trims collections with millions of elements. It then writes, reads, expires and flushes millions of keys
-// that share one hash tag.
+// that share one hash tag. slow-commands.ts adds the commands that only a newer peer has.
 import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
 import type { Argument } from "../test/support/resp.ts";
@@ -8,6 +8,7 @@ import { feed } from "./feed.ts";
 import { ourTarget, redisTarget, type Target } from "./load.ts";
 import { waitsDuring } from "./probe.ts";
 import { selectRows, type Findings, type Options } from "./report.ts";
+import { measureSlowCommands } from "./slow-commands.ts";
 
 const ELEMENTS = 10_000_000;
 const PER_REQUEST = 100;
@@ -106,6 +107,7 @@ export async function run(options: Options): Promise<Findings> {
     }
   }
   const [theirs, ours] = columns;
+  const slow = await measureSlowCommands(options);
   return {
     tables: [
       {
@@ -114,7 +116,8 @@ export async function run(options: Options): Promise<Findings> {
         columns: ["what", "redis-server", "slotmesh"],
         rows: ours!.map(([name, ms], i) => [name, theirs![i]![1].toFixed(1), ms.toFixed(1)]),
       },
+      ...slow.tables,
     ],
-    figures: Object.fromEntries(ours!.map(([name, ms]) => [`worst ms: ${name}`, ms])),
+    figures: { ...Object.fromEntries(ours!.map(([name, ms]) => [`worst ms: ${name}`, ms])), ...slow.figures },
   };
 }
