@@ -12,7 +12,7 @@ import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
 import type { SocketReader, SocketSource } from "../poller/poller.ts";
 import { poller } from "../poller/process-poller.ts";
 import { hasHungUp } from "./hang-up.ts";
-import type { RawSocket, SocketEvents } from "./transport.ts";
+import type { LentInput, RawSocket, SocketEvents } from "./transport.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "../time/real-time.ts";
 import { NO_RUN, type Outlet, type OutputBuffer } from "../output/gathered-output.ts";
 import { writeBatch } from "../output/write-batch.ts";
@@ -66,6 +66,8 @@ const UNIX_ADDRESS = "/unixsocket";
 export interface SocketReceiver {
   readonly domain: FaultDomain | undefined;
   onData(chunk: Uint8Array): void;
+  /** Called outside the fault domain. See `SocketEvents.lend`. */
+  onLentInput?(input: LentInput): void;
   onDrain(): void;
   onEnd(): void;
   onClose(): void;
@@ -86,7 +88,7 @@ export interface ConnectionHandler {
   /** The largest chunk that the handler wants now. Default: `CHUNK_BYTES`. */
   readonly chunkBytes?: number;
   /**
-   * Called while the poller has the socket, so that the handler can read into its own memory. Returns false,
+   * Called by the poller and under Node, so that the handler can read into its own memory. Returns false,
    * without reading, to get the data through `received`.
    */
   readable?(source: SocketSource): boolean;
@@ -357,6 +359,25 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     if (chunk.length > 0) connection.#receive(chunk);
   }
 
+  onLentInput(input: LentInput): void {
+    // A paused domain would run the call later, when the buffer has other contents.
+    if (this.domain?.isPaused !== true) handle(this, Connection.#readLent, input);
+  }
+
+  /** Passes input to the handler for one time slice. `onData` receives the rest. */
+  static #readLent(connection: Connection, input: LentInput): void {
+    let endUs: number | undefined;
+    while (connection.#isReceiving && connection.#handler?.readable?.(input) === true && input.length > 0) {
+      const nowUs = monotonicUs();
+      if (nowUs >= (endUs ??= nowUs + TIME_SLICE_US)) return;
+    }
+  }
+
+  /** True if new input would go straight to the handler. */
+  get #isReceiving(): boolean {
+    return !this.#closed && !this.#finishing && !this.#isInputPaused && this.#unread.length === 0;
+  }
+
   #receive(chunk: Uint8Array): void {
     const handler = this.#handler;
     if (
@@ -567,6 +588,7 @@ export type Events = SocketEvents<SocketReceiver | undefined>;
 /** Passes the events of a socket to its current receiver. */
 export const events: Omit<Events, "open"> = {
   data: (socket, chunk) => handle(socket.data, received, chunk),
+  lend: (socket, input) => socket.data?.onLentInput?.(input),
   drain: (socket) => handle(socket.data, drained, undefined),
   end: (socket) => handle(socket.data, ended, undefined),
   close: (socket) => handle(socket.data, closed, undefined),

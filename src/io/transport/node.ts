@@ -1,7 +1,7 @@
 // The socket transport for Node and Deno, which adapts node:net to Bun's socket interface. node:net buffers
 // writes without limit. This adapter stops accepting writes while that buffer is above its high-water mark.
 // Output for a slow peer then accumulates in the queue of the `Connection` (connection.ts), where it is counted
-// and limited.
+// and limited. Under Node, most plaintext bytes bypass the stream (node-input.ts, node-output.ts).
 import { Buffer } from "node:buffer";
 import { readSync } from "node:fs";
 import type { ListenOptions, Socket } from "node:net";
@@ -11,10 +11,14 @@ import { codeOf } from "../reason.ts";
 import { builtin, isPermitted, runtimeName } from "../runtime.ts";
 import { startTimeout } from "../time/real-time.ts";
 import { hasHungUp } from "./hang-up.ts";
+import { lendInput } from "./node-input.ts";
+import { canWriteDirectly, writeDirectly } from "./node-output.ts";
 import type { Attempt, RawListener, RawSocket, SocketEvents, Transport } from "./transport.ts";
 
-/** High-water mark of node:net's write buffer, and the largest single write, in bytes. */
+/** High-water mark of node:net's write buffer, and the largest single write to it, in bytes. */
 const HIGH_WATER_BYTES = 262_144;
+/** The same with direct writes. The stream then gets bytes only so that it reports when a full socket drains. */
+const DIRECT_HIGH_WATER_BYTES = 16_384;
 /** Time allowed for flushing buffered output when the socket is closed. */
 const FLUSH_MS = 5_000;
 
@@ -26,6 +30,9 @@ const readAheadBuffer = new Uint8Array(65_536);
 const BACKLOG = 511;
 
 export const SETTINGS = { allowHalfOpen: true, highWaterMark: HIGH_WATER_BYTES };
+const PLAINTEXT_SETTINGS = canWriteDirectly
+  ? { ...SETTINGS, highWaterMark: DIRECT_HIGH_WATER_BYTES }
+  : SETTINGS;
 
 export class NodeSocket<T> implements RawSocket<T> {
   readonly remoteAddress: string;
@@ -34,6 +41,8 @@ export class NodeSocket<T> implements RawSocket<T> {
   readonly localPort: number;
   /** True while node:net's buffer is full. No writes are accepted until it drains. */
   isFull = false;
+  /** The descriptor for direct writes, or -1. It is valid until the socket is destroyed. */
+  readonly #directFd: number;
 
   constructor(
     readonly socket: Socket,
@@ -46,6 +55,7 @@ export class NodeSocket<T> implements RawSocket<T> {
     this.remotePort = tcp.remotePort ?? 0;
     this.localAddress = tcp.localAddress ?? "";
     this.localPort = tcp.localPort ?? 0;
+    this.#directFd = canWriteDirectly && socket === tcp ? (this.fd ?? -1) : -1;
   }
 
   /** Node has no public API for the file descriptor, so read it from the internal handle. */
@@ -64,7 +74,9 @@ export class NodeSocket<T> implements RawSocket<T> {
     const to = from + length;
     let at = from;
     while (at < to && !this.isFull) {
-      const end = Math.min(to, at + HIGH_WATER_BYTES);
+      if (this.#directFd >= 0 && !this.isBusy) at += writeDirectly(this.#directFd, bytes, at, to);
+      if (at === to) break;
+      const end = Math.min(to, at + socket.writableHighWaterMark);
       // Copy the bytes, because the caller reuses its buffer.
       const copy = Buffer.allocUnsafe(end - at);
       copy.set(bytes.subarray(at, end));
@@ -140,9 +152,14 @@ export class NodeSocket<T> implements RawSocket<T> {
   }
 }
 
-function opened<T>(socket: Socket, data: T, events: SocketEvents<T>): void {
+function accepted<T>(socket: Socket, data: T, events: SocketEvents<T>): void {
   const raw = new NodeSocket(socket, data);
-  socket.setNoDelay(true);
+  lendInput(socket, (input) => events.lend?.(raw, input));
+  opened(raw, events);
+}
+
+function opened<T>(raw: NodeSocket<T>, events: SocketEvents<T>): void {
+  raw.socket.setNoDelay(true);
   forwardEvents(raw, events);
   events.open(raw);
 }
@@ -161,7 +178,9 @@ export function forwardEvents<T>(raw: NodeSocket<T>, events: Omit<SocketEvents<T
 
 function listenOn<T>(endpoint: ListenOptions, data: T, events: SocketEvents<T>): Promise<RawListener> {
   return new Promise((resolve, reject) => {
-    const server = builtin("node:net").createServer(SETTINGS, (socket) => opened(socket, data, events));
+    const server = builtin("node:net").createServer(PLAINTEXT_SETTINGS, (socket) =>
+      accepted(socket, data, events),
+    );
     server.once("error", reject);
     server.listen(endpoint, () => {
       server.off("error", reject);
@@ -188,13 +207,13 @@ function rejectLongPath(path: string): void {
 type Endpoint = { readonly host: string; readonly port: number } | { readonly path: string };
 
 function connectTo<T>(endpoint: Endpoint, data: T, events: SocketEvents<T>): Attempt {
-  const socket = builtin("node:net").connect({ ...SETTINGS, ...endpoint });
+  const socket = builtin("node:net").connect({ ...PLAINTEXT_SETTINGS, ...endpoint });
   const ended = new Promise<void>((resolve, reject) => {
     socket.once("error", reject);
     socket.once("close", () => reject(new Error("the connection attempt was aborted")));
     socket.once("connect", () => {
       socket.off("error", reject);
-      opened(socket, data, events);
+      opened(new NodeSocket(socket, data), events);
       resolve();
     });
   });

@@ -1,6 +1,7 @@
 // The interface that sockets.ts requires from a runtime's sockets. The interface matches Bun's socket API, so
 // Bun needs no wrapper object. node.ts implements the interface on top of node:net.
 import type { PeerCertificate, SecureContext } from "node:tls";
+import type { SocketSource } from "../poller/poller.ts";
 
 export interface RawSocket<T> {
   /** Context that the event handlers attach to the socket. */
@@ -32,11 +33,19 @@ export interface RawSocket<T> {
   setKeepAlive(isOn: boolean, delayMs: number): void;
 }
 
+/** Input in a buffer that the transport reuses after the event. */
+export interface LentInput extends SocketSource {
+  /** The number of bytes that are not read yet. */
+  readonly length: number;
+}
+
 /** Socket event handlers. An exception from a handler becomes an uncaught exception. */
 export interface SocketEvents<T> {
   open(socket: RawSocket<T>): void;
   /** `chunk` is a plain Uint8Array, never a Buffer, and the receiver may keep it. */
   data(socket: RawSocket<T>, chunk: Uint8Array): void;
+  /** Offers input before a chunk is allocated for it. The bytes that the receiver leaves follow as `data`. */
+  lend?(socket: RawSocket<T>, input: LentInput): void;
   /** The socket accepts data again after a partial write. */
   drain(socket: RawSocket<T>): void;
   /** The peer has shut down its sending side. */
