@@ -23,6 +23,7 @@ import { run as migration, runOwnershipTransfer as handover } from "./migration.
 import { run as pauses } from "./pauses.ts";
 import { run as peers } from "./peers/index.ts";
 import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
+import { compareRuntimes } from "./peers/runtimes.ts";
 import { run as persistence } from "./persistence.ts";
 import { run as rolling } from "./cluster/rolling-restart.ts";
 import { run as placement } from "./cluster/placement.ts";
@@ -58,6 +59,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     seconds: 360,
     topic: "CPU time, throughput and latency, compared with the best installed peer",
     needs: [BENCHMARK_PROGRAM],
+    rounds: 5,
+  },
+  node: {
+    run: (options) => compareRuntimes(["node"], options),
+    seconds: 35,
+    topic: "small and large values under Node, compared with redis-server",
+    needs: ["redis-server", BENCHMARK_PROGRAM, "node"],
     rounds: 5,
   },
   crc16: { run: crc16, seconds: 10, topic: "CRC16 in WebAssembly and in TypeScript", needs: [] },
@@ -134,9 +142,10 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   runtimes: {
     run: runtimes,
-    seconds: 240,
+    seconds: 120,
     topic: "Bun, Deno and Node",
-    needs: ["redis-server", "redis-benchmark", "node"],
+    needs: ["redis-server", BENCHMARK_PROGRAM, "node"],
+    rounds: 5,
   },
   expiry: { run: expiry, seconds: 120, topic: "expiry of a million keys", needs: ["redis-server"] },
   drops: {
@@ -213,6 +222,7 @@ export const CASES: Readonly<Record<string, Case>> = {
 /** The benchmarks that `bun bench` runs by default. `failover` takes fewer samples here. */
 export const HEADLINE: Readonly<Record<string, Case>> = {
   peers: CASES["peers"]!,
+  node: CASES["node"]!,
   memory: CASES["memory"]!,
   crc16: CASES["crc16"]!,
   start: CASES["start"]!,

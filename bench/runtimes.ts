@@ -4,81 +4,19 @@ import { Scope } from "../test/support/cleanup.ts";
 import { manyClusters } from "../test/support/embed/many-clusters.ts";
 import { RUNTIMES } from "../test/support/install/runtimes.ts";
 import { ROOT, startSlotmesh, startRedis } from "../test/support/servers.ts";
-import { fill, type Load, ourTarget, redisTarget, runBenchmark, type Target } from "./load.ts";
-import { compact, type Findings, median, type Options, pairedRatio, type Table, times } from "./report.ts";
+import { compareRuntimes } from "./peers/runtimes.ts";
+import { type Findings, median, type Options, type Table } from "./report.ts";
 
-const REQUESTS: Readonly<Record<number, number>> = { 1: 200_000, 16: 1_500_000 };
 /**
  * Number of in-process clusters started per round. The first cluster's startup time includes compilation, so
  * it is reported separately.
  */
 const CLUSTERS = 5;
 
-interface Cell {
-  readonly rates: number[];
-  readonly processorUs: number[];
-}
-
 export async function run(options: Options): Promise<Findings> {
-  const figures: Record<string, number> = {};
-  return { tables: [await requests(options, figures), await ready(options, figures)], figures };
-}
-
-async function requests({ isQuick, rounds }: Options, figures: Record<string, number>): Promise<Table> {
-  const keys = isQuick ? 20_000 : 1_000_000;
-  const loads = [1, 16].flatMap((pipeline) =>
-    (["set", "get"] as const).map((command): Load => ({
-      command,
-      pipeline,
-      keys,
-      requests: REQUESTS[pipeline]! / (isQuick ? 20 : 1),
-    })),
-  );
-  const scope = new Scope();
-  try {
-    const targets = [await redisTarget(scope)];
-    for (const runtime of RUNTIMES) targets.push(await ourTarget(scope, runtime, runtime));
-    for (const target of targets) await fill(target, keys);
-    const rows: (string | number)[][] = [];
-    for (const load of loads) {
-      const cells = await measure(load, targets, rounds);
-      const [redis] = cells;
-      const title = `${load.command.toUpperCase()} pipeline ${load.pipeline}`;
-      for (const [i, { rates, processorUs }] of cells.entries()) {
-        const { name } = targets[i]!;
-        const ratios = [pairedRatio(rates, redis!.rates), pairedRatio(redis!.processorUs, processorUs)];
-        figures[`${title}, ${name}: requests/s against redis-server's`] = ratios[0]!;
-        figures[`${title}, ${name}: requests a processor second against redis-server's`] = ratios[1]!;
-        rows.push([
-          `${title}, ${name}`,
-          compact(median(rates)),
-          times(ratios[0]!),
-          median(processorUs).toFixed(2),
-          times(ratios[1]!),
-        ]);
-      }
-    }
-    return {
-      title: "the same server under each runtime",
-      note: `medians of ${rounds} interleaved runs and of their ratios to redis-server; cpu = server CPU time per request`,
-      columns: ["", "requests/s", "/redis", "cpu us", "per cpu second /redis"],
-      rows,
-    };
-  } finally {
-    await scope.close();
-  }
-}
-
-async function measure(load: Load, targets: readonly Target[], rounds: number): Promise<readonly Cell[]> {
-  const cells = targets.map((): Cell => ({ rates: [], processorUs: [] }));
-  for (let round = 0; round < rounds; round++) {
-    for (const [i, target] of targets.entries()) {
-      const { rate, processorUs } = await runBenchmark(target, load);
-      cells[i]!.rates.push(rate);
-      cells[i]!.processorUs.push(processorUs);
-    }
-  }
-  return cells;
+  const loads = await compareRuntimes(RUNTIMES, options);
+  const figures = { ...loads.figures };
+  return { ...loads, tables: [...loads.tables, await ready(options, figures)], figures };
 }
 
 async function ready({ rounds }: Options, figures: Record<string, number>): Promise<Table> {

@@ -25,7 +25,7 @@ export async function deploy(scope: Scope, topology: Topology, product: Product)
 }
 
 /** Runs all loads on the same processes, so that a JIT cannot specialize in a single command. */
-async function measureAll(
+export async function measureAll(
   deployments: readonly Deployment[],
   workloads: readonly Workload[],
   options: Options,

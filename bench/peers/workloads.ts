@@ -36,7 +36,7 @@ export interface Workload {
   /** Returns the requests that create what a run of the given size consumes. */
   readonly refill?: (requests: number) => Iterable<readonly Argument[]>;
   /** Includes the minimal server, which replies with a value of this size, or with +OK if the size is 0. */
-  readonly floorValueBytes?: number;
+  readonly floorValueBytes?: number | undefined;
 }
 
 type Definition = Pick<Workload, "name" | "data" | "driver" | "counters"> & Partial<Workload>;
