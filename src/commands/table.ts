@@ -20,6 +20,10 @@ import type { Command, Group } from "./row.ts";
 /** Returned by `lookup` if no row matches. */
 export const UNKNOWN = -1;
 
+/** log2 of the number of cached names, and their maximum length. */
+const RECENT_BITS = 8;
+const MAX_RECENT_LENGTH = 8;
+
 export interface Row {
   /** Index into every per-row array of the table. */
   readonly id: number;
@@ -73,8 +77,11 @@ export class CommandTable {
    * times the number of rows.
    */
   readonly #index: Uint16Array;
-  /** The id of the most recently resolved command. */
-  #last: number;
+  /**
+   * A direct-mapped cache of short command names, exactly as clients have spelled them. An entry has four words: the
+   * last four bytes of the name, the bytes before those, the length, and the row id.
+   */
+  readonly #recent = new Int32Array(4 << RECENT_BITS);
 
   /**
    * @param callOf maps each command's original name to the lower-case name that clients use. Commands that
@@ -95,7 +102,6 @@ export class CommandTable {
       container === undefined && callOf !== undefined ? callOf.get(name) : name,
     );
     this.commands = rows.filter((row) => row.container === undefined && this.isCallable(row));
-    this.#last = this.commands[0]?.id ?? 0;
     this.flags = Uint32Array.from(rows, (row) => bitsOf(row.command.flags));
     this.arity = Int16Array.from(rows, (row) => row.command.arity);
     const ranges = rows.map((row) => rangeOf(row.command.keys ?? []));
@@ -151,17 +157,28 @@ export class CommandTable {
    * @returns the row id, or UNKNOWN if the command or subcommand is unknown (`refusal.ts` builds the error)
    */
   resolve(bytes: Uint8Array, argv: Uint32Array, at: number, count: number): number {
-    const ptr = argv[at]!;
-    const length = argv[at + 1]!;
-    // In a pipeline, the command is usually the same as in the previous request.
-    if (!this.#isNamed(this.#last, bytes, ptr, length)) {
-      const found = this.lookup(bytes, ptr, length);
-      if (found === UNKNOWN) return UNKNOWN;
-      this.#last = found;
-    }
-    const id = this.#last;
-    if (count === 1 || this.isContainer[id] === 0) return id;
+    const id = this.#lookupRecent(bytes, argv[at]!, argv[at + 1]!);
+    if (id === UNKNOWN || count === 1 || this.isContainer[id] === 0) return id;
     return this.lookup(bytes, argv[at + 2]!, argv[at + 3]!, id);
+  }
+
+  #lookupRecent(bytes: Uint8Array, ptr: number, length: number): number {
+    if (length === 0 || length > MAX_RECENT_LENGTH) return this.lookup(bytes, ptr, length);
+    let low = 0;
+    let high = 0;
+    for (let i = 0; i < length; i++) {
+      high = (high << 8) | (low >>> 24);
+      low = (low << 8) | bytes[ptr + i]!;
+    }
+    const recent = this.#recent;
+    const at = (Math.imul(low ^ (high << 1), 0x9e3779b1) >>> (32 - RECENT_BITS)) << 2;
+    if (recent[at] !== low || recent[at + 1] !== high || recent[at + 2] !== length) {
+      recent[at] = low;
+      recent[at + 1] = high;
+      recent[at + 2] = length;
+      recent[at + 3] = this.lookup(bytes, ptr, length);
+    }
+    return recent[at + 3]!;
   }
 
   /**

@@ -195,7 +195,7 @@ export class Decoder {
   }
 
   /**
-   * Fast path for the common case: a complete request with fewer than 10 arguments, each shorter than 100
+   * Fast path for the common case: a complete request with fewer than 10 arguments, each shorter than 10000
    * bytes. For any other input it returns false and leaves the decoder unchanged. It may read past `end`, but
    * then always returns false.
    */
@@ -210,15 +210,13 @@ export class Decoder {
       if (bytes[at] !== DOLLAR) return false;
       let length = bytes[at + 1]! - ZERO;
       if (!(length >= 0 && length <= 9)) return false;
-      const next = bytes[at + 2]!;
-      if (next === CR) {
-        at += 4;
-      } else {
-        const second = next - ZERO;
-        if (length === 0 || !(second >= 0 && second <= 9) || bytes[at + 3] !== CR) return false;
-        length = length * 10 + second;
-        at += 5;
+      for (at += 2; bytes[at] !== CR; at++) {
+        const digit = bytes[at]! - ZERO;
+        if (length === 0 || length >= 1000 || !(digit >= 0 && digit <= 9)) return false;
+        length = length * 10 + digit;
       }
+      if (length > this.bulkLimit) return false;
+      at += 2;
       u32[pair] = at;
       u32[pair + 1] = length;
       at += length + 2;

@@ -2,6 +2,7 @@
 // replies through the `Reply` class.
 import { Buffer } from "node:buffer";
 import { fromUnicode } from "./byte-text.ts";
+import { copyBytes } from "./copies.ts";
 import type { ReplyError } from "./errors.ts";
 
 /** A growable byte buffer to which replies are appended. */
@@ -182,7 +183,7 @@ export class Reply {
   #raw(value: Uint8Array | Slice): void {
     const { arena } = this;
     arena.reserve(value.length);
-    if (value instanceof Uint8Array) arena.bytes.set(value, arena.end);
+    if (value instanceof Uint8Array) copyBytes(value, 0, value.length, arena.bytes, arena.end);
     else arena.bytes.copyWithin(arena.end, value.ptr, value.ptr + value.length);
     arena.end += value.length;
   }

@@ -99,6 +99,14 @@ test("a request resolves to its command or subcommand", () => {
   expect(resolve("nosuch", "kill")).toBeUndefined();
 });
 
+test("the cache of recent names confuses no two names", () => {
+  for (let round = 0; round < 2; round++)
+    for (const { fullName } of table.commands) {
+      expect([resolve(fullName), resolve(fullName.toUpperCase())]).toEqual([fullName, fullName]);
+      expect(resolve(`\0${fullName}`)).toBeUndefined();
+    }
+});
+
 test("the precomputed flags, arity and key ranges are correct", () => {
   expect(table.flags[id("get")]).toBe(flagBit.readonly | flagBit.fast);
   expect(table.acceptsCount(id("get"), 2)).toBe(true);
