@@ -8,6 +8,12 @@ export function writeHead(at: usize, type: u32, length: u32): usize {
     store<u32>(at, 0x0a0d3000 | (length << 8) | type);
     return at + 4;
   }
+  if (length < 100) {
+    const tens = (length * 103) >> 10;
+    store<u32>(at, 0x0d303000 | ((length - tens * 10) << 16) | (tens << 8) | type);
+    store<u8>(at, 0x0a, 4);
+    return at + 5;
+  }
   store<u8>(at, type);
   const end = at + 1 + render(length, at + 1);
   store<u16>(end, 0x0a0d);
