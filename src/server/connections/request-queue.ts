@@ -21,6 +21,7 @@ interface Block {
   readonly capacity: number;
   /** Bytes in use. */
   length: number;
+  next: Block | undefined;
 }
 
 /** Encodes the current request as RESP. An inline request is unescaped in place, which destroys its line. */
@@ -35,7 +36,8 @@ export class RequestQueue {
   capacityBytes = 0;
   /** `each` needs an argv table of this size. */
   maxArgumentCount = 0;
-  readonly #blocks: Block[] = [];
+  #first: Block | undefined;
+  #last: Block | undefined;
   /** Fits every spilled block, so that `each` cannot run out of memory. */
   #window = 0;
   #windowBytes = 0;
@@ -70,7 +72,8 @@ export class RequestQueue {
     const { arena } = this;
     const decoder = new Decoder();
     decoder.bulkLimit = Infinity;
-    for (const { ptr, spilled, length } of this.#blocks) {
+    for (let block = this.#first; block !== undefined; block = block.next) {
+      const { ptr, spilled, length } = block;
       const from = spilled === undefined ? ptr : this.#window;
       if (spilled !== undefined) {
         log?.flush();
@@ -83,15 +86,16 @@ export class RequestQueue {
 
   release(): void {
     const { memory } = this.arena;
-    for (const { ptr } of this.#blocks) if (ptr !== 0) memory.free(ptr);
+    for (let block = this.#first; block !== undefined; block = block.next)
+      if (block.ptr !== 0) memory.free(block.ptr);
     if (this.#window !== 0) memory.free(this.#window);
-    this.#blocks.length = 0;
+    this.#first = this.#last = undefined;
     this.count = this.length = this.capacityBytes = this.#window = this.#windowBytes = 0;
   }
 
   /** Returns the block for the next request, or undefined if out of memory. */
   #blockFor(length: number, maySpill: boolean): Block | undefined {
-    const last = this.#blocks.at(-1);
+    const last = this.#last;
     if (last !== undefined && last.length + length <= last.capacity) return last;
     const { ceiling, wasm } = this.arena.memory;
     const defaultCapacity = last === undefined ? FIRST_BYTES : Math.min(last.capacity * 2, BLOCK_BYTES);
@@ -99,8 +103,16 @@ export class RequestQueue {
     const spills = maySpill && this.capacityBytes + capacity > ceiling.fixedReserveBytes * UNSPILLED_SHARE;
     const ptr = spills ? 0 : wasm.alloc(capacity) >>> 0;
     if (spills ? !this.#reserveWindow(capacity) : ptr === 0) return undefined;
-    const block = { ptr, spilled: spills ? new Uint8Array(capacity) : undefined, capacity, length: 0 };
-    this.#blocks.push(block);
+    const block = {
+      ptr,
+      spilled: spills ? new Uint8Array(capacity) : undefined,
+      capacity,
+      length: 0,
+      next: undefined,
+    };
+    if (last === undefined) this.#first = block;
+    else last.next = block;
+    this.#last = block;
     this.capacityBytes += capacity;
     return block;
   }

@@ -22,6 +22,11 @@ export class Transaction {
     this.queue = new RequestQueue(arena);
   }
 
+  /** The slot of all keys; -1 if there is no key or there are several slots. */
+  get commonSlot(): number {
+    return this.isCrossSlot ? -1 : this.slot;
+  }
+
   addRequirements(needs: number, flags: number): void {
     this.needs |= needs;
     this.flags |= flags;

@@ -85,16 +85,28 @@ export class Router {
     return authority.refusal(this.#request(slot, false, id), client);
   }
 
+  /** True if this node serves the slot for every client. */
+  serves(slot: number): boolean {
+    return this.authority === undefined || this.authority.serveHere[slot] === 1;
+  }
+
   /** True if all keys of a request must be in one slot. */
   get bindsKeys(): boolean {
     return this.authority?.isAlone === false;
   }
 
-  /** Stores the slot of a request that is already admitted. */
-  locate(id: number): void {
+  /**
+   * Stores the slot of a request that is already admitted.
+   * @param knownSlot the slot of the request's keys, or -1 to compute it
+   */
+  locate(id: number, knownSlot = -1): void {
     const { memory } = this.requests;
     const { table, args } = this;
     const only = this.#onlyKey[id]!;
+    if (only > 0 && knownSlot >= 0) {
+      memory.u32[SLOT] = knownSlot;
+      return;
+    }
     let first = only;
     if (only === 0 && findKeys(table, id, args, this.#keyPositions) && this.#keyPositions.count > 0)
       first = this.#keyPositions.earliest;

@@ -28,6 +28,7 @@ export class NodeTransactions implements Transactions {
   readonly #watches: Watches;
   /** By command id: one of the constants above. */
   readonly #roles: Uint8Array;
+  readonly #selectsDatabase: Uint8Array;
 
   constructor(private readonly parts: TransactionParts) {
     const { table, requests, keys, feed } = parts;
@@ -36,6 +37,7 @@ export class NodeTransactions implements Transactions {
     this.#roles = Uint8Array.from(table.rows, ({ command: { duringMulti } }) =>
       duringMulti === undefined ? QUEUED : ROLES[duringMulti],
     );
+    this.#selectsDatabase = Uint8Array.from(table.rows, ({ command }) => (command.selectsDatabase ? 1 : 0));
   }
 
   begin(client: Client): void {
@@ -124,14 +126,14 @@ export class NodeTransactions implements Transactions {
 
   /** Queues the current request, unless EXEC is bound to fail. Returns false if memory runs out. */
   queue(client: ClientConnection, transaction: Transaction, id: number): boolean {
-    const { gates, args, declared, router, table } = this.parts;
+    const { gates, args, declared, router } = this.parts;
     const { decoder } = client;
     if (transaction.isAborted || client.isDirty) return true;
     if (!transaction.queue.add(decoder, args, client.isMaster)) return false;
     transaction.streamBytes += decoder.at - decoder.start;
     const flags = declared.of(id);
     transaction.addRequirements(gates.needsWith(id, flags) & ~(NEEDS_TRACKING | NEEDS_PREPARATION), flags);
-    transaction.selectsDatabase ||= table.rows[id]!.command.selectsDatabase === true && !args.is(1, "0");
+    transaction.selectsDatabase ||= this.#selectsDatabase[id] === 1 && !args.is(1, "0");
     router.addSlotsTo(id, transaction);
     return true;
   }

@@ -67,6 +67,7 @@ export class Watches implements KeyListener {
   }
 
   drop(client: ClientConnection): void {
+    if (client.watchedCount === 0) return;
     const clientWatches = this.#byClient.get(client.id);
     if (clientWatches === undefined) return;
     this.#byClient.delete(client.id);
@@ -90,6 +91,7 @@ export class Watches implements KeyListener {
    * Detects changes without an event: a key expired but is still stored, or arrived with an imported slot.
    */
   recheck(client: ClientConnection): void {
+    if (client.watchedCount === 0) return;
     const clientWatches = this.#byClient.get(client.id);
     if (clientWatches?.some((watch) => watch.existed !== this.#exists(watch))) this.#markDirty(client);
   }
