@@ -179,8 +179,9 @@ export class Admission {
     if (!conditions.isMemoryLimited) return false;
     const { decoder, transaction } = client;
     const requestBytes = decoder.at - decoder.start + (transaction?.queue.length ?? 0);
-    // EXEC has already made room for the scripts in its transaction.
+    // The size of a request counts only near the ceiling. EXEC has already made room for the scripts in its transaction.
     const needsRoom =
+      conditions.isNearMemoryCeiling.value &&
       !client.isExecuting &&
       (id === undefined || memoryCeiling.mayEvictFor(client, table.rows[id]!.command, args));
     const hasRoom = eviction.freeMemory(needsRoom ? requestBytes : 0);
