@@ -6,8 +6,8 @@ const LAYERS = {
     proxy server admin http cli embed tooling`,
   "src/server": `base connections access writes pubsub execution persistence replication migration cluster search
     sentinel introspection lifecycle`,
-  assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch string bitmap
-    hyperloglog keys list hash set zset geo stream rdb extended search host debug lua`,
+  assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch series string
+    bitmap hyperloglog keys list hash set zset geo stream rdb extended search host debug lua`,
 };
 
 const forbid = (name, from, to) => ({ name, severity: "error", from, to });

@@ -105,6 +105,28 @@ export const STATE_WRITE_KIND = 324;
 export const STATE_LACKED_RUN = 328;
 /** u32: the total of free pages that it needed; 0 if enough pages were free, but not consecutive. */
 export const STATE_LACKED_PAGES = 332;
+/** u32: the number of prefixes in STATE_KEY_FILTER. With none, every modified key is reported. */
+export const STATE_KEY_FILTER_COUNT = 1004;
+/** Up to MAX_KEY_PREFIXES prefixes (keyspace/keyfilter.ts) of KEY_PREFIX_BYTES each: | length u8 | bytes | */
+export const STATE_KEY_FILTER = 2048;
+export const MAX_KEY_PREFIXES = 32;
+export const KEY_PREFIX_BYTES = 32;
+/** f64 each: a series (series/run.ts) ends when the reply arena or the used memory exceeds this size. */
+export const STATE_SERIES_MAX_REPLY_BYTES = 1008;
+export const STATE_SERIES_MAX_USED_BYTES = 1016;
+/**
+ * One record for each request of a series:
+ * | address after the request u32 | slot u32 | the command's return value i32 | offset of the reply u32 |
+ */
+export const STATE_SERIES = 1024;
+export const SERIES_END = 0;
+export const SERIES_SLOT = 4;
+export const SERIES_STATUS = 8;
+export const SERIES_REPLY_AT = 12;
+export const SERIES_RECORD_BYTES = 16;
+/** Shorter series would prefetch too few keys at once. */
+export const MIN_SERIES_LENGTH = 4;
+export const MAX_SERIES_LENGTH = 16;
 
 export const PAGE_BYTES = 65536;
 /** Not a client's write: a read, a background task, or data from a master or a file. */

@@ -23,3 +23,6 @@ export declare function testRegex(slot: u32, text: usize, length: u32): i32;
 
 /** Returns true if the running search query has used up its time. */
 export declare function isSearchOverdue(): bool;
+
+/** Debug build only: like `runCommand`, with the host's checks before and after the command. */
+export declare function runChecked(at: u32): i32;

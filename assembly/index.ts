@@ -38,6 +38,8 @@ export { stepItems } from "./keyspace/steps";
 export { collectNewKeys, takeNewKeys } from "./keyspace/newkeys";
 export { randomKey } from "./keyspace/randomkey";
 export { lookAhead } from "./prefetch/lookahead";
+export { scanSeries } from "./series/scan";
+export { runSeries } from "./series/run";
 export { clearEvents, takeEvents } from "./keyspace/events";
 export { takeUnreportedSlots } from "./keyspace/unreported";
 export { evict } from "./eviction/evict";

@@ -22,12 +22,24 @@ import { Unreported } from "./unreported";
 export let foundHash: u64 = 0;
 let foundCell: usize = 0;
 
+/** A key in the current request whose hash is already computed. */
+let knownKey: usize = 0;
+let knownLength: u32 = 0;
+let knownHash: u64 = 0;
+
+/** Spares `find` the hashing of the key at this address. Call it with zeros before the key's bytes change. */
+export function setKnownHash(key: usize, length: u32, hash: u64): void {
+  knownKey = key;
+  knownLength = length;
+  knownHash = hash;
+}
+
 /**
  * Returns a key's entry in the selected database, even if expired, or 0 if not found. Sets `foundHash`, and
  * also `foundCell` if the key is found.
  */
 export function find(slot: u32, key: usize, length: u32): usize {
-  const hash = hashOf(key, length);
+  const hash = key == knownKey && length == knownLength && key != 0 ? knownHash : hashOf(key, length);
   foundHash = hash;
   const record = Database.slot(Database.selected(), slot);
   if (record == 0) return 0;

@@ -5,6 +5,7 @@
 // code loads the buckets of all keys and then their entries, so that the misses overlap. members.ts then does
 // the same for members of large collections. Prefetching affects only performance.
 import { TYPE_EXTENDED } from "../abi";
+import { equal } from "../base/bytes";
 import { slotOf } from "../base/crc16";
 import { Database } from "../keyspace/database";
 import { Extended, prefetchedValueCount } from "../kinds/extended";
@@ -23,8 +24,9 @@ const KEYS_PER_VALUE: u32 = 8;
 const MEMBER_PREFETCH_BATCHES: u32 = 16;
 /** The keys to prefetch: | ptr u32 | length u32 | per key. */
 export const KEYS: usize = memory.data(128);
-const RECORDS: usize = memory.data(64);
-const HASHES: usize = memory.data(128);
+/** The slot (u32) and the hash (u64) of each key, after `prefetchKeys`. */
+export const SLOTS: usize = memory.data(64);
+export const HASHES: usize = memory.data(128);
 const LINES: usize = memory.data(64);
 /**
  * For each key, the first entry in its bucket whose tag (a byte derived from the hash) matches. This is
@@ -36,7 +38,7 @@ let bigTablesSeen: u32 = 0;
 let batchesLeft: u32 = 0;
 
 /** Returns true if recent requests looked up members in large collections. Call it once per batch. */
-function wantsMembers(): bool {
+export function wantsMembers(): bool {
   if (bigTableLookups != bigTablesSeen) batchesLeft = MEMBER_PREFETCH_BATCHES;
   else if (batchesLeft != 0) batchesLeft--;
   bigTablesSeen = bigTableLookups;
@@ -61,26 +63,40 @@ export function isWorthPrefetching(): bool {
  * @returns a meaningless value that keeps the compiler from removing the reads
  */
 export function prefetchKeys(count: u32): u32 {
-  const directory: u32 = <u32>Database.directory(Database.selected());
-  if (directory == 0) return 0;
+  hashKeys(count);
+  const db = Database.selected();
+  if (Database.directory(db) == 0) return 0;
   let sink: u32 = 0;
-  for (let i: u32 = 0; i < count; i++) {
-    const ptr = load<u32>(KEYS + (i << 3));
-    const length = load<u32>(KEYS + (i << 3), 4);
-    const record = directory + (slotOf(ptr, length) << 4);
-    store<u32>(RECORDS + (i << 2), record);
-    store<u64>(HASHES + (i << 3), hashOf(ptr, length));
-    sink ^= load<u32>(record);
-  }
-  sink ^= prefetchLines(count);
+  for (let i: u32 = 0; i < count; i++) sink ^= load<u32>(Database.slot(db, load<u32>(SLOTS + (i << 2))));
+  sink ^= prefetchLines(db, count);
   if (hasManyValues()) sink ^= prefetchValues(count);
   return batchesLeft == 0 ? sink : sink ^ prefetchMembers(ENTRIES, count);
 }
 
-function prefetchLines(count: u32): u32 {
+/** Consecutive requests often have the same key, which is then hashed once. */
+function hashKeys(count: u32): void {
+  let key: usize = 0;
+  let length = u32.MAX_VALUE;
+  let slot: u32 = 0;
+  let hash: u64 = 0;
+  for (let i: u32 = 0; i < count; i++) {
+    const nextKey: usize = load<u32>(KEYS + (i << 3));
+    const nextLength = load<u32>(KEYS + (i << 3), 4);
+    if (nextLength != length || !equal(nextKey, key, length)) {
+      key = nextKey;
+      length = nextLength;
+      slot = slotOf(key, length);
+      hash = hashOf(key, length);
+    }
+    store<u32>(SLOTS + (i << 2), slot);
+    store<u64>(HASHES + (i << 3), hash);
+  }
+}
+
+function prefetchLines(db: usize, count: u32): u32 {
   let sink: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
-    const record: usize = load<u32>(RECORDS + (i << 2));
+    const record = Database.slot(db, load<u32>(SLOTS + (i << 2)));
     const line: u32 =
       TableRecord.buckets(record) == 0 ? 0 : <u32>bucketOf(record, load<u64>(HASHES + (i << 3)));
     store<u32>(LINES + (i << 2), line);

@@ -54,7 +54,7 @@ function callsScript(name: usize): bool {
 }
 
 /** Returns true if the six bytes at `ptr` are FIELDS, ignoring case. */
-function isFieldsWord(ptr: usize): bool {
+export function isFieldsWord(ptr: usize): bool {
   return (load<u32>(ptr) | 0x20202020) == 0x6c656966 && (load<u16>(ptr, 4) | 0x2020) == 0x7364; // "fiel", "ds"
 }
 

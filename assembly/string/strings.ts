@@ -3,8 +3,18 @@
 // Like all engine commands, these read their arguments from the argv table and write their reply to the reply
 // buffer. They return the number of changes made, or a negative REFUSED_ code if they fail before changing
 // anything (see abi.ts).
-import { EVENT_SET, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
-import { Args } from "../wire/args";
+import {
+  EVENT_EXPIRE,
+  EVENT_SET,
+  LEFT_TO_HANDLER,
+  RECORDED,
+  REFUSED_OUT_OF_MEMORY,
+  REFUSED_WRONG_TYPE,
+  STATE_NOW_MS,
+} from "../abi";
+import { parse, parsed } from "../base/integers";
+import { Args, isWord } from "../wire/args";
+import { RECORD_HEAD, Record } from "../wire/record";
 import { isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
@@ -22,6 +32,11 @@ import { DIGITS, storeString } from "../keyspace/stringvalue";
 /** From this size on, copying a value costs more than a socket write of its own. */
 const LARGE_VALUE_BYTES: u32 = 32768;
 
+/** Up to this number of seconds, the expiry time in milliseconds is exact in a double. */
+const MAX_EXACT_TIME: i64 = 0x10000000000;
+/** The handler takes longer keys and values, because it copies them only if the write is logged. */
+const MAX_RECORDED_BYTES: u32 = 4096;
+
 /** GET key */
 export function get(): i32 {
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
@@ -30,14 +45,43 @@ export function get(): i32 {
   return replyString(entry);
 }
 
-/** SET key value, without options. */
+/** SET key value [EX seconds | PX milliseconds]. Other options and all invalid ones are left to the handler. */
 export function set(): i32 {
+  if (Args.count() != 3) return setExpiring();
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (!storeArg(Args.slot(), 1, entry)) return REFUSED_OUT_OF_MEMORY;
   Events.changed(EVENT_SET, Args.ptr(1), Args.length(1));
   replyOk();
   return 1;
+}
+
+/** Propagates the absolute expiry time, as SET key value PXAT unix-ms. */
+function setExpiring(): i32 {
+  const unitMs: i64 = Args.count() != 5 ? 0 : isWord(3, "EX") ? 1000 : i64(isWord(3, "PX"));
+  if (unitMs == 0 || !parse(Args.ptr(4), Args.length(4))) return LEFT_TO_HANDLER;
+  if (parsed <= 0 || parsed > MAX_EXACT_TIME) return LEFT_TO_HANDLER;
+  const expireAtMs = load<f64>(STATE_NOW_MS) + <f64>(parsed * unitMs);
+  const key = Args.ptr(1);
+  const keyLength = Args.length(1);
+  const length = Args.length(2);
+  if (max(keyLength, length) > MAX_RECORDED_BYTES) return LEFT_TO_HANDLER;
+  Record.begin();
+  if (!Record.reserve(keyLength + length + 8 * RECORD_HEAD) || !Reply.reserve(MAX_LINE_BYTES))
+    return REFUSED_OUT_OF_MEMORY;
+  const entry = lookupWrite(Args.slot(), key, keyLength);
+  if (!storeString(Args.slot(), key, keyLength, entry, Args.ptr(2), length, expireAtMs))
+    return REFUSED_OUT_OF_MEMORY;
+  Events.changed(EVENT_SET, key, keyLength);
+  Events.changed(EVENT_EXPIRE, key, keyLength);
+  Record.request(5);
+  Record.text("SET");
+  Record.bytes(key, keyLength);
+  Record.bytes(Args.ptr(2), length);
+  Record.text("PXAT");
+  Record.integer(<i64>expireAtMs);
+  replyOk();
+  return 1 | RECORDED;
 }
 
 /** SETNX key value */

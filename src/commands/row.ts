@@ -222,11 +222,10 @@ export interface Command {
    */
   readonly blockingHandler?: Handler;
   /**
-   * A fast path in the engine that has the same effect as the handler in `run`. With `count`, the fast path
-   * runs for requests with exactly that many arguments. Without `count`, the fast path runs for every request
-   * and may fall back to the handler, for example to report an error.
+   * An engine command that runs before the handler in `run`, as a fast path. It returns LEFT_TO_HANDLER for the
+   * requests that it does not serve, for example to report an error.
    */
-  readonly shortcut?: { readonly count?: number; readonly run: EngineCommand };
+  readonly shortcut?: EngineCommand;
   readonly subcommands?: readonly Command[];
   /** The command is also available in sentinel mode. */
   readonly sentinel?: true;

@@ -15,6 +15,8 @@ export interface EngineCallbacks {
   readonly testRegex: (slot: number, text: number, length: number) => number;
   /** Polled by a long search query. Returns 1 to stop the query. */
   readonly isSearchOverdue: () => number;
+  /** Runs a command for the debug build: see assembly/env.ts. */
+  readonly runChecked: (at: number) => number;
   /** Called when an assertion fails. Must throw. */
   readonly abort: (message: number, file: number, line: number) => never;
 }

@@ -70,6 +70,7 @@ export class Memory {
       },
       testRegex: (slot, text, length) => testRegex(slot, this.#view(text, length)),
       isSearchOverdue: () => Number(this.isSearchOverdue?.() ?? false),
+      runChecked: (at) => this.wasm.runCommand(at),
       abort: (message, file, line) => {
         throw failedAssertion(this.bytes, message, file, line);
       },
@@ -155,6 +156,23 @@ export class Memory {
     const wanted = this.getU32(abi.STATE_EVENTS_WANTED);
     const bit = 1 << (eventClass >>> 8);
     this.setU32(abi.STATE_EVENTS_WANTED, isWanted ? wanted | bit : wanted & ~bit);
+  }
+
+  /**
+   * Lets the engine omit the CLASS_MODIFIED events of keys that have none of these prefixes. With an empty list,
+   * it omits none.
+   * @param prefixes one character per byte
+   */
+  filterModifiedKeys(prefixes: readonly string[]): void {
+    const count = prefixes.length > abi.MAX_KEY_PREFIXES ? 0 : prefixes.length;
+    this.setU32(abi.STATE_KEY_FILTER_COUNT, count);
+    for (let i = 0; i < count; i++) {
+      const prefix = prefixes[i]!;
+      const at = abi.STATE_KEY_FILTER + i * abi.KEY_PREFIX_BYTES;
+      const length = Math.min(prefix.length, abi.KEY_PREFIX_BYTES - 1);
+      this.bytes[at] = length;
+      for (let n = 0; n < length; n++) this.bytes[at + 1 + n] = prefix.charCodeAt(n);
+    }
   }
 
   /** Returns true if recording is enabled for an event (an EVENT_ constant). */

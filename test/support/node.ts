@@ -51,6 +51,21 @@ export function modulesOf({ layers }: Node) {
   };
 }
 
+/** Returns a function that reads what the node has propagated since the previous read. */
+export function logOf(node: Node): () => string {
+  node.backlog.window = 1 << 24;
+  const reader = node.backlog.open("test");
+  if (reader === undefined) throw new Error("cannot open a backlog reader");
+  return () => {
+    let text = "";
+    for (let run = node.backlog.peek(reader); run.length > 0; run = node.backlog.peek(reader)) {
+      text += Buffer.from(run).toString("latin1");
+      node.backlog.advance(reader, run.length);
+    }
+    return text;
+  };
+}
+
 /** Loads the RDB file in a bare node's directory, as a master would. */
 export function loadDump(node: Node): void {
   node.persistence.beginLoading(true, () => {});

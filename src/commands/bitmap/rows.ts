@@ -75,7 +75,7 @@ export const bitmaps = family("bitmap", [
     summary: "Combines strings with AND, OR, XOR, NOT, DIFF, DIFF1, ANDOR or ONE and stores the result.",
     syntax: "operation destkey:key key...",
     run: bitop,
-    shortcut: { run: engine.bitop },
+    shortcut: engine.bitop,
   },
   {
     name: "bitpos",

@@ -164,5 +164,5 @@ export const restoreRow = {
   preparation: "payload",
   maxGrowth: (args) => (args.view(3)[0] === RDB_TYPE_MODULE ? documentGrowth() : 0),
   run: restore,
-  shortcut: { run: engine.restore },
+  shortcut: engine.restore,
 } as const satisfies Partial<Command>;

@@ -54,7 +54,7 @@ export const hyperLogLogs = family("hyperloglog", [
     syntax: "subcommand key",
     system: true,
     run: pfdebug,
-    shortcut: { run: engine.pfdebug },
+    shortcut: engine.pfdebug,
   },
   {
     name: "pfmerge",

@@ -291,7 +291,7 @@ export const strings = family("string", [
     ],
     repliesFirst: true,
     run: set,
-    shortcut: { count: 3, run: engine.set },
+    shortcut: engine.set,
   },
   {
     name: "setex",

@@ -1,5 +1,5 @@
-// Handlers for SET with options, GETSET and GETDEL. SET without options runs in the engine (the WebAssembly
-// module); see `shortcut` in rows.ts.
+// Handlers for SET, GETSET and GETDEL. SET without options, or with only EX or PX, runs in the engine (the
+// WebAssembly module); see `shortcut` in rows.ts.
 import { EVENT_EXPIRE, EVENT_SET } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Reply } from "../../resp/reply.ts";

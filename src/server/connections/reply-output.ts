@@ -40,6 +40,12 @@ export class ReplyOutput {
     }
   }
 
+  /** The length of the arena's contents up to which `ensureCapacity` has nothing to do. */
+  get maxLength(): number {
+    const { u32 } = this.memory;
+    return Math.min(FLUSH_BYTES, u32[REPLY_LIMIT]! - u32[REPLY]! - REPLY_RESERVE_BYTES);
+  }
+
   /** Makes room for another reply, by growing the arena or by sending its contents. */
   ensureCapacity(client: ClientConnection): void {
     if (!this.#reserve()) client.sendReplies(this.replies);

@@ -8,6 +8,8 @@ import type { CommandObserver } from "./observer.ts";
 import type { Stats } from "../base/stats.ts";
 
 export class CallTimer {
+  /** True if each call needs its own `join`. */
+  readonly samplesEachCall: boolean = false;
   /** Monotonic time at which the current measurement started. */
   sinceUs = 0;
   /** A recent clock reading that the next `stop` reuses; 0 if there is none. */
@@ -31,6 +33,11 @@ export class CallTimer {
   join(id: number): void {
     if (id === this.#id) this.#calls++;
     else this.#begin(id);
+  }
+
+  /** Adds calls that ran together with the last `join`. Not allowed if `samplesEachCall` is true. */
+  addCalls(count: number): void {
+    this.#calls += count;
   }
 
   /** Undoes `join`. */

@@ -79,11 +79,12 @@ interface RunnerParts extends Parts<
 export class CommandRunner {
   /** Index of command 0 in the engine's function table. */
   readonly #firstCommand: number;
-  /** By command id, the argument count that the engine handles: 0 means any, -1 means none. */
-  readonly #engineArgc: Int32Array;
+  /** By command id, 1 if the command runs in the engine, at least first. */
+  readonly #inEngine: Uint8Array;
   readonly #handlers: (Handler | undefined)[];
   /** By command id, a WRITE_ constant. */
   readonly #writeKinds: Uint8Array;
+  readonly #deletesExpiredKeys: Uint8Array;
 
   constructor(
     private readonly parts: RunnerParts,
@@ -93,13 +94,14 @@ export class CommandRunner {
   ) {
     const { table, requests } = parts;
     const commands = table.rows.map(({ command: { run, shortcut } }) =>
-      run !== undefined && "export" in run ? run : shortcut?.run,
+      run !== undefined && "export" in run ? run : shortcut,
     );
     this.#firstCommand = firstCommand ?? registerCommands(requests.memory.wasm, commands);
-    this.#engineArgc = Int32Array.from(table.rows, ({ id, command }) =>
-      commands[id] === undefined ? -1 : (command.shortcut?.count ?? 0),
-    );
+    this.#inEngine = Uint8Array.from(commands, (command) => (command === undefined ? 0 : 1));
     this.#writeKinds = Uint8Array.from(table.flags, writeKindOf);
+    this.#deletesExpiredKeys = Uint8Array.from(table.rows, ({ command }) =>
+      command.deletesExpiredKeys ? 1 : 0,
+    );
     this.#handlers = table.rows.map(({ command: { run, blockingHandler } }) =>
       typeof run === "function" ? run : blockingHandler,
     );
@@ -126,17 +128,36 @@ export class CommandRunner {
     return id === UNKNOWN && client.isMaster ? table.resolveAny(bytes, u32, requests.argv, argc) : id;
   }
 
+  isInEngine(id: number): boolean {
+    return this.#inEngine[id] === 1;
+  }
+
   /** Runs the admitted request in the argv table. `source` has the position of its bytes. */
   run(client: ClientConnection, id: number, source: Decoder): void {
-    const { requests } = this.parts;
-    const { u32, wasm } = requests.memory;
-    const engineArgc = this.#engineArgc[id]!;
-    let replyAt = u32[REPLY_END]! - u32[REPLY]!;
-    if (engineArgc !== 0 && engineArgc !== u32[ARGC]) return this.#runHandler(client, id, source, replyAt);
+    const { u32 } = this.parts.requests.memory;
+    const replyAt = u32[REPLY_END]! - u32[REPLY]!;
+    if (!this.isInEngine(id)) return this.#runHandler(client, id, source, replyAt);
     this.timer.join(id);
-    let status = this.#runInEngine(client, id);
+    this.complete(client, id, source, this.#runInEngine(client, id), replyAt);
+  }
+
+  /** Runs up to `count` requests of a series (series.ts), and returns their number. The last one needs `complete`. */
+  runSeries(client: ClientConnection, id: number, count: number, isLogged: boolean): number {
+    const { memory } = this.parts.requests;
+    this.timer.join(id);
+    this.#prepareMemory(client, id);
+    const done = memory.wasm.runSeries(this.#firstCommand + id, count, isLogged ? 1 : 0);
+    memory.u32[WRITE_KIND] = WRITE_NONE;
+    this.timer.addCalls(done - 1);
+    return done;
+  }
+
+  /** Handles the return value of an engine command, whose reply begins at `replyAt`. */
+  complete(client: ClientConnection, id: number, source: Decoder, status: number, replyAt: number): void {
     let sentBytes = 0;
     if (status < 0) {
+      const { memory } = this.parts.requests;
+      const { wasm } = memory;
       if (status === LEFT_TO_HANDLER) {
         this.timer.leave();
         return this.#runHandler(client, id, source, replyAt);
@@ -157,7 +178,7 @@ export class CommandRunner {
       }
       if (status < 0) {
         const { args, table } = this.parts;
-        this.parts.errors.fail(client, id, replyAt, engineRefusal(table, id, status, requests.memory, args));
+        this.parts.errors.fail(client, id, replyAt, engineRefusal(table, id, status, memory, args));
       }
     }
     if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
@@ -272,7 +293,7 @@ export class CommandRunner {
     this.timer.start(id);
     context.begin(client);
     if (observer.hasMonitors) observer.feedMonitorsBeforeRun(client, id);
-    const isUnit = !client.isExecuting && this.parts.table.rows[id]!.command.deletesExpiredKeys !== true;
+    const isUnit = !client.isExecuting && this.#deletesExpiredKeys[id] === 0;
     if (isUnit) changes.beginUnit();
     if (feed.isActive) feed.currentClient = client;
     reply.protocol = client.replyProtocol;

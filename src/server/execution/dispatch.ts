@@ -10,6 +10,7 @@ import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { RequestProcessor } from "./request-processor.ts";
+import type { Series } from "./series.ts";
 import type { NodeTransactions } from "./transactions.ts";
 import type { Parts } from "./parts.ts";
 
@@ -24,6 +25,7 @@ interface DispatchParts extends Parts<
   readonly errors: RequestErrors;
   readonly transactions: NodeTransactions;
   readonly processor: RequestProcessor;
+  readonly series: Series;
 }
 
 export class Dispatcher {
@@ -84,7 +86,7 @@ export class Dispatcher {
 
   /** Runs every complete request in the client's input and sends the replies. */
   run(client: ClientConnection): void {
-    const { blocking, frame, output, processor, requests, replies } = this.parts;
+    const { blocking, frame, output, processor, requests, replies, series } = this.parts;
     const { runner } = this;
     const { timer } = runner;
     const { memory } = requests;
@@ -100,10 +102,6 @@ export class Dispatcher {
     const startUs = timer.sinceUs;
     const earlierRequests = traffic.requests;
     while (client.state === READY) {
-      if (decoder.keepFrom === prefetchedTo && input.end - prefetchedTo > PIPELINE_BYTES) {
-        memory.u32[DB] = client.database;
-        prefetchedTo = memory.wasm.lookAhead(prefetchedTo, input.end) >>> 0;
-      }
       const found = decoder.next(requests, input.end);
       if (found === INCOMPLETE) break;
       if (found === MALFORMED) {
@@ -111,9 +109,22 @@ export class Dispatcher {
         break;
       }
       if (argumentCount === 0) traffic.batches++;
-      argumentCount += decoder.argc;
-      traffic.requests++;
-      processor.process(client, runner);
+      const { argc } = decoder;
+      const mayLookAhead = decoder.start === prefetchedTo && input.end - prefetchedTo > PIPELINE_BYTES;
+      if (mayLookAhead && series.scan(client, runner)) {
+        prefetchedTo = series.end;
+        const count = series.run(client, runner);
+        argumentCount += count * argc;
+        traffic.requests += count;
+      } else {
+        if (mayLookAhead) {
+          memory.u32[DB] = client.database;
+          prefetchedTo = memory.wasm.lookAhead(prefetchedTo, input.end) >>> 0;
+        }
+        argumentCount += argc;
+        traffic.requests++;
+        processor.process(client, runner);
+      }
       if (blocking.hasReady) this.#serveBlockedClients(client, timer);
       output.ensureCapacity(client);
     }

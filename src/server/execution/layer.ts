@@ -25,6 +25,7 @@ import { DeclaredFlags } from "./scripting/declared-flags.ts";
 import { NodeFunctions } from "./scripting/functions.ts";
 import { LongScripts } from "./scripting/long-scripts.ts";
 import { NodeScripting } from "./scripting/scripting.ts";
+import { Series } from "./series.ts";
 import { SteppedRestores } from "./stepped-restores.ts";
 import { NodeTransactions } from "./transactions.ts";
 
@@ -64,10 +65,11 @@ export interface ExecutionLayer extends Scripts, Checks, Observers {
 }
 
 export function createExecution(lower: LowerLayers): ExecutionLayer {
-  const { args, conditions, config, gates, links, replies, reply, requests, stats, table } = lower.base;
+  const { args, conditions, config, gates, links, memory, replies, reply, requests, stats, table } =
+    lower.base;
   const { clients, logs, output } = lower.connections;
   const { acl } = lower.access;
-  const { changes, feed, frame, memoryCeiling } = lower.writes;
+  const { changes, eviction, feed, frame, memoryCeiling } = lower.writes;
   const { blocking, notifications, pushes, tracking } = lower.pubsub;
 
   const scripts = createScripts(lower);
@@ -140,6 +142,19 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
     table,
     transactions,
   });
+  const series = new Series({
+    changes,
+    conditions,
+    eviction,
+    gates,
+    memory,
+    observer,
+    output,
+    replies,
+    router,
+    table,
+    tracking,
+  });
   const dispatcher = new Dispatcher(
     {
       blocking,
@@ -151,6 +166,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
       processor,
       replies,
       requests,
+      series,
       stats,
       tracking,
       transactions,

@@ -39,6 +39,7 @@ interface SlotTimerParts extends Parts<"backlog" | "changes" | "memory" | "stats
 }
 
 export class SlotTimer extends CallTimer {
+  override readonly samplesEachCall = true;
   /** Has an extra sample for the end offset of the last reply. */
   readonly #samples = new Int32Array((MAX_SAMPLES + 1) << SAMPLE_SHIFT);
   readonly #us = new Float64Array(MAX_SAMPLES);

@@ -121,7 +121,11 @@ export class Changes {
     if (!this.isLogged) return;
     if (this.memory.u32[EVENT_COUNT] !== 0) this.handleEvents();
     if (from === to) return this.#logArguments(database);
-    const slot = this.memory.u32[SLOT]!;
+    this.logInPlace(database, this.memory.u32[SLOT]!, from, to);
+  }
+
+  /** Logs the request at this address range, ahead of any pending key events. Requires `isLogged`. */
+  logInPlace(database: number, slot: number, from: number, to: number): void {
     const startsNewRun = database !== this.#runDatabase || (this.log.bySlot && slot !== this.#runSlot);
     if (from !== this.#runTo || startsNewRun || this.#runFrom === this.#runTo) {
       this.flush();

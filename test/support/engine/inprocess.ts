@@ -170,8 +170,7 @@ export class InProcess {
   }
 
   #runOf({ run, shortcut }: Command): Command["run"] {
-    if (this.options.shortcuts !== true || shortcut === undefined) return run;
-    return (shortcut.count ?? this.#args.count) === this.#args.count ? shortcut.run : run;
+    return this.options.shortcuts === true ? (shortcut ?? run) : run;
   }
 
   #context(): Context {

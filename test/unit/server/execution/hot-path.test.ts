@@ -6,25 +6,10 @@ import { nowMs } from "../../../../src/io/clock.ts";
 import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { bareNode, Peer } from "../../../support/node.ts";
+import { bareNode, logOf, Peer } from "../../../support/node.ts";
 import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
-
-/** Returns a function that reads what the node has propagated since the previous read. */
-function logOf(node: Node): () => string {
-  node.backlog.window = 1 << 24;
-  const reader = node.backlog.open("test");
-  if (reader === undefined) throw new Error("cannot open a backlog reader");
-  return () => {
-    let text = "";
-    for (let run = node.backlog.peek(reader); run.length > 0; run = node.backlog.peek(reader)) {
-      text += Buffer.from(run).toString("latin1");
-      node.backlog.advance(reader, run.length);
-    }
-    return text;
-  };
-}
 
 /** Allocates all memory that the engine has or may get, including the reserve. */
 function fill({ memory }: Node): void {
