@@ -31,6 +31,7 @@ import { spillEvents } from "../env";
 import { Entry } from "../table/entry";
 import { allocBuffer, resizeBuffer } from "../heap/buffers";
 import { free, sizeOf } from "../heap/heap";
+import { passesKeyFilter } from "./keyfilter";
 
 const INITIAL_CAPACITY: u32 = 4096;
 const MAX_RETAINED_CAPACITY: u32 = 65536;
@@ -69,7 +70,8 @@ export abstract class Events {
   }
   /** Like `changed`, for an event that may occur although the command has nothing to propagate. */
   @inline static signal(kind: u32, key: usize, length: u32): void {
-    if ((load<u32>(STATE_EVENTS_WANTED) & ((1 << (kind >> 8)) | MODIFIED)) != 0) record(kind, key, length);
+    if ((load<u32>(STATE_EVENTS_WANTED) & ((1 << (kind >> 8)) | MODIFIED)) != 0)
+      recordChange(kind, key, length);
   }
   /** Records an event that is not a modification, if its class is enabled. */
   @inline static emit(kind: u32, key: usize, length: u32): void {
@@ -98,6 +100,11 @@ export abstract class Events {
   @inline static restoreWanted(wanted: u32): void {
     store<u32>(STATE_EVENTS_WANTED, wanted);
   }
+}
+
+function recordChange(kind: u32, key: usize, length: u32): void {
+  const isClassWanted = (load<u32>(STATE_EVENTS_WANTED) & (1 << (kind >> 8))) != 0;
+  if (isClassWanted || passesKeyFilter(key, length)) record(kind, key, length);
 }
 
 function emitStreamRemoved(entry: usize): void {

@@ -39,6 +39,8 @@ interface MaintenanceParts {
 export class IndexMaintenance {
   /** True if the node has an index. Every frame reads this field. */
   isActive = false;
+  /** The key prefixes of all indexes. */
+  prefixes: readonly string[] = [];
   readonly #indexes = new Map<string, LiveIndex>();
   readonly #modified: ModifiedKeys;
   /** The entries of dropped and discarded indexes. */
@@ -78,6 +80,7 @@ export class IndexMaintenance {
       this.#indexes.set(name, new LiveIndex({ keys, log, memory, retire }, definition));
     for (const index of this.all()) index.resume();
     this.isActive = this.#indexes.size > 0;
+    this.prefixes = [...new Set([...this.all()].flatMap((index) => index.definition.prefixes))];
     if (!this.isActive) this.#modified.take();
     feed.refresh();
     cron.wake();

@@ -12,6 +12,7 @@ const BYTES_PER_KEY = 64;
 
 interface Indexer {
   readonly isActive: boolean;
+  readonly prefixes: readonly string[];
   covers(key: string): boolean;
   update(): void;
 }
@@ -28,6 +29,10 @@ export class ModifiedKeys implements KeyListener {
 
   get isActive(): boolean {
     return this.indexer.isActive;
+  }
+
+  get prefixes(): readonly string[] {
+    return this.indexer.prefixes;
   }
 
   get hasWatchedKeys(): boolean {

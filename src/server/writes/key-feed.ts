@@ -15,6 +15,8 @@ export interface KeyChangeSink {
 export interface KeyListener extends KeyChangeSink {
   /** True if the listener needs key events. */
   readonly isActive: boolean;
+  /** The prefixes of the keys that concern the listener, one character per byte. Default: all keys. */
+  readonly prefixes?: readonly string[];
   /** Called between two commands, also within a transaction or a script. */
   betweenCommands?(): void;
 }
@@ -31,9 +33,11 @@ export class KeyFeed implements KeyChangeSink {
     this.#listeners.push(listener);
   }
 
-  /** Call when a listener's `isActive` has changed. */
+  /** Call when a listener's `isActive` or `prefixes` has changed. */
   refresh(): void {
-    this.isActive = this.#listeners.some((listener) => listener.isActive);
+    const active = this.#listeners.filter((listener) => listener.isActive);
+    this.isActive = active.length > 0;
+    this.memory.filterModifiedKeys(active.length === 1 ? (active[0]!.prefixes ?? []) : []);
     this.memory.enableEvents(CLASS_MODIFIED, this.isActive);
     if (!this.isActive) this.currentClient = undefined;
   }
