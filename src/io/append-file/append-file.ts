@@ -6,6 +6,7 @@ import { asDiskError, attempt, DiskError, NO_FILE, problemOf, refusePipe, remove
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
 import { syncData, syncDataInBackground } from "../files/fsync.ts";
 import { journalOf } from "../journal.ts";
+import { runtimeName } from "../runtime.ts";
 import { startTimeout } from "../time/real-time.ts";
 import { beginSync } from "./limited-sync.ts";
 import { rewriteInPlace } from "./repair.ts";
@@ -14,6 +15,10 @@ import { fs } from "../files/file-system.ts";
 
 /** Interval for polling an fsync that is still running when the blocking wait of `syncWithin` times out. */
 const POLL_INTERVAL_MS = 1;
+/** One large write costs the kernel less than many small ones. Deno's `writevSync` would copy the pieces. */
+const CAN_GATHER = runtimeName !== "Deno";
+/** `IOV_MAX` of Linux and macOS. */
+const MAX_GATHERED_PIECES = 1024;
 
 export class AppendFile implements Resource {
   /** Current size of the file. */
@@ -66,17 +71,25 @@ export class AppendFile implements Resource {
   append(pieces: readonly Uint8Array[]): void {
     const before = this.sizeBytes;
     try {
-      attempt(this.path, () => {
-        for (const piece of pieces)
-          for (let at = 0; at < piece.length;) {
-            const count = fs.writeSync(this.#file, piece, at);
-            at += count;
-            this.sizeBytes += count;
-          }
-      });
+      attempt(this.path, () => this.#write(pieces));
     } catch (error) {
       this.#truncateTo(before);
       throw error;
+    }
+  }
+
+  #write(pieces: readonly Uint8Array[]): void {
+    const isGathered = CAN_GATHER && pieces.length > 1;
+    let gatheredBytes = isGathered ? fs.writevSync(this.#file, pieces.slice(0, MAX_GATHERED_PIECES)) : 0;
+    this.sizeBytes += gatheredBytes;
+    for (const piece of pieces) {
+      let at = Math.min(gatheredBytes, piece.length);
+      gatheredBytes -= at;
+      while (at < piece.length) {
+        const count = fs.writeSync(this.#file, piece, at);
+        at += count;
+        this.sizeBytes += count;
+      }
     }
   }
 

@@ -16,6 +16,7 @@ export interface FileSystem {
   close(file: number, done: Callback): void;
   readSync(file: number, into: Uint8Array, offset: number, length: number, position: number | null): number;
   writeSync(file: number, bytes: Uint8Array, offset: number, length?: number, position?: number): number;
+  writevSync(file: number, pieces: readonly Uint8Array[]): number;
   ftruncateSync(file: number, length: number): void;
   fsyncSync(file: number): void;
   fdatasyncSync(file: number): void;

@@ -134,6 +134,10 @@ export class SimulatedDisk implements FileSystem {
     return count;
   }
 
+  writevSync(file: number, pieces: readonly Uint8Array[]): number {
+    return this.writeSync(file, Buffer.concat(pieces), 0);
+  }
+
   ftruncateSync(file: number, length: number): void {
     const handle = this.#handle(file, "ftruncate");
     const entry = writableFile(handle);

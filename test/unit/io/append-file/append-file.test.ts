@@ -7,6 +7,7 @@ import { AppendFile } from "../../../../src/io/append-file/append-file.ts";
 import { DiskError } from "../../../../src/io/disk.ts";
 import { FaultDomain } from "../../../../src/io/fault-domain.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { realFs, systemError, withFs } from "../../../support/persistence/file-systems.ts";
 import { filesOpenIn } from "../../../support/system/open-files.ts";
 
 let directory: string;
@@ -18,6 +19,9 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true }));
 
 const bytes = (text: string): Buffer => Buffer.from(text);
+const failToWrite = (): never => {
+  throw systemError("ENOSPC");
+};
 const synced = (file: AppendFile): Promise<DiskError | undefined> => new Promise((done) => file.sync(done));
 
 test("opening a file appends to it or truncates it", () => {
@@ -30,6 +34,30 @@ test("opening a file appends to it or truncates it", () => {
   expect([other.sizeBytes, readFileSync(path, "utf8")]).toEqual([0, ""]);
   other.close();
 });
+
+test("an append may have more pieces than one system call takes", () => {
+  const file = new AppendFile(path, true, true);
+  const texts = Array.from({ length: 3000 }, (_, i) => `${i},`);
+  file.append(texts.map(bytes));
+  expect([file.sizeBytes, readFileSync(path, "utf8")]).toEqual([texts.join("").length, texts.join("")]);
+  file.close();
+});
+
+test.each([0, 2, 3, 4, 8])(
+  "a write of several pieces that ends after %d bytes is continued or undone",
+  async (count) => {
+    const file = new AppendFile(path, true, true);
+    const pieces = ["one", "", "two", "six"].map(bytes);
+    const writevSync = (descriptor: number): number =>
+      realFs.writeSync(descriptor, Buffer.concat(pieces), 0, count);
+    await withFs({ writevSync }, () => file.append(pieces));
+    await withFs({ writevSync, writeSync: failToWrite }, () => {
+      expect(() => file.append(pieces)).toThrow("No space left on device");
+    });
+    expect([file.sizeBytes, readFileSync(path, "utf8")]).toEqual([9, "onetwosix"]);
+    file.close();
+  },
+);
 
 test.each([true, false])(
   "syncedBytes counts only bytes appended before the sync started (durable: %p)",
