@@ -13,13 +13,31 @@ import type { LongRequest } from "../resp/encode.ts";
 /** The slot of a record that concerns no key at all, so that no slot migration carries it or fails for it. */
 export const UNRELATED_SLOT = NO_SLOT + 1;
 
+/** The bytes in [from, to). The owner reuses this object, whereas a view would be allocated for each record. */
+export class ByteRange {
+  bytes: Uint8Array = new Uint8Array(0);
+  from = 0;
+  to = 0;
+
+  set(bytes: Uint8Array, from: number, to: number): this {
+    this.bytes = bytes;
+    this.from = from;
+    this.to = to;
+    return this;
+  }
+
+  view(): Uint8Array {
+    return this.bytes.subarray(this.from, this.to);
+  }
+}
+
 /**
- * One or more complete RESP commands. A Uint8Array may be a view into the memory of the engine (the
- * WebAssembly module) or into a reused buffer, so a reader must copy it. A LongRequest is a command whose
+ * One or more complete RESP commands. A Uint8Array or a ByteRange may be in the memory of the engine (the
+ * WebAssembly module) or in a reused buffer, so a reader must copy it. A LongRequest is a command whose
  * large argument is stored in separate blocks. Those blocks are immutable and can be retained without
  * copying.
  */
-export type LogRecord = Uint8Array | LongRequest;
+export type LogRecord = Uint8Array | ByteRange | LongRequest;
 
 /** The propagation targets that a script can select with `redis.set_repl`. */
 export type PropagationTarget = "replicas" | "file";
@@ -139,6 +157,7 @@ export class MutationLog {
 }
 
 function lengthOf(record: LogRecord): number {
+  if (record instanceof ByteRange) return record.to - record.from;
   if (record instanceof Uint8Array) return record.length;
   const { head, blocks, tail } = record;
   return blocks.reduce((length, block) => length + block.length, head.length + tail.length);

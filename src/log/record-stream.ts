@@ -9,7 +9,7 @@
 import { stagingName } from "../rdb/staging-databases.ts";
 import { joinBytes } from "../resp/copies.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
-import type { LogRecord, RecordReader } from "./mutation-log.ts";
+import { ByteRange, type LogRecord, type RecordReader } from "./mutation-log.ts";
 import { SharedBytes } from "./shared-bytes.ts";
 
 /** Prefix of all control records: the ECHO commands that carry slotmesh metadata in the stream. */
@@ -28,6 +28,14 @@ export function encodeSelect(database: number): Uint8Array {
   ]);
 }
 
+export function writeRecord(buffer: SharedBytes, record: LogRecord): void {
+  if (record instanceof ByteRange) return buffer.write(record.bytes, record.from, record.to);
+  if (record instanceof Uint8Array) return buffer.write(record);
+  buffer.write(record.head);
+  buffer.adopt(record.blocks);
+  buffer.write(record.tail);
+}
+
 export abstract class RecordStream extends SharedBytes implements RecordReader {
   readonly bySlot = false;
   abstract readonly wantsRecords: boolean;
@@ -40,10 +48,7 @@ export abstract class RecordStream extends SharedBytes implements RecordReader {
 
   append(database: number, _slot: number, record: LogRecord): void {
     this.#select(database);
-    if (record instanceof Uint8Array) return this.write(record);
-    this.write(record.head);
-    this.adopt(record.blocks);
-    this.write(record.tail);
+    writeRecord(this, record);
   }
 
   endUnit(): void {

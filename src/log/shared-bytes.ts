@@ -3,19 +3,22 @@
 // in blocks. A block is dropped, and recycled for new data, once it is outside the window and every reader
 // has passed it. Large writes can add their own blocks without copying (`adopt`).
 //
-//                 start                                   end
-//    | block 0      .      | block 1          | block 2    . free |
-//                   <--- retained: readers and window ----->
+// Bytes can also be staged: they are stored, but readers see them only once they are committed.
+//
+//                 start                            end
+//    | block 0      .      | block 1          | block 2 . staged . free |
+//                   <-- retained: readers and window -->
+import { copyBytes } from "../resp/copies.ts";
+import { SpareBlocks } from "./spare-blocks.ts";
 
-export const BLOCK_SIZE = 65536;
-/** Number of blocks kept for reuse (1 MiB), so that a busy log with the default window does not allocate. */
-const SPARE_BLOCKS = 16;
 const NOTHING = new Uint8Array(0);
 
-interface Block {
+export interface Block {
   readonly bytes: Uint8Array;
-  /** Offset of the block's first byte. The block ends where the next block starts. */
+  /** Offset of the block's first byte. */
   readonly start: number;
+  /** Offset after the block's last byte. The last block may not be filled up to there yet. */
+  readonly end: number;
   /** True if this class allocated the block and may recycle it. False for an adopted block. */
   readonly isOwn: boolean;
 }
@@ -38,21 +41,24 @@ export class SharedBytes {
    */
   #window = 0;
   #blocks: Block[] = [];
-  /** Total size of all blocks, and the unused bytes in the last block. */
+  /** Total size of all blocks. */
   #blockBytes = 0;
-  #freeBytes = 0;
-  #spare: Uint8Array[] = [];
+  readonly #spare = new SpareBlocks();
+  /** The value of `start` at the last `#trim`. */
   #start: number;
   #end: number;
+  #stagedBytes = 0;
   readonly #readers = new Set<Position>();
 
   constructor(offset = 0) {
     this.#start = this.#end = offset;
   }
 
-  /** Offset of the oldest retained byte. */
+  /** Offset of the oldest retained byte. It does not depend on block boundaries. */
   get start(): number {
-    return this.#start;
+    let start = Math.max(this.#start, this.#end - this.#window);
+    for (const { position } of this.#readers) start = Math.min(start, position);
+    return start;
   }
 
   /** Offset of the next byte to be written. */
@@ -65,6 +71,7 @@ export class SharedBytes {
   }
 
   set window(bytes: number) {
+    this.#start = this.start;
     this.#window = bytes;
     this.#trim();
   }
@@ -74,26 +81,54 @@ export class SharedBytes {
     return this.#readers.size > 0 || this.#window > 0;
   }
 
-  /** Memory used by the blocks, including spare blocks, in bytes. */
+  /** Memory used by the blocks, including spare blocks and excluding staged bytes. */
   get memoryBytes(): number {
-    return this.#blockBytes + this.#spare.length * BLOCK_SIZE;
+    return this.#blockBytes - this.#stagedBytes + this.#spare.memoryBytes;
   }
 
-  write(bytes: Uint8Array): void {
-    this.#copy(bytes);
-    this.#trim();
+  /** Appends a copy of the bytes in [from, to). Discards any staged bytes. */
+  write(bytes: Uint8Array, from = 0, to = bytes.length): void {
+    if (this.#stagedBytes > 0) this.discardStaged();
+    this.stage(bytes, from, to);
+    this.commit(0);
   }
 
   /**
    * Appends full blocks without copying them. The blocks must never be modified; other owners may share them.
+   * Discards any staged bytes.
    */
   adopt(blocks: readonly Uint8Array[]): void {
-    for (const bytes of blocks) {
-      this.#push(bytes, false);
-      this.#end += bytes.length;
-      this.#freeBytes = 0;
-    }
+    this.discardStaged();
+    const last = this.#blocks.pop();
+    if (last !== undefined) this.#blocks.push({ ...last, end: this.#end });
+    for (const bytes of blocks) this.#end = this.#push(bytes, this.#end, false).end;
     this.#trim();
+  }
+
+  /** Stores a copy of the bytes in [from, to) after those that are already staged. */
+  stage(bytes: Uint8Array, from: number, to: number): void {
+    while (from < to) {
+      const at = this.#end + this.#stagedBytes;
+      let block = this.#blocks.at(-1);
+      if (block === undefined || block.end === at) block = this.#push(this.#spare.take(), at, true);
+      const length = Math.min(to - from, block.end - at);
+      copyBytes(bytes, from, from + length, block.bytes, at - block.start);
+      this.#stagedBytes += length;
+      from += length;
+    }
+  }
+
+  /** Appends the staged bytes, except the last `remainingBytes`, which stay staged. */
+  commit(remainingBytes: number): void {
+    if (remainingBytes >= this.#stagedBytes) return;
+    this.#end += this.#stagedBytes - remainingBytes;
+    this.#stagedBytes = remainingBytes;
+    if (this.#blocks[0]!.end <= this.#end - this.#window) this.#trim();
+  }
+
+  discardStaged(): void {
+    this.#stagedBytes = 0;
+    this.#recycle(this.#blocks.findLastIndex(({ start }) => start < this.#end) + 1, Infinity);
   }
 
   /**
@@ -101,7 +136,7 @@ export class SharedBytes {
    * or not yet written.
    */
   open(name: string, position = this.#end): LogReader | undefined {
-    if (position < this.#start || position > this.#end) return undefined;
+    if (position < this.start || position > this.#end) return undefined;
     const reader: Position = { name, position };
     this.#readers.add(reader);
     return reader;
@@ -127,6 +162,19 @@ export class SharedBytes {
     return runs;
   }
 
+  /** Returns the block that contains a retained byte. Unlike `peek`, allocates nothing. */
+  blockAt(position: number): Block {
+    const blocks = this.#blocks;
+    let high = blocks.length - 1;
+    if (blocks[high]!.start <= position) return blocks[high]!; // most readers are near the end
+    for (let low = 0; low < high;) {
+      const middle = (low + high + 1) >> 1;
+      if (blocks[middle]!.start <= position) low = middle;
+      else high = middle - 1;
+    }
+    return blocks[high]!;
+  }
+
   /** Moves the reader forward by `length` bytes. */
   advance(reader: LogReader, length: number): void {
     const before = reader.position;
@@ -134,82 +182,43 @@ export class SharedBytes {
     if (length < 0 || position > this.#end)
       throw new RangeError(`reader '${reader.name}' advanced past the end of the log`);
     (reader as Position).position = position;
-    if (before < this.#endOf(0)) this.#trim();
+    const firstEnd = this.#blocks[0]?.end ?? before;
+    if (before < firstEnd && firstEnd <= position) this.#trim();
   }
 
   /** Discards all bytes, closes all readers and continues at `offset`. */
   restart(offset: number): void {
     this.#readers.clear();
-    this.#recycle(this.#blocks.length);
-    this.#freeBytes = 0;
+    this.#recycle(0, Infinity);
+    this.#stagedBytes = 0;
     this.#start = this.#end = offset;
   }
 
   #run(position: number): Uint8Array {
-    if (position === this.#end) return NOTHING;
-    const index = this.#indexOf(position);
-    const block = this.#blocks[index];
-    if (block === undefined) return new Uint8Array(0);
-    const to = Math.min(this.#endOf(index), this.#end);
-    return block.bytes.subarray(position - block.start, to - block.start);
+    if (position === this.#end || this.#blocks.length === 0) return NOTHING;
+    const { bytes, start, end } = this.blockAt(position);
+    return bytes.subarray(position - start, Math.min(end, this.#end) - start);
   }
 
-  /** Returns the index of the last block that starts at or before `position`. */
-  #indexOf(position: number): number {
-    let [low, high] = [0, this.#blocks.length - 1];
-    while (low < high) {
-      const middle = (low + high + 1) >> 1;
-      if (this.#blocks[middle]!.start <= position) low = middle;
-      else high = middle - 1;
-    }
-    return low;
-  }
-
-  /** Returns the end offset of a block, or Infinity for a last block that is not full. */
-  #endOf(index: number): number {
-    const next = this.#blocks[index + 1];
-    if (next !== undefined) return next.start;
-    return this.#freeBytes === 0 ? this.#end : Infinity;
-  }
-
-  #push(bytes: Uint8Array, isOwn: boolean): void {
-    this.#blocks.push({ bytes, start: this.#end, isOwn });
+  #push(bytes: Uint8Array, start: number, isOwn: boolean): Block {
+    const block = { bytes, start, end: start + bytes.length, isOwn };
+    this.#blocks.push(block);
     this.#blockBytes += bytes.length;
+    return block;
   }
 
-  #copy(bytes: Uint8Array): void {
-    let taken = 0;
-    while (taken < bytes.length) {
-      if (this.#freeBytes === 0) {
-        this.#push(this.#spare.pop() ?? new Uint8Array(BLOCK_SIZE), true);
-        this.#freeBytes = BLOCK_SIZE;
-      }
-      // Most writes fit in the current block. In that case, skip `subarray`, because creating the view costs
-      // as much as the copy.
-      const isWhole = taken === 0 && bytes.length <= this.#freeBytes;
-      const part = isWhole ? bytes : bytes.subarray(taken, taken + this.#freeBytes);
-      (this.#blocks.at(-1) as Block).bytes.set(part, BLOCK_SIZE - this.#freeBytes);
-      this.#freeBytes -= part.length;
-      taken += part.length;
-      this.#end += part.length;
-    }
-  }
-
+  /** Drops the blocks that end before `start`. */
   #trim(): void {
-    let needed = this.#end - Math.min(this.#window, this.#end - this.#start);
-    for (const reader of this.#readers) if (reader.position < needed) needed = reader.position;
-    let whole = 0;
-    while (whole < this.#blocks.length && this.#endOf(whole) <= needed) whole++;
-    if (whole > 0) this.#recycle(whole);
-    // New readers cannot start before `needed`, even if the first block still contains earlier bytes. The
-    // window size therefore does not depend on block boundaries.
-    this.#start = needed;
+    const start = (this.#start = this.start);
+    let count = 0;
+    while (count < this.#blocks.length && this.#blocks[count]!.end <= start) count++;
+    if (count > 0) this.#recycle(0, count);
   }
 
-  #recycle(count: number): void {
-    for (const { bytes, isOwn } of this.#blocks.splice(0, count)) {
+  #recycle(index: number, count: number): void {
+    for (const { bytes, isOwn } of this.#blocks.splice(index, count)) {
       this.#blockBytes -= bytes.length;
-      if (isOwn && this.#spare.length < SPARE_BLOCKS) this.#spare.push(bytes);
+      if (isOwn) this.#spare.add(bytes);
     }
   }
 }

@@ -15,11 +15,6 @@ export class Backlog extends RecordStream {
     return !this.isReplicating && this.wanted;
   }
 
-  /** Appends bytes received from the master, unchanged. */
-  appendStream(bytes: Uint8Array): void {
-    this.write(bytes);
-  }
-
   /** Returns the last retained bytes, at most `maxBytes`. */
   tail(maxBytes: number): Uint8Array {
     return joinBytes(this.peekAll({ name: "tail", position: Math.max(this.start, this.end - maxBytes) }));

@@ -134,6 +134,11 @@ export class ReplicaMachine {
     return { reason, retryAtMs: this.#phase.name === "waiting" ? this.#phase.retryAtMs : this.#nowMs };
   }
 
+  /** Records that the server has read from an online link itself, instead of passing a `received` event. */
+  noteStreamRead(nowMs: number): void {
+    this.#receivedAtMs = this.#nowMs = nowMs;
+  }
+
   step(event: ReplicaEvent, nowMs: number): readonly ReplicaEffect[] {
     this.#nowMs = nowMs;
     this.#effects = [];

@@ -54,7 +54,7 @@ export const openSockets = {
  * most TIME_SLICE_US before yielding, so that one heavy pipeline does not block all other clients.
  */
 export const CHUNK_BYTES = 16_384;
-const TIME_SLICE_US = 1000;
+export const TIME_SLICE_US = 1000;
 
 /** The address reported for both ends of a Unix socket, as in redis-server. */
 const UNIX_ADDRESS = "/unixsocket";

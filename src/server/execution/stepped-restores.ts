@@ -10,7 +10,7 @@ import type { Memory } from "../../engine/memory.ts";
 import type { SteppedRestore } from "../../engine/stepped-restore.ts";
 import { monotonicUs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/output/write-batch.ts";
-import { BLOCK_SIZE } from "../../log/shared-bytes.ts";
+import { BLOCK_SIZE } from "../../log/spare-blocks.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { CopiedArgument } from "../writes/changes.ts";
 import type { ClientConnection } from "../connections/client.ts";

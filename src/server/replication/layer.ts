@@ -37,7 +37,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   const { clients, replyBarrier, tls } = lower.connections;
   const { changes, cron, frame, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
-  const { admission, dispatcher, functions, longScripts, scripting } = lower.execution;
+  const { admission, functions, longScripts, scripting } = lower.execution;
   const { aof, databases, dataDirectory, keyspace, persistence, snapshots, storedCatalog } =
     lower.persistence;
 
@@ -74,7 +74,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   });
   const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, config, master });
 
-  const stream = new MasterStream({ backlog, clients, dispatcher, log, memory, role, state, storedCatalog });
+  const stream = new MasterStream({ backlog, clients, log, memory, role, state, storedCatalog });
   changes.log.add(new LocalWrites({ role, state, stream }));
   const replica = new ReplicationReplica(
     { aof, backlog, conditions, config, log, master, persistence, role, state, stats, stream, tls },

@@ -1,6 +1,7 @@
-// Applies the master's stream through the normal request path. Applied bytes are copied to the backlog
-// unchanged, so that chained replicas see the same offsets.
+// Applies the master's stream through the normal request path. Received bytes are staged in the backlog unchanged,
+// so that chained replicas see the same offsets, and are committed once their command or transaction has run.
 import { EXPIRED_ALIVE, EXPIRED_DELETED, EXPIRED_HIDDEN, STATE_KEEP_EXPIRED } from "../../../assembly/abi.ts";
+import type { SocketSource } from "../../io/poller/poller.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { ClientConnection } from "../connections/client.ts";
@@ -11,14 +12,12 @@ import type { Backlog } from "../../replication/backlog.ts";
 import type { ReplicaEvent } from "../../replication/replica-events.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { Clients } from "../connections/clients.ts";
-import type { Dispatcher } from "../execution/dispatch.ts";
 import type { ReplicationState } from "./state.ts";
 import type { StoredCatalog } from "../persistence/stored-catalog.ts";
 
 interface MasterStreamParts {
   readonly backlog: Backlog;
   readonly clients: Clients;
-  readonly dispatcher: Pick<Dispatcher, "receive">;
   readonly log: Log;
   readonly memory: Memory;
   readonly role: NodeRole;
@@ -26,29 +25,74 @@ interface MasterStreamParts {
   readonly storedCatalog: StoredCatalog;
 }
 
+/** Passes reads to a socket, and stages the bytes before their commands run. */
+class StagingSource implements SocketSource {
+  wasFull = false;
+  #socket!: SocketSource;
+
+  constructor(private readonly backlog: Backlog) {}
+
+  of(socket: SocketSource): this {
+    this.#socket = socket;
+    this.wasFull = false;
+    return this;
+  }
+
+  readInto(bytes: Uint8Array, at: number, length: number): number {
+    const count = this.#socket.readInto(bytes, at, length);
+    this.backlog.stage(bytes, at, at + count);
+    this.wasFull = count === length;
+    return count;
+  }
+
+  read(): Uint8Array {
+    const chunk = this.#socket.read();
+    this.backlog.stage(chunk, 0, chunk.length);
+    return chunk;
+  }
+}
+
 export class MasterStream {
   /** The client that runs the stream. It is created when the first bytes arrive. */
   client: ClientConnection | undefined;
   /** True while commands of the stream are running. */
   isApplying = false;
-  /** Received bytes of an incomplete command or transaction. */
-  #unapplied: Uint8Array[] = [];
-  #unappliedBytes = 0;
   #error: string | undefined;
+  readonly #source: StagingSource;
 
-  constructor(private readonly parts: MasterStreamParts) {}
+  constructor(private readonly parts: MasterStreamParts) {
+    this.#source = new StagingSource(parts.backlog);
+  }
+
+  /** True if the last `read` has filled its buffer, so more of the stream probably waits in the socket. */
+  get wasReadFull(): boolean {
+    return this.#source.wasFull;
+  }
 
   /** Runs the commands in `bytes`. Returns the event that ends the link if the stream cannot be parsed or run. */
   apply(connection: Connection, bytes: Uint8Array): ReplicaEvent | undefined {
-    const { dispatcher, memory, role, state } = this.parts;
     const client = (this.client ??= this.#createClient(connection));
-    this.#unapplied.push(bytes);
-    this.#unappliedBytes += bytes.length;
+    this.parts.backlog.stage(bytes, 0, bytes.length);
+    this.#begin();
+    client.received(bytes);
+    return this.#end(client);
+  }
+
+  /** Like `apply`, but reads one chunk from the socket straight into the engine's memory. */
+  read(client: ClientConnection, socket: SocketSource): ReplicaEvent | undefined {
+    this.#begin();
+    client.readable(this.#source.of(socket));
+    return this.#end(client);
+  }
+
+  #begin(): void {
     // The commands must see the keys that the master saw, even those that have expired since.
-    memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
-    client.traffic.inputBytes += bytes.length;
+    this.parts.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
     this.isApplying = true;
-    dispatcher.receive(client, bytes);
+  }
+
+  #end(client: ClientConnection): ReplicaEvent | undefined {
+    const { backlog, memory, role, state } = this.parts;
     this.isApplying = false;
     memory.setU32(STATE_KEEP_EXPIRED, role.isReplica ? EXPIRED_HIDDEN : EXPIRED_DELETED);
     const reason = this.#error;
@@ -57,32 +101,16 @@ export class MasterStream {
     if (client.isFinishing) return { type: "closed", reason: "the replication stream cannot be parsed" };
     state.streamDatabase = client.database;
     // A transaction counts only when it is complete: after a broken link, it must be sent again from MULTI.
-    this.#advanceOffset(client.input.bufferedBytes + (client.transaction?.streamBytes ?? 0));
+    backlog.commit(client.input.bufferedBytes + (client.transaction?.streamBytes ?? 0));
     return undefined;
   }
 
   close(): void {
-    this.#unapplied = [];
-    this.#unappliedBytes = 0;
+    this.parts.backlog.discardStaged();
     if (this.client === undefined) return;
     this.client.input.release();
     this.parts.clients.remove(this.client);
     this.client = undefined;
-  }
-
-  /** Moves all received bytes except the last `unappliedBytes` to the backlog. */
-  #advanceOffset(unappliedBytes: number): void {
-    let index = 0;
-    while (this.#unappliedBytes > unappliedBytes) {
-      const piece = this.#unapplied[index];
-      if (piece === undefined) break;
-      const part = piece.subarray(0, this.#unappliedBytes - unappliedBytes);
-      this.parts.backlog.appendStream(part);
-      this.#unappliedBytes -= part.length;
-      if (part.length === piece.length) index++;
-      else this.#unapplied[index] = piece.subarray(part.length);
-    }
-    if (index > 0) this.#unapplied.splice(0, index);
   }
 
   #createClient(connection: Connection): ClientConnection {

@@ -108,13 +108,14 @@ export class ReplicaLink implements ConnectedReplica {
     });
   }
 
-  /** The caller may reuse `bytes` after the call. */
-  send(bytes: Uint8Array): void {
-    this.#sentBytes += bytes.length;
-    this.client.traffic.outputBytes += bytes.length;
-    this.totals.replicationOutputBytes += bytes.length;
-    if (this.#buffered !== undefined) this.#buffered.push(bytes.slice());
-    else this.client.connection.send(bytes);
+  /** Sends the bytes in [from, to). The caller may reuse them after the call. */
+  send(bytes: Uint8Array, from = 0, to = bytes.length): void {
+    const length = to - from;
+    this.#sentBytes += length;
+    this.client.traffic.outputBytes += length;
+    this.totals.replicationOutputBytes += length;
+    if (this.#buffered !== undefined) this.#buffered.push(bytes.slice(from, to));
+    else this.client.connection.send(bytes, from, to);
   }
 
   /** @param reader the start of the stream that follows the RDB; undefined for REPLCONF RDB-ONLY */
@@ -131,27 +132,41 @@ export class ReplicaLink implements ConnectedReplica {
   pump(backlog: Backlog, budgetBytes: number): number {
     let sent = 0;
     while (sent < budgetBytes && this.#buffered === undefined && this.client.connection.queuedBytes === 0) {
-      const run = this.#next(backlog);
-      if (run === undefined || run.length === 0) break;
-      this.send(run);
-      if (this.#fullSync !== undefined) this.#advanceFullSync(this.#fullSync, run.length);
-      else if (this.reader !== undefined) backlog.advance(this.reader, run.length);
-      sent += run.length;
+      const length =
+        this.#fullSync === undefined ? this.#sendBacklog(backlog) : this.#sendRdb(this.#fullSync);
+      if (length === 0) break;
+      sent += length;
     }
     return sent;
   }
 
-  #next(backlog: Backlog): Uint8Array | undefined {
-    if (this.#fullSync !== undefined) return this.#fullSync.peek();
-    return this.phase === "online" && this.reader !== undefined ? backlog.peek(this.reader) : undefined;
+  /** Sends the unread bytes of one block, and returns their number. */
+  #sendBacklog(backlog: Backlog): number {
+    const { reader } = this;
+    if (this.phase !== "online" || reader === undefined || reader.position === backlog.end) return 0;
+    const { position } = reader;
+    const { bytes, start, end } = backlog.blockAt(position);
+    const length = Math.min(end, backlog.end) - position;
+    this.send(bytes, position - start, position - start + length);
+    if (!this.#isClosed) backlog.advance(reader, length);
+    return length;
   }
 
-  /** After an RDB that ends with an EOF mark, the stream starts only when the replica sends an ACK. */
-  #advanceFullSync(fullSync: FullSyncReader, length: number): void {
-    fullSync.advance(length);
-    if (!fullSync.isOver) return;
-    this.#fullSync = undefined;
-    this.phase = this.supportsEof || this.rdbOnly ? "awaitingAck" : "online";
+  /**
+   * Sends the next part of the RDB, and returns its length. After an RDB that ends with an EOF mark, the stream
+   * starts only when the replica sends an ACK.
+   */
+  #sendRdb(fullSync: FullSyncReader): number {
+    const run = fullSync.peek();
+    if (run.length === 0) return 0;
+    this.send(run);
+    if (this.#isClosed) return run.length;
+    fullSync.advance(run.length);
+    if (fullSync.isOver) {
+      this.#fullSync = undefined;
+      this.phase = this.supportsEof || this.rdbOnly ? "awaitingAck" : "online";
+    }
+    return run.length;
   }
 
   /**

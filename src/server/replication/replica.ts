@@ -1,15 +1,18 @@
 // The replica side: runs the state machine of src/replication/replica.ts on a socket to the master.
 import type { NodeTls } from "../connections/tls.ts";
 import type { Client } from "../../commands/context.ts";
-import { steadyMs } from "../../io/clock.ts";
+import { monotonicUs, steadyMs } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
+import type { SocketSource } from "../../io/poller/poller.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { connect, type Connection } from "../../io/sockets.ts";
+import { CHUNK_BYTES, TIME_SLICE_US } from "../../io/transport/connection.ts";
 import { formatReplicaIdentity } from "../../replication/in-sync-replicas.ts";
 import { ReplicaMachine } from "../../replication/replica.ts";
 import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-events.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { Emitter } from "../base/emitter.ts";
+import { READY } from "../connections/client-state.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
 import { LinkStatistics } from "./link-statistics.ts";
 import { ReplicaLoader, type ReplicaLoaderParts } from "./replica-loader.ts";
@@ -176,9 +179,12 @@ export class ReplicationReplica {
    * stored role changes together with the machine, so it follows a queued role change too.
    */
   feed(event: ReplicaEvent): void {
-    const { conditions, role, state } = this.parts;
     this.#eventQueue.push(event);
-    if (this.#isFeeding) return;
+    if (!this.#isFeeding) this.#runEvents();
+  }
+
+  #runEvents(): void {
+    const { conditions, role, state } = this.parts;
     this.#isFeeding = true;
     try {
       for (let next = this.#eventQueue.shift(); next !== undefined; next = this.#eventQueue.shift()) {
@@ -251,7 +257,12 @@ export class ReplicationReplica {
     const isCurrent = (): boolean => attempt === this.#attempt;
     if (!isCurrent()) return connection.close();
     if (this.#isInputPaused) connection.pauseInput();
+    const { stream } = this.parts;
     connection.handler = {
+      get chunkBytes() {
+        return stream.client?.chunkBytes ?? CHUNK_BYTES;
+      },
+      readable: (source) => isCurrent() && this.#readStream(connection, source),
       received: (bytes) => {
         this.parts.stats.totals.replicationInputBytes += bytes.length;
         if (isCurrent()) this.feed({ type: "received", bytes });
@@ -283,9 +294,44 @@ export class ReplicationReplica {
   }
 
   #apply(bytes: Uint8Array): void {
-    const { backlog, master, state, stream } = this.parts;
-    if (this.#connection === undefined) return;
-    const failure = stream.apply(this.#connection, bytes);
+    if (this.#connection !== undefined) this.#onApplied(this.parts.stream.apply(this.#connection, bytes));
+  }
+
+  /**
+   * The hot path of an online link. It has the effect of `received` events, but allocates nothing. Returns
+   * false, without reading, in every other phase.
+   */
+  #readStream(connection: Connection, source: SocketSource): boolean {
+    const { state, stats, stream } = this.parts;
+    const { client } = stream;
+    if (!this.machine.isOnline || client?.state !== READY) return false;
+    const { inputBytes } = client.traffic;
+    const endUs = monotonicUs() + TIME_SLICE_US;
+    this.#isFeeding = true;
+    try {
+      // A replica that is behind reads several chunks, which then share one AOF write, fsync and ACK.
+      let failure: ReplicaEvent | undefined;
+      do failure = stream.read(client, source);
+      while (stream.wasReadFull && failure === undefined && this.#mayReadMore(connection, endUs));
+      if (client.traffic.inputBytes > inputBytes) {
+        stats.totals.replicationInputBytes += client.traffic.inputBytes - inputBytes;
+        this.machine.noteStreamRead(steadyMs());
+        this.#onApplied(failure);
+        state.changed.emit();
+      }
+    } finally {
+      this.#isFeeding = false;
+    }
+    if (this.#eventQueue.length > 0) this.#runEvents();
+    return true;
+  }
+
+  #mayReadMore({ isClosed, isPaused }: Connection, endUs: number): boolean {
+    return !isClosed && !isPaused && this.#eventQueue.length === 0 && monotonicUs() < endUs;
+  }
+
+  #onApplied(failure: ReplicaEvent | undefined): void {
+    const { backlog, master, state } = this.parts;
     if (failure !== undefined) {
       state.historyStatus = "lost"; // the data now differs from the master's, and only a full sync fixes that
       return this.feed(failure);

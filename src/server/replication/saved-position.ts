@@ -104,7 +104,7 @@ export class SavedPosition {
     const { backlog, config, master, state } = this.parts;
     backlog.restart(offset - stream.length);
     backlog.window = config.number("repl-backlog-size");
-    backlog.appendStream(stream);
+    backlog.write(stream);
     master.restartBacklogTtl();
     state.streamDatabase = database;
     this.#isRestoredAsReplica = !isMaster;

@@ -14,7 +14,12 @@ import {
 import type { Args } from "../../engine/args.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { eachRecord, recordBytes } from "../../engine/record.ts";
-import type { PropagationTarget, LogRecord, MutationLog } from "../../log/mutation-log.ts";
+import {
+  ByteRange,
+  type PropagationTarget,
+  type LogRecord,
+  type MutationLog,
+} from "../../log/mutation-log.ts";
 import { encodeAround, encodeRequest, type Part } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
 import { RecordEncoder, type RecordPart } from "./record-encoder.ts";
@@ -54,6 +59,7 @@ export class Changes {
   #runSlot = 0;
   /** Number of requests in the run. */
   #runCount = 0;
+  readonly #range = new ByteRange();
   readonly #encoder: RecordEncoder;
   #unit: LogUnit;
   #suspended: LogUnit | undefined;
@@ -178,14 +184,15 @@ export class Changes {
   }
 
   #run(): LogRecord {
-    const [from, to] = [this.#runFrom, this.#runTo];
+    const from = this.#runFrom;
+    const to = this.#runTo;
     const { copiedArgument, memory } = this;
     if (
       copiedArgument === undefined ||
       copiedArgument.ptr < from ||
       copiedArgument.ptr + copiedArgument.length > to
     )
-      return memory.bytes.subarray(from, to);
+      return this.#range.set(memory.bytes, from, to);
     this.copiedArgument = undefined;
     const { ptr, length, blocks } = copiedArgument;
     return { head: memory.bytes.slice(from, ptr), blocks, tail: memory.bytes.slice(ptr + length, to) };

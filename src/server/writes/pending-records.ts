@@ -1,6 +1,11 @@
 // Buffers records that are not in the mutation log yet. The bytes are copied into shared blocks, and adjacent
 // records with the same properties form one entry, so a script with millions of writes needs few objects.
-import type { PropagationTarget, LogRecord, MutationLog } from "../../log/mutation-log.ts";
+import {
+  ByteRange,
+  type PropagationTarget,
+  type LogRecord,
+  type MutationLog,
+} from "../../log/mutation-log.ts";
 import type { LongRequest } from "../../resp/encode.ts";
 
 const BLOCK_BYTES = 16_384;
@@ -30,7 +35,8 @@ export class PendingRecords {
 
   constructor(private readonly log: MutationLog) {}
 
-  add(database: number, slot: number, record: LogRecord, isMessage: boolean, isSeveral: boolean): void {
+  add(database: number, slot: number, given: LogRecord, isMessage: boolean, isSeveral: boolean): void {
+    const record = given instanceof ByteRange ? given.view() : given;
     const { bySlot, excluded: excludedReaders } = this.log;
     this.count += isSeveral ? 2 : 1;
     if (!(record instanceof Uint8Array)) {

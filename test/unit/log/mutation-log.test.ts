@@ -8,15 +8,11 @@ import { fileScope } from "../../support/cleanup.ts";
 import { bareNode, Peer } from "../../support/node.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { encodeRequest } from "../../support/resp.ts";
+import { bytesOfRecord } from "../../support/replication/log-records.ts";
 
 const scope = fileScope();
 const TAGS = ["{a}", "{b}", "{c}"] as const;
 const KEYS = TAGS.flatMap((tag) => [1, 2, 3].map((n) => `${tag}${n}`));
-
-function bytesOf(record: LogRecord): Buffer {
-  if (record instanceof Uint8Array) return Buffer.from(record);
-  return Buffer.concat([record.head, ...record.blocks, record.tail]);
-}
 
 /** A reader that stores each record with its slot. */
 class SlotReader implements RecordReader {
@@ -35,7 +31,7 @@ class SlotReader implements RecordReader {
 
   append(database: number, slot: number, record: LogRecord): void {
     expect(database).toBe(0);
-    this.#records.push([slot, bytesOf(record)]);
+    this.#records.push([slot, bytesOfRecord(record)]);
   }
 
   /**

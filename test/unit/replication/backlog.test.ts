@@ -2,7 +2,8 @@
 // replicas) still need, and the last `window` bytes for partial resyncs. A record is one propagated command.
 import { describe, expect, test } from "bun:test";
 import { Backlog } from "../../../src/replication/backlog.ts";
-import { BLOCK_SIZE, type LogReader } from "../../../src/log/shared-bytes.ts";
+import type { LogReader } from "../../../src/log/shared-bytes.ts";
+import { BLOCK_SIZE } from "../../../src/log/spare-blocks.ts";
 import { repetitions } from "../../support/repetitions.ts";
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -49,7 +50,7 @@ describe("the replication backlog", () => {
     const fast = log.open("fast") as LogReader;
     let expected = "";
     for (let i = 0; i < 20_000; i++) {
-      log.appendStream(bytes(`record ${i};`));
+      log.write(bytes(`record ${i};`));
       expected += `record ${i};`;
       if (i % 1000 === 0) drain(log, fast);
     }
@@ -66,7 +67,7 @@ describe("the replication backlog", () => {
     const log = new Backlog();
     log.window = 100_000;
     const record = "x".repeat(70_001);
-    for (let i = 0; i < 5; i++) log.appendStream(bytes(record));
+    for (let i = 0; i < 5; i++) log.write(bytes(record));
     expect(log.end - log.start).toBe(100_000);
     expect(log.open("late", log.start - 1)).toBeUndefined();
     expect(log.open("early", log.end + 1)).toBeUndefined();
@@ -79,7 +80,7 @@ describe("the replication backlog", () => {
   test("drops the data that only a closed reader needed", () => {
     const log = new Backlog();
     const reader = log.open("replica") as LogReader;
-    log.appendStream(bytes("abc"));
+    log.write(bytes("abc"));
     expect(log.wanted).toBe(true);
     log.close(reader);
     expect(log.start).toBe(log.end);
@@ -111,7 +112,7 @@ describe("the replication backlog", () => {
   test("adopts blocks without copying, and frees them after they are read", () => {
     const log = new Backlog();
     const reader = log.open("replica") as LogReader;
-    log.appendStream(bytes("before "));
+    log.write(bytes("before "));
     const blocks = Array.from({ length: 100 }, (_, i) => new Uint8Array(65_536).fill(65 + (i % 26)));
     log.append(0, 0, { head: bytes("<"), blocks: [...blocks, bytes("short")], tail: bytes(">") });
     const expected = `before *2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n<${blocks.map(text).join("")}short>`;
@@ -121,13 +122,49 @@ describe("the replication backlog", () => {
     expect(log.peek(reader).buffer).toBe(blocks[0]!.buffer);
     expect(drain(log, reader)).toBe(expected.slice(expected.indexOf("<") + 1));
     expect(log.memoryBytes).toBeLessThanOrEqual(17 * 65_536);
-    log.appendStream(bytes("behind"));
+    log.write(bytes("behind"));
     expect(drain(log, reader)).toBe("behind");
     log.adopt([bytes("kept")]);
     log.restart(7);
     const other = log.open("other") as LogReader;
-    log.appendStream(bytes("next"));
+    log.write(bytes("next"));
     expect(drain(log, other)).toBe("next");
+  });
+
+  test("hides staged bytes until they are committed, whatever the window", () => {
+    const log = new Backlog();
+    const reader = log.open("replica")!;
+    const stream = "0123456789".repeat(BLOCK_SIZE / 2);
+    log.stage(bytes(`<${stream}>`), 1, stream.length + 1);
+    expect([log.end, drain(log, reader)]).toEqual([0, ""]);
+    for (const end of [1, BLOCK_SIZE, BLOCK_SIZE + 1, 3 * BLOCK_SIZE + 7, stream.length]) {
+      const from = log.end;
+      log.commit(stream.length - end);
+      expect([log.end, drain(log, reader)]).toEqual([end, stream.slice(from, end)]);
+    }
+  });
+
+  test.each([0, 5, BLOCK_SIZE])("drops staged bytes at offset %d when other bytes are appended", (offset) => {
+    for (const append of [
+      (log: Backlog) => log.write(bytes("new")),
+      (log: Backlog) => log.adopt([bytes("new")]),
+    ]) {
+      const log = new Backlog();
+      const reader = log.open("replica")!;
+      log.write(bytes("x".repeat(offset)));
+      log.stage(new Uint8Array(2 * BLOCK_SIZE), 0, 2 * BLOCK_SIZE);
+      append(log);
+      log.commit(0);
+      expect(drain(log, reader)).toBe(`${"x".repeat(offset)}new`);
+    }
+  });
+
+  test("a larger window does not bring back bytes that had left the window", () => {
+    const log = new Backlog();
+    log.window = 10;
+    log.write(new Uint8Array(100));
+    log.window = 50;
+    expect(log.start).toBe(90);
   });
 
   test("random appends, readers and windows never lose or repeat a byte", () => {
@@ -143,7 +180,7 @@ describe("the replication backlog", () => {
       const choice = random(10);
       if (choice < 5) {
         const from = log.end;
-        log.appendStream(
+        log.write(
           Uint8Array.from({ length: random(step % 50 === 0 ? 200_000 : 3000) }, (_, i) => byteAt(from + i)),
         );
       } else if (choice === 5 && random(2) === 0) {

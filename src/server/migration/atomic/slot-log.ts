@@ -2,7 +2,7 @@
 import { NO_SLOT } from "../../../../assembly/abi.ts";
 import type { LogRecord, RecordReader } from "../../../log/mutation-log.ts";
 import { SharedBytes } from "../../../log/shared-bytes.ts";
-import { EXEC, MULTI } from "../../../log/record-stream.ts";
+import { EXEC, MULTI, writeRecord } from "../../../log/record-stream.ts";
 
 export interface SlotLogListener {
   onWritten(): void;
@@ -39,12 +39,7 @@ export class SlotLog extends SharedBytes implements RecordReader {
       this.#unit = "begun";
       this.write(MULTI);
     }
-    if (record instanceof Uint8Array) this.write(record);
-    else {
-      this.write(record.head);
-      this.adopt(record.blocks);
-      this.write(record.tail);
-    }
+    writeRecord(this, record);
     this.listener.onWritten();
   }
 

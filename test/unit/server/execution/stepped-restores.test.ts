@@ -230,9 +230,9 @@ describe("RESTORE of a large value", () => {
       const reader = backlog.open("test")!;
       let copied = 0;
       const write = backlog.write.bind(backlog);
-      backlog.write = (bytes) => {
-        copied += bytes.length;
-        write(bytes);
+      backlog.write = (bytes, from = 0, to = bytes.length) => {
+        copied += to - from;
+        write(bytes, from, to);
       };
       other.must("SET", "before", 1);
       await waitForReply(all, send(sender, encodeRequest(["RESTORE", "big", ttl, payload, ...behind])));

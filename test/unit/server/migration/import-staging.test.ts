@@ -12,6 +12,7 @@ import { bareNode, Peer } from "../../../support/node.ts";
 import { type Random, seeded } from "../../../support/random.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 import { encodeRequest } from "../../../support/resp.ts";
+import { bytesOfRecord } from "../../../support/replication/log-records.ts";
 
 const scope = fileScope();
 /** Typical size of one socket read. */
@@ -254,8 +255,7 @@ test.each<readonly [type: string, count: number, element: (i: number) => Words]>
       bySlot: false,
       beginUnit: () => {},
       append: (_database, _slot, record) => {
-        propagatedBytes +=
-          record instanceof Uint8Array ? record.length : sizeOf([record.head, ...record.blocks, record.tail]);
+        propagatedBytes += bytesOfRecord(record).length;
       },
       endUnit: () => {},
     });

@@ -16,6 +16,7 @@ import { jsonForm } from "../../../support/rdb/module-forms.ts";
 import { payload } from "../../../support/rdb/rdbforms.ts";
 import { repetitions, variants } from "../../../support/repetitions.ts";
 import { type Argument, encodeRequest } from "../../../support/resp.ts";
+import { bytesOfRecord } from "../../../support/replication/log-records.ts";
 
 const scope = fileScope();
 const MIB = 2 ** 20;
@@ -81,7 +82,7 @@ class Subject {
       wantsRecords: true,
       bySlot: false,
       beginUnit: () => add(encodeRequest(["MULTI"])),
-      append: (_database, _slot, record) => add(record as Uint8Array),
+      append: (_database, _slot, record) => add(bytesOfRecord(record)),
       endUnit: () => add(encodeRequest(["EXEC"])),
     });
     return records;
