@@ -22,7 +22,7 @@ import {
   notifySystemd,
   notifyUpstart,
 } from "../io/service-manager.ts";
-import { enablePoller } from "../io/poller/process-poller.ts";
+import { enablePoller, listenToGroups } from "../io/poller/process-poller.ts";
 import { writeBatch } from "../io/output/write-batch.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import type { Config } from "../config/config.ts";
@@ -63,6 +63,7 @@ export async function runNode(
   if (manager === "systemd") notifySystemdLoading();
   enablePoller();
   const node = await makeNode(config, engine);
+  listenToGroups(node.domain, node.layers.execution.dispatcher);
   // Replace the title before the data is loaded, because the command line may contain a password.
   if (canSetProcessTitle && config.flag("set-proc-title"))
     config.watch("proc-title-template", () => setProcessTitle(toUnicode(titleOf(config))));

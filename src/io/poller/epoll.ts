@@ -1,4 +1,4 @@
-// The system calls of the poller: epoll(7) and recv(2) through Bun's FFI.
+// The system calls of the poller: epoll(7), recv(2) and send(2) through Bun's FFI.
 import { readdirSync, readlinkSync } from "node:fs";
 import { addressOf, bindLibc, type Bound } from "../native.ts";
 import { runtimeName } from "../runtime.ts";
@@ -8,6 +8,7 @@ const PARAMETERS = {
   epoll_ctl: ["i32", "i32", "i32", "buffer"],
   epoll_wait: ["i32", "buffer", "i32", "i32"],
   recv: ["i32", "u64", "u64", "i32"],
+  send: ["i32", "u64", "u64", "i32"],
 } as const;
 
 const EPOLL_CLOEXEC = 0x80000;
@@ -15,6 +16,7 @@ const EPOLL_CTL_ADD = 1;
 const EPOLL_CTL_DEL = 2;
 const EPOLLIN = 1;
 const MSG_DONTWAIT = 0x40;
+const MSG_NOSIGNAL = 0x4000;
 
 /** Size of `struct epoll_event` in 32-bit words: the flags, padding except on x86-64, and 64 bits of data. */
 const EVENT_WORDS = process.arch === "x64" ? 3 : 4;
@@ -33,6 +35,8 @@ export interface SocketSet {
   readyAt(index: number): number;
   /** Reads up to `length` bytes without blocking. Returns their number, 0 at EOF, or -1 after an error. */
   read(fd: number, bytes: Uint8Array, at: number, length: number): number;
+  /** Writes up to `length` bytes without blocking. Returns their number, or -1 if the socket is full or broken. */
+  write(fd: number, bytes: Uint8Array, from: number, length: number): number;
 }
 
 class Epoll implements SocketSet {
@@ -62,6 +66,11 @@ class Epoll implements SocketSet {
   read(fd: number, bytes: Uint8Array, at: number, length: number): number {
     if (at + length > bytes.length) throw new RangeError("the read exceeds its buffer");
     return this.libc.recv(fd, addressOf(bytes) + at, length, MSG_DONTWAIT);
+  }
+
+  write(fd: number, bytes: Uint8Array, from: number, length: number): number {
+    if (from + length > bytes.length) throw new RangeError("the write exceeds its buffer");
+    return this.libc.send(fd, addressOf(bytes) + from, length, MSG_DONTWAIT | MSG_NOSIGNAL);
   }
 
   #control(operation: number, fd: number): boolean {

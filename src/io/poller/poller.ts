@@ -1,15 +1,17 @@
 // An event loop for busy sockets, nested in Bun's. Bun allocates a buffer for every read and an object for
 // every `setImmediate`, which costs CPU time and causes garbage collection pauses. The poller allocates neither.
 //
-// Bun still accepts, writes and closes. Under load, the poller pauses a socket in Bun and reads it itself. It
-// releases the socket back to Bun at EOF, after an error, on request, and when the load falls.
+// Bun still accepts and closes, and writes what a socket does not take at once. Under load, the poller pauses a
+// socket in Bun and reads it itself. It releases the socket back to Bun at EOF, after an error, on request, and
+// when the load falls.
 //
 // The poller runs in slices. An iteration waits for sockets, reads them, and runs the `setImmediate` callbacks.
 // A slice ends when Bun has an event or a timeout is due. The wait blocks the thread and knows only slotmesh's
 // timeouts, so only a process that runs nothing else may use the poller.
-import type { RawSocket } from "../transport/transport.ts";
 import type { SocketSet } from "./epoll.ts";
 import type { PendingTimeouts } from "./pending-timeouts.ts";
+import { type PausableSocket, PolledSocket, type SocketReader } from "./polled-socket.ts";
+import { type GroupListener, SocketGroup } from "./socket-group.ts";
 
 /**
  * Limits a slice and a wait, for the runtime's internal timers. A wait that is shorter than the kernel's tick
@@ -21,8 +23,6 @@ const START_READS = 64;
 const STOP_MS = 100;
 /** Limits the pause when thousands of sockets return to the runtime. */
 const RELEASES_PER_SLICE = 64;
-/** The largest chunk, as in Bun. */
-const CHUNK_BYTES = 524_288;
 
 export interface PollerParts {
   readonly sockets: SocketSet;
@@ -35,32 +35,13 @@ export interface PollerParts {
   readonly readsPerSecond: number;
 }
 
-/** Reads the socket that is ready. After an error, the runtime reports the event later. */
-export interface SocketSource {
-  /** Returns the number of bytes read, which may be 0. */
-  readInto(bytes: Uint8Array, at: number, length: number): number;
-  /** Returns a new chunk, which may be empty. */
-  read(): Uint8Array;
-}
-
-export interface SocketReader {
-  onReadable(source: SocketSource): void;
-  /** Called after a read has found EOF, before any other socket is read. */
-  onPolledEof(): void;
-}
-
-type PausableSocket = Pick<RawSocket<unknown>, "fd" | "pause" | "resume">;
-
-export class Poller implements SocketSource {
-  /** A closed socket no longer reports its descriptor. */
-  readonly #adopted = new Map<SocketReader, { readonly fd: number; readonly socket: PausableSocket }>();
-  readonly #readerByFd: (SocketReader | undefined)[] = [];
+export class Poller {
+  readonly #adopted = new Map<SocketReader, PolledSocket>();
+  readonly #adoptedByFd: (PolledSocket | undefined)[] = [];
+  readonly #group: SocketGroup;
   /** The ready descriptors of the last wait, from `#nextReady` up to `#readyCount`, are not handled yet. */
   #nextReady = 0;
   #readyCount = 0;
-  #readyFd = -1;
-  #isAtEof = false;
-  #chunk: Uint8Array | undefined;
   readonly #immediates: (() => void)[] = [];
   /** True while a slice is running or scheduled. */
   #isRunning = false;
@@ -69,24 +50,36 @@ export class Poller implements SocketSource {
   #windowReads = 0;
 
   constructor(private readonly parts: PollerParts) {
+    const { sockets, drainMicrotasks } = parts;
+    this.#group = new SocketGroup({ sockets, drainMicrotasks, release: (reader) => this.release(reader) });
     this.#resetLoad();
+  }
+
+  set groupListener(listener: GroupListener) {
+    this.#group.listener = listener;
   }
 
   get socketCount(): number {
     return this.#adopted.size;
   }
 
-  /** Called when the runtime has read from a socket that is not paused. Adopts the socket under load. */
-  offer(reader: SocketReader, socket: PausableSocket): void {
-    if (this.#adopted.has(reader)) return;
+  /**
+   * Called when the runtime has read from a socket that is not paused. Adopts the socket under load. Returns
+   * undefined if the socket stays with the runtime.
+   */
+  offer(reader: SocketReader, socket: PausableSocket): PolledSocket | undefined {
+    if (this.#adopted.has(reader)) return this.#adopted.get(reader);
     if (++this.#windowReads >= START_READS && !this.#isBusy) this.#measureLoad();
-    if (!this.#isBusy) return;
+    if (!this.#isBusy) return undefined;
+    const { sockets } = this.parts;
     const { fd = -1 } = socket;
-    if (!this.parts.sockets.add(fd)) return;
+    if (!sockets.add(fd)) return undefined;
     socket.pause();
-    this.#adopted.set(reader, { fd, socket });
-    this.#readerByFd[fd] = reader;
+    const entry = new PolledSocket(reader, socket, fd, sockets);
+    this.#adopted.set(reader, entry);
+    this.#adoptedByFd[fd] = entry;
     if (!this.#isRunning) this.#scheduleSlice();
+    return entry;
   }
 
   /** Lets the runtime read the socket again. Call this before pausing or closing a socket. */
@@ -94,7 +87,8 @@ export class Poller implements SocketSource {
     const entry = this.#adopted.get(reader);
     if (entry === undefined) return;
     this.#adopted.delete(reader);
-    this.#readerByFd[entry.fd] = undefined;
+    this.#adoptedByFd[entry.fd] = undefined;
+    entry.isReleased = true;
     this.parts.sockets.delete(entry.fd);
     entry.socket.resume();
   }
@@ -104,19 +98,6 @@ export class Poller implements SocketSource {
     if (this.#isRunning) this.#immediates.push(run);
     else this.parts.setImmediate(run);
   };
-
-  readInto(bytes: Uint8Array, at: number, length: number): number {
-    const count = this.parts.sockets.read(this.#readyFd, bytes, at, length);
-    if (count > 0) return count;
-    this.#isAtEof = count === 0;
-    this.release(this.#readerByFd[this.#readyFd]!);
-    return 0;
-  }
-
-  read(): Uint8Array {
-    const chunk = (this.#chunk ??= new Uint8Array(CHUNK_BYTES));
-    return chunk.slice(0, this.readInto(chunk, 0, CHUNK_BYTES));
-  }
 
   #measureLoad(): void {
     const nowMs = this.parts.elapsedMs();
@@ -160,22 +141,25 @@ export class Poller implements SocketSource {
    * read in the next slice, so that requests run in the order in which they arrived.
    */
   #readSockets(timeoutMs: number): boolean {
-    const { sockets, drainMicrotasks } = this.parts;
+    const { sockets } = this.parts;
+    const group = this.#group;
     if (this.#nextReady >= this.#readyCount) {
       this.#readyCount = sockets.wait(timeoutMs);
       this.#nextReady = 0;
     }
-    while (this.#nextReady < this.#readyCount) {
-      this.#readyFd = sockets.readyAt(this.#nextReady++);
-      const reader = this.#readerByFd[this.#readyFd];
-      if (reader === undefined) return false; // the runtime's own descriptor, or a released socket
-      this.#windowReads++;
-      reader.onReadable(this);
-      if (this.#isAtEof) reader.onPolledEof();
-      this.#isAtEof = false;
-      drainMicrotasks();
+    let isRuntimeIdle = this.#readyCount >= 0;
+    while (isRuntimeIdle && this.#nextReady < this.#readyCount) {
+      const entry = this.#adoptedByFd[sockets.readyAt(this.#nextReady++)];
+      if (entry === undefined) {
+        isRuntimeIdle = false; // the runtime's own descriptor, or a released socket
+      } else {
+        this.#windowReads++;
+        group.add(entry);
+        if (group.isFull) group.run();
+      }
     }
-    return this.#readyCount >= 0;
+    group.run();
+    return isRuntimeIdle;
   }
 
   /** Callbacks that are added meanwhile run in the next iteration. */

@@ -1,4 +1,5 @@
 // The poller of this process. Only the `server`, `sentinel` and `proxy` commands enable it.
+import type { FaultDomain } from "../fault-domain.ts";
 import { environment } from "../process.ts";
 import { builtin } from "../runtime.ts";
 import { StartError } from "../serving/start-error.ts";
@@ -6,6 +7,7 @@ import { elapsedMs, replaceTime, setImmediate, startTimeout } from "../time/real
 import { openEpoll } from "./epoll.ts";
 import { PendingTimeouts } from "./pending-timeouts.ts";
 import { Poller } from "./poller.ts";
+import type { GroupListener } from "./socket-group.ts";
 
 /** Below this rate, the poller saves too little to pay for its own wakeups. */
 const BUSY_READS_PER_SECOND = 1000;
@@ -24,4 +26,15 @@ export function enablePoller(): void {
   const timeouts = new PendingTimeouts({ elapsedMs, startTimeout });
   poller = new Poller({ sockets, timeouts, elapsedMs, setImmediate, drainMicrotasks, readsPerSecond });
   replaceTime({ setImmediate: poller.setImmediate, startTimeout: timeouts.startTimeout });
+}
+
+/** Notifies `listener`, in its fault domain, of each group of sockets that the poller handles together. */
+export function listenToGroups(domain: FaultDomain, listener: GroupListener): void {
+  if (poller === undefined) return;
+  const begin = listener.beginGroup.bind(listener);
+  const end = listener.endGroup.bind(listener);
+  poller.groupListener = {
+    beginGroup: (input, length) => domain.run(begin, input, length),
+    endGroup: () => domain.run(end, undefined, undefined),
+  };
 }

@@ -9,7 +9,7 @@
 // timers, and closes them if the node crashes (see fault-domain.ts).
 import { monotonicUs } from "../clock.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
-import type { SocketReader, SocketSource } from "../poller/poller.ts";
+import type { PolledSocket, SocketReader, SocketSource } from "../poller/polled-socket.ts";
 import { poller } from "../poller/process-poller.ts";
 import { hasHungUp } from "./hang-up.ts";
 import type { LentInput, RawSocket, SocketEvents } from "./transport.ts";
@@ -147,6 +147,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   barrierBytes = 0;
 
   #handler: ConnectionHandler | undefined;
+  #polled: PolledSocket | undefined;
   #queue: Uint8Array[] = [];
   /**
    * Input not yet delivered to the handler. Reading from the socket pauses when TIME_SLICE_US is used up,
@@ -253,9 +254,11 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     if (this.#closed) return;
     let written = 0;
     if (this.queuedBytes === 0 && !this.isPartitioned) {
-      written = this.socket.write(bytes, from, to - from);
+      written = this.#polled?.write(bytes, from, to - from) ?? 0;
       if (written === to - from) return;
-      if (written < 0) return; // the close event follows
+      const accepted = this.socket.write(bytes, from + written, to - from - written);
+      written += accepted;
+      if (accepted < 0 || written === to - from) return; // after an error, the close event follows
     }
     this.#enqueue(bytes.subarray(from + written, to));
   }
@@ -336,7 +339,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   onData(chunk: Uint8Array): void {
     if (this.#closed) return;
     if (this.#finishing) return this.#discard(chunk.length);
-    if (poller !== undefined && this.#canBePolled) poller.offer(this, this.socket);
+    if (poller !== undefined && this.#canBePolled) this.#polled = poller.offer(this, this.socket);
     this.#receive(chunk);
   }
 
@@ -347,6 +350,10 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
 
   onReadable(source: SocketSource): void {
     handle(this, Connection.#read, source);
+  }
+
+  onUnreadInput(chunk: Uint8Array): void {
+    handle(this.socket.data as SocketReceiver, received, chunk);
   }
 
   onPolledEof(): void {

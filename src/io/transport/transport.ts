@@ -1,7 +1,7 @@
 // The interface that sockets.ts requires from a runtime's sockets. The interface matches Bun's socket API, so
 // Bun needs no wrapper object. node.ts implements the interface on top of node:net.
 import type { PeerCertificate, SecureContext } from "node:tls";
-import type { SocketSource } from "../poller/poller.ts";
+import type { SocketSource } from "../poller/polled-socket.ts";
 
 export interface RawSocket<T> {
   /** Context that the event handlers attach to the socket. */

@@ -2,6 +2,8 @@
 // as soon as it is complete, and the replies collect in the arena and go out in one write. A request that an
 // engine command serves allocates no object, string or closure.
 import { STATE_DB } from "../../../assembly/abi.ts";
+import type { GroupListener } from "../../io/poller/socket-group.ts";
+import { copyBytes } from "../../resp/copies.ts";
 import { INCOMPLETE, MALFORMED } from "../../resp/decoder.ts";
 import { nextChunkBytes } from "../connections/chunk-size.ts";
 import { READY } from "../connections/client-state.ts";
@@ -20,7 +22,16 @@ const PIPELINE_BYTES = 128;
 const DB = STATE_DB >> 2;
 
 interface DispatchParts extends Parts<
-  "requests" | "replies" | "output" | "stats" | "logs" | "frame" | "blocking" | "tracking" | "memoryCeiling"
+  | "requests"
+  | "replies"
+  | "output"
+  | "stats"
+  | "logs"
+  | "frame"
+  | "blocking"
+  | "tracking"
+  | "pushes"
+  | "memoryCeiling"
 > {
   readonly errors: RequestErrors;
   readonly transactions: NodeTransactions;
@@ -28,7 +39,7 @@ interface DispatchParts extends Parts<
   readonly series: Series;
 }
 
-export class Dispatcher {
+export class Dispatcher implements GroupListener {
   constructor(
     private readonly parts: DispatchParts,
     private runner: CommandRunner,
@@ -56,8 +67,26 @@ export class Dispatcher {
     this.#runChunk(client, length);
   }
 
+  /** As for one pipeline, prefetches the keys of the group's requests together, and merges their pushes. */
+  beginGroup(input: Uint8Array, length: number): void {
+    const { pushes, requests } = this.parts;
+    const { memory, ptr } = requests;
+    pushes.beginGroup();
+    const end = copyBytes(input, 0, length, memory.bytes, ptr);
+    for (let from = ptr; from < end;) {
+      const to = memory.wasm.lookAhead(from, end) >>> 0;
+      if (to === from) return;
+      from = to;
+    }
+  }
+
+  endGroup(): void {
+    this.parts.pushes.endGroup();
+  }
+
   #runChunk(client: ClientConnection, length: number): void {
-    const { stats } = this.parts;
+    const { pushes, stats } = this.parts;
+    if (client.pushes.length > 0) pushes.flushIfNeeded(); // the group's earlier pushes precede the replies
     stats.totals.reads++;
     stats.totals.inputBytes += length;
     if (!client.input.isSpilled || this.#loadSpilled(client)) this.run(client);

@@ -164,6 +164,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
       memoryCeiling,
       output,
       processor,
+      pushes,
       replies,
       requests,
       series,

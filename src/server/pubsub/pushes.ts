@@ -4,6 +4,8 @@
 //   REPLY does not suppress it.
 // - Pushes for other clients are buffered until the batch ends, and sent with one write per client. Outside
 //   of a batch they are sent immediately.
+// - In a group of batches (io/poller/socket-group.ts), pushes stay buffered until the group ends or one of their
+//   recipients may get a reply.
 //
 // A push is written once into a shared block, and each recipient records only byte ranges (runs) of that
 // block. A channel with 10 000 subscribers therefore needs no object or copy per subscriber.
@@ -11,6 +13,7 @@ import type { ReplyArena } from "../../engine/arena.ts";
 import { copyBytes } from "../../resp/copies.ts";
 import { head, headerLength } from "../../resp/encode.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
+import { READY } from "../connections/client-state.ts";
 import type { ClientConnection } from "../connections/client.ts";
 
 /** Position relative to the running request's reply. `here` means after it if any part of it is written. */
@@ -31,6 +34,9 @@ export class Pushes {
   #block = new Uint8Array(INITIAL_BLOCK_BYTES);
   #length = 0;
   #isBatching = false;
+  #isInGroup = false;
+  /** True if a pending client waits for a reply, which the batch of another client could send. */
+  #hasWaitingRecipient = false;
   readonly #pendingClients: ClientConnection[] = [];
   /**
    * The client whose request is running, its reply's offset in the arena, and the pushes around that reply.
@@ -51,6 +57,16 @@ export class Pushes {
 
   endBatch(): void {
     this.#isBatching = false;
+    if (!this.#isInGroup || this.#hasWaitingRecipient) this.#flush();
+  }
+
+  /** Until `endGroup`, the caller must call `flushIfNeeded` before a batch of a client with pending pushes. */
+  beginGroup(): void {
+    this.#isInGroup = true;
+  }
+
+  endGroup(): void {
+    this.#isInGroup = false;
     this.#flush();
   }
 
@@ -139,11 +155,16 @@ export class Pushes {
     } else if (target.isRunning) {
       this.#append(target, [from, to]);
     } else if (this.#isBatching) {
-      if (target.pushes.length === 0) this.#pendingClients.push(target);
+      if (target.pushes.length === 0) this.#addPending(target);
       addRun(target.pushes, from, to);
     } else {
       target.push(this.#bytes(from, to));
     }
+  }
+
+  #addPending(client: ClientConnection): void {
+    this.#pendingClients.push(client);
+    if (client.state !== READY) this.#hasWaitingRecipient = true;
   }
 
   #flush(): void {
@@ -153,6 +174,7 @@ export class Pushes {
       clear(runs);
     }
     clear(this.#pendingClients);
+    this.#hasWaitingRecipient = false;
     this.#length = 0;
     if (this.#block.length <= MAX_RETAINED_BYTES) return;
     this.#block = new Uint8Array(INITIAL_BLOCK_BYTES);

@@ -81,6 +81,27 @@ describe.each(process.platform === "linux" ? ["always", "never"] : ["never"])(
         expect(String((await client.read()).raw)).toBe(expected);
     });
 
+    test("requests that arrive together get their own replies, even if one closes another client", async () => {
+      const [killer, victim] = [await connect(), await connect()];
+      const others = await Promise.all(Array.from({ length: 70 }, () => connect()));
+      const victimId = Number(await victim.ask("CLIENT", "ID"));
+      const { child } = await server();
+      child.kill("SIGSTOP");
+      await killer.writeSplit(encodeRequest(["CLIENT", "KILL", "ID", victimId]), []);
+      await victim.writeSplit(Buffer.from("ECHO victim\r\n"), []);
+      // The second request of each client is incomplete.
+      for (const [i, other] of others.entries())
+        await other.writeSplit(Buffer.from(`ECHO ${100 + i}\r\n*2\r\n$4\r\nECHO\r\n$4\r\n${100 + i}`), []);
+      child.kill("SIGCONT");
+      expect(String((await killer.read()).raw)).toBe(":1\r\n");
+      for (const [i, other] of others.entries()) {
+        expect(String((await other.read()).raw)).toBe(`$3\r\n${100 + i}\r\n`);
+        other.write("!\r\n");
+        expect(String((await other.read()).raw)).toBe(`$4\r\n${100 + i}!\r\n`);
+        other.close();
+      }
+    });
+
     test("timers run", async () => {
       expect(await (await connect()).ask("BLPOP", "empty", "0.01")).toBeNull();
     });

@@ -1,7 +1,8 @@
 // Tests the poller's loop and its switching, with a fake clock, fake sockets and a fake runtime.
 import { expect, test } from "bun:test";
 import { PendingTimeouts } from "../../../src/io/poller/pending-timeouts.ts";
-import { Poller, type SocketSource } from "../../../src/io/poller/poller.ts";
+import type { SocketSource } from "../../../src/io/poller/polled-socket.ts";
+import { Poller } from "../../../src/io/poller/poller.ts";
 
 const RUNTIME_FD = 3;
 
@@ -36,7 +37,12 @@ function setUp(readsPerSecond = 0) {
         return Object.keys(ready).length;
       },
       readyAt: (index) => Number(Object.keys(ready)[index]),
-      read: (fd, bytes, at) => new TextEncoder().encodeInto(ready[fd]!, bytes.subarray(at)).written,
+      read(fd, bytes, at, length) {
+        const { written } = new TextEncoder().encodeInto(ready[fd]!, bytes.subarray(at, at + length));
+        ready[fd] = ready[fd]!.slice(written);
+        return written;
+      },
+      write: (_fd, _bytes, _from, length) => length,
     },
   });
   function open(fd: number, afterRead = () => {}) {
@@ -49,6 +55,7 @@ function setUp(readsPerSecond = 0) {
         log.push(Buffer.from(source.read()).toString());
         afterRead();
       },
+      onUnreadInput: (chunk: Uint8Array): void => void log.push(`unread ${Buffer.from(chunk).toString()}`),
       onPolledEof: (): void => void log.push("EOF"),
     };
     poller.offer(socket, socket);
@@ -106,7 +113,7 @@ test("an event of the runtime ends a slice, and precedes the sockets that became
   expect(log).toEqual(["a", "b"]);
 });
 
-test("EOF is reported before the next socket is read", () => {
+test("EOF is reported before the input of the next socket", () => {
   const { log, waits, open, runSlice } = setUp();
   open(10);
   open(11);
@@ -137,13 +144,66 @@ test("EOF returns the socket to the runtime, and pending callbacks still run", (
   expect([socket.isPaused, log, scheduled]).toEqual([false, ["", "EOF", "late"], []]);
 });
 
-test("a ready socket is not read after its release", () => {
+test("a socket that is released before its turn gets the input that was read ahead, in order", () => {
   const { poller, log, waits, open, runSlice } = setUp();
   const victim = open(11);
   open(10, () => poller.release(victim));
-  waits.push({ 10: "a", 11: "b" });
+  open(12);
+  waits.push({ 10: "a", 11: "b", 12: "c" });
   runSlice();
-  expect(log).toEqual(["a"]);
+  expect(log).toEqual(["a", "unread b", "c"]);
+});
+
+test("a socket that was not read ahead is not read after its release", () => {
+  const { poller, log, waits, open, runSlice } = setUp();
+  const victim = open(11);
+  open(10, () => poller.release(victim));
+  waits.push({ 11: "b".repeat(513) }, { 10: "a", 11: "b" });
+  runSlice();
+  expect(log.slice(1)).toEqual(["a"]);
+});
+
+test("input that a reader leaves does not reach the next reader", () => {
+  const { log, waits, open, runSlice } = setUp();
+  open(10).onReadable = (source) => void source.readInto(new Uint8Array(2), 0, 2);
+  open(11);
+  waits.push({ 10: "abc", 11: "d" });
+  runSlice();
+  expect(log).toEqual(["unread c", "d"]);
+});
+
+test.each([
+  [512, "<ab"],
+  [513, "<a"],
+])("after an input of %d bytes, the listener of a group sees %p", (length, announced) => {
+  const { poller, log, waits, open, runSlice } = setUp();
+  poller.groupListener = {
+    beginGroup: (input, end) => void log.push(`<${Buffer.from(input.subarray(0, end)).toString()}`),
+    endGroup: () => void log.push(">"),
+  };
+  open(10);
+  open(11);
+  waits.push({ 11: "x".repeat(length) }, { 10: "a", 11: "b" });
+  runSlice();
+  expect(log).toEqual(["x".repeat(length), announced, "a", "b", ">"]);
+});
+
+test.each([5, 3000])("each of 200 ready sockets gets its own input of %d bytes", (length) => {
+  const { log, waits, open, runSlice } = setUp();
+  const inputs = Array.from({ length: 200 }, (_, i) => [10 + i, String(i).padEnd(length)] as const);
+  for (const [fd] of inputs) open(fd);
+  waits.push(Object.fromEntries(inputs));
+  runSlice();
+  expect(log).toEqual(inputs.map(([, text]) => text));
+});
+
+test("a released socket is not written to, because its descriptor may have been reused", () => {
+  const { poller, open } = setUp();
+  const socket = open(10);
+  const polled = poller.offer(socket, socket)!;
+  expect(polled.write(new Uint8Array(3), 0, 3)).toBe(3);
+  poller.release(socket);
+  expect(polled.write(new Uint8Array(3), 0, 3)).toBe(0);
 });
 
 test("a socket that the kernel refuses stays with the runtime", () => {

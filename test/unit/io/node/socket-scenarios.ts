@@ -7,7 +7,7 @@ import fs from "node:fs";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { FaultDomain } from "../../../../src/io/fault-domain.ts";
-import type { SocketSource } from "../../../../src/io/poller/poller.ts";
+import type { SocketSource } from "../../../../src/io/poller/polled-socket.ts";
 import { listen } from "../../../../src/io/sockets.ts";
 import { End, Fixture, HOST, type Scenarios, until } from "../tls/fixture.ts";
 

@@ -29,6 +29,44 @@ test("ten thousand subscribers get a batch of messages in one write each", () =>
   }
 });
 
+describe("in a group of batches", () => {
+  function beginGroup() {
+    const node = bareNode(scope);
+    const { dispatcher } = node.layers.execution;
+    const [first, second, subscriber] = [new Peer(node), new Peer(node), new Peer(node)];
+    subscriber.must("HELLO", 3);
+    subscriber.must("SUBSCRIBE", "news");
+    dispatcher.beginGroup(new Uint8Array(0), 0);
+    return { dispatcher, first, second, subscriber };
+  }
+  const pushed = (text: string): string => message("news", text).replace("*3", ">3");
+
+  test("the messages of several publishers reach a subscriber in one write", () => {
+    const { dispatcher, first, second, subscriber } = beginGroup();
+    const before = subscriber.sendCount;
+    first.must("PUBLISH", "news", "a");
+    second.must("PUBLISH", "news", "b");
+    dispatcher.endGroup();
+    first.must("PUBLISH", "news", "c");
+    expect(subscriber.takeOutput()).toBe(pushed("a") + pushed("b") + pushed("c"));
+    expect(subscriber.sendCount - before).toBe(2);
+  });
+
+  test("a message precedes the reply to the subscriber's later request", () => {
+    const { first, subscriber } = beginGroup();
+    first.must("PUBLISH", "news", "a");
+    expect(subscriber.ask("EXISTS", "key")).toBe(`${pushed("a")}:0\r\n`);
+  });
+
+  test("a message precedes the reply that a later request causes for a blocked subscriber", () => {
+    const { first, second, subscriber } = beginGroup();
+    subscriber.submit("BLMOVE", "queue", "done", "LEFT", "LEFT", 0);
+    first.must("PUBLISH", "news", "a");
+    second.must("RPUSH", "queue", "job");
+    expect(subscriber.takeOutput()).toBe(`${pushed("a")}$3\r\njob\r\n`);
+  });
+});
+
 test("expiry events of one active expiry step are batched into few writes", async () => {
   const node = bareNode(scope, { "notify-keyspace-events": "Ex" });
   const [writer, listener] = [new Peer(node), new Peer(node)];
