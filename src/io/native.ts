@@ -82,7 +82,8 @@ function open<S extends Signatures>(library: string, signatures: S): Library<S> 
   const all = Object.entries(signatures);
   if (bun !== undefined) {
     const functions = all.map(([name, parameters]) => {
-      const args = parameters.map((type) => (type === "buffer" ? "ptr" : type));
+      // A `ptr` accepts any non-negative integer, and converts faster than a `u64`.
+      const args = parameters.map((type) => (type === "i32" ? type : "ptr"));
       return [name, { args, returns: "i32" }];
     });
     functions.push([ERRNO_FUNCTION, { args: [], returns: "ptr" }]);
