@@ -14,13 +14,17 @@ const PER_SCRIPT = 10_000;
 const AFTER_MS = 500;
 const KEY = "{t}big";
 
-/** Each runs for the numbers `i` of all elements. */
+/** Each runs for the numbers `i` of all elements. Entries are delivered and acknowledged a hundred at a time. */
 const SET = "redis.call('SET', '{t}' .. i, 'value')";
-const ADD = "redis.call('XADD', KEYS[1], i .. '-1', 'field', 'value')";
-const DELIVER = `${ADD} if i % 100 == 0 then redis.call('XREADGROUP', 'GROUP', 'g', 'c' .. i % 700, 'STREAMS', KEYS[1], '>') end`;
-const acknowledgeUnless = (isKept: string): string =>
-  `${ADD} redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', KEYS[1], '>')
-   if not (${isKept}) then redis.call('XACK', KEYS[1], 'g', i .. '-1') end`;
+const deliverAndAcknowledge = (condition: string): string => `
+  local id = redis.call('XADD', KEYS[1], i, 'field', 'value')
+  if ${condition} then ids[#ids + 1] = id end
+  if i % 100 == 0 then
+    redis.call('XREADGROUP', 'GROUP', 'g', 'c' .. i % 700, 'STREAMS', KEYS[1], '>')
+    if #ids > 0 then redis.call('XACK', KEYS[1], 'g', unpack(ids)) end
+    ids = {}
+  end`;
+const DELIVER = deliverAndAcknowledge("false");
 
 interface Row {
   readonly name: string;
@@ -47,13 +51,13 @@ const ROWS: readonly Row[] = [
   {
     name: "XADD ACKED, oldest pending",
     peer: "redis",
-    fill: acknowledgeUnless("i == 1"),
+    fill: deliverAndAcknowledge("i > 1"),
     request: `XADD ${KEY} ACKED MAXLEN 10 * field value`,
   },
   {
     name: "XTRIM ACKED, 1 % pending",
     peer: "redis",
-    fill: acknowledgeUnless("i % 100 == 1"),
+    fill: deliverAndAcknowledge("i % 100 ~= 1"),
     request: `XTRIM ${KEY} MAXLEN 1 ACKED`,
   },
 ];
@@ -68,7 +72,7 @@ async function measureRow(
   const client = await Client.open(port);
   scope.defer(() => client.close());
   await client.must("XGROUP", "CREATE", KEY, "g", 0, "MKSTREAM");
-  const script = `for i = tonumber(ARGV[1]), tonumber(ARGV[2]) do ${row.fill} end`;
+  const script = `local ids = {} for i = tonumber(ARGV[1]), tonumber(ARGV[2]) do ${row.fill} end`;
   for (let i = 0; i < elements; i += PER_SCRIPT)
     await client.must("EVAL", script, 1, KEY, i + 1, i + PER_SCRIPT);
   await client.must("CONFIG", "SET", "auto-aof-rewrite-percentage", 0, "appendonly", "yes");
