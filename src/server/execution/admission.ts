@@ -108,6 +108,8 @@ export class Admission {
     id: number,
     client: ClientConnection,
   ): RouteRejection | typeof PREPARING | undefined {
+    // This gate is always closed, so XADD and XREADGROUP skip the checks of the open ones.
+    if (closed === NEEDS_PREPARATION) return this.#checkBeforeRun(closed, id, client);
     const { conditions, scripting, table } = this.parts;
     const redirect = (closed & REDIRECT_GATES) === 0 ? undefined : this.redirects.check(closed, client);
     if (redirect !== undefined) return redirect;
@@ -136,7 +138,7 @@ export class Admission {
     id: number,
     client: ClientConnection,
   ): RouteRejection | typeof PREPARING | undefined {
-    const { faults, preparations, restores, table } = this.parts;
+    const { faults, preparations, restores } = this.parts;
     const runsNow = this.#runsNow(id, client);
     if ((closed & NEEDS_UNLOCKED_KEYS) !== 0 && runsNow && preparations.makesWait(id, client))
       return PREPARING;
@@ -145,8 +147,7 @@ export class Admission {
     const isPrepared = needsPreparation && preparations.takePrepared(client);
     const fault = (closed & NEEDS_NO_FAULT) === 0 || isPrepared ? undefined : faults.inject(id, client);
     if (fault !== undefined) return fault;
-    if (needsPreparation && table.rows[id]!.command.preparation === "payload" && restores.begin(client))
-      return PREPARING;
+    if (needsPreparation && preparations.isRestore(id) && restores.begin(client)) return PREPARING;
     if ((closed & NEEDS_SNAPSHOT) !== 0 && runsNow && this.snapshots.postpones(id, client)) return POSTPONE;
     if (!needsPreparation || isPrepared) return undefined;
     if (runsNow) return preparations.begin(id, client) ? PREPARING : undefined;

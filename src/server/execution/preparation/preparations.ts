@@ -3,6 +3,7 @@
 // - One request is prepared at a time. For EXEC, that is the first queued request that needs it.
 // - Other requests that need a preparation wait their turn, and so do writes to the preparation's locked key.
 // - A result that has become invalid, for example through a script, is ignored: the command does the work itself.
+import type { Command } from "../../../commands/row.ts";
 import { chosenEngine } from "../../../engine/binary.ts";
 import { afterReplies } from "../../../io/output/write-batch.ts";
 import type { Slice } from "../../../resp/reply.ts";
@@ -36,8 +37,17 @@ export class Preparations {
   #job: Job | undefined;
   /** In the order of their arrival. */
   #waiting: ClientConnection[] = [];
+  /** By command id. Every XADD reads this, and the rows have too many shapes for a fast access. */
+  readonly #kinds: readonly Command["preparation"][];
 
-  constructor(private readonly parts: PreparationsParts) {}
+  constructor(private readonly parts: PreparationsParts) {
+    this.#kinds = parts.table.rows.map(({ command }) => command.preparation);
+  }
+
+  /** Returns true for RESTORE, which stepped-restores.ts prepares. */
+  isRestore(id: number): boolean {
+    return this.#kinds[id] === "payload";
+  }
 
   /** Returns true if the request in the argv table needs a preparation. */
   isNeeded(id: number): boolean {
@@ -86,14 +96,13 @@ export class Preparations {
 
   /** Called before a request that cannot wait. A trim is faster with a plan, even if it is made in one step. */
   prepareNow(id: number): void {
-    const { table, trims } = this.parts;
-    const { preparation } = table.rows[id]!.command;
-    if (preparation === "trim" || preparation === "addAndTrim") trims.planNow(preparation === "addAndTrim");
+    const kind = this.#kinds[id];
+    if (kind === "trim" || kind === "addAndTrim") this.parts.trims.planNow(kind === "addAndTrim");
   }
 
   #preparerOf(id: number): Preparer | undefined {
-    const { claims, table, trims } = this.parts;
-    const kind = table.rows[id]!.command.preparation;
+    const { claims, trims } = this.parts;
+    const kind = this.#kinds[id];
     if (kind === "addAndTrim") return trims.forAdd;
     if (kind === "claimIndex") return claims;
     if (kind === "trim") return trims.forTrim;
