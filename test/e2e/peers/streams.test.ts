@@ -9,7 +9,7 @@ import type { Client } from "../../support/client.ts";
 import { slotOf } from "../../support/load/slots.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
 import { attachReplica, untilCaughtUp } from "../../support/replication/replication.ts";
 import type { Argument, Plain } from "../../support/resp.ts";
 import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
@@ -153,11 +153,13 @@ redis.call('XGROUP', 'CREATE', KEYS[1], 'g', 0)
 redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', KEYS[1], '>')
 for i = 1, 6000 do if i % 3000 > 150 then redis.call('XACK', KEYS[1], 'g', i) end end`;
 
-for (const [name, isMissing, startReplica] of [
+const REPLICAS = [
   ["Redis 7.0", false, () => startRedis(scope, FLAGS)],
   ["Valkey", !hasPeer("valkey"), () => startPeer(scope, "valkey", FLAGS)],
   ["Redis 8.8", !hasPeer("redis"), () => startPeer(scope, "redis", FLAGS)],
-] as const) {
+] as const;
+
+for (const [name, isMissing, startReplica] of variants(REPLICAS, 0)) {
   test.skipIf(isMissing)(
     `${name} replicates trims and a FLUSHSLOT that are prepared in steps`,
     async () => {

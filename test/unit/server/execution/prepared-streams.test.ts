@@ -169,6 +169,26 @@ describe("a long trim", () => {
     expect(idCounts).toEqual([...Array(29).fill(3), 1, 1]);
   });
 
+  test.each([
+    ["ACKED", "PING", "XACK s g 2"],
+    ["ACKED", "XACK s g 2", "XCLAIM s g bob 0 2 FORCE"],
+    ["ACKED", "XACK s g 2", "XGROUP CREATE s h 0"],
+    ["DELREF", "XGROUP CREATE s h 0", "XREADGROUP GROUP h bob COUNT 2 STREAMS s >"],
+    ["DELREF", "PING", "XDEL s 2"],
+  ])("under %s, after %s, ignores its plan if a script runs %s", async (policy, setUp, change) => {
+    const lines = [...pendingStream(30), setUp];
+    const [{ node, client, other }, replica] = [bench(lines), bench(lines)];
+    const model = new Peer(modelNode());
+    const takeLog = readLog(node);
+    const trim = `XTRIM s MAXLEN 1 ${policy}`;
+    sendAll(model, [...lines, change, trim]);
+    sendAll(client, [trim]);
+    await untilOutput(client, (i) => i === 5 && other.must("EVAL", UNDECLARED, 0, ...change.split(" ")));
+    await replay(replica.node, takeLog());
+    const state = await stateOf(model);
+    expect([await stateOf(client), await stateOf(replica.client)]).toEqual([state, state]);
+  });
+
   test("makes writes to its stream wait in their order, and serves all other requests", async () => {
     const { node, client, other } = bench();
     const [first, second] = [new Peer(node), new Peer(node)];
