@@ -9,6 +9,9 @@ export const BENCHMARK_PROGRAM: string =
   PEERS.filter(hasPeer).map((peer) => peerProgram(peer, "benchmark"))[0] ??
   "redis-benchmark";
 
+/** Linux limits an argument to 128 KiB, so a long last argument goes through standard input. */
+const MAX_ARGUMENT_BYTES = 65_536;
+
 export function parseReport(report: string, requests: number): Timing {
   const summary = /throughput summary: (\S+)[^]*max\s+(.+)/.exec(report);
   // The columns are avg, min, p50, p95, p99 and max.
@@ -24,10 +27,13 @@ export function parseReport(report: string, requests: number): Timing {
 }
 
 export function redisBenchmark(...command: readonly string[]): Driver {
+  const last = command.at(-1)!;
+  const isLong = last.length > MAX_ARGUMENT_BYTES;
+  const words = isLong ? ["-x", ...command.slice(0, -1)] : command;
   return (_, { port, clients, pipeline, range }) =>
     async (requests) => {
       const flags = ["-p", port, "-c", clients, "-P", pipeline, "-r", range, "-n", requests].map(String);
-      const { output } = await run([BENCHMARK_PROGRAM, ...flags, ...command]);
+      const { output } = await run([BENCHMARK_PROGRAM, ...flags, ...words], isLong ? { stdin: last } : {});
       return parseReport(output, requests);
     };
 }

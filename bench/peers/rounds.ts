@@ -33,8 +33,6 @@ export type Samples = ReadonlyMap<string, readonly Sample[]>;
 type Contender = Deployment & { readonly send: Sender };
 type Counters = Readonly<Record<string, number>>;
 
-/** The size of the run before the warm-up. Its throughput determines the size of the next run. */
-const PROBE_REQUESTS = 2400;
 const QUICK_RUN_MS = 20;
 /** A server is idle if it uses less than a tenth of a core for this long. */
 const IDLE_MS = 10;
@@ -130,7 +128,7 @@ export async function measureWorkload(
     contenders.push({ ...each, send });
   }
 
-  let requests = PROBE_REQUESTS;
+  let requests = workload.probeRequests;
   for (let warmUp = 0; warmUp <= (isQuick ? 0 : workload.warmUps); warmUp++) {
     const samples = await runRound(contenders, workload, requests);
     const rate = median(deployments.map(({ name }) => samples.get(name)!.rate));

@@ -29,6 +29,8 @@ export interface Workload {
   readonly pipeline: number;
   /** The approximate duration of one run. */
   readonly runMs: number;
+  /** The size of the run before the warm-up. Its throughput determines the size of the next run. */
+  readonly probeRequests: number;
   /** The number of unmeasured runs on each server. */
   readonly warmUps: number;
   /** INFO counters that prove real work, with their expected growth per request, summed over all nodes. */
@@ -42,6 +44,7 @@ export interface Workload {
 type Definition = Pick<Workload, "name" | "data" | "driver" | "counters"> & Partial<Workload>;
 
 const FIXED_RATE = 20_000;
+const MIB = 2 ** 20;
 const KEY = `key:${RANDOM}`;
 const VALUE = valueOf(0);
 const OK = "+OK\r\n";
@@ -66,6 +69,9 @@ const collections = (scale: number, command: string, elements: readonly Argument
 const STRINGS = strings(1, VALUE_BYTES);
 const STRINGS_256 = strings(0.1, 256);
 const STRINGS_4K = strings(0.02, 4096);
+const STRINGS_1M = strings(0.0001, MIB);
+/** With 50 clients, one pipeline per client would take longer than a run. */
+const FEW_CLIENTS: Partial<Workload> = { section: "other loads", clients: 10, probeRequests: 160 };
 
 export function workload(definition: Definition): Workload {
   return {
@@ -74,6 +80,7 @@ export function workload(definition: Definition): Workload {
     clients: 50,
     pipeline: 1,
     runMs: 180,
+    probeRequests: 2400,
     warmUps: 1,
     ...definition,
   };
@@ -160,6 +167,8 @@ export const WORKLOADS: readonly Workload[] = [
   fixedRateSet("SET 4 KB", STRINGS_4K, 4096),
   ...read("GET 4 KB", STRINGS_4K, ["GET", KEY], { floorValueBytes: 4096 }),
   ...read("GET 64 KB", strings(0.001, 65_536), ["GET", KEY], { floorValueBytes: 65_536 }),
+  ...write("SET 1 MiB", STRINGS_1M, ["SET", KEY, valueOf(0, MIB)], FEW_CLIENTS),
+  ...read("GET 1 MiB", STRINGS_1M, ["GET", KEY], FEW_CLIENTS),
   ...write("LPUSH", { scale: 1 }, ["LPUSH", "list", VALUE]),
   ...write("RPOP", { scale: 1 }, ["RPOP", "list"], { refill: pushes }),
   ...read(
