@@ -7,6 +7,7 @@
 import { TYPE_EXTENDED } from "../abi";
 import { equal } from "../base/bytes";
 import { slotOf } from "../base/crc16";
+import { usedBytes } from "../heap/heap";
 import { Database } from "../keyspace/database";
 import { Extended, prefetchedValueCount } from "../kinds/extended";
 import { hashOf } from "../base/siphash";
@@ -18,6 +19,9 @@ import { prefetchMembers } from "./members";
 
 /** A keyspace with fewer keys is assumed to fit in the CPU cache. */
 const MIN_KEYS: u32 = 32768;
+/** Above this much data, large values displace the buckets and entries of far fewer keys. */
+const CACHE_BYTES: f64 = 16777216;
+const MIN_KEYS_OF_LARGE_DATA: u32 = 512;
 /** A value with its own prefetching, such as a JSON document, takes the cache of about this many keys. */
 const KEYS_PER_VALUE: u32 = 8;
 /** Members are prefetched for this many batches after a lookup in a large collection. */
@@ -54,7 +58,10 @@ function hasManyValues(): bool {
  */
 export function isWorthPrefetching(): bool {
   const wants = wantsMembers();
-  return wants || Database.keys(Database.selected()) >= MIN_KEYS || hasManyValues();
+  const keyCount = Database.keys(Database.selected());
+  return (
+    wants || keyCount >= (usedBytes() < CACHE_BYTES ? MIN_KEYS : MIN_KEYS_OF_LARGE_DATA) || hasManyValues()
+  );
 }
 
 /**
