@@ -146,7 +146,7 @@ export const RECORDED = 0x40000000;
 export const LEFT_TO_HANDLER = -100;
 /**
  * Not an error: the command changed nothing, and its reply is the large string at STATE_RESULT_PTR. The host
- * sends the string from there, or calls `replyResult`.
+ * borrows the string (heap/loans.ts), or calls `replyResult`.
  */
 export const REPLY_BY_REFERENCE = -101;
 // Errors of any command.

@@ -9,6 +9,9 @@ export declare function grown(): void;
  */
 export declare function spillEvents(list: usize, listLength: u32, header: usize, key: usize): void;
 
+/** Called before a block that may be lent changes, moves or is freed (heap/loans.ts). */
+export declare function recallLoan(block: usize): void;
+
 /**
  * Puts a regular expression in `slot`, without compiling it yet. Writes two u32 at `cost`: the number of its
  * instructions, and the steps (extended/json/budget.ts) to compile it.

@@ -17,6 +17,7 @@
 //
 // Defragmentation can quarantine sparsely used slabs (sparse.ts) in order to empty and free them.
 import { STATE_RESERVE_PAGES, STATE_WRITE_KIND, WRITE_NONE } from "../abi";
+import { Loan } from "./loans";
 import { QUARANTINED, unmarkQuarantined } from "./quarantine";
 import {
   CLASS,
@@ -233,6 +234,7 @@ export function free(ptr: usize): void {
   const record = Page.record(page);
   if (load<u8>(record, KIND) == LARGE) {
     assert(ptr == Page.start(page), "free: the address is inside a large block");
+    Loan.recall(ptr);
     const length = load<u32>(record, FIRST);
     used -= (<u64>length) << PAGE_SHIFT;
     untrackLarge(page);

@@ -6,6 +6,7 @@
 //
 //   owner, second   addresses of the pointers to or into the block; 0 if none was noted
 //   fixed           the large block or slab is known to be immovable
+import { Loan } from "./loans";
 import { KIND, LARGE, Page, SLAB, freeRun, moveRun, slideRun, takePages } from "./pages";
 import { Quarantine } from "./quarantine";
 
@@ -52,6 +53,7 @@ export function slideBlocks(from: u32, to: u32, mayLeave: bool): void {
   for (let page = from; page < to; page++) {
     if (!isMovable(page)) continue;
     const length = Page.span(page);
+    Loan.recall(Page.start(page));
     let target = mayLeave ? takePages(length) : 0;
     if (target == 0) {
       target = slideRun(page);

@@ -15,6 +15,7 @@ import { slotOf } from "../base/crc16";
 import { Entry } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
+import { Loan } from "../heap/loans";
 import { extendString } from "../keyspace/stringvalue";
 import { createValue, replaceValue } from "../keyspace/value";
 import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
@@ -131,6 +132,7 @@ function countOne(): i32 {
   // both cases, STATE_KEEP_EXPIRED is EXPIRED_HIDDEN. A replica's value must stay byte-identical to its
   // master's, so the replica caches an estimate only when the master propagates a PFCOUNT.
   if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_HIDDEN) return 0;
+  Loan.recall(entry);
   Hll.setEstimate(hll, estimate);
   Events.changed(EVENT_MODIFIED, Args.ptr(1), Args.length(1));
   return 1;

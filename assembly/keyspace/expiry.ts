@@ -15,6 +15,7 @@ import {
   STATE_NOW_MS,
 } from "../abi";
 import { isReplayed } from "../base/replay";
+import { Loan } from "../heap/loans";
 import { Entry } from "../table/entry";
 import { Events, record } from "./events";
 import { find, removeFound } from "./slottable";
@@ -99,6 +100,7 @@ export function lookupWrite(slot: u32, key: usize, length: u32): usize {
     removeFound(slot);
     return 0;
   }
+  Loan.recall(entry);
   Entry.touch(entry);
   return entry;
 }

@@ -15,7 +15,8 @@ import {
 import { parse, parsed } from "../base/integers";
 import { Args, isWord } from "../wire/args";
 import { RECORD_HEAD, Record } from "../wire/record";
-import { isString, stringBytes, stringLength } from "../table/entry";
+import { Loan } from "../heap/loans";
+import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import {
@@ -29,7 +30,7 @@ import {
 } from "../wire/reply";
 import { DIGITS, storeString } from "../keyspace/stringvalue";
 
-/** From this size on, copying a value costs more than a socket write of its own. */
+/** From this size on, a value is in a large block, and its copy would cost more than a loan. */
 const LARGE_VALUE_BYTES: u32 = 32768;
 
 /** Up to this number of seconds, the expiry time in milliseconds is exact in a double. */
@@ -41,7 +42,8 @@ const MAX_RECORDED_BYTES: u32 = 4096;
 export function get(): i32 {
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   const length = entry != 0 && isString(entry) ? stringLength(entry) : 0;
-  if (length >= LARGE_VALUE_BYTES) return replyByReference(stringBytes(entry, DIGITS), length);
+  if (length >= LARGE_VALUE_BYTES && Loan.canLend(entry, Entry.value(entry)))
+    return replyByReference(Entry.value(entry), length);
   return replyString(entry);
 }
 

@@ -2,9 +2,12 @@
 // in the engine (the WebAssembly module) and commands written in TypeScript share the buffer. This class
 // exposes the buffer through the `Arena` interface of resp/reply.ts.
 import { STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../assembly/abi.ts";
+import { head, headerLength } from "../resp/encode.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Arena } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
+
+const DOLLAR = 36;
 
 export class ReplyArena implements Arena {
   constructor(private readonly memory: Memory) {}
@@ -34,6 +37,13 @@ export class ReplyArena implements Arena {
     const { u32 } = this.memory;
     if ((u32[STATE_REPLY_END >>> 2] as number) + length <= (u32[STATE_REPLY_LIMIT >>> 2] as number)) return;
     if (this.memory.wasm.reserveReply(length) === 0) throw OUT_OF_MEMORY;
+  }
+
+  /** Appends the header of a bulk string. Returns false if out of memory. */
+  tryAppendBulkHeader(length: number): boolean {
+    if (this.memory.wasm.reserveReply(headerLength(length)) === 0) return false;
+    this.end = head(this.bytes, this.end, DOLLAR, length);
+    return true;
   }
 
   /** Returns the pending bytes, as a view that is valid until the next engine call. */

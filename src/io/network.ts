@@ -9,7 +9,7 @@ import { after, monotonicMs, type Timer } from "./clock.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { randomFraction } from "./random.ts";
 import { Connection, faultyNetworks, type SocketReceiver } from "./transport/connection.ts";
-import type { Outlet, OutputBuffer } from "./output/gathered-output.ts";
+import type { Outlet } from "./output/gathered-output.ts";
 
 export interface NetworkNode {
   /**
@@ -174,7 +174,7 @@ type DelayQueue = { readonly dueAtMs: number; readonly deliver: () => void }[];
  * Delays the incoming events of one connection, and also its outgoing data if the peer is a node in another
  * process.
  */
-class DelayedLink implements SocketReceiver, OutputBuffer {
+class DelayedLink implements SocketReceiver {
   /** No fault domain: the network keeps running while the node is paused. */
   readonly domain = undefined;
   readonly #incoming: DelayQueue = [];

@@ -1,5 +1,6 @@
 // Runs a server node in the test process without sockets. Clients are fake connections (`Peer`), so a test
 // controls chunk boundaries, backpressure and disconnects.
+import type { ByteRange, LentBytes } from "../../src/io/output/output-queue.ts";
 import type { Connection, ConnectionHandler } from "../../src/io/sockets.ts";
 import { Config } from "../../src/config/config.ts";
 import { applyLines } from "../../src/config/parse.ts";
@@ -84,6 +85,7 @@ export class Peer {
   readonly isPaused = false;
   readonly descriptor = -1;
   readonly barrierBytes = 0;
+  readonly canSendLent = true;
   queuedBytes = 0;
   isClosed = false;
   isFinished = false;
@@ -159,6 +161,12 @@ export class Peer {
     this.sentBytes += bytes.length;
     this.#sent.push(Buffer.from(bytes));
     if (!this.reads) this.queuedBytes += bytes.length;
+  }
+
+  sendLent(head: ByteRange, body: LentBytes, tail: Uint8Array): void {
+    const view = ({ bytes, from, length }: ByteRange): Uint8Array => bytes.subarray(from, from + length);
+    this.send(Buffer.concat([view(head), view(body), tail]));
+    body.release();
   }
 
   /** Empties the send queue and notifies the node, which may immediately send more. */

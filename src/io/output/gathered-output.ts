@@ -17,6 +17,8 @@ export interface Outlet {
 }
 
 export interface OutputBuffer {
+  /** True if output that is sent now waits only for the write batch. */
+  readonly isPassing: boolean;
   /** Buffers bytes for a later write. Returns false if the caller must write them now. */
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean;
   /** Calls `then` once everything buffered so far has been written. */

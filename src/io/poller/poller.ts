@@ -21,6 +21,8 @@ const SLICE_MS = 10;
 /** Polling starts after this many reads at a high rate, and stops after this time at a low rate. */
 const START_READS = 64;
 const STOP_MS = 100;
+/** The runtime's buffer for a long chunk costs page faults, so this many bytes count as one more read. */
+const BYTES_PER_READ = 16_384;
 /** Limits the pause when thousands of sockets return to the runtime. */
 const RELEASES_PER_SLICE = 64;
 
@@ -67,9 +69,10 @@ export class Poller {
    * Called when the runtime has read from a socket that is not paused. Adopts the socket under load. Returns
    * undefined if the socket stays with the runtime.
    */
-  offer(reader: SocketReader, socket: PausableSocket): PolledSocket | undefined {
+  offer(reader: SocketReader, socket: PausableSocket, chunkBytes = 0): PolledSocket | undefined {
     if (this.#adopted.has(reader)) return this.#adopted.get(reader);
-    if (++this.#windowReads >= START_READS && !this.#isBusy) this.#measureLoad();
+    this.#windowReads += 1 + Math.floor(chunkBytes / BYTES_PER_READ);
+    if (this.#windowReads >= START_READS && !this.#isBusy) this.#measureLoad();
     if (!this.#isBusy) return undefined;
     const { sockets } = this.parts;
     const { fd = -1 } = socket;

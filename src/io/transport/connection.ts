@@ -15,7 +15,9 @@ import { hasHungUp } from "./hang-up.ts";
 import type { LentInput, RawSocket, SocketEvents } from "./transport.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "../time/real-time.ts";
 import { NO_RUN, type Outlet, type OutputBuffer } from "../output/gathered-output.ts";
+import { type ByteRange, type LentBytes, OutputQueue } from "../output/output-queue.ts";
 import { writeBatch } from "../output/write-batch.ts";
+import type { TurnWriter } from "../output/write-turns.ts";
 
 /** Time for the peer to close its side after this side has shut down. */
 const LINGER_MS = 5_000;
@@ -32,12 +34,6 @@ const MAX_DISCARDED_BYTES = 1_048_576;
  */
 const MAX_LINGERING = 64;
 const lingering = new Set<Connection>();
-
-/**
- * Block size of the output queue. Small writes, which are frequent, share a block. A large write gets its own
- * block.
- */
-const BLOCK_BYTES = 16_384;
 
 /** Counts the sockets of this process, including listeners. */
 export const openSockets = {
@@ -121,13 +117,11 @@ export interface TlsSession {
   readonly closeReason: string | undefined;
 }
 
-export class Connection implements Outlet, Resource, SocketReader, SocketReceiver {
+export class Connection implements Outlet, Resource, SocketReader, SocketReceiver, TurnWriter {
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
-  /** Bytes accepted by `send` that are queued because the socket could not take them yet. */
-  queuedBytes = 0;
   /** The value of `queuedBytes` when the connection closed. */
   unsentBytes = 0;
   /**
@@ -136,7 +130,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
    */
   output: OutputBuffer = writeBatch;
   /** Delays output after `output` has released it, while network faults are injected (see network.ts). */
-  delay: OutputBuffer | undefined;
+  delay: Pick<OutputBuffer, "take" | "afterAll"> | undefined;
   /**
    * True while an injected network partition blocks the connection. Output is queued until `onDrain` is
    * called.
@@ -148,7 +142,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
 
   #handler: ConnectionHandler | undefined;
   #polled: PolledSocket | undefined;
-  #queue: Uint8Array[] = [];
+  readonly #queue: OutputQueue;
   /**
    * Input not yet delivered to the handler. Reading from the socket pauses when TIME_SLICE_US is used up,
    * when there is no handler yet, or after `pauseInput`.
@@ -175,6 +169,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     readonly tls?: TlsSession,
   ) {
     openSockets.count++;
+    this.#queue = new OutputQueue(socket, tls === undefined);
     this.remoteAddress = path === undefined ? plainAddress(socket.remoteAddress) : UNIX_ADDRESS;
     this.remotePort = path === undefined ? socket.remotePort : 0;
     this.localAddress = path === undefined ? plainAddress(socket.localAddress) : UNIX_ADDRESS;
@@ -213,9 +208,14 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     return hasHungUp(this.descriptor) ?? this.socket.probeEof?.() ?? false;
   }
 
+  /** Bytes that were sent, but that the socket has not taken yet. */
+  get queuedBytes(): number {
+    return this.#queue.byteCount;
+  }
+
   /** Number of blocks in the output queue. */
   get queuedBlocks(): number {
-    return this.#queue.length;
+    return this.#queue.segmentCount;
   }
 
   /** The socket's file descriptor; -1 if the runtime does not expose it or the socket is closed. */
@@ -260,25 +260,33 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
       written += accepted;
       if (accepted < 0 || written === to - from) return; // after an error, the close event follows
     }
-    this.#enqueue(bytes.subarray(from + written, to));
+    this.#queue.copy(bytes, from + written, to);
   }
 
-  /** Appends a copy of the bytes to the output queue. */
-  #enqueue(bytes: Uint8Array): void {
-    this.queuedBytes += bytes.length;
-    const last = this.#queue.at(-1);
-    const end = last === undefined ? 0 : last.byteOffset + last.length;
-    if (last !== undefined && end + bytes.length <= last.buffer.byteLength) {
-      const longer = new Uint8Array(last.buffer, last.byteOffset, last.length + bytes.length);
-      longer.set(bytes, last.length);
-      this.#queue[this.#queue.length - 1] = longer;
-    } else if (bytes.length >= BLOCK_BYTES) {
-      this.#queue.push(new Uint8Array(bytes)); // unlike `slice`, this also copies a Buffer
-    } else {
-      const block = new Uint8Array(BLOCK_BYTES);
-      block.set(bytes);
-      this.#queue.push(block.subarray(0, bytes.length));
-    }
+  /** True if `sendLent` may be called now: no output is waiting for a condition or an injected delay. */
+  get canSendLent(): boolean {
+    return this.output.isPassing && this.delay === undefined;
+  }
+
+  /**
+   * Sends `head`, `body` and `tail` without copying `body`. The caller may reuse the other two after the call.
+   * @param isDeferred true to let other connections write first (see write-turns.ts)
+   */
+  sendLent(head: ByteRange, body: LentBytes, tail: Uint8Array, isDeferred: boolean): void {
+    writeBatch.flush();
+    if (this.#closed || this.#finishing) return body.release();
+    const queue = this.#queue;
+    const isFirst = queue.byteCount === 0;
+    queue.copy(head.bytes, head.from, head.from + head.length);
+    queue.borrow(body);
+    queue.copy(tail, 0, tail.length);
+    if (!isFirst || this.isPartitioned) return;
+    if (isDeferred) writeBatch.turns.add(this);
+    else queue.write(Infinity);
+  }
+
+  onWriteTurn(maxBytes: number): void {
+    handle(this, Connection.#writeQueue, maxBytes);
   }
 
   /**
@@ -307,6 +315,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   close(): void {
     if (this.#closed) return;
     writeBatch.flush();
+    if (writeBatch.turns.delete(this) && !this.isPartitioned) this.#queue.write(Infinity);
     poller?.release(this);
     this.socket.end();
     this.onClose();
@@ -339,7 +348,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   onData(chunk: Uint8Array): void {
     if (this.#closed) return;
     if (this.#finishing) return this.#discard(chunk.length);
-    if (poller !== undefined && this.#canBePolled) this.#polled = poller.offer(this, this.socket);
+    if (poller !== undefined && this.#canBePolled) this.#polled = poller.offer(this, this.socket, chunk.length);
     this.#receive(chunk);
   }
 
@@ -452,24 +461,20 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   }
 
   onDrain(): void {
-    if (this.queuedBytes === 0 || this.isPartitioned) return;
-    const before = this.queuedBytes;
-    let index = 0;
-    for (; index < this.#queue.length; index++) {
-      const bytes = this.#queue[index]!;
-      const written = this.socket.write(bytes, 0, bytes.length);
-      if (written < 0) return;
-      this.queuedBytes -= written;
-      if (written < bytes.length) {
-        this.#queue[index] = bytes.subarray(written);
-        break;
-      }
-    }
-    this.#queue.splice(0, index);
-    if (this.queuedBytes > 0) {
-      if (this.#finishing && this.queuedBytes < before) this.#closeAfter(STALL_MS);
-      return;
-    }
+    Connection.#writeQueue(this, Infinity);
+  }
+
+  static #writeQueue(connection: Connection, maxBytes: number): void {
+    const queue = connection.#queue;
+    const before = queue.byteCount;
+    if (before === 0 || connection.isPartitioned) return;
+    const hasRoom = queue.write(maxBytes);
+    if (queue.byteCount === 0) return connection.#onQueueEmpty();
+    if (hasRoom) writeBatch.turns.add(connection);
+    if (connection.#finishing && queue.byteCount < before) connection.#closeAfter(STALL_MS);
+  }
+
+  #onQueueEmpty(): void {
     if (!this.#finishing) this.#handler?.drained?.();
     else if (this.#hasWrittenAll) this.#shutdown();
   }
@@ -501,10 +506,9 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     openSockets.count--;
     lingering.delete(this);
     this.#deadline?.cancel();
-    this.#queue = [];
     this.#unread = [];
     this.unsentBytes = this.queuedBytes;
-    this.queuedBytes = 0;
+    this.#queue.clear();
     this.domain?.disown(this);
     return true;
   }

@@ -22,6 +22,10 @@ export class ClientEviction {
     config.watch("maxmemory", updateLimit);
   }
 
+  get isEnabled(): boolean {
+    return this.#limitBytes !== Infinity;
+  }
+
   /** One pipeline could exhaust the memory before the cron runs. */
   checkOutput(client: ClientConnection): void {
     if (client.outputBytes > this.#limitBytes) this.evictIfNeeded([client]);
@@ -29,7 +33,7 @@ export class ClientEviction {
 
   /** Called by the cron. */
   evictIfNeeded(clients: Iterable<ClientConnection>): void {
-    if (this.#limitBytes === Infinity) return;
+    if (!this.isEnabled) return;
     const counted = [...clients]
       .filter(({ isMemoryCounted }) => isMemoryCounted)
       .map((client) => ({ client, bytes: client.memoryBytes }));

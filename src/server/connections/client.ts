@@ -13,7 +13,6 @@ import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
 import type { SocketSource } from "../../io/poller/polled-socket.ts";
 import { CHUNK_BYTES } from "../../io/transport/connection.ts";
 import { Decoder } from "../../resp/decoder.ts";
-import { bulkBytes } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
 import { NEEDS_AUTH, NEEDS_SCRIPT_FLAGS, NEEDS_UNSUBSCRIBED, REDIRECT_GATES } from "../base/gates.ts";
 import { BufferedChunks } from "./buffered-chunks.ts";
@@ -26,7 +25,6 @@ import {
   POSTPONED,
   READY,
 } from "./client-state.ts";
-import { sendInPlace } from "./in-place-reply.ts";
 import { Input, type RequestBlock } from "./input.ts";
 import type { Logs } from "./logs.ts";
 import type { ClientOutput } from "./reply-barrier.ts";
@@ -47,6 +45,8 @@ export interface ClientHost {
   };
   /** Logs all completed writes. Must precede every reply, because the reply may acknowledge those writes. */
   flushLog(): void;
+  /** Returns true if a configured limit applies to the client's unsent output. */
+  limitsOutput(client: ClientConnection): boolean;
   beforeRepliesSent(client: ClientConnection, byteCount: number): void;
   onRepliesSent(client: ClientConnection, byteCount: number): void;
   /** Returns the enabled user that the verified certificate names, if `tls-auth-clients-user` is set. */
@@ -66,6 +66,7 @@ export function connectionOf(client: Client): ClientConnection {
 const CONNECTION_BYTES = 2048;
 /** Memory per watched key, subscription or tracking prefix, without its name. */
 const ENTRY_BYTES = 512;
+const CRLF = Uint8Array.of(13, 10);
 
 export class ClientConnection implements Client, ConnectionHandler {
   /** Only this class assigns the state. */
@@ -147,6 +148,8 @@ export class ClientConnection implements Client, ConnectionHandler {
   /** The largest batch of replies since the last reset by the cron. */
   replyPeakBytes = 0;
   #previousOutputBytes = 0;
+  /** True once a large value was sent since the last read. Further values wait for their turn. */
+  #hasSentValue = false;
   #isMonitor = false;
   /** The peer has closed or half-closed while a request was deferred. */
   #hasPeerLeft = false;
@@ -184,16 +187,16 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   readable(source: SocketSource): boolean {
     if (this.state !== READY) return false;
-    const { requests, dispatcher } = this.host;
-    const length = source.readInto(requests.bytes, requests.ptr, this.chunkBytes);
+    const length = this.input.read(source, this.chunkBytes);
     if (length > 0) {
       this.#countRead(length);
-      dispatcher.receiveInPlace(this, length);
+      this.host.dispatcher.receiveInPlace(this, length);
     }
     return true;
   }
 
   #countRead(length: number): void {
+    this.#hasSentValue = false;
     this.traffic.reads++;
     this.traffic.inputBytes += length;
   }
@@ -471,13 +474,24 @@ export class ClientConnection implements Client, ConnectionHandler {
     if (this.isFinishing) this.connection.finish();
   }
 
-  /** Sends a string in the engine's memory as a reply. The arena must be empty. */
-  sendValue(value: Slice): void {
-    this.host.flushLog();
-    const length = bulkBytes(value.length);
-    this.host.beforeRepliesSent(this, length);
-    sendInPlace(this.connection, this.host.requests.bytes, value);
+  /**
+   * Sends the contents of the arena and then a large string from its place in the engine's memory. Returns false,
+   * and sends nothing, if the reply must go through the arena.
+   */
+  sendValue(replies: ReplyArena, value: Slice): boolean {
+    const { connection, host } = this;
+    host.flushLog();
+    if (!connection.canSendLent || !replies.tryAppendBulkHeader(value.length)) return false;
+    const length = replies.length + value.length + CRLF.length;
+    host.beforeRepliesSent(this, length);
+    const head = { bytes: replies.bytes, from: replies.start, length: replies.length };
+    // Deferred output would count towards a limit, although the socket has room for it.
+    const isDeferred = this.#hasSentValue && !host.limitsOutput(this);
+    connection.sendLent(head, host.requests.memory.loans.lend(value), CRLF, isDeferred);
+    this.#hasSentValue = true;
+    replies.reset();
     this.#countSent(length);
+    return true;
   }
 
   #countSent(length: number): void {

@@ -156,6 +156,10 @@ export class Clients implements ClientHost {
     this.frame.flushLog();
   }
 
+  limitsOutput(client: ClientConnection): boolean {
+    return this.outputLimits.appliesTo(client) || this.eviction.isEnabled;
+  }
+
   beforeRepliesSent(client: ClientConnection, byteCount: number): void {
     const { outputLimits } = this;
     if (byteCount >= outputLimits.checkThresholdBytes)

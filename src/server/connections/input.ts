@@ -2,17 +2,22 @@
 //
 // Nearly every chunk ends with a complete request. Such a chunk is decoded in the shared request arena. An
 // incomplete request moves to the client's own block in the engine's heap. Later chunks are appended to that
-// block, so a value of any size is copied once on its way in.
+// block. The rest of a large bulk is read straight into it, where the source of the input allows that.
 //
 // While the engine's memory is short, the input is "spilled" instead: it waits on the JavaScript heap until the
 // decoder can continue, and then takes a block of its exact size. Slow uploads thus do not occupy the reserve.
 import type { RequestArena } from "../../engine/request-memory.ts";
+import type { SocketSource } from "../../io/poller/polled-socket.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { GrowingBytes } from "../../resp/growing-bytes.ts";
 
 const MIN_BLOCK_BYTES = 1024;
 /** Above this size, grow the block towards the declared bulk length instead of doubling it. */
-const LARGE_BULK_BYTES = 1_048_576;
+const LARGE_BULK_BYTES = 32_768;
+/** Room for the arguments after a large bulk, such as the options of SET. */
+const TAIL_BYTES = 256;
+/** The most bytes of a large bulk that are read before other clients get their turn. */
+const MAX_READ_BYTES = 1_048_576;
 
 /** A detached request, at [from, to) in a block of the engine's heap. */
 export interface RequestBlock {
@@ -30,6 +35,7 @@ export class Input {
   #capacity = 0;
   /** Address of the first buffered byte in the block. */
   #from = 0;
+  #isReadInBlock = false;
   #spilled: GrowingBytes | undefined;
 
   constructor(
@@ -57,10 +63,26 @@ export class Input {
     else this.arena.bytes.set(chunk, at);
   }
 
-  /** Like `receive`, for a chunk that was read to the start of the arena. */
+  /** Reads a chunk for `receiveInPlace`, and returns its length. The rest of a large bulk is read to its place. */
+  read(source: SocketSource, chunkBytes: number): number {
+    const { arena } = this;
+    const roomBytes = this.#capacity - this.bufferedBytes;
+    this.#isReadInBlock = this.#capacity >= LARGE_BULK_BYTES && roomBytes > 0;
+    if (!this.#isReadInBlock) return source.readInto(arena.bytes, arena.ptr, chunkBytes);
+    const missingBytes = this.decoder.wanted - this.bufferedBytes;
+    const length = Math.min(
+      roomBytes,
+      Math.max(chunkBytes, Math.min(missingBytes + TAIL_BYTES, MAX_READ_BYTES)),
+    );
+    this.#ensureCapacity(length); // needs no allocation
+    return source.readInto(arena.bytes, this.end, length);
+  }
+
+  /** Like `receive`, for the chunk of the last `read`. */
   receiveInPlace(length: number): void {
     const { arena } = this;
     const at = this.#append(length);
+    if (this.#isReadInBlock) return;
     if (at === 0) this.#spill(arena.bytes.subarray(arena.ptr, arena.ptr + length));
     else if (at !== arena.ptr) arena.bytes.copyWithin(at, arena.ptr, arena.ptr + length);
   }
@@ -118,7 +140,9 @@ export class Input {
       if (isRequestDone && this.#isShortOf(this.#capacity)) this.#spillBlock();
       return;
     }
-    const capacity = Math.max(MIN_BLOCK_BYTES, length);
+    const preferred = this.#capacityFor(length);
+    const isLarge = length >= LARGE_BULK_BYTES && decoder.wanted > length && !this.#isShortOf(preferred);
+    const capacity = isLarge ? preferred : Math.max(MIN_BLOCK_BYTES, length);
     const block = memory.wasm.alloc(capacity) >>> 0;
     if (block === 0) return this.#spill(memory.bytes.subarray(from, this.end));
     memory.bytes.copyWithin(block, from, this.end);
@@ -194,6 +218,18 @@ export class Input {
     return block !== 0;
   }
 
+  /**
+   * Growth follows the bytes received, so a bulk length that is only declared costs no memory. A large bulk grows
+   * faster, because each step may copy it.
+   */
+  #capacityFor(neededBytes: number): number {
+    const { wanted } = this.decoder;
+    const doubled = Math.max(MIN_BLOCK_BYTES, neededBytes * 2);
+    if (wanted <= neededBytes) return doubled;
+    if (neededBytes < LARGE_BULK_BYTES) return Math.min(doubled, wanted);
+    return Math.min(neededBytes * 32, wanted + TAIL_BYTES);
+  }
+
   /** Makes room for `length` more bytes: buffered input moves to the block's start or to a larger block. */
   #ensureCapacity(length: number): boolean {
     const { arena, decoder } = this;
@@ -202,12 +238,8 @@ export class Input {
     if (this.#block !== 0 && this.end + length <= this.#block + this.#capacity) return true;
     let target = this.#block;
     if (bufferedLength + length > this.#capacity) {
-      // Growth follows the bytes received, so a bulk length that is only declared costs no memory. A large
-      // bulk grows faster, because each step may copy it. The block never exceeds what the bulk needs.
       const needed = bufferedLength + length;
-      const doubled = Math.max(MIN_BLOCK_BYTES, needed * 2);
-      const maxGrowth = needed < LARGE_BULK_BYTES ? doubled : needed * 32;
-      let capacity = decoder.wanted > needed ? Math.min(maxGrowth, decoder.wanted) : doubled;
+      let capacity = this.#capacityFor(needed);
       if (this.#isShortOf(Math.max(capacity, decoder.wanted))) {
         // Spilling copies the buffered input, so a request of many arguments must not spill for each.
         if (decoder.wanted >= 2 * bufferedLength) return false;

@@ -26,12 +26,19 @@ export class OutputLimits {
     });
   }
 
+  #limitOf({ kind }: ClientConnection): OutputLimit {
+    return kind === "normal" || kind === "pubsub" ? this.#limits[kind] : NO_LIMIT;
+  }
+
+  appliesTo(client: ClientConnection): boolean {
+    const { hardBytes, softBytes } = this.#limitOf(client);
+    return hardBytes > 0 || softBytes > 0;
+  }
+
   /** Closes a client that, with `pendingBytes` more, is over the hard limit or too long over the soft one. */
   check(client: ClientConnection, nowMs: number, pendingBytes = 0): void {
-    const { kind } = client;
-    if (kind !== "normal" && kind !== "pubsub") return;
-    const { hardBytes, softBytes, softSeconds } = this.#limits[kind];
-    if (hardBytes === 0 && softBytes === 0) return;
+    if (!this.appliesTo(client)) return;
+    const { hardBytes, softBytes, softSeconds } = this.#limitOf(client);
     const { barrierBytes, queuedBytes } = client.connection;
     const outputBytes = queuedBytes + Math.max(0, barrierBytes + pendingBytes - EXEMPT_BYTES);
     if (hardBytes > 0 && outputBytes >= hardBytes) return this.#close(client, "hard");

@@ -62,6 +62,11 @@ export class ReplyQueue implements OutputBuffer {
     return this.#unsealed.length + this.#sealed.length === 0;
   }
 
+  get isPassing(): boolean {
+    const condition = this.#condition;
+    return (condition === undefined || (this.isEmpty && condition.isMet?.() === true)) && this.next.isPassing;
+  }
+
   /** Sets the condition. `undefined` removes it and releases all output. */
   register(condition: ReplyCondition | undefined): void {
     this.#condition = condition;
@@ -235,6 +240,10 @@ export class ClientOutput implements OutputBuffer {
 
   get sharedQueue(): ReplyQueue {
     return this.waitsForAcks ? this.barrier.acks : this.barrier.fsync;
+  }
+
+  get isPassing(): boolean {
+    return (this.subscriptions ?? this.sharedQueue).isPassing;
   }
 
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {

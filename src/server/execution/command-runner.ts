@@ -33,7 +33,6 @@ import { bulkBytes } from "../../resp/encode.ts";
 import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import { canSendInPlace } from "../connections/in-place-reply.ts";
 import type { CommandObserver } from "./observer.ts";
 import { withPropagationCheck } from "./propagation-check.ts";
 import type { RequestErrors } from "./request-errors.ts";
@@ -163,7 +162,8 @@ export class CommandRunner {
         return this.#runHandler(client, id, source, replyAt);
       }
       if (status === REPLY_BY_REFERENCE) {
-        sentBytes = replyAt === 0 ? this.#sendResult(client) : 0;
+        sentBytes = this.#sendResult(client);
+        if (sentBytes > 0) replyAt = 0; // the earlier replies were sent too
         status = sentBytes > 0 ? 0 : wasm.replyResult();
       }
       for (let attempt = 0; status === REFUSED_OUT_OF_MEMORY; attempt++) {
@@ -221,11 +221,10 @@ export class CommandRunner {
 
   /** Sends a REPLY_BY_REFERENCE. Returns the bytes sent, or 0 if the reply must go through the arena. */
   #sendResult(client: ClientConnection): number {
-    const { memory } = this.parts.requests;
-    const value = memory.result();
-    if (client.isExecuting || client.replyMode !== "on" || !canSendInPlace(memory.bytes, value)) return 0;
-    client.sendValue(value);
-    return bulkBytes(value.length);
+    const { replies, requests } = this.parts;
+    const value = requests.memory.result();
+    const isSent = !client.isExecuting && client.replyMode === "on" && client.sendValue(replies, value);
+    return isSent ? bulkBytes(value.length) : 0;
   }
 
   /** Applies a write from the master regardless of the local `proto-max-bulk-len`. */

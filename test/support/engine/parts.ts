@@ -25,7 +25,7 @@ export interface Parts {
 export function compileParts(...names: readonly string[]): Parts {
   const memory = new WebAssembly.Memory({ initial: 32, maximum: 65_536 });
   const instance = new WebAssembly.Instance(new WebAssembly.Module(readFileSync(compiled(names))), {
-    env: { memory, grown: () => undefined },
+    env: { memory, grown: () => undefined, recallLoan: () => undefined },
   });
   return {
     memory,

@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { Memory } from "../../../../src/engine/memory.ts";
 import { RequestArena } from "../../../../src/engine/request-memory.ts";
+import type { SocketSource } from "../../../../src/io/poller/polled-socket.ts";
 import { Decoder, INCOMPLETE, REQUEST } from "../../../../src/resp/decoder.ts";
 import { Input } from "../../../../src/server/connections/input.ts";
 import { encodeRequest } from "../../../support/resp.ts";
@@ -37,3 +38,45 @@ test("a request with very many arguments is parsed correctly when the argv table
   for (const ptr of neighbours)
     expect(memory.bytes.subarray(ptr, ptr + 8192).every((byte) => byte === 7)).toBe(true);
 });
+
+test.each([1000, 40_000, 70_001, Infinity])(
+  "large values are read whole from pieces of %d bytes",
+  (pieceBytes) => {
+    const memory = new Memory({ seed: [1, 2, 3, 4] });
+    const arena = new RequestArena(memory);
+    const decoder = new Decoder();
+    const input = new Input(arena, decoder);
+    const { usedBytes } = memory;
+    const requests = [3_000_000, 5, 40_000, 1_000_000, 1_000_000, 300, 2_000_000].map((length, i) => [
+      "SET",
+      Buffer.alloc(length, `<${i}>`).toString(),
+      "x".repeat(i * 100),
+    ]);
+    const bytes = Buffer.concat(requests.map(encodeRequest));
+    let readBytes = 0;
+    let arenaBytes = 0;
+    const source: SocketSource = {
+      read: () => new Uint8Array(0),
+      readInto(target, at, length) {
+        const count = bytes.copy(target, at, readBytes, readBytes + Math.min(length, pieceBytes));
+        readBytes += count;
+        if (at === arena.ptr) arenaBytes += count;
+        return count;
+      },
+    };
+    const found: string[][] = [];
+    const argumentAt = (_: unknown, i: number): string => {
+      const [ptr, length] = memory.u32.subarray(arena.argv + i * 2);
+      return Buffer.from(memory.copy({ ptr: ptr!, length: length! })).toString();
+    };
+    while (readBytes < bytes.length) {
+      input.receiveInPlace(input.read(source, 262_144));
+      while (decoder.next(arena, input.end) === REQUEST)
+        found.push(Array.from({ length: decoder.argc }, argumentAt));
+      input.bufferRemainder();
+    }
+    expect(Bun.deepEquals(found, requests)).toBe(true);
+    expect(arenaBytes).toBeLessThan(bytes.length / 4);
+    expect(memory.usedBytes).toBe(usedBytes);
+  },
+);
