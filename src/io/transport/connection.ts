@@ -302,7 +302,9 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
       this.#hasWrittenAll = true;
       if (this.#closed) return;
       if (this.queuedBytes === 0) return this.#shutdown();
-      this.#pause(); // further input would only be discarded, so do not read it
+      // Further input would only be discarded. After EOF there is none, and Bun does not report the close of a
+      // paused Unix socket.
+      if (!this.#peerEnded) this.#pause();
       this.#closeAfter(STALL_MS);
     };
     this.output.afterAll(() => (this.delay === undefined ? end() : this.delay.afterAll(end)));
@@ -348,7 +350,8 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   onData(chunk: Uint8Array): void {
     if (this.#closed) return;
     if (this.#finishing) return this.#discard(chunk.length);
-    if (poller !== undefined && this.#canBePolled) this.#polled = poller.offer(this, this.socket, chunk.length);
+    if (poller !== undefined && this.#canBePolled)
+      this.#polled = poller.offer(this, this.socket, chunk.length);
     this.#receive(chunk);
   }
 

@@ -147,6 +147,14 @@ test("a closing connection does not read until its queued replies are sent", () 
   expect(connection.isClosed).toBe(true);
 });
 
+test("a connection with queued replies is not paused after EOF, so that the runtime reports a close", () => {
+  const { connection, calls } = open({ bytes: 0 });
+  connection.send(bytes);
+  connection.onEnd();
+  expect(calls).toEqual(["write 0"]);
+  connection.close();
+});
+
 test("the number of connections waiting for the peer to close is bounded, and each socket is counted once", () => {
   const before = openSockets.count;
   const all = Array.from({ length: 200 }, () => open().connection);

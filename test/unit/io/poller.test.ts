@@ -233,6 +233,14 @@ test("a timeout is pending until it fires or is cancelled", () => {
   expect([timeouts.nextDueAtMs(20), log]).toEqual([20, ["5", "8"]]);
 });
 
+test("a few long chunks start polling", () => {
+  const { poller, system, open } = setUp(4000);
+  const socket = open(10);
+  system.nowMs += 5;
+  for (let i = 0; i < 2; i++) poller.offer(socket, socket, 524_288);
+  expect(socket.isPaused).toBe(true);
+});
+
 test("after the last socket closes, polling needs a high rate again", () => {
   const { poller, system, waits, open, runSlice } = setUp(4000);
   const socket = open(10);
