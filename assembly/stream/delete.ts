@@ -15,7 +15,7 @@ import { Events } from "../keyspace/events";
 import { Args } from "../wire/args";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger } from "../wire/reply";
-import { openToRead, openToWrite, stream } from "./access";
+import { beginWrite, openToRead, openToWrite, stream } from "./access";
 import { idMs, idSeq, readId, rereadId } from "./id";
 import { IdBlock, readIdBlock, startsIdBlock } from "./idblock";
 import { requestedGroup } from "./pending";
@@ -53,6 +53,7 @@ export function xackdel(): i32 {
   let refused = openToRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (refused == 0) refused = readOptions(3);
   if (refused < 0) return refused;
+  beginWrite();
   const group = requestedGroup();
   return group == 0 ? replyNoneFound() : deleteAll(group);
 }
