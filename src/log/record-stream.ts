@@ -11,6 +11,7 @@ import { joinBytes } from "../resp/copies.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { ByteRange, type LogRecord, type RecordReader } from "./mutation-log.ts";
 import { SharedBytes } from "./shared-bytes.ts";
+import { BLOCK_SIZE } from "./spare-blocks.ts";
 
 /** Prefix of all control records: the ECHO commands that carry slotmesh metadata in the stream. */
 export const CONTROL_RECORD_PREFIX = "slotmesh:";
@@ -32,7 +33,9 @@ export function writeRecord(buffer: SharedBytes, record: LogRecord): void {
   if (record instanceof ByteRange) return buffer.write(record.bytes, record.from, record.to);
   if (record instanceof Uint8Array) return buffer.write(record);
   buffer.write(record.head);
-  buffer.adopt(record.blocks);
+  // Adopting wastes the rest of the buffer's current block, which a few bytes are not worth.
+  if (record.blocks.reduce((sum, { length }) => sum + length, 0) >= BLOCK_SIZE) buffer.adopt(record.blocks);
+  else for (const block of record.blocks) buffer.write(block);
   buffer.write(record.tail);
 }
 
