@@ -7,6 +7,9 @@ import { Entry } from "../table/entry";
 import { writeHead } from "../wire/head";
 import { RECORD_HEAD } from "../wire/record";
 
+/** Limits the keys between two steps, because a script can insert and delete any number. */
+const MAX_BYTES: u32 = 16 << 20;
+
 /** NO_SLOT if nothing is collected, or if a key has been missed. */
 let collectedSlot: u32 = NO_SLOT;
 let collectedDatabase: u32 = 0;
@@ -40,6 +43,7 @@ function add(entry: usize): void {
 }
 
 function reserve(bytes: u32): bool {
+  if (bytes > MAX_BYTES) return false;
   if (block != 0 && bytes <= sizeOf(block)) return true;
   const moved = resizeBuffer(block, usedBytes, bytes + usedBytes);
   if (moved != 0) block = moved;

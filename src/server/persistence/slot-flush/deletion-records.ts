@@ -13,6 +13,8 @@ export class DeletionRecords {
   readonly #blocks: Uint8Array[] = [];
   /** Undefined once the scan has ended. */
   #cursor: number | undefined = 0;
+  /** Keys added since the last step. The next step scans two more for each, so that writers cannot outpace it. */
+  #newCount = 0;
 
   constructor(
     private readonly parts: { readonly keys: Keys; readonly memory: Memory },
@@ -26,7 +28,8 @@ export class DeletionRecords {
     const { memory } = this.parts;
     memory.database = this.database;
     const { slots } = this.parts.keys;
-    const { keys, cursor } = slots.scan(this.slot, this.#cursor, slots.stepKeys);
+    const { keys, cursor } = slots.scan(this.slot, this.#cursor, slots.stepKeys + 2 * this.#newCount);
+    this.#newCount = 0;
     this.#cursor = cursor === 0 ? undefined : cursor;
     const sizeBytes = keys.reduce((sum, key) => sum + bulkBytes(key.length), 0);
     this.#add(keys.length, sizeBytes, (block, from) => {
@@ -41,6 +44,7 @@ export class DeletionRecords {
   addNewKeys(): boolean {
     const taken = this.parts.keys.slots.takeNewKeys();
     if (taken === undefined) return false;
+    this.#newCount = taken.count;
     const { ptr, length } = taken.bulks;
     this.#add(taken.count, length, (block, at) =>
       block.set(this.parts.memory.bytes.subarray(ptr, ptr + length), at),

@@ -10,7 +10,7 @@ import { bareNode, loadDump, Peer } from "../../../support/node.ts";
 import type { Plain } from "../../../support/resp.ts";
 
 const scope = fileScope();
-const KEYS = 300;
+const KEYS = 600;
 const FLUSH = ["CLUSTER", "FLUSHSLOT", slotOf("t")] as const;
 
 interface Bench {
@@ -44,8 +44,7 @@ test("the keys stay until the last step, which logs one transaction that include
   client.submit(...FLUSH);
   const { output, iterations } = await untilOutput(client, (i) => {
     expect(other.must("EXISTS", "{t}0", `{t}${KEYS - 1}`)).toBe(":2\r\n");
-    if (i < 30)
-      for (let n = 0; n < 10; n++) other.must("XGROUP", "CREATE", `{t}new${i}.${n}`, "g", 0, "MKSTREAM");
+    other.must("XGROUP", "CREATE", `{t}new${i}`, "g", 0, "MKSTREAM");
     logged.push(takeLog());
   });
   expect([output, iterations > 20]).toEqual(["+OK\r\n", true]);
@@ -55,6 +54,41 @@ test("the keys stay until the last step, which logs one transaction that include
   );
   expect(await run(other, "KEYS *")).toEqual(["kept"]);
   expect(await keysAfterReplay(Buffer.concat([...logged, last]))).toEqual(["kept"]);
+});
+
+test("writers cannot outpace the preparation", async () => {
+  const { client, other, takeLog } = bench();
+  client.submit(...FLUSH);
+  await untilOutput(client, (i) => {
+    expect(i).toBeLessThan(20);
+    other.must("MSET", ...Array.from({ length: 200 }, (_, n) => [`{t}new${i}.${n}`, n]).flat());
+  });
+  expect(await keysAfterReplay(takeLog())).toEqual(["kept"]);
+});
+
+test("the preparation is abandoned if too many bytes of keys are added between two steps", async () => {
+  const { client, other, takeLog } = bench();
+  client.submit(...FLUSH);
+  for (let i = 0; i < 17; i++) other.must("SET", `{t}${i}`.padEnd(1 << 20, "x"), i);
+  expect((await untilOutput(client)).iterations).toBe(1);
+  expect(await keysAfterReplay(takeLog())).toEqual(["kept"]);
+});
+
+test("a search neither returns nor counts a flushed document", async () => {
+  const { client, other } = bench({ "search-timeout": "0" });
+  const SEARCH = "FT.SEARCH i * NOCONTENT SORTBY n";
+  const fill = async (): Promise<void> => {
+    for (let i = 0; i < 50; i++) client.must("HSET", `d:{t}${i}`, "n", i);
+    expect(await run(other, `${SEARCH} LIMIT 0 0`)).toEqual([51]);
+  };
+  expect(await run(client, "FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC")).toBe("OK");
+  client.must("HSET", "d:kept", "n", 100);
+  await fill();
+  expect(await run(client, FLUSH.join(" "))).toBe("OK");
+  expect([await run(other, `${SEARCH} LIMIT 0 0`), await run(other, SEARCH)]).toEqual([[1], [1, "d:kept"]]);
+  await fill();
+  client.mustChunk(`MULTI\r\n${FLUSH.join(" ")}\r\nHSET d:{t}7 n 200\r\n${SEARCH}\r\n`);
+  expect(await run(client, "EXEC")).toEqual(["OK", 1, [2, "d:kept", "d:{t}7"]]);
 });
 
 test("the log has every key if SWAPDB replaces the slot between the steps", async () => {
@@ -93,7 +127,7 @@ test("clients that watch, cache or are blocked on a key are notified, and the sl
     bystander!.mustChunk("WATCH kept {t}missing\r\n");
     cacher!.mustChunk("HELLO 3\r\nCLIENT TRACKING ON\r\nGET {t}2\r\nGET {t}missing\r\nGET kept\r\n");
   });
-  expect(node.keys.reclaim.lazyFreePendingObjects).toBeGreaterThan(KEYS - 30);
+  expect(node.keys.reclaim.lazyFreePendingObjects).toBeGreaterThan(KEYS / 2);
   client.must("SET", "{t}1", 1);
   expect(watcher!.mustChunk("MULTI\r\nEXEC\r\n")).toBe("+OK\r\n*-1\r\n");
   expect(bystander!.mustChunk("MULTI\r\nEXEC\r\n")).toBe("+OK\r\n*0\r\n");
