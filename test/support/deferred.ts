@@ -4,6 +4,12 @@ import type { Node } from "../../src/server/node.ts";
 import { Peer } from "./node.ts";
 import { type Plain, plain, ReplyReader } from "./resp.ts";
 
+/** A script that gives the group `g` of KEYS[1] more pending entries than the release engine handles in one step. */
+export const PENDING_STREAM = `
+for i = 1, 50000 do redis.call('XADD', KEYS[1], i, 'f', 'v') end
+redis.call('XGROUP', 'CREATE', KEYS[1], 'g', 0)
+redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', KEYS[1], '>')`;
+
 export const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 export function repliesOf(output: string): Plain[] {

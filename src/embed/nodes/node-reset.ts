@@ -53,12 +53,13 @@ export function inDomain(node: Node, work: () => void): void {
 
 /**
  * Cancels CLIENT PAUSE and the command faults that a test injected with `failOn` or `slowOn`. Requests that
- * were postponed by these can then run.
+ * were postponed by these can then run. Requests that are being prepared run at once.
  */
 export function releaseRequests(node: Node): void {
   inDomain(node, () => {
     node.layers.writes.pauses.end("operator");
     node.layers.execution.faults.clear();
+    node.layers.execution.preparations.runAll();
   });
 }
 

@@ -45,6 +45,8 @@ export function exchange(node: EmbeddedNode, request: Uint8Array, flags: ClientF
       connection.handler = client;
       traffic = client.traffic;
       client.received(request);
+      // The caller must learn now whether the request blocks.
+      if (client.state.kind === "deferred") layers.execution.preparations.runAll();
       isWaiting = client.isWaiting;
     };
     domain.run(run, undefined, undefined);

@@ -169,7 +169,7 @@ export class Admission {
     // Other requests have already waited for the snapshot.
     if ((closed & NEEDS_SNAPSHOT) !== 0 && (client.isMaster || client.isInScript))
       this.snapshots.beforeWrite(id);
-    if ((closed & NEEDS_PREPARATION) !== 0 && client.cannotBlock) this.parts.preparations.prepareNow(id);
+    if ((closed & NEEDS_PREPARATION) !== 0) this.parts.preparations.beforeRun(id, client);
     if ((closed & NEEDS_TRACKING) !== 0) this.parts.tracking.enforceKeyLimit();
     if ((closed & NEEDS_ACKS & client.closedGates) !== 0) this.parts.clients.requireAcksFor(client);
   }

@@ -1,6 +1,7 @@
 // Tests `command()` of a server, a cluster, a Sentinel set and their nodes.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { type EmbeddedCluster, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
+import { PENDING_STREAM } from "../../support/deferred.ts";
 import { eventually } from "../../support/eventually.ts";
 import { forceFailover } from "../../support/replication/sentinels.ts";
 
@@ -55,6 +56,15 @@ describe("a server", () => {
     expect(await Promise.all([popped, pushed])).toEqual([["list", "a"], 1]);
     setTimeout(() => void server.command("SET", "late", 1), 1);
     while ((await server.command("GET", "late")) === null); // must not starve the timer
+  });
+
+  test("does not wait for a call that blocks after its preparation", async () => {
+    await using server = await startServer();
+    await server.command("EVAL", PENDING_STREAM, 1, "s");
+    const options = ["CLAIM", 3_600_000, "BLOCK", 0, "STREAMS", "s", ">"];
+    const read = server.command("XREADGROUP", "GROUP", "g", "c", ...options);
+    expect(await server.command("XADD", "s", "99999-0", "f", "v")).toBe("99999-0");
+    expect(JSON.stringify(await read)).toContain("99999-0");
   });
 
   test("runs earlier calls before a snapshot or a reset", async () => {

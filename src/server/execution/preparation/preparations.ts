@@ -5,6 +5,7 @@
 // - A result that has become invalid, for example through a script, is ignored: the command does the work itself.
 import type { Command } from "../../../commands/row.ts";
 import { chosenEngine } from "../../../engine/binary.ts";
+import { monotonicUs } from "../../../io/clock.ts";
 import { afterReplies } from "../../../io/output/write-batch.ts";
 import type { Slice } from "../../../resp/reply.ts";
 import { NEEDS_UNLOCKED_KEYS } from "../../base/gates.ts";
@@ -14,8 +15,16 @@ import type { Router } from "../router.ts";
 import { advance, type Preparation, type Preparer } from "./preparer.ts";
 import type { TrimPlanner } from "./streams.ts";
 
-/** With the debug engine, other clients run after every step. */
-const sliceUs = (): number => (chosenEngine() === "debug" ? 0 : 500);
+const MIN_SLICE_US = 500;
+const MAX_SLICE_US = 10_000;
+
+/**
+ * Returns how long the steps may run after other work has taken `pauseUs`. A third of the time keeps a busy node
+ * from starving the request and those that wait for it. With the debug engine, other clients run after every step.
+ */
+function sliceUs(pauseUs: number): number {
+  return chosenEngine() === "debug" ? 0 : Math.min(MAX_SLICE_US, Math.max(MIN_SLICE_US, pauseUs / 2));
+}
 
 interface PreparationsParts extends Parts<"args" | "frame" | "gates" | "status" | "table"> {
   readonly claims: Preparer;
@@ -88,14 +97,22 @@ export class Preparations {
     const { transaction } = client;
     const preparation = transaction === undefined ? this.#beginRequest(id) : this.#beginQueued(id, client);
     if (preparation === undefined) return false;
-    this.#setJob({ client, preparation, phase: "stepping" });
+    const job: Job = { client, preparation, phase: "stepping" };
+    this.#setJob(job);
     client.defer(this.parts.args);
-    this.#schedule();
+    this.#schedule(job);
     return true;
   }
 
-  /** Called before a request that cannot wait. A trim is faster with a plan, even if it is made in one step. */
-  prepareNow(id: number): void {
+  /** Runs all deferred requests now, while other clients wait. Call it outside any request. */
+  runAll(): void {
+    while (this.#job !== undefined && this.parts.scripting.busy === undefined)
+      this.#continue(this.#job, Infinity);
+  }
+
+  /** Plans a trim in one step if it cannot wait, or if its plan has become invalid. That is faster than no plan. */
+  beforeRun(id: number, client: ClientConnection): void {
+    if (!client.cannotBlock && this.#job?.client !== client) return;
     const kind = this.#kinds[id];
     if (kind === "trim" || kind === "addAndTrim") this.parts.trims.planNow(kind === "addAndTrim");
   }
@@ -127,17 +144,21 @@ export class Preparations {
     this.parts.gates.set(NEEDS_UNLOCKED_KEYS, job !== undefined);
   }
 
-  #schedule(): void {
+  #schedule(job: Job): void {
+    const sinceUs = monotonicUs();
     afterReplies(() => {
-      const { frame, scripting, status } = this.parts;
-      const job = this.#job!;
-      if (status.isStopped) return;
+      const { scripting, status } = this.parts;
+      if (status.isStopped || job !== this.#job) return;
       // While a script is suspended, the request would get BUSY, although it has arrived before the script.
-      if (scripting.busy !== undefined) scripting.whenIdle(() => this.#schedule());
-      else if (!job.client.isFinishing && frame.run(() => advance(job.preparation, sliceUs())))
-        this.#schedule();
-      else this.#finish(job);
+      if (scripting.busy !== undefined) scripting.whenIdle(() => this.#schedule(job));
+      else this.#continue(job, sliceUs(monotonicUs() - sinceUs));
     });
+  }
+
+  #continue(job: Job, budgetUs: number): void {
+    const hasMore = !job.client.isFinishing && this.parts.frame.run(() => advance(job.preparation, budgetUs));
+    if (hasMore) this.#schedule(job);
+    else this.#finish(job);
   }
 
   #finish(job: Job): void {

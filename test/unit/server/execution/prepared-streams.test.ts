@@ -1,6 +1,8 @@
 // Tests the stream commands that are prepared in steps: trims under DELREF or ACKED, and a group's first CLAIM. The
 // model is a node that prepares nothing, which the conformance tests compare with Redis.
 import { describe, expect, test } from "bun:test";
+import { releaseRequests } from "../../../../src/embed/nodes/node-reset.ts";
+import { BLOCK_SIZE } from "../../../../src/log/spare-blocks.ts";
 import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { nextIteration, readLog, replay, repliesOf, run, untilOutput } from "../../../support/deferred.ts";
@@ -14,7 +16,14 @@ const CONSUMERS = ["ann", "bob", "cy"];
 /** Runs a command on keys that it does not declare, so it cannot wait for a locked key. */
 const UNDECLARED = "return redis.pcall(unpack(ARGV))";
 
-const newNode = (): Node => bareNode(scope, { "compat-version": "8", "stream-node-max-entries": "3" });
+/** A stall must not suspend a script. */
+const DIRECTIVES = {
+  "compat-version": "8",
+  "stream-node-max-entries": "3",
+  "busy-reply-threshold": "3600000",
+};
+
+const newNode = (): Node => bareNode(scope, DIRECTIVES);
 
 function modelNode(): Node {
   const node = newNode();
@@ -175,6 +184,12 @@ describe("a long trim", () => {
     ["ACKED", "XACK s g 2", "XGROUP CREATE s h 0"],
     ["DELREF", "XGROUP CREATE s h 0", "XREADGROUP GROUP h bob COUNT 2 STREAMS s >"],
     ["DELREF", "PING", "XDEL s 2"],
+    ["DELREF", "PING", "XDELEX s IDS 1 2"],
+    ["DELREF", "PING", "XACKDEL s g IDS 1 2"],
+    ["DELREF", "PING", "XNACK s g FAIL IDS 1 2"],
+    ["DELREF", "PING", "XTRIM s MINID 5"],
+    ["ACKED", "PING", "XGROUP DELCONSUMER s g ann"],
+    ["ACKED", "XDEL s 2", "XAUTOCLAIM s g bob 0 0"],
   ])("under %s, after %s, ignores its plan if a script runs %s", async (policy, setUp, change) => {
     const lines = [...pendingStream(30), setUp];
     const [{ node, client, other }, replica] = [bench(lines), bench(lines)];
@@ -225,6 +240,32 @@ describe("a long trim", () => {
     expect(await stateOf(new Peer(replicaNode))).toEqual(await stateOf(client));
   });
 
+  test("is propagated in full if it is rejected, and its pipeline repeats it after the log has gained a reader", async () => {
+    const { node, client, other } = bench();
+    const replica = bench();
+    sendAll(client, [
+      "XTRIM s MAXLEN 1 DELREF",
+      "CONFIG SET min-replicas-to-write 0",
+      "XTRIM s MAXLEN 1 DELREF",
+    ]);
+    other.must("CONFIG", "SET", "min-replicas-to-write", 1);
+    let takeLog!: () => Buffer;
+    node.config.onChange("min-replicas-to-write", () => void (takeLog = readLog(node)));
+    expect((await untilOutput(client)).output).toMatch(/^-NOREPLICAS.*:89\r\n$/s);
+    await replay(replica.node, takeLog());
+    expect(await stateOf(replica.client)).toEqual(await stateOf(client));
+  });
+
+  test("does not take a block of the log for a few records", async () => {
+    const { node, client } = bench();
+    node.backlog.window = 1 << 20;
+    for (let id = 2; id < 22; id++)
+      expect([await run(client, `XACK s g ${id}`), await run(client, "XTRIM s MAXLEN 1 ACKED")]).toEqual([
+        1, 1,
+      ]);
+    expect(node.backlog.memoryBytes).toBe(BLOCK_SIZE);
+  });
+
   test("runs with the rest of its pipeline although the client closes, and so does a waiting write", async () => {
     const { node, client, other } = bench();
     const writer = new Peer(node);
@@ -235,6 +276,15 @@ describe("a long trim", () => {
     expect(await run(other, "XADD s 101 f v")).toBe("101-0");
     expect([await run(other, "XLEN s"), await run(other, "GET after")]).toEqual([3, "1"]);
     expect(node.clients.count).toBe(1);
+  });
+
+  test("runs at once, with the requests that wait for it, when an embedded node is reset", async () => {
+    const { node, client, other } = bench();
+    sendAll(client, ["XTRIM s MAXLEN 50 DELREF", "XTRIM s MAXLEN 20 DELREF"]);
+    sendAll(other, ["XADD s 100 f v"]);
+    releaseRequests(node);
+    expect(repliesOf(client.takeOutput() + other.takeOutput())).toEqual([40, 31, "100-0"]);
+    expect(await run(client, "XTRIM s MAXLEN 1 DELREF")).toBe(19);
   });
 
   test("does not run after CLIENT KILL, and frees its plan", async () => {
