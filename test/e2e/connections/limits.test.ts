@@ -139,7 +139,12 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
 
   test("a connection above maxclients is refused with an error", async () => {
     const server = await start({ maxclients: 10, "cluster-enabled": "no" });
-    const clients = await Promise.all(Array.from({ length: 10 }, () => server.connect()));
+    const first = await server.connect();
+    await eventually(
+      async () => (await first.text("INFO", "clients")).includes("\nconnected_clients:1\r"),
+      "the connection that checked for readiness has closed",
+    );
+    const clients = [first, ...(await Promise.all(Array.from({ length: 9 }, () => server.connect())))];
     for (const client of clients) expect(await client.ask("PING")).toBe("PONG");
     const next = await Client.open(server.port);
     expect((await next.untilClosed()).toString()).toBe("-ERR max number of clients reached\r\n");
