@@ -71,12 +71,13 @@ export class NodeSocket<T> implements RawSocket<T> {
   write(bytes: Uint8Array, from: number, length: number): number {
     const { socket } = this;
     if (socket.destroyed) return -1;
+    const fd = this.#directFd;
     const to = from + length;
     let at = from;
     while (at < to && !this.isFull) {
-      if (this.#directFd >= 0 && !this.isBusy) at += writeDirectly(this.#directFd, bytes, at, to);
+      if (fd >= 0 && !this.isBusy) at += writeDirectly(fd, bytes, at, to);
       if (at === to) break;
-      const end = Math.min(to, at + socket.writableHighWaterMark);
+      const end = Math.min(to, at + (fd < 0 ? HIGH_WATER_BYTES : DIRECT_HIGH_WATER_BYTES));
       // Copy the bytes, because the caller reuses its buffer.
       const copy = Buffer.allocUnsafe(end - at);
       copy.set(bytes.subarray(at, end));
